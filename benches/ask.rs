@@ -105,10 +105,10 @@ fn measure(arguments: &AskBenchArgs) -> Result<(), Box<dyn Error>> {
         ask.arg(QUESTION).arg("--json");
         let start = Instant::now();
         // Exit code 0 means that the answer is `true`.
-        let printed = run(&mut ask)?;
+        let stdout = run(&mut ask)?;
         let elapsed = start.elapsed();
         if number >= WARM_UP {
-            let output: Value = serde_json::from_slice(&printed)?;
+            let output: Value = serde_json::from_slice(&stdout)?;
             process.push(elapsed.as_secs_f64() * 1e3);
             inside.extend(output["elapsed_ms"].as_f64());
         }

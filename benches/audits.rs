@@ -45,7 +45,7 @@ struct AuditBenchArgs {
 }
 
 impl AuditBenchArgs {
-    fn parse(words: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
+    fn parse(args: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
         let mut parsed = Self {
             digits: 10_000_000,
             constant: Constant::Pi,
@@ -54,23 +54,23 @@ impl AuditBenchArgs {
             json: false,
             contender: None,
         };
-        let mut words = words;
-        while let Some(word) = words.next() {
-            let mut value = || words.next().ok_or_else(|| format!("{word} needs a value; {USAGE}"));
-            match word.as_str() {
+        let mut args = args;
+        while let Some(arg) = args.next() {
+            let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"));
+            match arg.as_str() {
                 "--digits" => parsed.digits = value()?.replace('_', "").parse()?,
                 "--constant" => parsed.constant = value()?.parse()?,
                 "--formula" => {
                     let name = value()?;
-                    let known = Formula::ALL.into_iter().find(|formula| formula.name() == name);
-                    parsed.formula = Some(known.ok_or_else(|| format!("no formula is named {name}"))?);
+                    let or_nan = Formula::ALL.into_iter().find(|formula| formula.name() == name);
+                    parsed.formula = Some(or_nan.ok_or_else(|| format!("no formula is named {name}"))?);
                 }
                 "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
                 "--json" => parsed.json = true,
                 CONTENDER_FLAG => parsed.contender = Some(value()?),
                 // Cargo passes this flag to every benchmark.
                 "--bench" => {}
-                _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
+                _ => return Err(format!("unknown argument {arg}; {USAGE}").into()),
             }
         }
         Ok(parsed)
@@ -202,26 +202,26 @@ fn compare(arguments: &AuditBenchArgs) -> Result<(), Box<dyn Error>> {
 }
 
 fn print(report: &AuditBenchReport) {
-    let known = |value: Option<f64>| value.unwrap_or(f64::NAN);
+    let or_nan = |value: Option<f64>| value.unwrap_or(f64::NAN);
     let AuditBenchReport { constant, formula, digits, rounds, .. } = report;
     println!(
         "{constant} by {formula}, {digits} decimals, CPU times on one thread, medians of {rounds} rounds"
     );
-    println!("{:9.3} s  digits alone", known(report.alone_cpu_s));
+    println!("{:9.3} s  digits alone", or_nan(report.alone_cpu_s));
     println!(
         "{:9.3} s  digits with a witness of {:.0} bytes",
-        known(report.witnessed_cpu_s),
-        known(report.witness_bytes)
+        or_nan(report.witnessed_cpu_s),
+        or_nan(report.witness_bytes)
     );
     println!(
         "{:9.3} s  one audit; a wrong outcome passes with a probability of at most 2^-{}",
-        known(report.audit_cpu_s),
-        known(report.error_bits)
+        or_nan(report.audit_cpu_s),
+        or_nan(report.error_bits)
     );
-    println!("{:9.4}    one audit / digits alone", known(report.audit_to_alone));
-    println!("{:9.4}    with a witness / alone", known(report.witnessed_to_alone));
+    println!("{:9.4}    one audit / digits alone", or_nan(report.audit_to_alone));
+    println!("{:9.4}    with a witness / alone", or_nan(report.witnessed_to_alone));
     println!(
         "{:9.4}    with a witness and two audits / alone",
-        known(report.witnessed_and_two_audits_to_alone)
+        or_nan(report.witnessed_and_two_audits_to_alone)
     );
 }

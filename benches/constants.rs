@@ -53,13 +53,13 @@ struct ConstantBenchArgs {
 }
 
 impl ConstantBenchArgs {
-    fn parse(words: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
+    fn parse(args: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
         let mut parsed =
             Self { constant: Constant::Pi, digits: 10_000_000, rounds: 3, json: false, contender: None };
-        let mut words = words;
-        while let Some(word) = words.next() {
-            let mut value = || words.next().ok_or_else(|| format!("{word} needs a value; {USAGE}"));
-            match word.as_str() {
+        let mut args = args;
+        while let Some(arg) = args.next() {
+            let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"));
+            match arg.as_str() {
                 "--constant" => parsed.constant = value()?.parse()?,
                 "--digits" => parsed.digits = value()?.replace('_', "").parse()?,
                 "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
@@ -67,7 +67,7 @@ impl ConstantBenchArgs {
                 CONTENDER_FLAG => parsed.contender = Some(value()?),
                 // Cargo passes this flag to every benchmark.
                 "--bench" => {}
-                _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
+                _ => return Err(format!("unknown argument {arg}; {USAGE}").into()),
             }
         }
         Ok(parsed)
@@ -101,9 +101,9 @@ fn measure(name: &str, arguments: &ConstantBenchArgs) -> Result<Measurement, Box
     let control = Control::default();
     let start = Instant::now();
     let text = match name {
-        "quorate-1" => by_quorate(arguments, 1, &control)?,
-        "quorate-2" => by_quorate(arguments, 2, &control)?,
-        "mpfr" => by_mpfr(decimals, &control),
+        "quorate-1" => run_quorate(arguments, 1, &control)?,
+        "quorate-2" => run_quorate(arguments, 2, &control)?,
+        "mpfr" => run_mpfr(decimals, &control),
         _ => return Err(format!("unknown contender {name}").into()),
     };
     let seconds = start.elapsed().as_secs_f64();
@@ -114,7 +114,7 @@ fn measure(name: &str, arguments: &ConstantBenchArgs) -> Result<Measurement, Box
 }
 
 /// Computes the constant with Quorate's fastest formula.
-fn by_quorate(
+fn run_quorate(
     arguments: &ConstantBenchArgs,
     threads: usize,
     control: &Control,
@@ -146,7 +146,7 @@ fn build_flint(dir: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
     Ok(Some(program))
 }
 
-fn by_flint(
+fn run_flint(
     program: &Path,
     arguments: &ConstantBenchArgs,
     threads: &str,
@@ -162,7 +162,7 @@ fn by_flint(
 }
 
 /// Computes pi with MPFR through rug. The decimal conversion produces extra digits, which are truncated.
-fn by_mpfr(decimals: u32, control: &Control) -> String {
+fn run_mpfr(decimals: u32, control: &Control) -> String {
     let precision = u32::try_from(u64::from(decimals) * 3_322 / 1_000 + 64).unwrap_or(u32::MAX);
     let value = control.phase("constant", || Float::with_val(precision, float::Constant::Pi));
     control.phase("decimal string", || {
@@ -185,7 +185,8 @@ struct ContenderResult {
 /// A ratio of two contenders' times, for which the project has a target.
 #[derive(Debug, Serialize)]
 struct TimeRatio {
-    what: &'static str,
+    #[serde(rename = "what")]
+    label: &'static str,
     median: f64,
 }
 
@@ -216,8 +217,8 @@ fn compare(arguments: &ConstantBenchArgs) -> Result<(), Box<dyn Error>> {
         for (column, (name, measurements)) in NAMES.iter().zip(&mut measured).enumerate() {
             let measurement = match (column, &flint) {
                 (FLINT_ONE | FLINT_TWO, None) => None,
-                (FLINT_ONE, Some(program)) => Some(by_flint(program, arguments, "1")?),
-                (FLINT_TWO, Some(program)) => Some(by_flint(program, arguments, "2")?),
+                (FLINT_ONE, Some(program)) => Some(run_flint(program, arguments, "1")?),
+                (FLINT_TWO, Some(program)) => Some(run_flint(program, arguments, "2")?),
                 (MPFR, _) if !is_pi => None,
                 _ => Some(run_in_child(name, &child_arguments)?),
             };
@@ -285,7 +286,7 @@ fn report(
         contenders: contenders.collect(),
         ratios: ratios
             .into_iter()
-            .filter_map(|(what, median)| Some(TimeRatio { what, median: median? }))
+            .filter_map(|(label, median)| Some(TimeRatio { label, median: median? }))
             .collect(),
     }
 }
@@ -311,8 +312,8 @@ fn print(report: &ConstantBenchReport, has_peer: bool) {
             println!("    {name:20} {seconds:9.3} s");
         }
     }
-    for TimeRatio { what, median } in &report.ratios {
-        println!("{median:6.2}  {what}");
+    for TimeRatio { label, median } in &report.ratios {
+        println!("{median:6.2}  {label}");
     }
     if !has_peer {
         println!("set {FLINT_VARIABLE} and {PEER_VARIABLE} to run FLINT and gmp-chudnovsky side by side");

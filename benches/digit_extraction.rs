@@ -64,16 +64,16 @@ fn main() -> ExitCode {
 
 fn run() -> Result<(), Box<dyn Error>> {
     let (mut rounds, mut is_json) = (3, false);
-    let mut words = env::args().skip(1);
-    while let Some(word) = words.next() {
-        let mut value = || words.next().ok_or_else(|| format!("{word} needs a value; {USAGE}"));
-        match word.as_str() {
+    let mut args = env::args().skip(1);
+    while let Some(arg) = args.next() {
+        let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"));
+        match arg.as_str() {
             "--rounds" => rounds = value()?.parse::<usize>()?.max(1),
             "--json" => is_json = true,
             "--digits" => return print_digits(value()?.replace('_', "").parse()?),
             // Cargo passes this flag to every benchmark.
             "--bench" => {}
-            _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
+            _ => return Err(format!("unknown argument {arg}; {USAGE}").into()),
         }
     }
     let rows = rayon::ThreadPoolBuilder::new()

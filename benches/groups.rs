@@ -91,11 +91,11 @@ fn until_next_verdict(cluster: &mut BenchCluster, dir: &Path, items: u32) -> Res
     // This second job shares the workers with the long job, so the long job is running when the call returns.
     cluster.rate(LoadKind::Single, items)?;
     cluster.kill_coordinator();
-    let began = Instant::now();
+    let started = Instant::now();
     loop {
         match run(&mut cluster.client(&["ask", "2 + 2 == 4"])?) {
-            Ok(_) => return Ok(began.elapsed().as_secs_f64()),
-            Err(error) if began.elapsed() > FAILOVER_TIMEOUT => return Err(error),
+            Ok(_) => return Ok(started.elapsed().as_secs_f64()),
+            Err(error) if started.elapsed() > FAILOVER_TIMEOUT => return Err(error),
             Err(_) => {}
         }
     }

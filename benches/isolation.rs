@@ -36,7 +36,7 @@ enum FourthWorker {
     Stopped,
 }
 
-const FOURTHS: [FourthWorker; 4] =
+const CASES: [FourthWorker; 4] =
     [FourthWorker::Absent, FourthWorker::Honest, FourthWorker::Slow, FourthWorker::Stopped];
 
 #[derive(Debug, Serialize)]
@@ -52,17 +52,17 @@ struct IsolationBenchArgs {
     json: bool,
 }
 
-fn parse(mut words: impl Iterator<Item = String>) -> Result<IsolationBenchArgs, Box<dyn Error>> {
+fn parse(mut args: impl Iterator<Item = String>) -> Result<IsolationBenchArgs, Box<dyn Error>> {
     let mut parsed = IsolationBenchArgs { rounds: 5, items: 20_000, json: false };
-    while let Some(word) = words.next() {
-        let mut value = || words.next().ok_or_else(|| format!("{word} needs a value; {USAGE}"));
-        match word.as_str() {
+    while let Some(arg) = args.next() {
+        let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"));
+        match arg.as_str() {
             "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
             "--items" => parsed.items = value()?.parse::<u32>()?.max(1000),
             "--json" => parsed.json = true,
             // Cargo passes this flag to every benchmark.
             "--bench" => {}
-            _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
+            _ => return Err(format!("unknown argument {arg}; {USAGE}").into()),
         }
     }
     Ok(parsed)
@@ -80,14 +80,14 @@ fn main() -> ExitCode {
 
 fn measure(arguments: &IsolationBenchArgs) -> Result<(), Box<dyn Error>> {
     build()?;
-    let mut rates = vec![(Vec::new(), Vec::new()); FOURTHS.len()];
+    let mut rates = vec![(Vec::new(), Vec::new()); CASES.len()];
     for _ in 0..arguments.rounds {
-        for (fourth, (single, batched)) in FOURTHS.into_iter().zip(&mut rates) {
+        for (fourth, (single, batched)) in CASES.into_iter().zip(&mut rates) {
             single.push(rate(fourth, LoadKind::Single, arguments.items)?);
             batched.push(rate(fourth, LoadKind::Batched, arguments.items)?);
         }
     }
-    let rows = FOURTHS.into_iter().zip(rates).map(|(fourth, (single, batched))| IsolationResult {
+    let rows = CASES.into_iter().zip(rates).map(|(fourth, (single, batched))| IsolationResult {
         fourth,
         single_per_s: median(single),
         batched_per_s: median(batched),
@@ -102,7 +102,7 @@ fn measure(arguments: &IsolationBenchArgs) -> Result<(), Box<dyn Error>> {
 }
 
 /// Measures the checks per second of a fresh cluster.
-fn rate(fourth: FourthWorker, part: LoadKind, items: u32) -> Result<f64, Box<dyn Error>> {
+fn rate(fourth: FourthWorker, kind: LoadKind, items: u32) -> Result<f64, Box<dyn Error>> {
     let dir = tempfile::tempdir()?;
     let mut cluster = BenchCluster::start(dir.path())?;
     for _ in 0..3 {
@@ -117,7 +117,7 @@ fn rate(fourth: FourthWorker, part: LoadKind, items: u32) -> Result<f64, Box<dyn
             run(Command::new("kill").args(["-STOP", &id.to_string()]))?;
         }
     }
-    cluster.rate(part, items)
+    cluster.rate(kind, items)
 }
 
 fn print(rows: &[IsolationResult], rounds: usize) {

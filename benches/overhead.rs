@@ -32,17 +32,17 @@ struct OverheadBenchArgs {
 }
 
 impl OverheadBenchArgs {
-    fn parse(mut words: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
+    fn parse(mut args: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
         let mut parsed = Self { decimals: 2_000_000, rounds: 5, json: false };
-        while let Some(word) = words.next() {
-            let mut value = || words.next().ok_or_else(|| format!("{word} needs a value; {USAGE}"));
-            match word.as_str() {
+        while let Some(arg) = args.next() {
+            let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"));
+            match arg.as_str() {
                 "--decimals" => parsed.decimals = value()?.replace('_', "").parse()?,
                 "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
                 "--json" => parsed.json = true,
                 // Cargo passes this flag to every benchmark.
                 "--bench" => {}
-                _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
+                _ => return Err(format!("unknown argument {arg}; {USAGE}").into()),
             }
         }
         Ok(parsed)
@@ -78,10 +78,10 @@ fn compare(arguments: &OverheadBenchArgs) -> Result<(), Box<dyn Error>> {
     let mut rounds = Rounds::default();
     let mut formulas = Vec::new();
     for round in 0..arguments.rounds {
-        let (replicas, cluster_s) = on_the_cluster(&job, &dir.path().join(format!("round-{round}")))?;
+        let (replicas, cluster_s) = run_on_cluster(&job, &dir.path().join(format!("round-{round}")))?;
         let mut alone_s = 0.0;
         for replica in &replicas {
-            alone_s += alone(&job, replica)?;
+            alone_s += run_alone(&job, replica)?;
         }
         rounds.push(vec![Some(cluster_s), Some(alone_s)]);
         formulas = replicas.into_iter().map(|replica| replica.formula).collect();
@@ -117,7 +117,7 @@ struct Replica {
 }
 
 /// Runs the job on the embedded cluster, and returns its replicas and the CPU seconds.
-fn on_the_cluster(job: &Path, out: &Path) -> Result<(Vec<Replica>, f64), Box<dyn Error>> {
+fn run_on_cluster(job: &Path, out: &Path) -> Result<(Vec<Replica>, f64), Box<dyn Error>> {
     let (_, seconds) =
         run_timed(command("coordinator")?.arg("submit").arg(job).arg("--out").arg(out).arg("--json"))?;
     let report: Value = serde_json::from_slice(&fs::read(out.join("report.json"))?)?;
@@ -137,7 +137,7 @@ fn on_the_cluster(job: &Path, out: &Path) -> Result<(Vec<Replica>, f64), Box<dyn
 }
 
 /// Computes one replica without a cluster, and returns the CPU seconds.
-fn alone(job: &Path, replica: &Replica) -> Result<f64, Box<dyn Error>> {
+fn run_alone(job: &Path, replica: &Replica) -> Result<f64, Box<dyn Error>> {
     let Replica { formula, digest } = replica;
     // Use the same number of threads as an embedded worker.
     let threads = (thread::available_parallelism()?.get() / REPLICAS).max(1).to_string();

@@ -70,21 +70,21 @@ impl GatewayProcess {
         if head.starts_with("HTTP/1.1 2") { Ok(body.to_owned()) } else { Err(response.into()) }
     }
 
-    fn get(&self, what: &str) -> Result<String, Box<dyn Error + Send + Sync>> {
-        self.request(&format!("GET /api/v1/{what}"), "")
+    fn get(&self, route: &str) -> Result<String, Box<dyn Error + Send + Sync>> {
+        self.request(&format!("GET /api/v1/{route}"), "")
     }
 
     /// Sends the page's requests concurrently, and returns the elapsed seconds.
     fn refresh(&self) -> Result<f64, Box<dyn Error + Send + Sync>> {
-        let began = Instant::now();
+        let started = Instant::now();
         thread::scope(|scope| {
-            let requests = PAGE_ROUTES.map(|what| scope.spawn(move || self.get(what)));
+            let requests = PAGE_ROUTES.map(|route| scope.spawn(move || self.get(route)));
             requests.into_iter().try_for_each(|response| match response.join() {
                 Ok(response) => response.map(drop),
                 Err(_) => Err("a request thread panicked".into()),
             })
         })?;
-        Ok(began.elapsed().as_secs_f64())
+        Ok(started.elapsed().as_secs_f64())
     }
 
     /// Refreshes every second until the returned sender is dropped. The returned receiver yields the duration
@@ -132,9 +132,9 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
         let gateway = &gateway;
         let submitted: Vec<_> =
             (0..CONCURRENT_SUBMITS).map(|first| scope.spawn(move || gateway.submit(first))).collect();
-        submitted
-            .into_iter()
-            .try_for_each(|ended| ended.join().unwrap_or_else(|_| Err("a submitting thread panicked".into())))
+        submitted.into_iter().try_for_each(|handle| {
+            handle.join().unwrap_or_else(|_| Err("a submitting thread panicked".into()))
+        })
     })
     .map_err(boxed)?;
 

@@ -44,12 +44,12 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
         in_sandbox(&sandboxes, &code, &[name, "1"], 1)?;
         let mut times = Rounds::default();
         for _ in 0..rounds {
-            let began = Instant::now();
+            let started = Instant::now();
             let expected = run(Command::new(&native_path).arg(argument))?;
-            let native = began.elapsed().as_secs_f64();
-            let began = Instant::now();
+            let native = started.elapsed().as_secs_f64();
+            let started = Instant::now();
             let runs = in_sandbox(&sandboxes, &code, &[argument], 1)?;
-            times.push(vec![Some(native), Some(began.elapsed().as_secs_f64())]);
+            times.push(vec![Some(native), Some(started.elapsed().as_secs_f64())]);
             if runs.first() != Some(&Run::Ended { code: 0, output: expected }) {
                 return Err(format!("{name} gives a different output in the sandbox: {runs:?}").into());
             }
@@ -60,19 +60,19 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     let idle = Code::new(IDLE.to_vec());
     in_sandbox(&sandboxes, &idle, &[], 1)?;
     let tasks = items / 10;
-    let began = Instant::now();
+    let started = Instant::now();
     for _ in 0..tasks {
         in_sandbox(&sandboxes, &idle, &[], 1)?;
     }
     println!(
         "  a task of one run that does nothing: {:.0} us",
-        1e6 * began.elapsed().as_secs_f64() / f64::from(tasks)
+        1e6 * started.elapsed().as_secs_f64() / f64::from(tasks)
     );
-    let began = Instant::now();
+    let started = Instant::now();
     in_sandbox(&sandboxes, &idle, &[], items)?;
     println!(
         "  one of {items} such runs in a task: {:.0} us",
-        1e6 * began.elapsed().as_secs_f64() / f64::from(items)
+        1e6 * started.elapsed().as_secs_f64() / f64::from(items)
     );
     Ok(())
 }
@@ -80,14 +80,14 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
 /// Compiles a program natively into `dir`, and returns its WebAssembly build.
 fn compile(name: &str, dir: &Path) -> Result<Code, Box<dyn Error>> {
     let source = format!("{}/peers/{name}.c", env!("CARGO_MANIFEST_DIR"));
-    let (native_path, portable) = (dir.join(name), dir.join("program.wasm"));
+    let (native_path, wasm_path) = (dir.join(name), dir.join("program.wasm"));
     run(Command::new("cc").args(["-O2", "-o"]).arg(native_path).args([&source, "-lm"]))?;
     let target = ["--target=wasm32-wasi", "--sysroot=/usr", "-O2", "-o"];
-    let compiled = run(Command::new("clang").args(target).arg(&portable).arg(&source));
+    let compiled = run(Command::new("clang").args(target).arg(&wasm_path).arg(&source));
     compiled.map_err(|error| {
         format!("{error}\n(on Debian: apt install clang lld wasi-libc libclang-rt-14-dev-wasm32)")
     })?;
-    Ok(Code::new(fs::read(portable)?))
+    Ok(Code::new(fs::read(wasm_path)?))
 }
 
 fn in_sandbox(

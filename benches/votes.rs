@@ -84,8 +84,8 @@ fn cast_ballot(key: &SecretKey, replica: ReplicaId) -> Result<Input, Box<dyn Err
 
 /// Returns the resident memory of this process.
 fn resident_bytes() -> Result<u64, Box<dyn Error>> {
-    let counted = fs::read_to_string("/proc/self/statm")?;
-    let pages = counted.split_whitespace().nth(1).ok_or("/proc/self/statm has an unexpected format")?;
+    let statm = fs::read_to_string("/proc/self/statm")?;
+    let pages = statm.split_whitespace().nth(1).ok_or("/proc/self/statm has an unexpected format")?;
     Ok(pages.parse::<u64>()? * PAGE_BYTES)
 }
 
@@ -151,9 +151,9 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
         }
         let key = keys.get(&worker).ok_or("a lease names an unknown worker")?;
         let input = cast_ballot(key, replica)?;
-        let began = Instant::now();
+        let started = Instant::now();
         cluster.handle(input);
-        took += began.elapsed();
+        took += started.elapsed();
     }
     let left = cluster.machine.sizes().tallies;
     #[expect(clippy::cast_precision_loss, reason = "the figures are only printed")]
@@ -172,25 +172,25 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
 fn campaign(referendums: u64) {
     let options = Options { faults: FaultLevel::None, ..Options::default() };
     let mut campaign = Campaign::new(options, 1, referendums);
-    let began = Instant::now();
+    let started = Instant::now();
     while campaign.run_next() {}
     #[expect(clippy::cast_precision_loss, reason = "the figures are only printed")]
-    let rate = campaign.totals().referendums as f64 / began.elapsed().as_secs_f64();
+    let rate = campaign.totals().referendums as f64 / started.elapsed().as_secs_f64();
     println!("{rate:.0} simulated referendums per second on one core, 3 to 12 nodes, without faults");
 }
 
-fn run(mut words: impl Iterator<Item = String>) -> Result<(), Box<dyn Error>> {
+fn run(mut args: impl Iterator<Item = String>) -> Result<(), Box<dyn Error>> {
     let (mut ballots, mut referendums, mut workers, mut tasks) = (100_000, 100_000, None, None);
-    while let Some(word) = words.next() {
-        let mut number = || words.next().ok_or(USAGE);
-        match word.as_str() {
+    while let Some(arg) = args.next() {
+        let mut number = || args.next().ok_or(USAGE);
+        match arg.as_str() {
             "--ballots" => ballots = number()?.parse()?,
             "--referendums" => referendums = number()?.parse()?,
             "--workers" => workers = Some(number()?.parse()?),
             "--tasks" => tasks = Some(number()?.parse()?),
             // Cargo passes this flag to every benchmark.
             "--bench" => {}
-            _ => return Err(format!("unknown argument {word}; {USAGE}").into()),
+            _ => return Err(format!("unknown argument {arg}; {USAGE}").into()),
         }
     }
     if let (Some(workers), Some(tasks)) = (workers, tasks) {

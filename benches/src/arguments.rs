@@ -20,19 +20,19 @@ pub fn measure_with(
 }
 
 fn parse(
-    mut words: impl Iterator<Item = String>,
+    mut args: impl Iterator<Item = String>,
     mut items: u32,
     usage: &str,
 ) -> Result<(usize, u32), Box<dyn Error>> {
     let mut rounds = 5;
-    while let Some(word) = words.next() {
-        let mut value = || words.next().ok_or_else(|| format!("{word} needs a value; {usage}"));
-        match word.as_str() {
+    while let Some(arg) = args.next() {
+        let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {usage}"));
+        match arg.as_str() {
             "--rounds" => rounds = value()?.parse::<usize>()?.max(1),
             "--items" => items = value()?.parse::<u32>()?.max(1000),
             // Cargo passes this flag to every benchmark.
             "--bench" => {}
-            _ => return Err(format!("unknown argument {word}; {usage}").into()),
+            _ => return Err(format!("unknown argument {arg}; {usage}").into()),
         }
     }
     Ok((rounds, items))

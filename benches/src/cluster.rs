@@ -113,9 +113,9 @@ impl BenchCluster {
     ///
     /// # Errors
     /// Fails if the program is not built.
-    pub fn client(&self, words: &[&str]) -> Result<Command, Box<dyn Error>> {
+    pub fn client(&self, args: &[&str]) -> Result<Command, Box<dyn Error>> {
         let mut client = command("coordinator")?;
-        self.add_connection_args(client.args(words));
+        self.add_connection_args(client.args(args));
         Ok(client)
     }
 
@@ -123,8 +123,8 @@ impl BenchCluster {
     ///
     /// # Errors
     /// Fails if `coordinator bench agreement` fails.
-    pub fn rate(&self, part: LoadKind, items: u32) -> Result<f64, Box<dyn Error>> {
-        let only = match part {
+    pub fn rate(&self, kind: LoadKind, items: u32) -> Result<f64, Box<dyn Error>> {
+        let only = match kind {
             LoadKind::Single => "single",
             LoadKind::Batched => "batched",
         };

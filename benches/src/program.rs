@@ -98,12 +98,12 @@ pub fn own_cpu_s() -> Result<f64, Box<dyn Error>> {
 /// # Errors
 /// Fails if no process has this id.
 pub fn cpu_s_of(process: u32) -> Result<f64, Box<dyn Error>> {
-    let other = || format!("/proc/{process}/stat has an unexpected format");
+    let malformed = || format!("/proc/{process}/stat has an unexpected format");
     let stat = fs::read_to_string(format!("/proc/{process}/stat"))?;
-    let (_, fields) = stat.rsplit_once(')').ok_or_else(other)?;
+    let (_, fields) = stat.rsplit_once(')').ok_or_else(malformed)?;
     let times: Vec<f64> =
         fields.split_whitespace().skip(11).take(2).map_while(|ticks| ticks.parse().ok()).collect();
-    let [user, system] = times[..] else { return Err(other().into()) };
+    let [user, system] = times[..] else { return Err(malformed().into()) };
     // Linux reports these times in hundredths of a second, regardless of the scheduler's tick rate.
     Ok((user + system) / 100.0)
 }

@@ -227,7 +227,7 @@ pub struct Query {
 pub struct MembersArgs {
     /// The action; by default the members are listed
     #[command(subcommand)]
-    pub what: Option<MembersCommand>,
+    pub command: Option<MembersCommand>,
     /// Print JSON
     #[arg(long)]
     pub json: bool,
@@ -441,7 +441,7 @@ pub struct Backup {
 #[derive(Debug, Args)]
 pub struct LedgerArgs {
     #[command(subcommand)]
-    pub what: LedgerCommand,
+    pub command: LedgerCommand,
 }
 
 #[derive(Debug, Subcommand)]
@@ -533,7 +533,7 @@ pub struct LedgerConsistency {
 #[derive(Debug, Args)]
 pub struct BenchArgs {
     #[command(subcommand)]
-    pub what: BenchCommand,
+    pub command: BenchCommand,
 }
 
 #[derive(Debug, Subcommand)]

@@ -22,7 +22,7 @@ pub const INPUT_BYTES_MAX: usize = wire::limits::FRAME_BYTES_MAX + transport::fr
 /// The result of feeding an input to a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FuzzResult {
-    Value,
+    Valid,
     /// The input was rejected with a displayable error.
     Refused,
 }

@@ -77,7 +77,7 @@ pub(crate) async fn listen(address: SocketAddr, retry_for: Duration) -> io::Resu
 struct ConnectionSlot {
     /// If `false`, the connection only gets a 503 response.
     is_served: bool,
-    _held: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 struct HttpAcceptor {
@@ -108,11 +108,11 @@ pub(crate) async fn serve(
             continue;
         };
         backoff.reset();
-        let free = |slots: &Arc<Semaphore>, is_served| {
-            let held = Arc::clone(slots).try_acquire_owned().ok()?;
-            Some(ConnectionSlot { is_served, _held: held })
+        let try_acquire = |slots: &Arc<Semaphore>, is_served| {
+            let permit = Arc::clone(slots).try_acquire_owned().ok()?;
+            Some(ConnectionSlot { is_served, _permit: permit })
         };
-        let slot = free(&acceptor.slots, true).or_else(|| free(&acceptor.refusals, false));
+        let slot = try_acquire(&acceptor.slots, true).or_else(|| try_acquire(&acceptor.refusals, false));
         let Some(slot) = slot else { continue };
         let (acceptor, watcher) = (Arc::clone(&acceptor), graceful.watcher());
         tokio::spawn(async move { acceptor.admit(stream, watcher, slot).await });

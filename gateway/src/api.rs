@@ -66,13 +66,13 @@ pub(crate) struct ApiState {
     pub(crate) counts: Arc<ActivityHistory>,
     pub(crate) votes: Arc<RecentVotes>,
     pub(crate) questions: Arc<QuestionLimiter>,
-    pub(crate) gate: GatewayAuth,
+    pub(crate) auth: GatewayAuth,
 }
 
 type ApiResult<T> = Result<T, ApiError>;
 
 pub(crate) fn routes(shared: ApiState) -> Router {
-    let gate = shared.gate.clone();
+    let auth = shared.auth.clone();
     let with_key = Router::new()
         .route("/session", post(session))
         .route("/metrics", get(metrics))
@@ -90,7 +90,7 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/api/v1/members", get(members))
         .route("/api/v1/openapi.json", get(openapi))
         .layer(DefaultBodyLimit::max(usize::try_from(BODY_BYTES_MAX).unwrap_or(usize::MAX)))
-        .layer(from_fn_with_state(gate.clone(), require_key));
+        .layer(from_fn_with_state(auth.clone(), require_key));
     Router::new()
         .route("/", get(page::html))
         .route("/page.css", get(page::style))
@@ -99,21 +99,21 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/readyz", get(ready))
         .merge(with_key)
         .fallback(async || ApiError::new(StatusCode::NOT_FOUND, "there is no such route"))
-        .layer(from_fn_with_state(gate, check_origin))
+        .layer(from_fn_with_state(auth, check_origin))
         .with_state(shared)
 }
 
 /// Gives a browser a session cookie in exchange for the key.
 async fn session(State(shared): State<ApiState>) -> ApiResult<impl IntoResponse> {
     // The file exists only if `coordinator open` launched the browser.
-    let _ = std::fs::remove_file(program::folders::sign_in_file());
-    Ok(([(header::SET_COOKIE, shared.gate.cookie()?)], StatusCode::NO_CONTENT))
+    let _ = std::fs::remove_file(program::paths::sign_in_file());
+    Ok(([(header::SET_COOKIE, shared.auth.cookie()?)], StatusCode::NO_CONTENT))
 }
 
 async fn ready(State(shared): State<ApiState>) -> ApiResult<&'static str> {
     let view = tokio::time::timeout(READY_TIMEOUT, shared.cluster.view()).await;
-    let late = |_| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the coordinator does not answer");
-    view.map_err(late)??;
+    let timed_out = |_| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the coordinator does not answer");
+    view.map_err(timed_out)??;
     Ok("ready\n")
 }
 
@@ -133,7 +133,11 @@ async fn all_metrics(shared: &ApiState) -> ApiResult<String> {
     let (view, client) = (shared.cluster.view().await?, shared.cluster.client().await?);
     let began = Instant::now();
     let entries = client.ledger_entry(None).await.ok().map(|(_, proven)| proven.path.position + 1);
-    let rest = ExtraMetrics { entries, response_time: began.elapsed(), room: client.disk_usage().await.ok() };
+    let rest = ExtraMetrics {
+        entries,
+        response_time: began.elapsed(),
+        results_usage: client.disk_usage().await.ok(),
+    };
     let health = client.health().await.map(|health| metrics::health_text(&health));
     Ok(metrics::text(&view, &rest) + &health.unwrap_or_default())
 }
@@ -153,12 +157,12 @@ async fn jobs(
     Query(filter): Query<Filter>,
 ) -> ApiResult<Json<Vec<JobStatus>>> {
     let view = shared.cluster.view().await?;
-    let is_asked_for = |job: &&JobStatus| {
+    let matches_filter = |job: &&JobStatus| {
         let state = serde_json::to_value(job.progress.state).ok();
         filter.name.as_ref().is_none_or(|name| *name == job.name)
             && filter.state.as_ref().is_none_or(|asked| state.as_ref().and_then(Value::as_str) == Some(asked))
     };
-    let mut jobs: Vec<&JobStatus> = view.jobs.iter().filter(is_asked_for).collect();
+    let mut jobs: Vec<&JobStatus> = view.jobs.iter().filter(matches_filter).collect();
     if let Some(limit) = filter.limit {
         jobs.sort_by_key(|job| job.age_ms);
         jobs.truncate(limit);
@@ -188,17 +192,17 @@ async fn submit(
     headers: HeaderMap,
     body: Bytes,
 ) -> ApiResult<Response> {
-    let wrong = |error: String| ApiError::new(StatusCode::BAD_REQUEST, error);
+    let invalid = |error: String| ApiError::new(StatusCode::BAD_REQUEST, error);
     let is_json = headers
         .get(header::CONTENT_TYPE)
         .is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"));
     let submitted = if is_json {
         let expected = "the body is neither {\"name\": \"pi-digits\"} nor {\"job\": \"the text of a job file\", \
                         \"expressions\": \"that of its expression file\"}";
-        serde_json::from_slice(&body).map_err(|error| wrong(format!("{expected}: {error}")))?
+        serde_json::from_slice(&body).map_err(|error| invalid(format!("{expected}: {error}")))?
     } else {
         let job = String::from_utf8(body.into())
-            .map_err(|_| wrong("the job file is not valid UTF-8".to_owned()))?;
+            .map_err(|_| invalid("the job file is not valid UTF-8".to_owned()))?;
         SubmitBody::Custom { job, expressions: None, files: BTreeMap::new() }
     };
     let checked = match submitted {
@@ -224,20 +228,20 @@ fn uploaded_contents(
     files: &BTreeMap<String, String>,
     wanted: Attachment<'_>,
 ) -> Result<AttachmentData, UnusableJob> {
-    let wrong = UnusableJob::Invalid;
+    let invalid = UnusableJob::Invalid;
     let decode = |(name, text): (&String, &String)| {
         BASE64
             .decode(text.as_bytes())
-            .map_err(|error| wrong(format!("the file {name} is not valid base64: {error}")))
+            .map_err(|error| invalid(format!("the file {name} is not valid base64: {error}")))
     };
     let file = |name: &str| {
-        let missing = || wrong(format!("the job names the file {name}, which is missing from `files`"));
+        let missing = || invalid(format!("the job names the file {name}, which is missing from `files`"));
         files.get_key_value(name).ok_or_else(missing).and_then(decode)
     };
     Ok(match wanted {
         Attachment::Text(name) => {
             let text = String::from_utf8(file(name)?);
-            AttachmentData::Text(text.map_err(|_| wrong(format!("the file {name} is not valid UTF-8")))?)
+            AttachmentData::Text(text.map_err(|_| invalid(format!("the file {name} is not valid UTF-8")))?)
         }
         Attachment::Bytes(name) => AttachmentData::Bytes(file(name)?),
         Attachment::Directory(name) => {
@@ -288,7 +292,7 @@ async fn next_event(mut followed: JobEventStream) -> Option<(Result<Event, axum:
 
 async fn stop(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<StatusCode> {
     let JobStatus { job, .. } = shared.cluster.job_to_stop(&job).await?;
-    shared.cluster.client().await?.ask(Asked::Abandon(job)).await?;
+    shared.cluster.client().await?.request(Asked::Abandon(job)).await?;
     shared.cluster.invalidate();
     Ok(StatusCode::NO_CONTENT)
 }
@@ -332,13 +336,13 @@ async fn ask(
     Extension(user): Extension<User>,
     body: Bytes,
 ) -> ApiResult<Json<Value>> {
-    let wrong = |error| {
+    let invalid = |error| {
         ApiError::new(
             StatusCode::BAD_REQUEST,
             format!("the body is not {{\"expression\": \"2 + 2 == 4\"}}: {error}"),
         )
     };
-    let AskBody { expression } = serde_json::from_slice(&body).map_err(wrong)?;
+    let AskBody { expression } = serde_json::from_slice(&body).map_err(invalid)?;
     let (expression, notes) = question::read(&expression)?;
     let _permit = shared.questions.admit(user)?;
     let (client, began) = (shared.cluster.client_for_questions().await?, Instant::now());
@@ -381,7 +385,7 @@ async fn ledger_entry(
 }
 
 async fn counts(State(shared): State<ApiState>) -> ApiResult<Json<Vec<ActivitySample>>> {
-    Ok(Json(shared.counts.until(&*shared.cluster.view().await?)))
+    Ok(Json(shared.counts.samples(&*shared.cluster.view().await?)))
 }
 
 async fn votes(State(shared): State<ApiState>) -> ApiResult<Json<Vec<RecentVote>>> {

@@ -70,13 +70,13 @@ impl ClusterHandle {
         self.connected(&self.client).await
     }
 
-    async fn connected(&self, held: &Mutex<Option<Arc<Client>>>) -> Result<Arc<Client>, CommandError> {
-        let mut held = held.lock().await;
-        if let Some(client) = held.as_ref().filter(|client| !client.has_broken()) {
+    async fn connected(&self, slot: &Mutex<Option<Arc<Client>>>) -> Result<Arc<Client>, CommandError> {
+        let mut slot = slot.lock().await;
+        if let Some(client) = slot.as_ref().filter(|client| !client.has_broken()) {
             return Ok(Arc::clone(client));
         }
         let client = Arc::new(Client::connect(&self.target).await?);
-        *held = Some(Arc::clone(&client));
+        *slot = Some(Arc::clone(&client));
         Ok(client)
     }
 

@@ -56,7 +56,7 @@ impl ActivityHistory {
     }
 
     /// Returns all samples, followed by one for `now`.
-    pub(crate) fn until(&self, now: &ClusterView) -> Vec<ActivitySample> {
+    pub(crate) fn samples(&self, now: &ClusterView) -> Vec<ActivitySample> {
         let counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let aged = counts.iter().map(|(at, count)| {
             let age_ms = u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX);

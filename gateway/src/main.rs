@@ -15,7 +15,7 @@ mod cluster;
 mod counts;
 mod error;
 mod metrics;
-mod notices;
+mod notifications;
 mod page;
 mod questions;
 mod results;
@@ -31,7 +31,7 @@ use client::{
     reach::{self, GATEWAY_ADDRESS_FILE, Reach},
 };
 use futures_util::FutureExt;
-use program::{folders, interrupted};
+use program::{interrupted, paths};
 use tokio::sync::oneshot;
 use transport::CertificateFiles;
 
@@ -39,7 +39,7 @@ use api::ApiState;
 use auth::GatewayAuth;
 use cluster::ClusterHandle;
 use counts::ActivityHistory;
-use notices::Listeners;
+use notifications::EventSinks;
 use results::ResultCache;
 use traces::Traces;
 
@@ -52,7 +52,7 @@ const SHUTDOWN_GRACE: Duration = Duration::from_secs(2);
 struct GatewayArguments {
     /// Without a subcommand, the gateway serves HTTP.
     #[command(subcommand)]
-    what: Option<GatewayCommand>,
+    command: Option<GatewayCommand>,
     /// The address to listen on
     #[arg(long, default_value = "127.0.0.1:7680", value_name = "IP:PORT")]
     listen: SocketAddr,
@@ -85,7 +85,7 @@ enum GatewayCommand {
 
 fn main() -> ExitCode {
     let arguments = GatewayArguments::parse();
-    folders::keep_temporary_files_on_disk();
+    paths::keep_temporary_files_on_disk();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let served =
         runtime.map_err(CommandError::Runtime).and_then(|runtime| runtime.block_on(serve(arguments)));
@@ -99,7 +99,7 @@ fn main() -> ExitCode {
 }
 
 async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
-    let GatewayArguments { what: command, listen, host, notify, attached, reach } = arguments;
+    let GatewayArguments { command, listen, host, notify, attached, reach } = arguments;
     if let Some(GatewayCommand::Top { reach }) = command {
         return top::run(Arc::new(ClusterHandle::new(reach::target(&reach)?)));
     }
@@ -113,7 +113,7 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
     let listener =
         listener.map_err(|error| CommandError::Input(format!("cannot listen on {listen}: {error}")))?;
     let address = listener.local_addr().map_err(CommandError::Runtime)?;
-    let folder = folders::state("gateway");
+    let folder = paths::state("gateway");
     // A certificate is valid for a host name, so the URL uses one if it can.
     let (scheme, shown) = match (&certificates, host.first()) {
         (Some(_), Some(name)) if !address.ip().is_loopback() => {
@@ -122,8 +122,8 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
         (Some(_), _) => ("https", address.to_string()),
         (None, _) => ("http", address.to_string()),
     };
-    let gate = GatewayAuth::open(&folder, host, address.port())?;
-    let page = format!("{scheme}://{shown}/#{}", gate.key());
+    let auth = GatewayAuth::open(&folder, host, address.port())?;
+    let page = format!("{scheme}://{shown}/#{}", auth.key());
     // `coordinator open` reads the URL from this file. Only the owner can access the directory.
     let path = folder.join(GATEWAY_ADDRESS_FILE);
     if let Err(source) = fs::write(&path, &page) {
@@ -134,8 +134,8 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
     let traces = tokio::task::block_in_place(Traces::from_environment)?.map(Arc::new);
     if notify.is_some() || traces.is_some() {
         let (cluster, listeners) =
-            (Arc::clone(&cluster), Listeners { program: notify, traces: traces.clone() });
-        tokio::spawn(async move { notices::report_events(&cluster, listeners).await });
+            (Arc::clone(&cluster), EventSinks { program: notify, traces: traces.clone() });
+        tokio::spawn(async move { notifications::report_events(&cluster, listeners).await });
     }
     let counts = Arc::new(ActivityHistory::default());
     let (sampler, sampled_cluster) = (Arc::clone(&counts), Arc::clone(&cluster));
@@ -146,7 +146,7 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
         counts,
         votes: Arc::default(),
         questions: Arc::default(),
-        gate,
+        auth,
     });
     let shutdown = shutdown_requested(attached).boxed().shared();
     tokio::select! {
@@ -162,18 +162,18 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
 
 /// Waits for a signal or, if `attached`, for standard input to close.
 async fn shutdown_requested(attached: bool) {
-    let (gone, is_gone) = oneshot::channel::<()>();
+    let (stdin_open, stdin_closed) = oneshot::channel::<()>();
     if attached {
         // A plain thread, because the read may block until the process exits and must not delay the runtime's
         // shutdown.
         thread::spawn(move || {
             // No input is expected; only the end of the stream matters.
             let _ = io::copy(&mut io::stdin(), &mut io::sink());
-            drop(gone);
+            drop(stdin_open);
         });
         tokio::select! {
             () = interrupted() => {}
-            _ = is_gone => {}
+            _ = stdin_closed => {}
         }
     } else {
         interrupted().await;

@@ -13,7 +13,7 @@ use crate::cluster::ClusterView;
 pub(crate) struct ExtraMetrics {
     /// The number of ledger entries.
     pub(crate) entries: Option<u64>,
-    pub(crate) room: Option<ResultsUsage>,
+    pub(crate) results_usage: Option<ResultsUsage>,
     /// The coordinator's response time.
     pub(crate) response_time: Duration,
 }
@@ -72,7 +72,7 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
         (format!("{{liveness=\"{}\"}}", liveness.name()), count as u64)
     });
     metric("workers", "gauge", "Workers that the coordinator knows.", alive.to_vec());
-    let of_workers = |count: fn(&wire::status::WorkerStatus) -> u64| {
+    let per_worker = |count: fn(&wire::status::WorkerStatus) -> u64| {
         let of_worker = |worker: &wire::status::WorkerStatus| {
             (
                 format!("{{worker=\"{}\",name=\"{}\"}}", worker.worker.short(), escaped(&worker.name)),
@@ -81,65 +81,70 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
         };
         workers.iter().map(of_worker).collect::<Vec<_>>()
     };
-    metric("worker_ballots", "counter", "Ballots that were counted.", of_workers(|worker| worker.ballots));
+    metric("worker_ballots", "counter", "Ballots that were counted.", per_worker(|worker| worker.ballots));
     metric(
         "worker_dissents",
         "counter",
         "Ballots against the accepted outcome.",
-        of_workers(|worker| worker.dissents),
+        per_worker(|worker| worker.dissents),
     );
-    metric("worker_leases", "gauge", "Replicas under lease.", of_workers(|worker| worker.leases));
+    metric("worker_leases", "gauge", "Replicas under lease.", per_worker(|worker| worker.leases));
     metric(
         "worker_sent_bytes",
         "counter",
         "Bytes sent to the worker.",
-        of_workers(|worker| worker.sent_bytes),
+        per_worker(|worker| worker.sent_bytes),
     );
     metric(
         "worker_received_bytes",
         "counter",
         "Bytes received from the worker.",
-        of_workers(|worker| worker.received_bytes),
+        per_worker(|worker| worker.received_bytes),
     );
-    let of_members = |value: fn(&wire::status::MemberStatus) -> u64| {
+    let per_member = |value: fn(&wire::status::MemberStatus) -> u64| {
         members.iter().map(|member| (address_label(&member.address), value(member))).collect::<Vec<_>>()
     };
     let unlabelled =
         |value: Option<u64>| value.map(|value| (String::new(), value)).into_iter().collect::<Vec<_>>();
     metric("ledger_entries", "counter", "Entries of the ledger.", unlabelled(extra.entries));
-    let room = extra.room.as_ref();
-    metric("results_bytes", "gauge", "Bytes of the results.", unlabelled(room.map(|room| room.held_bytes)));
+    let usage = extra.results_usage.as_ref();
+    metric(
+        "results_bytes",
+        "gauge",
+        "Bytes of the results.",
+        unlabelled(usage.map(|usage| usage.held_bytes)),
+    );
     metric(
         "results_bytes_max",
         "gauge",
         "Size above which the oldest results are evicted.",
-        unlabelled(room.map(|room| room.keep_bytes)),
+        unlabelled(usage.map(|usage| usage.keep_bytes)),
     );
-    let answered_us = u64::try_from(extra.response_time.as_micros()).ok();
+    let response_us = u64::try_from(extra.response_time.as_micros()).ok();
     metric(
         "answer_microseconds",
         "gauge",
         "How long the coordinator took to answer.",
-        unlabelled(answered_us),
+        unlabelled(response_us),
     );
-    metric("member_leads", "gauge", "Whether a coordinator leads.", of_members(|member| member.leads.into()));
+    metric("member_leads", "gauge", "Whether a coordinator leads.", per_member(|member| member.leads.into()));
     metric(
         "member_reached",
         "gauge",
         "Whether the leader reaches a coordinator.",
-        of_members(|member| member.reached.into()),
+        per_member(|member| member.reached.into()),
     );
     metric(
         "member_behind",
         "gauge",
         "Log entries that a coordinator lacks.",
-        of_members(|member| member.behind),
+        per_member(|member| member.behind),
     );
     metric(
         "member_term",
         "gauge",
         "The latest term that a coordinator knows.",
-        of_members(|member| member.term),
+        per_member(|member| member.term),
     );
     text
 }

@@ -23,8 +23,7 @@ impl QuestionLimiter {
     pub(crate) fn admit(&self, user: User) -> Result<QuestionPermit<'_>, ApiError> {
         let mut waiting = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() >= if waiting.contains(&user) { SHARED } else { SHARED + RESERVED } {
-            let error =
-                format!("{} questions are already pending; try again later", waiting.len());
+            let error = format!("{} questions are already pending; try again later", waiting.len());
             return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, error));
         }
         waiting.push(user);

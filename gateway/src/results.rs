@@ -63,7 +63,8 @@ impl ResultCache {
         };
         let found = fetched.await.and_then(|folder| {
             // A cleaner of temporary files may have removed the directory.
-            let gone = || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the cached files are gone; try again");
+            let gone =
+                || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the cached files are gone; try again");
             if folder.exists() { Ok(folder) } else { Err(gone()) }
         });
         if found.is_err() {

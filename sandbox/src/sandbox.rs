@@ -49,7 +49,7 @@ pub(crate) struct Sandbox {
 }
 
 impl Sandbox {
-    pub(crate) fn new(instructions: CodegenTarget) -> Result<Self, String> {
+    pub(crate) fn new(target: CodegenTarget) -> Result<Self, String> {
         let mut config = Config::new();
         config
             .consume_fuel(true)
@@ -60,7 +60,7 @@ impl Sandbox {
             .wasm_memory64(false)
             .async_stack_size(STACK_BYTES)
             .max_wasm_stack(STACK_BYTES);
-        if instructions == CodegenTarget::Baseline {
+        if target == CodegenTarget::Baseline {
             // An explicit target disables CPU feature detection.
             config.target(&target_lexicon::HOST.to_string()).map_err(|error| error.to_string())?;
         }
@@ -195,10 +195,10 @@ fn run(
     let pages = program.module().resources_required().max_initial_memory_size.unwrap_or(0);
     if pages > u64::from(bounds.memory_mib) * PAGES_PER_MIB {
         // Check before instantiating, because the allocation could fail on some machines only.
-        return Ok(RunReport { run: Run::Stopped(RunAbort::Memory), instructions: 0, errors: Vec::new() });
+        return Ok(RunReport { run: Run::Stopped(RunAbort::Memory), instructions: 0, stderr: Vec::new() });
     }
     let mut store = Store::new(engine, WasiState::new(input, bounds));
-    store.limiter(|world| world);
+    store.limiter(|state| state);
     let failed = |error: wasmtime::Error| error.to_string();
     store.set_fuel(bounds.instructions).map_err(failed)?;
     let ended = program.instantiate(&mut store).and_then(|instance| {
@@ -206,7 +206,7 @@ fn run(
         start.call(&mut store, ())
     });
     let left = store.get_fuel().map_err(failed)?;
-    let WasiState { end, output, errors, .. } = store.into_data();
+    let WasiState { end, output, stderr, .. } = store.into_data();
     let run = match (end, ended) {
         (Some(RunEnd::Exit(code)), _) => Run::Ended { code, output },
         (Some(RunEnd::Stop(stop)), _) => Run::Stopped(stop),
@@ -218,7 +218,7 @@ fn run(
             None => return Err(format!("the program cannot be used: {error:#}")),
         },
     };
-    Ok(RunReport { run, instructions: bounds.instructions - left.min(bounds.instructions), errors })
+    Ok(RunReport { run, instructions: bounds.instructions - left.min(bounds.instructions), stderr })
 }
 
 /// Maps a deterministic trap to its abort reason. Returns `None` for a trap that may not occur on another
@@ -227,7 +227,7 @@ fn abort_reason(trap: Trap) -> Option<RunAbort> {
     Some(match trap {
         Trap::OutOfFuel => RunAbort::Instructions,
         Trap::UnreachableCodeReached => RunAbort::Trap(Trapped::Unreachable),
-        Trap::MemoryOutOfBounds | Trap::TableOutOfBounds => RunAbort::Trap(Trapped::OutOfMemory),
+        Trap::MemoryOutOfBounds | Trap::TableOutOfBounds => RunAbort::Trap(Trapped::OutOfBounds),
         Trap::IndirectCallToNull | Trap::BadSignature => RunAbort::Trap(Trapped::Call),
         Trap::IntegerDivisionByZero => RunAbort::Trap(Trapped::DivisionByZero),
         Trap::IntegerOverflow | Trap::BadConversionToInteger => RunAbort::Trap(Trapped::Overflow),

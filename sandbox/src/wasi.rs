@@ -37,7 +37,7 @@ pub(crate) struct WasiState {
     read: usize,
     pub(crate) output: Vec<u8>,
     output_max: usize,
-    pub(crate) errors: Vec<u8>,
+    pub(crate) stderr: Vec<u8>,
     random: OutputReader,
     now_ns: u64,
     memory_max: usize,
@@ -66,7 +66,7 @@ impl WasiState {
             read: 0,
             output: Vec::new(),
             output_max: bounds.output_kib as usize * 1024,
-            errors: Vec::new(),
+            stderr: Vec::new(),
             random: blake3::Hasher::new_keyed(&seed).finalize_xof(),
             now_ns: START_TIME_NS,
             memory_max: bounds.memory_mib as usize * 1024 * 1024,
@@ -127,9 +127,9 @@ pub(crate) fn stub_remaining_imports(linker: &mut Linker<WasiState>, module: &Mo
 
 /// Lists the imports from modules other than WASI, which the sandbox cannot provide.
 pub(crate) fn unsupported_imports(module: &Module) -> Vec<String> {
-    let is_missing = |(place, _): &(&str, &str)| *place != WASI;
+    let is_missing = |(location, _): &(&str, &str)| *location != WASI;
     let imports = module.imports().map(|import| (import.module(), import.name()));
-    imports.filter(is_missing).map(|(place, name)| format!("`{place}::{name}`")).collect()
+    imports.filter(is_missing).map(|(location, name)| format!("`{location}::{name}`")).collect()
 }
 
 type GuestCaller<'c> = Caller<'c, WasiState>;
@@ -203,29 +203,29 @@ pub(crate) fn linker(engine: &Engine) -> Result<Linker<WasiState>> {
         .func_wrap(WASI, "random_get", random_get)?
         .func_wrap(WASI, "fd_read", fd_read)?
         .func_wrap(WASI, "fd_write", fd_write)?
-        .func_wrap(WASI, "fd_close", |file: i32| if is_standard(file) { SUCCESS } else { BAD_FILE })?
+        .func_wrap(WASI, "fd_close", |fd: i32| if is_standard(fd) { SUCCESS } else { BAD_FILE })?
         .func_wrap(
             WASI,
             "fd_seek",
-            |mut _program: GuestCaller<'_>, file: i32, _: i64, _: i32, _: i32| {
-                if is_standard(file) { NOT_SEEKABLE } else { BAD_FILE }
+            |mut _program: GuestCaller<'_>, fd: i32, _: i64, _: i32, _: i32| {
+                if is_standard(fd) { NOT_SEEKABLE } else { BAD_FILE }
             },
         )?
-        .func_wrap(WASI, "fd_fdstat_get", |mut caller: GuestCaller<'_>, file: i32, at: i32| {
+        .func_wrap(WASI, "fd_fdstat_get", |mut caller: GuestCaller<'_>, fd: i32, at: i32| {
             // Unknown file type with all rights, so that programs buffer their output.
             let mut state = [0xff; 24];
             state[..8].fill(0);
-            if is_standard(file) { GuestAddress::of(at).write(&mut caller, &state) } else { Ok(BAD_FILE) }
+            if is_standard(fd) { GuestAddress::of(at).write(&mut caller, &state) } else { Ok(BAD_FILE) }
         })?
         .func_wrap(
             WASI,
             "fd_fdstat_set_flags",
-            |file: i32, _: i32| {
-                if is_standard(file) { SUCCESS } else { BAD_FILE }
+            |fd: i32, _: i32| {
+                if is_standard(fd) { SUCCESS } else { BAD_FILE }
             },
         )?
-        .func_wrap(WASI, "fd_filestat_get", |mut caller: GuestCaller<'_>, file: i32, at: i32| {
-            if is_standard(file) { GuestAddress::of(at).write(&mut caller, &[0; 64]) } else { Ok(BAD_FILE) }
+        .func_wrap(WASI, "fd_filestat_get", |mut caller: GuestCaller<'_>, fd: i32, at: i32| {
+            if is_standard(fd) { GuestAddress::of(at).write(&mut caller, &[0; 64]) } else { Ok(BAD_FILE) }
         })?
         .func_wrap(WASI, "poll_oneoff", poll_oneoff)?
         .func_wrap(WASI, "sched_yield", || SUCCESS)?
@@ -235,8 +235,8 @@ pub(crate) fn linker(engine: &Engine) -> Result<Linker<WasiState>> {
     Ok(linker)
 }
 
-fn is_standard(file: i32) -> bool {
-    (0..=2).contains(&file)
+fn is_standard(fd: i32) -> bool {
+    (0..=2).contains(&fd)
 }
 
 fn args_sizes_get(mut caller: GuestCaller<'_>, count: i32, bytes: i32) -> Result<i32> {
@@ -246,15 +246,15 @@ fn args_sizes_get(mut caller: GuestCaller<'_>, count: i32, bytes: i32) -> Result
         | GuestAddress::of(bytes).write(&mut caller, &length)?)
 }
 
-fn args_get(mut caller: GuestCaller<'_>, places: i32, texts: i32) -> Result<i32> {
+fn args_get(mut caller: GuestCaller<'_>, argv: i32, argv_buffer: i32) -> Result<i32> {
     let arguments = caller.data().arguments.clone();
-    let (mut place, mut text) = (GuestAddress::of(places), GuestAddress::of(texts));
+    let (mut location, mut text) = (GuestAddress::of(argv), GuestAddress::of(argv_buffer));
     for argument in arguments {
-        let failed = place.write(&mut caller, &u32_bytes(text.0))? | text.write(&mut caller, &argument)?;
+        let failed = location.write(&mut caller, &u32_bytes(text.0))? | text.write(&mut caller, &argument)?;
         if failed != SUCCESS {
             return Ok(failed);
         }
-        (place, text) = (place.plus(4), text.plus(argument.len()));
+        (location, text) = (location.plus(4), text.plus(argument.len()));
     }
     Ok(SUCCESS)
 }
@@ -264,8 +264,8 @@ fn random_get(mut caller: GuestCaller<'_>, at: i32, length: i32) -> Result<i32> 
     charge(&mut caller, length)?;
     let memory = memory(&mut caller)?;
     let (bytes, host) = memory.data_and_store_mut(&mut caller);
-    let place = GuestAddress::of(at).0;
-    match bytes.get_mut(place..place.saturating_add(length)) {
+    let location = GuestAddress::of(at).0;
+    match bytes.get_mut(location..location.saturating_add(length)) {
         Some(bytes) => {
             host.random.fill(bytes);
             Ok(SUCCESS)
@@ -276,13 +276,13 @@ fn random_get(mut caller: GuestCaller<'_>, at: i32, length: i32) -> Result<i32> 
 
 /// Reads entry `number` of an iovec array as start and length. The array is never copied, because it may fill
 /// the program's whole memory.
-fn read_iovec(caller: &mut GuestCaller<'_>, list: i32, number: usize) -> Result<Option<(usize, usize)>> {
-    let place = GuestAddress::of(list).plus(8 * number);
-    Ok(place.read_u32(caller)?.zip(place.plus(4).read_u32(caller)?))
+fn read_iovec(caller: &mut GuestCaller<'_>, iovecs: i32, number: usize) -> Result<Option<(usize, usize)>> {
+    let location = GuestAddress::of(iovecs).plus(8 * number);
+    Ok(location.read_u32(caller)?.zip(location.plus(4).read_u32(caller)?))
 }
 
-fn fd_read(mut caller: GuestCaller<'_>, file: i32, list: i32, count: i32, read: i32) -> Result<i32> {
-    if file != 0 {
+fn fd_read(mut caller: GuestCaller<'_>, fd: i32, iovecs: i32, count: i32, read: i32) -> Result<i32> {
+    if fd != 0 {
         return Ok(BAD_FILE);
     }
     let count = GuestAddress::of(count).0;
@@ -290,12 +290,12 @@ fn fd_read(mut caller: GuestCaller<'_>, file: i32, list: i32, count: i32, read: 
     let memory = memory(&mut caller)?;
     let mut total = 0;
     for number in 0..count {
-        let Some((start, length)) = read_iovec(&mut caller, list, number)? else { return Ok(FAULT) };
+        let Some((start, length)) = read_iovec(&mut caller, iovecs, number)? else { return Ok(FAULT) };
         let (bytes, host) = memory.data_and_store_mut(&mut caller);
         let left = &host.input[host.read..];
         let length = length.min(left.len());
-        let Some(place) = bytes.get_mut(start..start + length) else { return Ok(FAULT) };
-        place.copy_from_slice(&left[..length]);
+        let Some(location) = bytes.get_mut(start..start + length) else { return Ok(FAULT) };
+        location.copy_from_slice(&left[..length]);
         host.read += length;
         total += length;
     }
@@ -303,8 +303,8 @@ fn fd_read(mut caller: GuestCaller<'_>, file: i32, list: i32, count: i32, read: 
     GuestAddress::of(read).write(&mut caller, &u32_bytes(total))
 }
 
-fn fd_write(mut caller: GuestCaller<'_>, file: i32, list: i32, count: i32, written: i32) -> Result<i32> {
-    if !matches!(file, 1 | 2) {
+fn fd_write(mut caller: GuestCaller<'_>, fd: i32, iovecs: i32, count: i32, written: i32) -> Result<i32> {
+    if !matches!(fd, 1 | 2) {
         return Ok(BAD_FILE);
     }
     let count = GuestAddress::of(count).0;
@@ -312,13 +312,13 @@ fn fd_write(mut caller: GuestCaller<'_>, file: i32, list: i32, count: i32, writt
     let memory = memory(&mut caller)?;
     let mut total = 0;
     for number in 0..count {
-        let Some((start, length)) = read_iovec(&mut caller, list, number)? else { return Ok(FAULT) };
+        let Some((start, length)) = read_iovec(&mut caller, iovecs, number)? else { return Ok(FAULT) };
         let (bytes, host) = memory.data_and_store_mut(&mut caller);
         let Some(text) = bytes.get(start..start + length) else { return Ok(FAULT) };
-        if file == 2 {
-            host.errors.extend_from_slice(&text[length.saturating_sub(STDERR_BYTES_MAX)..]);
-            let excess = host.errors.len().saturating_sub(STDERR_BYTES_MAX);
-            host.errors.drain(..excess);
+        if fd == 2 {
+            host.stderr.extend_from_slice(&text[length.saturating_sub(STDERR_BYTES_MAX)..]);
+            let excess = host.stderr.len().saturating_sub(STDERR_BYTES_MAX);
+            host.stderr.drain(..excess);
         } else if host.output.len() + length > host.output_max {
             return Err(host.end(RunEnd::Stop(RunAbort::Output)));
         } else {
@@ -350,7 +350,8 @@ fn poll_oneoff(
         else {
             return Ok(FAULT);
         };
-        let word = |at: usize| u64::from_le_bytes(std::array::from_fn(|place| subscription[at + place]));
+        let word =
+            |at: usize| u64::from_le_bytes(std::array::from_fn(|location| subscription[at + location]));
         let (kind, is_absolute) = (subscription[8], subscription[40] & 1 == 1);
         let at_ns = match kind {
             0 if is_absolute => word(24).max(now),

@@ -63,7 +63,7 @@ fn a_value_is_explained_below_its_first_line() {
 }
 
 #[test]
-fn commands_of_other_programs_lead_to_ours() {
+fn commands_known_from_other_tools_get_a_suggestion() {
     for (typed, meant) in [
         ("stop", "abandon"),
         ("cancel", "abandon"),
@@ -108,7 +108,7 @@ fn a_plain_list_runs_and_the_summary_names_what_is_false_or_refused() {
 }
 
 #[test]
-fn check_finds_what_is_known_before_the_start_and_estimates_the_cost() {
+fn check_reports_errors_before_a_job_starts_and_estimates_its_cost() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let check = |job: &str| {
         fs::write(folder.path().join("job.toml"), format!("name = \"job\"\n{job}")).expect("a file");

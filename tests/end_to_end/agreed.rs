@@ -24,10 +24,10 @@ fn a_value_has_versions_and_a_proof_and_a_watcher_sees_each_change() {
             .contains("nothing was agreed on for `team/budget`")
     );
     assert_eq!(succeeds(&propose(&cluster, "12", &["--if-version", "0"])), "team/budget has version 1");
-    let mut follower = Process::start(&mut cluster.client(&["watch", "team/", "--json"]));
-    follower.wait_for("\"version\":1");
+    let mut watcher = Process::start(&mut cluster.client(&["watch", "team/", "--json"]));
+    watcher.wait_for("\"version\":1");
     assert_eq!(succeeds(&propose(&cluster, "13 \u{20ac}", &[])), "team/budget has version 2");
-    follower.wait_for("\"version\":2");
+    watcher.wait_for("\"version\":2");
     assert!(
         refused(&propose(&cluster, "14", &["--if-version", "1"]))
             .contains("has version 2, and not version 1")
@@ -40,7 +40,7 @@ fn a_value_has_versions_and_a_proof_and_a_watcher_sees_each_change() {
     assert_eq!((&reply["version"], &reply["value"]), (&2.into(), &"13 \u{20ac}".into()));
     assert_eq!(reply["proof"]["head"]["head"]["coordinator"].as_str().map(str::len), Some(64));
     succeeds(&propose(&cluster, "15", &["--if-version", "2"]));
-    follower.wait_for("\"version\":3");
+    watcher.wait_for("\"version\":3");
     let mut verify = command("coordinator");
     let verified = run(verify.args(["ledger", "verify", "--state-dir"]).arg(cluster.folder().join(STATE)));
     assert!(succeeds(&verified).contains("sound"));

@@ -92,7 +92,7 @@ fn a_gpu_audits_alongside_cpus_and_its_ballot_names_the_gpu() {
 }
 
 #[test]
-fn three_workers_with_one_wrong_engine_are_overturned_by_audits_and_a_fourth_is_accepted() {
+fn audits_overturn_three_workers_with_the_same_wrong_formula_and_accept_a_fourth() {
     let mut cluster = Cluster::start();
     let _wrong =
         ["ada", "bea", "cai"].map(|name| misbehaving(&mut cluster, name, "wrong-formula=factorial-series"));
@@ -143,7 +143,10 @@ fn expressions_and_ranges_are_audited_by_computing_some_members_again() {
     let value = cluster.results().value;
     let answers: Vec<&str> = value.lines().filter_map(|line| line.split('\t').next()).collect();
     assert!(
-        answers.iter().zip(["true", "true", "false", "true"]).all(|(reported, is)| reported.starts_with(is)),
+        answers
+            .iter()
+            .zip(["true", "true", "false", "true"])
+            .all(|(reported, expected)| reported.starts_with(expected)),
         "{value}"
     );
 }

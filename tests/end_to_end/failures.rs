@@ -18,9 +18,9 @@ const E_BEGINS: &str = "2.71828182845904523536028747135266249775724709369995";
 fn a_worker_killed_in_the_middle_of_a_task_delays_the_job_and_changes_nothing_else() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea"]);
-    let never =
+    let stalled =
         WorkerSpec { name: "cai", operator: "cai", misbehave: Some("slow=1h"), ..WorkerSpec::default() };
-    let mut doomed = cluster.worker(&never);
+    let mut doomed = cluster.worker(&stalled);
     let job = cluster.job_file("e", E);
     let submitted = cluster.submit(&job);
     doomed.wait_for("leased");
@@ -41,9 +41,9 @@ fn a_worker_killed_in_the_middle_of_a_task_delays_the_job_and_changes_nothing_el
 #[test]
 fn ctrl_c_twice_stops_the_job_writes_nothing_and_has_its_own_exit_code() {
     let mut cluster = Cluster::start();
-    let never =
+    let stalled =
         WorkerSpec { name: "ada", operator: "ada", misbehave: Some("slow=1h"), ..WorkerSpec::default() };
-    let mut worker = cluster.worker(&never);
+    let mut worker = cluster.worker(&stalled);
     let job = cluster.job_file("e", E);
     let mut submitted = cluster.submit(&job);
     worker.wait_for("leased");
@@ -81,9 +81,9 @@ fn a_detached_job_keeps_running_and_its_results_are_fetched_later() {
 fn a_killed_worker_that_starts_again_with_its_state_finishes_the_job() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea"]);
-    let never =
+    let stalled =
         WorkerSpec { name: "cai", operator: "cai", misbehave: Some("slow=1h"), ..WorkerSpec::default() };
-    let mut doomed = cluster.worker(&never);
+    let mut doomed = cluster.worker(&stalled);
     let job = cluster.job_file("e", E);
     let submitted = cluster.submit(&job);
     doomed.wait_for("leased");
@@ -102,7 +102,7 @@ fn a_connection_cut_for_ten_seconds_delays_the_job_and_changes_nothing_else() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea"]);
     let relay = Relay::to(cluster.address());
-    let mut far = cluster.worker(&WorkerSpec {
+    let mut remote = cluster.worker(&WorkerSpec {
         gpu: false,
         name: "cai",
         operator: "cai",
@@ -112,11 +112,11 @@ fn a_connection_cut_for_ten_seconds_delays_the_job_and_changes_nothing_else() {
     });
     let job = cluster.job_file("e", E);
     let submitted = cluster.submit(&job);
-    far.wait_for("leased");
+    remote.wait_for("leased");
     // The worker finishes while the connection is cut, and the coordinator times the connection out.
     relay.cut_for(Duration::from_secs(13));
-    far.wait_for("the connection to the coordinator is gone");
-    far.wait_for("joined");
+    remote.wait_for("the connection to the coordinator is gone");
+    remote.wait_for("joined");
     let (code, printed) = submitted.wait();
     assert_eq!(code, Some(0), "{printed}");
     let summary = last_json(&printed);
@@ -124,8 +124,8 @@ fn a_connection_cut_for_ten_seconds_delays_the_job_and_changes_nothing_else() {
     let results = cluster.results();
     assert!(results.value.starts_with(E_BEGINS));
     let voters = results.report["verdicts"][0]["ballots"].as_array().expect("a list");
-    let far = voters.iter().find(|ballot| ballot["name"] == "cai").expect("its ballot was counted");
-    assert_eq!(far["standing"], "agrees");
+    let remote = voters.iter().find(|ballot| ballot["name"] == "cai").expect("its ballot was counted");
+    assert_eq!(remote["standing"], "agrees");
 }
 
 #[test]

@@ -62,7 +62,7 @@ impl Gateway {
     fn send(&self, request: &str, headers: &[&str], body: &str) -> GatewayResponse {
         let mut stream = TcpStream::connect(&self.address).expect("it listens");
         stream.set_read_timeout(Some(TIMEOUT)).expect("a valid timeout");
-        let own = if headers.iter().any(|header| header.starts_with("Host:")) {
+        let host_header = if headers.iter().any(|header| header.starts_with("Host:")) {
             String::new()
         } else {
             format!("Host: {}\r\n", self.address)
@@ -70,7 +70,7 @@ impl Gateway {
         let headers: String = headers.iter().flat_map(|header| [*header, "\r\n"]).collect();
         let length = body.len();
         let text = format!(
-            "{request} HTTP/1.1\r\n{own}{headers}Connection: close\r\nContent-Length: {length}\r\n\r\n{body}"
+            "{request} HTTP/1.1\r\n{host_header}{headers}Connection: close\r\nContent-Length: {length}\r\n\r\n{body}"
         );
         stream.write_all(text.as_bytes()).expect("it reads");
         let mut answer = String::new();
@@ -372,13 +372,13 @@ fn a_coordinator_starts_the_page_and_opens_it() {
 #[test]
 fn after_a_crash_the_page_is_back_at_its_port_and_the_browser_is_signed_in() {
     let home = tempfile::tempdir().expect("a temporary folder");
-    let at_home = |words: &[&str]| {
+    let command_in_home = |words: &[&str]| {
         let mut coordinator = command("coordinator");
         coordinator.args(words).env("HOME", home.path()).env("BROWSER", "true").env_remove("XDG_STATE_HOME");
         coordinator
     };
     let serve = |http: &str, state: &str| {
-        Gateway::of(Process::start(&mut at_home(&[
+        Gateway::of(Process::start(&mut command_in_home(&[
             "serve",
             "--listen",
             "127.0.0.1:0",
@@ -397,7 +397,7 @@ fn after_a_crash_the_page_is_back_at_its_port_and_the_browser_is_signed_in() {
             .to_owned()
     };
     let mut first = serve("127.0.0.1:0", "~/state");
-    succeeds(&run(&mut at_home(&["open"])));
+    succeeds(&run(&mut command_in_home(&["open"])));
     let sign_in = home.path().join("quorate-sign-in.html");
     assert_eq!(sign_in.metadata().expect("outside hidden folders").permissions().mode() & 0o077, 0);
     let session = cookie(&first);
@@ -421,7 +421,7 @@ fn after_a_crash_the_page_is_back_at_its_port_and_the_browser_is_signed_in() {
 }
 
 #[test]
-fn a_dissent_stays_among_the_votes_and_questions_take_no_memory() {
+fn a_dissent_stays_among_the_votes_and_questions_use_bounded_memory() {
     let mut cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);
     let mut liar = cluster.worker(&WorkerSpec {

@@ -221,8 +221,8 @@ fn a_non_voting_member_replicates_everything_and_votes_once_promoted() {
     assert_eq!(state(&group.members()).expect("a member")["votes"], false);
     // The job's file arrives later, when the member fetches its missing blobs.
     let deadline = Instant::now() + TIMEOUT;
-    while group.verified_now(1)["sound"] != true {
-        assert!(Instant::now() < deadline, "{:?}", group.verified_now(1));
+    while group.try_verify(1)["sound"] != true {
+        assert!(Instant::now() < deadline, "{:?}", group.try_verify(1));
     }
     assert_ledgers_converge(&group, &[0, 1]);
     let nowhere = group.run_client(&["members", "promote", "127.0.0.1:1"]);
@@ -249,10 +249,10 @@ fn a_member_with_a_corrupt_disk_does_not_start_and_rejoins_with_an_empty_one() {
     let ledger = group.state_dir(lost).join("ledger.redb");
     let mut bytes = fs::read(&ledger).expect("a ledger");
     // Corrupt every copy of the first entry in the file.
-    let foundings: Vec<usize> =
+    let offsets: Vec<usize> =
         (0..bytes.len() - 7).filter(|at| bytes[*at..].starts_with(b"Founded")).collect();
-    assert!(!foundings.is_empty());
-    for at in foundings {
+    assert!(!offsets.is_empty());
+    for at in offsets {
         bytes[at] ^= 1;
     }
     fs::write(&ledger, bytes).expect("writable");
@@ -290,9 +290,9 @@ fn without_a_majority_there_is_no_leader_until_a_survivor_starts_alone() {
     let [lost, survivor] = [(leader + 1) % 3, (leader + 2) % 3];
     // A copy must not start with `--alone` while the group has a leader.
     succeeds(&group.run_on_member(lost, &["backup", "beside"]));
-    let mut beside = command("coordinator");
-    beside.args(["serve", "--listen", "127.0.0.1:0", "--state-dir", "beside", "--alone"]);
-    let refused = run(beside.current_dir(group.folder()));
+    let mut serve_copy = command("coordinator");
+    serve_copy.args(["serve", "--listen", "127.0.0.1:0", "--state-dir", "beside", "--alone"]);
+    let refused = run(serve_copy.current_dir(group.folder()));
     let messages = String::from_utf8_lossy(&refused.stderr);
     assert!(
         refused.status.code() == Some(2) && messages.contains("another coordinator of the group leads"),
@@ -332,9 +332,9 @@ fn without_a_majority_there_is_no_leader_until_a_survivor_starts_alone() {
     );
 
     group.serve(survivor, &["--alone"]);
-    let typed = |arguments: &[&str]| succeeds(&group.run_on_member(survivor, arguments));
-    assert_eq!(typed(&["get", "team/leader"]), "bea");
-    assert!(typed(&["members"]).contains("is alone"));
+    let run_on_survivor = |arguments: &[&str]| succeeds(&group.run_on_member(survivor, arguments));
+    assert_eq!(run_on_survivor(&["get", "team/leader"]), "bea");
+    assert!(run_on_survivor(&["members"]).contains("is alone"));
 }
 
 #[test]
@@ -347,14 +347,17 @@ fn without_a_leader_a_survivor_serves_results_but_no_agreed_values() {
     group
         .wait_for("all members have the value", |members| members.iter().all(|member| member["behind"] == 0));
     let leader = group.leader();
-    let [lost, left] = [(leader + 1) % 3, (leader + 2) % 3];
+    let [lost, survivor] = [(leader + 1) % 3, (leader + 2) % 3];
     group.kill(lost);
     group.kill(leader);
 
     let read_stale = |arguments: &[&str]| {
-        let output = group.run_on_member(left, arguments);
-        let who = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(who.contains(&format!("the state of the follower at {}", group.address(left))), "{who}");
+        let output = group.run_on_member(survivor, arguments);
+        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(
+            stderr.contains(&format!("the state of the follower at {}", group.address(survivor))),
+            "{stderr}"
+        );
         succeeds(&output)
     };
     let status = read_stale(&["status"]);
@@ -367,7 +370,7 @@ fn without_a_leader_a_survivor_serves_results_but_no_agreed_values() {
         .current_dir(group.folder())));
 
     // A read of an agreed value is refused, because the other members may have committed a newer one.
-    let refused = group.run_on_member(left, &["get", "team/leader"]);
+    let refused = group.run_on_member(survivor, &["get", "team/leader"]);
     let messages = String::from_utf8_lossy(&refused.stderr);
     assert!(refused.status.code() == Some(4) && messages.contains("more than half"), "{messages}");
     drop(workers);

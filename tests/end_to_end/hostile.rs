@@ -138,8 +138,8 @@ fn a_worker_that_sends_an_invalid_message_is_dropped_with_the_reason() {
     let _honest = cluster.honest_workers(&["ada", "bea", "cai"]);
     let token = cluster.token("mallory", &[]);
     run(async {
-        let nowhere = replica(JobId([1; 16]), 0);
-        for (what, reason) in [
+        let unknown = replica(JobId([1; 16]), 0);
+        for (case, reason) in [
             ("a ballot in another's name", "does not carry its signature"),
             ("another's signature", "does not carry its signature"),
             ("another outcome", "does not have the digest of its ballot"),
@@ -148,9 +148,9 @@ fn a_worker_that_sends_an_invalid_message_is_dropped_with_the_reason() {
             ("a client's message", "frame"),
         ] {
             let mut mallory = Intruder::join(&token, worker()).await;
-            let (mut ballot, mut key) = (mallory.ballot(nowhere), mallory.key.clone());
+            let (mut ballot, mut key) = (mallory.ballot(unknown), mallory.key.clone());
             let mut outcome = None;
-            match what {
+            match case {
                 "a ballot in another's name" => ballot.worker = SecretKey::from_seed(&[1; 32]).node_id(),
                 "another's signature" => key = SecretKey::from_seed(&[1; 32]),
                 "another outcome" => outcome = Some(vec![1, 2, 3]),
@@ -158,15 +158,15 @@ fn a_worker_that_sends_an_invalid_message_is_dropped_with_the_reason() {
                 "a long build" => ballot.domain.build = "b".repeat(30_000).into(),
                 _ => {}
             }
-            if what == "a client's message" {
+            if case == "a client's message" {
                 let text = "x".repeat(300);
                 mallory.control.writer.send(&text).await.expect("it is sent");
             } else {
                 mallory.control.writer.send(&cast(&key, ballot, outcome)).await.expect("it is sent");
             }
             let (code, content) = mallory.close_reason().await;
-            assert_eq!(code, CloseCode::BadInput, "{what}: {content}");
-            assert!(content.contains(reason), "{what}: {content}");
+            assert_eq!(code, CloseCode::BadInput, "{case}: {content}");
+            assert!(content.contains(reason), "{case}: {content}");
         }
     });
     assert_the_job_succeeds(&cluster);
@@ -189,16 +189,15 @@ fn a_flood_of_messages_about_foreign_replicas_ends_only_that_connection() {
         // Mallory stays connected, holds its leases and reads no messages.
         assert_the_job_succeeds(&cluster);
         'flood: for index in 0..20_000 {
-            let elsewhere = replica(JobId([1; 16]), index);
+            let foreign = replica(JobId([1; 16]), index);
             let heartbeat = WorkerMessage::Heartbeat {
                 draining: false,
                 stderr: Vec::new(),
-                under_way: vec![(elsewhere, 65_535); 100],
+                in_progress: vec![(foreign, 65_535); 100],
             };
-            let failed = WorkerMessage::Failed { replica: elsewhere, reason: "no\n".repeat(5000) };
-            let corrected = WorkerMessage::Corrected { replica: elsewhere, digest: Digest([7; 32]) };
-            for message in [heartbeat, failed, corrected, cast(&mallory.key, mallory.ballot(elsewhere), None)]
-            {
+            let failed = WorkerMessage::Failed { replica: foreign, reason: "no\n".repeat(5000) };
+            let corrected = WorkerMessage::Corrected { replica: foreign, digest: Digest([7; 32]) };
+            for message in [heartbeat, failed, corrected, cast(&mallory.key, mallory.ballot(foreign), None)] {
                 if mallory.control.writer.feed(&message).await.is_err() {
                     break 'flood;
                 }
@@ -218,7 +217,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
     let token = cluster.token("mallory", &["--client"]);
     run(async {
         let mallory = Intruder::join(&token, Introduction::Client).await;
-        let nowhere = JobId([1; 16]);
+        let unknown = JobId([1; 16]);
         let claims = [
             (
                 Request::Submit {
@@ -240,12 +239,12 @@ fn a_client_with_bogus_requests_gets_error_messages() {
                 },
                 "expression file: ",
             ),
-            (Request::Watch(nowhere), "is not known here"),
+            (Request::Watch(unknown), "is not known here"),
             (
-                Request::Result { job: nowhere, file: true, brief: true, awaited: true, certified: true },
+                Request::Result { job: unknown, file: true, brief: true, awaited: true, certified: true },
                 "is not known here",
             ),
-            (Request::Abandon(nowhere), "is not known here"),
+            (Request::Abandon(unknown), "is not known here"),
         ];
         for (request, answer) in claims {
             let response = mallory.request(request.clone()).await;
@@ -304,8 +303,8 @@ fn junk(number: u32) -> (Digest, Vec<u8>) {
 #[cfg(target_os = "linux")]
 fn outcomes_of_ballots_that_do_not_count_are_not_held() {
     // Use three connections, because a worker is disconnected after too many rejected messages.
-    const VISITS: u32 = 3;
-    const CASTS: u32 = VISITS * 7_900;
+    const CONNECTIONS: u32 = 3;
+    const CASTS: u32 = CONNECTIONS * 7_900;
     let mut cluster = Cluster::start();
     let _honest = cluster.honest_workers(&["ada", "bea", "cai"]);
     let job = cluster.job_file("checks", CHECKS);
@@ -315,9 +314,9 @@ fn outcomes_of_ballots_that_do_not_count_are_not_held() {
     let token = cluster.token("mallory", &[]);
     let before_kib = cluster.coordinator().resident_kib();
     run(async {
-        for visit in 0..VISITS {
+        for round in 0..CONNECTIONS {
             let mut mallory = Intruder::join(&token, worker()).await;
-            for number in visit * CASTS / VISITS..(visit + 1) * CASTS / VISITS {
+            for number in round * CASTS / CONNECTIONS..(round + 1) * CASTS / CONNECTIONS {
                 let (digest, bytes) = junk(number);
                 let mut ballot = mallory.ballot(replica(id, u64::from(number)));
                 ballot.digest = digest;
@@ -353,7 +352,7 @@ fn a_dissenter_that_withholds_its_acknowledgement_does_not_block_the_result() {
     let send = |mallory: &mut Intruder, message: &WorkerMessage| {
         runtime.block_on(mallory.control.writer.send(message)).expect("it is sent");
     };
-    let heartbeat = WorkerMessage::Heartbeat { draining: false, stderr: Vec::new(), under_way: Vec::new() };
+    let heartbeat = WorkerMessage::Heartbeat { draining: false, stderr: Vec::new(), in_progress: Vec::new() };
     let CoordinatorMessage::Lease(leases) = receive(&mut mallory) else { panic!("a lease comes first") };
     let (digest, bytes) = junk(1);
     let replica = leases[0].replica;
@@ -394,8 +393,9 @@ fn a_dissenter_that_withholds_its_acknowledgement_does_not_block_the_result() {
 #[test]
 fn a_client_cannot_stop_other_clients_jobs_or_revoke_keys() {
     let mut cluster = Cluster::start();
-    let never = WorkerSpec { name: "ada", operator: "ada", misbehave: Some("slow=1h"), ..Default::default() };
-    let _worker = cluster.worker(&never);
+    let stalled =
+        WorkerSpec { name: "ada", operator: "ada", misbehave: Some("slow=1h"), ..Default::default() };
+    let _worker = cluster.worker(&stalled);
     let job = cluster.job_file("checks", CHECKS);
     let detached = cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--detach", "--json"]);
     let printed = last_json(&String::from_utf8_lossy(&detached.stdout));

@@ -26,8 +26,8 @@ fn join(network: &NamespaceNetwork, line: &str) -> Vec<Process> {
 
 /// Waits until the token in `line` stops admitting new workers.
 fn wait_for_expiry(network: &NamespaceNetwork, line: &str) {
-    for stranger in 1.. {
-        let line = format!("{line} --state-dir stranger-{stranger}");
+    for attempt in 1.. {
+        let line = format!("{line} --state-dir stranger-{attempt}");
         let mut worker = Process::start(&mut network.shell(HOSTS[1], &line));
         if worker.wait_for_any(&["joined", "expired"]).contains("expired") {
             return;
@@ -67,7 +67,7 @@ fn the_readme_walkthrough_works_and_survives_a_reboot_after_the_token_expires() 
 }
 
 #[test]
-fn a_coordinator_whose_name_has_several_addresses_is_found_by_the_next() {
+fn a_joining_member_quickly_reaches_a_coordinator_with_several_addresses() {
     let Some(network) = NamespaceNetwork::of(&["big"]) else { return };
     let serve = "coordinator serve --listen 0.0.0.0:7676 --advertise many.example.org:7676";
     let mut coordinator = Process::start(&mut network.shell("big", serve));

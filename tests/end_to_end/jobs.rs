@@ -244,8 +244,8 @@ fn every_run_of_the_demonstration_shows_the_liar_where_it_was_wrong_and_its_corr
         assert_eq!(results.report["status"], "reconciled");
         let liar = &results.report["dissenters"][0];
         assert_eq!((&liar["name"], &liar["corrected"]), (&"embedded-liar".into(), &1.into()), "{liar}");
-        let place = liar["where_first"][0]["place"].as_str().expect("the position is named");
-        assert!(place.starts_with("decimal "), "{place}");
+        let position = liar["where_first"][0]["place"].as_str().expect("the position is named");
+        assert!(position.starts_with("decimal "), "{position}");
         check_certificate(&out);
     }
 }

@@ -19,7 +19,7 @@ fn printed(output: &Output) -> String {
 }
 
 /// Returns a command as run by a user on another machine, whose home is `home` in the cluster's directory.
-fn elsewhere(cluster: &Cluster, home: &str, arguments: &[&str]) -> Command {
+fn remote_command(cluster: &Cluster, home: &str, arguments: &[&str]) -> Command {
     let home = cluster.folder().join(home);
     fs::create_dir_all(&home).expect("writable");
     let mut command = command("coordinator");
@@ -65,7 +65,7 @@ fn admitted_nodes_rejoin_after_token_expiry_and_restarts() {
     let mut workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let token = cluster.token("carol", &["--client"]);
     let question = ["ask", "2 + 2 == 4"];
-    let ask = |home: &str, more: &[&str]| run(elsewhere(&cluster, home, &question).args(more));
+    let ask = |home: &str, more: &[&str]| run(remote_command(&cluster, home, &question).args(more));
     assert_eq!(ask("carol", &["--coordinator", &token]).status.code(), Some(0));
     let [for_worker, for_client] = [Role::Worker, Role::Client].map(|role| expired(&cluster, role));
     workers[0].kill();
@@ -79,7 +79,7 @@ fn admitted_nodes_rejoin_after_token_expiry_and_restarts() {
         worker.wait_for("joined");
     }
     assert_eq!(cluster.worker_status("cai")["operator"], "cai");
-    let ask = |home: &str, more: &[&str]| run(elsewhere(&cluster, home, &question).args(more));
+    let ask = |home: &str, more: &[&str]| run(remote_command(&cluster, home, &question).args(more));
     for more in [&["--coordinator", for_client.as_str()][..], &[]] {
         let answer = ask("carol", more);
         assert_eq!(answer.status.code(), Some(0), "{}", printed(&answer));
@@ -93,7 +93,7 @@ fn admitted_nodes_rejoin_after_token_expiry_and_restarts() {
 }
 
 #[test]
-fn keys_that_an_earlier_version_revoked_are_taken_over_by_the_ledger() {
+fn keys_that_an_earlier_version_revoked_are_imported_into_the_ledger() {
     let mut cluster = Cluster::start();
     let mut ada = cluster.worker(&WorkerSpec { name: "ada", operator: "alice", ..WorkerSpec::default() });
     let key = cluster.worker_status("ada")["worker"].as_str().expect("a key").to_owned();
@@ -138,7 +138,7 @@ fn an_old_copy_of_the_coordinators_state_is_noticed_by_workers_and_clients() {
         worker.wait_for("joined");
     }
     let ask = ["ask", "2 + 2 == 4", "--coordinator", &token];
-    let answer = run(&mut elsewhere(&cluster, "carol", &ask));
+    let answer = run(&mut remote_command(&cluster, "carol", &ask));
     assert_eq!(answer.status.code(), Some(0), "{}", printed(&answer));
     // A worker fetches the ledger head when it reconnects.
     cluster.crash_coordinator();
@@ -154,9 +154,9 @@ fn an_old_copy_of_the_coordinators_state_is_noticed_by_workers_and_clients() {
         let warning = worker.wait_for("does not continue the one of");
         assert!(warning.contains("an old copy of its state"), "{warning}");
     }
-    let status = run(&mut elsewhere(&cluster, "carol", &["status"]));
+    let status = run(&mut remote_command(&cluster, "carol", &["status"]));
     assert!(printed(&status).contains("a join token is needed"), "the copy is older than its enrolment");
-    let status = run(&mut elsewhere(&cluster, "carol", &["status", "--coordinator", &token]));
+    let status = run(&mut remote_command(&cluster, "carol", &["status", "--coordinator", &token]));
     assert_eq!(status.status.code(), Some(0), "the client still works: {}", printed(&status));
     assert!(printed(&status).contains("does not continue the one of"), "{}", printed(&status));
 }
@@ -167,7 +167,7 @@ fn the_operator_lists_nodes_and_removes_departed_ones() {
     let mut workers = cluster.honest_workers(&["ada", "bea"]);
     let token = cluster.token("carol", &["--client", "--expires", "30days"]);
     let _expired = cluster.token("dan", &["--expires", "0s", "--client"]);
-    let entered = run(&mut elsewhere(&cluster, "carol", &["status", "--coordinator", &token]));
+    let entered = run(&mut remote_command(&cluster, "carol", &["status", "--coordinator", &token]));
     assert_eq!(entered.status.code(), Some(0), "{}", printed(&entered));
 
     let tokens = run(command("coordinator")
@@ -177,8 +177,8 @@ fn the_operator_lists_nodes_and_removes_departed_ones() {
     assert!(tokens.contains("client  carol") && tokens.contains("worker  ada"), "{tokens}");
     assert!(!tokens.contains("quorate1"), "{tokens}");
 
-    let listed = |cluster: &Cluster, what: &str| -> Vec<Value> {
-        serde_json::from_slice(&cluster.run_client(&[what, "--json"]).stdout).expect("JSON")
+    let listed = |cluster: &Cluster, subcommand: &str| -> Vec<Value> {
+        serde_json::from_slice(&cluster.run_client(&[subcommand, "--json"]).stdout).expect("JSON")
     };
     let clients = listed(&cluster, "clients");
     assert_eq!(clients.len(), 1, "{clients:?}");
@@ -207,7 +207,7 @@ fn the_operator_lists_nodes_and_removes_departed_ones() {
         "a client is found by its operator: {}",
         printed(&revocation)
     );
-    let revoked = run(&mut elsewhere(&cluster, "carol", &["status"]));
+    let revoked = run(&mut remote_command(&cluster, "carol", &["status"]));
     assert_eq!(revoked.status.code(), Some(5), "{}", printed(&revoked));
     assert!(printed(&revoked).contains("is revoked"), "{}", printed(&revoked));
     assert!(listed(&cluster, "clients").is_empty());

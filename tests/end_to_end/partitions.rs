@@ -18,7 +18,12 @@ const HOSTS: [&str; 6] = ["big", "mid", "end", "ada", "bob", "cid"];
 const COORDINATORS: [&str; 3] = ["big", "mid", "end"];
 
 /// Polls `coordinator members` on `host` until `is_reached` holds.
-fn wait_for(network: &NamespaceNetwork, host: &str, what: &str, is_reached: impl Fn(&[Value]) -> bool) {
+fn wait_for(
+    network: &NamespaceNetwork,
+    host: &str,
+    description: &str,
+    is_reached: impl Fn(&[Value]) -> bool,
+) {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         let output = run(&mut network.shell(host, "coordinator members --json"));
@@ -26,7 +31,7 @@ fn wait_for(network: &NamespaceNetwork, host: &str, what: &str, is_reached: impl
         if is_reached(&members) {
             return;
         }
-        assert!(Instant::now() < deadline, "{what}: {output:?}");
+        assert!(Instant::now() < deadline, "{description}: {output:?}");
     }
 }
 
@@ -113,7 +118,7 @@ fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_wit
         process.wait_for("listening on");
         process
     };
-    let typed = |line: &str| succeeds(&run(&mut network.shell("big", line)));
+    let run_on_big = |line: &str| succeeds(&run(&mut network.shell("big", line)));
     let wait_at = |address: &str| {
         wait_for(&network, "big", address, |members| {
             members.len() == 2
@@ -123,7 +128,7 @@ fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_wit
         });
     };
     let _first = serve("big", "--advertise 10.77.0.1:7676");
-    let join = format!("--join {}", typed("coordinator token --coordinator"));
+    let join = format!("--join {}", run_on_big("coordinator token --coordinator"));
     let mut second = serve("mid", &join);
     wait_at("10.77.0.2");
     // The coordinator changes its address first as a follower, then as the leader.
@@ -133,7 +138,7 @@ fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_wit
         network.set_address("mid", address);
         second = serve("mid", &join);
         wait_at(address);
-        typed(&format!("coordinator members lead {address}:7676"));
-        typed(&format!("coordinator propose address {address}"));
+        run_on_big(&format!("coordinator members lead {address}:7676"));
+        run_on_big(&format!("coordinator propose address {address}"));
     }
 }

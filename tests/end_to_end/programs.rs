@@ -108,11 +108,11 @@ fn a_job_with_a_program_waits_for_workers_that_allow_it() {
 #[test]
 fn a_worker_that_is_killed_while_it_runs_a_program_delays_the_job_and_changes_nothing() {
     let mut cluster = Cluster::start();
-    let mut able = workers(&mut cluster, &["ada", "bea", "cai"]);
+    let mut program_workers = workers(&mut cluster, &["ada", "bea", "cai"]);
     let keys = "arguments = [\"sieve\"]\nfirst = 1\nlast = 400_000_000\nstep = 100_000_000\nfold = true\n";
     let submitted = cluster.submit(&job(&cluster, &programs(), keys));
     cluster.wait_for_worker("cai", |worker| worker["leases"].as_u64() > Some(0));
-    able.pop().expect("three").kill();
+    program_workers.pop().expect("three").kill();
     let (code, printed) = submitted.wait();
     assert_eq!(code, Some(0), "{printed}");
     assert_eq!(cluster.results().value, "21336326\n");

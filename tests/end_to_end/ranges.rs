@@ -29,9 +29,9 @@ fn check_with_a_worker_killed(values: u64, excluded: u64, cpu_workers: &[&str], 
     let mut cluster = Cluster::start();
     let _gpu = gpu_worker(&mut cluster, "ada", None);
     let _cpu = cluster.honest_workers(cpu_workers);
-    let never =
+    let stalled =
         WorkerSpec { name: "dan", operator: "dan", misbehave: Some("slow=1h"), ..WorkerSpec::default() };
-    let mut doomed: Process = cluster.worker(&never);
+    let mut doomed: Process = cluster.worker(&stalled);
     let text = format!(
         "name = \"long\"\nkind = \"expressions\"\n[expressions]\n\
          check = [\"for n in 1..={values}: n^5 % 30 == n % 30 and n != {excluded}\"]\n\

@@ -41,7 +41,7 @@ fn status(cluster: &Cluster) -> String {
 }
 
 #[test]
-fn light_work_passes_a_long_job_and_heavy_work_says_what_it_waits_for() {
+fn light_work_overtakes_a_long_job_and_heavy_work_reports_why_it_waits() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea"]);
     write_jobs(&cluster);
@@ -97,7 +97,7 @@ fn a_long_question_is_listed_and_ends_with_its_asker() {
 }
 
 #[test]
-fn at_sigterm_workers_finish_their_task_and_hand_out_its_outcome() {
+fn on_sigterm_workers_finish_their_task_and_serve_its_outcome() {
     let mut cluster = Cluster::start();
     write_jobs(&cluster);
     let mut workers = ["ada", "bea"].map(|name| {
@@ -131,7 +131,8 @@ fn the_outvoted_worker_and_the_position_of_its_mistake_survive_a_restart() {
     cluster.wait_for_worker("liar", |liar| liar["ballots"] == 1);
     let _workers = cluster.honest_workers(&["ada", "bea"]);
     let (_, summary) = submitted.wait();
-    let dissent = summary.lines().find(|line| line.contains("first at decimal")).expect("the position of the mistake");
+    let dissent =
+        summary.lines().find(|line| line.contains("first at decimal")).expect("the position of the mistake");
     cluster.crash_coordinator();
     assert!(succeeds(&cluster.run_client(&["result", "light"])).contains(dissent));
     assert!(status(&cluster).contains("outvoted: liar"));

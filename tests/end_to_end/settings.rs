@@ -299,7 +299,7 @@ fn a_token_is_never_shown_whole() {
 
 /// Uncomments every setting in the default file. Also returns the keys whose default depends on the machine.
 fn uncommented(text: &str) -> (String, Vec<String>) {
-    let (mut on, mut machine_specific, mut is_example) = (String::new(), Vec::new(), false);
+    let (mut enabled, mut machine_specific, mut is_example) = (String::new(), Vec::new(), false);
     for line in text.lines() {
         let setting =
             line.strip_prefix('#').filter(|rest| rest.starts_with(|c: char| c.is_ascii_lowercase()));
@@ -307,14 +307,14 @@ fn uncommented(text: &str) -> (String, Vec<String>) {
             if is_example {
                 machine_specific.push(key.to_owned());
             }
-            on.push_str(setting);
+            enabled.push_str(setting);
         } else {
-            on.push_str(line);
+            enabled.push_str(line);
         }
         is_example = line.ends_with("For example:");
-        on.push('\n');
+        enabled.push('\n');
     }
-    (on, machine_specific)
+    (enabled, machine_specific)
 }
 
 #[test]
@@ -331,18 +331,22 @@ fn the_default_file_has_every_setting_at_its_default() {
             defaults,
             "the unedited default file changes nothing"
         );
-        let (on, machine_specific) = uncommented(&text);
-        let file = write_config(&folder, &on);
-        let filed = rows(command(program).arg("--config").arg(&file));
-        for (default, filed) in defaults.iter().zip(&filed) {
-            assert!(filed.source.starts_with("file "), "`{}` is missing in config.toml", filed.setting);
-            let depends = machine_specific.contains(&filed.setting);
+        let (enabled, machine_specific) = uncommented(&text);
+        let file = write_config(&folder, &enabled);
+        let from_file = rows(command(program).arg("--config").arg(&file));
+        for (default, from_file) in defaults.iter().zip(&from_file) {
             assert!(
-                depends || default.value == filed.value,
-                "config.toml has another default: {default:?}, {filed:?}"
+                from_file.source.starts_with("file "),
+                "`{}` is missing in config.toml",
+                from_file.setting
+            );
+            let depends = machine_specific.contains(&from_file.setting);
+            assert!(
+                depends || default.value == from_file.value,
+                "config.toml has another default: {default:?}, {from_file:?}"
             );
         }
-        assert_eq!(defaults.len(), filed.len());
+        assert_eq!(defaults.len(), from_file.len());
     }
 }
 

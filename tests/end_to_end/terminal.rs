@@ -82,7 +82,7 @@ fn the_value_is_written_before_a_dissenter_acknowledges_and_the_report_after() {
 }
 
 #[test]
-fn of_several_jobs_of_a_name_the_newest_is_watched_and_none_is_stopped_by_mistake() {
+fn among_jobs_with_the_same_name_the_newest_is_watched_and_none_is_stopped_by_mistake() {
     let mut cluster = Cluster::start();
     let job = cluster.job_file("e", E);
     let older = detached(&cluster, &job);

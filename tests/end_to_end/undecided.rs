@@ -36,18 +36,18 @@ fn two_series_that_differ_are_reported_with_the_first_differing_digit() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let tiny = "[[series.second.sum]]\ntimes = \"1/1000000000000000\"\np = \"1\"\nq = \"10*k\"\n";
-    for (job, place) in [
+    for (job, position) in [
         (two_series(1, tiny), "decimal 16: …"),
         (two_series(2, ""), "the integer part: 1"),
         (two_series(1_000_000, ""), "the integer part: 1"),
     ] {
         let reason = reason(&cluster, &job);
-        let (what, where_first) = reason.split_once(", first at ").expect("a position");
+        let (cause, where_first) = reason.split_once(", first at ").expect("a position");
         let expected = "the formulas first-series and second-series give different numbers";
         let other_way_round = "the formulas second-series and first-series give different numbers";
-        assert!([expected, other_way_round].contains(&what), "{reason}");
+        assert!([expected, other_way_round].contains(&cause), "{reason}");
         let (one, other) = where_first.split_once(" and ").expect("both numbers");
-        assert!(one.starts_with(place) && !one.ends_with(other), "{reason}");
+        assert!(one.starts_with(position) && !one.ends_with(other), "{reason}");
     }
 }
 

@@ -48,12 +48,13 @@ fn a_lying_worker_among_four_is_outvoted_named_and_corrected() {
     let dissenter = &results.report["dissenters"][0];
     assert_eq!(dissenter["name"], "mallory");
     assert_eq!((&dissenter["dissents"], &dissenter["corrected"]), (&1.into(), &1.into()));
-    let place = dissenter["where_first"][0]["place"].as_str().expect("the position is named");
-    assert!(place.starts_with("decimal "), "{place}");
+    let position = dissenter["where_first"][0]["place"].as_str().expect("the position is named");
+    assert!(position.starts_with("decimal "), "{position}");
     liar.wait_for("corrected");
     let task = results.report["verdicts"][0]["task"].as_str().expect("a task id");
-    let stored =
-        |name: &str| std::fs::read(cluster.worker_dir(name).join("outcomes").join(task)).expect("the outcome is stored");
+    let stored = |name: &str| {
+        std::fs::read(cluster.worker_dir(name).join("outcomes").join(task)).expect("the outcome is stored")
+    };
     assert_eq!(stored("mallory"), stored("ada"), "the liar now holds the accepted outcome");
     drop(honest);
 }
@@ -66,7 +67,7 @@ fn every_ballot_of_the_results_is_signed_by_the_worker_that_it_names() {
     let (code, printed) = cluster.submit(&job).wait();
     assert_eq!(code, Some(0), "{printed}");
     let certificates = cluster.results().ballots;
-    let certificate: record::verdict::Certificate =
+    let certificate: record::verdict::TaskCertificate =
         serde_json::from_value(certificates[0]["certificate"].clone()).expect("a certificate");
     assert_eq!(certificate.verify(2), Ok(()));
     let mut forged = certificate.clone();

@@ -4,9 +4,9 @@
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand};
 
 use crate::{
-    complaint::{Complaint, settle},
     repository,
     rust_source::{Mention, RustSource},
+    violation::{LintViolation, assert_no_violations},
 };
 
 /// The allowed dependencies of each workspace package. The permission is transitive.
@@ -49,7 +49,7 @@ const TESTS_MAY_USE: &[&str] =
 const COORDINATOR: &str = "coordinator/src/";
 /// The allowed dependencies between the coordinator's top-level modules. Not listed are the command line,
 /// which uses all of them, and the command errors, which use none.
-const FOLDERS: &[(&str, &[&str])] = &[
+const COORDINATOR_MODULES: &[(&str, &[&str])] = &[
     ("ledger", &[]),
     ("server", &["ledger", "client"]),
     ("client", &[]),
@@ -89,13 +89,13 @@ pub(crate) fn metadata() -> Metadata {
         .expect("cargo metadata reads the workspace")
 }
 
-fn undrawn_arrows(metadata: &Metadata) -> Vec<Complaint> {
+fn forbidden_dependencies(metadata: &Metadata) -> Vec<LintViolation> {
     let members: Vec<&str> = metadata.packages.iter().map(|package| package.name.as_str()).collect();
-    let mut complaints = Vec::new();
+    let mut violations = Vec::new();
     for package in &metadata.packages {
         if !ARROWS.iter().any(|(name, _)| *name == package.name.as_str()) {
             let message = "this package is not on the map; draw its arrows in ARCHITECTURE.md and in ARROWS";
-            complaints.push(Complaint::new(package.name.as_str(), 0, message));
+            violations.push(LintViolation::new(package.name.as_str(), 0, message));
             continue;
         }
         for dependency in package.dependencies.iter().filter(|found| members.contains(&found.name.as_str())) {
@@ -106,14 +106,14 @@ fn undrawn_arrows(metadata: &Metadata) -> Vec<Complaint> {
                     "the map draws no arrow to {name}; move what is shared to a package below both, move the test to \
                      tests/, or redraw ARCHITECTURE.md and ARROWS with the reason"
                 );
-                complaints.push(Complaint::new(package.name.as_str(), 0, message));
+                violations.push(LintViolation::new(package.name.as_str(), 0, message));
             }
         }
     }
-    complaints
+    violations
 }
 
-fn worker_outside_embedded(sources: &[RustSource]) -> Vec<Complaint> {
+fn worker_outside_embedded(sources: &[RustSource]) -> Vec<LintViolation> {
     let message = format!(
         "the coordinator uses the worker for the embedded cluster only; move this to {EMBEDDED}.rs or {EMBEDDED}/ (a \
          module of your own called `worker` needs another name)"
@@ -125,25 +125,28 @@ fn worker_outside_embedded(sources: &[RustSource]) -> Vec<Complaint> {
             .filter(|mention| mention.path.starts_with("worker::"))
             .map(move |mention| (source, mention))
     });
-    mentions.map(|(source, mention)| Complaint::new(&source.file, mention.line, &message)).collect()
+    mentions.map(|(source, mention)| LintViolation::new(&source.file, mention.line, &message)).collect()
 }
 
-fn undrawn_folders(sources: &[RustSource]) -> Vec<Complaint> {
-    let mut complaints = Vec::new();
-    for (folder, uses) in FOLDERS {
+fn forbidden_module_imports(sources: &[RustSource]) -> Vec<LintViolation> {
+    let mut violations = Vec::new();
+    for (folder, uses) in COORDINATOR_MODULES {
         let files = format!("{COORDINATOR}{folder}/");
         for source in sources.iter().filter(|source| source.file.starts_with(&files)) {
-            for (other, _) in FOLDERS.iter().filter(|(other, _)| other != folder && !uses.contains(other)) {
+            for (other, _) in
+                COORDINATOR_MODULES.iter().filter(|(other, _)| other != folder && !uses.contains(other))
+            {
                 // The module's absolute path, and its path relative to this file.
                 let paths = [format!("crate::{other}"), format!("{}{other}", up_to_root(&source.file))];
                 let is_found = |mention: &&Mention| paths.iter().any(|path| mention.is_within(path));
                 let message = format!("`{folder}` does not use `{other}`; move what both need below them");
                 let found = source.non_test_mentions().filter(is_found);
-                complaints.extend(found.map(|mention| Complaint::new(&source.file, mention.line, &message)));
+                violations
+                    .extend(found.map(|mention| LintViolation::new(&source.file, mention.line, &message)));
             }
         }
     }
-    complaints
+    violations
 }
 
 /// Returns the path from a coordinator module to the crate root: one `super::` per nesting level.
@@ -158,24 +161,24 @@ fn is_embedded(file: &str) -> bool {
 
 #[test]
 fn packages_use_each_other_only_along_the_arrows() {
-    settle("arrows", undrawn_arrows(&metadata()));
+    assert_no_violations("arrows", forbidden_dependencies(&metadata()));
 }
 
 #[test]
 fn the_coordinator_uses_the_worker_only_for_the_embedded_cluster() {
-    settle("embedded", worker_outside_embedded(repository::rust_sources()));
+    assert_no_violations("embedded", worker_outside_embedded(repository::rust_sources()));
 }
 
 #[test]
 fn the_folders_of_the_coordinator_use_each_other_only_along_the_arrows() {
-    settle("folders", undrawn_folders(repository::rust_sources()));
+    assert_no_violations("folders", forbidden_module_imports(repository::rust_sources()));
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn with_dependency(package: &str, dependency: &str, kind: DependencyKind) -> Vec<Complaint> {
+    fn with_dependency(package: &str, dependency: &str, kind: DependencyKind) -> Vec<LintViolation> {
         let mut metadata = metadata();
         let template = metadata
             .packages
@@ -189,7 +192,7 @@ mod tests {
         dependency.clone_into(&mut package.dependencies[0].name);
         package.dependencies[0].kind = kind;
         let name = package.name.to_string();
-        undrawn_arrows(&metadata).into_iter().filter(|complaint| complaint.place == name).collect()
+        forbidden_dependencies(&metadata).into_iter().filter(|violation| violation.location == name).collect()
     }
 
     #[test]
@@ -210,13 +213,14 @@ mod tests {
         let json = serde_json::to_string(&metadata.packages[0].name).unwrap();
         assert!(json.starts_with("\"quorate-"), "{json}");
         metadata.packages[0].name = serde_json::from_str("\"quorate-newcomer\"").unwrap();
-        let found = undrawn_arrows(&metadata);
-        assert!(found.iter().any(|complaint| complaint.message.contains("not on the map")), "{found:?}");
+        let found = forbidden_dependencies(&metadata);
+        assert!(found.iter().any(|violation| violation.message.contains("not on the map")), "{found:?}");
     }
 
     #[test]
     fn a_folder_that_uses_what_it_may_not_is_caught() {
-        let caught = |file: &str, text: &str| undrawn_folders(&[RustSource::read(file, text).unwrap()]).len();
+        let caught =
+            |file: &str, text: &str| forbidden_module_imports(&[RustSource::read(file, text).unwrap()]).len();
         assert_eq!(
             caught("coordinator/src/client/a.rs", "use crate::{exit::Error, server::{Server, state}};"),
             2

@@ -55,7 +55,7 @@ fn known(text: &str) -> BTreeSet<String> {
     let errors = JobSpec::parse(text).expect_err("it holds an unknown word");
     let help = errors.errors().iter().find_map(|error| match &error.fault {
         JobFileFault::Toml(TomlFault::UnknownKey { key: word, help, .. })
-        | JobFileFault::UnknownWord { value: word, help, .. }
+        | JobFileFault::UnknownValue { value: word, help, .. }
             if word == UNKNOWN =>
         {
             Some(quoted(help))

@@ -1,16 +1,16 @@
 //! Checks that no file contains an absolute path that exists only on one developer's machine.
 
 use crate::{
-    complaint::{Complaint, settle},
     repository,
+    violation::{LintViolation, assert_no_violations},
 };
 
 /// The prefixes of home and work directories. Each is split in two, so that this file passes its own check.
 const PRIVATE: &[&str] =
     &[concat!("/", "root/"), concat!("/", "home/"), concat!("/", "Users/"), concat!("/", "work/")];
 
-fn private_paths(file: &str, text: &str) -> Vec<Complaint> {
-    let mut complaints = Vec::new();
+fn private_paths(file: &str, text: &str) -> Vec<LintViolation> {
+    let mut violations = Vec::new();
     for (index, line) in text.lines().enumerate() {
         for private in PRIVATE {
             let named = line.match_indices(private).any(|(at, _)| {
@@ -23,17 +23,17 @@ fn private_paths(file: &str, text: &str) -> Vec<Complaint> {
             if named {
                 let message =
                     format!("`{private}…` exists on one machine only; use a path relative to the repository");
-                complaints.push(Complaint::new(file, index + 1, message));
+                violations.push(LintViolation::new(file, index + 1, message));
             }
         }
     }
-    complaints
+    violations
 }
 
 #[test]
 fn no_file_names_a_folder_of_one_machine() {
     let texts = repository::files().iter().filter_map(|file| Some((file, repository::text(file)?)));
-    settle("machine paths", texts.flat_map(|(file, text)| private_paths(file, &text)));
+    assert_no_violations("machine paths", texts.flat_map(|(file, text)| private_paths(file, &text)));
 }
 
 #[test]

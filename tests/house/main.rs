@@ -1,14 +1,13 @@
 //! Repository lints: tests that read the source tree and enforce what ARCHITECTURE.md promises about the
 //! code.
 //!
-//! Each rule is a pure function from text or metadata to [`complaint::Complaint`]s. One test runs the rule
+//! Each rule is a pure function from text or metadata to [`violation::LintViolation`]s. One test runs the rule
 //! over this repository, and another feeds it a sample that it must catch. Each violation says how to fix the
-//! problem. An exception is an entry in `complaint::EXCEPTIONS` with a reason, and fails the test once it is
+//! problem. An exception is an entry in `violation::EXCEPTIONS` with a reason, and fails the test once it is
 //! unused.
 
 mod arrows;
-mod circles;
-mod complaint;
+mod import_cycles;
 mod job_page;
 mod jobs;
 mod machine_paths;
@@ -22,3 +21,4 @@ mod shaders;
 mod sleeping;
 mod test_scripts;
 mod type_names;
+mod violation;

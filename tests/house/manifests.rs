@@ -3,25 +3,29 @@
 use toml::{Table, Value};
 
 use crate::{
-    complaint::{Complaint, settle},
     repository,
+    violation::{LintViolation, assert_no_violations},
 };
 
 const INHERITED: &[&str] = &["version", "edition", "rust-version", "license", "publish"];
 const DEPENDENCIES: &[&str] = &["dependencies", "dev-dependencies", "build-dependencies"];
 
-fn not_inherited(file: &str, manifest: &Table) -> Vec<Complaint> {
+fn not_inherited(file: &str, manifest: &Table) -> Vec<LintViolation> {
     let inherits = |value: Option<&Value>| {
         value.and_then(|value| value.get("workspace")).and_then(Value::as_bool).unwrap_or_default()
     };
-    let mut complaints = Vec::new();
+    let mut violations = Vec::new();
     if !inherits(manifest.get("lints")) {
-        complaints.push(Complaint::new(file, 0, "add `[lints]` with `workspace = true`"));
+        violations.push(LintViolation::new(file, 0, "add `[lints]` with `workspace = true`"));
     }
     let package = manifest.get("package");
     for key in INHERITED {
         if !inherits(package.and_then(|package| package.get(key))) {
-            complaints.push(Complaint::new(file, 0, format!("write `{key}.workspace = true` in [package]")));
+            violations.push(LintViolation::new(
+                file,
+                0,
+                format!("write `{key}.workspace = true` in [package]"),
+            ));
         }
     }
     if package
@@ -29,7 +33,7 @@ fn not_inherited(file: &str, manifest: &Table) -> Vec<Complaint> {
         .and_then(Value::as_str)
         .is_none_or(str::is_empty)
     {
-        complaints.push(Complaint::new(file, 0, "say in [package] what it is for: `description`"));
+        violations.push(LintViolation::new(file, 0, "say in [package] what it is for: `description`"));
     }
     for (name, dependency) in dependencies(manifest) {
         if !inherits(Some(dependency)) {
@@ -37,10 +41,10 @@ fn not_inherited(file: &str, manifest: &Table) -> Vec<Complaint> {
                 "`{name}` has a version of its own; move it to [workspace.dependencies] in the root's Cargo.toml and \
                  write `{name}.workspace = true` here"
             );
-            complaints.push(Complaint::new(file, 0, message));
+            violations.push(LintViolation::new(file, 0, message));
         }
     }
-    complaints
+    violations
 }
 
 /// Returns the dependencies of all kinds, including platform-specific ones.
@@ -66,7 +70,7 @@ pub(crate) fn members() -> Vec<String> {
 #[test]
 fn packages_take_lints_versions_and_licence_from_the_workspace() {
     let files = members().into_iter().map(|member| format!("{member}/Cargo.toml"));
-    settle("manifests", files.flat_map(|file| not_inherited(&file, &manifest(&file))));
+    assert_no_violations("manifests", files.flat_map(|file| not_inherited(&file, &manifest(&file))));
 }
 
 #[test]
@@ -78,7 +82,7 @@ fn every_package_is_a_member_of_the_workspace() {
         folder != "fuzz/libfuzzer" && !members.iter().any(|member| member == folder)
     });
     let message = "add this package to [workspace] members in the root's Cargo.toml";
-    settle("members", outside.map(|file| Complaint::new(file, 0, message)));
+    assert_no_violations("members", outside.map(|file| LintViolation::new(file, 0, message)));
 }
 
 #[cfg(test)]
@@ -92,7 +96,7 @@ mod tests {
     fn messages(text: &str) -> Vec<String> {
         not_inherited("a/Cargo.toml", &text.parse().unwrap())
             .into_iter()
-            .map(|complaint| complaint.message)
+            .map(|violation| violation.message)
             .collect()
     }
 

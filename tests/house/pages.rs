@@ -2,8 +2,8 @@
 //! ARCHITECTURE.md lists every package.
 
 use crate::{
-    complaint::{Complaint, settle},
     manifests, repository,
+    violation::{LintViolation, assert_no_violations},
 };
 
 /// The pages that name tests as `path/of/file.rs::the_function`.
@@ -16,10 +16,10 @@ fn pages() -> Vec<String> {
     own.chain(repository::files_under("docs/", ".md")).collect()
 }
 
-fn unknown_targets(page: &str, text: &str, makefile: &str) -> Vec<Complaint> {
+fn unknown_targets(page: &str, text: &str, makefile: &str) -> Vec<LintViolation> {
     let is_target =
         |name: &str| makefile.lines().any(|line| line.split_once(':').is_some_and(|(left, _)| left == name));
-    let mut complaints = Vec::new();
+    let mut violations = Vec::new();
     for (index, line) in text.lines().enumerate() {
         // A command may appear at the start of a line, after a prompt, or in a code span.
         let quoted = line.split('`').skip(1).step_by(2);
@@ -32,24 +32,24 @@ fn unknown_targets(page: &str, text: &str, makefile: &str) -> Vec<Complaint> {
             };
             if !is_target(target) {
                 let message = format!("the Makefile has no target `{target}`; add it, or correct the page");
-                complaints.push(Complaint::new(page, index + 1, message));
+                violations.push(LintViolation::new(page, index + 1, message));
             }
         }
     }
-    complaints
+    violations
 }
 
 fn is_word(text: &str) -> bool {
     text.chars().all(|character| character.is_ascii_lowercase() || character == '-')
 }
 
-fn broken_links(page: &str, text: &str, exists: impl Fn(&str) -> bool) -> Vec<Complaint> {
-    let mut complaints = Vec::new();
+fn broken_links(page: &str, text: &str, exists: impl Fn(&str) -> bool) -> Vec<LintViolation> {
+    let mut violations = Vec::new();
     for (index, line) in text.lines().enumerate() {
         for rest in line.split("](").skip(1) {
             let target = rest.split([')', '#']).next().unwrap_or_default();
             if !target.is_empty() && !target.contains("://") && !exists(target) {
-                complaints.push(Complaint::new(
+                violations.push(LintViolation::new(
                     page,
                     index + 1,
                     format!("links to `{target}`, which is not there"),
@@ -57,11 +57,11 @@ fn broken_links(page: &str, text: &str, exists: impl Fn(&str) -> bool) -> Vec<Co
             }
         }
     }
-    complaints
+    violations
 }
 
-fn unknown_tests(page: &str, text: &str, source: impl Fn(&str) -> Option<String>) -> Vec<Complaint> {
-    let mut complaints = Vec::new();
+fn unknown_tests(page: &str, text: &str, source: impl Fn(&str) -> Option<String>) -> Vec<LintViolation> {
+    let mut violations = Vec::new();
     for (index, line) in text.lines().enumerate() {
         let named = line.split('`').skip(1).step_by(2).filter_map(|code| code.split_once(".rs::"));
         for (file, function) in named {
@@ -71,17 +71,17 @@ fn unknown_tests(page: &str, text: &str, source: impl Fn(&str) -> Option<String>
             });
             if !is_there {
                 let message = format!("names the test `{file}.rs::{function}`, which is not there");
-                complaints.push(Complaint::new(page, index + 1, message));
+                violations.push(LintViolation::new(page, index + 1, message));
             }
         }
     }
-    complaints
+    violations
 }
 
-fn unlisted_packages(members: &[String], map: &str) -> Vec<Complaint> {
+fn unlisted_packages(members: &[String], map: &str) -> Vec<LintViolation> {
     let missing = members.iter().filter(|member| !map.contains(&format!("`{member}/`")));
     let message = |member: &String| format!("the map does not name `{member}/`; say there what it is for");
-    missing.map(|member| Complaint::new("ARCHITECTURE.md", 0, message(member))).collect()
+    missing.map(|member| LintViolation::new("ARCHITECTURE.md", 0, message(member))).collect()
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn commands_on_the_pages_exist() {
     let makefile = repository::page("Makefile");
     let found =
         pages().into_iter().flat_map(|page| unknown_targets(&page, &repository::page(&page), &makefile));
-    settle("commands", found);
+    assert_no_violations("commands", found);
 }
 
 #[test]
@@ -99,14 +99,14 @@ fn links_on_the_pages_lead_somewhere() {
         let path = repository::root().join(&page);
         broken_links(&page, &repository::page(&page), |target| path.with_file_name(target).exists())
     });
-    settle("links", found);
+    assert_no_violations("links", found);
 }
 
 #[test]
 fn tests_that_a_page_names_exist() {
     let source =
         |file: &str| repository::files().iter().any(|known| known == file).then(|| repository::page(file));
-    settle(
+    assert_no_violations(
         "named-tests",
         NAMING_TESTS.iter().flat_map(|page| unknown_tests(page, &repository::page(page), source)),
     );
@@ -114,7 +114,10 @@ fn tests_that_a_page_names_exist() {
 
 #[test]
 fn the_map_names_every_package() {
-    settle("map", unlisted_packages(&manifests::members(), &repository::page("ARCHITECTURE.md")));
+    assert_no_violations(
+        "map",
+        unlisted_packages(&manifests::members(), &repository::page("ARCHITECTURE.md")),
+    );
 }
 
 #[cfg(test)]
@@ -129,7 +132,7 @@ mod tests {
         let lines = |text: &str| {
             unknown_targets("a.md", text, makefile)
                 .into_iter()
-                .map(|complaint| complaint.line)
+                .map(|violation| violation.line)
                 .collect::<Vec<_>>()
         };
         assert_eq!(
@@ -151,7 +154,7 @@ mod tests {
     fn a_test_that_does_not_exist_is_caught() {
         let source = |file: &str| (file == "a/b.rs").then(|| "    async fn it_is_so() {}\nfn it(".to_owned());
         let lines = |text: &str| -> Vec<usize> {
-            unknown_tests("a.md", text, source).into_iter().map(|complaint| complaint.line).collect()
+            unknown_tests("a.md", text, source).into_iter().map(|violation| violation.line).collect()
         };
         assert_eq!(
             lines("`a/b.rs::it_is_so`, `a/b.rs`\n`a/b.rs::it_is`\n`a/c.rs::it_is_so`, `a/b.rs::so`"),
@@ -160,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_package_that_the_map_forgot_is_caught() {
+    fn a_package_missing_from_the_architecture_page_is_caught() {
         let members = ["worker".to_owned(), "crates/wire".to_owned()];
         assert_eq!(unlisted_packages(&members, "- `worker/` computes\n").len(), 1);
         assert_eq!(unlisted_packages(&members, "`worker/`, `crates/wire/`"), []);

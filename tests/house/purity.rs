@@ -7,10 +7,9 @@
 use std::process::Command;
 
 use crate::{
-    arrows,
-    complaint::{Complaint, settle},
-    repository,
+    arrows, repository,
     rust_source::RustSource,
+    violation::{LintViolation, assert_no_violations},
 };
 
 /// The pure crates, with their directories.
@@ -92,49 +91,49 @@ const UNCHECKED_BALLOTS_ALLOWED_IN: [&str; 2] = ["crates/simulator/", "crates/vo
 
 /// Reports the denied crates in `tree`, which is the output of `cargo tree --prefix none`: one package per
 /// line, name first.
-fn impure_dependencies(package: &str, tree: &str) -> Vec<Complaint> {
+fn impure_dependencies(package: &str, tree: &str) -> Vec<LintViolation> {
     let mut reached: Vec<&str> = tree.lines().filter_map(|line| line.split_whitespace().next()).collect();
     reached.sort_unstable();
     reached.dedup();
     reached.retain(|name| DENIED_CRATES.contains(name));
-    let complaint = |name: &str| {
+    let violation = |name: &str| {
         let message = format!(
             "reaches {name}, and must stay pure; pass time, random bytes and data in as arguments, or trim the features \
              that pull it in (`cargo tree -p {package} -e normal -i {name}` shows the path)"
         );
-        Complaint::new(package, 0, message)
+        LintViolation::new(package, 0, message)
     };
-    reached.into_iter().map(complaint).collect()
+    reached.into_iter().map(violation).collect()
 }
 
-fn impure_mentions(source: &RustSource) -> Vec<Complaint> {
+fn impure_mentions(source: &RustSource) -> Vec<LintViolation> {
     let denied = |mention: &&crate::rust_source::Mention| {
         DENIED_PATHS.iter().any(|path| mention.is_within(path))
             || mention.bang && DENIED_MACROS.contains(&mention.path.as_str())
     };
-    let complaint = |mention: &crate::rust_source::Mention| {
+    let violation = |mention: &crate::rust_source::Mention| {
         let message = format!(
             "`{}` in a pure crate; take it as an argument, return an output for the driver, or use an ordered \
              collection (BTreeMap)",
             mention.path
         );
-        Complaint::new(&source.file, mention.line, message)
+        LintViolation::new(&source.file, mention.line, message)
     };
-    source.non_test_mentions().filter(denied).map(complaint).collect()
+    source.non_test_mentions().filter(denied).map(violation).collect()
 }
 
-fn misplaced_unsafe(source: &RustSource) -> Vec<Complaint> {
+fn misplaced_unsafe(source: &RustSource) -> Vec<LintViolation> {
     if UNSAFE_ALLOWED_IN.iter().any(|folder| source.file.starts_with(folder)) {
         return Vec::new();
     }
     let message =
         format!("`unsafe` is allowed only in {UNSAFE_ALLOWED_IN:?}; find a safe way, or move it there");
     let found = source.mentions.iter().filter(|mention| mention.path == "unsafe");
-    found.map(|mention| Complaint::new(&source.file, mention.line, &message)).collect()
+    found.map(|mention| LintViolation::new(&source.file, mention.line, &message)).collect()
 }
 
-fn unchecked_ballots(source: &RustSource) -> Vec<Complaint> {
-    if UNCHECKED_BALLOTS_ALLOWED_IN.iter().any(|place| source.file.starts_with(place)) {
+fn unchecked_ballots(source: &RustSource) -> Vec<LintViolation> {
+    if UNCHECKED_BALLOTS_ALLOWED_IN.iter().any(|prefix| source.file.starts_with(prefix)) {
         return Vec::new();
     }
     let message = "a ballot counts only after its signature is checked; call `authenticate`";
@@ -144,7 +143,7 @@ fn unchecked_ballots(source: &RustSource) -> Vec<Complaint> {
     let found = source.mentions.iter().filter(|mention| mention.ends_with("assume_authentic"));
     found
         .filter(|mention| !is_definition(mention.line))
-        .map(|mention| Complaint::new(&source.file, mention.line, message))
+        .map(|mention| LintViolation::new(&source.file, mention.line, message))
         .collect()
 }
 
@@ -155,7 +154,7 @@ fn is_pure(file: &str) -> bool {
 #[test]
 fn pure_crates_reach_no_clock_no_network_and_no_randomness() {
     let metadata = arrows::metadata();
-    let mut complaints = Vec::new();
+    let mut violations = Vec::new();
     for (package, _) in PURE {
         if !metadata.packages.iter().any(|member| member.name.as_str() == *package) {
             continue; // Not every pure crate of the map has to exist yet.
@@ -170,15 +169,15 @@ fn pure_crates_reach_no_clock_no_network_and_no_randomness() {
         let tree = String::from_utf8_lossy(&output.stdout);
         let errors = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && tree.starts_with(package), "cargo tree failed: {errors}");
-        complaints.extend(impure_dependencies(package, &tree));
+        violations.extend(impure_dependencies(package, &tree));
     }
-    settle("pure dependencies", complaints);
+    assert_no_violations("pure dependencies", violations);
 }
 
 #[test]
 fn pure_crates_mention_nothing_with_side_effects() {
     let pure = repository::rust_sources().iter().filter(|source| is_pure(&source.file));
-    settle("pure sources", pure.flat_map(impure_mentions));
+    assert_no_violations("pure sources", pure.flat_map(impure_mentions));
 }
 
 #[test]
@@ -187,18 +186,18 @@ fn pure_crates_forbid_unsafe_code() {
         PURE.iter().any(|(_, folder)| source.file == format!("{folder}src/lib.rs")) && !source.forbids_unsafe
     });
     let message = "a pure crate forbids unsafe code; put #![forbid(unsafe_code)] under the documentation";
-    settle("forbid unsafe", roots.map(|source| Complaint::new(&source.file, 0, message)));
+    assert_no_violations("forbid unsafe", roots.map(|source| LintViolation::new(&source.file, 0, message)));
 }
 
 #[test]
 fn unsafe_code_appears_only_where_it_is_allowed() {
     let found = repository::rust_sources().iter().flat_map(misplaced_unsafe);
-    settle("unsafe", found);
+    assert_no_violations("unsafe", found);
 }
 
 #[test]
 fn every_ballot_outside_of_the_simulator_is_authenticated() {
-    settle("vouching", repository::rust_sources().iter().flat_map(unchecked_ballots));
+    assert_no_violations("vouching", repository::rust_sources().iter().flat_map(unchecked_ballots));
 }
 
 #[cfg(test)]
@@ -209,7 +208,7 @@ mod tests {
 
     fn caught(text: &str) -> Vec<usize> {
         let source = RustSource::read("crates/vote/src/sample.rs", text).unwrap();
-        impure_mentions(&source).into_iter().map(|complaint| complaint.line).collect()
+        impure_mentions(&source).into_iter().map(|violation| violation.line).collect()
     }
 
     #[test]
@@ -256,7 +255,7 @@ mod tests {
     fn a_ballot_taken_on_trust_outside_of_the_simulator_is_caught() {
         let lines = |file: &str, text: &str| -> Vec<usize> {
             let source = RustSource::read(file, text).unwrap();
-            unchecked_ballots(&source).into_iter().map(|complaint| complaint.line).collect()
+            unchecked_ballots(&source).into_iter().map(|violation| violation.line).collect()
         };
         let call = "fn f(b: SignedBallot) {\n    AuthenticBallot::assume_authentic(b);\n}";
         assert_eq!(lines("coordinator/src/server/core/mod.rs", call), [2]);

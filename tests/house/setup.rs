@@ -110,13 +110,13 @@ impl StubMachine {
     }
 }
 
-/// The script's result. `to_type` is the command that the script prints on standard output for the user to
+/// The script's result. `suggested_command` is the command that the script prints on standard output for the user to
 /// run.
 #[derive(Debug)]
 struct SetupResult {
     succeeded: bool,
-    to_type: String,
-    remarks: String,
+    suggested_command: String,
+    stderr: String,
 }
 
 impl SetupResult {
@@ -124,8 +124,8 @@ impl SetupResult {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         Self {
             succeeded: output.status.success(),
-            to_type: text(&output.stdout).trim_end().to_owned(),
-            remarks: text(&output.stderr),
+            suggested_command: text(&output.stdout).trim_end().to_owned(),
+            stderr: text(&output.stderr),
         }
     }
 }
@@ -139,7 +139,10 @@ fn a_machine_that_has_everything_is_not_touched() {
             StubMachine::new(0).has("apt-get", "exit 1").has("sudo", "exit 1").has("rustup", "exit 1");
         let result = machine.setup(purpose);
         assert!(result.succeeded, "{result:?}");
-        assert_eq!((result.to_type.as_str(), result.remarks.as_str(), machine.log().as_str()), ("", "", ""));
+        assert_eq!(
+            (result.suggested_command.as_str(), result.stderr.as_str(), machine.log().as_str()),
+            ("", "", "")
+        );
     }
 }
 
@@ -150,7 +153,7 @@ fn root_gets_what_is_missing_without_refreshing_lists_that_work() {
     let machine = machine.has("apt-get", &install);
     let result = machine.setup("build");
     assert!(result.succeeded, "{result:?}");
-    assert!(result.remarks.contains("this machine lacks m4; installing: "), "{result:?}");
+    assert!(result.stderr.contains("this machine lacks m4; installing: "), "{result:?}");
     assert_eq!(machine.log(), APT_M4);
 }
 
@@ -180,12 +183,12 @@ fn sudo_is_used_only_where_it_asks_for_no_password() {
     let asks = StubMachine::new(1000).lacks("m4").has("apt-get", "exit 1").has("sudo", "exit 1");
     let result = asks.setup("build");
     assert!(!result.succeeded, "{result:?}");
-    assert_eq!(result.to_type, "sudo apt-get update && sudo apt-get install -y m4");
+    assert_eq!(result.suggested_command, "sudo apt-get update && sudo apt-get install -y m4");
     assert_eq!(asks.log(), "sudo -n true\n", "nothing was installed");
 }
 
 #[test]
-fn a_user_who_may_not_install_is_told_the_one_line() {
+fn a_user_who_may_not_install_gets_the_command_to_run() {
     for (manager, line) in [
         ("apt-get", "apt-get update && apt-get install -y m4 mesa-vulkan-drivers"),
         ("dnf", "dnf install -y m4 mesa-vulkan-drivers vulkan-loader"),
@@ -193,9 +196,9 @@ fn a_user_who_may_not_install_is_told_the_one_line() {
     ] {
         let machine = StubMachine::new(1000).lacks("m4").lacks_lavapipe().has(manager, "exit 1");
         let result = machine.setup("test");
-        assert!(!result.succeeded && result.remarks.contains("type this line as root"), "{result:?}");
-        assert!(result.remarks.contains("m4, Mesa's Vulkan driver (lavapipe)"), "{result:?}");
-        assert_eq!(result.to_type, line);
+        assert!(!result.succeeded && result.stderr.contains("type this line as root"), "{result:?}");
+        assert!(result.stderr.contains("m4, Mesa's Vulkan driver (lavapipe)"), "{result:?}");
+        assert_eq!(result.suggested_command, line);
         assert_eq!(machine.log(), "");
     }
 }
@@ -233,9 +236,9 @@ fn benchmark_peers_are_required_only_for_the_comparison() {
     let without = || StubMachine::new(1000).lacks("python3").has("apt-get", "exit 1");
     assert!(without().setup("build").succeeded);
     let result = without().setup("peers");
-    assert!(!result.succeeded && result.remarks.contains("Redis, etcd, NATS's server"), "{result:?}");
+    assert!(!result.succeeded && result.stderr.contains("Redis, etcd, NATS's server"), "{result:?}");
     assert_eq!(
-        result.to_type,
+        result.suggested_command,
         "apt-get update && apt-get install -y python3 python3-venv redis-server etcd-server nats-server"
     );
 
@@ -257,10 +260,10 @@ fn a_python_that_is_too_old_or_has_no_venv_counts_as_missing() {
     machine.stub("python3", "exit 1");
     let result = machine.setup("peers");
     assert!(
-        !result.succeeded && result.remarks.contains("lacks Python 3.11 or newer with venv"),
+        !result.succeeded && result.stderr.contains("lacks Python 3.11 or newer with venv"),
         "{result:?}"
     );
-    assert_eq!(result.to_type, "dnf install -y python3");
+    assert_eq!(result.suggested_command, "dnf install -y python3");
 }
 
 #[test]
@@ -269,7 +272,7 @@ fn ruff_and_mypy_are_installed_once_and_a_failure_stops_the_tests() {
     fs::write(machine.lints().join("installed"), "ruff==0.1.0").unwrap();
     assert!(machine.setup("build").succeeded, "a build needs neither");
     let result = machine.setup("test");
-    assert!(!result.succeeded && result.remarks.contains("could not be installed"), "{result:?}");
+    assert!(!result.succeeded && result.stderr.contains("could not be installed"), "{result:?}");
 
     let machine = machine.has("venv-python", "exit 0");
     assert!(machine.setup("test").succeeded && machine.setup("lints").succeeded);
@@ -288,7 +291,7 @@ fn packaged_gmp_is_installed_only_if_it_is_new_enough_and_needs_no_prompt() {
         let machine = StubMachine::new(user).has("apt-get", "exit 0");
         machine.stub("apt-cache", &format!("echo '  Candidate: {version}'"));
         let result = machine.setup("build");
-        assert!(result.succeeded && result.to_type.is_empty(), "{result:?}");
+        assert!(result.succeeded && result.suggested_command.is_empty(), "{result:?}");
         assert_eq!(machine.log(), log, "user {user}, version {version}");
     }
 }
@@ -316,7 +319,7 @@ fn a_browser_is_installed_for_tests_if_that_needs_no_prompt() {
     {
         let machine = machine.lacks("chromium");
         let result = machine.setup("test");
-        assert!(result.succeeded && result.to_type.is_empty(), "{result:?}");
+        assert!(result.succeeded && result.suggested_command.is_empty(), "{result:?}");
         assert_eq!(machine.log(), "", "nothing was installed");
     }
     let unknown = StubMachine::new(0).lacks("chromium").has("apt-get", "exit 100");
@@ -337,8 +340,8 @@ fn a_driver_that_gets_installed_is_found() {
 fn homebrew_is_never_run_as_root() {
     let machine = StubMachine::new(0).lacks("m4").has("brew", "exit 1");
     let result = machine.setup("build");
-    assert!(!result.succeeded && result.remarks.contains("as a user who is not root"), "{result:?}");
-    assert_eq!((result.to_type.as_str(), machine.log().as_str()), ("brew install m4", ""));
+    assert!(!result.succeeded && result.stderr.contains("as a user who is not root"), "{result:?}");
+    assert_eq!((result.suggested_command.as_str(), machine.log().as_str()), ("brew install m4", ""));
 }
 
 #[test]
@@ -347,7 +350,7 @@ fn macos_without_a_compiler_is_sent_to_its_command_line_tools() {
     machine.stub("uname", "echo Darwin");
     let result = machine.setup("build");
     assert!(!result.succeeded, "{result:?}");
-    assert_eq!((result.to_type.as_str(), machine.log().as_str()), ("xcode-select --install", ""));
+    assert_eq!((result.suggested_command.as_str(), machine.log().as_str()), ("xcode-select --install", ""));
 }
 
 #[test]
@@ -355,15 +358,15 @@ fn a_compiler_that_cannot_link_counts_as_missing() {
     let machine = StubMachine::new(1000).has("apt-get", "exit 1");
     machine.stub("cc", "exit 1");
     let result = machine.setup("build");
-    assert!(result.remarks.contains("lacks a C compiler that links"), "{result:?}");
-    assert_eq!(result.to_type, "apt-get update && apt-get install -y gcc libc6-dev");
+    assert!(result.stderr.contains("lacks a C compiler that links"), "{result:?}");
+    assert_eq!(result.suggested_command, "apt-get update && apt-get install -y gcc libc6-dev");
 }
 
 #[test]
 fn homebrew_on_linux_is_not_asked_for_a_compiler_called_cc() {
     let machine = StubMachine::new(1000).lacks("cc").has("brew", "echo \"$PATH\"");
     let result = machine.setup("build");
-    assert!(!result.succeeded && result.remarks.contains("install it your way"), "{result:?}");
+    assert!(!result.succeeded && result.stderr.contains("install it your way"), "{result:?}");
     assert_eq!(machine.log(), "");
 }
 
@@ -372,17 +375,17 @@ fn an_installation_that_changes_nothing_is_a_failure() {
     let machine = StubMachine::new(0).lacks("m4").has("dnf", "exit 0");
     let result = machine.setup("build");
     assert!(
-        !result.succeeded && result.remarks.contains("still missing after the installation: m4"),
+        !result.succeeded && result.stderr.contains("still missing after the installation: m4"),
         "{result:?}"
     );
-    assert_eq!(result.to_type, "dnf install -y m4");
+    assert_eq!(result.suggested_command, "dnf install -y m4");
 }
 
 #[test]
 fn a_machine_without_any_package_manager_is_told_what_it_lacks() {
     let result = StubMachine::new(0).lacks("m4").lacks("make").setup("build");
     assert!(
-        !result.succeeded && result.remarks.contains("lacks make, m4, and no package manager"),
+        !result.succeeded && result.stderr.contains("lacks make, m4, and no package manager"),
         "{result:?}"
     );
 }
@@ -390,15 +393,15 @@ fn a_machine_without_any_package_manager_is_told_what_it_lacks() {
 #[test]
 fn rust_that_is_missing_or_too_old_is_named_with_its_remedy() {
     let result = StubMachine::new(1000).lacks("cargo").setup("build");
-    assert!(!result.succeeded && result.remarks.contains("lacks cargo (Rust 1."), "{result:?}");
-    assert!(result.to_type.contains("https://sh.rustup.rs"), "{result:?}");
+    assert!(!result.succeeded && result.stderr.contains("lacks cargo (Rust 1."), "{result:?}");
+    assert!(result.suggested_command.contains("https://sh.rustup.rs"), "{result:?}");
 
     let machine = StubMachine::new(1000).has("rustup", "exit 1");
     machine.stub("cargo", "echo 'cargo 1.9.0 (0000000 2016-01-01)'");
     let result = machine.setup("build");
-    assert!(!result.succeeded && result.remarks.contains("cargo is version 1.9.0"), "{result:?}");
+    assert!(!result.succeeded && result.stderr.contains("cargo is version 1.9.0"), "{result:?}");
     assert_eq!(
-        (result.to_type.as_str(), machine.log().as_str()),
+        (result.suggested_command.as_str(), machine.log().as_str()),
         ("rustup update stable && rustup default stable", "")
     );
 }
@@ -419,7 +422,7 @@ fn an_unknown_purpose_is_refused() {
     assert!(
         !result.succeeded
             && result
-                .remarks
+                .stderr
                 .contains("usage: scripts/setup build|lints|test|peers|packages (got 'everything')")
     );
 }

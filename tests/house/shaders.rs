@@ -2,27 +2,27 @@
 //! vendor's GPU.
 
 use crate::{
-    complaint::{Complaint, settle},
     repository,
+    violation::{LintViolation, assert_no_violations},
 };
 
 const SHADERS: &str = "shaders/";
 
 /// Reports `shader` unless one of `sources` names it. `sources` holds the string literals of the Rust files
 /// and the contents of the other shaders.
-fn unused(shader: &str, sources: &[String]) -> Vec<Complaint> {
+fn unused(shader: &str, sources: &[String]) -> Vec<LintViolation> {
     let name = shader.strip_prefix(SHADERS).unwrap_or(shader);
     if sources.iter().any(|source| source.contains(name)) {
         return Vec::new();
     }
-    vec![Complaint::new(
+    vec![LintViolation::new(
         shader,
         0,
         format!("nothing includes {name}; include it in crates/gpu, or remove it"),
     )]
 }
 
-fn floats(shader: &str, text: &str) -> Vec<Complaint> {
+fn floats(shader: &str, text: &str) -> Vec<LintViolation> {
     let message = |word: &str| {
         format!(
             "`{word}` is a float; use integers (fixed point, residues), whose results are the same on every GPU"
@@ -34,7 +34,7 @@ fn floats(shader: &str, text: &str) -> Vec<Complaint> {
         .flat_map(|(index, line)| {
             words(line).filter(|word| is_float(word)).map(move |word| (index + 1, word))
         })
-        .map(|(line, word)| Complaint::new(shader, line, message(word)))
+        .map(|(line, word)| LintViolation::new(shader, line, message(word)))
         .collect()
 }
 
@@ -98,13 +98,16 @@ fn every_shader_is_included() {
         let sources: Vec<String> = literals.iter().cloned().chain(others).collect();
         unused(shader, &sources)
     });
-    settle("shaders in use", complaints);
+    assert_no_violations("shaders in use", complaints);
 }
 
 #[test]
 fn no_shader_computes_with_floats() {
     let shaders = repository::files_under(SHADERS, ".wgsl");
-    settle("floats", shaders.iter().flat_map(|shader| floats(shader, &repository::page(shader))));
+    assert_no_violations(
+        "floats",
+        shaders.iter().flat_map(|shader| floats(shader, &repository::page(shader))),
+    );
 }
 
 #[cfg(test)]

@@ -1,36 +1,36 @@
 //! Checks that no test sleeps. Tests must wait for events instead.
 
 use crate::{
-    complaint::{Complaint, settle},
     repository,
     rust_source::{Mention, RustSource},
+    violation::{LintViolation, assert_no_violations},
 };
 
-fn sleeping_tests(source: &RustSource) -> Vec<Complaint> {
+fn sleeping_tests(source: &RustSource) -> Vec<LintViolation> {
     const SLEEPS: [&str; 4] = ["thread::sleep", "time::sleep", "time::sleep_until", "thread::park_timeout"];
     let sleeps = |mention: &&Mention| {
         source.is_test_line(mention.line) && SLEEPS.iter().any(|sleep| mention.ends_with(sleep))
     };
-    let complaint = |mention: &Mention| {
+    let violation = |mention: &Mention| {
         let message = format!(
             "`{}`: a test waits for an event (a channel, a line of output, a process that ends), never for time to pass",
             mention.path
         );
-        Complaint::new(&source.file, mention.line, message)
+        LintViolation::new(&source.file, mention.line, message)
     };
-    source.mentions.iter().filter(sleeps).map(complaint).collect()
+    source.mentions.iter().filter(sleeps).map(violation).collect()
 }
 
 #[test]
 fn no_test_sleeps() {
-    settle("sleep", repository::rust_sources().iter().flat_map(sleeping_tests));
+    assert_no_violations("sleep", repository::rust_sources().iter().flat_map(sleeping_tests));
 }
 
 #[test]
 fn a_sleeping_test_is_caught_and_a_sleeping_program_is_not() {
     let lines = |file: &str, text: &str| -> Vec<usize> {
         let source = RustSource::read(file, text).unwrap();
-        sleeping_tests(&source).into_iter().map(|complaint| complaint.line).collect()
+        sleeping_tests(&source).into_iter().map(|violation| violation.line).collect()
     };
     let sleep = "use std::thread;\nfn f() { thread::sleep(d); }";
     assert_eq!(lines("a/tests/b.rs", sleep), [2]);

@@ -3,30 +3,30 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    complaint::{Complaint, settle},
     repository,
     rust_source::RustSource,
+    violation::{LintViolation, assert_no_violations},
 };
 
-fn shared_names(sources: &[RustSource]) -> Vec<Complaint> {
+fn shared_names(sources: &[RustSource]) -> Vec<LintViolation> {
     let mut files: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for source in sources {
         for name in &source.type_names {
             files.entry(name).or_default().insert(&source.file);
         }
     }
-    let mut complaints = Vec::new();
+    let mut violations = Vec::new();
     for (name, mut files) in files {
         let first = files.pop_first().unwrap_or_default();
         let message = format!("{first} also defines a type `{name}`; rename one of the two");
-        complaints.extend(files.into_iter().map(|file| Complaint::new(file, 0, &message)));
+        violations.extend(files.into_iter().map(|file| LintViolation::new(file, 0, &message)));
     }
-    complaints
+    violations
 }
 
 #[test]
 fn no_two_files_define_a_type_of_the_same_name() {
-    settle("type-names", shared_names(repository::rust_sources()));
+    assert_no_violations("type-names", shared_names(repository::rust_sources()));
 }
 
 #[test]

@@ -242,22 +242,23 @@ impl CoordinatorGroup {
     ///
     /// # Panics
     /// On timeout.
-    pub fn wait_for(&self, what: &str, is_reached: impl Fn(&[Value]) -> bool) {
+    pub fn wait_for(&self, description: &str, is_reached: impl Fn(&[Value]) -> bool) {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             let members = self.members();
             if is_reached(&members) {
                 return;
             }
-            assert!(Instant::now() < deadline, "{what}: {members:?}{}", self.recent_output());
+            assert!(Instant::now() < deadline, "{description}: {members:?}{}", self.recent_output());
         }
     }
 
     /// Returns the most recent output of each running coordinator.
     fn recent_output(&self) -> String {
         let running = self.members.iter().filter_map(|member| Some((member, member.process.as_ref()?)));
-        let words = running.map(|(member, process)| [&member.address, &*process.recent_output()].join(":\n"));
-        words.fold(String::new(), |all, words| all + "\n" + &words)
+        let outputs =
+            running.map(|(member, process)| [&member.address, &*process.recent_output()].join(":\n"));
+        outputs.fold(String::new(), |all, outputs| all + "\n" + &outputs)
     }
 
     /// Waits for a leader, and returns its index.
@@ -300,7 +301,7 @@ impl CoordinatorGroup {
     /// If the ledger is not valid.
     #[must_use]
     pub fn verified(&self, number: usize) -> Value {
-        let output = self.verified_now(number);
+        let output = self.try_verify(number);
         assert_eq!(output["sound"], true, "{output}");
         output
     }
@@ -311,7 +312,7 @@ impl CoordinatorGroup {
     /// # Panics
     /// If the command prints no JSON.
     #[must_use]
-    pub fn verified_now(&self, number: usize) -> Value {
+    pub fn try_verify(&self, number: usize) -> Value {
         let output = self.run_on_member(number, &["ledger", "verify", "--json"]);
         serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
     }

@@ -133,9 +133,9 @@ impl Process {
                         return line;
                     }
                 }
-                Err(why) => {
+                Err(error) => {
                     let (texts, seen) = (texts.join("` or `"), self.seen.join("\n"));
-                    let state = match why {
+                    let state = match error {
                         RecvTimeoutError::Timeout => "still running",
                         RecvTimeoutError::Disconnected => "finished",
                     };

@@ -53,16 +53,16 @@ impl SlowWire {
             let mut backs: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
             receive_loop(&front, &has_ended, |bytes, peer| {
                 let Some(to) = target.get().copied() else { return };
-                let by = backs.entry(peer).or_insert_with(|| {
+                let outgoing = backs.entry(peer).or_insert_with(|| {
                     let back = Arc::new(socket());
-                    let (there, front, ended, sender) =
+                    let (back_reader, front, ended, sender) =
                         (Arc::clone(&back), Arc::clone(&front), Arc::clone(&has_ended), sender.clone());
                     thread::spawn(move || {
-                        receive_loop(&there, &ended, |bytes, _| enqueue(&sender, &front, peer, bytes));
+                        receive_loop(&back_reader, &ended, |bytes, _| enqueue(&sender, &front, peer, bytes));
                     });
                     back
                 });
-                enqueue(&sender, by, to, bytes);
+                enqueue(&sender, outgoing, to, bytes);
             });
         });
         wire
@@ -114,9 +114,13 @@ fn receive_loop(socket: &UdpSocket, has_ended: &AtomicBool, mut forward: impl Fn
     }
 }
 
-fn enqueue(sender: &SyncSender<DelayedDatagram>, by: &Arc<UdpSocket>, to: SocketAddr, bytes: &[u8]) {
-    let sent =
-        DelayedDatagram { due: Instant::now() + DELAY, socket: Arc::clone(by), to, bytes: bytes.to_vec() };
+fn enqueue(sender: &SyncSender<DelayedDatagram>, outgoing: &Arc<UdpSocket>, to: SocketAddr, bytes: &[u8]) {
+    let sent = DelayedDatagram {
+        due: Instant::now() + DELAY,
+        socket: Arc::clone(outgoing),
+        to,
+        bytes: bytes.to_vec(),
+    };
     // The receiver is gone once the proxy has ended.
     let _ = sender.send(sent);
 }

@@ -114,7 +114,7 @@ impl AloneError {
 }
 
 /// The timings and the summary of a computed job.
-struct Timing {
+struct ComputeReport {
     phases: Vec<(&'static str, Duration)>,
     elapsed: Duration,
     counts: AnswerCounts,
@@ -130,14 +130,14 @@ pub fn run(arguments: &Compute) -> Result<ExitCode, AloneError> {
     let CheckedJob { spec, plan, .. } = CheckedJob::read(&arguments.job)?;
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads.get()).build()?;
-    let timing = compute_all(&plan, arguments, (&pool, threads))?;
+    let report = compute_all(&plan, arguments, (&pool, threads))?;
     if arguments.json {
-        println!("{}", to_json(&spec, &plan, &timing, threads.get()));
+        println!("{}", to_json(&spec, &plan, &report, threads.get()));
     } else {
-        print(&spec, &plan, &timing, arguments.out.as_deref());
+        print(&spec, &plan, &report, arguments.out.as_deref());
     }
-    timing.first_refused.iter().for_each(|run| eprintln!("refused: {run}"));
-    let has_failed = plan.files().is_some() && timing.counts.refused > 0;
+    report.first_refused.iter().for_each(|run| eprintln!("refused: {run}"));
+    let has_failed = plan.files().is_some() && report.counts.refused > 0;
     Ok(ExitCode::from(if has_failed { exit::INCOMPLETE } else { exit::DONE }))
 }
 
@@ -179,7 +179,7 @@ fn compute_all(
     plan: &Plan,
     arguments: &Compute,
     (pool, threads): (&rayon::ThreadPool, NonZeroUsize),
-) -> Result<Timing, AloneError> {
+) -> Result<ComputeReport, AloneError> {
     let checkpoints = open_checkpoints(arguments)?;
     let programs = LocalPrograms::of(plan)?;
     let failed = |source| AloneError::File {
@@ -227,7 +227,7 @@ fn compute_all(
     }
     let counts = assembler.finish(&mut out).map_err(failed)?;
     out.flush().map_err(failed)?;
-    Ok(Timing { phases, elapsed: started.elapsed(), counts, digests, first_refused })
+    Ok(ComputeReport { phases, elapsed: started.elapsed(), counts, digests, first_refused })
 }
 
 /// Opens the checkpoint store, if requested. An unwritable directory is reported before anything is computed.
@@ -239,18 +239,18 @@ fn open_checkpoints(arguments: &Compute) -> Result<Option<Arc<CheckpointStore>>,
     Ok(Some(store))
 }
 
-fn print(spec: &JobSpec, plan: &Plan, timing: &Timing, out: Option<&Path>) {
-    let what = if plan.tasks() == 1 { plan.summary(0) } else { format!("{} tasks", plan.tasks()) };
-    println!("{}: {what}, computed alone (no replicas, no vote)", spec.name);
-    for (name, elapsed) in &timing.phases {
+fn print(spec: &JobSpec, plan: &Plan, report: &ComputeReport, out: Option<&Path>) {
+    let summary = if plan.tasks() == 1 { plan.summary(0) } else { format!("{} tasks", plan.tasks()) };
+    println!("{}: {summary}, computed alone (no replicas, no vote)", spec.name);
+    for (name, elapsed) in &report.phases {
         println!("  {name:<24}{:>10.3} s", elapsed.as_secs_f64());
     }
-    println!("  {:<24}{:>10.3} s", "total", timing.elapsed.as_secs_f64());
-    let counts = &timing.counts;
+    println!("  {:<24}{:>10.3} s", "total", report.elapsed.as_secs_f64());
+    let counts = &report.counts;
     if counts.total() > 0 {
         println!("  answers: {counts}");
     }
-    if let [digest] = &timing.digests[..] {
+    if let [digest] = &report.digests[..] {
         println!("  digest {digest}");
     }
     if let Some(out) = out {
@@ -258,8 +258,8 @@ fn print(spec: &JobSpec, plan: &Plan, timing: &Timing, out: Option<&Path>) {
     }
 }
 
-fn to_json(spec: &JobSpec, plan: &Plan, timing: &Timing, threads: usize) -> serde_json::Value {
-    let phases: Vec<_> = timing
+fn to_json(spec: &JobSpec, plan: &Plan, report: &ComputeReport, threads: usize) -> serde_json::Value {
+    let phases: Vec<_> = report
         .phases
         .iter()
         .map(|(name, elapsed)| json!({ "name": name, "elapsed_s": elapsed.as_secs_f64() }))
@@ -268,9 +268,9 @@ fn to_json(spec: &JobSpec, plan: &Plan, timing: &Timing, threads: usize) -> serd
         "job": spec.name,
         "tasks": plan.tasks(),
         "threads": threads,
-        "elapsed_s": timing.elapsed.as_secs_f64(),
+        "elapsed_s": report.elapsed.as_secs_f64(),
         "phases": phases,
-        "digests": timing.digests,
+        "digests": report.digests,
     })
 }
 

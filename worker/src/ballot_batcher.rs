@@ -6,7 +6,7 @@ use wire::{
     ballot::Ballot,
     bundle::{BallotBundle, BundleItem},
     identity::SecretKey,
-    limits::{FRAME_GATHERED_BYTES_MAX, FRAME_ITEMS_MAX},
+    limits::{FRAME_BATCH_BYTES_MAX, FRAME_ITEMS_MAX},
     message::WorkerMessage,
 };
 
@@ -17,7 +17,7 @@ pub(crate) struct BallotBatcher {
 }
 
 impl BallotBatcher {
-    pub(crate) fn cast(&mut self, vote: impl IntoIterator<Item = BundleItem<Ballot>>) {
+    pub(crate) fn enqueue(&mut self, vote: impl IntoIterator<Item = BundleItem<Ballot>>) {
         self.ballots.extend(vote);
     }
 
@@ -42,7 +42,7 @@ impl BallotBatcher {
         let mut bytes = 0;
         let fits = |vote: &&BundleItem<Ballot>| {
             bytes += vote.outcome.as_ref().map_or(0, Vec::len);
-            bytes <= FRAME_GATHERED_BYTES_MAX
+            bytes <= FRAME_BATCH_BYTES_MAX
         };
         self.ballots.iter().take(FRAME_ITEMS_MAX).take_while(fits).count().max(1)
     }

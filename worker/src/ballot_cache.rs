@@ -10,7 +10,7 @@ use wire::{
 };
 
 /// The maximum number of cached ballots. The oldest are evicted first.
-const ANSWERS_MAX: usize = 4096;
+const BALLOTS_MAX: usize = 4096;
 
 /// Identifies a computation: job, task index, engine and formula.
 pub(crate) type ComputationKey = (JobId, u64, Engine, Formula);
@@ -31,12 +31,12 @@ pub(crate) struct BallotCache {
 
 impl BallotCache {
     /// Caches a ballot that was cast for a replica that the coordinator does not know.
-    pub(crate) fn insert(&mut self, vote: BundleItem<Ballot>) {
-        let key = key_of_ballot(&vote.ballot);
-        if self.by_key.insert(key, vote).is_none() {
+    pub(crate) fn insert(&mut self, item: BundleItem<Ballot>) {
+        let key = key_of_ballot(&item.ballot);
+        if self.by_key.insert(key, item).is_none() {
             self.order.push_back(key);
         }
-        if self.order.len() > ANSWERS_MAX
+        if self.order.len() > BALLOTS_MAX
             && let Some(oldest) = self.order.pop_front()
         {
             self.by_key.remove(&oldest);
@@ -50,14 +50,14 @@ impl BallotCache {
         if self.by_key.get(&key)?.ballot.replica.task != lease.replica.task {
             return None;
         }
-        let mut vote = self.by_key.remove(&key)?;
+        let mut item = self.by_key.remove(&key)?;
         self.order.retain(|other| *other != key);
-        vote.ballot.replica = lease.replica;
-        Some(vote)
+        item.ballot.replica = lease.replica;
+        Some(item)
     }
 
     pub(crate) fn retain(&mut self, is_valid: impl Fn(&BundleItem<Ballot>) -> bool) {
-        self.by_key.retain(|_, vote| is_valid(vote));
+        self.by_key.retain(|_, item| is_valid(item));
         let by_key = &self.by_key;
         self.order.retain(|key| by_key.contains_key(key));
     }
@@ -117,25 +117,25 @@ mod tests {
 
     #[test]
     fn a_ballot_is_reused_for_the_same_task_engine_and_formula() {
-        let mut answers = BallotCache::default();
-        answers.insert(cast(4));
-        assert!(answers.take(&lease(5, 1, Engine::Cpu)).is_none());
-        assert!(answers.take(&lease(4, 1, Engine::Gpu)).is_none());
-        let answer = answers.take(&lease(4, 1, Engine::Cpu)).expect("the ballot is cached");
-        assert_eq!(answer.ballot.replica, replica(4, 1));
-        assert_eq!((answer.outcome, answer.compute_us), (Some(vec![7]), 5));
-        assert!(answers.take(&lease(4, 2, Engine::Cpu)).is_none());
+        let mut cache = BallotCache::default();
+        cache.insert(cast(4));
+        assert!(cache.take(&lease(5, 1, Engine::Cpu)).is_none());
+        assert!(cache.take(&lease(4, 1, Engine::Gpu)).is_none());
+        let cached = cache.take(&lease(4, 1, Engine::Cpu)).expect("the ballot is cached");
+        assert_eq!(cached.ballot.replica, replica(4, 1));
+        assert_eq!((cached.outcome, cached.compute_us), (Some(vec![7]), 5));
+        assert!(cache.take(&lease(4, 2, Engine::Cpu)).is_none());
     }
 
     #[test]
     fn the_cache_is_bounded_and_evicts_the_oldest_first() {
-        let mut answers = BallotCache::default();
-        for index in 0..=ANSWERS_MAX as u64 {
-            answers.insert(cast(index));
+        let mut cache = BallotCache::default();
+        for index in 0..=BALLOTS_MAX as u64 {
+            cache.insert(cast(index));
         }
-        assert!(answers.take(&lease(0, 1, Engine::Cpu)).is_none());
-        assert!(answers.take(&lease(1, 1, Engine::Cpu)).is_some());
-        answers.retain(|_| false);
-        assert!(answers.take(&lease(2, 1, Engine::Cpu)).is_none());
+        assert!(cache.take(&lease(0, 1, Engine::Cpu)).is_none());
+        assert!(cache.take(&lease(1, 1, Engine::Cpu)).is_some());
+        cache.retain(|_| false);
+        assert!(cache.take(&lease(2, 1, Engine::Cpu)).is_none());
     }
 }

@@ -82,8 +82,8 @@ impl CheckpointStore {
 
     fn remove_expired(&self) {
         let oldest = SystemTime::now().checked_sub(CHECKPOINT_AGE_MAX);
-        for (directory, used) in self.directories() {
-            if Some(used) < oldest && !self.is_in_use(&directory) {
+        for (directory, modified) in self.directories() {
+            if Some(modified) < oldest && !self.is_in_use(&directory) {
                 info!(folder = %directory.display(), "removing an expired checkpoint");
                 remove_directory(&directory);
             }
@@ -142,22 +142,25 @@ impl CheckpointStore {
     /// Evicts unused directories, oldest first, until `bytes` more fit within the limit.
     fn evict_for(&self, bytes: u64) -> io::Result<()> {
         let mut directories = self.directories();
-        directories.sort_by_key(|(_, used)| *used);
-        let mut held: u64 = directories.iter().map(|(directory, _)| bytes_of(directory)).sum();
+        directories.sort_by_key(|(_, modified)| *modified);
+        let mut total_bytes: u64 = directories.iter().map(|(directory, _)| bytes_of(directory)).sum();
         for (directory, _) in directories {
-            if held.saturating_add(bytes) <= self.bytes_max {
+            if total_bytes.saturating_add(bytes) <= self.bytes_max {
                 break;
             }
             if !self.is_in_use(&directory) {
-                held -= bytes_of(&directory);
+                total_bytes -= bytes_of(&directory);
                 remove_directory(&directory);
             }
         }
-        if held.saturating_add(bytes) <= self.bytes_max {
+        if total_bytes.saturating_add(bytes) <= self.bytes_max {
             return Ok(());
         }
         let limit = self.bytes_max;
-        Err(io::Error::other(format!("checkpoints would take {} bytes, at most {limit}", held + bytes)))
+        Err(io::Error::other(format!(
+            "checkpoints would take {} bytes, at most {limit}",
+            total_bytes + bytes
+        )))
     }
 }
 
@@ -248,9 +251,9 @@ impl CheckpointStorage for CheckpointDir {
         let unfinished = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).tempfile_in(&path)?;
         let mut buffered = BufWriter::new(unfinished);
         fill(&mut buffered)?;
-        let whole = buffered.into_inner()?;
-        whole.as_file().sync_all()?;
-        whole.persist(path.join(name))?;
+        let file = buffered.into_inner()?;
+        file.as_file().sync_all()?;
+        file.persist(path.join(name))?;
         // Makes the rename durable.
         sync_directory(&path)
     }
@@ -273,7 +276,7 @@ impl CheckpointStorage for CheckpointDir {
             CheckpointEvent::Rejected { name, fault } => {
                 warn!(name, %fault, "a checkpoint is not used, and that part is computed again");
             }
-            CheckpointEvent::Full { error } => warn!(
+            CheckpointEvent::WriteFailed { error } => warn!(
                 %error,
                 "a checkpoint cannot be written: the computation continues, but a crash would lose all work since the last one"
             ),

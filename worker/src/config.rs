@@ -3,7 +3,7 @@
 use std::{num::NonZeroUsize, path::PathBuf, sync::Arc, time::Duration};
 
 use job::drill::{DrillBehaviour, Misbehaviour};
-use program::known::KnownCoordinator;
+use program::known_coordinators::KnownCoordinator;
 use tokio_util::sync::CancellationToken;
 use transport::ConnectionConfig;
 use wire::{
@@ -66,7 +66,7 @@ pub struct WorkerConfig {
 
 impl WorkerConfig {
     /// Returns the drill's behaviour, or honest behaviour if there is no drill.
-    pub fn conduct(&self) -> DrillBehaviour {
+    pub fn behaviour(&self) -> DrillBehaviour {
         self.misbehaviour.as_ref().map_or(DrillBehaviour::HONEST, |drill| drill.behaviour)
     }
 

@@ -1,7 +1,7 @@
 //! Applies corrections. A dissenter replaces its outcome only if a certificate proves that another outcome
 //! was accepted.
 
-use record::verdict::{Certificate, TaskCertificateError};
+use record::verdict::{TaskCertificate, TaskCertificateError};
 use transport::{Connection, blob, blob::BlobError};
 use wire::{
     ballot::ReplicaId,
@@ -41,7 +41,7 @@ pub async fn apply(
 ) -> Result<(), CorrectionError> {
     let name = BlobName::Certificate(replica.job, replica.index);
     let bytes = blob::fetch(connection, name, CERTIFICATE_BYTES_MAX as u64).await?;
-    let certificate = Certificate::check(&bytes, quorum)?;
+    let certificate = TaskCertificate::check(&bytes, quorum)?;
     let proven = (certificate.job, certificate.index, certificate.task, certificate.accepted);
     if proven != (replica.job, replica.index, replica.task, accepted) {
         return Err(CorrectionError::Mismatch);

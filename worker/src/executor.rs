@@ -163,7 +163,7 @@ pub struct Executor {
     gpus: Arc<dyn Gpus>,
     /// `None` if this worker runs no user programs.
     programs: Option<Arc<programs::ProgramCache>>,
-    conduct: DrillBehaviour,
+    behaviour: DrillBehaviour,
     /// Counts outcomes, for a drill that starts lying after a given number.
     outcomes: Arc<AtomicU64>,
     completed: mpsc::Sender<Vec<Completed>>,
@@ -195,7 +195,7 @@ impl Executor {
         let checkpoints = CheckpointStore::open(&config.state_dir, config.checkpoint_every);
         let light = LightQueue::new("light", config.threads, 1)?;
         let questions = LightQueue::new("question", config.threads, QUESTION_THREADS_MIN)?;
-        let (threads, conduct) = (config.threads, config.conduct());
+        let (threads, behaviour) = (config.threads, config.behaviour());
         let outcomes = Arc::default();
         Ok(Self {
             pools,
@@ -206,7 +206,7 @@ impl Executor {
             checkpoints,
             gpus,
             programs,
-            conduct,
+            behaviour,
             outcomes,
             completed,
             light,
@@ -223,7 +223,7 @@ impl Executor {
         }
         let (mut light, mut questions, mut unqueued) =
             (Vec::with_capacity(leases.len()), Vec::new(), Vec::new());
-        let is_delayed = !self.conduct.delay.is_zero();
+        let is_delayed = !self.behaviour.delay.is_zero();
         for (lease, control) in leases {
             let Lease { replica, engine, formula, task, audit, witness, quorum, question, .. } = lease;
             let work = ReplicaWork { replica, method: (engine, formula), witness, quorum, control };
@@ -256,14 +256,14 @@ impl Executor {
     }
 
     /// Spawns a tokio task that awaits one computation and sends its result to the service.
-    fn spawn_work<F>(&self, work: ReplicaWork, end: impl FnOnce(ReplicaWork) -> F)
+    fn spawn_work<F>(&self, work: ReplicaWork, future: impl FnOnce(ReplicaWork) -> F)
     where
         F: Future<Output = Result<Computed, NotComputed>> + Send + 'static,
     {
         let (replica, completed) = (work.replica, self.completed.clone());
-        let end = end(work);
+        let future = future(work);
         self.runtime.spawn(async move {
-            let result = end.await;
+            let result = future.await;
             // The receiver is closed only when the worker stops.
             let _ = completed.send(vec![Completed { replica, result }]).await;
         });
@@ -337,8 +337,8 @@ impl Executor {
                 computed.await.map_err(|_| panicked())??
             }
         };
-        if !self.conduct.delay.is_zero() {
-            tokio::time::sleep(self.conduct.delay).await;
+        if !self.behaviour.delay.is_zero() {
+            tokio::time::sleep(self.behaviour.delay).await;
         }
         Ok(computed)
     }
@@ -440,35 +440,35 @@ impl Executor {
 
     /// Gives the task access to its job's programs, if it has any.
     fn attach_programs(&self, task: &Task, work: &ReplicaWork) -> Option<Arc<programs::JobPrograms>> {
-        let library = Arc::clone(self.programs.as_ref().filter(|_| task.sandbox_rules() > 0)?);
-        let of_job = Arc::new(programs::JobPrograms {
-            library,
+        let cache = Arc::clone(self.programs.as_ref().filter(|_| task.sandbox_rules() > 0)?);
+        let job_programs = Arc::new(programs::JobPrograms {
+            cache,
             job: work.replica.job,
             quorum: work.quorum,
             stderr: Mutex::default(),
         });
-        work.control.set_program_runner(Arc::<programs::JobPrograms>::clone(&of_job));
-        Some(of_job)
+        work.control.set_program_runner(Arc::<programs::JobPrograms>::clone(&job_programs));
+        Some(job_programs)
     }
 
     /// Stores the outcome, falsified first if a drill requires it.
     fn store_outcome(
         &self,
         correct: Outcome,
-        (id, role): (TaskId, OutcomeClass),
+        (id, class): (TaskId, OutcomeClass),
         formula: Formula,
         engine: EngineIntroduction,
         elapsed: Duration,
     ) -> Result<Computed, NotComputed> {
         let earlier_outcomes = self.outcomes.fetch_add(1, Ordering::Relaxed);
-        let lies = self.conduct.lies_about(&id, formula, earlier_outcomes);
+        let lies = self.behaviour.lies_about(&id, formula, earlier_outcomes);
         let outcome = if lies { correct.falsified() } else { correct };
         let contradiction =
-            self.conduct.equivocates.then(|| Outcome::digest_of_bytes(&outcome.falsified().to_bytes()));
+            self.behaviour.equivocates.then(|| Outcome::digest_of_bytes(&outcome.falsified().to_bytes()));
         let bytes = outcome.into_bytes();
         let digest = Outcome::digest_of_bytes(&bytes);
         let short = (bytes.len() <= INLINE_OUTCOME_BYTES_MAX).then(|| bytes.clone());
-        let stored = self.store.put(id, role, digest, bytes);
+        let stored = self.store.put(id, class, digest, bytes);
         stored.map_err(|error| NotComputed::Failed(error.to_string()))?;
         Ok(Computed {
             short,

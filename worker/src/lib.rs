@@ -20,7 +20,7 @@ pub mod correction;
 pub mod estimate;
 pub mod executor;
 pub mod gpus;
-mod known;
+mod known_coordinator;
 pub mod link;
 pub mod memory;
 pub mod programs;

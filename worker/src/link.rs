@@ -25,7 +25,7 @@ use wire::{
 
 use crate::{
     config::{WorkerConfig, threads_available},
-    known, memory,
+    known_coordinator, memory,
     store::OutcomeStore,
 };
 
@@ -65,13 +65,13 @@ pub async fn run(
     events: mpsc::Sender<LinkEvent>,
     stop: CancellationToken,
 ) {
-    let (mut origin, mut backoff) = (ClientEndpoints::default(), Backoff::new());
-    let (mut has_joined, mut last_logged) = (known::is_known(&config).await, String::new());
+    let (mut endpoints, mut backoff) = (ClientEndpoints::default(), Backoff::new());
+    let (mut has_joined, mut last_logged) = (known_coordinator::is_known(&config).await, String::new());
     let mut group = LeaderTracker::new(&config, &key);
     loop {
         let attempt = tokio::select! {
             () = stop.cancelled() => return,
-            attempt = run_session(&mut origin, &mut config, &mut group, &key, &store, &events, &stop) => attempt,
+            attempt = run_session(&mut endpoints, &mut config, &mut group, &key, &store, &events, &stop) => attempt,
         };
         match attempt {
             _ if stop.is_cancelled() => return,
@@ -187,15 +187,14 @@ impl LeaderTracker {
 
     /// Returns the leader's address and term. The term is `None` for a single coordinator.
     async fn leader(&mut self, config: &WorkerConfig) -> Result<(String, Option<u64>), SessionEnd> {
-        let Some(lookout) = &mut self.0 else { return Ok((config.coordinator.address.clone(), None)) };
-        match lookout.leader_within(CONNECT_TIMEOUT).await {
+        let Some(watch) = &mut self.0 else { return Ok((config.coordinator.address.clone(), None)) };
+        match watch.leader_within(CONNECT_TIMEOUT).await {
             Ok(KnownLeader { term, address }) => Ok((address, Some(term))),
             Err(Some(error)) => {
                 Err(SessionEnd::Failed { reason: error.to_string(), kind: JoinFailure::of(&error) })
             }
             Err(None) => {
-                let reason =
-                    "the coordinators have no leader: more than half of them must be up".to_owned();
+                let reason = "the coordinators have no leader: more than half of them must be up".to_owned();
                 Err(SessionEnd::Failed { reason, kind: JoinFailure::Transient })
             }
         }
@@ -204,7 +203,7 @@ impl LeaderTracker {
     /// Waits for a leader with a term later than `term`.
     async fn newer_than(&mut self, term: Option<u64>) {
         match &mut self.0 {
-            Some(lookout) => lookout.newer_than(term).await,
+            Some(watch) => watch.newer_than(term).await,
             None => std::future::pending().await,
         }
     }
@@ -221,7 +220,7 @@ struct Joined {
 }
 
 async fn run_session(
-    origin: &mut ClientEndpoints,
+    endpoints: &mut ClientEndpoints,
     config: &mut WorkerConfig,
     group: &mut LeaderTracker,
     key: &SecretKey,
@@ -234,17 +233,17 @@ async fn run_session(
         Err(failed) => return failed,
     };
     let joined = tokio::select! {
-        joined = join(origin, config, &address, key, events) => joined,
+        joined = join(endpoints, config, &address, key, events) => joined,
         () = group.newer_than(term) => return SessionEnd::LeaderChanged,
     };
     let joined = match joined {
         Ok(joined) => joined,
         Err((ended, coordinators)) => {
-            let others = coordinators.join(",");
-            if others.is_empty() || others == config.coordinator.address {
+            let peers = coordinators.join(",");
+            if peers.is_empty() || peers == config.coordinator.address {
                 return ended;
             }
-            config.coordinator.address = others;
+            config.coordinator.address = peers;
             group.start_watch(config, key);
             return SessionEnd::LeaderChanged;
         }
@@ -256,7 +255,7 @@ async fn run_session(
         config.coordinator.address = coordinators.join(",");
         group.start_watch(config, key);
     }
-    known::record(config).await;
+    known_coordinator::record(config).await;
     info!(coordinator = %address, %operator, "joined");
     let (outbox, messages) = mpsc::channel(PEER_QUEUE_MAX);
     let heartbeat = Duration::from_millis(heartbeat_ms.clamp(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX));
@@ -268,7 +267,7 @@ async fn run_session(
         reason = read_messages(stream.reader, events) => reason,
         reason = write_messages(stream.writer, messages) => reason,
         reason = serve_blobs(&connection, store) => reason,
-        never = known::watch_ledger(config, &connection, group.coordinators()) => match never {},
+        never = known_coordinator::watch_ledger(config, &connection, group.coordinators()) => match never {},
         () = group.newer_than(term) => {
             connection.close(CloseCode::Finished, "another coordinator leads");
             return SessionEnd::LeaderChanged;
@@ -291,15 +290,16 @@ async fn run_session(
 
 /// Joins the coordinator at `address`. On failure, also returns the addresses of other coordinators to try.
 async fn join(
-    origin: &mut ClientEndpoints,
+    endpoints: &mut ClientEndpoints,
     config: &WorkerConfig,
     address: &str,
     key: &SecretKey,
     events: &mpsc::Sender<LinkEvent>,
 ) -> Result<Joined, (SessionEnd, Vec<String>)> {
-    let (coordinator, connecting) = (&config.coordinator, &config.connection);
+    let (coordinator, connection_config) = (&config.coordinator, &config.connection);
     let without_redirect = |attempt| (attempt, Vec::new());
-    let connected = connect_from(origin, key, coordinator.key, address, CONNECT_TIMEOUT, connecting).await;
+    let connected =
+        connect_from(endpoints, key, coordinator.key, address, CONNECT_TIMEOUT, connection_config).await;
     let connection = connected.map_err(|error| {
         without_redirect(SessionEnd::Failed { reason: error.to_string(), kind: JoinFailure::of(&error) })
     })?;

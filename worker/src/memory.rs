@@ -174,8 +174,8 @@ pub struct AddressSpaceTooSmall {
 /// Returns [`AddressSpaceTooSmall`] if the address space limit is too low.
 pub fn check_address_space(threads: NonZeroUsize) -> Result<(), AddressSpaceTooSmall> {
     // There are three compute pools. The remaining threads do network and file I/O.
-    let all = 3 * threads.get() as u64 + crate::config::threads_available().get() as u64 + 8;
-    let needed_bytes = START_BYTES + all * THREAD_BYTES;
+    let thread_count = 3 * threads.get() as u64 + crate::config::threads_available().get() as u64 + 8;
+    let needed_bytes = START_BYTES + thread_count * THREAD_BYTES;
     match *ADDRESS_SPACE {
         Some(free_bytes) if free_bytes < needed_bytes => {
             Err(AddressSpaceTooSmall { free_bytes, needed_bytes, threads: threads.get() })
@@ -191,12 +191,13 @@ pub fn reexec_if_memory_limited() {
     #[cfg(target_os = "linux")]
     {
         /// The size of mimalloc's arena reservations in KiB, and the maximum number of glibc's 64 MB arenas.
-        const CLAIMS: [(&str, &str); 2] = [("MIMALLOC_ARENA_RESERVE", "32768"), ("MALLOC_ARENA_MAX", "1")];
+        const ALLOCATOR_SETTINGS: [(&str, &str); 2] =
+            [("MIMALLOC_ARENA_RESERVE", "32768"), ("MALLOC_ARENA_MAX", "1")];
         let is_limited = address_space().is_some() || is_commit_limited();
-        if !is_limited || CLAIMS.iter().all(|(name, _)| std::env::var_os(name).is_some()) {
+        if !is_limited || ALLOCATOR_SETTINGS.iter().all(|(name, _)| std::env::var_os(name).is_some()) {
             return;
         }
-        reexec(CLAIMS.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
+        reexec(ALLOCATOR_SETTINGS.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
     }
 }
 
@@ -266,15 +267,15 @@ fn address_space() -> Option<Bound> {
 
 /// Returns the minimum free memory of the process's cgroups and their ancestors. `groups` holds the contents
 /// of `/proc/self/cgroup`.
-fn cgroups_free_bytes(groups: &str, mounted: &Path) -> Option<u64> {
-    let of_line = |line: &str| {
+fn cgroups_free_bytes(groups: &str, mount_point: &Path) -> Option<u64> {
+    let free_bytes_of = |line: &str| {
         let mut parts = line.splitn(3, ':');
         let (_, controllers, path) = (parts.next()?, parts.next()?, parts.next()?);
         let is_v2 = controllers.is_empty();
         if !is_v2 && !controllers.split(',').any(|controller| controller == "memory") {
             return None;
         }
-        let top = if is_v2 { mounted.to_owned() } else { mounted.join("memory") };
+        let top = if is_v2 { mount_point.to_owned() } else { mount_point.join("memory") };
         // In a container, the ancestors may be hidden, and the process's own cgroup appears as the root.
         let own = top.join(path.trim_start_matches('/'));
         let own = if own.is_dir() { own } else { top.clone() };
@@ -283,7 +284,7 @@ fn cgroups_free_bytes(groups: &str, mounted: &Path) -> Option<u64> {
             .filter_map(cgroup_free_bytes)
             .min()
     };
-    groups.lines().filter_map(of_line).min()
+    groups.lines().filter_map(free_bytes_of).min()
 }
 
 /// Returns a cgroup's limit minus its usage. Reclaimable page cache does not count as usage.
@@ -352,18 +353,18 @@ mod tests {
     #[test]
     fn a_task_waits_for_reserved_memory_and_is_refused_if_it_can_never_fit() {
         let memory = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
-        let ask = |megabytes: u64, free: u64, own: u64| {
+        let request = |megabytes: u64, free: u64, own: u64| {
             let bound = Bound { free: free * MEGABYTE, own: own * MEGABYTE };
             let reserved = memory.try_reserve(megabytes * MEGABYTE, NonZeroUsize::MIN, (Some(bound), None));
             // Dropping the reservation would release it from the global `MEMORY` instead of this instance.
             reserved.map(|reserved| reserved.map(std::mem::forget).is_some())
         };
-        assert_eq!(ask(600, 1_000, 20), Ok(true));
+        assert_eq!(request(600, 1_000, 20), Ok(true));
         // The first task has allocated 500 of its 600 MB, so 100 MB of the available memory are still
         // reserved for it.
-        assert_eq!(ask(400, 500, 520), Ok(false));
-        assert_eq!(ask(300, 500, 520), Ok(true));
-        let refused = ask(1_000, 500, 520).expect_err("the request exceeds the total");
+        assert_eq!(request(400, 500, 520), Ok(false));
+        assert_eq!(request(300, 500, 520), Ok(true));
+        let refused = request(1_000, 500, 520).expect_err("the request exceeds the total");
         assert_eq!((refused.needed_bytes, refused.available_bytes), (1_000 * MEGABYTE, 949_668_352));
     }
 }

@@ -77,7 +77,7 @@ pub fn run(config: WorkerConfig, stop: CancellationToken) -> BoxFuture<'static, 
 
 async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Result<(), WorkerError> {
     let key = identity::load_or_create(&config.state_dir)?;
-    let _claimed = state_lock::lock_state_dir(&config.state_dir)?;
+    let _state_lock = state_lock::lock_state_dir(&config.state_dir)?;
     let store = Arc::new(OutcomeStore::open(&config.state_dir, config.persistent)?);
     let (completed, completions) = mpsc::channel(PEER_QUEUE_MAX);
     let runtime = tokio::runtime::Handle::current();
@@ -87,13 +87,13 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     }
     info!(worker = %key.node_id(), name = %config.name, threads = config.threads, "starting");
     let (events, link_events) = mpsc::channel(PEER_QUEUE_MAX);
-    let linked =
+    let link_task =
         task::spawn(link::run(config.clone(), key.clone(), Arc::clone(&store), events, stop.child_token()));
     let (corrected, corrections) = mpsc::channel(PEER_QUEUE_MAX);
-    let (returned, returns) = mpsc::channel(1);
+    let (returned, gpu_recoveries) = mpsc::channel(1);
     let recovery = tokio::spawn(Arc::clone(&config.gpus).recover(returned, stop.child_token()));
     let service = Service {
-        conduct: config.conduct(),
+        behaviour: config.behaviour(),
         engines: config.engines(),
         gpus: Arc::clone(&config.gpus),
         key,
@@ -119,25 +119,30 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         hardware_fault: None,
         drain: Drain::No,
     };
-    let result =
-        service.event_loop(link_events, completions, corrections, returns, (&config.drain, &stop)).await;
+    let result = service
+        .event_loop(link_events, completions, corrections, gpu_recoveries, (&config.drain, &stop))
+        .await;
     stop.cancel();
     // The link exits once `stop` is cancelled. The panic hook has already printed any panic.
-    let _ = linked.await;
+    let _ = link_task.await;
     // The GPU recovery task also exits once `stop` is cancelled.
     let _ = recovery.await;
     result
 }
 
 /// Returns the `Control` for a computation, with an injected memory fault if the drill requires one.
-fn control_of(conduct: &DrillBehaviour) -> Control {
+fn control_of(behaviour: &DrillBehaviour) -> Control {
     let drill =
         FaultDrill { site: Site::Merge, result_index: 0, bit: 7, repeats: true, checks_enabled: true };
-    if conduct.fault == Some(MachineFault::Memory) { Control::with_drill(drill) } else { Control::default() }
+    if behaviour.fault == Some(MachineFault::Memory) {
+        Control::with_drill(drill)
+    } else {
+        Control::default()
+    }
 }
 
 struct Service {
-    conduct: DrillBehaviour,
+    behaviour: DrillBehaviour,
     /// The engines as last reported to the coordinator.
     engines: Vec<EngineIntroduction>,
     gpus: Arc<dyn Gpus>,
@@ -204,7 +209,7 @@ impl Service {
         mut link_events: mpsc::Receiver<LinkEvent>,
         mut completions: mpsc::Receiver<Vec<Completed>>,
         mut corrections: mpsc::Receiver<(ReplicaId, Digest)>,
-        mut returns: mpsc::Receiver<()>,
+        mut gpu_recoveries: mpsc::Receiver<()>,
         (drain, stop): (&CancellationToken, &CancellationToken),
     ) -> Result<(), WorkerError> {
         let mut drain = std::pin::pin!(drain.cancelled());
@@ -253,7 +258,7 @@ impl Service {
                 Some((replica, digest)) = corrections.recv() => {
                     self.send(WorkerMessage::Corrected { replica, digest }).await;
                 }
-                Some(()) = returns.recv() => self.rejoin_if_gpus_changed(),
+                Some(()) = gpu_recoveries.recv() => self.rejoin_if_gpus_changed(),
                 () = &mut drain, if self.drain == Drain::No => {
                     self.drain = Drain::Working;
                     if self.has_work() { self.send_heartbeat(Vec::new()).await } else { stop.cancel() }
@@ -320,7 +325,7 @@ impl Service {
                 let vote = self.uncounted.values().flatten().filter(|vote| vote.ballot.audit.is_none());
                 let vote = vote.map(|vote| (ballot_cache::key_of_ballot(&vote.ballot), vote.ballot.replica));
                 self.resumed = computing.chain(vote).collect();
-                self.batcher.cast(self.uncounted.values().flatten().cloned());
+                self.batcher.enqueue(self.uncounted.values().flatten().cloned());
             }
             LinkEvent::Down => self.session = None,
             LinkEvent::Message(message) => self.handle_message(message).await,
@@ -380,7 +385,7 @@ impl Service {
                     continue;
                 }
             }
-            let control = control_of(&self.conduct);
+            let control = control_of(&self.behaviour);
             let running =
                 RunningReplica { control: control.clone(), witness: lease.witness, key, started_as: replica };
             if self.running.insert(replica, running).is_none() {
@@ -435,7 +440,7 @@ impl Service {
         debug!(task = %replica.task, number = replica.number, "computed before: the answer is signed again");
         vote.ballot.domain.operator.clone_from(&self.domain.operator);
         self.uncounted.insert(replica, vec![vote.clone()]);
-        self.batcher.cast([vote]);
+        self.batcher.enqueue([vote]);
     }
 
     /// Refreshes the engine list. Uncounted ballots from a GPU that has since failed are withdrawn, because
@@ -472,7 +477,7 @@ impl Service {
             }
             // A cancelled replica is not in the map, and needs no ballot.
             let running = self.running.remove(&replica);
-            if self.conduct.is_silent {
+            if self.behaviour.is_silent {
                 continue;
             }
             match (result, running) {
@@ -484,7 +489,7 @@ impl Service {
                     }
                     let vote = self.ballots(replica, computed);
                     self.uncounted.insert(replica, vote.clone());
-                    self.batcher.cast(vote);
+                    self.batcher.enqueue(vote);
                 }
                 (Ok(_), None) | (Err(NotComputed::Cancelled), _) => {}
                 (Err(NotComputed::Failed(reason)), _) => self.fail(replica, reason).await,
@@ -547,7 +552,7 @@ impl Service {
     }
 
     async fn send_heartbeat(&mut self, mut stderr: Vec<RunStderr>) {
-        if self.conduct.is_silent {
+        if self.behaviour.is_silent {
             return;
         }
         if self.session.is_some() && self.too_large.is_some_and(|bytes| self.executor.fits_again(bytes)) {
@@ -560,7 +565,7 @@ impl Service {
         let (first, rest) = running.split_at(running.len().min(HEARTBEAT_REPLICAS_MAX));
         for part in std::iter::once(first).chain(rest.chunks(HEARTBEAT_REPLICAS_MAX)) {
             let (draining, stderr) = (self.drain != Drain::No, std::mem::take(&mut stderr));
-            self.send(WorkerMessage::Heartbeat { under_way: part.to_vec(), draining, stderr }).await;
+            self.send(WorkerMessage::Heartbeat { in_progress: part.to_vec(), draining, stderr }).await;
         }
     }
 }

@@ -112,7 +112,7 @@ pub struct StoreError {
 }
 
 fn failed_in(store: &BlobStore) -> impl FnOnce(io::Error) -> StoreError {
-    |source| StoreError { folder: store.folder().map(Path::to_owned).unwrap_or_default(), source }
+    |source| StoreError { folder: store.directory().map(Path::to_owned).unwrap_or_default(), source }
 }
 
 impl OutcomeStore {
@@ -281,8 +281,8 @@ impl OutcomeIndex {
         removed
     }
 
-    fn queue(&mut self, of_files: bool) -> &mut VecDeque<TaskId> {
-        if of_files { &mut self.files } else { &mut self.in_memory }
+    fn queue(&mut self, is_file: bool) -> &mut VecDeque<TaskId> {
+        if is_file { &mut self.files } else { &mut self.in_memory }
     }
 
     fn evict(&mut self, task: &TaskId) {
@@ -417,8 +417,8 @@ mod tests {
     fn the_memory_tier_is_bounded_in_bytes_and_writes_no_files() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
-        let room = MEMORY_BYTES_MAX / ROW_OUTCOME_BYTES_MAX;
-        let oldest = fill(&store, room, ROW_OUTCOME_BYTES_MAX);
+        let capacity = MEMORY_BYTES_MAX / ROW_OUTCOME_BYTES_MAX;
+        let oldest = fill(&store, capacity, ROW_OUTCOME_BYTES_MAX);
         assert!(get(&store, &oldest).is_some());
         put(&store, 255, &[1]);
         assert_eq!(get(&store, &oldest), None);

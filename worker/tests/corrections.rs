@@ -8,7 +8,7 @@ use job::{
     outcome::Outcome,
     task::Task,
 };
-use record::verdict::Certificate;
+use record::verdict::TaskCertificate;
 use transport::{
     Connection, Listener, ListenerConfig, Opening,
     blob::{self, Blob, BlobSource},
@@ -64,9 +64,9 @@ fn ballot(number: u8, replica: ReplicaId, digest: Digest) -> SignedBallot {
         .sign(&key(number))
 }
 
-fn certificate(accepted: Digest, winning: Vec<SignedBallot>) -> Certificate {
+fn certificate(accepted: Digest, winning: Vec<SignedBallot>) -> TaskCertificate {
     let ReplicaId { job, index, task, .. } = replica();
-    Certificate {
+    TaskCertificate {
         job,
         index,
         task,

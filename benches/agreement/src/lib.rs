@@ -122,7 +122,7 @@ pub struct WireTraffic {
 /// Fails if a request to the cluster fails or a verdict is not the expected one.
 pub async fn measure<C: BenchTarget>(cluster: &C, load: &Load) -> Result<AgreementResults, C::Error> {
     let (items, batch) = (load.items.get(), load.batch.get());
-    let wants = |part| load.only.is_none_or(|only| only == part);
+    let wants = |metric| load.only.is_none_or(|only| only == metric);
     // Warm up threads, caches and congestion windows.
     load::rate(cluster, items.min(1000), 1).await?;
     let (mut single, mut batched, mut wires) = (Vec::new(), Vec::new(), Vec::new());

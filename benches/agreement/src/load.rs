@@ -87,8 +87,8 @@ fn cpu_s() -> Option<f64> {
     let stat = std::fs::read_to_string("/proc/self/stat").ok()?;
     // The process name in parentheses may contain any character. User and system time are the 12th and 13th
     // fields after it (proc(5)).
-    let mut words = stat.rsplit_once(')')?.1.split_whitespace().skip(11);
-    let mut hundredths = || words.next()?.parse::<u32>().ok();
+    let mut fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11);
+    let mut hundredths = || fields.next()?.parse::<u32>().ok();
     Some((f64::from(hundredths()?) + f64::from(hundredths()?)) / 100.0)
 }
 
@@ -105,11 +105,11 @@ pub(super) async fn latency<C: BenchTarget>(
     let lines = Bytes::from(format!("{CHECK}\n").repeat(batch as usize));
     let mut times =
         Histogram::<u64>::new_with_bounds(1, 60_000_000, 3).map_err(|error| MeasurementError::of(&error))?;
-    let alone = ask_job_text(CHECK);
+    let single_check = ask_job_text(CHECK);
     for _ in 0..items {
         let started = Instant::now();
         if batch == 1 {
-            cluster.ask(&alone, None).await?;
+            cluster.ask(&single_check, None).await?;
         } else {
             cluster.ask(&text, Some(lines.clone())).await?;
         }

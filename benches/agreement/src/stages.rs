@@ -200,7 +200,7 @@ impl StageHarness {
             round_trip(&CoordinatorMessage::Lease(leases.clone()))?;
             round_trip(&CoordinatorMessage::Counted { replicas })
         })?;
-        let said = leases.iter().map(|lease| {
+        let bundled = leases.iter().map(|lease| {
             let digest = Digest::of(Domain::Outcome, &lease.replica.index.to_le_bytes());
             let ballot = Ballot {
                 replica: lease.replica,
@@ -212,19 +212,19 @@ impl StageHarness {
             };
             BundleItem { ballot, outcome: Some(vec![0; 24]), compute_us: 1 }
         });
-        let said = said.collect();
-        let signed = timed(&mut stages.crypto_us, || BallotBundle::sign(said, key));
+        let bundled = bundled.collect();
+        let signed = timed(&mut stages.crypto_us, || BallotBundle::sign(bundled, key));
         let message = WorkerMessage::Cast(signed);
         let WorkerMessage::Cast(received) = timed(&mut stages.codec_us, || round_trip(&message))? else {
             return Ok(());
         };
         let opened = timed(&mut stages.crypto_us, || received.open(key.node_id()))?;
-        timed(&mut stages.tally_us, || opened.into_iter().try_for_each(|said| self.cast(said)))?;
+        timed(&mut stages.tally_us, || opened.into_iter().try_for_each(|bundled| self.cast(bundled)))?;
         Ok(())
     }
 
-    fn cast(&mut self, said: BundleItem<AuthenticBallot>) -> Result<(), vote::Rejected> {
-        let BundleItem { ballot, compute_us, .. } = said;
+    fn cast(&mut self, bundled: BundleItem<AuthenticBallot>) -> Result<(), vote::Rejected> {
+        let BundleItem { ballot, compute_us, .. } = bundled;
         self.machine.handle(Input::BallotCast { ballot, outcome_held: true, compute_us }, 1)?;
         self.drain_outputs();
         Ok(())

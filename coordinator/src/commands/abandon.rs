@@ -23,7 +23,7 @@ pub(super) async fn run(arguments: OneJob) -> Result<ExitCode, CommandError> {
 
 /// Stops a job and returns a message about its final state. The job may have finished in the meantime.
 pub(super) async fn abandon(client: Client, job: JobId) -> Result<String, CommandError> {
-    client.ask(Request::Abandon(job)).await?;
+    client.request(Request::Abandon(job)).await?;
     let state = client.watch(job, |_| {}).await?.state;
     client.close().await;
     Ok(match state {

@@ -111,12 +111,12 @@ async fn show_progress(mut progress: watch::Receiver<JobProgress>, quiet: bool) 
 
 async fn answer(client: &Client, arguments: &Ask, started: Instant) -> Result<u8, CommandError> {
     let (latest, progress) = watch::channel(JobProgress::starting());
-    let mut asked = pin!(question::ask(client, 0, &arguments.expression, move |now| drop(
+    let mut pending = pin!(question::ask(client, 0, &arguments.expression, move |now| drop(
         latest.send_replace(now.clone())
     )));
     let answered = tokio::select! {
-        answered = &mut asked => answered?,
-        () = show_progress(progress, arguments.json) => asked.await?,
+        answered = &mut pending => answered?,
+        () = show_progress(progress, arguments.json) => pending.await?,
     };
     let code = match (answered.counts.true_count, answered.counts.false_count, answered.counts.total()) {
         (1, 0, 1) => DONE,
@@ -138,10 +138,10 @@ fn explanation(answer: &str) -> Option<String> {
     }
     let exponent = answer.split_once("…e").and_then(|(_, exponent)| exponent.parse::<u64>().ok());
     if let Some(exponent) = exponent.filter(|exponent| *exponent >= u64::from(VALUE_DIGITS_MAX)) {
-        let (digits, most) = (exponent + 1, VALUE_DIGITS_MAX);
+        let (digits, digits_max) = (exponent + 1, VALUE_DIGITS_MAX);
         return Some(format!(
-            "it has {digits} digits before the point, and an answer holds {most}; for all digits of a whole number x, ask \
-                 `(x) % 10^{most}`, `(x) // 10^{most} % 10^{most}` and so on, and pad each part with leading zeros"
+            "it has {digits} digits before the point, and an answer holds {digits_max}; for all digits of a whole number x, ask \
+                 `(x) % 10^{digits_max}`, `(x) // 10^{digits_max} % 10^{digits_max}` and so on, and pad each part with leading zeros"
         ));
     }
     let fraction: Rational = answer.parse().ok().filter(|_| answer.contains('/'))?;
@@ -151,9 +151,9 @@ fn explanation(answer: &str) -> Option<String> {
 /// Formats a fraction truncated to twelve significant digits, with at least two decimals.
 fn decimals(fraction: &Rational) -> String {
     const SIGNIFICANT: u32 = 12;
-    let least = Integer::from(10_u64.pow(SIGNIFICANT - 1)) * fraction.denom();
+    let threshold = Integer::from(10_u64.pow(SIGNIFICANT - 1)) * fraction.denom();
     let (mut scaled, mut places) = (fraction.numer().clone().abs() * 100_u32, 2);
-    while scaled != 0 && scaled < least {
+    while scaled != 0 && scaled < threshold {
         scaled *= 10;
         places += 1;
     }

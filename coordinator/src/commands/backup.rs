@@ -22,7 +22,7 @@ use crate::{
 /// Files that are not copied directly: the backup holds their content in another form, or they belong to the
 /// running process.
 const EXCLUDED: [&str; 7] =
-    [crate::ledger::ARCHIVE_FOLDER, DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LOCK_FILE, GROUP_DIR, LEFT_DIR];
+    [crate::ledger::ARCHIVE_DIR, DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LOCK_FILE, GROUP_DIR, LEFT_DIR];
 
 pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
     let from = state::coordinator_dir(arguments.state.state_dir.as_deref());
@@ -43,16 +43,16 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
         _ => Path::new("."),
     };
     // The directory is renamed to its final name once the backup is complete.
-    let unfinished = tempfile::Builder::new().prefix(".quorate-backup-").tempdir_in(parent);
-    let unfinished = unfinished.map_err(failed("write in", parent))?;
+    let staging = tempfile::Builder::new().prefix(".quorate-backup-").tempdir_in(parent);
+    let staging = staging.map_err(failed("write in", parent))?;
     // Files that the ledger refers to are immutable, but may be created or deleted at any time. Copying them
     // both before and after the database captures all files that the database copy refers to.
-    copy_directory(&from, unfinished.path()).map_err(failed("copy", &from))?;
-    let database = unfinished.path().join(DATABASE_FILE);
+    copy_directory(&from, staging.path()).map_err(failed("copy", &from))?;
+    let database = staging.path().join(DATABASE_FILE);
     ledger_view::copy(&arguments.state, &database).await?;
-    copy_directory(&from, unfinished.path()).map_err(failed("copy", &from))?;
-    let head = restore_head(unfinished.path())?;
-    fs::rename(unfinished.keep(), to).and_then(|()| sync_directory(parent)).map_err(failed("write", to))?;
+    copy_directory(&from, staging.path()).map_err(failed("copy", &from))?;
+    let head = restore_head(staging.path())?;
+    fs::rename(staging.keep(), to).and_then(|()| sync_directory(parent)).map_err(failed("write", to))?;
     println!(
         "written to {}: key, tokens, results, and the ledger to its entry {}; `coordinator ledger verify --state-dir {}` \
          checks it",

@@ -10,7 +10,7 @@ use transport::task;
 use wire::{
     identity::SecretKey,
     status::{JobProgress, WorkerStatus},
-    v1::{RETIRED_TERM, SEALED_WARNING},
+    v1::{RETIRED_BENCH_FIELD, SEALED_WARNING},
 };
 
 use crate::{
@@ -84,7 +84,7 @@ pub(super) async fn agreement(arguments: BenchAgreement) -> Result<ExitCode, Com
     if arguments.sealed {
         eprintln!("warning: {SEALED_WARNING}");
     }
-    let figures = match &arguments.coordinator {
+    let report = match &arguments.coordinator {
         Some(text) => {
             let coordinator_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
             let target = Target::resolve(text, &coordinator_dir, &client::state_dir())?;
@@ -95,11 +95,11 @@ pub(super) async fn agreement(arguments: BenchAgreement) -> Result<ExitCode, Com
         None => on_embedded(&arguments).await?,
     };
     if arguments.json {
-        let mut object = serde_json::json!(figures);
-        object[RETIRED_TERM] = false.into();
+        let mut object = serde_json::json!(report);
+        object[RETIRED_BENCH_FIELD] = false.into();
         println!("{object}");
     } else {
-        print(&figures);
+        print(&report);
     }
     Ok(ExitCode::from(DONE))
 }
@@ -113,9 +113,9 @@ async fn measure(
     let load = arguments.load.clone();
     let measured = tokio::spawn(async move {
         let client = Client::connect(&target).await?;
-        let figures = agreement::measure(&BenchClient(&client), &load).await?;
+        let report = agreement::measure(&BenchClient(&client), &load).await?;
         client.close().await;
-        Ok(figures)
+        Ok(report)
     });
     measured.await.map_err(|error| CommandError::Broken(error.to_string()))?
 }
@@ -128,12 +128,12 @@ async fn on_embedded(arguments: &BenchAgreement) -> Result<BenchReport, CommandE
         |workers| EmbeddedCluster::start(EmbeddedConfig { durability, ..EmbeddedConfig::of(workers) });
     let cluster = start(workers).await?;
     let measured = measure(cluster.target(), arguments).await;
-    let folder = cluster.dir().join("stages");
+    let dir = cluster.dir().join("stages");
     let wire = measured.as_ref().ok().and_then(|measured| measured.wire);
     let stages = match wire {
         Some(wire) => {
             let bundle = nearest(wire.ballots_per_bundle);
-            let profiled = task::spawn_blocking(move || stages(bundle, durability, &folder));
+            let profiled = task::spawn_blocking(move || stages(bundle, durability, &dir));
             profiled.await.ok().transpose()
         }
         None => Ok(None),
@@ -165,11 +165,11 @@ async fn point(
     Ok(point)
 }
 
-/// Measures the CPU time of each stage of a verdict, with a ledger in `folder`.
-fn stages(bundle: u32, durability: Durability, folder: &Path) -> Result<Stages, MeasurementError> {
+/// Measures the CPU time of each stage of a verdict, with a ledger in `dir`.
+fn stages(bundle: u32, durability: Durability, dir: &Path) -> Result<Stages, MeasurementError> {
     let unexpected = |error: LedgerError| MeasurementError(error.to_string());
-    std::fs::create_dir_all(folder).ok();
-    let mut ledger = Ledger::open(folder, &SecretKey::from_seed(&[1; 32]), durability).map_err(unexpected)?;
+    std::fs::create_dir_all(dir).ok();
+    let mut ledger = Ledger::open(dir, &SecretKey::from_seed(&[1; 32]), durability).map_err(unexpected)?;
     agreement::measure_stages(bundle, |entries| {
         let batch = LedgerBatch { entries: entries.to_vec(), ..LedgerBatch::default() };
         ledger.commit(batch).and_then(|_| ledger.catch_up()).map_err(unexpected)
@@ -181,21 +181,21 @@ fn nearest(ballots: f64) -> u32 {
     ballots.round().max(1.0) as u32
 }
 
-fn print(figures: &BenchReport) {
-    let cluster = match (figures.workers, figures.durable) {
+fn print(report: &BenchReport) {
+    let cluster = match (report.workers, report.durable) {
         (Some(workers), Some(true)) => format!("{workers} workers in this process, ledger on the disk"),
         (Some(workers), _) => format!("{workers} workers in this process, ledger in memory"),
         (None, _) => "the cluster's workers".to_owned(),
     };
-    println!("check `{}` on {cluster}, majority of three, signed, over QUIC", figures.measured.check);
-    if let Some(rate) = &figures.measured.single {
+    println!("check `{}` on {cluster}, majority of three, signed, over QUIC", report.measured.check);
+    if let Some(rate) = &report.measured.single {
         print_rate("single, each its own task", rate);
-        print_cost(figures, rate);
+        print_cost(report, rate);
     }
-    if let Some(rate) = &figures.measured.batched {
-        print_rate(&format!("batched, {} a task", figures.measured.batch), rate);
+    if let Some(rate) = &report.measured.batched {
+        print_rate(&format!("batched, {} a task", report.measured.batch), rate);
     }
-    if let Some(latency) = &figures.measured.latency {
+    if let Some(latency) = &report.measured.latency {
         println!(
             "  {:<26}p50 {:.2} ms   p99 {:.2} ms   p99.9 {:.2} ms   max {:.2} ms   ({} asked)",
             "one verdict, idle cluster",
@@ -209,14 +209,14 @@ fn print(figures: &BenchReport) {
 }
 
 /// Prints the network and CPU cost of one unbatched verdict.
-fn print_cost(figures: &BenchReport, rate: &Rate) {
-    if let Some(wire) = &figures.measured.wire {
+fn print_cost(report: &BenchReport, rate: &Rate) {
+    if let Some(wire) = &report.measured.wire {
         println!(
             "    on the wire {:.0} bytes a verdict, {:.1} ballots a frame",
             wire.bytes_per_verdict, wire.ballots_per_bundle
         );
     }
-    if let (Some(stages), Some(total_us)) = (&figures.stages, rate.cpu_us_per_check) {
+    if let (Some(stages), Some(total_us)) = (&report.stages, rate.cpu_us_per_check) {
         let staged_us = stages.codec_us + stages.crypto_us + stages.tally_us + stages.ledger_us;
         println!(
             "    processor time a verdict: codec {:.1} us, crypto {:.1} us, tally {:.1} us, ledger {:.1} us, the rest \

@@ -11,7 +11,7 @@ use crate::{
     arguments::Check,
     byte_size::ByteSize,
     client::job_file::{self, CheckedJob},
-    embedded::recheck::{estimate, try_out},
+    embedded::recheck::{estimate, trial_run},
     exit::{CommandError, DONE, INCOMPLETE},
 };
 
@@ -26,7 +26,7 @@ pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
     if let Some(flaw) = job.spec.flaw().or_else(disagreement) {
         return Err(CommandError::Input(flaw));
     }
-    let tried = try_out(&job.plan).map_err(CommandError::Input)?;
+    let tried = trial_run(&job.plan).map_err(CommandError::Input)?;
     let Some(([first, second], elapsed)) = tried else {
         print_report(arguments, &job, None);
         return Ok(ExitCode::from(DONE));
@@ -94,7 +94,7 @@ fn print_report(arguments: &Check, job: &CheckedJob, trial: Option<&TrialRun>) {
 }
 
 fn to_json(execution: &RunReport) -> serde_json::Value {
-    let RunReport { run, instructions, errors } = execution;
+    let RunReport { run, instructions, stderr } = execution;
     let (code, output) = match run {
         Run::Ended { code, output } => (Some(*code), Some(String::from_utf8_lossy(output))),
         Run::Stopped(_) => (None, None),
@@ -104,13 +104,13 @@ fn to_json(execution: &RunReport) -> serde_json::Value {
         "output": output,
         "stopped": if let Run::Stopped(stop) = run { Some(stop) } else { None },
         "instructions": instructions,
-        "errors": String::from_utf8_lossy(errors),
+        "errors": String::from_utf8_lossy(stderr),
     })
 }
 
 fn to_text(trial: &TrialRun) -> String {
     let mut text = String::new();
-    let most = trial.runs.iter().map(|execution| execution.instructions).max().unwrap_or(0);
+    let instructions_max = trial.runs.iter().map(|execution| execution.instructions).max().unwrap_or(0);
     let longest =
         trial.runs.iter().filter_map(|execution| execution.run.result()).map(<[u8]>::len).max().unwrap_or(0);
     // Writing to a string cannot fail.
@@ -118,7 +118,7 @@ fn to_text(trial: &TrialRun) -> String {
         text,
         "ran it twice, in {:.2} s each: at most {} instructions and {} bytes of output a run",
         trial.elapsed.as_secs_f64(),
-        with_commas(most),
+        with_commas(instructions_max),
         with_commas(longest as u64)
     );
     if !trial.is_deterministic {
@@ -140,7 +140,7 @@ fn to_text(trial: &TrialRun) -> String {
             let _ = writeln!(text, "run {} was stopped: {stop}", bad.unwrap_or(0) + 1);
         }
     }
-    show(&mut text, "errors", &shown.errors[shown.errors.len().saturating_sub(SHOWN_BYTES)..]);
+    show(&mut text, "errors", &shown.stderr[shown.stderr.len().saturating_sub(SHOWN_BYTES)..]);
     text
 }
 

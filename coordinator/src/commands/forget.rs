@@ -14,7 +14,7 @@ use crate::{
 pub(super) async fn run(arguments: Forget) -> Result<ExitCode, CommandError> {
     let client = session::client(&arguments.reach).await?;
     let job = job_name::find(&client, &arguments.job, JobAction::Forget).await?;
-    client.ask(Request::Forget(job)).await?;
+    client.request(Request::Forget(job)).await?;
     client.close().await;
     println!("the value of job {job} is removed; the ledger keeps its ballots");
     Ok(ExitCode::from(DONE))

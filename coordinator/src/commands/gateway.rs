@@ -10,7 +10,7 @@ use std::{
     process::{ExitCode, Stdio},
 };
 
-use program::folders;
+use program::paths;
 use tokio::process::{Child, Command};
 
 use crate::{
@@ -80,7 +80,7 @@ fn certificates(state: &StateDir) -> impl Iterator<Item = &OsStr> {
 
 /// Opens the page of the most recently started gateway on this machine.
 pub(super) async fn open() -> Result<ExitCode, CommandError> {
-    let path = folders::state("gateway").join(client::reach::GATEWAY_ADDRESS_FILE);
+    let path = paths::state("gateway").join(client::reach::GATEWAY_ADDRESS_FILE);
     let Ok(address) = fs::read_to_string(&path) else {
         let reason = "no gateway was started here; `coordinator serve --http 127.0.0.1:7680` starts one";
         return Err(CommandError::Input(reason.to_owned()));
@@ -89,7 +89,7 @@ pub(super) async fn open() -> Result<ExitCode, CommandError> {
     println!("{address}");
     // The URL contains a key. To keep it out of the process list, the browser opens a file that redirects to
     // the URL.
-    let page = folders::sign_in_file();
+    let page = paths::sign_in_file();
     let text = format!("<!doctype html><meta http-equiv=\"refresh\" content=\"0;url={address}\">");
     write_private(&page, &text).map_err(|source| CommandError::File {
         action: "write",

@@ -77,12 +77,12 @@ fn verify_and_print(arguments: &LedgerVerify, view: &LedgerView) -> Result<ExitC
         (found.head, found.heads) = (Some(stored), found.heads.saturating_sub(own.count() as u64));
     }
     let lines = if arguments.json {
-        vec![json!({ "sound": found.is_sound(), "found": found, "tree": tree }).to_string()]
+        vec![json!({ "sound": found.is_valid(), "found": found, "tree": tree }).to_string()]
     } else {
         report_lines(&found, tree, reader.path())
     };
     println!("{}", lines.join("\n"));
-    Ok(ExitCode::from(if found.is_sound() { DONE } else { FALSE }))
+    Ok(ExitCode::from(if found.is_valid() { DONE } else { FALSE }))
 }
 
 fn report_lines(found: &LedgerFindings, tree: Option<TreeRoot>, path: &Path) -> Vec<String> {
@@ -105,13 +105,13 @@ fn report_lines(found: &LedgerFindings, tree: Option<TreeRoot>, path: &Path) -> 
         ),
         format!("beside the log: the index, {outcomes} short outcomes and {files} expression files"),
     ];
-    if found.is_sound() {
+    if found.is_valid() {
         lines.push("sound: everything is as it was written and signed".to_owned());
         return lines;
     }
     for fault in &found.faults {
-        let place = fault.position.map_or_else(String::new, |position| format!("entry {position}: "));
-        lines.push(format!("fault: {place}{}", fault.what));
+        let prefix = fault.position.map_or_else(String::new, |position| format!("entry {position}: "));
+        lines.push(format!("fault: {prefix}{}", fault.what));
     }
     let count = found.faults_count;
     let hidden = count - found.faults.len() as u64;
@@ -130,11 +130,11 @@ fn export(arguments: &LedgerExport, reader: &LedgerReader) -> Result<ExitCode, C
         return Ok(ExitCode::from(DONE));
     }
     let failed = |source| CommandError::File { action: "write", path: arguments.file.clone(), source };
-    let folder = match arguments.file.parent() {
-        Some(folder) if !folder.as_os_str().is_empty() => folder,
+    let dir = match arguments.file.parent() {
+        Some(dir) if !dir.as_os_str().is_empty() => dir,
         _ => Path::new("."),
     };
-    let mut file = tempfile::NamedTempFile::new_in(folder).map_err(failed)?;
+    let mut file = tempfile::NamedTempFile::new_in(dir).map_err(failed)?;
     let mut out = BufWriter::new(file.as_file_mut());
     let (entries, heads) = write_all(reader, &mut out)?.map_err(failed)?;
     out.flush().map_err(failed)?;
@@ -186,21 +186,21 @@ fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
 
 fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<ExitCode, CommandError> {
     let founder = reader.head()?.head.coordinator;
-    let mut vouched = Vec::new();
+    let mut heads_to_compare = Vec::new();
     for text in [&arguments.old, &arguments.new] {
         if let Ok(size) = text.parse::<u64>() {
-            vouched.push((reader.root(size)?, BTreeSet::new()));
+            heads_to_compare.push((reader.root(size)?, BTreeSet::new()));
             continue;
         }
-        let CertificateHead { head: signed, cosigned } = read_heading(Path::new(text))?;
+        let CertificateHead { head: signed, cosigned } = read_head_file(Path::new(text))?;
         if signed.head.coordinator != founder || !signed.is_authentic() {
             return Ok(print_inconsistent(&format!(
                 "{text} is not signed by the coordinator {founder}, whose ledger this is"
             )));
         }
-        vouched.push((signed.head.tree, cosigned.iter().flat_map(Cosigned::signers).collect()));
+        heads_to_compare.push((signed.head.tree, cosigned.iter().flat_map(Cosigned::signers).collect()));
     }
-    let [(old, old_signers), (new, new_signers)] = &vouched[..] else {
+    let [(old, old_signers), (new, new_signers)] = &heads_to_compare[..] else {
         return Ok(print_inconsistent("two heads are needed"));
     };
     let (old, new) = (*old, *new);
@@ -255,7 +255,7 @@ fn print_inconsistent(reason: &str) -> ExitCode {
 }
 
 /// Reads the head from a certificate or from the output of `ledger head`.
-fn read_heading(path: &Path) -> Result<CertificateHead, CommandError> {
+fn read_head_file(path: &Path) -> Result<CertificateHead, CommandError> {
     let failed = |source| CommandError::File { action: "read", path: path.to_owned(), source };
     let file = std::fs::File::open(path).map_err(failed)?;
     let mut bytes = Vec::new();

@@ -24,9 +24,9 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
             arguments.before
         ))
     })?;
-    let folder =
+    let dir =
         std::path::absolute(&arguments.folder).ok().and_then(|path| path.into_os_string().into_string().ok());
-    let folder = folder.ok_or_else(|| CommandError::Input("the directory's path must be UTF-8".to_owned()))?;
+    let dir = dir.ok_or_else(|| CommandError::Input("the directory's path must be UTF-8".to_owned()))?;
     let state_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
     let path = state_dir.join(DATABASE_FILE);
     if !path.exists() {
@@ -37,14 +37,14 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
         CommandError::Input(format!("the coordinator's key is missing in {}", state_dir.display()))
     })?;
     let archived = match Ledger::open(&state_dir, &key, Durability::Synced) {
-        Err(held @ LedgerError::InUse { .. }) => {
-            let client = ledger_view::connect(&arguments.state, held).await?;
-            let archived = client.archive_ledger(folder.clone(), before_ms).await?;
+        Err(in_use @ LedgerError::InUse { .. }) => {
+            let client = ledger_view::connect(&arguments.state, in_use).await?;
+            let archived = client.archive_ledger(dir.clone(), before_ms).await?;
             client.close().await;
             archived
         }
         ledger => {
-            let archived = ledger?.reader().archive(&folder, before_ms)?;
+            let archived = ledger?.reader().archive(&dir, before_ms)?;
             shrink(&state_dir)?;
             archived
         }
@@ -58,7 +58,7 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
         );
     } else {
         println!(
-            "archived {} entries from before {before} to {folder} ({})",
+            "archived {} entries from before {before} to {dir} ({})",
             archived.entries,
             ByteSize(archived.bytes)
         );

@@ -16,8 +16,8 @@ use crate::{
 const HANDOVER_ATTEMPTS_MAX: u32 = 7;
 
 pub(super) async fn run(arguments: MembersArgs) -> Result<ExitCode, CommandError> {
-    if let Some(what) = arguments.what {
-        let (reach, request, message) = match what {
+    if let Some(command) = arguments.command {
+        let (reach, request, message) = match command {
             MembersCommand::Lead { address, reach } => return lead(&reach::target(&reach)?, &address).await,
             MembersCommand::Remove { address, reach } => {
                 let message = format!("the coordinator at {address} was removed and will stop by itself");
@@ -29,7 +29,7 @@ pub(super) async fn run(arguments: MembersArgs) -> Result<ExitCode, CommandError
             }
         };
         let client = session::client(&reach).await?;
-        client.ask(request).await?;
+        client.request(request).await?;
         client.close().await;
         println!("{message}");
         return Ok(ExitCode::from(DONE));
@@ -61,7 +61,7 @@ async fn lead(target: &Target, address: &str) -> Result<ExitCode, CommandError> 
     loop {
         let client = Client::connect(target).await?;
         let leads = async {
-            client.ask(Request::HandOver(address.to_owned())).await?;
+            client.request(Request::HandOver(address.to_owned())).await?;
             Ok::<_, CommandError>(
                 client.members().await?.iter().any(|member| member.leads && member.address == address),
             )

@@ -30,7 +30,7 @@ mod watch;
 
 use std::{io, process::ExitCode};
 
-use program::{ProgramInfo, folders};
+use program::{ProgramInfo, paths};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::{
@@ -42,7 +42,7 @@ use crate::{
 pub const PROGRAM: ProgramInfo = ProgramInfo {
     table: "coordinator",
     log: "warn",
-    computed_default: |key| (key == "state_dir").then(|| folders::state("coordinator").display().to_string()),
+    computed_default: |key| (key == "state_dir").then(|| paths::state("coordinator").display().to_string()),
 };
 
 /// Runs one command to completion.
@@ -125,9 +125,9 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Token(arguments) => token::issue(arguments),
         CoordinatorCommand::Readmit(arguments) => nodes::readmit(arguments).await,
         CoordinatorCommand::Revoke(arguments) => nodes::revoke(arguments).await,
-        CoordinatorCommand::Ledger(arguments) => ledger::run(arguments.what).await,
+        CoordinatorCommand::Ledger(arguments) => ledger::run(arguments.command).await,
         CoordinatorCommand::Backup(arguments) => backup::run(arguments).await,
-        CoordinatorCommand::Bench(arguments) => match arguments.what {
+        CoordinatorCommand::Bench(arguments) => match arguments.command {
             BenchCommand::Agreement(arguments) => bench::agreement(arguments).await,
         },
         CoordinatorCommand::Simulate(arguments) if arguments.policies => policies::run(&arguments),

@@ -118,7 +118,7 @@ pub(super) async fn remove(arguments: Remove) -> Result<ExitCode, CommandError> 
         None => workers.iter().filter(|worker| !worker.connected).collect(),
     };
     for part in removed.chunks(REMOVE_BATCH_MAX) {
-        client.ask(Request::Remove(part.iter().map(|worker| worker.worker).collect())).await?;
+        client.request(Request::Remove(part.iter().map(|worker| worker.worker).collect())).await?;
     }
     client.close().await;
     for worker in &removed {
@@ -172,7 +172,7 @@ pub(super) async fn readmit(arguments: OneWorker) -> Result<ExitCode, CommandErr
         client.set(&ClusterSetting::Drained(worker), "").await?;
     }
     if !draining || standing.iter().any(|engine| engine.quarantine.is_some()) {
-        client.ask(Request::Readmit(worker)).await?;
+        client.request(Request::Readmit(worker)).await?;
     }
     client.close().await;
     println!("worker {name} ({}) gets leases again", worker.short());
@@ -190,7 +190,7 @@ pub(super) async fn revoke(arguments: Revoke) -> Result<ExitCode, CommandError> 
         let clients = client.clients().await.unwrap_or_default();
         find(&arguments.key, workers.iter().map(NamedNode::from).chain(clients.iter().map(NamedNode::from)))?
     };
-    client.ask(Request::Revoke(key)).await?;
+    client.request(Request::Revoke(key)).await?;
     client.close().await;
     println!("the key {key} is revoked");
     Ok(ExitCode::from(DONE))
@@ -267,11 +267,11 @@ mod tests {
         for (text, key) in [("ada", 0xad), ("ad", 0xad), ("bb0", 0xbb), ("c", 0xcc)] {
             assert_eq!(lookup(text), Ok(key), "{text}");
         }
-        for (text, complaint) in
+        for (text, expected) in
             [("a", "or ae0707"), ("bob", "ae0707"), ("eve", "name or key prefix `eve`"), ("", "no worker")]
         {
             let output = lookup(text).expect_err("no unique match");
-            assert!(output.contains(complaint), "{text}: {output}");
+            assert!(output.contains(expected), "{text}: {output}");
         }
     }
 }

@@ -76,7 +76,7 @@ impl PolicyRow {
     /// `bound` and `reopened` are constant. They describe the retired adaptive replication, and scripts may
     /// still read them.
     fn to_json(&self) -> serde_json::Value {
-        let ways = self.strategies.map(|(lying, costs)| {
+        let strategies = self.strategies.map(|(lying, costs)| {
             json!({
                 "lying": lying.name(),
                 "overhead": costs.overhead(),
@@ -89,7 +89,7 @@ impl PolicyRow {
                 "honest_quarantines": costs.honest_quarantines,
             })
         });
-        json!({ "policy": self.policy, "colluding": self.colluding, "bound": null, "ways": ways })
+        json!({ "policy": self.policy, "colluding": self.colluding, "bound": null, "ways": strategies })
     }
 
     fn print(&self) {

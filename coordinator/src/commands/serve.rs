@@ -40,7 +40,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     );
     identity::create_directory(&state_dir).map_err(ServeError::state(&state_dir))?;
     // Lock the state directory before changing anything in it.
-    let _claimed = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
+    let _lock = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
     if let Some(given) = &arguments.join {
         let token = Token::from_text(&secret::read(given)?);
         let token = token.map_err(|error| CommandError::Input(error.to_string()))?;
@@ -64,8 +64,8 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     check_alone(&state_dir, arguments.alone, (&key, certificates.as_ref())).await?;
     let stop = CancellationToken::new();
     let heartbeat_ms = u64::try_from(arguments.heartbeat.as_millis()).unwrap_or(u64::MAX);
-    let rhythm = LivenessConfig::new(heartbeat_ms, arguments.suspicion);
-    let vote = Config { liveness: Some(rhythm), ..Config::default() };
+    let liveness = LivenessConfig::new(heartbeat_ms, arguments.suspicion);
+    let vote = Config { liveness: Some(liveness), ..Config::default() };
     let options = ServerOptions { vote, keep_bytes: arguments.keep.0 };
     let mut config = ListenerConfig::default();
     config.connection.certificates.clone_from(&certificates);
@@ -74,7 +74,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     // The founder of a group started listening as a standalone coordinator, so it keeps the empty reset salt.
     let membership = Membership::read(&state_dir).map_err(ServeError::state(&state_dir))?;
     config.reset_salt = membership
-        .filter(|member| !member.founds)
+        .filter(|member| !member.is_founder)
         .map_or_else(Vec::new, |member| member.member.to_be_bytes().to_vec());
     let listener = Listener::bind(&key, arguments.listen, config).map_err(ServeError::from)?;
     let port = listener.local_address().port();
@@ -83,12 +83,12 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         .strip_suffix(":0")
         .map_or_else(|| configured_address.clone(), |host| format!("{host}:{port}"));
     let advertised = address.clone();
-    let office =
+    let coordinator_config =
         CoordinatorConfig { key: key.clone(), state_dir: state_dir.clone(), options, address, certificates };
     if arguments.alone {
-        group::force_standalone(office.location()).await?;
+        group::force_standalone(coordinator_config.location()).await?;
     }
-    let mut server = group::start(office, listener, &stop)?;
+    let mut server = group::start(coordinator_config, listener, &stop)?;
     server::log_start(server.address, &key);
     println!(
         "coordinator {} listening on {} (state in {})",
@@ -140,14 +140,14 @@ async fn check_alone(
     let addresses = state::read_address(state_dir).unwrap_or_default();
     let membership = Membership::read(state_dir).map_err(failed)?;
     if alone {
-        let is_of_group = membership.is_some() || addresses.contains(',');
+        let is_in_group = membership.is_some() || addresses.contains(',');
         let own = membership.map(|membership| membership.address);
         let peers = leader_watch::addresses(&addresses).filter(|address| own.as_deref() != Some(*address));
         let peers = peers.collect::<Vec<_>>().join(",");
-        if is_of_group && !peers.is_empty() {
+        if is_in_group && !peers.is_empty() {
             let config = ConnectionConfig::with_certificates(certificates.cloned());
-            let mut lookout = LeaderWatch::new(key, key.node_id(), &peers, &config);
-            if let Ok(leader) = lookout.leader_within(PEERS_TIMEOUT).await {
+            let mut leader_watch = LeaderWatch::new(key, key.node_id(), &peers, &config);
+            if let Ok(leader) = leader_watch.leader_within(PEERS_TIMEOUT).await {
                 return Err(CommandError::Input(format!(
                     "another coordinator of the group leads, at {}: start this one without --alone, or a copy with --join TOKEN",
                     leader.address
@@ -157,12 +157,14 @@ async fn check_alone(
         return Ok(());
     }
     match membership {
-        Some(membership) if membership.joins.is_some() && !state_dir.join(DATABASE_FILE).exists() => {
+        Some(membership)
+            if membership.join_addresses.is_some() && !state_dir.join(DATABASE_FILE).exists() =>
+        {
             let reason = "this coordinator was interrupted before it had copied the group's ledger; \
                 start it again with --join TOKEN";
             Err(CommandError::Input(reason.to_owned()))
         }
-        Some(membership) if membership.leaves => {
+        Some(membership) if membership.is_leaving => {
             let reason = "this coordinator was interrupted while leaving its group; \
                 start it again with --alone";
             Err(CommandError::Input(reason.to_owned()))

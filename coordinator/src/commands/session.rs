@@ -96,7 +96,10 @@ pub(super) async fn note_if_stale(client: &Client) {
     if let Some(address) = client.follower_address() {
         let age =
             client.newest_entry_ms().await.map(|at_ms| format!("; its newest entry is from {}", time(at_ms)));
-        eprintln!("no leader was found: showing the state of the follower at {address}{}", age.unwrap_or_default());
+        eprintln!(
+            "no leader was found: showing the state of the follower at {address}{}",
+            age.unwrap_or_default()
+        );
     }
 }
 

@@ -98,12 +98,12 @@ fn rounds(arguments: &Simulate, options: &Options) -> bool {
 fn bounds(scenario: &Scenario) -> String {
     let (nodes, faulty) = (scenario.nodes(), scenario.faulty());
     let (with, without) = (tolerated_with_coordinator(nodes), tolerated_without_coordinator(nodes));
-    let kept = |most: u32| if faulty <= most { "kept" } else { "broken" };
+    let bound_status = |tolerated: u32| if faulty <= tolerated { "kept" } else { "broken" };
     format!(
         "bounds: {nodes} nodes survive {with} faulty ones if a coordinator counts signed ballots (2f + 1 nodes): \
          {}\n        and {without} if no coordinator orders their ballots (3f + 1 nodes): {}",
-        kept(with),
-        kept(without)
+        bound_status(with),
+        bound_status(without)
     )
 }
 

@@ -11,7 +11,7 @@ use simulator::{
     transcript::{Election, Round, RoundBallot, SimTranscript},
     values::worker_name,
 };
-use wire::{thousands::with_commas, v1::RETIRED_COUNTS};
+use wire::{thousands::with_commas, v1::RETIRED_CAMPAIGN_FIELDS};
 
 /// The width of the label column.
 const NAME_WIDTH: usize = 12;
@@ -43,14 +43,14 @@ pub(super) fn describe_scenario(scenario: &Scenario) -> String {
         0 => "none is faulty".to_owned(),
         count => format!("{count} faulty ({})", faulty.join(", ")),
     };
-    let who = match scenario.policy.electorate {
+    let electorate = match scenario.policy.electorate {
         Electorate::All => "everybody votes".to_owned(),
         Electorate::Sample => {
             format!("{} to {} are asked", scenario.policy.replicas, scenario.policy.max_replicas)
         }
     };
     format!(
-        "{} nodes, {faulty}; {who}, {} must agree, and more than half of the nodes asked",
+        "{} nodes, {faulty}; {electorate}, {} must agree, and more than half of the nodes asked",
         scenario.nodes(),
         quorum(scenario)
     )
@@ -79,8 +79,8 @@ fn elected(election: &Election) -> String {
 
 fn round_text(round: &Round, trace: &SimTranscript) -> String {
     let mut text = String::new();
-    let mut line = |name: &str, what: String| {
-        let _ = writeln!(text, "  {name:<NAME_WIDTH$}{what}");
+    let mut line = |name: &str, value: String| {
+        let _ = writeln!(text, "  {name:<NAME_WIDTH$}{value}");
     };
     if let Some(first) = round.proposer() {
         line("proposed", format!("{}, by {}", describe_ballot(first), worker_name(first.worker)));
@@ -309,9 +309,9 @@ pub(super) fn campaign_json(campaign: &Campaign, elapsed: Duration) -> Value {
         "quarantines": counts.quarantines,
         "honest_quarantines": counts.honest_quarantines,
         "readmissions": counts.readmissions,
-        (RETIRED_COUNTS[0]): 0,
-        (RETIRED_COUNTS[1]): 0,
-        (RETIRED_COUNTS[2]): 0,
+        (RETIRED_CAMPAIGN_FIELDS[0]): 0,
+        (RETIRED_CAMPAIGN_FIELDS[1]): 0,
+        (RETIRED_CAMPAIGN_FIELDS[2]): 0,
         "coordinator_crashes": counts.coordinator_crashes,
         "takeovers": counts.takeovers,
         "replaced": counts.replaced,

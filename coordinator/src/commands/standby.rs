@@ -31,8 +31,8 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
         return Err(CommandError::Input(reason));
     }
     let key = identity::load_or_create(&state_dir)?;
-    let _claimed = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
-    let disk = LocalLedger::open(StateLocation {
+    let _lock = state_lock::lock_state_dir(&state_dir).map_err(ServeError::from)?;
+    let ledger = LocalLedger::open(StateLocation {
         key: &key,
         state_dir: &state_dir,
         durability: Durability::Synced,
@@ -46,20 +46,20 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
     let target = Target::of_owner(coordinator.or_port(arguments.listen.port()).to_string(), &key, None);
     let target = target.with_certificates(&arguments.state.certificates)?;
     let mut standby =
-        Standby { copying: LedgerCopier::new(&state_dir, disk.clone())?, disk, is_current: None };
+        Standby { copier: LedgerCopier::new(&state_dir, ledger.clone())?, ledger, is_current: None };
     tokio::select! {
         Err(error) = standby.follow(&target) => Err(error),
         () = interrupted() => {
             eprintln!("stopping");
-            standby.disk.close();
+            standby.ledger.close();
             Ok(ExitCode::from(DONE))
         }
     }
 }
 
 struct Standby {
-    copying: LedgerCopier,
-    disk: LocalLedger,
+    copier: LedgerCopier,
+    ledger: LocalLedger,
     /// The last status printed: `true` for "the copy is current", `false` for "the coordinator is
     /// unreachable".
     is_current: Option<bool>,
@@ -92,18 +92,18 @@ impl Standby {
         backoff: &mut Backoff,
     ) -> Result<Infallible, CommandError> {
         let client = Client::connect(target).await?;
-        let copy = self.disk.head().head.tree;
-        let mut stream = client.follow_ledger(copy, &self.copying.awaited()?).await?;
+        let copy = self.ledger.head().head.tree;
+        let mut stream = client.follow_ledger(copy, &self.copier.awaited()?).await?;
         loop {
             let segment = stream.next().await?;
             let is_last = segment.is_last;
-            self.copying.append_segment(segment, u64::MAX, &client).await?;
+            self.copier.append_segment(segment, u64::MAX, &client).await?;
             backoff.reset();
             if is_last && self.is_current.replace(true) != Some(true) {
                 println!("standing by for the coordinator at {}", target.address);
             }
             if is_last {
-                self.copying.remove_unused(&client).await?;
+                self.copier.remove_unused(&client).await?;
             }
         }
     }

@@ -20,7 +20,7 @@ use crate::{
     arguments::Submit,
     client::{
         Client, Target,
-        follow::{Follower, default_folder},
+        follow::{Follower, default_dir},
         job_file::{self, CheckedJob},
         job_name::short,
         results_folder, summary,
@@ -41,8 +41,8 @@ pub(super) async fn run(arguments: Submit) -> Result<ExitCode, CommandError> {
         eprintln!("warning: {flaw}");
     }
     if !arguments.detach {
-        let folder = arguments.out.clone().unwrap_or_else(|| default_folder(&job.spec.name));
-        results_folder::check(&folder)?;
+        let dir = arguments.out.clone().unwrap_or_else(|| default_dir(&job.spec.name));
+        results_folder::check(&dir)?;
     }
     let has_embedded_flags = arguments.embedded_liar || arguments.no_gpu || arguments.workers.is_some();
     if has_embedded_flags && !arguments.embedded && arguments.reach.coordinator.is_some() {
@@ -85,7 +85,7 @@ async fn run_embedded(
         () => GpuUse::Hardware,
     };
     let programs = job.plan.files().is_some();
-    let composition =
+    let config =
         EmbeddedConfig { liar: arguments.embedded_liar, gpus, programs, ..EmbeddedConfig::of(workers) };
     if !arguments.json {
         let liar = if arguments.embedded_liar { " and one that is always wrong" } else { "" };
@@ -93,7 +93,7 @@ async fn run_embedded(
         session::announce_embedded(reason, &format!("{workers}{liar}"));
     }
     let cluster = tokio::select! {
-        cluster = EmbeddedCluster::start(composition) => cluster?,
+        cluster = EmbeddedCluster::start(config) => cluster?,
         () = interrupted() => return Err(CommandError::Interrupted),
     };
     if !arguments.json && !cluster.gpus().is_empty() {
@@ -145,8 +145,8 @@ async fn run_on(
         abandon(Client::connect(target).await?, id).await?;
     }
     match written {
-        Some(folder) => {
-            eprintln!("interrupted; {} holds what was decided, without the last votes", folder.display());
+        Some(dir) => {
+            eprintln!("interrupted; {} holds what was decided, without the last votes", dir.display());
             Ok(ExitCode::from(INTERRUPTED))
         }
         None if on_interrupt == OnInterrupt::Detach => detach(target, id, &name).await,

@@ -120,7 +120,7 @@ impl EmbeddedCluster {
         for number in 1 + u32::from(is_first_on_gpu)..=config.workers {
             cluster.add_worker(format!("embedded-{number}"), threads, None);
         }
-        cluster.wait_for_workers_in_time(total).await?;
+        cluster.wait_for_workers_with_timeout(total).await?;
         Ok(cluster)
     }
 
@@ -158,18 +158,18 @@ impl EmbeddedCluster {
         command.args(["--config", "", "--log", "error", "--embedded", wanted, "--name", name, "--join"]);
         command.arg(at_token).arg("--state-dir").arg(state_dir).arg("--threads").arg(threads.to_string());
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
-        let Ok(mut program) = command.spawn() else { return false };
+        let Ok(mut process) = command.spawn() else { return false };
         let Ok(client) = Client::connect(&self.target()).await else { return false };
         // Opening a GPU compiles and tests its kernels, which takes a second or more.
         loop {
-            if !matches!(program.try_wait(), Ok(None)) {
+            if !matches!(process.try_wait(), Ok(None)) {
                 return false;
             }
             let engines =
                 client.workers().await.unwrap_or_default().into_iter().flat_map(|worker| worker.engines);
             self.gpus = engines.filter(|engine| engine.starts_with("gpu ")).collect();
             if !self.gpus.is_empty() {
-                self.gpu_process = Some(program);
+                self.gpu_process = Some(process);
                 client.close().await;
                 return true;
             }
@@ -194,7 +194,7 @@ impl EmbeddedCluster {
         self.workers.spawn(worker::service::run(config, self.stop_workers.child_token()));
     }
 
-    async fn wait_for_workers_in_time(&mut self, total: u32) -> Result<(), CommandError> {
+    async fn wait_for_workers_with_timeout(&mut self, total: u32) -> Result<(), CommandError> {
         let joined = tokio::time::timeout(JOIN_TIMEOUT, self.wait_for_workers(total)).await;
         joined.map_err(|_| {
             CommandError::Embedded(format!("not all {total} workers joined within {JOIN_TIMEOUT:?}"))
@@ -235,10 +235,10 @@ impl EmbeddedCluster {
     pub async fn stop(mut self) {
         self.stop_workers.cancel();
         while self.workers.join_next().await.is_some() {}
-        if let Some(mut program) = self.gpu_process.take() {
-            drop(program.stdin.take());
+        if let Some(mut process) = self.gpu_process.take() {
+            drop(process.stdin.take());
             // If the process does not exit in time, dropping it kills it.
-            let _ = tokio::time::timeout(JOIN_TIMEOUT, program.wait()).await;
+            let _ = tokio::time::timeout(JOIN_TIMEOUT, process.wait()).await;
         }
         self.stop.cancel();
         self.server.tasks.wait().await;

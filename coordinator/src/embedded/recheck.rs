@@ -42,7 +42,7 @@ impl Recheck {
 ///
 /// # Errors
 /// Returns the reason why the program cannot be used.
-pub fn try_out(plan: &Plan) -> Result<Option<TrialRuns>, String> {
+pub fn trial_run(plan: &Plan) -> Result<Option<TrialRuns>, String> {
     let programs = LocalPrograms::of(plan).map_err(|error| error.to_string())?;
     programs.map(|programs| programs.trial_run(plan)).transpose()
 }

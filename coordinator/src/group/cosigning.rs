@@ -91,6 +91,6 @@ pub(super) async fn collect_signatures(
     // During a membership change, a peer may have signed for a different set of voters.
     let signatures = own.into_iter().chain(theirs);
     let signatures: BTreeSet<Cosignature> =
-        signatures.filter(|one| one.is_authentic(ledger, tree, &members)).collect();
+        signatures.filter(|signature| signature.is_authentic(ledger, tree, &members)).collect();
     (!signatures.is_empty()).then_some(Cosigned { members, signatures })
 }

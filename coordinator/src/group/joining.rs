@@ -63,7 +63,7 @@ pub async fn join(
     if let Some(membership) = Membership::read(state_dir).map_err(failed("read"))?
         && database.exists()
     {
-        if membership.joins.is_some() {
+        if membership.join_addresses.is_some() {
             // An earlier attempt may have been interrupted just before this step.
             restore_head(state_dir)?;
         }
@@ -75,7 +75,7 @@ pub async fn join(
     Membership::delete(state_dir).map_err(failed("write in"))?;
     // Write the membership first, so that an interrupted join cannot start as a standalone coordinator.
     let membership = Membership::new(state_dir, address).map_err(failed("write in"))?;
-    let membership = Membership { joins: Some(token.address.clone()), votes, ..membership };
+    let membership = Membership { join_addresses: Some(token.address.clone()), votes, ..membership };
     membership.write(state_dir).map_err(failed("write in"))?;
     let key = if has_key {
         identity::load_or_create(state_dir)?
@@ -88,12 +88,12 @@ pub async fn join(
     let client = Client::connect(&target(key)).await?;
     if !database.exists() {
         eprintln!("fetching the ledger from {}", token.address);
-        let unfinished = state_dir.join(format!(".{DATABASE_FILE}"));
-        let file = OpenOptions::new().write(true).create(true).truncate(true).open(&unfinished);
+        let temp_path = state_dir.join(format!(".{DATABASE_FILE}"));
+        let file = OpenOptions::new().write(true).create(true).truncate(true).open(&temp_path);
         let mut file = file.map_err(failed("write in"))?;
         client.ledger(|chunk| file.write_all(chunk).map_err(failed("write in"))).await?;
         file.sync_all().map_err(failed("write in"))?;
-        fs::rename(unfinished, database).map_err(failed("write in"))?;
+        fs::rename(temp_path, database).map_err(failed("write in"))?;
         restore_head(state_dir)?;
     }
     client.close().await;
@@ -106,21 +106,21 @@ pub(super) async fn was_removed(state_dir: &Path, target: &Target) -> bool {
     let Ok(Ok(members)) = timeout(MEMBERS_TIMEOUT, members).await else { return false };
     // A coordinator that is still joining is not listed either.
     let membership =
-        Membership::read(state_dir).ok().flatten().filter(|membership| membership.joins.is_none());
-    let is_there = |own: Membership| members.iter().any(|member| member.number == own.member);
-    !members.is_empty() && membership.is_some_and(|membership| !is_there(membership))
+        Membership::read(state_dir).ok().flatten().filter(|membership| membership.join_addresses.is_none());
+    let is_listed = |own: Membership| members.iter().any(|member| member.number == own.member);
+    !members.is_empty() && membership.is_some_and(|membership| !is_listed(membership))
 }
 
 /// Sends a coordinator's hello to the token's addresses in order, and returns the first connection that is
 /// accepted.
-async fn greet_any(
+async fn handshake_with_any(
     key: &SecretKey,
     token: &Token,
     config: &ConnectionConfig,
 ) -> Result<(Connection, Stream), CommandError> {
     let mut failed = None;
     for address in leader_watch::addresses(&token.address) {
-        match greet(key, token, address, config).await {
+        match handshake(key, token, address, config).await {
             Err(CommandError::Connect(error)) if error.is_temporary() => failed = Some(error),
             greeted => return greeted,
         }
@@ -131,7 +131,7 @@ async fn greet_any(
     }
 }
 
-async fn greet(
+async fn handshake(
     key: &SecretKey,
     token: &Token,
     address: &str,
@@ -159,7 +159,7 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
     getrandom::fill(&mut seed)
         .map_err(|error| CommandError::Runtime(std::io::Error::other(error.to_string())))?;
     let temporary_key = SecretKey::from_seed(&seed);
-    let (connection, _control) = greet_any(&temporary_key, token, config).await?;
+    let (connection, _control) = handshake_with_any(&temporary_key, token, config).await?;
     let answer = peers::call(&connection, GroupRequest::Key).await?;
     connection.close_and_flush(CloseCode::Finished, "received the key").await;
     match answer {
@@ -195,7 +195,7 @@ pub(super) async fn request_admission(
         backoff.wait().await;
     }
     info!("this coordinator shares the ledger now");
-    if let Err(error) = (Membership { joins: None, ..membership }).write(&state_dir) {
+    if let Err(error) = (Membership { join_addresses: None, ..membership }).write(&state_dir) {
         warn!(%error, "cannot record the admission; the request is repeated at the next start");
     }
 }
@@ -215,8 +215,8 @@ async fn request_once(
     };
     let _control = connection.open_stream(&Opening::Control(hello)).await?;
     // Once this member votes, the others may leave, so it must have every file first.
-    let gathered = peer_service::fetch_files_from(files, &connection).await;
-    gathered.map_err(|error| CommandError::Broken(error.to_string()))?;
+    let fetched = peer_service::fetch_files_from(files, &connection).await;
+    fetched.map_err(|error| CommandError::Broken(error.to_string()))?;
     let Membership { member, address, votes, .. } = membership.clone();
     let request = GroupRequest::Admit { member, address, ledger: disk.head().head.tree, votes };
     let answer = peers::call(&connection, request).await?;

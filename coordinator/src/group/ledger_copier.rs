@@ -160,7 +160,7 @@ impl LedgerCopier {
         until: u64,
         client: &Client,
     ) -> Result<(), CommandError> {
-        let LedgerSegment { mut entries, outcomes, long, .. } = segment;
+        let LedgerSegment { mut entries, outcomes, long_outcomes, .. } = segment;
         let remaining = until.saturating_sub(self.size());
         entries.truncate(usize::try_from(remaining).unwrap_or(usize::MAX));
         let entries: Result<Vec<Entry>, _> = entries.iter().map(|bytes| Entry::from_bytes(bytes)).collect();
@@ -168,7 +168,7 @@ impl LedgerCopier {
             let reason = format!("the coordinator's version is newer, install it here as well: {error}");
             CommandError::Refused(reason)
         })?;
-        for digest in long {
+        for digest in long_outcomes {
             self.fetch_outcome(digest, client).await?;
         }
         let mut forget = Vec::new();
@@ -219,8 +219,8 @@ impl LedgerCopier {
         length_max_bytes: u64,
         client: &Client,
     ) -> Result<Option<Bytes>, CommandError> {
-        let begun = self.partial.take().filter(|begun| begun.name() == name);
-        let blob = self.partial.insert(begun.unwrap_or_else(|| PartialBlob::new(name, length_max_bytes)));
+        let partial = self.partial.take().filter(|partial| partial.name() == name);
+        let blob = self.partial.insert(partial.unwrap_or_else(|| PartialBlob::new(name, length_max_bytes)));
         let fetched = client.blob(blob).await?;
         self.partial = None;
         Ok(fetched)

@@ -104,10 +104,10 @@ pub fn start(
             )));
         }
         Some(mut membership) => {
-            if membership.joins.is_none() && membership.address != config.address {
+            if membership.join_addresses.is_none() && membership.address != config.address {
                 // Request admission again, so that the group learns the new address.
                 let others = state::read_address(&state_dir).unwrap_or_default();
-                membership.joins = Some(format!("{},{others}", config.address));
+                membership.join_addresses = Some(format!("{},{others}", config.address));
             }
             membership.address.clone_from(&config.address);
             tasks.spawn(task::boxed(stop_on_failure(
@@ -165,25 +165,25 @@ impl CoordinatorConfig {
     async fn run_standalone(self, term_leader: Leader, mut services: Services) -> TermResult {
         let term_stop = term_leader.shared.stop.clone();
         services.role.send_modify(|role| {
-            role.standing.leads = true;
+            role.leader_status.leads = true;
             role.context = Some(Arc::clone(&term_leader.shared));
         });
         let mut leader_task = tokio::spawn(term_leader.run());
         tokio::select! {
-            ended = &mut leader_task => return self.shut_down(services, flatten_join(ended)).await,
+            result = &mut leader_task => return self.shut_down(services, flatten_join(result)).await,
             Some(()) = services.join_requests.recv() => {}
         }
         services.role.send_modify(|role| {
             role.context = None;
             // Connections that arrive in the meantime are told to retry at this address.
-            role.standing.coordinators = vec![self.address.clone()];
+            role.leader_status.coordinators = vec![self.address.clone()];
         });
         term_stop.cancel();
         flatten_join(leader_task.await)?;
         // The leader's last entries must be durable before the group is founded.
         services.disk.sync().await?;
         let membership = Membership::new(&self.state_dir, self.address.clone());
-        let membership = membership.map(|membership| Membership { founds: true, ..membership });
+        let membership = membership.map(|membership| Membership { is_founder: true, ..membership });
         let written =
             membership.and_then(|membership| membership.write(&self.state_dir).map(|()| membership));
         match written {
@@ -192,20 +192,20 @@ impl CoordinatorConfig {
         }
     }
 
-    /// Closes the ledger cleanly and passes `ended` through.
-    async fn shut_down(&self, services: Services, ended: TermResult) -> TermResult {
+    /// Closes the ledger cleanly and passes `result` through.
+    async fn shut_down(&self, services: Services, result: TermResult) -> TermResult {
         services.role.send_modify(|role| role.context = None);
         let disk = services.disk.clone();
         // If closing fails, the journal still has the entries.
         let _ = task::spawn_blocking(move || disk.close()).await;
-        ended
+        result
     }
 
     /// Runs as a group member until the coordinator stops.
     async fn run_as_member(self, membership: Membership, services: Services) -> TermResult {
         let target = self.target(&membership.address);
         let (disk, state_dir) = (services.disk.clone(), self.state_dir.clone());
-        let setup = MemberConfig {
+        let member_config = MemberConfig {
             journal: disk.journal().clone(),
             old_log_dir: Membership::old_log_dir(&self.state_dir),
             member: membership.member,
@@ -214,11 +214,11 @@ impl CoordinatorConfig {
             connection: target.connection(),
             entries_retained: LOG_ENTRIES_RETAINED,
         };
-        let ledger = SharedLedger { disk, last: 0, target: target.clone(), state_dir };
+        let ledger = SharedLedger { disk, last_batch: 0, target: target.clone(), state_dir };
         let opened = async {
-            let group = Group::open(setup, Box::new(ledger)).await?;
-            if membership.founds {
-                group.found().await?;
+            let group = Group::open(member_config, Box::new(ledger)).await?;
+            if membership.is_founder {
+                group.bootstrap().await?;
             }
             Ok::<_, GroupError>(group)
         };
@@ -228,8 +228,8 @@ impl CoordinatorConfig {
             () = services.stop.cancelled() => return self.shut_down(services, Ok(())).await,
         };
         services.peers.set_group(group.clone(), membership.key(&self.state_dir));
-        let joining = membership.joins.clone().map(|at| {
-            let target = Target { address: at, ..target };
+        let joining = membership.join_addresses.clone().map(|addresses| {
+            let target = Target { address: addresses, ..target };
             let (disk, files) = (services.disk.clone(), services.peers.files());
             task::spawn(joining::request_admission(
                 target,
@@ -238,12 +238,12 @@ impl CoordinatorConfig {
                 (disk, files),
             ))
         });
-        let ended = self.follow(&group, &services).await;
+        let result = self.follow(&group, &services).await;
         if let Some(joining) = joining {
             joining.abort();
         }
         group.close().await;
-        self.shut_down(services, ended).await
+        self.shut_down(services, result).await
     }
 
     /// Follows the current leader, and leads whenever this member is elected.
@@ -283,7 +283,7 @@ impl CoordinatorConfig {
                             &"it was taken out of its group; start it with --join TOKEN to share the ledger again",
                         ));
                     }
-                                    }
+                }
             }
         }
         Ok(())
@@ -301,9 +301,9 @@ impl CoordinatorConfig {
             *published = addresses;
         }
         services.role.send_if_modified(|role| {
-            let standing = LeaderStatus { leads: role.context.is_some(), term: view.term, coordinators };
-            let has_changed = role.standing != standing || role.leader != leader;
-            (role.standing, role.leader) = (standing, leader);
+            let leader_status = LeaderStatus { leads: role.context.is_some(), term: view.term, coordinators };
+            let has_changed = role.leader_status != leader_status || role.leader != leader;
+            (role.leader_status, role.leader) = (leader_status, leader);
             has_changed
         });
     }
@@ -317,11 +317,11 @@ impl CoordinatorConfig {
         published: &mut String,
     ) -> TermResult {
         let term = views.now().term;
-        let led = tokio::select! {
-            led = group.confirm_leadership() => led,
+        let confirmed = tokio::select! {
+            confirmed = group.confirm_leadership() => confirmed,
             () = services.stop.cancelled() => return Ok(()),
         };
-        match led {
+        match confirmed {
             Ok(()) => {}
             Err(GroupError::Stopped(reason)) => return Err(out_of_service(&reason)),
             Err(GroupError::NotLeader | GroupError::NoQuorum | GroupError::Busy) => {
@@ -351,7 +351,7 @@ impl CoordinatorConfig {
         let term_stop = term_leader.shared.stop.clone();
         let (shared, mut health) = (Arc::clone(&term_leader.shared), services.peers.health.subscribe());
         let mut leader_task = tokio::spawn(term_leader.run());
-        let ended = loop {
+        let result = loop {
             let view = views.now();
             if !view.leads || view.term != term {
                 term_stop.cancel();
@@ -364,7 +364,7 @@ impl CoordinatorConfig {
             self.publish_view(&view, services, published);
             tokio::select! {
                 () = async { drop(health.wait_for(|health| health.majority_lost != majority_lost).await) } => {}
-                ended = &mut leader_task => break flatten_join(ended),
+                result = &mut leader_task => break flatten_join(result),
                 is_running = views.changed() => if !is_running {
                     term_stop.cancel();
                     break flatten_join((&mut leader_task).await)
@@ -374,12 +374,12 @@ impl CoordinatorConfig {
         };
         services.role.send_modify(|role| {
             role.context = None;
-            role.standing.leads = false;
+            role.leader_status.leads = false;
         });
         // Give the vote's last proposals a bounded time to commit.
         proposing.close();
         let _ = timeout(DRAIN_TIMEOUT, proposing.wait()).await;
-        match ended {
+        match result {
             Err(error) if matches!(*error, LedgerError::Deposed { .. }) => {
                 info!(%error, "another coordinator takes over");
                 term_stop.cancel();
@@ -387,7 +387,7 @@ impl CoordinatorConfig {
                 let _ = timeout(SUCCESSOR_TIMEOUT, views.changed()).await;
                 Ok(())
             }
-            ended => ended,
+            result => result,
         }
     }
 }
@@ -397,6 +397,6 @@ fn out_of_service(error: &dyn std::fmt::Display) -> Arc<LedgerError> {
 }
 
 /// Flattens the result of the leader's task, turning a panic into an error.
-fn flatten_join(ended: Result<TermResult, tokio::task::JoinError>) -> TermResult {
-    ended.unwrap_or_else(|panic| Err(out_of_service(&panic)))
+fn flatten_join(result: Result<TermResult, tokio::task::JoinError>) -> TermResult {
+    result.unwrap_or_else(|panic| Err(out_of_service(&panic)))
 }

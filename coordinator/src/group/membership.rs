@@ -26,16 +26,19 @@ pub struct Membership {
     pub address: String,
     /// While admission is pending, the comma-separated addresses of the coordinators to ask.
     #[serde(default)]
-    pub joins: Option<String>,
+    #[serde(rename = "joins")]
+    pub join_addresses: Option<String>,
     /// Whether this member founds the group.
     #[serde(default)]
-    pub founds: bool,
+    #[serde(rename = "founds")]
+    pub is_founder: bool,
     /// Whether this member asks to be a voter when it is admitted.
     #[serde(default = "votes")]
     pub votes: bool,
     /// Whether this member has started to leave the group permanently.
     #[serde(default)]
-    pub leaves: bool,
+    #[serde(rename = "leaves")]
+    pub is_leaving: bool,
 }
 
 /// Members vote by default.
@@ -51,7 +54,14 @@ impl Membership {
     pub fn new(state_dir: &Path, address: String) -> io::Result<Self> {
         let key = identity::load_or_create(&state_dir.join(GROUP_DIR)).map_err(io::Error::other)?;
         let member = key.node_id().number();
-        Ok(Self { member, address, joins: None, founds: false, votes: votes(), leaves: false })
+        Ok(Self {
+            member,
+            address,
+            join_addresses: None,
+            is_founder: false,
+            votes: votes(),
+            is_leaving: false,
+        })
     }
 
     /// Loads the key with which this member cosigns the ledger. Members created by the earliest versions have
@@ -82,10 +92,10 @@ impl Membership {
     pub fn write(&self, state_dir: &Path) -> io::Result<()> {
         let dir = state_dir.join(GROUP_DIR);
         fs::create_dir_all(&dir)?;
-        let unfinished = tempfile::NamedTempFile::new_in(&dir)?;
-        serde_json::to_writer_pretty(&unfinished, self)?;
-        unfinished.as_file().sync_all()?;
-        unfinished.persist(file(state_dir)).map_err(|error| error.error)?;
+        let temp_file = tempfile::NamedTempFile::new_in(&dir)?;
+        serde_json::to_writer_pretty(&temp_file, self)?;
+        temp_file.as_file().sync_all()?;
+        temp_file.persist(file(state_dir)).map_err(|error| error.error)?;
         sync_directory(&dir)?;
         sync_directory(state_dir)
     }

@@ -50,7 +50,7 @@ use crate::{
 /// The maximum number of concurrent requests per peer.
 const REQUESTS_MAX: u32 = 64;
 /// How long one attempt to replicate a file to a member keeps retrying.
-const OFFER_TIMEOUT: Duration = Duration::from_secs(30);
+const REPLICATE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the peers may take to confirm this coordinator's leadership.
 const LEADERSHIP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a member may take to respond before its promotion is refused.
@@ -163,8 +163,8 @@ impl PeerService {
             Opening::Request(Request::Ledger) if is_member => {
                 return client_link::send_ledger(&mut stream, self.disk.reader()).await;
             }
-            Opening::Request(Request::Archive { folder, before_ms }) if is_member => {
-                return listing::archive(&mut stream, folder, before_ms, self.disk.reader()).await;
+            Opening::Request(Request::Archive { directory, before_ms }) if is_member => {
+                return listing::archive(&mut stream, directory, before_ms, self.disk.reader()).await;
             }
             Opening::Request(Request::FindJob(text)) if is_member => {
                 return listing::find_job(&mut stream, text, self.disk.reader()).await;
@@ -279,7 +279,7 @@ impl PeerService {
 
     async fn send_file_list(&self, mut stream: Stream) -> Result<(), ClientRequestError> {
         // A leader starts serving only after it has fetched the files of its peers.
-        let is_whole = self.role.borrow().context.is_some();
+        let is_complete = self.role.borrow().context.is_some();
         let files = self.files.clone();
         let names = task::spawn_blocking(move || files.names()).await;
         let names = match names.map_err(io::Error::other).flatten() {
@@ -289,7 +289,7 @@ impl PeerService {
                 return Ok(stream.writer.finish().await?);
             }
         };
-        stream.writer.send(&GroupResponse::Files { length_bytes: names.len() as u64, is_whole }).await?;
+        stream.writer.send(&GroupResponse::Files { length_bytes: names.len() as u64, is_complete }).await?;
         stream.writer.send_bytes(Bytes::from(names)).await?;
         Ok(stream.writer.finish().await?)
     }
@@ -319,16 +319,16 @@ impl PeerService {
                 });
             }
         }
-        let mut told = Vec::new();
-        while told.len() < needed
-            && let Some(ended) = requests.join_next().await
+        let mut reported = Vec::new();
+        while reported.len() < needed
+            && let Some(joined) = requests.join_next().await
         {
-            told.extend(ended.ok().flatten());
+            reported.extend(joined.ok().flatten());
         }
-        if told.len() < needed {
+        if reported.len() < needed {
             return false;
         }
-        for (connection, theirs) in told {
+        for (connection, theirs) in reported {
             if let Err(error) = fetch_missing(&self.files, &connection, &theirs.names).await {
                 warn!(%error, "a file that another coordinator has cannot be fetched now");
                 return false;
@@ -344,10 +344,10 @@ impl PeerService {
         let Ok(theirs) = list_peer_files(&connection).await else { return };
         let Ok(ours) = fetch_missing(&self.files, &connection, &theirs.names).await else { return };
         // A newly elected leader may still need to fetch the files that it lacks.
-        let now: BTreeSet<BlobName> =
+        let extra: BTreeSet<BlobName> =
             if theirs.is_complete { &ours - &theirs.names } else { BTreeSet::new() };
-        now.intersection(surplus).for_each(|file| self.files.remove(file));
-        *surplus = now;
+        extra.intersection(surplus).for_each(|file| self.files.remove(file));
+        *surplus = extra;
     }
 }
 
@@ -402,8 +402,8 @@ fn is_unspecified(address: &str) -> bool {
 /// Replaces a wildcard IP in a peer's advertised address with the source IP of its connection.
 fn resolve_wildcard(address: &str, connection: &Connection) -> String {
     match address.parse::<SocketAddr>() {
-        Ok(told) if told.ip().is_unspecified() => {
-            SocketAddr::new(connection.remote_address().ip().to_canonical(), told.port()).to_string()
+        Ok(reported) if reported.ip().is_unspecified() => {
+            SocketAddr::new(connection.remote_address().ip().to_canonical(), reported.port()).to_string()
         }
         _ => address.to_owned(),
     }
@@ -442,7 +442,7 @@ fn describe_result(group: &Group, address: &str, done: Result<bool, GroupError>)
 async fn list_peer_files(connection: &Connection) -> Result<PeerFileList, FrameError> {
     let mut stream = connection.send_request(&Opening::Group(GroupRequest::Files), Vec::new()).await?;
     match stream.reader.require_within(NAMES_TIMEOUT).await? {
-        GroupResponse::Files { length_bytes, is_whole: is_complete } => {
+        GroupResponse::Files { length_bytes, is_complete } => {
             let names = stream.reader.exact_bytes(length_bytes, NAMES_BYTES_MAX, NAMES_TIMEOUT).await?;
             Ok(PeerFileList { names: codec::decode("names of files", &names, names.len())?, is_complete })
         }
@@ -452,10 +452,10 @@ async fn list_peer_files(connection: &Connection) -> Result<PeerFileList, FrameE
 
 /// Asks a member to fetch a file, and returns whether it did so in time. An unreachable member fetches the
 /// file later, when it synchronises with the leader.
-async fn offer(group: Group, member: Member, file: BlobName) -> (Member, bool) {
-    let (from, began) = (group.member(), Instant::now());
+async fn replicate_to_member(group: Group, member: Member, file: BlobName) -> (Member, bool) {
+    let (from, started) = (group.member(), Instant::now());
     let mut backoff = Backoff::between_ms(50, 400);
-    while began.elapsed() < OFFER_TIMEOUT && is_member(&group, &member) {
+    while started.elapsed() < REPLICATE_TIMEOUT && is_member(&group, &member) {
         if let Some(connection) = group.connection(&member) {
             match call(&connection, GroupRequest::Keep { file, from }).await {
                 Ok(GroupResponse::Done) => return (member, true),
@@ -494,26 +494,26 @@ impl PeerGroup for PeerService {
             let members = other_members(&group);
             // Together with this coordinator, `needed` voters form a majority.
             let needed = members.iter().filter(|member| member.votes).count().div_ceil(2);
-            let mut offers = JoinSet::new();
+            let mut attempts = JoinSet::new();
             for member in members {
-                offers.spawn(offer(group.clone(), member, file));
+                attempts.spawn(replicate_to_member(group.clone(), member, file));
             }
-            let mut replicas = 0;
-            while replicas < needed
-                && let Some(ended) = offers.join_next().await
+            let mut copies = 0;
+            while copies < needed
+                && let Some(joined) = attempts.join_next().await
             {
-                match ended {
-                    Ok((member, true)) => replicas += usize::from(member.votes),
+                match joined {
+                    Ok((member, true)) => copies += usize::from(member.votes),
                     // Retry, because nothing that depends on the file may be reported before a majority has
                     // it.
                     Ok((member, false)) if group.views().now().leads && is_member(&group, &member) => {
-                        offers.spawn(offer(group.clone(), member, file));
+                        attempts.spawn(replicate_to_member(group.clone(), member, file));
                     }
                     _ => {}
                 }
             }
             // Replication to the remaining members continues in the background.
-            offers.detach_all();
+            attempts.detach_all();
         })
     }
 

@@ -23,7 +23,7 @@ use crate::{
 pub(super) struct SharedLedger {
     pub(super) disk: LocalLedger,
     /// The number of the last queued batch.
-    pub(super) last: u64,
+    pub(super) last_batch: u64,
     /// The client settings for connecting to peers. The address is this member's own.
     pub(super) target: Target,
     pub(super) state_dir: std::path::PathBuf,
@@ -52,9 +52,9 @@ pub(super) async fn apply_proposals(
 impl group::ReplicatedState for SharedLedger {
     fn apply(&mut self, proposals: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, group::StateApplyError>> {
         Box::pin(async move {
-            apply_proposals(&self.disk, &mut self.last, proposals).await.map_err(|misfit| match misfit {
-                ChangeError::Newer(_) => group::StateApplyError::Newer(misfit.to_string()),
-                _ => group::StateApplyError::Failed(misfit.to_string()),
+            apply_proposals(&self.disk, &mut self.last_batch, proposals).await.map_err(|error| match error {
+                ChangeError::Newer(_) => group::StateApplyError::Newer(error.to_string()),
+                _ => group::StateApplyError::Failed(error.to_string()),
             })
         })
     }
@@ -67,7 +67,7 @@ impl group::ReplicatedState for SharedLedger {
         })
     }
 
-    fn catch_up(
+    fn install_snapshot(
         &mut self,
         position: Vec<u8>,
         coordinators: Vec<String>,
@@ -75,13 +75,14 @@ impl group::ReplicatedState for SharedLedger {
         Box::pin(async move {
             let until: TreeRoot =
                 codec::decode("position", &position, position.len()).map_err(|error| error.to_string())?;
-            let here = self.disk.wait_written(self.last).await.map_err(|error| error.to_string())?.head.tree;
-            let others: Vec<String> =
+            let local =
+                self.disk.wait_written(self.last_batch).await.map_err(|error| error.to_string())?.head.tree;
+            let peers: Vec<String> =
                 coordinators.into_iter().filter(|address| *address != self.target.address).collect();
-            info!(from = here.size, to = until.size, "fetching the missing entries of the ledger");
+            info!(from = local.size, to = until.size, "fetching the missing entries of the ledger");
             let copier =
                 LedgerCopier::new(&self.state_dir, self.disk.clone()).map_err(|error| error.to_string())?;
-            copier.copy_until(&self.target, &others, until.size).await.map_err(|error| error.to_string())?;
+            copier.copy_until(&self.target, &peers, until.size).await.map_err(|error| error.to_string())?;
             let root = self.disk.reader().root(until.size).map_err(|error| error.to_string())?;
             if root == until {
                 Ok(())

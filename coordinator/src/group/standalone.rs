@@ -29,17 +29,17 @@ use crate::{
 ///
 /// # Errors
 /// Fails if the state cannot be used. The directory then still belongs to the group.
-pub async fn force_standalone(home: StateLocation<'_>) -> Result<(), ServeError> {
-    let failed = || ServeError::state(home.state_dir);
-    let Some(membership) = Membership::read(home.state_dir).map_err(failed())? else { return Ok(()) };
-    let disk = LocalLedger::open(home)?;
-    let changes =
-        proposals(&disk.journal().with_contents(JournalContents::clone), &membership, home.state_dir)
+pub async fn force_standalone(location: StateLocation<'_>) -> Result<(), ServeError> {
+    let failed = || ServeError::state(location.state_dir);
+    let Some(membership) = Membership::read(location.state_dir).map_err(failed())? else { return Ok(()) };
+    let disk = LocalLedger::open(location)?;
+    let log_proposals =
+        proposals(&disk.journal().with_contents(JournalContents::clone), &membership, location.state_dir)
             .map_err(failed())?;
-    (Membership { leaves: true, ..membership }).write(home.state_dir).map_err(failed())?;
+    (Membership { is_leaving: true, ..membership }).write(location.state_dir).map_err(failed())?;
     let mut last = 0;
-    for change in changes {
-        match apply_proposals(&disk, &mut last, vec![change]).await {
+    for proposal in log_proposals {
+        match apply_proposals(&disk, &mut last, vec![proposal]).await {
             Ok(_) => {}
             Err(ChangeError::Gap { follows, ends }) => {
                 warn!(
@@ -51,10 +51,10 @@ pub async fn force_standalone(home: StateLocation<'_>) -> Result<(), ServeError>
             Err(misfit) => return Err(failed()(io::Error::other(misfit.to_string()))),
         }
     }
-    let settled = disk.sync().await;
-    settled.map_err(|error| failed()(io::Error::other(error.to_string())))?;
+    let synced = disk.sync().await;
+    synced.map_err(|error| failed()(io::Error::other(error.to_string())))?;
     disk.close();
-    Membership::delete(home.state_dir).map_err(failed())
+    Membership::delete(location.state_dir).map_err(failed())
 }
 
 /// Applies in memory the entries that [`force_standalone`] would add to the ledger of a stopped member.
@@ -69,8 +69,9 @@ pub fn overlay_log(state_dir: &Path, ledger: &LedgerReader) -> io::Result<u64> {
         .ok_or_else(|| io::Error::other("the coordinator's key is missing"))?;
     let mut tree = ledger.head().map_err(io::Error::other)?.head.tree;
     let size = tree.size;
-    for change in proposals(&stopped_journal(state_dir).map_err(io::Error::other)?, &membership, state_dir)? {
-        if let Some((batch, _)) = decode_next(ledger, &change, &mut tree).map_err(io::Error::other)? {
+    for proposal in proposals(&stopped_journal(state_dir).map_err(io::Error::other)?, &membership, state_dir)?
+    {
+        if let Some((batch, _)) = decode_next(ledger, &proposal, &mut tree).map_err(io::Error::other)? {
             ledger.append_in_memory(batch, &key).map_err(io::Error::other)?;
         }
     }
@@ -82,9 +83,9 @@ fn proposals(journal: &JournalContents, membership: &Membership, state_dir: &Pat
     if journal.member == Some(membership.member) {
         return Ok(journal.changes().map(Bytes::copy_from_slice).collect());
     }
-    let change = |operation| match operation {
+    let proposal = |operation| match operation {
         JournalOp::Append(_, Payload::Change(bytes)) => Some(Bytes::copy_from_slice(&bytes)),
         _ => None,
     };
-    Ok(group::read_old_log(&Membership::old_log_dir(state_dir))?.into_iter().filter_map(change).collect())
+    Ok(group::read_old_log(&Membership::old_log_dir(state_dir))?.into_iter().filter_map(proposal).collect())
 }

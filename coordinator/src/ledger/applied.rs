@@ -38,7 +38,8 @@ pub struct Applied {
     pub state: State,
     /// The accepted outcomes that are not stored in the database, with the positions of their verdicts. Each
     /// is either a file or missing.
-    outside: BTreeMap<JobId, BTreeMap<Digest, Vec<u64>>>,
+    #[serde(rename = "outside")]
+    external: BTreeMap<JobId, BTreeMap<Digest, Vec<u64>>>,
     /// The error that stopped the state from reaching the end of the ledger.
     #[serde(skip)]
     stuck: Option<String>,
@@ -79,13 +80,13 @@ impl Applied {
                 if let Some(digest) =
                     decided.verdict.accepted().filter(|digest| !is_row(decided.job, *digest))
                 {
-                    self.outside.entry(decided.job).or_default().entry(digest).or_default().push(position);
+                    self.external.entry(decided.job).or_default().entry(digest).or_default().push(position);
                 }
             }
-            Record::Forgotten { job, .. } => drop(self.outside.remove(job)),
+            Record::Forgotten { job, .. } => drop(self.external.remove(job)),
             // The outcome of a finished question is never fetched again.
             Record::Over { job, .. } if self.state.job(*job).is_some_and(|job| job.is_question) => {
-                drop(self.outside.remove(job));
+                drop(self.external.remove(job));
             }
             _ => {}
         }
@@ -93,8 +94,8 @@ impl Applied {
 
     /// Returns the accepted outcomes of a job that are not stored in the database, with the positions of
     /// their verdicts.
-    pub fn outcomes_outside(&self, job: JobId) -> impl Iterator<Item = (&Digest, &Vec<u64>)> {
-        self.outside.get(&job).into_iter().flatten()
+    pub fn external_outcomes(&self, job: JobId) -> impl Iterator<Item = (&Digest, &Vec<u64>)> {
+        self.external.get(&job).into_iter().flatten()
     }
 
     /// Returns the stored parts of a finished job's value, given the digests of all `files`. Returns `None`
@@ -109,7 +110,7 @@ impl Applied {
         files: &BTreeSet<Digest>,
     ) -> Result<Option<StoredValue>, LedgerError> {
         let long =
-            self.outcomes_outside(id).map(|(digest, _)| *digest).filter(|digest| files.contains(digest));
+            self.external_outcomes(id).map(|(digest, _)| *digest).filter(|digest| files.contains(digest));
         let value = StoredValue { long: long.collect(), short_bytes: rows.short_outcomes_bytes(id)? };
         let had_value = self.state.job(id).is_some_and(|job| job.accepted > 0)
             && self.state.end_of(id) != Some(wire::status::JobState::Incomplete);
@@ -142,10 +143,10 @@ impl LedgerReader {
     ///
     /// # Errors
     /// As [`LedgerReader::applied`].
-    pub fn with_applied<T>(&self, look: impl FnOnce(&Applied) -> T) -> Result<T, LedgerError> {
+    pub fn with_applied<T>(&self, read: impl FnOnce(&Applied) -> T) -> Result<T, LedgerError> {
         self.barrier.wait();
         let applied = self.state.applied.read().unwrap_or_else(PoisonError::into_inner);
-        applied.stuck.clone().map_or_else(|| Ok(look(&applied)), |reason| Err(LedgerError::Stuck(reason)))
+        applied.stuck.clone().map_or_else(|| Ok(read(&applied)), |reason| Err(LedgerError::Stuck(reason)))
     }
 
     fn task_counts(&self) -> MutexGuard<'_, BTreeMap<JobId, u64>> {
@@ -180,7 +181,7 @@ impl LedgerReader {
         let mut applied = self.state.applied.write().unwrap_or_else(PoisonError::into_inner);
         for Pending { batch, .. } in batches {
             for outcome in &batch.outcomes {
-                applied.outside.get_mut(&outcome.job).map(|outside| outside.remove(&outcome.digest));
+                applied.external.get_mut(&outcome.job).map(|external| external.remove(&outcome.digest));
             }
             for entry in &batch.entries {
                 applied.apply(entry, &mut is_row);
@@ -194,9 +195,9 @@ impl LedgerReader {
         let (mut applied, rows) = (self.read_snapshot().unwrap_or_default(), self.job_rows()?);
         let (first, mut is_row) = (applied.state.size(), row_finder(&rows));
         // Outcomes may have been added to the database since the snapshot.
-        applied.outside.retain(|job, outside| {
-            outside.retain(|digest, _| !is_row(*job, *digest));
-            !outside.is_empty()
+        applied.external.retain(|job, external| {
+            external.retain(|digest, _| !is_row(*job, *digest));
+            !external.is_empty()
         });
         info!(snapshot = first, entries = rows.0.size()?, "reading the ledger");
         for found in self.entries(first..)? {

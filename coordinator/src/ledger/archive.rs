@@ -35,7 +35,7 @@ impl LedgerReader {
     /// If the ledger is damaged or the directory cannot be written. Files completed before the error stay
     /// archived.
     pub fn archive(&self, folder: &str, before_ms: u64) -> Result<Archived, LedgerError> {
-        let _one_at_a_time = self.state.archiving.lock();
+        let _lock = self.state.archiving.lock();
         let state = self.applied()?.state;
         self.write_snapshot()?;
         let open = state.jobs().filter(|(_, job)| job.end.is_none()).map(|(_, job)| job.position);

@@ -8,7 +8,7 @@ use redb::ReadTransaction;
 use super::{LedgerError, database::OpenDatabase, error::guarded, overlay::Overlay};
 
 /// The subdirectory of the state directory that is searched if an archive file is not at its recorded path.
-pub const ARCHIVE_FOLDER: &str = "ledger.archive";
+pub const ARCHIVE_DIR: &str = "ledger.archive";
 
 pub(super) struct ArchiveFile {
     transaction: ReadTransaction,
@@ -18,7 +18,7 @@ pub(super) struct ArchiveFile {
 
 impl ArchiveFile {
     pub(super) fn open(recorded: &Path, ledger: &Path) -> Result<Self, LedgerError> {
-        let folder = ledger.with_file_name(ARCHIVE_FOLDER);
+        let folder = ledger.with_file_name(ARCHIVE_DIR);
         let candidates = [recorded.to_owned(), folder.join(recorded.file_name().unwrap_or_default())];
         let path = candidates.into_iter().find(|path| path.exists());
         let path = path.ok_or_else(|| LedgerError::ArchiveMissing { path: recorded.to_owned(), folder })?;

@@ -91,7 +91,7 @@ impl Verdicts {
 /// keeps one digest per task in memory.
 pub struct Draft {
     job: JobId,
-    beginning: EntrySpool<SpooledTempFile>,
+    spool: EntrySpool<SpooledTempFile>,
     /// Taken from the job's first entry.
     submitted: Option<Submitted>,
     pub verdicts: Verdicts,
@@ -102,8 +102,8 @@ impl Draft {
     /// Creates an empty draft.
     #[must_use]
     pub fn of(job: JobId) -> Self {
-        let beginning = EntrySpool::new(SpooledTempFile::new(SPOOLED_BYTES));
-        Self { job, beginning, submitted: None, verdicts: Verdicts::default(), is_reconciled: false }
+        let spool = EntrySpool::new(SpooledTempFile::new(SPOOLED_BYTES));
+        Self { job, spool, submitted: None, verdicts: Verdicts::default(), is_reconciled: false }
     }
 
     /// Adds the job's new entries from the ledger. Returns the exhausted iterator, which carries the head
@@ -112,7 +112,7 @@ impl Draft {
     /// # Errors
     /// If the job is unknown, the ledger cannot be read, or the temporary file cannot be written.
     pub fn update(&mut self, ledger: &LedgerReader) -> Result<ProvenEntries, CertificateError> {
-        let mut entries = ledger.proven_entries(self.job)?.after(self.beginning.entry_count());
+        let mut entries = ledger.proven_entries(self.job)?.after(self.spool.entry_count());
         while let Some(found) = entries.next() {
             let WrittenEntry { position, entry, bytes } = found?;
             self.verdicts.add(&entry.record);
@@ -122,7 +122,7 @@ impl Draft {
                 _ => {}
             }
             let root_of = |leaves| entries.root_of(leaves).map_err(CertificateError::from);
-            self.beginning.entry(position, bytes, root_of)?;
+            self.spool.entry(position, bytes, root_of)?;
         }
         Ok(entries)
     }
@@ -132,7 +132,7 @@ impl Draft {
     /// # Errors
     /// [`CertificateError::Build`].
     pub fn take_chunk(&mut self) -> Result<Vec<u8>, CertificateError> {
-        Ok(self.beginning.take_chunk()?)
+        Ok(self.spool.take_chunk()?)
     }
 
     /// Writes the certificate to `out`, with all entries that the ledger has now. `outcome` looks up a stored
@@ -165,7 +165,7 @@ impl Draft {
         out: W,
     ) -> Result<(W, Verdicts), CertificateError> {
         let job = self.job;
-        let (head, count) = (*entries.head(), self.beginning.entry_count());
+        let (head, count) = (*entries.head(), self.spool.entry_count());
         if count == 0 {
             return Err(CertificateError::UnknownJob(job));
         }
@@ -182,7 +182,7 @@ impl Draft {
             Extent::Whole => CertificateBuilder::begin(out, heading, count, file.as_deref())?,
             Extent::Abridged => CertificateBuilder::abridged(out, heading, count, file.as_deref())?,
         };
-        builder.add_spool(self.beginning)?;
+        builder.add_spool(self.spool)?;
         if !builder.end_entries(|leaves| entries.root_of(leaves).map_err(CertificateError::from))? {
             return Err(ledger.tree_error().into());
         }
@@ -210,12 +210,12 @@ impl Draft {
         extent: Extent,
         outcome: impl Fn(&Digest) -> Option<Bytes>,
     ) -> Result<(File, u64), CertificateError> {
-        let broken = |error: io::Error| CertificateError::Build(BuildError::Write(error));
-        let out = io::BufWriter::new(tempfile::tempfile().map_err(broken)?);
+        let write_error = |error: io::Error| CertificateError::Build(BuildError::Write(error));
+        let out = io::BufWriter::new(tempfile::tempfile().map_err(write_error)?);
         let out = self.write(ledger, signers, extent, outcome, out)?;
-        let mut file = out.into_inner().map_err(|error| broken(error.into_error()))?;
-        let length = io::Seek::stream_position(&mut file).map_err(broken)?;
-        io::Seek::rewind(&mut file).map_err(broken)?;
+        let mut file = out.into_inner().map_err(|error| write_error(error.into_error()))?;
+        let length = io::Seek::stream_position(&mut file).map_err(write_error)?;
+        io::Seek::rewind(&mut file).map_err(write_error)?;
         Ok((file, length))
     }
 }

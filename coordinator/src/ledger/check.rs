@@ -115,7 +115,9 @@ fn check_layout(
             let acknowledged = marked.head.tree.size;
             Err(LedgerError::Lost { path: path.to_owned(), held: 0, acknowledged })
         }
-        (None, None) => Err(LedgerError::damaged(path, "it is not a ledger, or its creation was interrupted")),
+        (None, None) => {
+            Err(LedgerError::damaged(path, "it is not a ledger, or its creation was interrupted"))
+        }
     }
 }
 

@@ -27,11 +27,11 @@ pub enum LedgerError {
     InUse { path: PathBuf },
     /// The stored data is corrupt.
     #[error(
-        "the ledger {} is damaged: {what}; nothing was changed: restore it from a copy (`coordinator ledger verify` \
+        "the ledger {} is damaged: {reason}; nothing was changed: restore it from a copy (`coordinator ledger verify` \
          shows whether a copy is sound)",
         path.display()
     )]
-    Damaged { path: PathBuf, what: String },
+    Damaged { path: PathBuf, reason: String },
     /// The database is older than the last acknowledged head.
     #[error(
         "the ledger {} has lost entries: it holds {held}, and {acknowledged} were acknowledged as {HEAD_FILE} beside it \
@@ -115,7 +115,7 @@ pub enum LedgerError {
 
 impl LedgerError {
     pub fn damaged(path: &Path, what: impl Into<String>) -> Self {
-        Self::Damaged { path: path.to_owned(), what: what.into() }
+        Self::Damaged { path: path.to_owned(), reason: what.into() }
     }
 
     /// Returns a `map_err` adapter for an I/O error from `action` on `path`.

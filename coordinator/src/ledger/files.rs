@@ -18,8 +18,8 @@ use super::LedgerError;
 pub struct ExpressionFiles(Arc<BlobStore>);
 
 impl ExpressionFiles {
-    pub(super) fn in_folder(folder: PathBuf) -> Self {
-        Self(Arc::new(BlobStore::durable(folder)))
+    pub(super) fn in_dir(dir: PathBuf) -> Self {
+        Self(Arc::new(BlobStore::durable(dir)))
     }
 
     #[must_use]
@@ -65,7 +65,7 @@ impl ExpressionFiles {
     pub fn get(&self, digest: &Digest) -> Result<Option<Bytes>, LedgerError> {
         let path = self.0.path(digest).unwrap_or_default();
         let file = self.0.get(digest, EXPRESSION_FILE_BYTES_MAX).map_err(LedgerError::io("read", &path))?;
-        let is_from_disk = self.0.folder().is_some();
+        let is_from_disk = self.0.directory().is_some();
         if is_from_disk
             && file.as_ref().is_some_and(|bytes| Digest::of(Domain::ExpressionFile, bytes) != *digest)
         {

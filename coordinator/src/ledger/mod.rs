@@ -57,7 +57,7 @@ mod writer;
 
 pub use applied::{Applied, StoredValue};
 pub use archive::shrink;
-pub use archive_file::ARCHIVE_FOLDER;
+pub use archive_file::ARCHIVE_DIR;
 pub use check::restore_head;
 pub use describe::{describe, time};
 pub use error::LedgerError;
@@ -79,4 +79,4 @@ pub const HEAD_FILE: &str = "ledger.head";
 /// Name of the journal, which holds commits that are not yet durable in the database.
 pub const JOURNAL_FILE: &str = "ledger.journal";
 /// Name of the directory of expression files.
-pub const FILES_FOLDER: &str = "ledger.files";
+pub const FILES_DIR: &str = "ledger.files";

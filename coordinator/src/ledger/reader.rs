@@ -21,7 +21,7 @@ use wire::{
 };
 
 use super::{
-    DATABASE_FILE, ExpressionFiles, FILES_FOLDER, HEAD_FILE, JOURNAL_FILE, LedgerError, ShortOutcome,
+    DATABASE_FILE, ExpressionFiles, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, ShortOutcome,
     applied::SharedState,
     check::{check, check_base},
     database::OpenDatabase,
@@ -140,7 +140,7 @@ impl LedgerReader {
         let path = state_dir.join(DATABASE_FILE);
         let database = open_read_only(&path, &state_dir.join(HEAD_FILE))?;
         let acknowledged = acknowledged_head(state_dir)?;
-        let files = ExpressionFiles::in_folder(state_dir.join(FILES_FOLDER));
+        let files = ExpressionFiles::in_dir(state_dir.join(FILES_DIR));
         let reader = Self::new(database, &path, files);
         let journal_path = state_dir.join(JOURNAL_FILE);
         let journal = match Overlay::open(&journal_path) {
@@ -175,7 +175,7 @@ impl LedgerReader {
     /// Uses the expression files of another state directory, as needed for a copy of that directory's ledger.
     #[must_use]
     pub fn with_files_of(self, state_dir: &Path) -> Self {
-        Self { files: ExpressionFiles::in_folder(state_dir.join(FILES_FOLDER)), ..self }
+        Self { files: ExpressionFiles::in_dir(state_dir.join(FILES_DIR)), ..self }
     }
 
     /// Returns the path of the database, for messages.
@@ -385,8 +385,8 @@ fn checked_outcome(path: &Path, job: JobId, digest: Digest, bytes: Vec<u8>) -> R
     if Outcome::digest_of_bytes(&bytes) == digest {
         return Ok(bytes);
     }
-    let what = format!("the outcome {} of job {job} does not match its digest", digest.short());
-    Err(LedgerError::damaged(path, what))
+    let reason = format!("the outcome {} of job {job} does not match its digest", digest.short());
+    Err(LedgerError::damaged(path, reason))
 }
 
 /// A view of jobs and their entries as of one commit.
@@ -531,8 +531,8 @@ impl JobEntries {
                 self.min_position = position + 1;
                 return Ok(WrittenEntry { position, entry, bytes });
             }
-            let what = format!("its index is wrong about job {}, at entry {position}", self.job);
-            Err(LedgerError::damaged(self.snapshot.path(), what))
+            let reason = format!("its index is wrong about job {}, at entry {position}", self.job);
+            Err(LedgerError::damaged(self.snapshot.path(), reason))
         });
         self.next = if found.is_ok() { self.next + 1 } else { self.end };
         Some(found)

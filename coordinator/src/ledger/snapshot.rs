@@ -86,8 +86,8 @@ impl Snapshot {
         guarded(&self.path, || work().map_err(LedgerError::database("read", &self.path)))
     }
 
-    fn damaged(&self, what: impl Into<String>) -> LedgerError {
-        LedgerError::damaged(&self.path, what)
+    fn damaged(&self, reason: impl Into<String>) -> LedgerError {
+        LedgerError::damaged(&self.path, reason)
     }
 
     /// Returns the position of the last entry.
@@ -127,9 +127,9 @@ impl Snapshot {
         }
         let block = EntryBlock::unpack(number, &stored).map(Arc::new).ok_or_else(|| {
             let positions = blocks::positions(number);
-            let what =
+            let reason =
                 format!("entries {} to {} do not match their checksum", positions.start, positions.end - 1);
-            LedgerError::damaged(archive.as_ref().map_or(&*self.path, |archive| &archive.path), what)
+            LedgerError::damaged(archive.as_ref().map_or(&*self.path, |archive| &archive.path), reason)
         })?;
         let mut unpacked = self.unpacked.borrow_mut();
         unpacked.truncate(1);
@@ -343,7 +343,7 @@ impl Snapshot {
                     .map(|row| checked_bytes(position, row.value()).map(<[u8]>::to_vec)))
             })?
         {
-            return checked.map_err(|what| self.damaged(what));
+            return checked.map_err(|reason| self.damaged(reason));
         }
         let block = self.block(position / BLOCK_ENTRIES)?;
         block

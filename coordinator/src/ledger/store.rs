@@ -28,7 +28,7 @@ use wire::{
 };
 
 use super::{
-    DATABASE_FILE, ExpressionFiles, FILES_FOLDER, HEAD_FILE, JOURNAL_FILE, LedgerError, LedgerReader, change,
+    DATABASE_FILE, ExpressionFiles, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, LedgerReader, change,
     check::{check_acknowledged, check_base},
     commit::{self, Pending, Prepared},
     database::OpenDatabase,
@@ -191,7 +191,7 @@ impl Ledger {
         let journal = DirectFile::open(&journal_path).map_err(LedgerError::io("open", &journal_path))?;
         sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))?;
         let storage = LedgerStorage { database, mark, journal };
-        Self::open_on(storage, &path, ExpressionFiles::in_folder(state_dir.join(FILES_FOLDER)), key)
+        Self::open_on(storage, &path, ExpressionFiles::in_dir(state_dir.join(FILES_DIR)), key)
     }
 
     /// Like [`Ledger::open`], on any storage backend. `path` names the database in messages.

@@ -55,7 +55,7 @@ impl SyncedFile {
         if self.is_durable.load(Ordering::Acquire) {
             return Ok(());
         }
-        let _one_at_a_time = self.rewrite_lock.lock().unwrap_or_else(PoisonError::into_inner);
+        let _lock = self.rewrite_lock.lock().unwrap_or_else(PoisonError::into_inner);
         if !self.is_durable.load(Ordering::Acquire) {
             self.rewrite_if_in_doubt()?;
             self.is_durable.store(true, Ordering::Release);

@@ -31,7 +31,7 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Clone, Default)]
 pub struct CoordinatorRole {
     /// The status that is sent to nodes that look for the leader.
-    pub standing: LeaderStatus,
+    pub leader_status: LeaderStatus,
     /// The address of the leader, if another coordinator is known to lead.
     pub leader: Option<String>,
     /// Set while this coordinator is the leader.
@@ -93,7 +93,7 @@ impl Acceptor {
             }
         };
         match hello.introduction {
-            Introduction::Lookout => self.stream_leader_status(connection, stream).await,
+            Introduction::LeaderWatch => self.stream_leader_status(connection, stream).await,
             Introduction::Coordinator => {
                 let Some(peers) = &self.peers else {
                     let reason = "this coordinator does not accept peers".to_owned();
@@ -126,16 +126,13 @@ impl Acceptor {
                 }
             }
             Introduction::Worker(_) | Introduction::Client => {
-                let CoordinatorRole { standing: LeaderStatus { coordinators, .. }, leader, context } =
+                let CoordinatorRole { leader_status: LeaderStatus { coordinators, .. }, leader, context } =
                     self.current_role().await;
                 if let Some(shared) = context {
                     return admit(connection, stream, hello, (shared, coordinators), &self.tasks).await;
                 }
                 let reason = leader.map_or_else(
-                    || {
-                        "no coordinator of the group leads now: more than half of them must be up"
-                            .to_owned()
-                    },
+                    || "no coordinator of the group leads now: more than half of them must be up".to_owned(),
                     |leader| format!("the leader is at {leader}"),
                 );
                 refuse(connection, stream, HelloRejection { reason, temporary: true, coordinators }).await;
@@ -149,12 +146,12 @@ impl Acceptor {
         let has_leader = |role: &CoordinatorRole| role.context.is_some() || role.leader.is_some();
         // After a timeout, continue with the role as it is.
         let _ = tokio::time::timeout(LEADER_TIMEOUT, role.wait_for(has_leader)).await;
-        let now = role.borrow().clone();
+        let current = role.borrow().clone();
         match &self.peers {
-            Some(peers) if now.context.is_some() && !peers.confirm_leadership().await => {
+            Some(peers) if current.context.is_some() && !peers.confirm_leadership().await => {
                 CoordinatorRole { context: None, ..role.borrow().clone() }
             }
-            _ => now,
+            _ => current,
         }
     }
 
@@ -162,11 +159,11 @@ impl Acceptor {
     async fn stream_leader_status(&self, connection: &Connection, mut stream: Stream) {
         let mut role = self.role.clone();
         loop {
-            let standing = role.borrow_and_update().standing.clone();
-            if stream.writer.send(&standing).await.is_err() {
+            let leader_status = role.borrow_and_update().leader_status.clone();
+            if stream.writer.send(&leader_status).await.is_err() {
                 return;
             }
-            let has_changed = |role: &CoordinatorRole| role.standing != standing;
+            let has_changed = |role: &CoordinatorRole| role.leader_status != leader_status;
             tokio::select! {
                 changed = role.wait_for(has_changed) => if changed.is_err() { return },
                 _ = connection.closed() => return,
@@ -228,8 +225,8 @@ async fn admit(
     let is_member = !shared.admission.is_owner(peer);
     if is_member {
         // Sent before the client's first request, so that every response follows the commit of its enrolment.
-        let client_in = CoreEvent::ClientConnected { operator, connection: connection.clone(), session };
-        if shared.events.send(client_in).await.is_err() {
+        let event = CoreEvent::ClientConnected { operator, connection: connection.clone(), session };
+        if shared.events.send(event).await.is_err() {
             return;
         }
     }

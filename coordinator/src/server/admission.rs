@@ -85,7 +85,7 @@ impl Admission {
             return Err(AdmissionError::Version(hello.protocol_version));
         }
         let role = match &hello.introduction {
-            Introduction::Client | Introduction::Reader | Introduction::Lookout => Role::Client,
+            Introduction::Client | Introduction::Reader | Introduction::LeaderWatch => Role::Client,
             Introduction::Coordinator => Role::Coordinator,
             Introduction::Worker(worker) => {
                 let names = [&worker.name, &worker.build];
@@ -305,8 +305,8 @@ mod tests {
             (3, worker(None), Err(AdmissionError::NoCredential)),
             (4, worker(None), Err(AdmissionError::NoCredential)),
         ] {
-            let answer = admission.check(key(number).node_id(), &hello);
-            assert_eq!(answer, operator.map(ToOwned::to_owned), "key {number}: {hello:?}");
+            let result = admission.check(key(number).node_id(), &hello);
+            assert_eq!(result, operator.map(ToOwned::to_owned), "key {number}: {hello:?}");
         }
     }
 

@@ -35,7 +35,7 @@ use wire::{
     head::ProvenEntry,
     identity::NodeId,
     ids::JobId,
-    limits::{EXPRESSION_FILE_BYTES_MAX, FRAME_GATHERED_BYTES_MAX, JOB_FILE_BYTES_MAX},
+    limits::{EXPRESSION_FILE_BYTES_MAX, FRAME_BATCH_BYTES_MAX, JOB_FILE_BYTES_MAX},
     message::{BlobName, Request, Response},
     status::JobProgress,
 };
@@ -145,17 +145,23 @@ async fn handle_request(
     let client = connection.peer();
     let is_owner = shared.admission.is_owner(client);
     let response = match request {
-        request if shared.read_only && !is_read_only(&request) => Response::Error(
-            "this coordinator is not the leader and serves only read requests".to_owned(),
-        ),
+        request if shared.read_only && !is_read_only(&request) => {
+            Response::Error("this coordinator is not the leader and serves only read requests".to_owned())
+        }
         Request::Submit { job_bytes, file_bytes, follow, nonce, user } => {
             match submit(stream, (job_bytes, file_bytes), follow, (client, user, nonce), shared).await? {
                 Ok(SubmitResult::New(admitted)) if follow && admitted.is_question => {
                     return follow_question(stream, admitted, shared).await;
                 }
-                Ok(SubmitResult::New(admitted)) if follow => return follow_job(stream, admitted, shared).await,
-                Ok(SubmitResult::Duplicate(job)) if follow => return follow_resubmitted(stream, job, shared).await,
-                Ok(SubmitResult::New(AdmittedJob { job, .. }) | SubmitResult::Duplicate(job)) => Response::Submitted(job),
+                Ok(SubmitResult::New(admitted)) if follow => {
+                    return follow_job(stream, admitted, shared).await;
+                }
+                Ok(SubmitResult::Duplicate(job)) if follow => {
+                    return follow_resubmitted(stream, job, shared).await;
+                }
+                Ok(SubmitResult::New(AdmittedJob { job, .. }) | SubmitResult::Duplicate(job)) => {
+                    Response::Submitted(job)
+                }
                 Err(reason) => Response::Error(reason),
             }
         }
@@ -170,7 +176,7 @@ async fn handle_request(
             if awaited {
                 results::until_decided(job, connection, shared).await?;
             }
-            let ready = reports::write(results::decided(job, None, shared).await?, shared).await?;
+            let ready = reports::write(results::decided_result(job, None, shared).await?, shared).await?;
             return reports::send(stream, ready, (file, brief), shared).await;
         }
         Request::Certificate { job, abridged, awaited } => {
@@ -198,10 +204,12 @@ async fn handle_request(
             return send_list(stream, call_core(shared, CoreRequest::Status).await?, Response::Status).await;
         }
         Request::Workers => {
-            return send_list(stream, call_core(shared, CoreRequest::Workers).await?, Response::Workers).await;
+            return send_list(stream, call_core(shared, CoreRequest::Workers).await?, Response::Workers)
+                .await;
         }
         Request::Clients => {
-            return send_list(stream, call_core(shared, CoreRequest::Clients).await?, Response::Clients).await;
+            return send_list(stream, call_core(shared, CoreRequest::Clients).await?, Response::Clients)
+                .await;
         }
         Request::Revoke(_)
         | Request::Remove(_)
@@ -225,12 +233,16 @@ async fn handle_request(
         Request::Members => {
             Response::Members(shared.peers.as_ref().map(|others| others.members()).unwrap_or_default())
         }
-        Request::Health => Response::Health(shared.peers.as_ref().map(|others| others.health()).unwrap_or_default()),
+        Request::Health => {
+            Response::Health(shared.peers.as_ref().map(|others| others.health()).unwrap_or_default())
+        }
         Request::HandOver(address) => match &shared.peers {
             Some(peers) => peers.hand_over(&address).map_or_else(Response::Error, |()| Response::Done),
             None => Response::Error("this coordinator belongs to no group".to_owned()),
         },
-        Request::Archive { folder, before_ms } => return listing::archive(stream, folder, before_ms, &shared.ledger).await,
+        Request::Archive { directory, before_ms } => {
+            return listing::archive(stream, directory, before_ms, &shared.ledger).await;
+        }
         Request::FindJob(text) => return listing::find_job(stream, text, &shared.ledger).await,
         Request::List(selection) => return listing::list(stream, selection, &shared.ledger).await,
         Request::Dismiss(address) => match &shared.peers {
@@ -248,7 +260,7 @@ async fn handle_request(
             let followed = standby::follow(stream, (copy, awaited_bytes), connection, source).await;
             if followed.is_err() {
                 // The client would take a clean end of the stream to mean that the request is not supported.
-                stream.writer.abandon();
+                stream.writer.reset();
             }
             return followed;
         }
@@ -272,14 +284,18 @@ async fn handle_request(
             call_core(shared, |reply| CoreRequest::Revoke { node, reply }).await?;
             Response::Done
         }
-        Request::Readmit(worker) => match call_core(shared, |reply| CoreRequest::Readmit { worker, reply }).await? {
-            Ok(()) => Response::Done,
-            Err(reason) => Response::Error(reason),
-        },
-        Request::Remove(workers) => match call_core(shared, |reply| CoreRequest::Remove { workers, reply }).await? {
-            Ok(()) => Response::Done,
-            Err(reason) => Response::Error(reason),
-        },
+        Request::Readmit(worker) => {
+            match call_core(shared, |reply| CoreRequest::Readmit { worker, reply }).await? {
+                Ok(()) => Response::Done,
+                Err(reason) => Response::Error(reason),
+            }
+        }
+        Request::Remove(workers) => {
+            match call_core(shared, |reply| CoreRequest::Remove { workers, reply }).await? {
+                Ok(()) => Response::Done,
+                Err(reason) => Response::Error(reason),
+            }
+        }
     };
     finish(stream, &response).await
 }
@@ -291,10 +307,14 @@ async fn finish(stream: &mut Stream, response: &Response) -> Result<(), ClientRe
 
 async fn call_core<T>(
     shared: &ServerContext,
-    asked: impl FnOnce(oneshot::Sender<T>) -> CoreRequest,
+    make_request: impl FnOnce(oneshot::Sender<T>) -> CoreRequest,
 ) -> Result<T, ClientRequestError> {
     let (reply, answer) = oneshot::channel();
-    shared.events.send(CoreEvent::Request(asked(reply))).await.map_err(|_| ClientRequestError::Stopping)?;
+    shared
+        .events
+        .send(CoreEvent::Request(make_request(reply)))
+        .await
+        .map_err(|_| ClientRequestError::Stopping)?;
     answer.await.map_err(|_| ClientRequestError::Stopping)
 }
 
@@ -329,7 +349,7 @@ async fn send_list<T: Serialize>(
     let (mut part, mut part_bytes, mut is_sent) = (Vec::new(), 0, false);
     for item in items {
         let bytes = codec::encode_message(&item).len();
-        if !part.is_empty() && part_bytes + bytes > FRAME_GATHERED_BYTES_MAX {
+        if !part.is_empty() && part_bytes + bytes > FRAME_BATCH_BYTES_MAX {
             stream.writer.feed(&response(std::mem::take(&mut part))).await?;
             (part_bytes, is_sent) = (0, true);
         }
@@ -439,11 +459,11 @@ async fn follow_question(
     admitted: AdmittedJob,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
-    let (job, unwanted) = (admitted.job, stream.writer.stopped());
+    let (job, cancelled) = (admitted.job, stream.writer.stopped());
     let answered = tokio::select! {
         biased;
         answered = follow_job(stream, admitted, shared) => answered,
-        () = unwanted => Err(ClientRequestError::Gone),
+        () = cancelled => Err(ClientRequestError::Gone),
     };
     if answered.is_err() {
         // The question may already be finished and dropped.
@@ -505,7 +525,7 @@ async fn follow_resubmitted(
         .ok_or(ClientRequestError::Stopping)?;
     stream.writer.feed(&Response::Submitted(job)).await?;
     send_progress(stream, progress).await?;
-    let ready = reports::write(results::decided(job, None, shared).await?, shared).await?;
+    let ready = reports::write(results::decided_result(job, None, shared).await?, shared).await?;
     reports::send(stream, ready, (false, false), shared).await
 }
 

@@ -75,8 +75,9 @@ fn handle_request(request: CoreRequest, shared: &ServerContext, keep_bytes: u64)
         CoreRequest::StorageUsage(reply) => drop(reply.send(storage_usage(&applied, shared, keep_bytes)?)),
         CoreRequest::Result { job, reply } => {
             let value = applied.stored_value(job, &shared.ledger.job_rows()?, &shared.outcomes.on_disk())?;
-            let past = state.end_of(job).and_then(|end| queries::result(state, job, end, value.is_none()));
-            drop(reply.send(past.map(Box::new).ok_or_else(|| queries::no_result(state, job))));
+            let context =
+                state.end_of(job).and_then(|end| queries::report_context(state, job, end, value.is_none()));
+            drop(reply.send(context.map(Box::new).ok_or_else(|| queries::no_result(state, job))));
         }
         // A follower's connections reject the requests that produce the other variants.
         _ => {}

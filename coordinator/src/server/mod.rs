@@ -24,7 +24,7 @@ use std::{
     sync::{Arc, atomic::AtomicU64},
 };
 
-use record::verdict::Certificate;
+use record::verdict::TaskCertificate;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{error, info, warn};
@@ -122,20 +122,21 @@ pub struct ServerContext {
 impl ServerContext {
     /// Creates the context for a leader, and the receiving end of its event queue.
     fn new(
-        home: StateLocation<'_>,
+        location: StateLocation<'_>,
         options: ServerOptions,
         ledger: &dyn Committer,
         peers: Option<Arc<dyn PeerGroup>>,
         stop: &CancellationToken,
     ) -> Result<(Self, mpsc::Receiver<CoreEvent>), ServeError> {
-        let outcomes = AcceptedOutcomes::open(home.state_dir, ledger.reader().clone(), home.durability);
-        let outcomes = outcomes.map_err(ServeError::state(home.state_dir))?.with_peers(peers.clone());
+        let outcomes =
+            AcceptedOutcomes::open(location.state_dir, ledger.reader().clone(), location.durability);
+        let outcomes = outcomes.map_err(ServeError::state(location.state_dir))?.with_peers(peers.clone());
         let (events, queue) = mpsc::channel(INPUT_QUEUE_MAX);
         let shared = Self {
-            admission: Arc::new(Admission::new(home.key.clone())),
+            admission: Arc::new(Admission::new(location.key.clone())),
             events,
             outcomes: Arc::new(outcomes),
-            witnesses: Arc::new(Witnesses::open(home.state_dir)),
+            witnesses: Arc::new(Witnesses::open(location.state_dir)),
             long_tasks: Arc::default(),
             ledger: ledger.reader().clone(),
             progress: ledger.progress(),
@@ -157,7 +158,7 @@ impl ServerContext {
     }
 
     /// Reads the certificate of a task from the ledger.
-    async fn certificate(&self, job: JobId, index: u64) -> io::Result<Option<Certificate>> {
+    async fn certificate(&self, job: JobId, index: u64) -> io::Result<Option<TaskCertificate>> {
         let (ledger, proofs) = (self.ledger.clone(), Arc::clone(&self.proofs));
         let found = task::spawn_blocking(move || proofs.certificate(job, index, &ledger)).await;
         found.map_err(io::Error::other)?.map_err(io::Error::other)
@@ -205,9 +206,9 @@ pub fn start(
     stop: &CancellationToken,
 ) -> Result<Server, ServeError> {
     let address = listener.local_address();
-    let home = StateLocation { key, state_dir, durability };
-    let disk = LocalLedger::open(home)?;
-    let leader = Leader::begin(home, options, None, stop, Box::new(disk))?;
+    let location = StateLocation { key, state_dir, durability };
+    let disk = LocalLedger::open(location)?;
+    let leader = Leader::begin(location, options, None, stop, Box::new(disk))?;
     let tasks = TaskTracker::new();
     let (failure, failed) = oneshot::channel();
     let (_, role) = watch::channel(CoordinatorRole {

@@ -177,11 +177,11 @@ impl AcceptedOutcomes {
     }
 
     fn adopt_if(&self, digest: Digest, is_usable: impl FnOnce() -> bool) -> bool {
-        let is_here = self.long.is_held(&digest) || is_usable();
-        if is_here {
+        let is_present = self.long.is_held(&digest) || is_usable();
+        if is_present {
             self.long.hold(digest, 1);
         }
-        is_here
+        is_present
     }
 
     /// Also checks the disk, because a follower does not count references.
@@ -226,14 +226,14 @@ impl AcceptedOutcomes {
 
     /// Returns whether an accepted outcome of `job` is stored. Blocks on the disk for an old finished job.
     pub fn holds(&self, job: JobId, digest: &Digest) -> bool {
-        self.find(digest).is_some() || row(&self.ledger, &[job], digest).is_some()
+        self.find(digest).is_some() || read_row(&self.ledger, &[job], digest).is_some()
     }
 
     /// Returns an accepted outcome of `job`. Blocks on the disk unless the outcome is in memory.
     pub fn get(&self, job: JobId, digest: &Digest) -> Option<Bytes> {
-        match self.find_of(job, digest) {
+        match self.locate(job, digest) {
             OutcomeLookup::Memory(bytes) => Some(bytes),
-            OutcomeLookup::Row(jobs) => row(&self.ledger, &jobs, digest),
+            OutcomeLookup::Row(jobs) => read_row(&self.ledger, &jobs, digest),
             OutcomeLookup::Long => self.read_long(digest),
         }
     }
@@ -264,7 +264,7 @@ impl AcceptedOutcomes {
     /// # Errors
     /// Fails on a disk error.
     pub async fn open_blob_of(&self, job: JobId, digest: &Digest) -> io::Result<Option<Blob>> {
-        self.open_found(self.find_of(job, digest), digest).await
+        self.open_found(self.locate(job, digest), digest).await
     }
 
     async fn open_found(&self, found: OutcomeLookup, digest: &Digest) -> io::Result<Option<Blob>> {
@@ -272,7 +272,7 @@ impl AcceptedOutcomes {
             OutcomeLookup::Memory(bytes) => Ok(Some(Blob::Memory(bytes))),
             OutcomeLookup::Row(jobs) => {
                 let (ledger, digest) = (self.ledger.clone(), *digest);
-                let read = task::spawn_blocking(move || row(&ledger, &jobs, &digest)).await;
+                let read = task::spawn_blocking(move || read_row(&ledger, &jobs, &digest)).await;
                 Ok(read.map_err(io::Error::other)?.map(Blob::Memory))
             }
             OutcomeLookup::Long => self.long.open(digest).await,
@@ -280,7 +280,7 @@ impl AcceptedOutcomes {
     }
 
     /// Locates an outcome, falling back to the rows of `job` if it is not tracked here.
-    fn find_of(&self, job: JobId, digest: &Digest) -> OutcomeLookup {
+    fn locate(&self, job: JobId, digest: &Digest) -> OutcomeLookup {
         self.find(digest).unwrap_or_else(|| OutcomeLookup::Row(vec![job]))
     }
 
@@ -319,7 +319,7 @@ impl AcceptedOutcomes {
 }
 
 /// Reads an outcome from the rows of any of `jobs`. Blocks on the disk.
-fn row(ledger: &LedgerReader, jobs: &[JobId], digest: &Digest) -> Option<Bytes> {
+fn read_row(ledger: &LedgerReader, jobs: &[JobId], digest: &Digest) -> Option<Bytes> {
     match ledger.short_outcome(jobs, *digest) {
         Ok(bytes) => bytes.map(Bytes::from),
         Err(error) => {

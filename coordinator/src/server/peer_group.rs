@@ -16,12 +16,7 @@ pub type PeerFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 /// The server's view of its group. A standalone coordinator uses it to accept the first peer that joins.
 pub trait PeerGroup: Send + Sync {
     /// Serves a peer that has sent its hello, until the connection ends.
-    fn serve_peer(
-        self: Arc<Self>,
-        connection: Connection,
-        conversation: Stream,
-        hello: Hello,
-    ) -> PeerFuture<()>;
+    fn serve_peer(self: Arc<Self>, connection: Connection, control: Stream, hello: Hello) -> PeerFuture<()>;
 
     /// Confirms that this coordinator is still the leader. After a pause or a partition it may have been
     /// deposed without knowing.

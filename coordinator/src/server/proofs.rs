@@ -6,7 +6,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use record::{ledger::Record, verdict::Certificate};
+use record::{ledger::Record, verdict::TaskCertificate};
 use wire::ids::JobId;
 
 use crate::ledger::{LedgerError, LedgerReader};
@@ -19,7 +19,7 @@ pub(crate) struct Proofs(Mutex<Option<VerdictIndex>>);
 struct VerdictIndex {
     job: JobId,
     /// The number of the job's entries that have been scanned.
-    read: u64,
+    scanned: u64,
     /// Maps a task index to the position of its verdict.
     decided: BTreeMap<u64, u64>,
 }
@@ -34,16 +34,16 @@ impl Proofs {
         job: JobId,
         index: u64,
         ledger: &LedgerReader,
-    ) -> Result<Option<Certificate>, LedgerError> {
+    ) -> Result<Option<TaskCertificate>, LedgerError> {
         let mut cached = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let cached = match &mut *cached {
             Some(cached) if cached.job == job => cached,
-            other => other.insert(VerdictIndex { job, read: 0, decided: BTreeMap::new() }),
+            other => other.insert(VerdictIndex { job, scanned: 0, decided: BTreeMap::new() }),
         };
         if !cached.decided.contains_key(&index) {
-            for found in ledger.job_entries(job)?.after(cached.read) {
+            for found in ledger.job_entries(job)?.after(cached.scanned) {
                 let (position, entry) = found?;
-                cached.read += 1;
+                cached.scanned += 1;
                 if let Record::Decided(decided) = &entry.record {
                     cached.decided.insert(decided.index, position);
                 }

@@ -121,13 +121,18 @@ pub(super) fn storage_usage(state: &State, held_bytes: u64, keep_bytes: u64) -> 
 
 /// Lists the finished jobs whose values are still stored, each with the ledger position of its end.
 pub(super) fn stored_results(state: &State) -> impl Iterator<Item = (u64, JobId)> {
-    let kept = state.jobs().filter(|(_, job)| !job.is_question && job.removal.is_none());
-    kept.filter_map(|(id, job)| Some((job.end?.position, id)))
+    let stored = state.jobs().filter(|(_, job)| !job.is_question && job.removal.is_none());
+    stored.filter_map(|(id, job)| Some((job.end?.position, id)))
 }
 
 /// Builds the context for a job's report. `is_missing` means that the value is gone although no entry records
 /// its removal.
-pub(super) fn result(state: &State, id: JobId, status: JobState, is_missing: bool) -> Option<ReportContext> {
+pub(super) fn report_context(
+    state: &State,
+    id: JobId,
+    status: JobState,
+    is_missing: bool,
+) -> Option<ReportContext> {
     let job = state.job(id)?;
     Some(ReportContext {
         job: id,
@@ -158,10 +163,10 @@ pub(super) fn removal_reason(job: &JobFacts, is_missing: bool) -> Option<String>
 pub(super) fn no_result(state: &State, job: JobId) -> String {
     match state.job(job) {
         Some(_) => format!("job {job} is still running; `coordinator status` shows its progress"),
-        None => unknown(job),
+        None => unknown_job(job),
     }
 }
 
-pub(super) fn unknown(job: JobId) -> String {
+pub(super) fn unknown_job(job: JobId) -> String {
     format!("job {job} is not known here; `coordinator status` lists the known jobs")
 }

@@ -54,7 +54,7 @@ impl WorkerLink {
         let Self { connection, stream, session, shared } = self;
         let worker = connection.peer();
         let (outbox, mut messages) = mpsc::channel(PEER_QUEUE_MAX);
-        let worker_in = AdmittedWorker {
+        let admitted = AdmittedWorker {
             worker,
             operator,
             introduction,
@@ -62,7 +62,7 @@ impl WorkerLink {
             connection: connection.clone(),
             session,
         };
-        shared.events.send(CoreEvent::WorkerConnected(worker_in)).await.ok()?;
+        shared.events.send(CoreEvent::WorkerConnected(admitted)).await.ok()?;
         let Stream { mut writer, mut reader, .. } = stream;
         Some(async move {
             let end = tokio::select! {
@@ -100,12 +100,12 @@ pub(crate) async fn find_duplicate_worker(worker: NodeId, shared: &ServerContext
     let connection = connection.await.ok().flatten()?;
     // A blob request serves as a ping, because workers answer it even if the blob does not exist.
     let probe = BlobRequest { blob: BlobName::Outcome(Digest([0; 32])), offset: 0 };
-    let answer = async {
+    let response = async {
         let mut stream = connection.open_stream(&Opening::Blob(probe)).await.ok()?;
         stream.writer.finish().await.ok()?;
         stream.reader.require::<BlobReply>().await.ok()
     };
-    tokio::time::timeout(PROBE_TIMEOUT, answer).await.ok().flatten()?;
+    tokio::time::timeout(PROBE_TIMEOUT, response).await.ok().flatten()?;
     Some(connection.remote_address())
 }
 
@@ -155,7 +155,7 @@ fn validate(worker: NodeId, message: WorkerMessage) -> Result<Option<ValidatedMe
             let reason = reason.replace(char::is_control, " ");
             ValidatedMessage::Failed { replica, reason }
         }
-        WorkerMessage::Heartbeat { under_way: in_progress, draining, mut stderr } => {
+        WorkerMessage::Heartbeat { in_progress, draining, mut stderr } => {
             for run in &mut stderr {
                 let text = &run.text[..run.text.floor_char_boundary(TEXT_BYTES_MAX)];
                 // The text is printed on terminals.
@@ -249,8 +249,8 @@ impl BlobSource for WorkerBlobs {
             BlobName::Witness(outcome, prover) => self.0.witnesses.open_blob(outcome, prover).await,
             BlobName::Certificate(job, index) => {
                 let (reply, certificate) = oneshot::channel();
-                let asked = CoreRequest::Certificate { job, index, reply };
-                if self.0.events.send(CoreEvent::Request(asked)).await.is_err() {
+                let request = CoreRequest::Certificate { job, index, reply };
+                if self.0.events.send(CoreEvent::Request(request)).await.is_err() {
                     return Ok(None);
                 }
                 let certificate = match certificate.await.ok().flatten() {

@@ -4,7 +4,7 @@
 use std::{fs, path::Path};
 
 use coordinator::ledger::{
-    ARCHIVE_FOLDER, DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerError, LedgerReader, restore_head,
+    ARCHIVE_DIR, DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerError, LedgerReader, restore_head,
     shrink, verify,
 };
 use record::ledger::{Entry, Record, Submitted};
@@ -68,14 +68,14 @@ fn database_bytes(state_dir: &Path) -> u64 {
 
 #[test]
 fn a_verdict_of_three_ballots_takes_at_most_900_bytes() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let job = submitted(1).job;
     let verdicts = (0..3000).map(|index| entry(Record::Decided(decided(job, index, &[1, 2, 3], &[]))));
     append(
-        &mut open(folder.path()),
+        &mut open(dir.path()),
         &[vec![entry(Record::Submitted(submitted(1)))], verdicts.collect()].concat(),
     );
-    let bytes = database_bytes(folder.path()) / 3000;
+    let bytes = database_bytes(dir.path()) / 3000;
     assert!(bytes <= 900, "{bytes} bytes");
 }
 
@@ -113,7 +113,7 @@ fn archived_entries_are_read_proven_verified_and_copied() {
 #[test]
 fn a_coordinator_starts_without_its_archive_and_says_which_file_is_missing_or_damaged() {
     let state = tempfile::tempdir().expect("a folder");
-    let [archive, away, found] = ["archive", "away", ARCHIVE_FOLDER].map(|name| state.path().join(name));
+    let [archive, away, found] = ["archive", "away", ARCHIVE_DIR].map(|name| state.path().join(name));
     history(state.path()).0.reader().archive(archive.to_str().expect("UTF-8"), u64::MAX).expect("writable");
     fs::rename(&archive, &away).expect("a folder");
     let ledger = open(state.path());
@@ -130,18 +130,18 @@ fn a_coordinator_starts_without_its_archive_and_says_which_file_is_missing_or_da
     let file = fs::read_dir(&found).expect("a folder").next().expect("a file").expect("readable").path();
     let mut bytes = fs::read(&file).expect("readable");
     let signature = decided(question(50).job, 0, &[1], &[]).ballots[0].ballot.signature.0;
-    let places: Vec<usize> = (0..bytes.len())
+    let offsets: Vec<usize> = (0..bytes.len())
         .filter(|at| {
             bytes[*at..].starts_with(&signature[8..16]) || bytes[*at..].starts_with(&signature[40..48])
         })
         .collect();
-    for at in places {
+    for at in offsets {
         bytes[at] ^= 1;
     }
     fs::write(&file, bytes).expect("writable");
     let faults = faults(state.path());
     assert!(
-        faults.contains("entries 256 to 383 do not match their checksum") && faults.contains(ARCHIVE_FOLDER),
+        faults.contains("entries 256 to 383 do not match their checksum") && faults.contains(ARCHIVE_DIR),
         "{faults}"
     );
 }

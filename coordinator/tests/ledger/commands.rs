@@ -46,7 +46,7 @@ fn append(folder: &Path, number: u8) -> SignedHead {
 }
 
 #[test]
-fn a_sound_ledger_verifies_with_code_0_and_a_damaged_one_with_code_1() {
+fn an_intact_ledger_verifies_with_code_0_and_a_damaged_one_with_code_1() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = Ledger::open(folder.path(), &key(), Durability::Synced).expect("a ledger");
     ledger.append(&LedgerBatch { entries: enrolments(), ..LedgerBatch::default() }).expect("writable");

@@ -88,8 +88,8 @@ fn fate(intact: &IntactLedger, files: Images, case: &str) -> Fate {
             Ok(proven) => {
                 let mut expected = expected.clone();
                 for found in proven {
-                    let what = expected.next().map(|(position, entry)| (position, entry.to_bytes()));
-                    assert_eq!(what, Some(found), "{case}: job {number}");
+                    let next_expected = expected.next().map(|(position, entry)| (position, entry.to_bytes()));
+                    assert_eq!(next_expected, Some(found), "{case}: job {number}");
                 }
             }
             Err(_) => reported += 1,

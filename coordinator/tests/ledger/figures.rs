@@ -98,7 +98,7 @@ fn figures_of_commits_reading_opening_and_verification() {
             "verified {} ballots in {:.2} s: sound {}",
             found.ballots,
             start.elapsed().as_secs_f64(),
-            found.is_sound()
+            found.is_valid()
         );
     }
 }
@@ -123,14 +123,14 @@ async fn figures_of_a_start_after_many_verdicts() {
     entries.push(entry(Record::Over { job, state: JobState::Reconciled }));
     ledger.append(&LedgerBatch { entries, ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
-    for what in ["the first time", "again", "once more"] {
+    for label in ["the first time", "again", "once more"] {
         let stop = CancellationToken::new();
-        let behaviour = ServerOptions { vote: Config::default(), keep_bytes: u64::MAX };
+        let options = ServerOptions { vote: Config::default(), keep_bytes: u64::MAX };
         let listen = (Ipv4Addr::LOCALHOST, 0).into();
         let listener = Listener::bind(&key(), listen, ListenerConfig::default()).expect("a free port");
         let start = Instant::now();
-        let server = server::start(&key(), listener, folder.path(), Durability::Synced, behaviour, &stop);
-        println!("started {what} after {TASKS} verdicts in {:.3} s", start.elapsed().as_secs_f64());
+        let server = server::start(&key(), listener, folder.path(), Durability::Synced, options, &stop);
+        println!("started {label} after {TASKS} verdicts in {:.3} s", start.elapsed().as_secs_f64());
         let server = server.expect("it starts");
         // Let the wait for late ballots expire, so that the snapshot is small.
         let _ = tokio::time::timeout(Duration::from_secs(3), server.tasks.wait()).await;

@@ -56,8 +56,8 @@ async fn results_written_during_a_job_match_results_written_after_it() {
     let lines = lines.collect::<Vec<_>>().join("\n");
     let text = "name = \"many\"\nkind = \"expressions\"\n[expressions]\nfile = \"many.txt\"\nbatch = 1\n";
     let plan = Plan::new(&JobSpec::parse(text).expect("a job"), Some(lines.as_str().into())).expect("a plan");
-    let composition = EmbeddedConfig { liar: true, ..EmbeddedConfig::of(3) };
-    let cluster = EmbeddedCluster::start(composition).await.expect("a cluster");
+    let config = EmbeddedConfig { liar: true, ..EmbeddedConfig::of(3) };
+    let cluster = EmbeddedCluster::start(config).await.expect("a cluster");
     let client = Client::connect(&cluster.target()).await.expect("a client");
     let job = client.submit(text, Some(lines.clone().into()), [1; 16]).await.expect("the job is accepted");
     let root = tempfile::tempdir().expect("a temporary folder");
@@ -86,10 +86,10 @@ async fn results_written_during_a_job_match_results_written_after_it() {
     // An older client gets the same two files from the coordinator.
     let (mut sent, mut report, mut ballots) =
         (client.result(job, false).await.expect("a result"), Vec::new(), Vec::new());
-    while let Some(piece) = sent.next_report_piece().await.expect("readable") {
+    while let Some(piece) = sent.next_report_chunk().await.expect("readable") {
         report.extend(piece);
     }
-    while let Some(piece) = sent.next_ballots_piece().await.expect("readable") {
+    while let Some(piece) = sent.next_ballots_chunk().await.expect("readable") {
         ballots.extend(piece);
     }
     assert!(

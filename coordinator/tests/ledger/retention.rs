@@ -13,7 +13,7 @@ use std::{
 
 use client::{Client, Target, exit::CommandError};
 use coordinator::{
-    ledger::{Durability, FILES_FOLDER, Ledger, LedgerBatch, LedgerReader, verify},
+    ledger::{Durability, FILES_DIR, Ledger, LedgerBatch, LedgerReader, verify},
     server::{self, Server, ServerOptions},
 };
 use job::{JobSpec, answers::Version, ask_job_text, is_question};
@@ -47,7 +47,7 @@ use wire::{
 use worker::{checkpoints::CHECKPOINT_EVERY_DEFAULT, config::WorkerConfig, gpus::NoGpus, service};
 
 /// The number of questions that a coordinator retains.
-const QUESTIONS_KEPT: usize = 256;
+const QUESTIONS_RETAINED: usize = 256;
 
 const TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -64,11 +64,11 @@ struct RestartableCluster {
 fn serve(folder: &Path, key: &SecretKey, keep_bytes: u64) -> (Server, CancellationToken) {
     let stop = CancellationToken::new();
     let vote = Config { liveness: Some(LivenessConfig::default()), ..Config::default() };
-    let behaviour = ServerOptions { vote, keep_bytes };
+    let options = ServerOptions { vote, keep_bytes };
     let listen = (Ipv4Addr::LOCALHOST, 0).into();
     let listener = Listener::bind(key, listen, ListenerConfig::default()).expect("a free port");
     let state_dir = folder.join("coordinator");
-    let server = server::start(key, listener, &state_dir, Durability::Synced, behaviour, &stop);
+    let server = server::start(key, listener, &state_dir, Durability::Synced, options, &stop);
     (server.expect("it starts"), stop)
 }
 
@@ -128,16 +128,16 @@ impl RestartableCluster {
     }
 
     fn expression_files(&self) -> usize {
-        let folder = self.folder.path().join("coordinator").join(FILES_FOLDER);
+        let folder = self.folder.path().join("coordinator").join(FILES_DIR);
         std::fs::read_dir(folder).map_or(0, Iterator::count)
     }
 
     /// Stops the coordinator and verifies its ledger.
-    async fn assert_sound(mut self) {
+    async fn assert_ledger_valid(mut self) {
         self.stop_coordinator().await;
         let (reader, head) = LedgerReader::open(&self.folder.path().join("coordinator")).expect("a ledger");
         let found = verify(&reader, head.as_ref(), |_, _| {}).expect("readable");
-        assert!(found.is_sound(), "{:?}", found.faults);
+        assert!(found.is_valid(), "{:?}", found.faults);
     }
 }
 
@@ -156,7 +156,7 @@ async fn run(client: &Client, text: &str, file: Option<&'static str>) -> JobId {
 async fn result(client: &Client, job: JobId) -> (Vec<Vec<u8>>, JobReport) {
     let mut stream = client.result(job, false).await.expect("a result");
     let mut report = Vec::new();
-    while let Some(piece) = stream.next_report_piece().await.expect("readable") {
+    while let Some(piece) = stream.next_report_chunk().await.expect("readable") {
         report.extend(piece);
     }
     let mut outcomes = Vec::new();
@@ -177,7 +177,7 @@ async fn why_absent(client: &Client, job: JobId) -> String {
 async fn is_proven(client: &Client, job: JobId) -> bool {
     let mut stream = client.certificate(job, false).await.expect("a certificate");
     let mut bytes = Vec::new();
-    while let Some(piece) = stream.next_piece().await.expect("readable") {
+    while let Some(piece) = stream.next_chunk().await.expect("readable") {
         bytes.extend(piece);
     }
     bytes.extend(stream.take(record::certificate::SIGNATURE_BYTES).await.expect("readable"));
@@ -185,7 +185,7 @@ async fn is_proven(client: &Client, job: JobId) -> bool {
 }
 
 async fn refusal(client: &Client, request: Request) -> String {
-    match client.ask(request).await {
+    match client.request(request).await {
         Err(CommandError::Refused(reason)) => reason,
         other => panic!("{other:?} is not a refusal"),
     }
@@ -203,24 +203,24 @@ async fn a_result_outlives_more_questions_than_are_kept_and_a_restart() {
     let before = [result(&client, jobs[0]).await.0, result(&client, jobs[1]).await.0];
     assert!(before.iter().all(|outcomes| outcomes.len() == 1));
     let mut questions = Vec::new();
-    for number in 0..QUESTIONS_KEPT + 4 {
+    for number in 0..QUESTIONS_RETAINED + 4 {
         let text = ask_job_text(&format!("{number} == {number}"));
         assert!(is_question(&text));
         questions.push(run(&client, &text, None).await);
     }
-    let kept: BTreeSet<JobId> = questions.split_off(4).into_iter().chain(jobs).collect();
+    let retained: BTreeSet<JobId> = questions.split_off(4).into_iter().chain(jobs).collect();
     for _ in 0..2 {
         let client = cluster.client().await;
         let listed: BTreeSet<JobId> =
             client.jobs().await.expect("a list").into_iter().map(|status| status.job).collect();
-        assert_eq!(listed, kept);
+        assert_eq!(listed, retained);
         for (job, before) in jobs.into_iter().zip(&before) {
             assert_eq!(result(&client, job).await.0, *before);
             assert!(is_proven(&client, job).await);
         }
         cluster.restart().await;
     }
-    cluster.assert_sound().await;
+    cluster.assert_ledger_valid().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -235,7 +235,7 @@ async fn an_owner_can_remove_a_value_and_the_rest_of_the_job_stays() {
     assert!(reason.contains("another client's"), "{reason}");
     for job in [mine, bobs] {
         let client = if job == mine { &operator } else { &bob };
-        client.ask(Request::Forget(job)).await.expect("it is theirs");
+        client.request(Request::Forget(job)).await.expect("it is theirs");
     }
     cluster.restart().await;
     let operator = cluster.client().await;
@@ -250,7 +250,7 @@ async fn an_owner_can_remove_a_value_and_the_rest_of_the_job_stays() {
     let open = operator.submit(&digits("open", 1_002), None, [1; 16]).await.expect("the job is accepted");
     let reason = refusal(&operator, Request::Forget(open)).await;
     assert!(reason.contains("still running") && reason.contains("abandon"), "{reason}");
-    cluster.assert_sound().await;
+    cluster.assert_ledger_valid().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -276,7 +276,7 @@ async fn the_oldest_results_are_evicted_and_the_newest_stays() {
         assert_eq!(client.disk_usage().await.expect("the disk usage"), usage);
         cluster.restart().await;
     }
-    cluster.assert_sound().await;
+    cluster.assert_ledger_valid().await;
 }
 
 /// Appends `jobs` abandoned jobs to the ledger of the stopped coordinator.
@@ -334,12 +334,12 @@ async fn a_start_from_a_snapshot_matches_the_ledger() {
     copy_snapshot(&other, &cluster);
     cluster.restart().await;
     assert_eq!(cluster.client().await.jobs().await.expect("a list").len(), 302);
-    cluster.client().await.ask(Request::Forget(long)).await.expect("it is over");
+    cluster.client().await.request(Request::Forget(long)).await.expect("it is over");
     cluster.restart().await;
     assert_eq!(cluster.expression_files(), 1);
     let outcomes = cluster.folder.path().join("coordinator").join("outcomes");
     assert_eq!(std::fs::read_dir(outcomes).expect("a folder").count(), 0, "no job holds the long value");
-    cluster.assert_sound().await;
+    cluster.assert_ledger_valid().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -365,7 +365,7 @@ async fn report_and_certificate_of_an_expression_file_outlast_the_value() {
     let file = Some("1 + 1 == 2\n2 + 2 == 4\n");
     let jobs = [run(&client, TEXT, file).await, run(&client, TEXT, file).await];
     for forgotten in jobs {
-        client.ask(Request::Forget(forgotten)).await.expect("it is over");
+        client.request(Request::Forget(forgotten)).await.expect("it is over");
         cluster.restart().await;
         client = cluster.client().await;
         for job in jobs {
@@ -374,7 +374,7 @@ async fn report_and_certificate_of_an_expression_file_outlast_the_value() {
         }
     }
     assert_eq!(cluster.expression_files(), 1);
-    cluster.assert_sound().await;
+    cluster.assert_ledger_valid().await;
 }
 
 /// A scripted worker that delivers its outcome only when the test chooses.
@@ -442,8 +442,8 @@ impl SlowWorker {
             audit: None,
             trace: None,
         };
-        let said = BundleItem { ballot, outcome: None, compute_us: 1 };
-        let cast = WorkerMessage::Cast(BallotBundle::sign(vec![said], &Self::key()));
+        let item = BundleItem { ballot, outcome: None, compute_us: 1 };
+        let cast = WorkerMessage::Cast(BallotBundle::sign(vec![item], &Self::key()));
         self.control.writer.send(&cast).await.expect("it is sent");
     }
 
@@ -487,7 +487,7 @@ async fn a_long_outcome_delivered_after_a_restart_survives_the_next_restart() {
         assert!(result(&cluster.client().await, job).await.0 == std::slice::from_ref(&outcome), "it is gone");
         cluster.restart().await;
     }
-    cluster.assert_sound().await;
+    cluster.assert_ledger_valid().await;
 }
 
 fn copy_snapshot(from: &RestartableCluster, to: &RestartableCluster) {

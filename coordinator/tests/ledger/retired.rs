@@ -12,7 +12,7 @@ use wire::{
     domain::Engine,
     identity::NodeId,
     ids::JobId,
-    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, Tested, TracePlace},
+    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange, Tested},
 };
 
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
     verify::{faults_of, only_fault},
 };
 
-const PLACE: TracePlace = TracePlace { tree: 0, from: 561, to: 1_072 };
+const TRACE_POSITION: TermRange = TermRange { tree: 0, from: 561, to: 1_072 };
 
 fn id(number: u8) -> NodeId {
     worker(number).node_id()
@@ -40,7 +40,7 @@ fn old_ledger() -> Vec<Record> {
     let submitted = submitted(1);
     let job = submitted.job;
     let dissent = ballot(job, 0, 3, outcome(0).0);
-    let stretch = FaultyTerms { formula: dissent.domain.formula, place: PLACE, trees: 1 };
+    let faulty_terms = FaultyTerms { formula: dissent.domain.formula, range: TRACE_POSITION, trees: 1 };
     let fault = LocatedFault {
         worker: id(3),
         domain: dissent.domain,
@@ -49,7 +49,11 @@ fn old_ledger() -> Vec<Record> {
         task: task(0),
         accepted: outcome(0).0,
         winner: id(1),
-        parting: FaultLocation::Node { place: PLACE, trees: 1, digests: [Digest([5; 32]), Digest([6; 32])] },
+        location: FaultLocation::Node {
+            range: TRACE_POSITION,
+            trees: 1,
+            digests: [Digest([5; 32]), Digest([6; 32])],
+        },
         class: Some(FaultClass::Deterministic),
         rounds: 9,
         bytes: 2_000,
@@ -63,10 +67,10 @@ fn old_ledger() -> Vec<Record> {
         Record::SealBroken(Box::new(broken_seal(job))),
         Record::Decided(decided(job, 0, &[1, 2, 5], &[3, 4])),
         Record::Located(Box::new(fault)),
-        quarantined(job, 3, QuarantineReason::Lasting(stretch)),
+        quarantined(job, 3, QuarantineReason::Lasting(faulty_terms)),
         quarantined(job, 4, QuarantineReason::BrokeSeal),
         Record::Tested(Tested { counted, accepted: outcome(0).0 }),
-        quarantined(job, 6, QuarantineReason::Kind { worker: id(3), stretch }),
+        quarantined(job, 6, QuarantineReason::Kind { worker: id(3), terms: faulty_terms }),
         Record::Readmitted { worker: id(6), engine: Engine::Cpu },
     ]
 }
@@ -114,8 +118,8 @@ fn with_verdicts(votes: &[(&[u8], &[u8])]) -> Vec<Entry> {
 
 #[test]
 fn a_dispute_needs_the_lead_that_its_old_policy_requires() {
-    let sound = with_verdicts(&[(&[1, 2], &[]), (&[1], &[]), (&[1, 2, 4], &[3])]);
-    assert_eq!(faults_of(&sound), Vec::<String>::new());
+    let valid = with_verdicts(&[(&[1, 2], &[]), (&[1], &[]), (&[1, 2, 4], &[3])]);
+    assert_eq!(faults_of(&valid), Vec::<String>::new());
     only_fault(
         with_verdicts(&[(&[1, 2], &[3])]),
         "2 ballots agree and 1 do not, and the job's policy asks for a larger lead",

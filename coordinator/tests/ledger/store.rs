@@ -68,7 +68,7 @@ fn appended_entries_survive_reopening() {
 }
 
 #[test]
-fn the_index_knows_every_entry_of_a_job_and_which_jobs_are_not_over() {
+fn the_index_lists_the_entries_of_each_job_and_the_unfinished_jobs() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = open(folder.path());
     let mut first = whole_job(1, 2);
@@ -91,7 +91,7 @@ fn the_index_knows_every_entry_of_a_job_and_which_jobs_are_not_over() {
 }
 
 #[test]
-fn the_clock_of_the_log_goes_back_only_where_it_was_wrong_by_a_day_or_more() {
+fn timestamps_decrease_only_if_the_clock_goes_back_a_day_or_more() {
     const DAY_MS: u64 = 24 * 60 * 60 * 1000;
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = open(folder.path());
@@ -140,7 +140,7 @@ fn every_path_leads_to_the_root_and_every_head_continues_the_earlier_ones() {
 }
 
 #[test]
-fn the_entries_of_a_job_come_with_the_tree_below_one_head_while_the_ledger_grows() {
+fn proven_entries_keep_their_head_while_the_ledger_grows() {
     let mut ledger = Ledger::open(Path::new("."), &key(), Durability::Memory).expect("memory");
     ledger.append(&batch(whole_job(1, 3))).expect("writable");
     ledger.append(&batch(whole_job(2, 9))).expect("writable");
@@ -168,14 +168,14 @@ fn old_heads_are_thinned_out_and_recent_ones_stay() {
     for _ in 0..600 {
         signed.push(ledger.append(&batch((0..7).map(|_| one()).collect())).expect("writable").head);
     }
-    let kept = ledger.reader().heads().expect("intact");
-    assert_eq!(kept[kept.len() - 64..], signed[signed.len() - 64..]);
-    let old: Vec<u64> = kept[..kept.len() - 64].iter().map(|head| head.head.tree.size).collect();
+    let stored = ledger.reader().heads().expect("intact");
+    assert_eq!(stored[stored.len() - 64..], signed[signed.len() - 64..]);
+    let old: Vec<u64> = stored[..stored.len() - 64].iter().map(|head| head.head.tree.size).collect();
     assert_eq!(old, [1, 1030, 2052, 3074]);
 }
 
 #[test]
-fn short_outcomes_stay_until_their_job_forgets_them() {
+fn short_outcomes_stay_until_their_job_is_forgotten() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = open(folder.path());
     let (job, other) = (submitted(1).job, submitted(2).job);
@@ -189,16 +189,16 @@ fn short_outcomes_stay_until_their_job_forgets_them() {
     assert_eq!(appended.head, head, "outcomes are stored outside the log");
     drop(ledger);
     let mut ledger = open(folder.path());
-    let kept_of = |ledger: &Ledger, job| {
+    let stored_outcomes = |ledger: &Ledger, job| {
         let outcomes = ledger.reader().short_outcomes(job).expect("intact");
         let mut numbers: Vec<_> = outcomes.map(|outcome| outcome.expect("intact").bytes).collect();
         numbers.sort();
         numbers
     };
-    assert_eq!(kept_of(&ledger, job), [outcome(1).1, outcome(2).1]);
+    assert_eq!(stored_outcomes(&ledger, job), [outcome(1).1, outcome(2).1]);
     ledger.append(&LedgerBatch { forget: vec![job], ..LedgerBatch::default() }).expect("writable");
-    assert!(kept_of(&ledger, job).is_empty());
-    assert_eq!(kept_of(&ledger, other), [outcome(1).1]);
+    assert!(stored_outcomes(&ledger, job).is_empty());
+    assert_eq!(stored_outcomes(&ledger, other), [outcome(1).1]);
 }
 
 #[test]

@@ -46,10 +46,10 @@ fn verified(folder: &Path) -> LedgerFindings {
 
 /// Formats the faults, with positions that do not count the enrolment entries.
 fn faults(found: &LedgerFindings) -> Vec<String> {
-    let place = |position: Option<u64>| {
+    let prefix = |position: Option<u64>| {
         position.map_or_else(String::new, |position| format!("{}: ", position.saturating_sub(ENROLLED)))
     };
-    found.faults.iter().map(|fault| place(fault.position) + &fault.what).collect()
+    found.faults.iter().map(|fault| prefix(fault.position) + &fault.what).collect()
 }
 
 /// Writes these entries to a new ledger and returns the faults that verification finds.
@@ -62,7 +62,10 @@ pub(crate) fn faults_of(entries: &[Entry]) -> Vec<String> {
 /// Asserts that these entries have exactly one fault, and that its message contains `expected`.
 pub(crate) fn only_fault(entries: impl AsRef<[Entry]>, expected: &str) {
     let found = faults_of(entries.as_ref());
-    assert!(found.len() == 1 && found[0].contains(expected), "`{expected}` is not the only fault in {found:?}");
+    assert!(
+        found.len() == 1 && found[0].contains(expected),
+        "`{expected}` is not the only fault in {found:?}"
+    );
 }
 
 /// Returns a submission and the verdict of its one task, modified by `change`.
@@ -80,7 +83,7 @@ fn a_valid_ledger_passes_and_everything_in_it_is_counted() {
     write_ledger(folder.path(), &entries);
     let found = verified(folder.path());
     assert_eq!(faults(&found), Vec::<String>::new());
-    assert!(found.is_sound());
+    assert!(found.is_valid());
     assert_eq!((found.entries, found.jobs, found.verdicts, found.corrections), (36, 4, [12, 0, 0], 4));
     assert_eq!((found.ballots, found.signatures, found.heads), (4 * (7 + 1), 4 * (7 + 1), 4));
     // A tree of n leaves has 2n - 1 nodes if n is a power of two. In general it has 2n nodes minus one for
@@ -116,13 +119,13 @@ fn a_bundle_is_checked_by_one_signature_and_each_ballot_by_its_path() {
     let folder = tempfile::tempdir().expect("a folder");
     write_ledger(folder.path(), &log(&bundles));
     let found = verified(folder.path());
-    assert!(found.is_sound(), "{:?}", faults(&found));
+    assert!(found.is_valid(), "{:?}", faults(&found));
     assert_eq!((found.ballots, found.signatures), (40, 2));
     // The forged ballot may be the first one checked for its bundle.
-    let sound = bundles.clone();
+    let valid = bundles.clone();
     bundles[0][0].ballot.domain.build = "other".into();
     only_fault(log(&bundles), "2: a ballot in it does not carry its worker's signature");
-    bundles = sound;
+    bundles = valid;
     // A ballot that was never in the bundle has no path to its root.
     bundles[0][7].ballot.domain.build = "other".into();
     only_fault(log(&bundles), "9: a ballot in it does not carry its worker's signature");
@@ -205,7 +208,10 @@ fn an_equivocation_is_two_ballots_of_one_worker_for_one_replica() {
     let pair = || [cast(5, 1), cast(5, 2)];
     let twice = with_verdict(|decided| decided.equivocations = vec![pair(), pair()]);
     only_fault(twice, "equivocated, but was already accused or has a counted ballot");
-    only_fault(with([cast(3, 1), cast(3, 2)]), "equivocated, but was already accused or has a counted ballot");
+    only_fault(
+        with([cast(3, 1), cast(3, 2)]),
+        "equivocated, but was already accused or has a counted ballot",
+    );
     only_fault(with([cast(5, 1), cast(5, 1)]), "an equivocation is not");
     only_fault(with([cast(5, 1), cast(6, 2)]), "an equivocation is not");
     let mut forged = [cast(5, 1), cast(5, 2)];
@@ -289,10 +295,7 @@ fn an_invalid_enrolment_is_reported() {
     };
     only_fault([with(|enrolment| enrolment.engines.clear())], "1: worker");
     // This key is a point of small order, so anyone can sign for it.
-    only_fault(
-        [with(|enrolment| enrolment.worker = NodeId([0; 32]))],
-        "with an invalid or weak key",
-    );
+    only_fault([with(|enrolment| enrolment.worker = NodeId([0; 32]))], "with an invalid or weak key");
     let revoked = entry(Record::Revoked { node: worker(1).node_id() });
     assert_eq!(faults_of(&[with(|_| {}), revoked.clone()]), Vec::<String>::new());
     only_fault([revoked.clone(), with(|_| {})], "2: worker");
@@ -341,7 +344,7 @@ fn a_wrong_job_id_or_missing_expression_file_is_reported() {
     ledger.reader().files().put(digest, bytes.into()).expect("writable");
     drop(ledger);
     write_ledger(folder.path(), &log);
-    assert!(verified(folder.path()).is_sound());
+    assert!(verified(folder.path()).is_valid());
 }
 
 #[test]
@@ -411,7 +414,10 @@ fn every_direct_change_to_the_database_is_reported() {
             .insert(4 + ENROLLED, other.as_slice())
             .expect("writable");
     });
-    assert!(replaced.iter().any(|fault| fault.contains("node 21 of the tree does not match")), "{replaced:?}");
+    assert!(
+        replaced.iter().any(|fault| fault.contains("node 21 of the tree does not match")),
+        "{replaced:?}"
+    );
     assert!(replaced.iter().any(|fault| fault.contains("head of 18 entries does not match")), "{replaced:?}");
     let cut = tampered(|transaction| {
         transaction.open_table(ENTRIES).expect("a table").remove(10 + ENROLLED).expect("a row");
@@ -457,7 +463,7 @@ fn reading_a_crashed_ledger_does_not_change_it() {
     }
     let before = std::fs::read(crashed.path().join(DATABASE_FILE)).expect("a file");
     let found = verified(crashed.path());
-    assert!(found.is_sound() && found.entries == 18, "{:?}", faults(&found));
+    assert!(found.is_valid() && found.entries == 18, "{:?}", faults(&found));
     assert!(std::fs::read(crashed.path().join(DATABASE_FILE)).expect("a file") == before);
     // Readers do not lock each other out.
     let both = (

@@ -28,9 +28,9 @@ impl Client {
     /// Changes a setting of the cluster; an empty value restores the default.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn set(&self, setting: &ClusterSetting, value: &str) -> Result<(), CommandError> {
-        self.ask(Request::Propose { key: setting.key(), value: value.to_owned(), if_version: None })
+        self.request(Request::Propose { key: setting.key(), value: value.to_owned(), if_version: None })
             .await
             .map(drop)
     }
@@ -39,14 +39,14 @@ impl Client {
     /// version, where 0 means that it has no value.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn propose(
         &self,
         (key, value): (String, String),
         if_version: Option<u64>,
     ) -> Result<AgreedValue, CommandError> {
         check_text(&key, &value).map_err(|error| CommandError::Input(error.to_string()))?;
-        match self.ask(Request::Propose { key, value, if_version }).await? {
+        match self.request(Request::Propose { key, value, if_version }).await? {
             Response::Agreed { value, .. } => Ok(value),
             other => Err(unexpected(&other)),
         }
@@ -55,16 +55,16 @@ impl Client {
     /// Returns the value of a key and its verified inclusion proof.
     ///
     /// # Errors
-    /// As [`Client::ask`], or if the proof is invalid.
+    /// As [`Client::request`], or if the proof is invalid.
     pub async fn agreed(&self, key: String) -> Result<(AgreedValue, ProvenEntry), CommandError> {
-        match self.ask(Request::Agreed(key.clone())).await? {
+        match self.request(Request::Agreed(key.clone())).await? {
             Response::Agreed { value, proof: Some(proof) } => {
                 if value.key == key && is_proven(&value, &proof, self.coordinator()) {
                     return Ok((value, *proof));
                 }
-                let what =
+                let reason =
                     format!("the coordinator sent no valid inclusion proof for this value of `{key}`");
-                Err(CommandError::Unproven(what))
+                Err(CommandError::Unproven(reason))
             }
             other => Err(unexpected(&other)),
         }
@@ -75,7 +75,7 @@ impl Client {
     /// was sent, only the newest value is delivered.
     ///
     /// # Errors
-    /// As [`Client::ask`] and [`Client::reconnect`].
+    /// As [`Client::request`] and [`Client::reconnect`].
     pub async fn follow_agreed(
         self,
         prefix: &str,

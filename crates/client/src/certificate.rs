@@ -7,7 +7,7 @@ use tempfile::SpooledTempFile;
 use transport::Stream;
 use wire::message::Response;
 
-use super::{ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted, unexpected};
+use super::{CHUNK_BYTES_MAX, RESPONSE_TIMEOUT, accepted, unexpected};
 use crate::exit::CommandError;
 
 /// Entries that arrive early are buffered in memory up to this size, and in an anonymous temporary file
@@ -50,14 +50,14 @@ impl CertificateStream {
     ///
     /// # Errors
     /// If the connection breaks.
-    pub async fn next_piece(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
-        match self.left_bytes.saturating_sub(SIGNATURE_BYTES).min(PIECE_BYTES_MAX) {
+    pub async fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
+        match self.left_bytes.saturating_sub(SIGNATURE_BYTES).min(CHUNK_BYTES_MAX) {
             0 => Ok(None),
             bytes => self.take(bytes).await.map(Some),
         }
     }
 
-    /// Reads exactly `bytes` bytes, which must not exceed `PIECE_BYTES_MAX`.
+    /// Reads exactly `bytes` bytes, which must not exceed `CHUNK_BYTES_MAX`.
     ///
     /// # Errors
     /// If fewer bytes remain, or the connection breaks.
@@ -66,7 +66,7 @@ impl CertificateStream {
         self.left_bytes =
             left.ok_or_else(|| CommandError::Broken("the certificate is cut off".to_owned()))?;
         Ok(match &mut self.stream {
-            Some(stream) => stream.reader.exact_bytes(bytes, PIECE_BYTES_MAX, ANSWER_TIMEOUT).await?,
+            Some(stream) => stream.reader.exact_bytes(bytes, CHUNK_BYTES_MAX, RESPONSE_TIMEOUT).await?,
             None => self.arrived.drain(..usize::try_from(bytes).unwrap_or(0)).collect(),
         })
     }

@@ -15,16 +15,16 @@ use transport::{Connection, FrameError, Stream, task};
 use wire::{codec, limits::EXPRESSION_FILE_BYTES_MAX, message::Response};
 
 use crate::{
-    ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted,
+    CHUNK_BYTES_MAX, RESPONSE_TIMEOUT, accepted,
     certificate::{CertificateStream, SPOOLED_BYTES},
     exit::CommandError,
     report::{ReportDraft, Reporter},
-    result::{ResultStream, next_piece, temp_file_error},
+    result::{ResultStream, next_chunk, temp_file_error},
     unexpected,
 };
 
 async fn bytes(stream: &mut Stream, length_bytes: u64) -> Result<Vec<u8>, FrameError> {
-    stream.reader.exact_bytes(length_bytes, EXPRESSION_FILE_BYTES_MAX, ANSWER_TIMEOUT).await
+    stream.reader.exact_bytes(length_bytes, EXPRESSION_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await
 }
 
 async fn value<T: DeserializeOwned>(stream: &mut Stream, length_bytes: u64) -> Result<T, FrameError> {
@@ -68,9 +68,9 @@ pub(super) async fn receive(
             }
             Response::Entries { mut length_bytes } => {
                 let (reporter, draft) = writing.as_mut().ok_or_else(damaged)?;
-                while let Some(piece) = next_piece(&mut stream, &mut length_bytes).await? {
-                    entries.write_all(&piece).map_err(temp_file_error)?;
-                    unread.extend(piece);
+                while let Some(chunk) = next_chunk(&mut stream, &mut length_bytes).await? {
+                    entries.write_all(&chunk).map_err(temp_file_error)?;
+                    unread.extend(chunk);
                     add_entries(reporter, draft, &mut unread).map_err(temp_file_error)?;
                 }
             }
@@ -82,7 +82,7 @@ pub(super) async fn receive(
     let finished = task::spawn_blocking(move || {
         let written = reporter.finish(Some(draft), |draft| {
             entries.rewind()?;
-            while (&mut entries).take(PIECE_BYTES_MAX).read_to_end(&mut unread)? > 0 {
+            while (&mut entries).take(CHUNK_BYTES_MAX).read_to_end(&mut unread)? > 0 {
                 add_entries(&reporter, draft, &mut unread)?;
             }
             Ok(())

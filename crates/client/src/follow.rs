@@ -172,8 +172,8 @@ impl Follower {
             }
         };
         if let Ok(arrived) = arrived {
-            let moment = if progress.state.is_over() { JobPhase::Over } else { JobPhase::Decided };
-            self.written = self.collect_arrived(client, arrived, moment).await.ok();
+            let phase = if progress.state.is_over() { JobPhase::Over } else { JobPhase::Decided };
+            self.written = self.collect_arrived(client, arrived, phase).await.ok();
         }
         Ok(progress)
     }
@@ -200,27 +200,27 @@ impl Follower {
     async fn collect(
         &mut self,
         client: &Client,
-        moment: JobPhase,
+        phase: JobPhase,
     ) -> Result<(WrittenResults, Duration), CommandError> {
         let arriving = client.result_and_certificate(self.id, self.plan(), ResultTiming::Now).await?;
-        self.collect_arrived(client, arriving, moment).await
+        self.collect_arrived(client, arriving, phase).await
     }
 
     async fn collect_arrived(
         &mut self,
         client: &Client,
         (mut stream, certificate): (ResultStream, PendingCertificate),
-        moment: JobPhase,
+        phase: JobPhase,
     ) -> Result<(WrittenResults, Duration), CommandError> {
         let job = match self.job.take() {
             Some(job) => job,
             None => job_file::of_result(&mut stream)?,
         };
         let job = self.job.insert(job);
-        let folder = self.out.clone().unwrap_or_else(|| default_folder(&job.spec.name));
+        let folder = self.out.clone().unwrap_or_else(|| default_dir(&job.spec.name));
         let planned = (&job.plan, job.file.as_deref());
         let written =
-            results_folder::collect((client, self.id), (stream, certificate), planned, (&folder, moment))
+            results_folder::collect((client, self.id), (stream, certificate), planned, (&folder, phase))
                 .await?;
         self.display.print_result(&summary::value_text(&written));
         self.folder = Some(written.folder.clone());
@@ -255,6 +255,6 @@ fn is_decided(progress: &JobProgress) -> bool {
 }
 
 /// Returns the default results directory of a job.
-pub fn default_folder(name: &str) -> PathBuf {
+pub fn default_dir(name: &str) -> PathBuf {
     Path::new("results").join(name)
 }

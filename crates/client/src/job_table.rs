@@ -53,10 +53,10 @@ pub fn job_cells(job: &JobStatus) -> [String; 8] {
         job.name.clone(),
         if progress.paused { "paused".to_owned() } else { progress.state.to_string() },
         if is_running { format!("{}%", progress.permille / 10) } else { String::new() },
-        left_ms(job).map(readable).unwrap_or_default(),
+        left_ms(job).map(format_duration).unwrap_or_default(),
         format!("{}/{}", progress.accepted, progress.tasks),
         progress.disputes.to_string(),
-        readable(job.age_ms),
+        format_duration(job.age_ms),
     ]
 }
 
@@ -74,7 +74,7 @@ pub fn left_ms(job: &JobStatus) -> Option<u64> {
 
 /// Formats a duration in its two largest units.
 #[must_use]
-pub fn readable(ms: u64) -> String {
+pub fn format_duration(ms: u64) -> String {
     const MINUTE_S: u64 = 60;
     const HOUR_S: u64 = 60 * MINUTE_S;
     const DAY_S: u64 = 24 * HOUR_S;

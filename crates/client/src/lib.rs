@@ -34,7 +34,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use program::{TlsArgs, folders, known::KnownCoordinators, parse_address, secret};
+use program::{TlsArgs, known_coordinators::KnownCoordinators, parse_address, paths, secret};
 use record::ledger::Entry;
 use tokio::sync::Mutex;
 use transport::{Backoff, CertificateFiles, Connection, ConnectionConfig, Stream, identity, leader_watch};
@@ -54,18 +54,18 @@ pub use result::ResultStream;
 use crate::{exit::CommandError, nonce::nonce};
 use link::{CoordinatorLink, LEADER_TIMEOUT, NotAdmitted};
 use recorder::CoordinatorRecorder;
-use result::next_piece;
+use result::next_chunk;
 
 /// The maximum number of attempts to reconnect before a command gives up.
 const RECONNECTS_MAX: u32 = 12;
 /// How long to wait for the next part of a response.
-const ANSWER_TIMEOUT: Duration = Duration::from_mins(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_mins(1);
 /// How long to wait while the coordinator assembles a result or certificate, which takes about 100 us per
 /// task. The connection's idle timeout detects a dead coordinator much sooner.
 const PREPARATION_TIMEOUT: Duration = Duration::from_hours(1);
 
 /// The maximum number of bytes of a result or certificate that the client buffers at a time.
-const PIECE_BYTES_MAX: u64 = 256 * 1024;
+const CHUNK_BYTES_MAX: u64 = 256 * 1024;
 
 /// The error message for a stream that ends without a response.
 const OLDER_VERSION_MESSAGE: &str =
@@ -76,7 +76,7 @@ const LIST_ITEMS_MAX: usize = 64 * 1024;
 
 /// Returns the state directory of a client that authenticates with a token.
 pub fn state_dir() -> PathBuf {
-    folders::state("client")
+    paths::state("client")
 }
 
 /// A coordinator's address and key, and the credentials that this client presents to it.
@@ -151,7 +151,7 @@ impl Target {
     /// # Errors
     /// If the client's key cannot be loaded or created.
     pub fn last_used(client_dir: &Path) -> Result<Option<Self>, CommandError> {
-        let last = KnownCoordinators::in_folder(client_dir).last();
+        let last = KnownCoordinators::in_directory(client_dir).last();
         last.map(|last| Self::remote(last.address, last.key, None, client_dir)).transpose()
     }
 
@@ -170,7 +170,7 @@ impl Target {
         client_dir: &Path,
     ) -> Result<Self, CommandError> {
         let key = identity::load_or_create(client_dir)?;
-        let known = Some(KnownCoordinators::in_folder(client_dir));
+        let known = Some(KnownCoordinators::in_directory(client_dir));
         Ok(Self { address, coordinator, key, credential, known, certificates: None })
     }
 }
@@ -306,7 +306,7 @@ impl Client {
                 }
                 Err(NotAdmitted::Failed(error)) => return Err(error),
                 Err(NotAdmitted::Redirect(coordinators)) => {
-                    let _one_at_a_time = self.failover_lock.lock().await;
+                    let _lock = self.failover_lock.lock().await;
                     if Arc::ptr_eq(&link, &self.link()) {
                         self.set_address(coordinators);
                         backoff.wait().await;
@@ -327,15 +327,15 @@ impl Client {
     ///
     /// # Errors
     /// If the connection breaks or the coordinator refuses the request.
-    pub async fn ask(&self, request: Request) -> Result<Response, CommandError> {
+    pub async fn request(&self, request: Request) -> Result<Response, CommandError> {
         let mut stream = self.open(request).await?;
-        accepted(stream.reader.require_within(ANSWER_TIMEOUT).await?)
+        accepted(stream.reader.require_within(RESPONSE_TIMEOUT).await?)
     }
 
     /// Lists the coordinator's jobs.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn jobs(&self) -> Result<Vec<JobStatus>, CommandError> {
         self.list(Request::Status, |response| match response {
             Response::Status(jobs) => Ok(jobs),
@@ -347,10 +347,10 @@ impl Client {
     /// Returns the disk space that results use on the coordinator.
     ///
     /// # Errors
-    /// As [`Client::ask`]. Older coordinators do not answer this request.
+    /// As [`Client::request`]. Older coordinators do not answer this request.
     pub async fn disk_usage(&self) -> Result<ResultsUsage, CommandError> {
-        match self.ask(Request::Room).await? {
-            Response::Room(room) => Ok(room),
+        match self.request(Request::Room).await? {
+            Response::Room(usage) => Ok(usage),
             other => Err(unexpected(&other)),
         }
     }
@@ -358,9 +358,9 @@ impl Client {
     /// Returns the health of the connected coordinator.
     ///
     /// # Errors
-    /// As [`Client::ask`]. Older coordinators do not answer this request.
+    /// As [`Client::request`]. Older coordinators do not answer this request.
     pub async fn health(&self) -> Result<Health, CommandError> {
-        match self.ask(Request::Health).await? {
+        match self.request(Request::Health).await? {
             Response::Health(health) => Ok(health),
             other => Err(unexpected(&other)),
         }
@@ -374,7 +374,7 @@ impl Client {
     /// Lists the coordinator's workers.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn workers(&self) -> Result<Vec<WorkerStatus>, CommandError> {
         self.list(Request::Workers, |response| match response {
             Response::Workers(workers) => Ok(workers),
@@ -386,9 +386,9 @@ impl Client {
     /// Lists the coordinators that share the ledger. The list is empty for a standalone coordinator.
     ///
     /// # Errors
-    /// As [`Client::ask`]. Older coordinators do not answer this request.
+    /// As [`Client::request`]. Older coordinators do not answer this request.
     pub async fn members(&self) -> Result<Vec<MemberStatus>, CommandError> {
-        match self.ask(Request::Members).await? {
+        match self.request(Request::Members).await? {
             Response::Members(members) => Ok(members),
             other => Err(unexpected(&other)),
         }
@@ -398,9 +398,9 @@ impl Client {
     /// inclusion proof.
     ///
     /// # Errors
-    /// As [`Client::ask`], or if the proof is invalid.
+    /// As [`Client::request`], or if the proof is invalid.
     pub async fn ledger_entry(&self, position: Option<u64>) -> Result<(Entry, ProvenEntry), CommandError> {
-        match self.ask(Request::Entry(position)).await? {
+        match self.request(Request::Entry(position)).await? {
             Response::Entry(proven) => match Entry::from_bytes(&proven.entry) {
                 Ok(entry)
                     if proven.is_valid(self.coordinator())
@@ -419,7 +419,7 @@ impl Client {
     /// Lists the clients that the coordinator admits.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn clients(&self) -> Result<Vec<ClientStatus>, CommandError> {
         self.list(Request::Clients, |response| match response {
             Response::Clients(clients) => Ok(clients),
@@ -436,7 +436,7 @@ impl Client {
     ) -> Result<Vec<T>, CommandError> {
         let mut stream = self.open(request).await?;
         let (mut all, mut is_answered) = (Vec::new(), false);
-        while let Some(response) = next_in_time(&mut stream).await? {
+        while let Some(response) = next_response(&mut stream).await? {
             is_answered = true;
             all.extend(part(accepted(response)?).map_err(|other| unexpected(&other))?);
             if all.len() > LIST_ITEMS_MAX {
@@ -453,7 +453,7 @@ impl Client {
     /// Submits a job. Submitting the same text and file again with the same [`nonce()`] returns the same job.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn submit(
         &self,
         text: &str,
@@ -467,7 +467,7 @@ impl Client {
     /// client's share.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn submit_for(
         &self,
         user: u64,
@@ -486,12 +486,12 @@ impl Client {
     /// The error of `operation`, or of [`Client::reconnect`].
     pub async fn with_retry<T>(
         self,
-        mut ask: impl AsyncFnMut(&Self) -> Result<T, CommandError>,
+        mut operation: impl AsyncFnMut(&Self) -> Result<T, CommandError>,
         on_disconnect: impl Fn(),
     ) -> Result<(Self, T), CommandError> {
         let (mut client, mut backoff) = (self, Backoff::new());
         loop {
-            match ask(&client).await {
+            match operation(&client).await {
                 Err(error) if client.has_broken() => {
                     on_disconnect();
                     client = client.reconnect(&mut backoff, error).await?;
@@ -505,7 +505,7 @@ impl Client {
     /// and the job's id.
     ///
     /// # Errors
-    /// As [`Client::ask`] and [`Client::reconnect`].
+    /// As [`Client::request`] and [`Client::reconnect`].
     pub async fn submit_with_retry(
         self,
         text: &str,
@@ -518,7 +518,7 @@ impl Client {
     /// Submits a job, follows it to completion and starts to receive its results, all in one request.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn run(
         &self,
         text: &str,
@@ -538,7 +538,7 @@ impl Client {
         let (job, stream) =
             self.submit_with(user, text, file, nonce().map_err(CommandError::Runtime)?, true).await?;
         let mut updates = ProgressStream { stream };
-        let progress = updates.until_over(show).await?;
+        let progress = updates.until_finished(show).await?;
         Ok((
             job,
             progress,
@@ -564,7 +564,7 @@ impl Client {
         let mut parts = vec![Bytes::copy_from_slice(text.as_bytes())];
         parts.extend(file);
         let mut stream = self.send(request, parts).await?;
-        match accepted(stream.reader.require_within(ANSWER_TIMEOUT).await?)? {
+        match accepted(stream.reader.require_within(RESPONSE_TIMEOUT).await?)? {
             Response::Submitted(job) => Ok((job, stream)),
             other => Err(unexpected(&other)),
         }
@@ -573,19 +573,19 @@ impl Client {
     /// Follows a job's progress until the job is finished.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn watch(
         &self,
         job: JobId,
         show: impl FnMut(&JobProgress),
     ) -> Result<JobProgress, CommandError> {
-        self.progress(job).await?.until_over(show).await
+        self.progress(job).await?.until_finished(show).await
     }
 
     /// Subscribes to a job's progress.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn progress(&self, job: JobId) -> Result<ProgressStream, CommandError> {
         Ok(ProgressStream { stream: self.open(Request::Watch(job)).await? })
     }
@@ -593,7 +593,7 @@ impl Client {
     /// Starts to receive a job's results, including its expression file if `file` is set.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn result(&self, job: JobId, file: bool) -> Result<ResultStream, CommandError> {
         let stream =
             self.open(Request::Result { job, file, brief: true, awaited: false, certified: false }).await?;
@@ -604,7 +604,7 @@ impl Client {
     /// certificate's entries. If `plan` is `None`, the job's expression file is fetched too.
     ///
     /// # Errors
-    /// As [`Client::ask`]. A missing certificate is reported in the inner `Result` and does not fail the
+    /// As [`Client::request`]. A missing certificate is reported in the inner `Result` and does not fail the
     /// call.
     pub async fn result_and_certificate(
         &self,
@@ -641,7 +641,7 @@ impl Client {
     /// Writes the results of a finished job to a directory, as `coordinator result` does.
     ///
     /// # Errors
-    /// As [`Client::ask`], or if writing fails. The directory is then unchanged.
+    /// As [`Client::request`], or if writing fails. The directory is then unchanged.
     pub async fn results_into(
         &self,
         job: JobId,
@@ -650,15 +650,15 @@ impl Client {
         let (mut stream, certificate) = self.result_and_certificate(job, None, ResultTiming::Now).await?;
         let known = job_file::of_result(&mut stream)?;
         let planned = (&known.plan, known.file.as_deref());
-        let moment = results_folder::JobPhase::Over;
-        results_folder::collect((self, job), (stream, certificate), planned, (folder, moment)).await
+        let phase = results_folder::JobPhase::Over;
+        results_folder::collect((self, job), (stream, certificate), planned, (folder, phase)).await
     }
 
     /// Starts to receive a job's certificate. An `abridged` certificate omits the expression file and the
     /// outcomes.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn certificate(&self, job: JobId, abridged: bool) -> Result<CertificateStream, CommandError> {
         let stream = self.open(Request::Certificate { job, abridged, awaited: false }).await?;
         CertificateStream::begin(stream).await
@@ -667,7 +667,7 @@ impl Client {
     /// Downloads a current copy of the coordinator's ledger database, and passes each chunk to the callback.
     ///
     /// # Errors
-    /// As [`Client::ask`], or the callback's error.
+    /// As [`Client::request`], or the callback's error.
     pub async fn ledger(
         &self,
         mut on_chunk: impl FnMut(&[u8]) -> Result<(), CommandError>,
@@ -677,8 +677,8 @@ impl Client {
             Response::Ledger { length_bytes } => length_bytes,
             other => return Err(unexpected(&other)),
         };
-        while let Some(piece) = next_piece(&mut stream, &mut left_bytes).await? {
-            on_chunk(&piece)?;
+        while let Some(chunk) = next_chunk(&mut stream, &mut left_bytes).await? {
+            on_chunk(&chunk)?;
         }
         Ok(())
     }
@@ -718,7 +718,7 @@ impl ProgressStream {
     /// Returns the next update. Cancel-safe.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn next(&mut self) -> Result<JobProgress, CommandError> {
         match accepted(self.stream.reader.require().await?)? {
             Response::Progress(progress) => Ok(progress),
@@ -726,7 +726,10 @@ impl ProgressStream {
         }
     }
 
-    async fn until_over(&mut self, mut show: impl FnMut(&JobProgress)) -> Result<JobProgress, CommandError> {
+    async fn until_finished(
+        &mut self,
+        mut show: impl FnMut(&JobProgress),
+    ) -> Result<JobProgress, CommandError> {
         loop {
             let progress = self.next().await?;
             show(&progress);
@@ -737,9 +740,9 @@ impl ProgressStream {
     }
 }
 
-async fn next_in_time(stream: &mut Stream) -> Result<Option<Response>, CommandError> {
-    let next = tokio::time::timeout(ANSWER_TIMEOUT, stream.reader.next()).await;
-    Ok(next.map_err(|_| CommandError::Broken(format!("no response arrived within {ANSWER_TIMEOUT:?}")))??)
+async fn next_response(stream: &mut Stream) -> Result<Option<Response>, CommandError> {
+    let next = tokio::time::timeout(RESPONSE_TIMEOUT, stream.reader.next()).await;
+    Ok(next.map_err(|_| CommandError::Broken(format!("no response arrived within {RESPONSE_TIMEOUT:?}")))??)
 }
 
 fn accepted(response: Response) -> Result<Response, CommandError> {

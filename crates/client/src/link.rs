@@ -17,7 +17,7 @@ use wire::{
     message::{Hello, Introduction, Request, Welcome},
 };
 
-use super::{ANSWER_TIMEOUT, Target};
+use super::{RESPONSE_TIMEOUT, Target};
 use crate::exit::CommandError;
 
 /// How long a connection attempt may take.
@@ -75,7 +75,7 @@ impl CoordinatorLink {
         let Target { key, coordinator, address, .. } = target;
         let config = target.connection();
         let connection = connect_with(key, *coordinator, address, CONNECT_TIMEOUT, &config).await?;
-        Self::greet(connection, target, Introduction::Coordinator, None).await
+        Self::send_hello(connection, target, Introduction::Coordinator, None).await
     }
 
     /// Connects to the leader and sends the hello. If `is_read_only` is set and there is no leader, connects to
@@ -100,7 +100,7 @@ impl CoordinatorLink {
                 let config = target.connection();
                 let connection =
                     connect_with(key, *coordinator, &address, CONNECT_TIMEOUT, &config).await.ok()?;
-                let link = Self::greet(connection, &target, Introduction::Reader, None).await.ok()?;
+                let link = Self::send_hello(connection, &target, Introduction::Reader, None).await.ok()?;
                 link.await_welcome(&target).await.ok()?;
                 Some(Self { follower_address: Some(address), ..link })
             });
@@ -122,8 +122,8 @@ impl CoordinatorLink {
             None => None,
             Some(leader_watch) => {
                 let leaderless = || CommandError::Leaderless(address.clone());
-                let why = |trouble: Option<_>| trouble.map_or_else(leaderless, CommandError::from);
-                Some(leader_watch.leader_within(timeout).await.map_err(why)?)
+                let to_error = |error: Option<_>| error.map_or_else(leaderless, CommandError::from);
+                Some(leader_watch.leader_within(timeout).await.map_err(to_error)?)
             }
         };
         let at = leader.as_ref().map_or(address, |leader| &leader.address);
@@ -131,10 +131,10 @@ impl CoordinatorLink {
         let term = leader.map(|leader| leader.term);
         let failover =
             leader_watch.map(|leader_watch| close_on_leader_change(leader_watch, term, &connection));
-        Self::greet(connection, target, Introduction::Client, failover).await
+        Self::send_hello(connection, target, Introduction::Client, failover).await
     }
 
-    async fn greet(
+    async fn send_hello(
         connection: Connection,
         target: &Target,
         introduction: Introduction,
@@ -169,7 +169,7 @@ impl CoordinatorLink {
         if control.welcomed {
             return Ok(None);
         }
-        let welcome = control.stream.reader.require_within::<Welcome>(ANSWER_TIMEOUT).await;
+        let welcome = control.stream.reader.require_within::<Welcome>(RESPONSE_TIMEOUT).await;
         match welcome.map_err(CommandError::from)? {
             Welcome::Accepted { coordinators, .. } => {
                 control.welcomed = true;
@@ -202,7 +202,7 @@ impl CoordinatorLink {
 
     /// Returns the group's current addresses, or `None` if none were learned after connecting.
     pub(super) async fn coordinators(&self) -> Option<String> {
-        self.control.lock().await.failover.as_ref()?.coordinators.now()
+        self.control.lock().await.failover.as_ref()?.coordinators.current()
     }
 
     /// Returns the coordinator's address if the link was opened to any member instead of the leader.

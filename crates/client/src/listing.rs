@@ -7,7 +7,7 @@ use wire::{
     message::{EntrySelection, JobMatch, Request, Response},
 };
 
-use crate::{ANSWER_TIMEOUT, Client, exit::CommandError, next_in_time, unexpected};
+use crate::{Client, RESPONSE_TIMEOUT, exit::CommandError, next_response, unexpected};
 
 /// The maximum size of a page. A page is small, except that its last entry may have the maximum size of an
 /// entry.
@@ -27,10 +27,10 @@ impl Client {
     /// If the connection breaks, or the coordinator cannot write there.
     pub async fn archive_ledger(
         &self,
-        folder: String,
+        directory: String,
         before_ms: u64,
     ) -> Result<wire::message::Archived, CommandError> {
-        match self.open(Request::Archive { folder, before_ms }).await?.reader.next().await? {
+        match self.open(Request::Archive { directory, before_ms }).await?.reader.next().await? {
             None => Err(CommandError::Refused(crate::OLDER_VERSION_MESSAGE.to_owned())),
             Some(Response::Archived(archived)) => Ok(archived),
             Some(other) => Err(failure(other)),
@@ -43,7 +43,7 @@ impl Client {
     /// # Errors
     /// If the connection breaks, or the coordinator cannot read its ledger.
     pub async fn find_in_ledger(&self, text: String) -> Result<Option<JobMatch>, CommandError> {
-        match next_in_time(&mut self.open(Request::FindJob(text)).await?).await? {
+        match next_response(&mut self.open(Request::FindJob(text)).await?).await? {
             None => Ok(None),
             Some(Response::Match(found)) => Ok(Some(found)),
             Some(other) => Err(failure(other)),
@@ -61,12 +61,12 @@ impl Client {
     ) -> Result<(), CommandError> {
         let mut stream = self.open(Request::List(selection)).await?;
         loop {
-            let length_bytes = match stream.reader.require_within(ANSWER_TIMEOUT).await? {
+            let length_bytes = match stream.reader.require_within(RESPONSE_TIMEOUT).await? {
                 Response::Entries { length_bytes } => length_bytes,
                 Response::Done => return Ok(()),
                 other => return Err(failure(other)),
             };
-            let bytes = stream.reader.exact_bytes(length_bytes, PAGE_BYTES_MAX, ANSWER_TIMEOUT).await?;
+            let bytes = stream.reader.exact_bytes(length_bytes, PAGE_BYTES_MAX, RESPONSE_TIMEOUT).await?;
             let page: Vec<_> = codec::decode("list of entries", &bytes, bytes.len())
                 .map_err(|error| CommandError::Broken(error.to_string()))?;
             if !take(&page) {

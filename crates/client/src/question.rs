@@ -61,8 +61,8 @@ pub fn read(written: &str) -> Result<(String, Vec<String>), CommandError> {
 
 /// Checks that the text is exactly one expression.
 fn check(expression: &str) -> Result<(), CommandError> {
-    let mistake = expression::parse(expression).err().filter(|error| error.kind == ErrorKind::Syntax);
-    let Some(error) = typed::find_ambiguity(expression).or(mistake) else { return Ok(()) };
+    let syntax_error = expression::parse(expression).err().filter(|error| error.kind == ErrorKind::Syntax);
+    let Some(error) = typed::find_ambiguity(expression).or(syntax_error) else { return Ok(()) };
     // The caller adds its own "error: " prefix.
     let shown = error.render(expression);
     Err(CommandError::Input(shown.trim_start_matches("error: ").trim_end().to_owned()))
@@ -82,8 +82,8 @@ pub async fn ask(
     let text = ask_job_text(expression);
     let (_, _, mut stream) = client.run_for(user, &text, None, show).await?;
     let mut report = Vec::new();
-    while let Some(piece) = stream.next_report_piece().await? {
-        report.extend(piece);
+    while let Some(chunk) = stream.next_report_chunk().await? {
+        report.extend(chunk);
         if report.len() > REPORT_BYTES_MAX {
             let reason = format!("its report on one expression is longer than {REPORT_BYTES_MAX} bytes");
             return Err(CommandError::Broken(reason));

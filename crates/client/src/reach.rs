@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use program::{TlsArgs, folders};
+use program::{TlsArgs, paths};
 
 use crate::{Target, exit::CommandError, state_dir};
 
@@ -44,7 +44,7 @@ pub const GATEWAY_ADDRESS_FILE: &str = "address";
 
 /// Returns `given`, or else the coordinator's default state directory.
 pub fn coordinator_dir(given: Option<&Path>) -> PathBuf {
-    given.map_or_else(|| folders::state("coordinator"), Path::to_owned)
+    given.map_or_else(|| paths::state("coordinator"), Path::to_owned)
 }
 
 /// Records a coordinator's advertised address.

@@ -16,7 +16,7 @@ use wire::{
     message::{BlobName, NO_OUTCOME, OUTCOME_BY_NAME, Response},
 };
 
-use super::{ANSWER_TIMEOUT, PIECE_BYTES_MAX, accepted, unexpected};
+use super::{CHUNK_BYTES_MAX, RESPONSE_TIMEOUT, accepted, unexpected};
 use crate::{
     exit::CommandError,
     report::{ReportPart, WrittenReport},
@@ -53,21 +53,21 @@ enum JsonSource {
 }
 
 impl JsonSource {
-    async fn next_piece(&mut self, stream: &mut Stream) -> Result<Option<Vec<u8>>, CommandError> {
+    async fn next_chunk(&mut self, stream: &mut Stream) -> Result<Option<Vec<u8>>, CommandError> {
         let parts = match self {
-            Self::Arriving(left_bytes) => return next_piece(stream, left_bytes).await,
+            Self::Arriving(left_bytes) => return next_chunk(stream, left_bytes).await,
             Self::Local(parts) => parts,
         };
-        let mut piece = Vec::new();
+        let mut chunk = Vec::new();
         while let Some(part) = parts.first_mut() {
             match part {
-                ReportPart::Bytes(bytes) => piece.append(bytes),
+                ReportPart::Bytes(bytes) => chunk.append(bytes),
                 ReportPart::File(file, _) => {
-                    file.take(PIECE_BYTES_MAX).read_to_end(&mut piece).map(drop).map_err(temp_file_error)?;
+                    file.take(CHUNK_BYTES_MAX).read_to_end(&mut chunk).map(drop).map_err(temp_file_error)?;
                 }
             }
-            if !piece.is_empty() {
-                return Ok(Some(piece));
+            if !chunk.is_empty() {
+                return Ok(Some(chunk));
             }
             parts.remove(0);
         }
@@ -122,7 +122,7 @@ impl ResultStream {
             return Err(unexpected(&header));
         };
         let mut text_of = async |count| {
-            let bytes = stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, ANSWER_TIMEOUT).await?;
+            let bytes = stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await?;
             let damaged = |_| CommandError::Broken("the job's text is damaged".to_owned());
             String::from_utf8(bytes).map_err(damaged)
         };
@@ -133,7 +133,9 @@ impl ResultStream {
         };
         let brief = match brief_bytes {
             0 => None,
-            count => Some(stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, ANSWER_TIMEOUT).await?),
+            count => {
+                Some(stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await?)
+            }
         };
         Ok(Self {
             text,
@@ -153,8 +155,8 @@ impl ResultStream {
     ///
     /// # Errors
     /// If the connection breaks.
-    pub async fn next_report_piece(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
-        self.report.next_piece(&mut self.stream).await
+    pub async fn next_report_chunk(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
+        self.report.next_chunk(&mut self.stream).await
     }
 
     /// Returns the next chunk of the signed ballots' JSON, or `None` at its end. Skips any unread part of the
@@ -162,9 +164,9 @@ impl ResultStream {
     ///
     /// # Errors
     /// If the connection breaks.
-    pub async fn next_ballots_piece(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
-        while self.next_report_piece().await?.is_some() {}
-        self.ballots.next_piece(&mut self.stream).await
+    pub async fn next_ballots_chunk(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
+        while self.next_report_chunk().await?.is_some() {}
+        self.ballots.next_chunk(&mut self.stream).await
     }
 
     /// Returns the next task's accepted outcome, if it has one. Skips any unread part of the report and the
@@ -173,17 +175,17 @@ impl ResultStream {
     /// # Errors
     /// If the connection breaks.
     pub async fn next_outcome(&mut self, limit_bytes: u64) -> Result<Option<Bytes>, CommandError> {
-        while self.next_ballots_piece().await?.is_some() {}
+        while self.next_ballots_chunk().await?.is_some() {}
         if self.absent == 0 {
-            let length = self.number().await?;
+            let length = self.read_u64().await?;
             if length == OUTCOME_BY_NAME {
                 return self.named_outcome(limit_bytes).await.map(Some);
             }
             if length != NO_OUTCOME {
-                let bytes = self.stream.reader.exact_bytes(length, limit_bytes, ANSWER_TIMEOUT).await?;
+                let bytes = self.stream.reader.exact_bytes(length, limit_bytes, RESPONSE_TIMEOUT).await?;
                 return Ok(Some(bytes.into()));
             }
-            self.absent = self.number().await?.max(1);
+            self.absent = self.read_u64().await?.max(1);
         }
         self.absent -= 1;
         Ok(None)
@@ -192,7 +194,7 @@ impl ResultStream {
     /// Reads a digest from the stream and fetches that outcome as a blob.
     async fn named_outcome(&mut self, limit_bytes: u64) -> Result<Bytes, CommandError> {
         let mut digest = Digest([0; 32]);
-        let bytes = self.stream.reader.exact_bytes(32, 32, ANSWER_TIMEOUT).await?;
+        let bytes = self.stream.reader.exact_bytes(32, 32, RESPONSE_TIMEOUT).await?;
         digest.0.copy_from_slice(&bytes);
         let fetched = blob::fetch(&self.connection, BlobName::Outcome(digest), limit_bytes).await;
         fetched.map_err(|error| CommandError::Broken(error.to_string()))
@@ -203,21 +205,21 @@ impl ResultStream {
         std::mem::take(&mut self.absent)
     }
 
-    async fn number(&mut self) -> Result<u64, CommandError> {
-        let bytes = self.stream.reader.exact_bytes(8, 8, ANSWER_TIMEOUT).await?;
+    async fn read_u64(&mut self) -> Result<u64, CommandError> {
+        let bytes = self.stream.reader.exact_bytes(8, 8, RESPONSE_TIMEOUT).await?;
         Ok(bytes.try_into().map_or(0, u64::from_be_bytes))
     }
 }
 
 /// Reads the next chunk of a payload with `left_bytes` remaining. Returns `None` at its end.
-pub(super) async fn next_piece(
+pub(super) async fn next_chunk(
     stream: &mut Stream,
     left_bytes: &mut u64,
 ) -> Result<Option<Vec<u8>>, CommandError> {
-    let bytes = (*left_bytes).min(PIECE_BYTES_MAX);
+    let bytes = (*left_bytes).min(CHUNK_BYTES_MAX);
     if bytes == 0 {
         return Ok(None);
     }
     *left_bytes -= bytes;
-    Ok(Some(stream.reader.exact_bytes(bytes, PIECE_BYTES_MAX, ANSWER_TIMEOUT).await?))
+    Ok(Some(stream.reader.exact_bytes(bytes, CHUNK_BYTES_MAX, RESPONSE_TIMEOUT).await?))
 }

@@ -92,12 +92,12 @@ pub fn check(folder: &Path) -> Result<(), CommandError> {
             folder.display()
         )));
     }
-    if let Some(above) = folder.ancestors().skip(1).find(|above| above.exists())
-        && !above.is_dir()
+    if let Some(ancestor) = folder.ancestors().skip(1).find(|ancestor| ancestor.exists())
+        && !ancestor.is_dir()
     {
-        let (folder, above) = (folder.display(), above.display());
+        let (folder, ancestor) = (folder.display(), ancestor.display());
         return Err(CommandError::Input(format!(
-            "{folder} cannot be created because {above} is a file; name another directory with --out"
+            "{folder} cannot be created because {ancestor} is a file; name another directory with --out"
         )));
     }
     Ok(())
@@ -151,7 +151,7 @@ pub async fn collect(
         let pushed = match bytes.as_deref().map(|bytes| (bytes, Outcome::digits_in(bytes))) {
             None => assembler.push(None, &mut value),
             // Digits can be as large as everything else together, so write them without a copy.
-            Some((_, Some(digits))) => assembler.push_text(digits, &mut value),
+            Some((_, Some(digits))) => assembler.push_digits(digits, &mut value),
             Some((bytes, None)) => {
                 let outcome = Outcome::decode_for_display(bytes, bytes.len());
                 let outcome = outcome.map_err(|error| damaged(&error.to_string()))?;
@@ -280,17 +280,17 @@ fn create(folder: &Path, name: &str) -> Result<BufWriter<File>, CommandError> {
 async fn write_report(stream: &mut ResultStream, folder: &Path) -> Result<JobReport, CommandError> {
     let failed = |source| CommandError::File { action: "write", path: folder.to_owned(), source };
     let mut out = create(folder, REPORT_FILE)?;
-    while let Some(piece) = stream.next_report_piece().await? {
-        out.write_all(&piece).map_err(failed)?;
+    while let Some(chunk) = stream.next_report_chunk().await? {
+        out.write_all(&chunk).map_err(failed)?;
     }
     out.flush().map_err(failed)?;
     // A job with very many tasks has no ballots file.
-    if let Some(first) = stream.next_ballots_piece().await? {
+    if let Some(first) = stream.next_ballots_chunk().await? {
         let mut out = create(folder, BALLOTS_FILE)?;
         let mut next = Some(first);
-        while let Some(piece) = next {
-            out.write_all(&piece).map_err(failed)?;
-            next = stream.next_ballots_piece().await?;
+        while let Some(chunk) = next {
+            out.write_all(&chunk).map_err(failed)?;
+            next = stream.next_ballots_chunk().await?;
         }
         out.flush().map_err(failed)?;
     }

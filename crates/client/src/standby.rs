@@ -15,7 +15,7 @@ use wire::{
     message::{BlobName, BlobReply, BlobRequest, Request, Response},
 };
 
-use super::{ANSWER_TIMEOUT, Client, OLDER_VERSION_MESSAGE, accepted, unexpected};
+use super::{Client, OLDER_VERSION_MESSAGE, RESPONSE_TIMEOUT, accepted, unexpected};
 use crate::exit::CommandError;
 
 /// A stream of ledger segments.
@@ -29,7 +29,7 @@ impl Client {
     /// that the copy still lacks.
     ///
     /// # Errors
-    /// As [`Client::ask`].
+    /// As [`Client::request`].
     pub async fn follow_ledger(
         &self,
         copy: TreeRoot,
@@ -66,7 +66,7 @@ impl Client {
         // Request an offset past the end, so that no data is sent.
         let request = BlobRequest { blob: name, offset: u64::MAX };
         let mut stream = self.connection().open_stream(&Opening::Blob(request)).await?;
-        let reply = stream.reader.require_within(ANSWER_TIMEOUT).await?;
+        let reply = stream.reader.require_within(RESPONSE_TIMEOUT).await?;
         Ok(matches!(reply, BlobReply::Found { .. }))
     }
 }
@@ -87,7 +87,7 @@ impl LedgerStream {
         match accepted(response)? {
             Response::Stretch { length_bytes } => {
                 let bytes =
-                    stream.reader.exact_bytes(length_bytes, SEGMENT_BYTES_MAX, ANSWER_TIMEOUT).await?;
+                    stream.reader.exact_bytes(length_bytes, SEGMENT_BYTES_MAX, RESPONSE_TIMEOUT).await?;
                 let segment = codec::decode("ledger segment", &bytes, bytes.len());
                 segment.map_err(|error| CommandError::Broken(error.to_string()))
             }

@@ -6,7 +6,7 @@ use std::{fmt::Write as _, time::Duration};
 use job::strict_toml::quoted;
 use record::report::{AuditsReport, DissenterReport};
 use serde_json::json;
-use wire::{ids::JobId, v1::RETIRED_RESULT};
+use wire::{ids::JobId, v1::RETIRED_RESULT_FIELD};
 
 use super::{
     job_name::short,
@@ -47,7 +47,7 @@ fn to_json(written: &WrittenResults, elapsed: Duration) -> serde_json::Value {
         "audits": report.audits,
         "refused_runs": report.refused_runs,
         "first_refused": report.first_refused,
-        (RETIRED_RESULT): null,
+        (RETIRED_RESULT_FIELD): null,
         "worth": report.worth,
         "answers": {
             "true": counts.true_count,
@@ -188,8 +188,8 @@ fn write_dissenter(text: &mut String, dissenter: &DissenterReport) {
     if let Some(domain) = dissenter.where_first.first().and_then(|dissent| dissent.domain.as_ref()) {
         let _ = write!(text, ", by {} on {}", domain.engine, domain.device);
     }
-    if let Some(place) = dissenter.where_first.first().and_then(|dissent| dissent.place.as_ref()) {
-        let _ = write!(text, ", first at {place}");
+    if let Some(location) = dissenter.where_first.first().and_then(|dissent| dissent.place.as_ref()) {
+        let _ = write!(text, ", first at {location}");
     }
     if let Some(reason) = &dissenter.quarantined {
         let _ = write!(text, "; in quarantine ({reason})");

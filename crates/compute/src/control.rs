@@ -99,7 +99,7 @@ struct ControlState {
     phases: Mutex<Vec<Phase>>,
     drill: Option<FaultDrill>,
     /// The number of results so far at the drill's site.
-    results: AtomicU64,
+    site_results: AtomicU64,
     failed_checks: AtomicU64,
     checkpoints: OnceLock<Checkpoints>,
     multiplier: OnceLock<Arc<dyn Multiplier>>,
@@ -204,7 +204,7 @@ impl Control {
 
     /// The number of results so far at the drill's site.
     pub fn drilled_results(&self) -> u64 {
-        self.0.results.load(Ordering::Relaxed)
+        self.0.site_results.load(Ordering::Relaxed)
     }
 
     pub(crate) fn count_failed_check(&self) {
@@ -214,7 +214,7 @@ impl Control {
     /// Counts a result at `site`. Returns the bit to flip if the drill targets this result.
     pub(crate) fn next_drill_bit(&self, site: Site) -> Option<u64> {
         let drill = self.0.drill.as_ref().filter(|drill| drill.site == site)?;
-        let number = self.0.results.fetch_add(1, Ordering::Relaxed);
+        let number = self.0.site_results.fetch_add(1, Ordering::Relaxed);
         (number == drill.result_index).then_some(drill.bit)
     }
 

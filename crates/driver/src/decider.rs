@@ -18,7 +18,7 @@ pub trait Decider {
     fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected>;
     /// Announces ballots that arrived under one signature, before each is passed to [`Decider::handle`]. The
     /// real state machine handles ballots individually and ignores this call.
-    fn bundle_arrives(&mut self, _ballots: &[BundleItem<Ballot>]) {}
+    fn on_bundle(&mut self, _ballots: &[BundleItem<Ballot>]) {}
     /// See [`Machine::handle_timeout`].
     fn handle_timeout(&mut self, now_ms: u64);
     /// See [`Machine::next_timeout_ms`].

@@ -19,41 +19,41 @@
 //! The next leader starts with [`Driver::take_over`]. Its clock must not be earlier than the last entry.
 #![forbid(unsafe_code)]
 
+mod commit_queue;
 mod decider;
-mod gate;
 mod orders;
 
 use record::ledger::{Entry, Record};
 use vote::{Input, Machine, Output, Rejected, Takeover};
 use wire::identity::NodeId;
 
+pub use commit_queue::{CommitBatch, Log};
 pub use decider::Decider;
-pub use gate::{CommitBatch, Log};
 pub use orders::{Order, Orders, Peers};
 
-use gate::{CommitQueue, Urgency};
+use commit_queue::{CommitQueue, Urgency};
 use orders::Outboxes;
 
 /// An action for the caller to execute now.
 #[derive(Debug)]
-pub enum DriverStep<Answer> {
+pub enum DriverStep<Action> {
     /// An output of the vote. The caller must pass the entry of an `Output::Record` to [`Driver::append`]
     /// before it polls the next step.
     Output(Output),
     /// A value that was passed to [`Driver::when_durable`].
-    Deferred(Answer),
+    Deferred(Action),
 }
 
-/// Runs a vote. `Answer` is the type of the caller's own deferred actions, `Lease` is the lease message for
-/// workers, and `Beside` is extra data that the caller commits with the entries.
+/// Runs a vote. `Action` is the type of the caller's own deferred actions, `Lease` is the lease message for
+/// workers, and `Extra` is extra data that the caller commits with the entries.
 #[derive(Debug)]
-pub struct Driver<D, Answer, Lease, Beside> {
+pub struct Driver<D, Action, Lease, Extra> {
     decider: D,
-    queue: CommitQueue<DriverStep<Answer>, Beside>,
+    queue: CommitQueue<DriverStep<Action>, Extra>,
     outboxes: Outboxes<Lease>,
 }
 
-impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside> {
+impl<D: Decider, Action, Lease, Extra: Default> Driver<D, Action, Lease, Extra> {
     /// Creates a driver for a vote that has received no input yet.
     pub fn new(decider: D) -> Self {
         Self { decider, queue: CommitQueue::default(), outboxes: Outboxes::default() }
@@ -94,7 +94,7 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
     }
 
     /// Returns the next step that is ready, if any.
-    pub fn next_step(&mut self) -> Option<DriverStep<Answer>> {
+    pub fn next_step(&mut self) -> Option<DriverStep<Action>> {
         loop {
             if let Some(step) = self.queue.next_ready() {
                 return Some(step);
@@ -124,19 +124,19 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
     }
 
     /// Returns the extra data of the next commit, which is written atomically with its entries.
-    pub fn extra_data(&mut self) -> &mut Beside {
+    pub fn extra_data(&mut self) -> &mut Extra {
         self.queue.extra_data()
     }
 
     /// Defers an action until all earlier entries are durable, and makes their commit urgent. The action is
     /// then returned as a [`DriverStep::Deferred`].
-    pub fn when_durable(&mut self, answer: Answer) {
-        self.queue.defer(DriverStep::Deferred(answer), Urgency::Urgent);
+    pub fn when_durable(&mut self, action: Action) {
+        self.queue.defer(DriverStep::Deferred(action), Urgency::Urgent);
     }
 
     /// Like [`Driver::when_durable`], but does not make the commit urgent.
-    pub fn when_durable_lazily(&mut self, answer: Answer) {
-        self.queue.defer(DriverStep::Deferred(answer), Urgency::Lazy);
+    pub fn when_durable_lazily(&mut self, action: Action) {
+        self.queue.defer(DriverStep::Deferred(action), Urgency::Lazy);
     }
 
     /// Makes the pending entries due without waiting for more to batch.
@@ -145,7 +145,7 @@ impl<D: Decider, Answer, Lease, Beside: Default> Driver<D, Answer, Lease, Beside
     }
 
     /// Submits the pending batch to the log if it is due. Returns whether the log accepted a batch.
-    pub fn commit(&mut self, log: &mut impl Log<Beside>, now_ms: u64) -> bool {
+    pub fn commit(&mut self, log: &mut impl Log<Extra>, now_ms: u64) -> bool {
         self.queue.commit(log, now_ms)
     }
 

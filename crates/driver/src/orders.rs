@@ -14,7 +14,7 @@ use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId};
 /// How long an acknowledgement waits for other orders.
 const ACK_DELAY_MS: u64 = 50;
 /// This many pending acknowledgements are sent without waiting.
-const COUNTED_WAITING_MAX: usize = 64;
+const PENDING_ACKS_MAX: usize = 64;
 
 /// An instruction for a worker.
 #[derive(Debug, Clone)]
@@ -99,7 +99,7 @@ impl<Lease> Outboxes<Lease> {
 
     pub(crate) fn add(&mut self, worker: NodeId, order: Order<Lease>) {
         let Some(orders) = self.workers.get_mut(&worker) else { return };
-        let may_wait = matches!(order, Order::Counted(_)) && orders.counted.len() + 1 < COUNTED_WAITING_MAX;
+        let may_wait = matches!(order, Order::Counted(_)) && orders.counted.len() + 1 < PENDING_ACKS_MAX;
         orders.add(order);
         let waiting = if may_wait { &mut self.delayed } else { &mut self.urgent };
         waiting.insert(worker);
@@ -163,7 +163,7 @@ mod tests {
         let (_, orders) = outboxes.next_due(100).expect("a cancellation is sent immediately");
         assert_eq!((orders.cancels.len(), orders.counted.len()), (1, 1));
         assert_eq!(outboxes.due_ms(), None, "nothing waits");
-        (0..COUNTED_WAITING_MAX as u64).for_each(|index| outboxes.add(WORKER, counted(index)));
+        (0..PENDING_ACKS_MAX as u64).for_each(|index| outboxes.add(WORKER, counted(index)));
         assert!(outboxes.next_due(100).is_some(), "a full batch is sent immediately");
     }
 

@@ -45,11 +45,11 @@ impl ParseError {
         let after: Vec<char> = printable(text[end..].chars().take(WINDOW_CHARS + 1));
 
         let mut line = String::new();
-        let mut lead = before.len().min(WINDOW_CHARS);
+        let mut caret_column = before.len().min(WINDOW_CHARS);
         if before.len() > WINDOW_CHARS {
             line.push('…');
             line.extend(before[..WINDOW_CHARS].iter().rev());
-            lead += 1;
+            caret_column += 1;
         } else {
             line.extend(before.iter().rev());
         }
@@ -63,10 +63,10 @@ impl ParseError {
             }
         }
         let carets = marked.len().clamp(1, WINDOW_CHARS);
-        let mut shown = format!("error: {}\n  |\n", self.message);
+        let mut rendered = format!("error: {}\n  |\n", self.message);
         // Writing to a `String` cannot fail.
-        let _ = write!(shown, "  | {line}\n  | {:lead$}{}", "", "^".repeat(carets));
-        shown
+        let _ = write!(rendered, "  | {line}\n  | {:caret_column$}{}", "", "^".repeat(carets));
+        rendered
     }
 }
 

@@ -33,7 +33,7 @@ pub trait IntegerAlgebra {
     /// The representation of a number.
     type Number: Copy;
     /// The representation of a boolean.
-    type Truth: Copy;
+    type Boolean: Copy;
 
     /// An integer literal.
     fn integer(&mut self, value: i128) -> Self::Number;
@@ -45,12 +45,12 @@ pub trait IntegerAlgebra {
         left: Self::Number,
         right: Self::Number,
     ) -> Option<Self::Number>;
-    fn compare(&mut self, operator: Comparison, left: Self::Number, right: Self::Number) -> Self::Truth;
-    fn not(&mut self, operand: Self::Truth) -> Self::Truth;
+    fn compare(&mut self, operator: Comparison, left: Self::Number, right: Self::Number) -> Self::Boolean;
+    fn not(&mut self, operand: Self::Boolean) -> Self::Boolean;
     /// Starts the right operand of a connective, which extends to the matching [`IntegerAlgebra::join`].
-    fn begin_right(&mut self, connective: Connective, left: Self::Truth);
+    fn begin_right(&mut self, connective: Connective, left: Self::Boolean);
     /// Combines the two operands of a connective.
-    fn join(&mut self, connective: Connective, left: Self::Truth, right: Self::Truth) -> Self::Truth;
+    fn join(&mut self, connective: Connective, left: Self::Boolean, right: Self::Boolean) -> Self::Boolean;
 }
 
 /// The result of [`read_integers`].
@@ -59,7 +59,7 @@ pub enum IntegerReading<N, T> {
     /// An expression without a comparison.
     Value(N),
     /// A boolean expression.
-    Claim(T),
+    Boolean(T),
 }
 
 /// Parses `text` and interprets it with `algebra`. Returns `None` if the fast path gives up. The input may
@@ -67,32 +67,32 @@ pub enum IntegerReading<N, T> {
 pub fn read_integers<A: IntegerAlgebra>(
     text: &str,
     algebra: &mut A,
-) -> Option<IntegerReading<A::Number, A::Truth>> {
+) -> Option<IntegerReading<A::Number, A::Boolean>> {
     if text.len() > EXPRESSION_BYTES_MAX
         || (text.len() > SHORT_BYTES_MAX && !has_only_supported_bytes(text.as_bytes()))
     {
         return None;
     }
-    let mut reader = IntegerParser { bytes: text.as_bytes(), at: 0, depth: 0, algebra };
-    reader.skip_space();
-    let operand = reader.expression(0)?;
-    if reader.at < reader.bytes.len() {
+    let mut parser = IntegerParser { bytes: text.as_bytes(), at: 0, depth: 0, algebra };
+    parser.skip_space();
+    let operand = parser.expression(0)?;
+    if parser.at < parser.bytes.len() {
         return None;
     }
     Some(match operand {
         IntegerOperand::Number(number) => IntegerReading::Value(number),
-        IntegerOperand::Truth { truth, .. } => IntegerReading::Claim(truth),
+        IntegerOperand::Boolean { value, .. } => IntegerReading::Boolean(value),
     })
 }
 
 /// A quick filter that returns `false` if a byte can only belong to a decimal, a digit separator or a name.
 fn has_only_supported_bytes(bytes: &[u8]) -> bool {
-    let is_known = |byte: u8| {
+    let is_supported = |byte: u8| {
         let is_symbol = (byte <= b'>' && byte != b'.') || byte == b'^';
         is_symbol | matches!(byte, b'a' | b'n' | b'd' | b'o' | b'r' | b't')
     };
     // No early exit, so that the compiler can vectorize the loop.
-    bytes.iter().fold(true, |is_familiar, &byte| is_familiar & is_known(byte))
+    bytes.iter().fold(true, |all_supported, &byte| all_supported & is_supported(byte))
 }
 
 /// Returns whether the fast path accepts `text`, which proves that it is a valid expression.
@@ -106,7 +106,7 @@ struct SyntaxCheck;
 
 impl IntegerAlgebra for SyntaxCheck {
     type Number = ();
-    type Truth = ();
+    type Boolean = ();
 
     fn integer(&mut self, _: i128) {}
     fn negate(&mut self, (): ()) -> Option<()> {
@@ -127,8 +127,8 @@ impl IntegerAlgebra for SyntaxCheck {
 enum IntegerOperand<A: IntegerAlgebra> {
     Number(A::Number),
     /// `tail` is the right operand of the last comparison, as long as a chain can continue from it.
-    Truth {
-        truth: A::Truth,
+    Boolean {
+        value: A::Boolean,
         tail: Option<A::Number>,
     },
 }
@@ -140,8 +140,8 @@ impl<A: IntegerAlgebra> IntegerOperand<A> {
     }
 
     #[inline]
-    fn truth(self) -> Option<A::Truth> {
-        if let Self::Truth { truth, .. } = self { Some(truth) } else { None }
+    fn boolean(self) -> Option<A::Boolean> {
+        if let Self::Boolean { value, .. } = self { Some(value) } else { None }
     }
 }
 
@@ -201,14 +201,14 @@ impl<A: IntegerAlgebra> IntegerParser<'_, '_, A> {
                 }
                 Infix::Comparison(operator) => {
                     let right = self.right_number(power)?;
-                    let truth = self.comparison(operator, &left, right)?;
-                    IntegerOperand::Truth { truth, tail: Some(right) }
+                    let value = self.comparison(operator, &left, right)?;
+                    IntegerOperand::Boolean { value, tail: Some(right) }
                 }
                 Infix::Connective(connective) => {
-                    let left = left.truth()?;
+                    let left = left.boolean()?;
                     self.algebra.begin_right(connective, left);
-                    let right = self.expression(power + 1)?.truth()?;
-                    IntegerOperand::Truth { truth: self.algebra.join(connective, left, right), tail: None }
+                    let right = self.expression(power + 1)?.boolean()?;
+                    IntegerOperand::Boolean { value: self.algebra.join(connective, left, right), tail: None }
                 }
             };
         }
@@ -238,15 +238,15 @@ impl<A: IntegerAlgebra> IntegerParser<'_, '_, A> {
         operator: Comparison,
         left: &IntegerOperand<A>,
         right: A::Number,
-    ) -> Option<A::Truth> {
+    ) -> Option<A::Boolean> {
         match *left {
             IntegerOperand::Number(left) => Some(self.algebra.compare(operator, left, right)),
-            IntegerOperand::Truth { truth, tail: Some(tail) } => {
-                self.algebra.begin_right(Connective::And, truth);
+            IntegerOperand::Boolean { value, tail: Some(tail) } => {
+                self.algebra.begin_right(Connective::And, value);
                 let link = self.algebra.compare(operator, tail, right);
-                Some(self.algebra.join(Connective::And, truth, link))
+                Some(self.algebra.join(Connective::And, value, link))
             }
-            IntegerOperand::Truth { tail: None, .. } => None,
+            IntegerOperand::Boolean { tail: None, .. } => None,
         }
     }
 
@@ -276,7 +276,9 @@ impl<A: IntegerAlgebra> IntegerParser<'_, '_, A> {
                 }
                 self.skip(1);
                 match inner {
-                    IntegerOperand::Truth { truth, .. } => IntegerOperand::Truth { truth, tail: None },
+                    IntegerOperand::Boolean { value: truth, .. } => {
+                        IntegerOperand::Boolean { value: truth, tail: None }
+                    }
                     number @ IntegerOperand::Number(_) => number,
                 }
             }
@@ -287,8 +289,8 @@ impl<A: IntegerAlgebra> IntegerParser<'_, '_, A> {
             }
             b'n' if self.is_at_word(b"not") => {
                 self.skip(3);
-                let operand = self.nested(NOT_POWER)?.truth()?;
-                IntegerOperand::Truth { truth: self.algebra.not(operand), tail: None }
+                let operand = self.nested(NOT_POWER)?.boolean()?;
+                IntegerOperand::Boolean { value: self.algebra.not(operand), tail: None }
             }
             _ => return None,
         };
@@ -415,7 +417,7 @@ mod tests {
 
     impl IntegerAlgebra for TreeBuilder {
         type Number = Term;
-        type Truth = u32;
+        type Boolean = u32;
 
         fn integer(&mut self, value: i128) -> Term {
             let step = match u64::try_from(value) {
@@ -579,7 +581,7 @@ mod tests {
         }
         let nested = |levels: usize| format!("{}1{}", "(".repeat(levels), ")".repeat(levels));
         assert!(parse_fast(&nested(32)).is_some() && parse_fast(&nested(33)).is_none());
-        let long = |signs: usize| format!("{}1", "1+".repeat(signs));
+        let long = |operators: usize| format!("{}1", "1+".repeat(operators));
         assert!(parse_fast(&long(EXPRESSION_BYTES_MAX / 2 - 1)).is_some());
         assert!(parse_fast(&long(EXPRESSION_BYTES_MAX / 2)).is_none());
     }

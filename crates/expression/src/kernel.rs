@@ -35,7 +35,7 @@ impl Expression {
 fn is_supported(steps: &[PostfixStep]) -> bool {
     let mut depth = 0_usize;
     for step in steps {
-        let (is_known, popped) = match step {
+        let (is_allowed, popped) = match step {
             PostfixStep::Integer(_) | PostfixStep::Variable => (true, 0),
             PostfixStep::Number(number) => (number.to_integer().is_some(), 0),
             PostfixStep::Constant(_) => (false, 0),
@@ -44,7 +44,7 @@ fn is_supported(steps: &[PostfixStep]) -> bool {
             PostfixStep::Call(function) => (is_supported_function(*function), function.arity()),
         };
         depth = depth.saturating_sub(popped) + 1;
-        if !is_known || depth > DEPTH_MAX {
+        if !is_allowed || depth > DEPTH_MAX {
             return false;
         }
     }

@@ -66,8 +66,9 @@ pub fn parse(text: &str) -> Result<Statement, ParseError> {
 /// skips the hints.
 #[must_use]
 pub fn is_expression(text: &str) -> bool {
-    let read = text.len() > EXPRESSION_BYTES_MAX || is_integer_expression(text);
-    read || !matches!(run_without_hints(text, None, statement).0, Err(error) if error.kind == ErrorKind::Syntax)
+    let skips_grammar = text.len() > EXPRESSION_BYTES_MAX || is_integer_expression(text);
+    skips_grammar
+        || !matches!(run_without_hints(text, None, statement).0, Err(error) if error.kind == ErrorKind::Syntax)
 }
 
 /// Parses the body of a range: a boolean expression that may use `variable`.

@@ -34,28 +34,28 @@ impl Respeller {
         if text.is_ascii() && !text.contains("**") {
             return Cow::Borrowed(text);
         }
-        let mut plain = String::with_capacity(text.len());
+        let mut output = String::with_capacity(text.len());
         for line in text.split_inclusive('\n') {
             if line.trim_start().starts_with('#') {
-                plain.push_str(line);
+                output.push_str(line);
             } else {
-                self.respell_line(line, &mut plain);
+                self.respell_line(line, &mut output);
             }
         }
-        Cow::Owned(plain)
+        Cow::Owned(output)
     }
 
-    fn respell_line(&mut self, mut rest: &str, plain: &mut String) {
+    fn respell_line(&mut self, mut rest: &str, output: &mut String) {
         while !rest.is_empty() {
-            let (bytes, spelled) = first_symbol(rest);
+            let (bytes, ascii) = first_symbol(rest);
             let (symbol, after) = rest.split_at(bytes);
-            if symbol == "≠" && !plain.ends_with(' ') {
+            if symbol == "≠" && !output.ends_with(' ') {
                 // Without a space, the `!` in `5!=3` could be read as a factorial.
-                plain.push(' ');
+                output.push(' ');
             }
-            plain.push_str(spelled.as_deref().unwrap_or(symbol));
-            if let Some(spelled) = spelled.filter(|_| self.replaced.len() < NOTED_MAX) {
-                let replacement = format!("`{}` as `{}`", shortened(symbol), shortened(&spelled));
+            output.push_str(ascii.as_deref().unwrap_or(symbol));
+            if let Some(ascii) = ascii.filter(|_| self.replaced.len() < NOTED_MAX) {
+                let replacement = format!("`{}` as `{}`", shortened(symbol), shortened(&ascii));
                 if !self.replaced.contains(&replacement) {
                     self.replaced.push(replacement);
                 }
@@ -73,25 +73,25 @@ impl Respeller {
 
 /// Returns the byte length of the first symbol of `text`, and its replacement if it has one.
 fn first_symbol(text: &str) -> (usize, Option<String>) {
-    if let Some((symbol, spelled)) = SYMBOLS.iter().find(|(symbol, _)| text.starts_with(symbol)) {
-        return (symbol.len(), Some((*spelled).to_owned()));
+    if let Some((symbol, ascii)) = SYMBOLS.iter().find(|(symbol, _)| text.starts_with(symbol)) {
+        return (symbol.len(), Some((*ascii).to_owned()));
     }
     if let Some(radicand) = text.strip_prefix('√') {
         let after =
             radicand.trim_start_matches(|character: char| character.is_ascii_digit() || character == '.');
         let number = &radicand[..radicand.len() - after.len()];
-        let spelled = if number.is_empty() {
+        let ascii = if number.is_empty() {
             after.starts_with('(').then(|| "sqrt".to_owned())
         } else {
             ends_operand(after).then(|| format!("sqrt({number})"))
         };
-        return (text.len() - after.len(), spelled);
+        return (text.len() - after.len(), ascii);
     }
     let (minus, digits) = text.strip_prefix('⁻').map_or(("", text), |digits| ("-", digits));
-    let ordinary = |raised: char| {
-        SUPERSCRIPTS.iter().zip('0'..).find_map(|(known, digit)| (*known == raised).then_some(digit))
+    let to_digit = |superscript: char| {
+        SUPERSCRIPTS.iter().zip('0'..).find_map(|(known, digit)| (*known == superscript).then_some(digit))
     };
-    let exponent: String = digits.chars().map_while(ordinary).collect();
+    let exponent: String = digits.chars().map_while(to_digit).collect();
     if exponent.is_empty() {
         return (text.chars().next().map_or(0, char::len_utf8), None);
     }

@@ -107,14 +107,14 @@ fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
         let (left, right) = (text[..at].trim_end(), text[at..].trim_start());
         let is_tab = gap == "\t";
         let is_negative = right.starts_with('-') && !right[1..].starts_with([' ', '\t']);
-        let begins = right.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '(');
+        let starts_operand = right.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '(');
         let is_wide = is_tab || text[at + 1..].starts_with([' ', '\t']);
-        let may_separate = is_wide && !left.is_empty() && (is_negative || (is_tab && begins));
+        let may_separate = is_wide && !left.is_empty() && (is_negative || (is_tab && starts_operand));
         may_separate.then_some((at, left, right, is_tab))
     });
     // Each gap costs up to three parses, so only the first few are tested.
     gaps.take(COLUMNS_MAX).find_map(|(at, left, right, is_tab)| {
-        let are_two = match (is_expression(left), is_expression(right)) {
+        let are_two_columns = match (is_expression(left), is_expression(right)) {
             (true, true) => true,
             (true, false) | (false, true) => is_tab && !is_expression(text),
             (false, false) => false,
@@ -124,7 +124,7 @@ fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
             "{what} before `{}` can part two columns: keep the one with the expressions, or write a single blank",
             shortened(right)
         );
-        are_two.then_some((at..at + 1, message))
+        are_two_columns.then_some((at..at + 1, message))
     })
 }
 
@@ -177,11 +177,11 @@ pub fn notes(text: &str) -> impl Iterator<Item = Note> {
 }
 
 fn has_negative_column(text: &str) -> bool {
-    let is_of_number =
+    let is_number_char =
         |character: char| character.is_ascii_digit() || matches!(character, '.' | '-' | '+' | 'e' | 'E');
-    let rest = text.trim_start_matches(is_of_number);
+    let rest = text.trim_start_matches(is_number_char);
     let is_number = |column: &str| {
-        column.starts_with(|first: char| first.is_ascii_digit()) && column.chars().all(is_of_number)
+        column.starts_with(|first: char| first.is_ascii_digit()) && column.chars().all(is_number_char)
     };
     text[..text.len() - rest.len()].ends_with(|last: char| last.is_ascii_digit())
         && rest.strip_prefix(" -").is_some_and(|columns| columns.split(" -").all(is_number))
@@ -196,11 +196,11 @@ fn is_spreadsheet_error(line: &str) -> bool {
 }
 
 fn has_common_logarithm(text: &str) -> bool {
-    let has_one = |steps: &[PostfixStep]| steps.contains(&PostfixStep::Call(Function::Log10));
+    let calls_log10 = |steps: &[PostfixStep]| steps.contains(&PostfixStep::Call(Function::Log10));
     text.contains("log")
         && match parse(text) {
-            Ok(Statement::Plain(expression)) => has_one(expression.steps()),
-            Ok(Statement::Range(range)) => has_one(range.body.steps()),
+            Ok(Statement::Plain(expression)) => calls_log10(expression.steps()),
+            Ok(Statement::Range(range)) => calls_log10(range.body.steps()),
             Err(_) => false,
         }
 }

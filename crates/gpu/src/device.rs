@@ -206,7 +206,7 @@ impl Device {
         self.queue.write_buffer(&buffers.input, 0, input);
         let words = usize::try_from(output_bytes / 4).unwrap_or(usize::MAX);
         self.queue.write_buffer(&buffers.output, 0, &SENTINEL.to_le_bytes().repeat(words));
-        let bound = self.gpu.create_bind_group(&wgpu::BindGroupDescriptor {
+        let bind_group = self.gpu.create_bind_group(&wgpu::BindGroupDescriptor {
             label: None,
             layout: &self.layout,
             entries: &[
@@ -218,7 +218,7 @@ impl Device {
         {
             let mut pass = encoder.begin_compute_pass(&wgpu::ComputePassDescriptor::default());
             pass.set_pipeline(&pipeline);
-            pass.set_bind_group(0, &bound, &[]);
+            pass.set_bind_group(0, &bind_group, &[]);
             pass.dispatch_workgroups(workgroups, 1, 1);
         }
         encoder.copy_buffer_to_buffer(&buffers.output, 0, &buffers.readback, 0, output_bytes);

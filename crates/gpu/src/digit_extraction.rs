@@ -110,7 +110,7 @@ pub(super) fn sum(engine: &GpuEngine, task: &HexTerms, control: &Control) -> Res
     let mut total = vec![0_u64; task.limbs()];
     let mut progress = TermProgress { control, done: 0, total: task.evaluations().max(1) };
     for component in &task.series.components {
-        let end = end_of_kernel(task, component);
+        let end = first_cpu_term(task, component);
         let first = task.first_term.min(end);
         let mut part = sum_of_component(engine, task, component, first..end, &mut progress)?;
         multiply(&mut part, component.coefficient);
@@ -124,13 +124,13 @@ pub(super) fn sum(engine: &GpuEngine, task: &HexTerms, control: &Control) -> Res
 }
 
 /// Returns the first term of the task that the CPU computes.
-fn end_of_kernel(task: &HexTerms, component: &SeriesComponent) -> u64 {
+fn first_cpu_term(task: &HexTerms, component: &SeriesComponent) -> u64 {
     let at_zero = task.exponent(component, 0) - i128::from(task.fraction_bits);
-    let enough = at_zero - EXPONENT_MIN;
-    if enough < 0 {
+    let headroom = at_zero - EXPONENT_MIN;
+    if headroom < 0 {
         return task.first_term;
     }
-    let terms = enough / i128::from(task.series.bits_per_term.max(1)) + 1;
+    let terms = headroom / i128::from(task.series.bits_per_term.max(1)) + 1;
     u64::try_from(terms).unwrap_or(u64::MAX).clamp(task.first_term, task.end_term)
 }
 
@@ -215,10 +215,10 @@ fn add_partial_sums(total: &mut [u64], words: &[u32]) {
 /// Adds modulo 2^(64 n), where n is the length of `total`.
 fn add(total: &mut [u64], other: &[u64]) {
     let mut carry = false;
-    for (limb, more) in total.iter_mut().zip(other) {
-        let (sum, over) = limb.overflowing_add(*more);
-        let (sum, over_again) = sum.overflowing_add(u64::from(carry));
-        (*limb, carry) = (sum, over || over_again);
+    for (limb, addend) in total.iter_mut().zip(other) {
+        let (sum, overflowed) = limb.overflowing_add(*addend);
+        let (sum, carry_overflowed) = sum.overflowing_add(u64::from(carry));
+        (*limb, carry) = (sum, overflowed || carry_overflowed);
     }
 }
 

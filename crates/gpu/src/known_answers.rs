@@ -47,9 +47,9 @@ impl GpuEngine {
         let cases = edge_cases();
         let answers = on_gpu(&self.device, &cases)?;
         for (operands, answer) in cases.iter().zip(&answers) {
-            let known = word_arithmetic(operands);
-            if *answer != known {
-                let difference = format!("{operands:x?} gave {answer:x?}, and should give {known:x?}");
+            let expected = word_arithmetic(operands);
+            if *answer != expected {
+                let difference = format!("{operands:x?} gave {answer:x?}, and should give {expected:x?}");
                 return Err(self.wrong_answer(Shader::WordArithmetic, difference));
             }
         }
@@ -81,13 +81,13 @@ impl GpuEngine {
 
     fn check_digit_task(&self, task: &HexTerms) -> Result<(), GpuError> {
         // Skip a position at which the denominators are too large. The CPU has no answer there either.
-        let Ok(known) = reference_sum(task) else { return Ok(()) };
+        let Ok(expected) = reference_sum(task) else { return Ok(()) };
         let answer = sum(self, task, &Control::default())?;
-        if answer == known {
+        if answer == expected {
             return Ok(());
         }
         let difference = format!(
-            "{} terms from {} after {} digits gave {answer}, and should give {known}",
+            "{} terms from {} after {} digits gave {answer}, and should give {expected}",
             task.end_term - task.first_term,
             task.first_term,
             task.after
@@ -100,18 +100,19 @@ impl GpuEngine {
         let programs = known_programs();
         let rows = self.residues(&programs, &moduli, &control)?;
         for (program, row) in programs.iter().zip(&rows) {
-            let known: Vec<u64> = moduli.iter().map(|modulus| reference_residue(program, modulus)).collect();
-            if *row != known {
-                let difference = format!("{:?} gave {row:?}, and should give {known:?}", program.steps());
+            let expected: Vec<u64> =
+                moduli.iter().map(|modulus| reference_residue(program, modulus)).collect();
+            if *row != expected {
+                let difference = format!("{:?} gave {row:?}, and should give {expected:?}", program.steps());
                 return Err(self.wrong_answer(Shader::Residues, difference));
             }
         }
         for series in known_series() {
             let answer = self.series_residues(&series, 7..207, &moduli, &control)?;
-            let known = reference_series_residues(&series, 7..207, &moduli);
-            if answer != known {
+            let expected = reference_series_residues(&series, 7..207, &moduli);
+            if answer != expected {
                 let difference =
-                    format!("terms 7 to 206 of {series:?} gave {answer:?}, and should give {known:?}");
+                    format!("terms 7 to 206 of {series:?} gave {answer:?}, and should give {expected:?}");
                 return Err(self.wrong_answer(Shader::SeriesResidues, difference));
             }
         }
@@ -120,8 +121,8 @@ impl GpuEngine {
 
     fn check_integer_peak(&self) -> Result<(), GpuError> {
         let answers = peak::on_gpu(&self.device, 5, peak::MULTIPLIER, 130)?;
-        let known: Vec<u32> = (0..130).map(|id| peak::integer_peak(id, 5, peak::MULTIPLIER)).collect();
-        if answers == known {
+        let expected: Vec<u32> = (0..130).map(|id| peak::integer_peak(id, 5, peak::MULTIPLIER)).collect();
+        if answers == expected {
             Ok(())
         } else {
             Err(self.wrong_answer(Shader::IntegerPeak, mismatch_message()))

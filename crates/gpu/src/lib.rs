@@ -98,15 +98,15 @@ impl GpuEngine {
     /// # Errors
     /// Returns a [`GpuError`] if no variant works.
     pub fn open(adapter: &GpuAdapter) -> Result<Self, GpuError> {
-        let mut failed = None;
+        let mut first_error = None;
         for variant in adapter.variants() {
             match Self::open_variant(adapter, *variant) {
                 Ok(engine) => return Ok(engine),
                 Err(error @ GpuError::SlowCompiler { .. }) => return Err(error),
-                Err(error) => failed = failed.or(Some(error)),
+                Err(error) => first_error = first_error.or(Some(error)),
             }
         }
-        Err(failed.unwrap_or(GpuError::NoAdapter))
+        Err(first_error.unwrap_or(GpuError::NoAdapter))
     }
 
     /// Opens an adapter with the given variant.

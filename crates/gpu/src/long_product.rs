@@ -136,10 +136,10 @@ pub(super) struct LongMultiplier {
 struct ProductBuffers {
     points_log2: u32,
     /// The second factor.
-    words: wgpu::Buffer,
+    second_factor: wgpu::Buffer,
     residues: [wgpu::Buffer; 3],
     /// The transforms of the second factor, which can be reused for another product.
-    others: [wgpu::Buffer; 3],
+    second_residues: [wgpu::Buffer; 3],
     /// Holds the first factor, and finally the product.
     product: wgpu::Buffer,
     /// The carry out of each workgroup.
@@ -288,9 +288,9 @@ impl LongMultiplier {
             let readback = wgpu::BufferUsages::MAP_READ | wgpu::BufferUsages::COPY_DST;
             ProductBuffers {
                 points_log2,
-                words: buffer(),
+                second_factor: buffer(),
                 residues: [buffer(), buffer(), buffer()],
-                others: [buffer(), buffer(), buffer()],
+                second_residues: [buffer(), buffer(), buffer()],
                 product: buffer(),
                 carries: device.buffer(carry_bytes, storage),
                 readback: device.buffer(bytes + carry_bytes, readback),
@@ -338,7 +338,7 @@ impl LongMultiplier {
         let new = b.and_then(|(b, is_uploaded)| (!is_uploaded).then_some(b));
         write(device, &product_buffers.product, a);
         if let Some(b) = new {
-            write(device, &product_buffers.words, b);
+            write(device, &product_buffers.second_factor, b);
         }
         let bind = |buffers: [&wgpu::Buffer; 5]| {
             let parameters = wgpu::BindingResource::Buffer(wgpu::BufferBinding {
@@ -372,12 +372,15 @@ impl LongMultiplier {
                     pass.set_bind_group(0, group, &[at]);
                     pass.dispatch_workgroups(workgroups.min(ROW_MAX), workgroups.div_ceil(ROW_MAX), 1);
                 };
-            let buffers = self.roots.iter().zip(product_buffers.residues.iter().zip(&product_buffers.others));
+            let buffers =
+                self.roots.iter().zip(product_buffers.residues.iter().zip(&product_buffers.second_residues));
             for (prime, (roots, (residues, others))) in PRIMES.iter().zip(buffers) {
-                let own = bind([roots, &product_buffers.product, roots, residues, &product_buffers.carries]);
-                let other = bind([roots, &product_buffers.words, roots, others, &product_buffers.carries]);
+                let first_group =
+                    bind([roots, &product_buffers.product, roots, residues, &product_buffers.carries]);
+                let other =
+                    bind([roots, &product_buffers.second_factor, roots, others, &product_buffers.carries]);
                 let both = bind([roots, others, roots, residues, &product_buffers.carries]);
-                for (group, number) in std::iter::once((&own, a)).chain(new.map(|b| (&other, b))) {
+                for (group, number) in std::iter::once((&first_group, a)).chain(new.map(|b| (&other, b))) {
                     let (mut stride_log2, mut words) =
                         (points_log2, u32::try_from(2 * number.len()).unwrap_or(0));
                     for levels in &columns {
@@ -394,7 +397,7 @@ impl LongMultiplier {
                 for levels in columns.iter().rev() {
                     let params =
                         TransformParams { levels: *levels, stride_log2, ..TransformParams::default() };
-                    dispatch(&self.inverse, &own, parameters.put_transform(prime, params), TILE_LOG2);
+                    dispatch(&self.inverse, &first_group, parameters.put_transform(prime, params), TILE_LOG2);
                     stride_log2 += levels;
                 }
             }
@@ -427,12 +430,12 @@ impl LongMultiplier {
             let _ = sender.send(result);
         });
         let view = device.wait_until_mapped(submission, &mapped, &read)?;
-        let (product, over) = view.split_at(8 * words);
+        let (product, carry_out) = view.split_at(8 * words);
         let mut product: Vec<u64> =
             product.as_chunks().0.iter().map(|bytes| u64::from_le_bytes(*bytes)).collect();
-        for (index, over) in (1..).zip(over.as_chunks().0) {
+        for (index, carry_out) in (1..).zip(carry_out.as_chunks().0) {
             let from = index << (CARRY_TILE_LOG2 - 1);
-            add(product.get_mut(from..).unwrap_or_default(), u32::from_le_bytes(*over).into());
+            add(product.get_mut(from..).unwrap_or_default(), u32::from_le_bytes(*carry_out).into());
         }
         drop(view);
         product_buffers.readback.unmap();
@@ -446,13 +449,13 @@ fn write(device: &Device, buffer: &wgpu::Buffer, words: &[u64]) {
     device.queue().write_buffer(buffer, 0, &bytes);
 }
 
-fn add(words: &mut [u64], mut over: u64) {
+fn add(words: &mut [u64], mut carry_out: u64) {
     for word in words {
-        if over == 0 {
+        if carry_out == 0 {
             return;
         }
-        let (sum, has_carry) = word.overflowing_add(over);
-        (*word, over) = (sum, has_carry.into());
+        let (sum, has_carry) = word.overflowing_add(carry_out);
+        (*word, carry_out) = (sum, has_carry.into());
     }
 }
 
@@ -552,7 +555,7 @@ impl GpuEngine {
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
     pub fn is_faster_at_products(&self) -> Result<bool, GpuError> {
-        let began = Instant::now();
+        let benchmark_start = Instant::now();
         for words in BENCHMARK_WORDS {
             let (factor, other) = (product::sample(words, 1 << 40), product::sample(words, 1 << 41));
             // The first call allocates the buffers and is not timed.
@@ -567,7 +570,7 @@ impl GpuEngine {
             if on_gpu < start.elapsed() {
                 return Ok(true);
             }
-            if began.elapsed() > BENCHMARK_TIME_MAX {
+            if benchmark_start.elapsed() > BENCHMARK_TIME_MAX {
                 break;
             }
         }

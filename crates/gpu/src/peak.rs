@@ -84,8 +84,8 @@ fn measure(device: &Device) -> Result<IntegerPeak, GpuError> {
     let mut rounds = 1;
     let mut best = 0.0_f64;
     // Double the rounds until a dispatch is long enough, then take the best of three.
-    let mut long = 0;
-    while long < 3 && rounds < 1 << 24 {
+    let mut timed_runs = 0;
+    while timed_runs < 3 && rounds < 1 << 24 {
         let start = Instant::now();
         on_gpu(device, rounds, MULTIPLIER, invocations)?;
         let elapsed_s = start.elapsed().as_secs_f64();
@@ -93,7 +93,7 @@ fn measure(device: &Device) -> Result<IntegerPeak, GpuError> {
         let operations = (u64::from(rounds) * u64::from(invocations) * OPERATIONS_PER_ROUND) as f64;
         if elapsed_s >= DURATION_MIN_S {
             best = best.max(operations / elapsed_s);
-            long += 1;
+            timed_runs += 1;
         } else {
             rounds *= 2;
         }

@@ -35,9 +35,9 @@ const VALUES_PER_INVOCATION_MIN: u32 = 16;
 /// The engine gives up on a task if the CPU evaluates more than `1 / DEFERRED_RATIO_MAX` of a dispatch.
 const DEFERRED_RATIO_MAX: u64 = 4;
 /// The size of the input header that precedes the program, in 32-bit words.
-pub(super) const HEAD_WORDS: usize = 8;
+pub(super) const HEADER_WORDS: usize = 8;
 /// The size of one workgroup's output, in 32-bit words.
-pub(super) const FOUND_WORDS: usize = 6 + LISTED_MAX;
+pub(super) const OUTPUT_WORDS: usize = 6 + LISTED_MAX;
 
 /// The values that one dispatch evaluates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -143,8 +143,8 @@ impl GpuRangeScan<'_> {
                 if in_flight.is_empty() {
                     last_completion = Instant::now();
                 }
-                let beyond = u64::try_from(last.abs_diff(start)).unwrap_or(u64::MAX);
-                let values = u32::try_from(beyond).unwrap_or(u32::MAX).saturating_add(1).min(pace.items());
+                let remaining = u64::try_from(last.abs_diff(start)).unwrap_or(u64::MAX);
+                let values = u32::try_from(remaining).unwrap_or(u32::MAX).saturating_add(1).min(pace.items());
                 let dispatch = Dispatch::new(start, values, self.engine.device.workgroups_max());
                 in_flight.push_back((dispatch, self.launch(dispatch)?));
                 next = Some(dispatch.value(values - 1)).filter(|done| *done < last).map(|done| done + 1);
@@ -184,7 +184,7 @@ impl GpuRangeScan<'_> {
     fn merge_dispatch(&mut self, dispatch: Dispatch, words: &[u32]) -> Result<SegmentResult, GpuError> {
         let mut total = SegmentResult::default();
         let mut first = 0;
-        for output in words.chunks_exact(FOUND_WORDS).map(WorkgroupOutput::read) {
+        for output in words.chunks_exact(OUTPUT_WORDS).map(WorkgroupOutput::read) {
             let values = dispatch.values_per_workgroup().min(dispatch.values - first);
             total.append(self.merge_workgroup(dispatch, first, values, &output)?);
             if total.end.is_some() {
@@ -249,8 +249,8 @@ impl GpuRangeScan<'_> {
         if values == 0 {
             return Ok(0);
         }
-        let again = Dispatch { first: start, values, ..dispatch };
-        let words = self.engine.device.read_output(self.launch(again)?)?;
+        let partial = Dispatch { first: start, values, ..dispatch };
+        let words = self.engine.device.read_output(self.launch(partial)?)?;
         Ok(WorkgroupOutput::read(&words).sum)
     }
 }
@@ -268,12 +268,12 @@ fn launch(
         shader: Shader::RangeCheck,
         constants: Constants::Integers(IntegerConstants { words, number_theory }),
     };
-    let mut input = Vec::with_capacity(4 * (HEAD_WORDS + code.len()));
+    let mut input = Vec::with_capacity(4 * (HEADER_WORDS + code.len()));
     input.extend(dispatch.first.to_le_bytes());
     let head = [dispatch.values, dispatch.values_per_invocation, program.instruction_count(), 0];
     input.extend(head.iter().chain(code).flat_map(|word| word.to_le_bytes()));
     let workgroups = dispatch.workgroups();
-    let output_bytes = u64::from(workgroups) * FOUND_WORDS as u64 * 4;
+    let output_bytes = u64::from(workgroups) * OUTPUT_WORDS as u64 * 4;
     engine.device.launch(kernel, &input, output_bytes, workgroups)
 }
 
@@ -307,7 +307,7 @@ pub fn check_in_one_dispatch(
     let pending = launch(engine, program, &program.to_words(), width, dispatch)?;
     let words = engine.device.read_output(pending)?;
     let mut all = DispatchOutput { sum: 0, first_false: None, left: 0, listed: Vec::new() };
-    for output in words.chunks_exact(FOUND_WORDS).map(WorkgroupOutput::read) {
+    for output in words.chunks_exact(OUTPUT_WORDS).map(WorkgroupOutput::read) {
         all.sum = all.sum.wrapping_add(output.sum);
         all.first_false = all.first_false.or(output.first_false.map(|offset| dispatch.value(offset)));
         all.left += u64::from(output.left);

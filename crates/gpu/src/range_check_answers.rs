@@ -28,9 +28,9 @@ impl GpuEngine {
             let cases = integer_edge_cases(width);
             let answers = self.integer_arithmetic(&cases, width)?;
             for (operands, answer) in cases.iter().zip(&answers) {
-                let known = integer_arithmetic(operands, width);
-                if *answer != known {
-                    let difference = format!("{operands:x?} gave {answer:x?}, and should give {known:x?}");
+                let expected = integer_arithmetic(operands, width);
+                if *answer != expected {
+                    let difference = format!("{operands:x?} gave {answer:x?}, and should give {expected:x?}");
                     return Err(self.wrong_answer(Shader::IntegerArithmetic, difference));
                 }
             }

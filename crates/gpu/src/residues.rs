@@ -70,26 +70,26 @@ impl GpuEngine {
     ) -> Result<Vec<Vec<u64>>, GpuError> {
         self.ready(control)?;
         let mut rows = vec![vec![0; moduli.len()]; programs.len()];
-        let (fitting, others): (Vec<usize>, Vec<usize>) =
+        let (gpu_indices, cpu_indices): (Vec<usize>, Vec<usize>) =
             (0..programs.len()).partition(|number| programs.get(*number).is_some_and(fits));
-        let chosen: Vec<&ResidueProgram> =
-            fitting.iter().filter_map(|number| programs.get(*number)).collect();
+        let gpu_programs: Vec<&ResidueProgram> =
+            gpu_indices.iter().filter_map(|number| programs.get(*number)).collect();
         let mut next = BlockStart { program: 0, modulus: 0 };
         let mut in_flight: VecDeque<(ProgramBlock, PendingDispatch)> = VecDeque::new();
         let mut last_completion = Instant::now();
-        while (next.program < chosen.len() && !moduli.is_empty()) || !in_flight.is_empty() {
+        while (next.program < gpu_programs.len() && !moduli.is_empty()) || !in_flight.is_empty() {
             control.check()?;
-            if next.program < chosen.len() && in_flight.len() < IN_FLIGHT_MAX {
+            if next.program < gpu_programs.len() && in_flight.len() < IN_FLIGHT_MAX {
                 if in_flight.is_empty() {
                     last_completion = Instant::now();
                 }
                 let block = ProgramBlock::next(
-                    &chosen,
+                    &gpu_programs,
                     moduli.len(),
                     next,
                     self.residue_pace(|paces| paces.programs),
                 );
-                in_flight.push_back((block.clone(), self.launch_programs(&chosen, moduli, &block)?));
+                in_flight.push_back((block.clone(), self.launch_programs(&gpu_programs, moduli, &block)?));
                 next = block.end(moduli.len());
             } else if let Some((block, pending)) = in_flight.pop_front() {
                 let words = self.device.read_output(pending)?;
@@ -99,7 +99,7 @@ impl GpuEngine {
                     last_completion.elapsed(),
                 );
                 last_completion = Instant::now();
-                for (number, residues) in fitting[block.programs.clone()]
+                for (number, residues) in gpu_indices[block.programs.clone()]
                     .iter()
                     .zip(words.chunks_exact(2 * block.moduli.len().max(1)))
                 {
@@ -108,13 +108,13 @@ impl GpuEngine {
                         *residue = joined_pair(*pair);
                     }
                 }
-                control.set_permille(permille(block.programs.end, chosen.len()).min(999));
+                control.set_permille(permille(block.programs.end, gpu_programs.len()).min(999));
             }
         }
         let left: Vec<ResidueProgram> =
-            others.iter().filter_map(|number| programs.get(*number).cloned()).collect();
+            cpu_indices.iter().filter_map(|number| programs.get(*number).cloned()).collect();
         if !left.is_empty() {
-            for (number, row) in others.iter().zip(residues::residues(&left, moduli, control)?) {
+            for (number, row) in cpu_indices.iter().zip(residues::residues(&left, moduli, control)?) {
                 rows[*number] = row;
             }
         }
@@ -138,9 +138,9 @@ impl GpuEngine {
         self.ready(control)?;
         check_term_range(segment.start, segment.end).map_err(|_| GpuError::NoKernel)?;
         let mut sums = Vec::with_capacity(moduli.len());
-        for some in moduli.chunks(MODULI_AT_ONCE_MAX) {
+        for batch in moduli.chunks(MODULI_AT_ONCE_MAX) {
             let all = (sums.len(), moduli.len());
-            sums.extend(self.segment_residues(series, segment.clone(), some, control, all)?);
+            sums.extend(self.segment_residues(series, segment.clone(), batch, control, all)?);
         }
         self.apply_bit_flip(sums.first_mut().map(|sum| &mut sum.t));
         control.set_permille(1000);
@@ -297,17 +297,17 @@ impl ProgramBlock {
         let cost = |program: usize| programs.get(program).map_or(1, |program| program.products().max(1));
         let first = cost(from.program);
         if from.modulus > 0 || first * moduli as u64 > products_max || moduli > RESIDUES_AT_ONCE_MAX {
-            let some = usize::try_from(products_max / first).unwrap_or(1).clamp(1, RESIDUES_AT_ONCE_MAX);
-            let end = moduli.min(from.modulus + some);
+            let batch = usize::try_from(products_max / first).unwrap_or(1).clamp(1, RESIDUES_AT_ONCE_MAX);
+            let end = moduli.min(from.modulus + batch);
             let products = first * (end - from.modulus) as u64;
             return Self { programs: from.program..from.program + 1, moduli: from.modulus..end, products };
         }
-        let (mut end, mut products, mut held) = (from.program, 0, 0);
+        let (mut end, mut products, mut input_pairs) = (from.program, 0, 0);
         while let Some(program) = programs.get(end) {
             let more = cost(end) * moduli as u64;
-            held += pairs(program);
+            input_pairs += pairs(program);
             let is_full = products + more > products_max
-                || held > PAIRS_MAX
+                || input_pairs > PAIRS_MAX
                 || (end + 1 - from.program) * moduli > RESIDUES_AT_ONCE_MAX;
             if is_full && end > from.program {
                 break;
@@ -337,7 +337,7 @@ fn batch_bytes(programs: &[&ResidueProgram], moduli: &[Modulus]) -> Vec<u8> {
         for step in program.steps() {
             let from = index(words.len());
             let mut take = |value: &Integer| words.extend(value.to_digits::<u64>(Order::Msf));
-            let what = match step {
+            let opcode = match step {
                 ResidueOp::Constant(value) => {
                     take(value);
                     [0, u32::from(*value < 0)]
@@ -351,7 +351,7 @@ fn batch_bytes(programs: &[&ResidueProgram], moduli: &[Modulus]) -> Vec<u8> {
                     [5, 0]
                 }
             };
-            steps.extend([what, [from, index(words.len())]]);
+            steps.extend([opcode, [from, index(words.len())]]);
         }
         table.push([first, index(steps.len() / 2)]);
     }

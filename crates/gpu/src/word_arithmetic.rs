@@ -105,8 +105,8 @@ pub fn word_arithmetic(operands: &WordOperands) -> WordResults {
         a << shift,
         a >> shift,
         inverse_of_odd(modulus),
-        over_radix(wide(c, d) % m, m),
-        over_radix(wide(c, c) % m, m),
+        divide_by_radix(wide(c, d) % m, m),
+        divide_by_radix(wide(c, c) % m, m),
         low(2 * u128::from(c) % m),
         low(power),
     ];
@@ -127,7 +127,7 @@ fn inverse_of_odd(m: u64) -> u64 {
 }
 
 /// Returns x / 2^64 modulo an odd m. Halves 64 times, so that it is obviously correct.
-fn over_radix(mut x: u128, m: u128) -> u64 {
+fn divide_by_radix(mut x: u128, m: u128) -> u64 {
     for _ in 0..64 {
         x = if x.is_multiple_of(2) { x / 2 } else { u128::midpoint(x, m) };
     }

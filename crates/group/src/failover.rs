@@ -30,17 +30,17 @@ impl Group {
         let view = self.views().now();
         // Without a known leader, an election is already in progress.
         if view.leads || view.leader.is_none() || self.leader_contact.borrow().elapsed() < LEASE {
-            return Candidacy::HearsLeader;
+            return Candidacy::HasLeader;
         }
         Candidacy::Ready { last: self.storage.last(), member: self.member }
     }
 
     /// Starts an election when the leader fails, and compacts the log. Runs until Raft stops.
     pub(crate) async fn watch_leader(self) {
-        let (mut views, mut heard) = (self.views(), self.leader_contact.subscribe());
+        let (mut views, mut contact) = (self.views(), self.leader_contact.subscribe());
         let watch = async {
-            while heard.changed().await.is_ok() {
-                let lease_end = *heard.borrow_and_update() + LEASE;
+            while contact.changed().await.is_ok() {
+                let lease_end = *contact.borrow_and_update() + LEASE;
                 sleep_until(lease_end).await;
                 let view = self.views().now();
                 if self.leader_contact.borrow().elapsed() >= LEASE
@@ -73,14 +73,14 @@ impl Group {
         if let Ok(Some(_)) = timeout(LEADER_TIMEOUT, pre_vote(self.links.clone(), leader.clone())).await {
             return false;
         }
-        let others = voters().filter(|member| ![self.member, leader.number].contains(&member.number));
-        let requests: JoinSet<_> = others
+        let peers = voters().filter(|member| ![self.member, leader.number].contains(&member.number));
+        let requests: JoinSet<_> = peers
             .map(|member| timeout(PRE_VOTE_TIMEOUT, pre_vote(self.links.clone(), member.clone())))
             .collect();
-        let answers: Vec<Candidacy> = requests.join_all().await.into_iter().flatten().flatten().collect();
+        let responses: Vec<Candidacy> = requests.join_all().await.into_iter().flatten().flatten().collect();
         let own = self.candidacy();
-        own != Candidacy::HearsLeader
-            && 2 * (answers.len() + 1) > voters().count()
-            && answers.iter().all(|other| *other < own)
+        own != Candidacy::HasLeader
+            && 2 * (responses.len() + 1) > voters().count()
+            && responses.iter().all(|other| *other < own)
     }
 }

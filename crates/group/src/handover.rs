@@ -16,7 +16,7 @@ use crate::{ELECTION_MS, Group};
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Followers refuse to vote for `ELECTION_MS.end` after the leader's last message, and start their own
 /// elections at least `ELECTION_MS.start` after that. This delay lies between the two.
-const LEASE_EXPIRED: Duration = Duration::from_millis(ELECTION_MS.end + 100);
+const LEASE_EXPIRY_DELAY: Duration = Duration::from_millis(ELECTION_MS.end + 100);
 
 impl Group {
     /// Transfers the leadership to `successor`. `ask_to_campaign` must make the successor call
@@ -50,7 +50,7 @@ impl Group {
     }
 
     async fn wait_lease_expired(&self) {
-        let left = || LEASE_EXPIRED.checked_sub(self.leader_contact.borrow().elapsed());
+        let left = || LEASE_EXPIRY_DELAY.checked_sub(self.leader_contact.borrow().elapsed());
         while let Some(left) = left() {
             sleep(left).await;
         }

@@ -81,7 +81,7 @@ const CAUGHT_UP_LAG: u64 = 64;
 /// The advice for a member whose log is lost.
 const REJOIN_ADVICE: &str = "start it with an empty --state-dir and --join TOKEN";
 /// The timeout for installing a snapshot.
-const CATCH_UP_MS: u64 = 24 * 3600 * 1000;
+const SNAPSHOT_TIMEOUT_MS: u64 = 24 * 3600 * 1000;
 
 openraft::declare_raft_types!(
     /// The type configuration for openraft.
@@ -124,7 +124,7 @@ pub trait ReplicatedState: Send + Sync + 'static {
     ///
     /// # Errors
     /// Fails if a proposal cannot be applied.
-    fn apply(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, StateApplyError>>;
+    fn apply(&mut self, proposals: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, StateApplyError>>;
 
     /// Makes the state durable and returns its position.
     ///
@@ -137,7 +137,11 @@ pub trait ReplicatedState: Send + Sync + 'static {
     ///
     /// # Errors
     /// Returns a message for the operator, and the member stops.
-    fn catch_up(&mut self, position: Vec<u8>, members: Vec<String>) -> BoxFuture<'_, Result<(), String>>;
+    fn install_snapshot(
+        &mut self,
+        position: Vec<u8>,
+        members: Vec<String>,
+    ) -> BoxFuture<'_, Result<(), String>>;
 }
 
 /// Why the state cannot apply a proposal. The message is for the operator.
@@ -207,12 +211,12 @@ impl Group {
     /// # Errors
     /// [`GroupError::Stopped`] if the log or the state cannot be used.
     pub fn open(
-        setup: MemberConfig,
+        member_config: MemberConfig,
         state: Box<dyn ReplicatedState>,
     ) -> BoxFuture<'static, Result<Self, GroupError>> {
         Box::pin(async move {
             let MemberConfig { journal, old_log_dir, member, address, key, connection, entries_retained } =
-                setup;
+                member_config;
             let unsynced = Unsynced::of(member);
             let storage =
                 RaftLogStore::open(journal, member, &old_log_dir, unsynced.clone()).map_err(|error| {
@@ -263,10 +267,10 @@ impl Group {
     ///
     /// # Errors
     /// [`GroupError::Stopped`] if Raft has stopped.
-    pub fn found(&self) -> BoxFuture<'_, Result<(), GroupError>> {
+    pub fn bootstrap(&self) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
-            let itself = BTreeMap::from([(self.member, MemberAddress(self.address.clone()))]);
-            match self.raft.initialize(itself).await {
+            let members = BTreeMap::from([(self.member, MemberAddress(self.address.clone()))]);
+            match self.raft.initialize(members).await {
                 // Continue if already initialised, because a crash may have interrupted the steps below.
                 Ok(()) | Err(RaftError::APIError(_)) => {}
                 Err(RaftError::Fatal(error)) => return Err(GroupError::Stopped(error.to_string())),
@@ -420,14 +424,14 @@ impl Group {
     }
 
     async fn dismiss_all(&self, members: impl Iterator<Item = &Member>) -> Result<(), GroupError> {
-        let (voters, others): (Vec<&Member>, Vec<&Member>) = members.partition(|member| member.votes);
+        let (voters, learners): (Vec<&Member>, Vec<&Member>) = members.partition(|member| member.votes);
         let numbers =
             |members: Vec<&Member>| members.iter().map(|member| member.number).collect::<BTreeSet<u64>>();
         if !voters.is_empty() {
             self.change_membership(ChangeMembers::RemoveVoters(numbers(voters))).await?;
         }
-        if !others.is_empty() {
-            self.change_membership(ChangeMembers::RemoveNodes(numbers(others))).await?;
+        if !learners.is_empty() {
+            self.change_membership(ChangeMembers::RemoveNodes(numbers(learners))).await?;
         }
         Ok(())
     }
@@ -496,7 +500,7 @@ fn config(entries_retained: u64) -> Config {
         heartbeat_interval: HEARTBEAT_MS,
         election_timeout_min: ELECTION_MS.start,
         election_timeout_max: ELECTION_MS.end,
-        install_snapshot_timeout: CATCH_UP_MS,
+        install_snapshot_timeout: SNAPSHOT_TIMEOUT_MS,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(entries_retained),
         max_in_snapshot_log_to_keep: entries_retained,
         replication_lag_threshold: 2 * entries_retained,

@@ -34,12 +34,12 @@ pub(crate) async fn record_pending_snapshot(
     position: &Position,
 ) -> io::Result<()> {
     let (applied, membership) = (meta.last_log_id, meta.last_membership.clone());
-    let due = SnapshotRecord { applied, membership, position: position.clone(), due: None };
+    let pending = SnapshotRecord { applied, membership, position: position.clone(), pending: None };
     let record = storage.stored_snapshot()?;
-    if record.applied >= due.applied {
+    if record.applied >= pending.applied {
         return Ok(());
     }
-    storage.store_snapshot(SnapshotRecord { due: Some(Box::new(due)), ..record }).await
+    storage.store_snapshot(SnapshotRecord { pending: Some(Box::new(pending)), ..record }).await
 }
 
 fn addresses(membership: &StoredMembership<u64, MemberAddress>) -> Vec<String> {
@@ -55,9 +55,9 @@ impl RaftMachine {
         upgrade_wait: UpgradeWait,
     ) -> Result<Self, String> {
         let mut record = storage.stored_snapshot().map_err(|error| error.to_string())?;
-        if let Some(due) = record.due.take() {
-            state.catch_up(due.position.0.clone(), addresses(&due.membership)).await?;
-            record = *due;
+        if let Some(pending) = record.pending.take() {
+            state.install_snapshot(pending.position.0.clone(), addresses(&pending.membership)).await?;
+            record = *pending;
             storage.store_snapshot(record.clone()).await.map_err(|error| error.to_string())?;
         }
         let SnapshotRecord { applied, membership, .. } = record;
@@ -71,14 +71,14 @@ impl RaftMachine {
         results: &mut Vec<WasApplied>,
     ) -> Result<(), StorageError<u64>> {
         if !proposals.is_empty() {
-            let outcome = match self.state.apply(std::mem::take(proposals)).await {
-                Ok(outcome) => outcome,
+            let applied = match self.state.apply(std::mem::take(proposals)).await {
+                Ok(applied) => applied,
                 Err(StateApplyError::Newer(reason)) => {
                     return Err(state_error(self.upgrade_wait.pause(reason).await));
                 }
                 Err(StateApplyError::Failed(reason)) => return Err(state_error(reason)),
             };
-            results.extend(outcome.into_iter().map(WasApplied));
+            results.extend(applied.into_iter().map(WasApplied));
         }
         Ok(())
     }
@@ -121,7 +121,7 @@ impl RaftStateMachine<Types> for RaftMachine {
         let (mut proposals, mut results) = (Vec::new(), Vec::new());
         for Entry { log_id, payload } in entries {
             match payload {
-                EntryPayload::Normal(change) => proposals.push(Bytes::from_owner(change)),
+                EntryPayload::Normal(proposal) => proposals.push(Bytes::from_owner(proposal)),
                 EntryPayload::Blank => {
                     self.apply_buffered(&mut proposals, &mut results).await?;
                     results.push(WasApplied::default());
@@ -141,7 +141,7 @@ impl RaftStateMachine<Types> for RaftMachine {
     async fn get_snapshot_builder(&mut self) -> SnapshotWriter {
         let position = self.state.position().await.map(Position);
         let (applied, membership) = (self.applied, self.membership.clone());
-        let record = position.map(|position| SnapshotRecord { applied, membership, position, due: None });
+        let record = position.map(|position| SnapshotRecord { applied, membership, position, pending: None });
         SnapshotWriter { storage: self.storage.clone(), record }
     }
 
@@ -155,10 +155,10 @@ impl RaftStateMachine<Types> for RaftMachine {
         position: Box<Position>,
     ) -> Result<(), StorageError<u64>> {
         let members = addresses(&meta.last_membership);
-        self.state.catch_up(position.0.clone(), members).await.map_err(state_error)?;
+        self.state.install_snapshot(position.0.clone(), members).await.map_err(state_error)?;
         (self.applied, self.membership) = (meta.last_log_id, meta.last_membership.clone());
         let (applied, membership) = (self.applied, self.membership.clone());
-        let record = SnapshotRecord { applied, membership, position: *position, due: None };
+        let record = SnapshotRecord { applied, membership, position: *position, pending: None };
         self.storage.store_snapshot(record).await.map_err(snapshot_error)
     }
 

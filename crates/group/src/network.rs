@@ -37,7 +37,8 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 struct RaftEnvelope<S> {
     /// The number of the addressed member. A different member may have taken over the address.
     to: u64,
-    what: S,
+    #[serde(rename = "what")]
+    request: S,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -45,7 +46,8 @@ enum RaftRequest {
     Append(AppendEntriesRequest<Types>),
     Vote(VoteRequest<u64>),
     /// Installs a snapshot on a member that lacks purged entries.
-    CatchUp {
+    #[serde(rename = "CatchUp")]
+    InstallSnapshot {
         vote: Vote<u64>,
         meta: SnapshotMeta<u64, MemberAddress>,
         position: Position,
@@ -57,7 +59,8 @@ enum RaftRequest {
 enum RaftResponse {
     Append(AppendEntriesResponse<u64>),
     Vote(VoteResponse<u64>),
-    CatchUp(SnapshotResponse<u64>),
+    #[serde(rename = "CatchUp")]
+    InstallSnapshot(SnapshotResponse<u64>),
     PreVote(Candidacy),
 }
 
@@ -68,7 +71,8 @@ pub(crate) enum Candidacy {
     /// The term and index of the member's last entry, and its member number.
     Ready { last: Option<(u64, u64)>, member: u64 },
     /// Greater than every `Ready`, so it prevents an early election.
-    HearsLeader,
+    #[serde(rename = "HearsLeader")]
+    HasLeader,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -176,7 +180,7 @@ impl AppendSender {
         let Some(in_flight) = &mut self.in_flight else { return Err(RaftCallError::Mismatched) };
         let response = tokio::select! {
             response = &mut in_flight.response => response,
-            heard = self.route.call(RaftRequest::Append(heartbeat)) => match heard {
+            heartbeat_response = self.route.call(RaftRequest::Append(heartbeat)) => match heartbeat_response {
                 Ok(RaftResponse::Append(AppendEntriesResponse::Success)) => (&mut in_flight.response).await,
                 other => return other,
             },
@@ -188,13 +192,13 @@ impl AppendSender {
 
 impl PeerRoute {
     /// Waits for a connection and sends the request. The caller must apply a timeout.
-    async fn call(&self, what: RaftRequest) -> Result<RaftResponse, RaftCallError> {
+    async fn call(&self, payload: RaftRequest) -> Result<RaftResponse, RaftCallError> {
         let mut connection = self.links.watch(self.to, &self.address.0);
         let connection = connection.wait_for(Option::is_some).await;
         let connection: Option<Connection> = connection.ok().and_then(|connection| connection.clone());
         let connection =
             connection.ok_or_else(|| RaftCallError::Refused("the connection was dropped".to_owned()))?;
-        let message = codec::encode(&RaftEnvelope { to: self.to, what });
+        let message = codec::encode(&RaftEnvelope { to: self.to, request: payload });
         let opening = Opening::Group(GroupRequest::Log { length_bytes: message.len() as u64 });
         let mut stream = connection.send_request(&opening, vec![Bytes::from(message)]).await?;
         match stream.reader.require::<GroupResponse>().await? {
@@ -217,7 +221,7 @@ pub(crate) async fn pre_vote(links: PeerConnections, member: Member) -> Option<C
         Ok(RaftResponse::PreVote(candidacy)) => Some(candidacy),
         Err(RaftCallError::Stream(_) | RaftCallError::Frame(_)) => None,
         // An older version refuses the request.
-        _ => Some(Candidacy::HearsLeader),
+        _ => Some(Candidacy::HasLeader),
     }
 }
 
@@ -233,7 +237,7 @@ pub fn is_contiguous<C: RaftTypeConfig>(request: &AppendEntriesRequest<C>) -> bo
 /// Returns whether an append may take longer than one heartbeat to transfer.
 fn is_long(request: &AppendEntriesRequest<Types>) -> bool {
     let length = |entry: &Entry<Types>| match &entry.payload {
-        EntryPayload::Normal(change) => change.0.len(),
+        EntryPayload::Normal(proposal) => proposal.0.len(),
         _ => 0,
     };
     request.entries.iter().map(length).sum::<usize>() > SMALL_APPEND_BYTES
@@ -273,13 +277,14 @@ impl RaftNetwork<Types> for RaftClient {
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
-        let catch_up = RaftRequest::CatchUp { vote, meta: snapshot.meta, position: *snapshot.snapshot };
+        let request =
+            RaftRequest::InstallSnapshot { vote, meta: snapshot.meta, position: *snapshot.snapshot };
         let response = tokio::select! {
-            response = self.sender.route.call(catch_up) => response,
+            response = self.sender.route.call(request) => response,
             closed = cancel => return Err(closed.into()),
         };
         match response {
-            Ok(RaftResponse::CatchUp(response)) => Ok(response),
+            Ok(RaftResponse::InstallSnapshot(response)) => Ok(response),
             Ok(_) => Err(NetworkError::new(&RaftCallError::Mismatched).into()),
             Err(error) => Err(Unreachable::new(&error).into()),
         }
@@ -294,13 +299,13 @@ impl RaftNetwork<Types> for RaftClient {
 pub(crate) async fn handle_message(group: &Group, message: &[u8]) -> Result<Vec<u8>, GroupError> {
     let (raft, storage, own) = (&group.raft, &group.storage, group.member);
     let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
-    let RaftEnvelope { to, what } =
+    let RaftEnvelope { to, request: payload } =
         codec::decode("message", message, message.len()).map_err(|error| stopped(&error))?;
     if to != own {
         let reason = format!("the message is for member {to}, but this is member {own}");
         return Err(GroupError::Stopped(reason));
     }
-    let response = match what {
+    let response = match payload {
         RaftRequest::Append(request) => {
             group.leader_contact.send_replace(Instant::now());
             RaftResponse::Append(raft.append_entries(request).await.map_err(|error| stopped(&error))?)
@@ -309,11 +314,11 @@ pub(crate) async fn handle_message(group: &Group, message: &[u8]) -> Result<Vec<
         RaftRequest::Vote(request) => {
             RaftResponse::Vote(raft.vote(request).await.map_err(|error| stopped(&error))?)
         }
-        RaftRequest::CatchUp { vote, meta, position } => {
+        RaftRequest::InstallSnapshot { vote, meta, position } => {
             record_pending_snapshot(storage, &meta, &position).await.map_err(|error| stopped(&error))?;
             let snapshot = Snapshot { meta, snapshot: Box::new(position) };
             let installed = raft.install_full_snapshot(vote, snapshot).await;
-            RaftResponse::CatchUp(installed.map_err(|error| stopped(&error))?)
+            RaftResponse::InstallSnapshot(installed.map_err(|error| stopped(&error))?)
         }
     };
     Ok(codec::encode(&response))

@@ -38,7 +38,7 @@ const SYNC_QUEUE_MAX: usize = 1024;
 const APPEND_BYTES: usize = 64 * 1024;
 
 /// A request that waits for the next sync.
-enum Waiter {
+enum SyncWaiter {
     /// Appended entries, with the id of the last one.
     Entries(LogWrite<Types>, (u64, u64)),
     Other(oneshot::Sender<io::Result<()>>),
@@ -47,7 +47,7 @@ enum Waiter {
 fn sync_for_waiters(
     journal: &Journal,
     mark: &AckMark,
-    mut queue: mpsc::Receiver<Waiter>,
+    mut queue: mpsc::Receiver<SyncWaiter>,
     full: &watch::Sender<()>,
 ) {
     let mut waiters = Vec::new();
@@ -57,8 +57,10 @@ fn sync_for_waiters(
             let synced =
                 synced.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string()));
             match waiter {
-                Waiter::Entries(syncing, last) => syncing.complete(synced.and_then(|()| mark.write(last))),
-                Waiter::Other(reply) => reply.send(synced).unwrap_or_default(),
+                SyncWaiter::Entries(syncing, last) => {
+                    syncing.complete(synced.and_then(|()| mark.write(last)))
+                }
+                SyncWaiter::Other(reply) => reply.send(synced).unwrap_or_default(),
             }
         }
         if journal.wants_checkpoint() {
@@ -75,14 +77,15 @@ pub(crate) struct SnapshotRecord {
     pub(crate) position: Position,
     /// A snapshot whose installation is incomplete. It must be installed first, because the log up to it is
     /// purged.
-    pub(crate) due: Option<Box<SnapshotRecord>>,
+    #[serde(rename = "due")]
+    pub(crate) pending: Option<Box<SnapshotRecord>>,
 }
 
 /// The Raft log of one member.
 #[derive(Clone)]
 pub(crate) struct RaftLogStore {
     journal: Journal,
-    waiters: mpsc::Sender<Waiter>,
+    waiters: mpsc::Sender<SyncWaiter>,
     /// Signals that the journal needs a checkpoint.
     checkpoint_due: watch::Receiver<()>,
     mark: Arc<AckMark>,
@@ -157,27 +160,29 @@ impl RaftLogStore {
         self.unsynced.until_synced(last).await
     }
 
-    async fn enqueue(&self, waiter: Waiter) -> io::Result<()> {
+    async fn enqueue(&self, waiter: SyncWaiter) -> io::Result<()> {
         self.waiters.send(waiter).await.map_err(|_| io::Error::other("the journal's thread has ended"))
     }
 
     /// Waits until everything that was staged is durable.
     pub(crate) async fn sync(&self) -> io::Result<()> {
         let (reply, synced) = oneshot::channel();
-        self.enqueue(Waiter::Other(reply)).await?;
+        self.enqueue(SyncWaiter::Other(reply)).await?;
         synced.await.map_err(io::Error::other)?
     }
 
     /// Durably stores a snapshot record, unless the stored one is newer. A pending snapshot beyond the
     /// resulting record stays pending, even if it was recorded concurrently.
-    pub(crate) async fn store_snapshot(&self, seen: SnapshotRecord) -> io::Result<()> {
+    pub(crate) async fn store_snapshot(&self, record: SnapshotRecord) -> io::Result<()> {
         self.journal.stage(|contents| {
             // Decoding cannot fail here, because it succeeded at startup.
             let before = read_snapshot(contents).unwrap_or_default();
             let (mut stored, mut other) =
-                if before.applied > seen.applied { (before, seen) } else { (seen, before) };
-            let dues = [other.due.take(), stored.due.take()].into_iter().flatten();
-            stored.due = dues.filter(|due| due.applied > stored.applied).max_by_key(|due| due.applied);
+                if before.applied > record.applied { (before, record) } else { (record, before) };
+            let candidates = [other.pending.take(), stored.pending.take()].into_iter().flatten();
+            stored.pending = candidates
+                .filter(|pending| pending.applied > stored.applied)
+                .max_by_key(|pending| pending.applied);
             let checkpoint = stored.applied.map(|applied| JournalOp::Checkpoint(from_log_id(&applied)));
             checkpoint.into_iter().chain([JournalOp::Snapshot(codec::encode(&stored).into())])
         });
@@ -236,14 +241,14 @@ fn encode_vote(vote: &Vote<u64>) -> (u64, u64) {
     (ORDERED | vote.leader_id.term << 1 | u64::from(vote.committed), candidate)
 }
 
-fn decode_vote((election, candidate): (u64, u64)) -> Vote<u64> {
-    let is_ordered = election & ORDERED != 0;
-    let term = if is_ordered { (election & !ORDERED) >> 1 } else { election };
+fn decode_vote((encoded_term, candidate): (u64, u64)) -> Vote<u64> {
+    let is_ordered = encoded_term & ORDERED != 0;
+    let term = if is_ordered { (encoded_term & !ORDERED) >> 1 } else { encoded_term };
     let mut vote = Vote::new(term, 0);
     vote.leader_id.voted_for = candidate.checked_sub(1);
     // A legacy vote counts as an uncommitted vote for a candidate that may not exist. The member then votes
     // for no other candidate in that term, but follows any leader.
-    vote.committed = is_ordered && election & 1 == 1;
+    vote.committed = is_ordered && encoded_term & 1 == 1;
     vote
 }
 
@@ -339,7 +344,7 @@ impl RaftLogStorage<Types> for RaftLogStore {
         }
         let append = |entry: &Entry<Types>| {
             let payload = match &entry.payload {
-                EntryPayload::Normal(change) => Payload::Change(Arc::clone(&change.0)),
+                EntryPayload::Normal(proposal) => Payload::Change(Arc::clone(&proposal.0)),
                 control => Payload::Control(Arc::new(codec::encode(control).into())),
             };
             JournalOp::Append(from_log_id(&entry.log_id), payload)
@@ -347,7 +352,7 @@ impl RaftLogStorage<Types> for RaftLogStore {
         self.journal.stage(|_| entries.iter().map(append));
         let vote = self.journal.with_contents(|contents| contents.vote).map(decode_vote);
         let syncing = self.unsynced.begin(vote.as_ref(), &entries, flushed);
-        self.enqueue(Waiter::Entries(syncing, last)).await.map_err(log_write_error)
+        self.enqueue(SyncWaiter::Entries(syncing, last)).await.map_err(log_write_error)
     }
 
     async fn truncate(&mut self, log_id: LogId<u64>) -> Result<(), StorageError<u64>> {
@@ -387,8 +392,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let storage = open(dir.path()).expect("a fresh directory");
         let at = |index| SnapshotRecord { applied: Some(to_log_id((1, index))), ..SnapshotRecord::default() };
-        for (seen, stored) in [(80, 80), (84, 84), (81, 84), (85, 85)] {
-            storage.store_snapshot(at(seen)).await.expect("a good disk");
+        for (record, stored) in [(80, 80), (84, 84), (81, 84), (85, 85)] {
+            storage.store_snapshot(at(record)).await.expect("a good disk");
             assert_eq!(storage.stored_snapshot().expect("readable"), at(stored));
         }
     }
@@ -408,9 +413,9 @@ mod tests {
             }
         }
         drop(storage);
-        let mut again = open(dir.path()).expect("the log reopens");
+        let mut reopened = open(dir.path()).expect("the log reopens");
         let last = elected(term, u64::MAX - 1);
-        assert_eq!(again.read_vote().await.expect("readable"), Some(last));
+        assert_eq!(reopened.read_vote().await.expect("readable"), Some(last));
     }
 
     #[tokio::test]

@@ -43,18 +43,18 @@ impl View {
 /// A subscription to changes of the [`View`].
 #[derive(Clone)]
 pub struct ViewWatch {
-    own: u64,
+    own_number: u64,
     server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
     all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
 }
 
 impl ViewWatch {
     pub(crate) fn new(
-        own: u64,
+        own_number: u64,
         server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
         all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
     ) -> Self {
-        Self { own, server, all }
+        Self { own_number, server, all }
     }
 
     #[must_use]
@@ -68,7 +68,7 @@ impl ViewWatch {
         View {
             term: server.vote.leader_id().term,
             leader: server.current_leader,
-            leads: server.state.is_leader() && server.current_leader == Some(self.own),
+            leads: server.state.is_leader() && server.current_leader == Some(self.own_number),
             members: members.collect(),
         }
     }

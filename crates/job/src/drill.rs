@@ -77,8 +77,8 @@ impl DrillBehaviour {
                 let draw = u16::from_le_bytes([task.0.0[0], task.0.0[1]]);
                 f64::from(draw) < share * 65_536.0
             }
-            Lies::After(right) => earlier >= right,
-            Lies::WithFormula(wrong) => wrong == formula,
+            Lies::After(correct) => earlier >= correct,
+            Lies::WithFormula(faulty) => faulty == formula,
         }
     }
 }
@@ -253,9 +253,9 @@ mod tests {
     #[test]
     fn every_example_parses_and_misbehaves() {
         for drill in &DRILLS {
-            let asked: Misbehaviour = drill.example.parse().expect("a known drill");
-            assert_eq!(asked.to_string(), drill.example);
-            assert_ne!(asked.behaviour, DrillBehaviour::HONEST, "{}", drill.form);
+            let parsed: Misbehaviour = drill.example.parse().expect("a known drill");
+            assert_eq!(parsed.to_string(), drill.example);
+            assert_ne!(parsed.behaviour, DrillBehaviour::HONEST, "{}", drill.form);
         }
     }
 

@@ -112,7 +112,7 @@ mod tests {
     fn answer(kind: u8, byte: u8) -> Answer {
         let checksum = Checksum([byte; 16]);
         match kind {
-            0 => Answer::False { parts_after: None, checksum },
+            0 => Answer::False { equal_digits: None, checksum },
             1 => Answer::Agrees { digits: 1, checksum },
             2 => Answer::Value { text: "True".to_owned(), exact: true },
             _ => Answer::True { checksum },
@@ -186,7 +186,7 @@ mod tests {
         for outcome in [
             Outcome::Digits("3.14159".to_owned()),
             Outcome::HexSum(Fraction::from_limbs(&[1, 2])),
-            Outcome::Answers(vec![Answer::True { checksum }, Answer::False { parts_after: None, checksum }]),
+            Outcome::Answers(vec![Answer::True { checksum }, Answer::False { equal_digits: None, checksum }]),
             Outcome::Range(RangeAnswer::AllTrue { checksum }),
         ] {
             let wrong = outcome.falsified();

@@ -42,8 +42,8 @@ pub(crate) enum AnswerClass {
 impl AnswerCounts {
     #[must_use]
     pub fn total(&self) -> u64 {
-        let open = self.agrees + self.probable_primes;
-        self.true_count + self.false_count + open + self.values + self.refused + self.undecided
+        let unproven = self.agrees + self.probable_primes;
+        self.true_count + self.false_count + unproven + self.values + self.refused + self.undecided
     }
 
     fn add(&mut self, class: AnswerClass) {

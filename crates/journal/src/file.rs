@@ -87,10 +87,7 @@ pub(crate) fn read(
         (0..half.len()).step_by(BLOCK_BYTES).filter_map(|at| record_at(half, at, Some(end.salt)))
     });
     if records.any(|(other, _)| (other.generation, other.offset) > (end.generation, end.offset)) {
-        return Err(io::Error::new(
-            io::ErrorKind::InvalidData,
-            "a record before the last one is damaged",
-        ));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "a record before the last one is damaged"));
     }
     Ok(Some(end))
 }

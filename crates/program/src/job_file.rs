@@ -89,54 +89,55 @@ impl CheckedJob {
             crate::eprintln!("warning: {warning}");
         }
         let files = spec.attachments().into_iter().map(read).collect::<Result<_, _>>()?;
-        let typed = spec.normalize(files).map_err(invalid)?;
-        let plan = Plan::new(&spec, typed.file.clone()).map_err(invalid)?;
-        for note in respelled.into_iter().chain(typed.notes) {
+        let normalized = spec.normalize(files).map_err(invalid)?;
+        let plan = Plan::new(&spec, normalized.file.clone()).map_err(invalid)?;
+        for note in respelled.into_iter().chain(normalized.notes) {
             crate::eprintln!("note: {note}");
         }
-        Ok(Self { text, spec, file: typed.file, plan })
+        Ok(Self { text, spec, file: normalized.file, plan })
     }
 }
 
-/// Reads an attachment of a job file that is in `folder`.
+/// Reads an attachment of a job file that is in `directory`.
 ///
 /// # Errors
 /// As [`CheckedJob::read`].
-pub fn read_attachment(folder: &Path, attachment: Attachment<'_>) -> Result<AttachmentData, UnusableJob> {
+pub fn read_attachment(directory: &Path, attachment: Attachment<'_>) -> Result<AttachmentData, UnusableJob> {
     match attachment {
         Attachment::Text(name) => {
-            let path = folder.join(name);
+            let path = directory.join(name);
             with_path(&path, text_file::read(&path, EXPRESSION_FILE_BYTES_MAX)).map(AttachmentData::Text)
         }
         Attachment::Bytes(name) => {
-            let path = folder.join(name);
+            let path = directory.join(name);
             with_path(&path, text_file::read_bytes(&path, EXPRESSION_FILE_BYTES_MAX))
                 .map(AttachmentData::Bytes)
         }
-        Attachment::Directory(name) => read_directory(&folder.join(name)).map(AttachmentData::Directory),
+        Attachment::Directory(name) => read_directory(&directory.join(name)).map(AttachmentData::Directory),
     }
 }
 
 /// Reads the files of a directory in name order, skipping dot files and `Thumbs.db`.
-fn read_directory(folder: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
-    let unreadable = |source| UnusableJob::Unreadable { path: folder.to_owned(), source };
-    let found = fs::read_dir(folder).and_then(Iterator::collect::<io::Result<Vec<_>>>).map_err(unreadable)?;
+fn read_directory(directory: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
+    let unreadable = |source| UnusableJob::Unreadable { path: directory.to_owned(), source };
+    let found =
+        fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>).map_err(unreadable)?;
     let mut names: Vec<_> = found.into_iter().map(|entry| entry.file_name()).collect();
     names.retain(|name| !name.as_encoded_bytes().starts_with(b".") && name != "Thumbs.db");
     names.sort();
     let bytes: u64 =
-        names.iter().filter_map(|name| folder.join(name).metadata().ok()).map(|file| file.len()).sum();
+        names.iter().filter_map(|name| directory.join(name).metadata().ok()).map(|file| file.len()).sum();
     // The files are sent in base64, which adds a third to their size.
     let limit = EXPRESSION_FILE_BYTES_MAX / 4 * 3;
     if bytes > limit {
-        let folder = folder.display();
+        let directory = directory.display();
         return Err(UnusableJob::Invalid(format!(
-            "the files in {folder} have {bytes} bytes and the limit is {limit}; split them among several jobs"
+            "the files in {directory} have {bytes} bytes and the limit is {limit}; split them among several jobs"
         )));
     }
     let (mut files, mut left) = (Vec::new(), EXPRESSION_FILE_BYTES_MAX);
     for name in names {
-        let path = folder.join(name);
+        let path = directory.join(name);
         let bytes = with_path(&path, text_file::read_bytes(&path, left))?;
         left -= bytes.len() as u64;
         files.push(bytes);

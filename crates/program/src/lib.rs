@@ -5,20 +5,20 @@
 //! with its flag, and is then also a key of the configuration file.
 //!
 //! [`output`] handles printing, [`exit`] lists the exit codes, and [`secret`] reads tokens and redacts them
-//! in messages. [`text_file`] and [`job_file`] read the user's files. The other shared items are [`folders`],
-//! [`known`], [`parse_name`], [`Address`], [`TlsArgs`] and [`interrupted`].
+//! in messages. [`text_file`] and [`job_file`] read the user's files. The other shared items are [`paths`],
+//! [`known_coordinators`], [`parse_name`], [`Address`], [`TlsArgs`] and [`interrupted`].
 #![forbid(unsafe_code)]
 
 mod address;
 mod certificates;
 mod config_file;
 pub mod exit;
-pub mod folders;
 pub mod job_file;
-pub mod known;
+pub mod known_coordinators;
 mod logging;
 mod name;
 pub mod output;
+pub mod paths;
 mod print_config;
 pub mod secret;
 mod settings;

@@ -70,12 +70,12 @@ pub fn finish(code: ExitCode) -> ExitCode {
 /// Records the first failed write, and reports it unless the cause is a closed pipe.
 pub fn record_write(printed: io::Result<()>) {
     let Err(error) = printed else { return };
-    let why = if error.kind() == io::ErrorKind::BrokenPipe {
+    let failure = if error.kind() == io::ErrorKind::BrokenPipe {
         StdoutFailure::BrokenPipe
     } else {
         StdoutFailure::Other
     };
-    if FAILURE.set(why).is_ok() && why == StdoutFailure::Other {
+    if FAILURE.set(failure).is_ok() && failure == StdoutFailure::Other {
         crate::eprintln!("error: cannot write to standard output: {error}; what was printed is incomplete");
     }
 }

@@ -10,7 +10,7 @@ use std::{
 use wire::limits::{NAME_BYTES_MAX, TOKEN_CHARS_MAX};
 
 use crate::{
-    folders,
+    paths,
     text_file::{self, ReadError, decode},
 };
 
@@ -46,7 +46,7 @@ pub fn read(given: &str) -> Result<String, SecretError> {
     let (path, bytes) = if given == "-" {
         (PathBuf::from("standard input"), read_line())
     } else if let Some(name) = given.strip_prefix('@') {
-        let path = folders::expand_home(PathBuf::from(name));
+        let path = paths::expand_home(PathBuf::from(name));
         let bytes = text_file::read_bytes(&path, FILE_BYTES_MAX);
         (path, bytes)
     } else {

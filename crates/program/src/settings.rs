@@ -105,9 +105,9 @@ impl Setting {
         let arg = self.arg.clone().env(None).global(false).required(false);
         let written = format!("{}={value}", self.flag());
         let Err(error) = alone.arg(arg).try_get_matches_from([written]) else { return Ok(()) };
-        let words = error.get(ContextKind::ValidValue).map(ToString::to_string);
-        Err(match (words, error.source()) {
-            (Some(words), _) => (format!("it must be one of {words}"), String::new()),
+        let valid_values = error.get(ContextKind::ValidValue).map(ToString::to_string);
+        Err(match (valid_values, error.source()) {
+            (Some(valid_values), _) => (format!("it must be one of {valid_values}"), String::new()),
             (None, Some(source)) => (source.to_string(), self.example()),
             (None, None) => ("it has the wrong form".to_owned(), self.example()),
         })

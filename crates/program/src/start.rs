@@ -12,9 +12,9 @@ use clap::{
 use crate::{
     DEFAULT_CONFIG,
     config_file::{self, ConfigLocation, FileError},
-    exit, folders,
+    exit,
     logging::{self, LogFormat},
-    output, print_config, secret, settings,
+    output, paths, print_config, secret, settings,
 };
 
 /// The static description of a program.
@@ -101,11 +101,11 @@ impl ProgramInfo {
     }
 }
 
-/// Makes every path argument expand a leading `~`. See [`folders::expand_home`].
+/// Makes every path argument expand a leading `~`. See [`paths::expand_home`].
 fn with_home_expansion(command: Command) -> Command {
     let command = command.mut_args(|arg| {
         if arg.get_value_parser().type_id() == TypeId::of::<PathBuf>() {
-            arg.value_parser(PathBufValueParser::new().map(folders::expand_home))
+            arg.value_parser(PathBufValueParser::new().map(paths::expand_home))
         } else {
             arg
         }
@@ -119,7 +119,7 @@ pub fn run<A: CommandFactory + FromArgMatches>(
     program: &ProgramInfo,
     run: impl FnOnce(A) -> ExitCode,
 ) -> ExitCode {
-    folders::keep_temporary_files_on_disk();
+    paths::keep_temporary_files_on_disk();
     let code = match start(program, &std::env::args_os().collect::<Vec<_>>()) {
         Ok(Some(arguments)) => run(arguments),
         Ok(None) => ExitCode::SUCCESS,
@@ -193,8 +193,8 @@ fn relaxed(command: Command) -> Command {
 fn config_location(named: Option<OsString>) -> ConfigLocation {
     match named {
         Some(name) if name.is_empty() => ConfigLocation::Disabled,
-        Some(name) => ConfigLocation::Explicit(folders::expand_home(PathBuf::from(name))),
-        None => folders::config_file().map_or(ConfigLocation::Disabled, ConfigLocation::Standard),
+        Some(name) => ConfigLocation::Explicit(paths::expand_home(PathBuf::from(name))),
+        None => paths::config_file().map_or(ConfigLocation::Disabled, ConfigLocation::Standard),
     }
 }
 

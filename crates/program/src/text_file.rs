@@ -14,7 +14,7 @@ pub enum ReadError {
     /// The file is missing or cannot be read.
     #[error("{0}")]
     System(#[from] io::Error),
-    #[error("has {} bytes and the limit is {limit}", told(*.bytes, *.limit))]
+    #[error("has {} bytes and the limit is {limit}", describe_size(*.bytes, *.limit))]
     TooLong {
         /// The size, if known before reading.
         bytes: Option<u64>,
@@ -24,7 +24,7 @@ pub enum ReadError {
     NotText(#[from] NotText),
 }
 
-fn told(bytes: Option<u64>, limit: u64) -> String {
+fn describe_size(bytes: Option<u64>, limit: u64) -> String {
     bytes.map_or_else(|| format!("more than {limit}"), |bytes| bytes.to_string())
 }
 
@@ -158,8 +158,8 @@ mod tests {
 
     #[test]
     fn a_file_over_the_limit_is_refused_by_its_size_and_not_read() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let path = folder.path().join("long");
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let path = directory.path().join("long");
         // A sparse file of 1 TiB, which would take hours to read.
         File::create(&path).and_then(|file| file.set_len(1 << 40)).expect("writable");
         let message = read(&path, 1000).expect_err("it is too long").to_string();

@@ -31,7 +31,7 @@ use crate::{
     agreed::Agreed,
     rule::AcceptanceRule,
     standing::Quarantined,
-    verdict::{Certificate, Verdict},
+    verdict::{TaskCertificate, Verdict},
 };
 
 /// The version of the entry format. A program refuses a ledger whose version it does not know.
@@ -222,26 +222,26 @@ pub struct Decided {
     /// Set if the policy depends on how many formulas or engines could compute the task. The canonical
     /// encoding omits `None`, which also matches the records of earlier versions.
     #[serde(default)]
-    pub ways: Option<RecordedWays>,
+    pub ways: Option<RecordedCapabilities>,
 }
 
 /// The numbers of formulas and engines that could compute a task when it was decided. Later versions may
 /// support more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RecordedWays {
+pub struct RecordedCapabilities {
     pub formulas: usize,
     pub engines: usize,
 }
 
-impl RecordedWays {
+impl RecordedCapabilities {
     /// Returns whether the current version supports more formulas or more engines than were recorded.
     #[must_use]
-    pub fn are_fewer_than(self, today: TaskCapabilities) -> bool {
-        self.formulas < today.formulas || self.engines < today.engines
+    pub fn are_fewer_than(self, current: TaskCapabilities) -> bool {
+        self.formulas < current.formulas || self.engines < current.engines
     }
 }
 
-impl From<TaskCapabilities> for RecordedWays {
+impl From<TaskCapabilities> for RecordedCapabilities {
     fn from(TaskCapabilities { formulas, engines, .. }: TaskCapabilities) -> Self {
         Self { formulas, engines }
     }
@@ -249,10 +249,10 @@ impl From<TaskCapabilities> for RecordedWays {
 
 impl Decided {
     /// Returns the ballots that prove the verdict, or `None` if no digest was accepted.
-    pub fn certificate(&self) -> Option<Certificate> {
+    pub fn certificate(&self) -> Option<TaskCertificate> {
         let [ballots, audits] =
             [&self.ballots, &self.audits].map(|list| list.iter().map(|counted| counted.ballot.clone()));
-        Some(Certificate::of(
+        Some(TaskCertificate::of(
             (self.job, self.index, self.task),
             (self.verdict.accepted()?, self.quorum),
             ballots,
@@ -260,12 +260,12 @@ impl Decided {
         ))
     }
 
-    /// Returns the rule that a digest had to meet under the job's policy. `today` is the current version's
+    /// Returns the rule that a digest had to meet under the job's policy. `current` is the current version's
     /// count of formulas and engines, which is used if the record has none.
     #[must_use]
-    pub fn acceptance_rule(&self, policy: &Policy, today: TaskCapabilities) -> AcceptanceRule {
-        let RecordedWays { formulas, engines } = self.ways.unwrap_or_else(|| today.into());
-        AcceptanceRule::new(policy, self.quorum, TaskCapabilities { formulas, engines, ..today })
+    pub fn acceptance_rule(&self, policy: &Policy, current: TaskCapabilities) -> AcceptanceRule {
+        let RecordedCapabilities { formulas, engines } = self.ways.unwrap_or_else(|| current.into());
+        AcceptanceRule::new(policy, self.quorum, TaskCapabilities { formulas, engines, ..current })
     }
 }
 

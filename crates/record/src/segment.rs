@@ -16,9 +16,11 @@ pub struct LedgerSegment {
     /// Accepted outcomes of these entries and of earlier ones.
     pub outcomes: Vec<(JobId, Digest, ByteBuf)>,
     /// The digests of long outcomes.
-    pub long: Vec<Digest>,
+    #[serde(rename = "long")]
+    pub long_outcomes: Vec<Digest>,
     /// The snapshot that older versions send. It is ignored.
-    pub memory: Option<ByteBuf>,
+    #[serde(rename = "memory")]
+    pub snapshot: Option<ByteBuf>,
     /// Whether the segment reached the end of the ledger when it was read.
     pub is_last: bool,
 }

@@ -37,7 +37,7 @@ impl Verdict {
 
 /// The ballots that prove an accepted verdict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Certificate {
+pub struct TaskCertificate {
     pub job: JobId,
     /// The task's index in the job's plan.
     pub index: u64,
@@ -71,7 +71,7 @@ pub enum TaskCertificateError {
     },
 }
 
-impl Certificate {
+impl TaskCertificate {
     /// Sorts the ballots and audits that were counted before the verdict into winning, dissenting and
     /// rejecting ones. A passed audit is left out if its worker is already among the winners.
     #[must_use]
@@ -85,9 +85,9 @@ impl Certificate {
             ballots.partition(|signed| signed.ballot.digest == accepted);
         let (passes, rejections): (Vec<_>, Vec<_>) =
             audits.partition(|signed| signed.ballot.supports_outcome());
-        let mut vouching: BTreeSet<NodeId> = winning.iter().map(|signed| signed.ballot.worker).collect();
+        let mut winners: BTreeSet<NodeId> = winning.iter().map(|signed| signed.ballot.worker).collect();
         for signed in passes.into_iter().filter(|signed| signed.ballot.digest == accepted) {
-            if vouching.insert(signed.ballot.worker) {
+            if winners.insert(signed.ballot.worker) {
                 winning.push(signed);
             }
         }
@@ -116,9 +116,10 @@ impl Certificate {
         let mut rejected: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
         for signed in &self.rejections {
             let Ballot { worker, replica, digest, audit, .. } = &signed.ballot;
-            let about_this = (replica.job, replica.index, replica.task) == (self.job, self.index, self.task);
+            let is_same_task =
+                (replica.job, replica.index, replica.task) == (self.job, self.index, self.task);
             let rejects = |audited: &&Audited| audited.rejection() == *digest && audited.prover != *worker;
-            let Some(audited) = audit.as_ref().filter(rejects).filter(|_| about_this) else {
+            let Some(audited) = audit.as_ref().filter(rejects).filter(|_| is_same_task) else {
                 return Err(TaskCertificateError::Foreign { worker: worker.short() });
             };
             if !signed.is_authentic() {
@@ -130,7 +131,7 @@ impl Certificate {
         Ok(rejected.into_keys().collect())
     }
 
-    /// Like [`Certificate::check`], for a decoded certificate.
+    /// Like [`TaskCertificate::check`], for a decoded certificate.
     ///
     /// # Errors
     /// [`TaskCertificateError`] names the check that failed.
@@ -143,8 +144,9 @@ impl Certificate {
             let ballot = &signed.ballot;
             let worker = || ballot.worker.short();
             let replica = ballot.replica;
-            let about_this = (replica.job, replica.index, replica.task) == (self.job, self.index, self.task);
-            if !about_this || (ballot.digest == self.accepted) != wins {
+            let is_same_task =
+                (replica.job, replica.index, replica.task) == (self.job, self.index, self.task);
+            if !is_same_task || (ballot.digest == self.accepted) != wins {
                 return Err(TaskCertificateError::Foreign { worker: worker() });
             }
             if !signed.is_authentic() {

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use job::drill::{DRILLS, Drill, DrillBehaviour};
 
 /// The behaviour of each drill, in the order of `DRILLS`. Cached because every world looks it up frequently.
-static CONDUCTS: LazyLock<Vec<DrillBehaviour>> =
+static DRILL_BEHAVIOURS: LazyLock<Vec<DrillBehaviour>> =
     LazyLock::new(|| DRILLS.iter().map(Drill::example_behaviour).collect());
 
 /// What a worker does with its leases.
@@ -51,15 +51,15 @@ impl Behaviour {
             Self::Fails,
             Self::Withholds,
         ];
-        let is_included = |index: &usize| CONDUCTS[*index].fault.is_none();
+        let is_included = |index: &usize| DRILL_BEHAVIOURS[*index].fault.is_none();
         (0..DRILLS.len()).filter(is_included).map(Self::Drill).chain(attacks).collect()
     }
 
     /// Returns the drill's behaviour, or `DrillBehaviour::HONEST` if this is not a drill.
     #[must_use]
-    pub fn conduct(self) -> DrillBehaviour {
+    pub fn drill_behaviour(self) -> DrillBehaviour {
         match self {
-            Self::Drill(index) => CONDUCTS[index],
+            Self::Drill(index) => DRILL_BEHAVIOURS[index],
             _ => DrillBehaviour::HONEST,
         }
     }
@@ -97,12 +97,12 @@ pub enum AuditorBehaviour {
     /// Passes wrong outcomes and rejects correct ones.
     Inverts,
     /// Casts both a pass and a rejection.
-    SaysBoth,
+    Equivocates,
 }
 
 impl AuditorBehaviour {
     pub const ALL: [Self; 5] =
-        [Self::Honest, Self::PassesAll, Self::RejectsAll, Self::Inverts, Self::SaysBoth];
+        [Self::Honest, Self::PassesAll, Self::RejectsAll, Self::Inverts, Self::Equivocates];
 }
 
 /// What a worker delivers when its outcome is audited.

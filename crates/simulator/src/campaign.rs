@@ -145,18 +145,18 @@ impl Campaign {
 #[must_use]
 pub fn reproduction(options: &Options, seed: u64, tasks: u32) -> String {
     let mut command = String::from("simulate");
-    let mut name = |key: &str, value: Option<String>| {
+    let mut push_flag = |key: &str, value: Option<String>| {
         if let Some(value) = value {
             // Writing to a string cannot fail.
             let _ = write!(command, " --{key} {value}");
         }
     };
-    name("nodes", options.nodes.map(|nodes| nodes.to_string()));
-    name("faulty", options.faulty.map(|faulty| faulty.to_string()));
-    name("tolerate", options.tolerate.map(|tolerate| tolerate.to_string()));
-    name("collude", options.collude.map(|collude| collude.to_string()));
-    name("replicas", options.replicas.map(|replicas| replicas.to_string()));
-    name("coordinators", options.coordinators.map(|coordinators| coordinators.to_string()));
+    push_flag("nodes", options.nodes.map(|nodes| nodes.to_string()));
+    push_flag("faulty", options.faulty.map(|faulty| faulty.to_string()));
+    push_flag("tolerate", options.tolerate.map(|tolerate| tolerate.to_string()));
+    push_flag("collude", options.collude.map(|collude| collude.to_string()));
+    push_flag("replicas", options.replicas.map(|replicas| replicas.to_string()));
+    push_flag("coordinators", options.coordinators.map(|coordinators| coordinators.to_string()));
     if options.everybody {
         command.push_str(" --everybody");
     }

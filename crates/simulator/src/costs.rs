@@ -175,7 +175,7 @@ impl CostModel {
     fn note(&mut self, worker: u32, has_won: bool) {
         let id = node_id(worker);
         self.answers[worker as usize] += 1;
-        self.standings.note(
+        self.standings.record_evidence(
             id,
             Engine::Cpu,
             if has_won { EngineEvidence::Right } else { EngineEvidence::Wrong },

@@ -42,10 +42,10 @@ impl SimDisk {
         self.batches
     }
 
-    /// Simulates a crash in which the first `kept` unsynced entries survive. Returns the number of lost
+    /// Simulates a crash in which the first `surviving` unsynced entries survive. Returns the number of lost
     /// entries.
-    pub fn crash(&mut self, kept: usize) -> usize {
-        let survive = self.synced.saturating_add(kept).min(self.entries.len());
+    pub fn crash(&mut self, surviving: usize) -> usize {
+        let survive = self.synced.saturating_add(surviving).min(self.entries.len());
         let lost = self.entries.len() - survive;
         self.entries.truncate(survive);
         (self.synced, self.batches) = (survive, 0);

@@ -144,29 +144,31 @@ impl<Event: Clone> SimNetwork<Event> {
             self.events.push(None);
             self.events.len() - 1
         });
-        if let Some(place) = self.events.get_mut(slot) {
-            *place = Some(event);
+        if let Some(stored) = self.events.get_mut(slot) {
+            *stored = Some(event);
         }
         let scheduled = ScheduledEvent { at_us: at_us.max(self.now_us), sequence: self.sequence, slot };
         self.queue.push(Reverse(scheduled));
     }
 
     pub fn send(&mut self, link: u32, direction: Direction, message: Event) -> SendResult {
-        let Some(lane) = self.links.get_mut(link as usize).map(|lanes| &mut lanes[direction as usize]) else {
+        let Some(half_link) =
+            self.links.get_mut(link as usize).map(|half_links| &mut half_links[direction as usize])
+        else {
             return SendResult::LinkDown;
         };
-        if lane.dead {
+        if half_link.dead {
             return SendResult::LinkDown;
         }
-        if lane.partitions > 0 || self.rng.happens(self.conditions.lost_per_million) {
-            lane.dead = true;
+        if half_link.partitions > 0 || self.rng.happens(self.conditions.lost_per_million) {
+            half_link.dead = true;
             return SendResult::Lost;
         }
         let (shortest_us, longest_us) = self.conditions.delay_us;
         let mut arrives_us = self.now_us + self.rng.in_range(shortest_us..=longest_us);
         if !self.conditions.reorders {
-            arrives_us = arrives_us.max(lane.last_us);
-            lane.last_us = arrives_us;
+            arrives_us = arrives_us.max(half_link.last_us);
+            half_link.last_us = arrives_us;
         }
         if self.rng.happens(self.conditions.duplicated_per_million) {
             let again_us = arrives_us + self.rng.in_range(0..=4 * longest_us);
@@ -180,24 +182,25 @@ impl<Event: Clone> SimNetwork<Event> {
 
     /// Tries to reconnect a link. Fails if the link is partitioned or the attempt is lost.
     pub fn connect(&mut self, link: u32) -> bool {
-        let Some(lanes) = self.links.get_mut(link as usize) else { return false };
-        if lanes.iter().any(|lane| lane.partitions > 0) || self.rng.happens(self.conditions.lost_per_million)
+        let Some(half_links) = self.links.get_mut(link as usize) else { return false };
+        if half_links.iter().any(|half_link| half_link.partitions > 0)
+            || self.rng.happens(self.conditions.lost_per_million)
         {
             return false;
         }
-        for lane in lanes {
-            lane.dead = false;
+        for half_link in half_links {
+            half_link.dead = false;
         }
         true
     }
 
     /// Starts or ends a partition in one direction of a link, or in both if `direction` is `None`.
     pub fn set_partition(&mut self, link: u32, direction: Option<Direction>, begins: bool) {
-        let Some(lanes) = self.links.get_mut(link as usize) else { return };
-        for (number, lane) in lanes.iter_mut().enumerate() {
+        let Some(half_links) = self.links.get_mut(link as usize) else { return };
+        for (number, half_link) in half_links.iter_mut().enumerate() {
             if direction.is_none_or(|direction| direction as usize == number) {
-                lane.partitions =
-                    if begins { lane.partitions + 1 } else { lane.partitions.saturating_sub(1) };
+                half_link.partitions =
+                    if begins { half_link.partitions + 1 } else { half_link.partitions.saturating_sub(1) };
             }
         }
     }
@@ -209,8 +212,8 @@ impl<Event: Clone> SimNetwork<Event> {
             idle_timeout_us: self.conditions.idle_timeout_us,
             ..LinkConditions::reliable()
         };
-        for lane in self.links.iter_mut().flatten() {
-            lane.partitions = 0;
+        for half_link in self.links.iter_mut().flatten() {
+            half_link.partitions = 0;
         }
     }
 }

@@ -68,7 +68,7 @@ pub struct CoordinatorCrash {
     /// Whether all unsynced entries are lost, instead of a random suffix.
     pub loses_all: bool,
     /// The probability that each held outcome survives the crash.
-    pub outcomes_kept_per_million: u32,
+    pub outcome_survival_per_million: u32,
     /// If another coordinator takes over, whether this one keeps acting as leader for a while.
     pub lingers: bool,
     /// If set, this coordinator never returns and a replacement joins the group. The value is how far the
@@ -266,8 +266,9 @@ impl Scenario {
         if policy.electorate != Electorate::Sample || honest <= policy.quorum {
             return;
         }
-        let compares_ways = policy.distinct.iter().any(|axis| matches!(axis, Axis::Formula | Axis::Engine));
-        let (mode, audit) = if policy.quorum >= 2 && !compares_ways && rng.happens(500_000) {
+        let needs_distinct_methods =
+            policy.distinct.iter().any(|axis| matches!(axis, Axis::Formula | Axis::Engine));
+        let (mode, audit) = if policy.quorum >= 2 && !needs_distinct_methods && rng.happens(500_000) {
             (Mode::Audited, 0)
         } else {
             (Mode::Replicated, 1)
@@ -290,7 +291,7 @@ impl Scenario {
                 after_actions: rng.in_range(0..=1 << magnitude),
                 down_us: rng.in_range(10_000..=3 * SECOND_US),
                 loses_all: rng.happens(500_000),
-                outcomes_kept_per_million: rng.pick(&[0, 500_000, 1_000_000]).unwrap_or(0),
+                outcome_survival_per_million: rng.pick(&[0, 500_000, 1_000_000]).unwrap_or(0),
                 lingers: false,
                 replacement_ahead_ms: None,
             });
@@ -316,7 +317,7 @@ impl Scenario {
         if faults == FaultLevel::None {
             return;
         }
-        let mut sometimes = |most: u32| if rng.happens(600_000) { rng.in_range_u32(0..=most) } else { 0 };
+        let mut sometimes = |upper: u32| if rng.happens(600_000) { rng.in_range_u32(0..=upper) } else { 0 };
         let (lost_per_million, duplicated_per_million) = (sometimes(10_000), sometimes(100_000));
         let shortest_us = rng.in_range(50..=20_000);
         self.conditions = LinkConditions {
@@ -332,8 +333,8 @@ impl Scenario {
     fn draw_worker_faults(&mut self, faults: FaultLevel, rng: &mut SimRng) {
         let lease_us = self.policy.lease_ms * 1000;
         let workers = u64::try_from(self.members.len()).unwrap_or(1);
-        let mut add = |kind: fn(&mut SimRng, u64) -> WorkerFault, most: u64, rng: &mut SimRng| {
-            for _ in 0..rng.in_range(0..=most) {
+        let mut add = |kind: fn(&mut SimRng, u64) -> WorkerFault, upper: u64, rng: &mut SimRng| {
+            for _ in 0..rng.in_range(0..=upper) {
                 let at_us = rng.in_range(0..=FAULT_PERIOD_US);
                 let worker = u32::try_from(rng.in_range(0..=workers - 1)).unwrap_or(0);
                 self.worker_faults.push((at_us, worker, kind(rng, lease_us)));
@@ -342,12 +343,12 @@ impl Scenario {
         if faults == FaultLevel::None {
             return;
         }
-        let cut_off = |rng: &mut SimRng, _| {
+        let partition = |rng: &mut SimRng, _| {
             use crate::network::Direction;
             let direction = rng.pick(&[None, Some(Direction::ToWorker), Some(Direction::ToCoordinator)]);
             WorkerFault::Partition(direction.flatten(), rng.in_range(1..=FAULT_PERIOD_US / 3))
         };
-        add(cut_off, 3, rng);
+        add(partition, 3, rng);
         if faults == FaultLevel::All {
             add(|rng, _| WorkerFault::Crash(rng.in_range(1..=FAULT_PERIOD_US / 2)), 4, rng);
             add(|rng, lease_us| WorkerFault::Stall(rng.in_range(1..=lease_us * 2)), 3, rng);
@@ -375,26 +376,26 @@ fn jobs(has_faults: bool, tasks: u64, rng: &mut SimRng) -> Vec<PlannedJob> {
 }
 
 fn nodes(options: &Options, rng: &mut SimRng) -> u32 {
-    let least = [
+    let lower = [
         3,
         options.faulty.unwrap_or(0),
         options.replicas.unwrap_or(0),
         options.tolerate.unwrap_or(0).saturating_mul(2) + 1,
     ];
-    let least = least.into_iter().max().unwrap_or(3);
+    let lower = lower.into_iter().max().unwrap_or(3);
     match options.nodes {
         Some(nodes) => nodes,
-        None if options.collude.is_some() => least.max(30),
-        None => rng.in_range_u32(least..=least.max(NODES_DRAWN_MAX)),
+        None if options.collude.is_some() => lower.max(30),
+        None => rng.in_range_u32(lower..=lower.max(NODES_DRAWN_MAX)),
     }
 }
 
 fn tolerate(options: &Options, nodes: u32, rng: &mut SimRng) -> u32 {
-    let most = tolerated_with_coordinator(nodes);
+    let upper = tolerated_with_coordinator(nodes);
     match (options.tolerate, options.faulty) {
         (Some(tolerate), _) => tolerate,
-        (None, Some(faulty)) => faulty.min(most),
-        (None, None) => rng.in_range_u32(0..=most.min(4)),
+        (None, Some(faulty)) => faulty.min(upper),
+        (None, None) => rng.in_range_u32(0..=upper.min(4)),
     }
 }
 
@@ -448,11 +449,11 @@ fn members(
     let all_lie_together = options.collude.is_some() || rng.happens(250_000);
     let own_operators = policy.distinct.contains(&Axis::Operator) || rng.happens(500_000);
     let operators = if own_operators { nodes } else { rng.in_range_u32(1..=nodes) };
-    let faulty_ways = Behaviour::faulty();
+    let faulty_behaviours = Behaviour::faulty();
     let kind = |is_faulty: bool, rng: &mut SimRng| match is_faulty {
         false => Behaviour::Honest,
         true if all_lie_together => Behaviour::LiesTogether,
-        true => rng.pick(&faulty_ways).unwrap_or(Behaviour::LiesTogether),
+        true => rng.pick(&faulty_behaviours).unwrap_or(Behaviour::LiesTogether),
     };
     let member = |(number, is_faulty): (u32, bool)| PlannedWorker {
         behaviour: kind(is_faulty, rng),

@@ -113,13 +113,13 @@ impl SimTranscript {
         round.asked = asked(tally);
         let Verdict::Accepted(accepted) = verdict else { return };
         round.is_right = *accepted == values::truth(tally.terms().id);
-        let said = |wins: bool| {
+        let voted = |wins: bool| {
             let ballots = tally.ballots().values();
             ballots.filter(|cast| (cast.ballot.ballot().digest == *accepted) == wins).count()
         };
         let passed = tally.audits().iter().filter(|cast| cast.ballot.ballot().digest == *accepted).count();
-        round.votes = u32::try_from(said(true) + passed).unwrap_or(u32::MAX);
-        round.against = u32::try_from(said(false)).unwrap_or(u32::MAX);
+        round.votes = u32::try_from(voted(true) + passed).unwrap_or(u32::MAX);
+        round.against = u32::try_from(voted(false)).unwrap_or(u32::MAX);
     }
 
     /// Determines the faulty workers of each round. This runs at the end, so that late ballots are included.
@@ -129,9 +129,9 @@ impl SimTranscript {
                 Some(Verdict::Accepted(accepted)) => Some(*accepted),
                 _ => None,
             };
-            let mut said: BTreeMap<u32, Digest> = BTreeMap::new();
+            let mut voted: BTreeMap<u32, Digest> = BTreeMap::new();
             for ballot in &round.ballots {
-                let first = *said.entry(ballot.worker).or_insert(ballot.digest);
+                let first = *voted.entry(ballot.worker).or_insert(ballot.digest);
                 if first != ballot.digest || accepted.is_some_and(|accepted| accepted != ballot.digest) {
                     round.convicted.insert(ballot.worker);
                 }

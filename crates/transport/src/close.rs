@@ -121,7 +121,7 @@ pub enum StreamError {
     #[error(transparent)]
     Connection(#[from] ConnectionLost),
     #[error("the peer reset the stream (code {0})")]
-    AbandonedByPeer(u64),
+    ResetByPeer(u64),
     #[error("the peer stopped reading the stream (code {0})")]
     StoppedByPeer(u64),
     /// This side has already finished or reset the stream.
@@ -148,7 +148,7 @@ impl From<WriteError> for StreamError {
 impl From<ReadError> for StreamError {
     fn from(error: ReadError) -> Self {
         match error {
-            ReadError::Reset(code) => Self::AbandonedByPeer(code.into_inner()),
+            ReadError::Reset(code) => Self::ResetByPeer(code.into_inner()),
             ReadError::ConnectionLost(lost) => Self::Connection(lost.into()),
             ReadError::ClosedStream | ReadError::IllegalOrderedRead | ReadError::ZeroRttRejected => {
                 Self::Finished

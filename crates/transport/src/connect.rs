@@ -27,7 +27,7 @@ use crate::{
     connection::Connection,
     key_proof,
     organisation::{ALERT_HANDSHAKE_FAILURE, CertificateFileError, refusal},
-    tls::{self, SERVER_NAME, ShownKey, TlsError},
+    tls::{self, PresentedKey, SERVER_NAME, TlsError},
 };
 
 /// The delay between the starts of two attempts.
@@ -72,10 +72,10 @@ pub enum ConnectError {
     #[error("cannot open a UDP socket to reach {address}: {reason}")]
     Socket { address: String, reason: String },
     /// One side rejected the other's certificate.
-    #[error("{whose} is refused: {reason}")]
+    #[error("{subject} is refused: {reason}")]
     Certificate {
         /// Describes the rejected certificate, including the server's address.
-        whose: String,
+        subject: String,
         reason: &'static str,
     },
     #[error(transparent)]
@@ -282,7 +282,7 @@ struct ConnectAttempt {
     target: SocketAddr,
     expected: NodeId,
     client: ClientConfig,
-    shown: ShownKey,
+    shown: PresentedKey,
     config: ConnectionConfig,
 }
 
@@ -296,7 +296,7 @@ impl ConnectAttempt {
         config: &ConnectionConfig,
     ) -> Result<Self, ConnectError> {
         let (tls, shown) = match &config.certificates {
-            Some(files) => (files.client_config()?, ShownKey::default()),
+            Some(files) => (files.client_config()?, PresentedKey::default()),
             None => tls::client_config(key, expected)?,
         };
         let mut client = ClientConfig::new(Arc::new(tls));
@@ -350,8 +350,8 @@ impl ConnectAttempt {
             return ConnectError::WrongKey { address, expected: self.expected, shown: *shown };
         }
         let code = match &error {
-            ConnectionError::TransportError(here) => Some(here.code),
-            ConnectionError::ConnectionClosed(there) => Some(there.error_code),
+            ConnectionError::TransportError(local) => Some(local.code),
+            ConnectionError::ConnectionClosed(remote) => Some(remote.error_code),
             _ => None,
         };
         if matches!(error, ConnectionError::VersionMismatch)
@@ -362,18 +362,18 @@ impl ConnectAttempt {
         let is_ours = matches!(error, ConnectionError::ConnectionClosed(_));
         if is_ours && code == Some(TransportErrorCode::crypto(ALERT_HANDSHAKE_FAILURE)) {
             return ConnectError::Certificate {
-                whose: format!("the connection to the coordinator at {address}"),
+                subject: format!("the connection to the coordinator at {address}"),
                 reason: "only one side uses an organisation's certificate; start both with --tls-cert, \
                          --tls-key and --tls-ca, or neither",
             };
         }
         if let Some(reason) = code.and_then(|code| refusal(code, is_ours)) {
-            let whose = if is_ours {
+            let subject = if is_ours {
                 format!("this node's certificate, shown to the coordinator at {address},")
             } else {
                 format!("the certificate of the coordinator at {address}")
             };
-            return ConnectError::Certificate { whose, reason };
+            return ConnectError::Certificate { subject, reason };
         }
         if code == Some(TransportErrorCode::CONNECTION_REFUSED) {
             return ConnectError::Full {

@@ -14,10 +14,10 @@ use std::{io, path::Path};
 pub fn sync_directory(directory: &Path) -> io::Result<()> {
     use std::sync::Once;
 
-    static TOLD: Once = Once::new();
+    static WARNED: Once = Once::new();
     match std::fs::File::open(directory).and_then(|directory| directory.sync_all()) {
         Err(error) if is_unsupported(&error) => {
-            TOLD.call_once(|| {
+            WARNED.call_once(|| {
                 let path = directory.display();
                 tracing::warn!(
                     %path, %error,

@@ -38,14 +38,14 @@ pub enum FrameError {
     #[error("the peer announced {claimed_bytes} bytes, over the limit of {limit_bytes} bytes")]
     OverLimit { claimed_bytes: u64, limit_bytes: u64 },
     #[error("the peer sent nothing for {waited_ms} ms while a {what} was expected")]
-    Silent { what: &'static str, waited_ms: u64 },
+    TimedOut { what: &'static str, waited_ms: u64 },
     #[error(transparent)]
     Stream(#[from] StreamError),
 }
 
 impl FrameError {
-    pub(crate) fn silent(what: &'static str, waited: Duration) -> Self {
-        Self::Silent { what, waited_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX) }
+    pub(crate) fn timed_out(what: &'static str, waited: Duration) -> Self {
+        Self::TimedOut { what, waited_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX) }
     }
 
     /// Returns whether the peer violated the protocol. The caller should then close the connection with
@@ -56,7 +56,7 @@ impl FrameError {
             Self::TooLong { .. } | Self::Truncated { .. } | Self::Undecodable(_) | Self::OverLimit { .. } => {
                 true
             }
-            Self::Ended { .. } | Self::Silent { .. } | Self::Stream(_) => false,
+            Self::Ended { .. } | Self::TimedOut { .. } | Self::Stream(_) => false,
         }
     }
 }

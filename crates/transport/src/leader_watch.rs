@@ -62,12 +62,12 @@ impl GroupView {
     /// Returns the coordinators' addresses as the leader reports them or, without a leader, all addresses
     /// that any member reports.
     fn reported_addresses(&self) -> BTreeSet<String> {
-        let named = |status: &LeaderStatus| {
+        let addresses_of = |status: &LeaderStatus| {
             status.coordinators.iter().take(GROUP_MEMBERS_MAX).cloned().collect::<BTreeSet<String>>()
         };
         match self.leader() {
-            Some((_, leader)) => named(leader),
-            None => self.statuses.values().flatten().flat_map(named).collect(),
+            Some((_, leader)) => addresses_of(leader),
+            None => self.statuses.values().flatten().flat_map(addresses_of).collect(),
         }
     }
 
@@ -90,14 +90,14 @@ impl Drop for LeaderWatch {
 }
 
 impl LeaderWatch {
-    /// Watches the comma-separated addresses in `at`, and any others that the group reports. Must be called
+    /// Watches the comma-separated addresses in `address_list`, and any others that the group reports. Must be called
     /// within a tokio runtime.
     #[must_use]
-    pub fn new(key: &SecretKey, expected: NodeId, at: &str, config: &ConnectionConfig) -> Self {
+    pub fn new(key: &SecretKey, expected: NodeId, address_list: &str, config: &ConnectionConfig) -> Self {
         let (reports, view) = watch::channel(GroupView::default());
-        let watchman = GroupWatcher { key: key.clone(), expected, config: config.clone() };
-        let at = addresses(at).map(str::to_owned).collect();
-        Self { view, task: tokio::spawn(watchman.run(at, reports)).abort_handle() }
+        let watcher = GroupWatcher { key: key.clone(), expected, config: config.clone() };
+        let address_list = addresses(address_list).map(str::to_owned).collect();
+        Self { view, task: tokio::spawn(watcher.run(address_list, reports)).abort_handle() }
     }
 
     /// Waits until a leader is known, and returns it. Cancel-safe.
@@ -105,8 +105,8 @@ impl LeaderWatch {
         let is_led = |view: &GroupView| view.leader().is_some();
         if self.view.wait_for(is_led).await.is_ok() {
             // Wait briefly for a majority to respond. Without a reachable majority there can be no leader.
-            let asked = self.view.wait_for(GroupView::majority_responds);
-            let _ = timeout(CONFIRMATION_TIMEOUT, asked).await;
+            let majority = self.view.wait_for(GroupView::majority_responds);
+            let _ = timeout(CONFIRMATION_TIMEOUT, majority).await;
         }
         let leader = self.view.wait_for(is_led).await.ok();
         let leader = leader.and_then(|view| {
@@ -155,7 +155,7 @@ impl CoordinatorAddresses {
     /// Returns the comma-separated addresses that the leader reports, or `None` if there is no leader or no
     /// group.
     #[must_use]
-    pub fn now(&self) -> Option<String> {
+    pub fn current(&self) -> Option<String> {
         let view = self.0.borrow();
         let (_, leader) = view.leader()?;
         (!leader.coordinators.is_empty()).then(|| leader.coordinators.join(","))
@@ -176,10 +176,10 @@ type StatusUpdate = (String, Result<LeaderStatus, Option<ConnectError>>);
 impl GroupWatcher {
     /// Watches the initial addresses and all reported ones. Once a leader is known, it watches only the
     /// leader's list and the initial addresses, which may be the only ones reachable from this node.
-    async fn run(self, first: Vec<String>, reports: watch::Sender<GroupView>) {
+    async fn run(self, initial: Vec<String>, reports: watch::Sender<GroupView>) {
         let (sender, mut updates) = mpsc::channel(GROUP_MEMBERS_MAX);
         let mut listening: BTreeMap<String, WatchTask> = BTreeMap::new();
-        let mut wanted: BTreeSet<String> = first.iter().cloned().collect();
+        let mut wanted: BTreeSet<String> = initial.iter().cloned().collect();
         loop {
             listening.retain(|address, _| wanted.contains(address));
             for address in
@@ -208,7 +208,7 @@ impl GroupWatcher {
                 }
                 view.statuses.insert(address, update.ok());
                 if view.leader().is_some() {
-                    wanted = first.iter().cloned().collect();
+                    wanted = initial.iter().cloned().collect();
                 }
                 let capacity = ADDRESSES_MAX.saturating_sub(wanted.len());
                 wanted.extend(view.reported_addresses().into_iter().take(capacity));
@@ -244,7 +244,7 @@ impl GroupWatcher {
             Ok(connection) => connection,
             Err(error) => return Some(error),
         };
-        let (protocol_version, introduction) = (PROTOCOL_VERSION, Introduction::Lookout);
+        let (protocol_version, introduction) = (PROTOCOL_VERSION, Introduction::LeaderWatch);
         let hello = Hello { protocol_version, credential: None, introduction };
         let mut stream = connection.open_stream(&Opening::Control(hello)).await.ok()?;
         while let Ok(Some(status)) = stream.reader.next::<LeaderStatus>().await {

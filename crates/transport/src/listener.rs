@@ -227,16 +227,16 @@ impl Listener {
         if let Some(files) = &self.config.connection.certificates {
             warn_of_expired_lists(&files.authority);
         }
-        let written = self.config.connection.certificates.as_ref().map(CertificateFiles::modified_times);
-        if written == self.certificates_modified {
+        let modified = self.config.connection.certificates.as_ref().map(CertificateFiles::modified_times);
+        if modified == self.certificates_modified {
             return;
         }
         match server_config(&self.key, &self.config) {
-            Ok(server) => (self.server, self.certificates_modified) = (Arc::new(server), written),
+            Ok(server) => (self.server, self.certificates_modified) = (Arc::new(server), modified),
             // Loading is retried with the next connection, but the warning is logged only once.
-            Err(error) if written != self.certificates_refused => {
+            Err(error) if modified != self.certificates_refused => {
                 warn!(%error, "the certificates have changed and cannot be used; the previous ones remain in use");
-                self.certificates_refused = written;
+                self.certificates_refused = modified;
             }
             Err(_) => {}
         }

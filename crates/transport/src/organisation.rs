@@ -55,7 +55,7 @@ pub enum CertificateFileError {
     File { path: PathBuf, what: &'static str, reason: String },
     /// The TLS library rejected the content.
     #[error("the certificate in {} cannot be used: {reason}", path.display())]
-    Unfit { path: PathBuf, reason: String },
+    Unusable { path: PathBuf, reason: String },
     #[error(transparent)]
     Tls(#[from] TlsError),
 }
@@ -92,8 +92,8 @@ fn missing(path: &Path, what: &'static str, reason: &impl ToString) -> Certifica
     CertificateFileError::File { path: path.to_owned(), what, reason: reason.to_string() }
 }
 
-fn unfit(path: &Path, error: &impl ToString) -> CertificateFileError {
-    CertificateFileError::Unfit { path: path.to_owned(), reason: error.to_string() }
+fn unusable(path: &Path, error: &impl ToString) -> CertificateFileError {
+    CertificateFileError::Unusable { path: path.to_owned(), reason: error.to_string() }
 }
 
 impl CertificateFiles {
@@ -104,7 +104,7 @@ impl CertificateFiles {
         warn_of_expired_lists(authority);
         let mut roots = RootCertStore::empty();
         for root in required_pem_items::<CertificateDer<'static>>(authority, &trusted, "certificate")? {
-            roots.add(root).map_err(|error| unfit(authority, &error))?;
+            roots.add(root).map_err(|error| unusable(authority, &error))?;
         }
         // The TLS library uses the first revocation list of each CA, but users append the newest list last.
         let mut revoked: Vec<CertificateRevocationListDer<'static>> = pem_items(authority, &trusted, "list")?;
@@ -127,9 +127,9 @@ impl CertificateFiles {
         let mut config = rustls::ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(TlsError::from)?
-            .with_client_cert_verifier(clients.map_err(|error| unfit(&self.authority, &error))?)
+            .with_client_cert_verifier(clients.map_err(|error| unusable(&self.authority, &error))?)
             .with_single_cert(chain, key)
-            .map_err(|error| unfit(&self.certificate, &error))?;
+            .map_err(|error| unusable(&self.certificate, &error))?;
         config.alpn_protocols = protocols();
         config.send_tls13_tickets = 0;
         Ok(QuicServerConfig::try_from(config).map_err(TlsError::from)?)
@@ -146,7 +146,7 @@ impl CertificateFiles {
             .map_err(TlsError::from)?
             .with_no_client_auth()
             .with_single_cert(chain, key)
-            .map_err(|error| unfit(&self.certificate, &error))?;
+            .map_err(|error| unusable(&self.certificate, &error))?;
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(config)
     }
@@ -160,9 +160,9 @@ impl CertificateFiles {
         let mut config = rustls::ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(TlsError::from)?
-            .with_webpki_verifier(servers.map_err(|error| unfit(&self.authority, &error))?)
+            .with_webpki_verifier(servers.map_err(|error| unusable(&self.authority, &error))?)
             .with_client_auth_cert(chain, key)
-            .map_err(|error| unfit(&self.certificate, &error))?;
+            .map_err(|error| unusable(&self.certificate, &error))?;
         config.alpn_protocols = protocols();
         config.resumption = Resumption::disabled();
         Ok(QuicClientConfig::try_from(config).map_err(TlsError::from)?)

@@ -57,7 +57,7 @@ impl From<quinn::crypto::rustls::NoInitialCipherSuite> for TlsError {
 }
 
 /// Receives the key that the server presented, for the error message.
-pub(crate) type ShownKey = Arc<OnceLock<NodeId>>;
+pub(crate) type PresentedKey = Arc<OnceLock<NodeId>>;
 
 /// Returns a server configuration that accepts any client that proves its key.
 pub(crate) fn server_config(key: &SecretKey) -> Result<quinn::crypto::rustls::QuicServerConfig, TlsError> {
@@ -76,9 +76,9 @@ pub(crate) fn server_config(key: &SecretKey) -> Result<quinn::crypto::rustls::Qu
 pub(crate) fn client_config(
     key: &SecretKey,
     expected: NodeId,
-) -> Result<(quinn::crypto::rustls::QuicClientConfig, ShownKey), TlsError> {
+) -> Result<(quinn::crypto::rustls::QuicClientConfig, PresentedKey), TlsError> {
     let provider = Arc::new(ring::default_provider());
-    let shown = ShownKey::default();
+    let shown = PresentedKey::default();
     let verifier = PinnedKeyVerifier { expected, shown: Arc::clone(&shown), provider: Arc::clone(&provider) };
     let mut config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -141,7 +141,7 @@ fn tls12_refused() -> rustls::Error {
 #[derive(Debug)]
 struct PinnedKeyVerifier {
     expected: NodeId,
-    shown: ShownKey,
+    shown: PresentedKey,
     provider: Arc<CryptoProvider>,
 }
 

@@ -63,7 +63,7 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     }
     // A replica that only recomputes the outcome of a decided task does not affect the vote, so no spread is
     // required.
-    let spread: &[(Axis, u32)] = if tally.is_open() { &tally.rules().bar.spread } else { &[] };
+    let spread: &[(Axis, u32)] = if tally.is_open() { &tally.rules().acceptance.spread } else { &[] };
     let named = |axis: Axis| spread.iter().any(|(named, _)| *named == axis);
     if named(Axis::Operator) && tally.has_value_on(Axis::Operator, &worker.operator) {
         return Err(Unfit::NotDistinct(Axis::Operator));
@@ -116,17 +116,17 @@ pub(crate) fn place_auditor(
     if !tally.may_audit(id, trial, trial.insiders) {
         return Err(Unfit::AlreadyAsked);
     }
-    let is_named = |axis: Axis| tally.rules().bar.spread.iter().any(|(named, _)| *named == axis);
+    let is_named = |axis: Axis| tally.rules().acceptance.spread.iter().any(|(named, _)| *named == axis);
     if is_named(Axis::Operator) && tally.trial_has_value_on(trial, Axis::Operator, &worker.operator) {
         return Err(Unfit::NotDistinct(Axis::Operator));
     }
     let is_able = |engine: &Engine| tally.engines_wanted().contains(engine);
     let able = worker.engines.iter().filter(|(engine, _)| is_able(engine)).count();
-    let open: Vec<_> = worker.usable_engines().filter(|(engine, _)| is_able(engine)).collect();
-    if open.is_empty() {
+    let usable: Vec<_> = worker.usable_engines().filter(|(engine, _)| is_able(engine)).collect();
+    if usable.is_empty() {
         return Err(if able > 0 { Unfit::Quarantined } else { Unfit::AlreadyAsked });
     }
-    let engine = open
+    let engine = usable
         .into_iter()
         .filter(|(_, device)| {
             !is_named(Axis::Device) || !tally.trial_has_value_on(trial, Axis::Device, device)

@@ -97,7 +97,7 @@ impl TaskTerms {
     }
 
     #[must_use]
-    pub fn ways(&self) -> TaskCapabilities {
+    pub fn capabilities(&self) -> TaskCapabilities {
         TaskCapabilities::of(self.formulas, self.engines, self.audits)
     }
 

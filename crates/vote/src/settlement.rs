@@ -131,13 +131,13 @@ impl Settlement {
         self.clear_holders(task, tally);
         let Some(decision) = tally.decision_mut().filter(|decision| !decision.held) else { return false };
         decision.held = true;
-        let was_run_again = decision.rerun;
+        let was_rerun = decision.rerun;
         let dissenters: Vec<NodeId> = decision.corrections.keys().copied().collect();
         for worker in dissenters {
             self.correct(task, worker, jobs, roster, outputs, now_ms);
         }
         jobs.reconcile(task);
-        was_run_again
+        was_rerun
     }
 
     /// Marks the accepted outcome as lost, because no worker can deliver it.
@@ -341,14 +341,14 @@ impl Settlement {
             decision.asked.extend(winners);
             self.timers.insert((deadline_ms, SettlementTimer::Outcome(task)));
         }
-        let is_unheard = |correction: &Correction| *correction == Correction::Undelivered && !is_over;
-        let unheard: Vec<NodeId> = decision
+        let is_undelivered = |correction: &Correction| *correction == Correction::Undelivered && !is_over;
+        let undelivered: Vec<NodeId> = decision
             .corrections
             .iter()
-            .filter(|(_, correction)| is_unheard(correction))
+            .filter(|(_, correction)| is_undelivered(correction))
             .map(|(worker, _)| *worker)
             .collect();
-        for worker in unheard {
+        for worker in undelivered {
             set_correction(jobs, roster, task, &worker, Correction::Sent { deadline_ms });
             self.timers.insert((deadline_ms, SettlementTimer::Correction(task, worker)));
         }
@@ -383,8 +383,8 @@ mod tests {
         let (mut settlement, mut jobs, mut roster) =
             (Settlement::default(), fixtures::jobs(1), fixtures::roster(3));
         let replicas: Vec<_> = (0..3).map(|number| lease(&mut jobs, &mut roster, number)).collect();
-        for (number, said) in (0..).zip(["right", "right", "wrong"]) {
-            cast(&mut jobs, &mut roster, number, replicas[usize::from(number)], digest(said));
+        for (number, answer) in (0..).zip(["right", "right", "wrong"]) {
+            cast(&mut jobs, &mut roster, number, replicas[usize::from(number)], digest(answer));
         }
         let job = jobs.get_mut(&JOB).unwrap();
         (job.decided, job.correcting) = (1, 1);
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn each_winner_is_asked_once_for_the_outcome_and_then_a_replica_is_to_be_run() {
+    fn each_winner_is_asked_once_for_the_outcome_and_then_it_is_recomputed() {
         let (mut settlement, mut jobs, roster) = decided();
         let mut outputs = OutputQueue::new();
         while settlement.fetch(TASK, &mut jobs, &roster, &mut outputs) {}
@@ -427,15 +427,15 @@ mod tests {
         assert!(matches!(output, Some(Output::Correct { worker: id, .. }) if id == worker(2)), "{output:?}");
         assert!(outputs.is_empty() && settlement.has_pending(&worker(2)));
 
-        let mut said = |number, text| {
-            let said = (worker(number), digest(text));
-            settlement.acknowledge(TASK, said, &mut jobs, &mut roster, 9)
+        let mut answer = |number, text| {
+            let answer = (worker(number), digest(text));
+            settlement.acknowledge(TASK, answer, &mut jobs, &mut roster, 9)
         };
         assert!(
-            said(2, "wrong").is_err() && said(0, "right").is_err(),
+            answer(2, "wrong").is_err() && answer(0, "right").is_err(),
             "a wrong digest or a wrong worker is rejected"
         );
-        assert_eq!((said(2, "right"), said(2, "right")), (Ok(true), Ok(false)));
+        assert_eq!((answer(2, "right"), answer(2, "right")), (Ok(true), Ok(false)));
         assert!(!settlement.has_pending(&worker(2)));
         assert_eq!(jobs.get(&JOB).unwrap().correcting, 0);
         assert!(matches!(jobs.tally(TASK).unwrap().state(), TallyState::Reconciled(_)));

@@ -127,37 +127,37 @@ fn waits_for_drained(draining: usize, workers: usize) -> String {
 }
 
 fn waits_for_memory(index: u64, small: usize, workers: usize, reason: &str) -> String {
-    let who = match (small, workers) {
+    let subject = match (small, workers) {
         (1, 1) => "the one here has too little".to_owned(),
         (small, workers) if small == workers => format!("all {workers} here have too little"),
         (1, workers) => format!("1 of the {workers} here has too little"),
         (small, workers) => format!("{small} of the {workers} here have too little"),
     };
     format!(
-        "task {index} waits for a worker with more memory: {who} ({})",
+        "task {index} waits for a worker with more memory: {subject} ({})",
         reason.replace("this worker", if workers == 1 { "it" } else { "one of them" })
     )
 }
 
 fn waits_for_newer(index: u64, old: usize, workers: usize) -> String {
-    let who = match (old, workers) {
+    let subject = match (old, workers) {
         (1, 1) => "the one here is".to_owned(),
         (old, workers) if old == workers => format!("all {workers} here are"),
         (1, workers) => format!("1 of the {workers} here is"),
         (old, workers) => format!("{old} of the {workers} here are"),
     };
     format!(
-        "task {index} waits for a newer worker: {who} too old for its answers; install the coordinator's version there"
+        "task {index} waits for a newer worker: {subject} too old for its answers; install the coordinator's version there"
     )
 }
 
 fn waits_for_programs(index: u64, without: usize, workers: usize) -> String {
-    let who = match (without, workers) {
+    let subject = match (without, workers) {
         (1, 1) => "the one here does not".to_owned(),
         (without, workers) if without == workers => format!("none of the {workers} here does"),
         (without, workers) => format!("{without} of the {workers} here do not"),
     };
-    format!("task {index} waits for a worker that runs programs: {who}; start workers with --programs")
+    format!("task {index} waits for a worker that runs programs: {subject}; start workers with --programs")
 }
 
 fn waits_for_readmission(
@@ -166,15 +166,15 @@ fn waits_for_readmission(
     workers: usize,
     reason: &QuarantineReason,
 ) -> String {
-    let who = match (quarantined, workers) {
+    let subject = match (quarantined, workers) {
         (1, 1) => "the one here is in quarantine".to_owned(),
         (quarantined, workers) if quarantined == workers => format!("all {workers} here are in quarantine"),
         (1, workers) => format!("1 of the {workers} here is in quarantine"),
         (quarantined, workers) => format!("{quarantined} of the {workers} here are in quarantine"),
     };
-    let why = if quarantined == 1 { format!("{reason}") } else { format!("of one of them, {reason}") };
+    let cause = if quarantined == 1 { format!("{reason}") } else { format!("of one of them, {reason}") };
     format!(
-        "task {index} waits for another worker: {who} ({why}), for a while or until `coordinator readmit` lifts it"
+        "task {index} waits for another worker: {subject} ({cause}), for a while or until `coordinator readmit` lifts it"
     )
 }
 
@@ -190,7 +190,7 @@ fn waits_for_distinct(index: u64, axis: Axis, workers: &[&Worker]) -> String {
             Axis::Formula => Vec::new(),
         })
         .collect();
-    let (whom, share) = match axis {
+    let (wanted, preposition) = match axis {
         Axis::Operator => ("a worker of another operator", "of"),
         Axis::Engine => ("a worker with another engine", "on"),
         Axis::Device => ("a worker with another device", "on"),
@@ -202,7 +202,7 @@ fn waits_for_distinct(index: u64, axis: Axis, workers: &[&Worker]) -> String {
         (count, _) => format!("the {count} here are"),
     };
     format!(
-        "task {index} waits for {whom}: {here} {share} {}",
+        "task {index} waits for {wanted}: {here} {preposition} {}",
         listed(&values.into_iter().collect::<Vec<_>>())
     )
 }

@@ -114,15 +114,15 @@ impl BallotBundle {
             return Err(BundleError::LongName { length_bytes: long });
         }
         let mut unpacked = Vec::with_capacity(ballots.len());
-        let mut rest = Vec::with_capacity(ballots.len());
+        let mut attachments = Vec::with_capacity(ballots.len());
         for PackedBallot { replica, digest, domain, outcome, compute_us, audit } in ballots {
             let known = domains.get(domain as usize);
             let domain = known.ok_or(BundleError::UnknownDomain { domain, domains: domains.len() })?.clone();
             unpacked.push(Ballot { replica, worker, digest, domain, audit, trace: None });
-            rest.push((outcome, compute_us));
+            attachments.push((outcome, compute_us));
         }
         let authentic = authenticate_together(unpacked, worker, signature)?;
-        let cast = authentic.into_iter().zip(rest);
+        let cast = authentic.into_iter().zip(attachments);
         let cast = cast.map(|(ballot, (outcome, compute_us))| BundleItem { ballot, outcome, compute_us });
         Ok(cast.collect())
     }

@@ -66,11 +66,12 @@ pub enum GroupResponse {
     Wait,
     /// The request is refused for this reason.
     Refused(String),
-    /// The encoded file names follow. `is_whole` is whether the list has all of the group's files, because a
+    /// The encoded file names follow. `is_complete` is whether the list has all of the group's files, because a
     /// newly elected leader may lack some.
     Files {
         length_bytes: u64,
-        is_whole: bool,
+        #[serde(rename = "is_whole")]
+        is_complete: bool,
     },
     /// Both fields are always 0, which makes an older member read the ledger instead of installing a
     /// snapshot.

@@ -11,7 +11,7 @@ use crate::status::format_estimate;
 /// probe that measured it.
 const CLOCK_OFFSET_MS_MAX: u64 = 5_000;
 const FREE_DISK_BYTES_MIN: u64 = 1_000_000_000;
-const QUESTION_MS_MAX: u64 = 60_000;
+const QUESTION_AGE_MS_MAX: u64 = 60_000;
 
 /// The latest measurements of one coordinator. Members are identified by their addresses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,7 +71,7 @@ impl Health {
                 format!("{} MB are free; the coordinator stops when a write fails", bytes / 1_000_000),
             );
         }
-        if self.oldest_question_ms > QUESTION_MS_MAX {
+        if self.oldest_question_ms > QUESTION_AGE_MS_MAX {
             warnings.insert(
                 "question unanswered".to_owned(),
                 format!("the oldest has waited {}", format_estimate(self.oldest_question_ms)),

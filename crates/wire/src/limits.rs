@@ -38,7 +38,7 @@ pub const BUNDLE_BALLOTS_MAX: u64 = 1 << 16;
 pub const FRAME_ITEMS_MAX: usize = 128;
 /// The maximum total size of the outcomes, tasks or list items that are batched into one frame. A larger item
 /// gets its own frame.
-pub const FRAME_GATHERED_BYTES_MAX: usize = 24 * 1024;
+pub const FRAME_BATCH_BYTES_MAX: usize = 24 * 1024;
 pub const AGREED_KEY_BYTES_MAX: usize = 256;
 pub const AGREED_VALUE_BYTES_MAX: usize = 16 * 1024;
 /// The maximum total size of all agreed values and their keys, which are held in memory.
@@ -156,10 +156,10 @@ pub const RANGE_VALUE_WORK_UNITS_MAX: u64 = 20_000_000;
 /// The maximum size of the argument of a sine, cosine or tangent.
 pub const TRIGONOMETRIC_BITS_MAX: u32 = 1024;
 /// The maximum magnitude of the binary exponent of an inexact value.
-pub const ENCLOSED_EXPONENT_MAX: i32 = 1 << 28;
+pub const INTERVAL_EXPONENT_MAX: i32 = 1 << 28;
 /// The maximum number of fractional bits used to distinguish an inexact value from another value or from an
 /// integer. Most evaluations reach the work limit first.
-pub const SETTLED_BITS_MAX: u32 = 1 << 20;
+pub const SEPARATION_BITS_MAX: u32 = 1 << 20;
 pub const ROOT_DEGREE_MAX: u32 = 1_000_000;
 /// The maximum size of an integer that is tested for primality.
 pub const PRIME_BITS_MAX: u32 = 4096;

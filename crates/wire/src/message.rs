@@ -47,7 +47,8 @@ pub enum Introduction {
     Client,
     /// Watches for leader changes. The node receives a [`LeaderStatus`](crate::group::LeaderStatus) at once
     /// and after every change, instead of a [`Welcome`].
-    Lookout,
+    #[serde(rename = "Lookout")]
+    LeaderWatch,
     /// A coordinator that belongs to the group or wants to join it.
     Coordinator,
     /// A read-only client. Followers serve it too, from their own copy of the ledger.
@@ -125,7 +126,8 @@ pub enum WorkerMessage {
     /// The worker is alive.
     Heartbeat {
         /// The replicas in progress, each with its progress in thousandths.
-        under_way: Vec<(ReplicaId, u16)>,
+        #[serde(rename = "under_way")]
+        in_progress: Vec<(ReplicaId, u16)>,
         /// The worker is shutting down and wants no new leases.
         #[serde(default)]
         draining: bool,
@@ -352,7 +354,11 @@ pub enum Request {
     /// [`Response::Done`] follows the last list.
     List(EntrySelection),
     /// Operator only: moves the entries older than `before_ms` to a directory on the coordinator's machine.
-    Archive { folder: String, before_ms: u64 },
+    Archive {
+        #[serde(rename = "folder")]
+        directory: String,
+        before_ms: u64,
+    },
 }
 
 /// Counts the data that a [`Request::Archive`] has moved.

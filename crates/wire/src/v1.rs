@@ -111,9 +111,9 @@ impl Adaptive {
 /// These three constants name retired `--json` fields, which are printed with empty values because scripts
 /// may read them. The fields belong to a job's result, `bench agreement` and a `simulate` campaign,
 /// respectively.
-pub const RETIRED_RESULT: &str = "adaptive";
-pub const RETIRED_TERM: &str = "sealed";
-pub const RETIRED_COUNTS: [&str; 3] = ["broken_seals", "tests", "faults_located"];
+pub const RETIRED_RESULT_FIELD: &str = "adaptive";
+pub const RETIRED_BENCH_FIELD: &str = "sealed";
+pub const RETIRED_CAMPAIGN_FIELDS: [&str; 3] = ["broken_seals", "tests", "faults_located"];
 
 /// Why a worker's engine is in quarantine. Only the first two variants are still produced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -132,7 +132,8 @@ pub enum QuarantineReason {
     Lasting(FaultyTerms),
     Kind {
         worker: NodeId,
-        stretch: FaultyTerms,
+        #[serde(rename = "stretch")]
+        terms: FaultyTerms,
     },
 }
 
@@ -149,15 +150,15 @@ impl fmt::Display for QuarantineReason {
             Self::BrokeSeal => {
                 f.write_str("it revealed another ballot than the one that it had committed to")
             }
-            Self::Lasting(stretch) => {
+            Self::Lasting(terms) => {
                 write!(
                     f,
-                    "its {stretch} differ from what was accepted, and came out the same when computed again"
+                    "its {terms} differ from what was accepted, and came out the same when computed again"
                 )
             }
-            Self::Kind { worker, stretch } => write!(
+            Self::Kind { worker, terms } => write!(
                 f,
-                "its kind of device gave a wrong value for {stretch} on worker {}, and its own answer to a known task differs \
+                "its kind of device gave a wrong value for {terms} on worker {}, and its own answer to a known task differs \
                  from what was accepted",
                 worker.short()
             ),
@@ -204,7 +205,7 @@ impl fmt::Display for BrokenSeal {
 
 /// The terms `from <= k < to` of the series with index `tree`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct TracePlace {
+pub struct TermRange {
     pub tree: u32,
     pub from: u64,
     pub to: u64,
@@ -214,13 +215,14 @@ pub struct TracePlace {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FaultyTerms {
     pub formula: Formula,
-    pub place: TracePlace,
+    #[serde(rename = "place")]
+    pub range: TermRange,
     pub trees: u32,
 }
 
 impl fmt::Display for FaultyTerms {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let TracePlace { tree, from, to } = self.place;
+        let TermRange { tree, from, to } = self.range;
         write!(f, "terms {} to {}", with_commas(from), with_commas(to.saturating_sub(1)))?;
         if self.trees > 1 {
             write!(f, " of series {} of {}", u64::from(tree) + 1, self.trees)?;
@@ -241,7 +243,12 @@ pub enum FaultClass {
 /// Where a dissenter's computation diverged from a winner's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FaultLocation {
-    Node { place: TracePlace, trees: u32, digests: [Digest; 2] },
+    Node {
+        #[serde(rename = "place")]
+        range: TermRange,
+        trees: u32,
+        digests: [Digest; 2],
+    },
     AfterTheSeries,
     Unknown,
 }
@@ -256,7 +263,8 @@ pub struct LocatedFault {
     pub task: TaskId,
     pub accepted: Digest,
     pub winner: NodeId,
-    pub parting: FaultLocation,
+    #[serde(rename = "parting")]
+    pub location: FaultLocation,
     pub class: Option<FaultClass>,
     pub rounds: u32,
     pub bytes: u64,
@@ -265,11 +273,11 @@ pub struct LocatedFault {
 
 impl fmt::Display for LocatedFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { worker, domain, job, index, winner, parting, class, rounds, bytes, .. } = self;
-        let place = match *parting {
-            FaultLocation::Node { place, trees, digests: [right, wrong] } => {
-                let stretch = FaultyTerms { formula: domain.formula, place, trees };
-                format!("{stretch}, {} and {}", wrong.short(), right.short())
+        let Self { worker, domain, job, index, winner, location, class, rounds, bytes, .. } = self;
+        let range = match *location {
+            FaultLocation::Node { range, trees, digests: [right, wrong] } => {
+                let terms = FaultyTerms { formula: domain.formula, range, trees };
+                format!("{terms}, {} and {}", wrong.short(), right.short())
             }
             FaultLocation::AfterTheSeries => format!("after the series of {}", domain.formula),
             FaultLocation::Unknown => "nowhere, as the two cannot be compared".to_owned(),
@@ -283,7 +291,7 @@ impl fmt::Display for LocatedFault {
         let (worker, winner, engine) = (worker.short(), winner.short(), domain.engine);
         write!(
             f,
-            "located     job {job} task {index}: {engine} of worker {worker} and worker {winner} part at {place} ({class}{rounds} \
+            "located     job {job} task {index}: {engine} of worker {worker} and worker {winner} part at {range} ({class}{rounds} \
              questions, {bytes} bytes)"
         )
     }

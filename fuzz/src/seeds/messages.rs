@@ -80,20 +80,20 @@ pub fn worker_messages() -> Vec<WorkerMessage> {
         WorkerMessage::Heartbeat {
             draining: false,
             stderr: Vec::new(),
-            under_way: vec![(replica, 500), (replica, 1000)],
+            in_progress: vec![(replica, 500), (replica, 1000)],
         },
         WorkerMessage::Corrected { replica, digest: Digest([4; 32]) },
         WorkerMessage::Goodbye,
     ];
     let key = SecretKey::from_seed(&[1; 32]);
-    let said = |outcome: &Option<Vec<u8>>| -> Vec<BundleItem<Ballot>> {
+    let items = |outcome: &Option<Vec<u8>>| -> Vec<BundleItem<Ballot>> {
         let ballots =
             records::ballots().into_iter().map(|signed| Ballot { worker: key.node_id(), ..signed.ballot });
         ballots.map(|ballot| BundleItem { ballot, outcome: outcome.clone(), compute_us }).collect()
     };
-    let (with_outcome, without) = (said(&outcome), said(&None));
-    for said in [with_outcome[..1].to_vec(), with_outcome, without] {
-        messages.push(WorkerMessage::Cast(BallotBundle::sign(said, &key)));
+    let (with_outcome, without) = (items(&outcome), items(&None));
+    for items in [with_outcome[..1].to_vec(), with_outcome, without] {
+        messages.push(WorkerMessage::Cast(BallotBundle::sign(items, &key)));
     }
     messages
 }
@@ -138,7 +138,7 @@ pub fn requests() -> Vec<Request> {
         Request::Abandon(job),
         Request::Status,
         Request::Workers,
-        Request::Archive { folder: "/archive".to_owned(), before_ms: 7 },
+        Request::Archive { directory: "/archive".to_owned(), before_ms: 7 },
         Request::Result { job, file: true, brief: true, awaited: false, certified: true },
         Request::Certificate { job, abridged: true, awaited: true },
         Request::Revoke(NodeId([3; 32])),
@@ -165,7 +165,7 @@ pub fn requests() -> Vec<Request> {
 
 /// The `LeaderStatus` message of a follower and of a leader.
 #[must_use]
-pub fn standings() -> Vec<LeaderStatus> {
+pub fn leader_statuses() -> Vec<LeaderStatus> {
     let coordinators = vec!["a:1".to_owned(), "b:2".to_owned()];
     vec![LeaderStatus::default(), LeaderStatus { leads: true, term: 3, coordinators }]
 }
@@ -196,7 +196,7 @@ pub fn group_responses() -> Vec<GroupResponse> {
         GroupResponse::Done,
         GroupResponse::Wait,
         GroupResponse::Refused("why".to_owned()),
-        GroupResponse::Files { length_bytes: 9, is_whole: true },
+        GroupResponse::Files { length_bytes: 9, is_complete: true },
         GroupResponse::Cosigned(signed),
         GroupResponse::Probed { now_ms: 1, moved_to: Some("a:1".to_owned()) },
         GroupResponse::Memory { length_bytes: 9, entries: 7 },

@@ -15,7 +15,7 @@ use record::{
     agreed::Agreed,
     ledger::{Decided, Enrolment, Entry, LEDGER_VERSION, Record, Submitted},
     standing::{QuarantineReason, Quarantined},
-    verdict::{Certificate, Verdict},
+    verdict::{TaskCertificate, Verdict},
 };
 use wire::{
     audited::Audited,
@@ -28,7 +28,7 @@ use wire::{
     merkle::MerkleTree,
     message::EngineIntroduction,
     status::JobState,
-    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, Tested, TracePlace},
+    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange, Tested},
 };
 
 use super::{coordinator, texts, worker};
@@ -58,7 +58,7 @@ pub fn outcomes() -> Vec<Outcome> {
     let refusal = Refusal { kind: RefusalKind::Work, message: Words::TooMuchWork.of(["7".into()]) };
     let answers = vec![
         Answer::True { checksum },
-        Answer::False { parts_after: Some(3), checksum },
+        Answer::False { equal_digits: Some(3), checksum },
         Answer::Agrees { digits: 100, checksum },
         Answer::Value { text: "2.5".to_owned(), exact: true },
         Answer::Refused(refusal.clone()),
@@ -95,7 +95,7 @@ pub fn tasks() -> Vec<Task> {
         numbers: Some(IntegerRange { first: -1, last: i64::MAX, step: 1 << 60 }),
         bounds: Bounds::default(),
         is_checked: true,
-        cut: RunLayout { runs: 9, batch: 2, folds: true },
+        layout: RunLayout { runs: 9, batch: 2, folds: true },
         index: 5,
     };
     bundled.chain(digits).chain([program.into()]).collect()
@@ -152,7 +152,7 @@ pub fn ballots() -> Vec<SignedBallot> {
 }
 
 #[must_use]
-pub fn task_certificate() -> Certificate {
+pub fn task_certificate() -> TaskCertificate {
     let replica = replica();
     let cast = |number: u8, outcome: &Outcome| {
         ballot(ReplicaId { number: number.into(), ..replica }, &worker(number), outcome).sign(&worker(number))
@@ -160,7 +160,7 @@ pub fn task_certificate() -> Certificate {
     let accepted = true_outcome(1);
     let dissent = cast(3, &true_outcome(2));
     let rejection = audit(replica, &worker(1), &dissent.ballot, false).sign(&worker(1));
-    Certificate {
+    TaskCertificate {
         job: replica.job,
         index: replica.index,
         task: replica.task,
@@ -183,32 +183,32 @@ pub fn recorded_job() -> RecordedJob {
         let task = plan.task(index).map_or(TaskId(Digest([0; 32])), |task| task.id());
         ballot(ReplicaId { job, index, task, number: number.into() }, &worker(number), outcome)
     };
-    let (clear, wrong) = (true_outcome(1), true_outcome(2));
+    let (correct, wrong) = (true_outcome(1), true_outcome(2));
     let range = Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([3; 16]) });
-    let first = (1..=3).map(|number| cast(0, number, &clear).sign(&worker(number))).collect();
+    let first = (1..=3).map(|number| cast(0, number, &correct).sign(&worker(number))).collect();
     let mut second = vec![cast(1, 1, &wrong).sign(&worker(1))];
     let mut third = Vec::new();
     for number in 2..=3 {
-        let together = vec![cast(1, number, &clear), cast(2, number, &range)];
+        let together = vec![cast(1, number, &correct), cast(2, number, &range)];
         let mut signed = Ballot::sign_bundle(together, &worker(number)).into_iter();
         second.extend(signed.next());
         third.extend(signed.next());
     }
-    let fourth = vec![cast(3, 2, &clear).sign(&worker(2)), cast(3, 3, &wrong).sign(&worker(3))];
-    let pair = [cast(3, 1, &clear).sign(&worker(1)), cast(3, 1, &wrong).sign(&worker(1))];
-    let accepted = Outcome::digest_of_bytes(&clear.to_bytes());
+    let fourth = vec![cast(3, 2, &correct).sign(&worker(2)), cast(3, 3, &wrong).sign(&worker(3))];
+    let pair = [cast(3, 1, &correct).sign(&worker(1)), cast(3, 1, &wrong).sign(&worker(1))];
+    let accepted = Outcome::digest_of_bytes(&correct.to_bytes());
     let late = counted(cast(2, 1, &range).sign(&worker(1)));
     let records = vec![
         Record::Submitted(submitted),
-        Record::Decided(decided(Some(&clear), first, Vec::new())),
-        Record::Decided(decided(Some(&clear), second, Vec::new())),
+        Record::Decided(decided(Some(&correct), first, Vec::new())),
+        Record::Decided(decided(Some(&correct), second, Vec::new())),
         Record::Decided(decided(Some(&range), third, Vec::new())),
         Record::Late(late),
         Record::Corrected { job, index: 1, worker: worker(1).node_id(), accepted },
         Record::Decided(decided(None, fourth, vec![pair])),
         Record::Over { job, state: JobState::Incomplete },
     ];
-    let outcomes = vec![Some(clear.to_bytes()), Some(clear.to_bytes()), Some(range.to_bytes()), None];
+    let outcomes = vec![Some(correct.to_bytes()), Some(correct.to_bytes()), Some(range.to_bytes()), None];
     RecordedJob { file: texts::SMALL_JOB_LINES.to_owned(), records, outcomes }
 }
 
@@ -266,9 +266,9 @@ fn decided(
 fn retired() -> Vec<Record> {
     let ballot = ballot(replica(), &worker(3), &true_outcome(2));
     let Ballot { worker, domain, replica, .. } = ballot.clone();
-    let place = TracePlace { tree: 0, from: 561, to: 1_072 };
-    let parting = FaultLocation::Node { place, trees: 1, digests: [Digest([1; 32]), Digest([2; 32])] };
-    let stretch = FaultyTerms { formula: domain.formula, place, trees: 1 };
+    let range = TermRange { tree: 0, from: 561, to: 1_072 };
+    let location = FaultLocation::Node { range, trees: 1, digests: [Digest([1; 32]), Digest([2; 32])] };
+    let terms = FaultyTerms { formula: domain.formula, range, trees: 1 };
     let engine = domain.engine;
     let fault = LocatedFault {
         worker,
@@ -278,13 +278,13 @@ fn retired() -> Vec<Record> {
         task: replica.task,
         accepted: Digest([3; 32]),
         winner: self::worker(1).node_id(),
-        parting,
+        location,
         class: Some(FaultClass::Deterministic),
         rounds: 9,
         bytes: 3_000,
         alike: vec![self::worker(2).node_id()],
     };
-    let reasons = [QuarantineReason::Lasting(stretch), QuarantineReason::Kind { worker, stretch }];
+    let reasons = [QuarantineReason::Lasting(terms), QuarantineReason::Kind { worker, terms }];
     let quarantined = reasons
         .map(|reason| Record::Quarantined(Quarantined { worker, engine, reason, job: Some(replica.job) }));
     let (salt, commitment) = (Salt([5; 32]), Digest([6; 32]));

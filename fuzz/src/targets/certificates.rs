@@ -6,7 +6,7 @@ use std::{io::Cursor, ops::Range};
 use record::{
     certificate::{self, CertificateBuilder, CertificateFault},
     ledger::Entry,
-    verdict::Certificate,
+    verdict::TaskCertificate,
 };
 use wire::merkle::MerkleTree;
 
@@ -14,7 +14,7 @@ use super::{FuzzResult, FuzzTarget, MemoryBound, ROUND_TRIP, classify, seeds};
 
 pub(super) const TASK_CERTIFICATES: FuzzTarget = FuzzTarget {
     name: "task_certificates",
-    read: |bytes| classify(&Certificate::check(bytes, 2)),
+    read: |bytes| classify(&TaskCertificate::check(bytes, 2)),
     seeds: || vec![seeds::records::task_certificate().to_bytes()],
     memory: ROUND_TRIP,
 };
@@ -38,7 +38,7 @@ fn verify(bytes: &[u8]) -> Result<certificate::Findings, CertificateFault> {
 }
 
 fn job_certificate_seeds() -> Vec<Vec<u8>> {
-    lie_seeds().iter().filter_map(|parts| assembled(parts)).collect()
+    lie_seeds().iter().filter_map(|parts| certificate_from_parts(parts)).collect()
 }
 
 /// Splits the input into parts, each with a three-byte length prefix. The first part is the expression file.
@@ -75,10 +75,10 @@ pub fn framed(job: seeds::records::RecordedJob) -> Vec<u8> {
 /// Builds a ledger from the parts and signs its head and the certificate, so that verification gets past the
 /// signatures and reaches every check.
 fn signed_lie(bytes: &[u8]) -> FuzzResult {
-    assembled(bytes).map_or(FuzzResult::Refused, |certificate| classify(&verify(&certificate)))
+    certificate_from_parts(bytes).map_or(FuzzResult::Refused, |certificate| classify(&verify(&certificate)))
 }
 
-fn assembled(bytes: &[u8]) -> Option<Vec<u8>> {
+fn certificate_from_parts(bytes: &[u8]) -> Option<Vec<u8>> {
     let parts = parts(bytes);
     let [file, count, rest @ ..] = parts.as_slice() else { return None };
     let (entries, outcomes) = rest.split_at(count.len().min(rest.len()));

@@ -64,7 +64,7 @@ pub(super) const BLOB_REPLIES: FuzzTarget = FuzzTarget {
 pub(super) const STANDINGS: FuzzTarget = FuzzTarget {
     name: "standings",
     read: |bytes| classify(&message::<LeaderStatus>("standing", bytes)),
-    seeds: || encoded(&seeds::messages::standings()),
+    seeds: || encoded(&seeds::messages::leader_statuses()),
     memory: ROUND_TRIP,
 };
 pub(super) const GROUP_RESPONSES: FuzzTarget = FuzzTarget {
@@ -78,18 +78,18 @@ pub(super) const GROUP_RESPONSES: FuzzTarget = FuzzTarget {
 fn frames(bytes: &[u8]) -> FuzzResult {
     let mut buffer = FrameBuffer::new();
     let mut rest = bytes;
-    let mut piece_bytes = 1;
-    let mut taken = 0;
+    let mut chunk_bytes = 1;
+    let mut decoded = 0;
     while !rest.is_empty() {
-        let piece = &rest[..rest.len().min(piece_bytes)];
-        let count = buffer.push(piece);
+        let chunk = &rest[..rest.len().min(chunk_bytes)];
+        let count = buffer.push(chunk);
         assert!(count > 0, "a drained buffer has no free space");
         rest = &rest[count..];
-        piece_bytes = piece_bytes * 3 % 5003;
+        chunk_bytes = chunk_bytes * 3 % 5003;
         loop {
             match buffer.next_frame::<WorkerMessage>() {
                 Ok(None) => break,
-                Ok(Some(_)) => taken += 1,
+                Ok(Some(_)) => decoded += 1,
                 Err(error) => {
                     assert!(error.is_bad_input(), "{error}: an undecodable frame must count as bad input");
                     return refused(&error);
@@ -104,8 +104,8 @@ fn frames(bytes: &[u8]) -> FuzzResult {
     }
     match buffer.truncation() {
         Some(error) => refused(&error),
-        None if taken == 0 => FuzzResult::Refused,
-        None => FuzzResult::Value,
+        None if decoded == 0 => FuzzResult::Refused,
+        None => FuzzResult::Valid,
     }
 }
 

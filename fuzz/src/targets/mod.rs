@@ -52,20 +52,20 @@ fn refused(error: &impl std::error::Error) -> FuzzResult {
 
 /// Decodes a message whose encoding need not be canonical, and checks that the value survives another round
 /// trip.
-fn message<T>(what: &'static str, bytes: &[u8]) -> Result<T, DecodeError>
+fn message<T>(label: &'static str, bytes: &[u8]) -> Result<T, DecodeError>
 where
     T: DeserializeOwned + Serialize + PartialEq + std::fmt::Debug,
 {
-    let value: T = codec::decode(what, bytes, crate::INPUT_BYTES_MAX)?;
+    let value: T = codec::decode(label, bytes, crate::INPUT_BYTES_MAX)?;
     let again = codec::encode(&value);
-    let reread = codec::decode(what, &again, 2 * crate::INPUT_BYTES_MAX);
-    assert_eq!(reread.as_ref(), Ok(&value), "a {what} changed in a round trip");
+    let reread = codec::decode(label, &again, 2 * crate::INPUT_BYTES_MAX);
+    assert_eq!(reread.as_ref(), Ok(&value), "a {label} changed in a round trip");
     Ok(value)
 }
 
 fn classify<T, E: std::error::Error>(result: &Result<T, E>) -> FuzzResult {
     match result {
-        Ok(_) => FuzzResult::Value,
+        Ok(_) => FuzzResult::Valid,
         Err(error) => refused(error),
     }
 }

@@ -132,7 +132,7 @@ fn path_seeds() -> Vec<Vec<u8>> {
 /// Runs the inclusion and consistency checks on arbitrary roots, paths and leaves.
 fn tree_path(bytes: &[u8]) -> FuzzResult {
     let result = message::<Paths>("path", bytes);
-    if let Ok((old, new, path, continuation, leaves)) = &result {
+    if let Ok((old, new, path, consistency, leaves)) = &result {
         for leaf in leaves.iter().take(3) {
             for root in [old, new] {
                 if let Err(error) = root.check_inclusion(leaf, path) {
@@ -140,7 +140,7 @@ fn tree_path(bytes: &[u8]) -> FuzzResult {
                 }
             }
         }
-        for nodes in [&continuation.nodes, &path.siblings] {
+        for nodes in [&consistency.nodes, &path.siblings] {
             let path = ConsistencyPath { nodes: nodes.clone() };
             if let Err(error) = new.check_consistency(old, &path) {
                 assert!(!error.to_string().is_empty());

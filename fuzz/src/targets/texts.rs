@@ -90,7 +90,7 @@ fn job_file(text: &str) -> FuzzResult {
             let names_a_file = !spec.attachments().is_empty();
             assert!(names_a_file || Plan::new(&spec, None).is_ok(), "a job without a plan: {spec:?}");
             assert_eq!(JobSpec::parse(&spec.to_toml()), Ok(spec), "a job changed in a round trip");
-            FuzzResult::Value
+            FuzzResult::Valid
         }
         Err(errors) => check_file_errors(&errors),
     }
@@ -107,8 +107,8 @@ fn check_file_errors(errors: &JobFileErrors) -> FuzzResult {
 fn statement(text: &str) -> FuzzResult {
     let plain = typed::normalize(text);
     let _ = typed::notes(&plain).count();
-    if let Some(question) = typed::find_ambiguity(&plain) {
-        check_parse_error(&question, &plain);
+    if let Some(ambiguity) = typed::find_ambiguity(&plain) {
+        check_parse_error(&ambiguity, &plain);
     }
     match expression::parse(text) {
         Ok(Statement::Plain(expression)) => check_stack(&expression),
@@ -151,7 +151,7 @@ fn check_stack(expression: &Expression) -> FuzzResult {
     if expression.is_value() && !has_calls {
         assert_eq!(depth(expression.steps()), Some(1), "{expression:?}");
     }
-    FuzzResult::Value
+    FuzzResult::Valid
 }
 
 /// Checks that the error has a well-formed span and renders within its bounds.
@@ -177,7 +177,7 @@ fn expression_file(text: &str) -> FuzzResult {
         assert!(plan.task(index).is_some() && !plan.summary(index).is_empty(), "task {index} of {tasks}");
     }
     assert!(plan.task(tasks).is_none() && plan.task(u64::MAX).is_none());
-    FuzzResult::Value
+    FuzzResult::Valid
 }
 
 fn tokens() -> [Token; 2] {
@@ -219,5 +219,5 @@ fn name(text: &str) -> FuzzResult {
         Digest::from_hex(text).is_some_and(|digest| digest.to_string() == text),
         NodeId::from_hex(text).is_some_and(|node| node.to_string() == text),
     ];
-    if known.contains(&true) { FuzzResult::Value } else { FuzzResult::Refused }
+    if known.contains(&true) { FuzzResult::Valid } else { FuzzResult::Refused }
 }

@@ -10,7 +10,7 @@ use fuzz::{
 fn work_bytes(undecided: u64) -> u64 {
     let input = framed(undecided_job(undecided));
     let target = fuzz::target("signed_lies").expect("it is there");
-    let read = || assert_eq!((target.read)(&input), FuzzResult::Value);
+    let read = || assert_eq!((target.read)(&input), FuzzResult::Valid);
     allocation_counter::measure(read).bytes_total
 }
 
@@ -42,7 +42,7 @@ fn the_same_number_gives_the_same_inputs_and_another_gives_others() {
 }
 
 #[test]
-fn inputs_of_all_lengths_come_up() {
+fn the_mutator_generates_inputs_of_all_lengths() {
     let mut mutator = Mutator::new(vec![b"a seed of some bytes".to_vec()], 1);
     let lengths: Vec<usize> = (0..20_000).map(|_| mutator.next_input().len()).collect();
     assert!(
@@ -53,7 +53,7 @@ fn inputs_of_all_lengths_come_up() {
 }
 
 #[test]
-fn every_byte_counts_in_a_memory_bound() {
+fn memory_bounds_grow_with_the_input_and_stay_below_192_mib() {
     for FuzzTarget { name, memory, .. } in fuzz::targets::ALL {
         assert!(memory.bytes_max(1000) > memory.bytes_max(0), "{name}");
         // Even for the largest input, the bound must stay below 192 MiB.

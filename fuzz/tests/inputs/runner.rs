@@ -36,7 +36,7 @@ impl FuzzRunner {
         assert!(!seeds.is_empty(), "{} has no seed", self.target.name);
         for seed in &seeds {
             // Run once unmeasured, so that lazy initialization is not counted.
-            assert_eq!((self.target.read)(seed), FuzzResult::Value, "a seed was refused: {}", shown(seed));
+            assert_eq!((self.target.read)(seed), FuzzResult::Valid, "a seed was refused: {}", shown(seed));
             self.try_one("a seed", seed);
         }
         let mut mutator = Mutator::new(seeds, 1);
@@ -45,8 +45,8 @@ impl FuzzRunner {
         let mut largest = (0, 0, 0);
         for number in 0..inputs {
             let input = mutator.next_input();
-            let (reading, bytes, time) = self.try_one(&format!("input {number}"), &input);
-            values += u64::from(reading == FuzzResult::Value);
+            let (result, bytes, time) = self.try_one(&format!("input {number}"), &input);
+            values += u64::from(result == FuzzResult::Valid);
             slowest = slowest.max((time, number));
             largest = largest.max((bytes, input.len(), number));
         }
@@ -66,7 +66,7 @@ impl FuzzRunner {
     /// Runs one input and checks its bounds. `which` identifies it in failure messages.
     fn try_one(&self, which: &str, input: &[u8]) -> (FuzzResult, usize, Duration) {
         let name = self.target.name;
-        let (reading, bytes, mut time) = self.measure(which, input);
+        let (result, bytes, mut time) = self.measure(which, input);
         let bytes_max = self.target.memory.bytes_max(input.len());
         assert!(
             bytes <= bytes_max,
@@ -79,7 +79,7 @@ impl FuzzRunner {
             time = (0..3).map(|_| self.measure(which, input).2).fold(time, Duration::min);
             assert!(time <= TIME_MAX, "{name}, {which} takes {time:?}: {}", shown(input));
         }
-        (reading, bytes, time)
+        (result, bytes, time)
     }
 
     fn measure(&self, which: &str, input: &[u8]) -> (FuzzResult, usize, Duration) {

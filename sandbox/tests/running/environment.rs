@@ -92,7 +92,7 @@ fn instruction_costs_match_the_rules_version() {
 fn each_trap_is_reported_by_kind() {
     for (body, trap) in [
         ("unreachable", Trap::Unreachable),
-        ("(drop (i32.load (i32.const 200000)))", Trap::OutOfMemory),
+        ("(drop (i32.load (i32.const 200000)))", Trap::OutOfBounds),
         ("(drop (i32.div_u (i32.const 1) (i32.const 0)))", Trap::DivisionByZero),
         ("(drop (i32.trunc_f64_s (f64.const 1e10)))", Trap::Overflow),
     ] {

@@ -7,13 +7,13 @@ use crate::{SandboxChild, input, request, run};
 
 const SMALL_BOUNDS: Bounds = Bounds { instructions: 10_000_000, memory_mib: 16, output_kib: 4 };
 
-fn program(head: &str, what: &str) -> Vec<u8> {
+fn program(head: &str, snippet: &str) -> Vec<u8> {
     format!(
         "(module
            (import \"wasi_snapshot_preview1\" \"fd_write\" (func $write (param i32 i32 i32 i32) (result i32)))
            (import \"wasi_snapshot_preview1\" \"random_get\" (func $random (param i32 i32) (result i32)))
            (import \"wasi_snapshot_preview1\" \"poll_oneoff\" (func $wait (param i32 i32 i32 i32) (result i32)))
-           {head} (func $start (export \"_start\") {what}))"
+           {head} (func $start (export \"_start\") {snippet}))"
     )
     .into_bytes()
 }
@@ -22,7 +22,7 @@ fn program(head: &str, what: &str) -> Vec<u8> {
 fn each_exceeded_limit_stops_the_run_with_its_reason() {
     let memory = "(memory (export \"memory\") 1)";
     let mut sandbox = SandboxChild::start();
-    for (head, what, stop) in [
+    for (head, snippet, stop) in [
         (memory, "(loop $more (br $more))", RunAbort::Instructions),
         // A bulk memory instruction is charged for its size.
         (
@@ -53,31 +53,31 @@ fn each_exceeded_limit_stops_the_run_with_its_reason() {
             RunAbort::Output,
         ),
     ] {
-        let report = match sandbox.send(&request(&program(head, what), SMALL_BOUNDS, vec![input(&[], "")])) {
+        let report = match sandbox.send(&request(&program(head, snippet), SMALL_BOUNDS, vec![input(&[], "")])) {
             SandboxResponse::Done(report) => report,
-            SandboxResponse::Compiled(_) => panic!("the request had runs"), SandboxResponse::Failed(reason) => panic!("{head} {what}: {reason}"),
+            SandboxResponse::Compiled(_) => panic!("the request had runs"), SandboxResponse::Failed(reason) => panic!("{head} {snippet}: {reason}"),
         };
-        assert_eq!(report[0].run, Run::Stopped(stop), "{head} {what}");
+        assert_eq!(report[0].run, Run::Stopped(stop), "{head} {snippet}");
     }
 }
 
 #[test]
 fn growing_past_the_modules_own_maximum_fails_without_stopping_the_run() {
     let own = "(memory (export \"memory\") 1 2)";
-    let what = "(if (i32.ne (memory.grow (i32.const 5)) (i32.const -1)) (then unreachable))";
-    let report = run(&program(own, what), SMALL_BOUNDS, input(&[], "")).expect("it runs");
+    let snippet = "(if (i32.ne (memory.grow (i32.const 5)) (i32.const -1)) (then unreachable))";
+    let report = run(&program(own, snippet), SMALL_BOUNDS, input(&[], "")).expect("it runs");
     assert_eq!(report.run, Run::Ended { code: 0, output: Vec::new() });
 }
 
 #[test]
-fn a_table_grows_as_far_as_it_may_and_no_further() {
+fn a_table_grows_only_up_to_its_limit() {
     let plenty = Bounds { instructions: 1_000_000_000, ..SMALL_BOUNDS };
     let grow = |own: &str, by: u32| {
         let head = format!("(table 1 {own} funcref) (memory (export \"memory\") 1)");
-        let what = format!(
+        let snippet = format!(
             "(if (i32.eq (table.grow (ref.null func) (i32.const {by})) (i32.const -1)) (then unreachable))"
         );
-        run(&program(&head, &what), plenty, input(&[], "")).expect("it runs").run
+        run(&program(&head, &snippet), plenty, input(&[], "")).expect("it runs").run
     };
     assert_eq!(grow("", 9_999_999), Run::Ended { code: 0, output: Vec::new() });
     assert_eq!(grow("", 10_000_000), Run::Stopped(RunAbort::Memory));
@@ -92,8 +92,8 @@ fn stack_overflow_is_a_local_failure_and_not_an_outcome() {
     let reason =
         run(&program("(memory (export \"memory\") 1)", "(call $start)"), Bounds::default(), input(&[], ""));
     // The reason includes a backtrace that names the function.
-    let says = |what: &str| reason.as_ref().is_err_and(|reason| reason.contains(what));
-    assert!(says("call stack exhausted") && says("!start"), "{reason:?}");
+    let mentions = |snippet: &str| reason.as_ref().is_err_and(|reason| reason.contains(snippet));
+    assert!(mentions("call stack exhausted") && mentions("!start"), "{reason:?}");
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn invalid_programs_are_refused_with_a_reason() {
     let library = b"(module (memory (export \"memory\") 1) (func (export \"run\")))";
     let wide = b"(module (table 20000000 funcref) (memory (export \"memory\") 1) (func (export \"_start\")))";
     let foreign = b"(module (import \"env\" \"launch\" (func)) (memory (export \"memory\") 1) (func (export \"_start\")))";
-    for (program, says) in [
+    for (program, mentions) in [
         (&b"\0asm\x01\0\0\0garbage"[..], "cannot be compiled"),
         (b"\0asm\x0d\0\x01\0", "component"),
         (b"(module", "cannot be compiled"),
@@ -111,6 +111,6 @@ fn invalid_programs_are_refused_with_a_reason() {
         (foreign, "`env::launch`"),
     ] {
         let reason = run(program, SMALL_BOUNDS, input(&[], "")).expect_err("it is no program");
-        assert!(reason.contains(says), "{reason}");
+        assert!(reason.contains(mentions), "{reason}");
     }
 }

@@ -35,9 +35,9 @@ impl SandboxChild {
         let responses = self.0.stdout.as_mut().expect("it answers");
         let mut length = [0; 4];
         responses.read_exact(&mut length).expect("it answers");
-        let mut answer = vec![0; u32::from_be_bytes(length) as usize];
-        responses.read_exact(&mut answer).expect("it answers");
-        codec::decode("answer", &answer, answer.len()).expect("an answer")
+        let mut response = vec![0; u32::from_be_bytes(length) as usize];
+        responses.read_exact(&mut response).expect("it answers");
+        codec::decode("answer", &response, response.len()).expect("an answer")
     }
 }
 

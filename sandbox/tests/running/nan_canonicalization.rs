@@ -171,9 +171,9 @@ fn program(seed: u64) -> String {
         generator.function = function;
         functions += &generator.function();
         let (double, single) = (generator.one_of(&DOUBLES), generator.one_of(&SINGLES));
-        let (place, call) =
+        let (offset, call) =
             (64 + 8 * function, format!("(call $f{function} (f64.const {double}) (f32.const {single}))"));
-        calls.extend(["(f64.store (i32.const ", &place.to_string(), ") ", &call, ")\n"]);
+        calls.extend(["(f64.store (i32.const ", &offset.to_string(), ") ", &call, ")\n"]);
     }
     format!(
         "(module
@@ -229,9 +229,9 @@ fn nan_bits_and_fuel_match_cranelifts_canonicalization() {
         let RunReport { run: Run::Ended { code: 0, output }, .. } = &report else {
             panic!("program {seed}: {report:?}")
         };
-        let others: Vec<usize> =
-            (0..written.len()).filter(|place| written[*place] != output[*place]).collect();
-        assert!(others.is_empty(), "program {seed} differs at {others:?}");
+        let differences: Vec<usize> =
+            (0..written.len()).filter(|offset| written[*offset] != output[*offset]).collect();
+        assert!(differences.is_empty(), "program {seed} differs at {differences:?}");
         // The sandbox also charges for `fd_write`: one unit per iovec and per byte.
         let writing = 1 + written.len() as u64;
         assert_eq!(report.instructions, instructions + writing, "program {seed}");

@@ -37,7 +37,7 @@ fn baseline_cpu_features_give_the_same_bits() {
     let order = request(PROGRAMS, Bounds::default(), vec![input(&["planets", "20000"], "")]);
     let [all, plain] =
         [&[][..], &["--plain"]].map(|arguments| SandboxChild::start_with(arguments).send(&order));
-    assert!(matches!(&all, SandboxResponse::Done(told) if told[0].run.result().is_some()), "{all:?}");
+    assert!(matches!(&all, SandboxResponse::Done(reports) if reports[0].run.result().is_some()), "{all:?}");
     assert_eq!(all, plain);
 }
 

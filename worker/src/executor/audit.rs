@@ -93,7 +93,7 @@ impl Executor {
         })?;
         let elapsed = start.elapsed();
         let (prover, index) = (order.prover.short(), work.replica.index);
-        let is_right = match finding {
+        let passed = match finding {
             AuditFinding::Passed { .. } => {
                 info!(%prover, index, ?elapsed, "an outcome passed its audit");
                 true
@@ -104,10 +104,10 @@ impl Executor {
             }
         };
         let audited = Audited { outcome: order.outcome, prover: order.prover, seed };
-        let reports_right = is_right != self.conduct.inverts_audits;
+        let reports_pass = passed != self.behaviour.inverts_audits;
         Ok(Computed {
             short: None,
-            digest: if reports_right { order.outcome } else { audited.rejection() },
+            digest: if reports_pass { order.outcome } else { audited.rejection() },
             contradiction: None,
             formula: Formula::Audit,
             engine: sums.engine(),

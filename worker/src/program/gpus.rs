@@ -289,11 +289,11 @@ impl worker::gpus::Gpus for GpuPool {
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
-        stretch: Range<u64>,
+        range: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
     ) -> Result<GpuAnswer<Vec<RangeResidues>>, Cancelled> {
-        self.on_a_gpu(|engine| engine.series_residues(series, stretch.clone(), moduli, control))
+        self.on_a_gpu(|engine| engine.series_residues(series, range.clone(), moduli, control))
     }
 
     fn multiplier(&self) -> GpuAnswer<Arc<dyn Multiplier>> {

@@ -8,9 +8,9 @@ use job::drill::{MachineFault, Misbehaviour};
 use program::{
     IncompleteTlsArgs, ProgramInfo, Signal,
     exit::{BROKEN, FILES, NEITHER, REFUSED},
-    folders, interrupted,
-    known::KnownCoordinators,
-    next_signal,
+    interrupted,
+    known_coordinators::KnownCoordinators,
+    next_signal, paths,
     secret::{self, SecretError},
 };
 use tokio::task::JoinSet;
@@ -37,7 +37,7 @@ pub(crate) const PROGRAM: ProgramInfo = ProgramInfo {
     table: "worker",
     log: "info",
     computed_default: |key| match key {
-        "state_dir" => Some(folders::state("worker").display().to_string()),
+        "state_dir" => Some(paths::state("worker").display().to_string()),
         "threads" => Some(config::threads_available().to_string()),
         "name" => Some(config::host_name()),
         _ => None,
@@ -129,13 +129,13 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
 /// arrives.
 async fn stop_at_signal(drain: CancellationToken, drain_timeout: Duration, stop: CancellationToken) {
     if next_signal().await == Signal::Terminate {
-        let (again, time) = (interrupted(), humantime::format_duration(drain_timeout));
+        let (second_signal, time) = (interrupted(), humantime::format_duration(drain_timeout));
         tracing::info!(
             "draining: finishing the running tasks for at most {time}; another SIGTERM stops at once"
         );
         drain.cancel();
         // The timeout and a second signal both end the drain.
-        let _ = tokio::time::timeout(drain_timeout, again).await;
+        let _ = tokio::time::timeout(drain_timeout, second_signal).await;
     }
     stop.cancel();
 }
@@ -197,7 +197,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         .as_deref()
         .map(|given| std::env::var(TOKEN_VARIABLE).or_else(|_| secret::read(given)))
         .transpose()?;
-    let state_dir = arguments.state_dir.unwrap_or_else(|| folders::state("worker"));
+    let state_dir = arguments.state_dir.unwrap_or_else(|| paths::state("worker"));
     let coordinator = match &token {
         Some(text) => {
             let token = Token::from_text(text)?;
@@ -206,7 +206,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
             }
             token.into()
         }
-        None => KnownCoordinators::in_folder(&state_dir).last().ok_or(WorkerExitError::NoToken)?.into(),
+        None => KnownCoordinators::in_directory(&state_dir).last().ok_or(WorkerExitError::NoToken)?.into(),
     };
     let fault = arguments.misbehave.as_ref().and_then(|drill| drill.behaviour.fault);
     let gpus = GpuPool::open(

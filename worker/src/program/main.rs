@@ -7,7 +7,7 @@ mod arguments;
 mod gpus;
 mod join;
 mod product_rates;
-mod range_survey;
+mod range_rates;
 mod residue_rates;
 mod survey;
 

@@ -21,7 +21,7 @@ use worker::config;
 
 use crate::{
     arguments::{ListGpus, WorkerBenchArguments},
-    product_rates, range_survey,
+    product_rates, range_rates,
     residue_rates::{self, ResidueRates},
 };
 
@@ -117,23 +117,23 @@ pub(crate) fn bench(arguments: &WorkerBenchArguments) -> Result<ExitCode, Survey
     let threads = arguments.threads.unwrap_or_else(config::threads_available).get();
     let one = cpu_rate(1, arguments.after)?;
     let all = cpu_rate(threads, arguments.after)?;
-    let processor = engine::cpu_name();
+    let cpu_name = engine::cpu_name();
     let mut rows = vec![
         DigitRateRow {
-            engine: processor.clone(),
+            engine: cpu_name.clone(),
             variant: "1 thread".to_owned(),
             terms_per_s: one,
             share_of_peak: None,
         },
         DigitRateRow {
-            engine: processor,
+            engine: cpu_name,
             variant: format!("{threads} threads"),
             terms_per_s: all,
             share_of_peak: None,
         },
     ];
     let mut residue_rows = vec![residue_rates_of(1)?, residue_rates_of(threads)?];
-    let mut ranges = range_survey::on_cpu(threads)?;
+    let mut ranges = range_rates::on_cpu(threads)?;
     let mut products = vec![product_rates::on_cpu(1)?, product_rates::on_cpu(threads)?];
     let mut peaks = Vec::new();
     for adapter in select_adapters(&arguments.gpu)? {
@@ -154,7 +154,7 @@ pub(crate) fn bench(arguments: &WorkerBenchArguments) -> Result<ExitCode, Survey
                 share_of_peak: Some(share),
             });
             residue_rows.push(residue_rates::on_gpu(&engine, peak)?);
-            ranges.push(range_survey::on_gpu(&engine)?);
+            ranges.push(range_rates::on_gpu(&engine)?);
             products.push(product_rates::on_gpu(&engine, peak)?);
             peaks.push((engine.device_name().to_owned(), variant.to_string(), peak));
         }
@@ -164,13 +164,13 @@ pub(crate) fn bench(arguments: &WorkerBenchArguments) -> Result<ExitCode, Survey
         if let Some(rates) = report["rates"].as_array_mut() {
             rates.extend(residue_rates::to_json(&residue_rows));
         }
-        report["range_rates"] = range_survey::json(&ranges).into();
+        report["range_rates"] = range_rates::json(&ranges).into();
         report["long_products"] = product_rates::json(&products).into();
         println!("{report}");
     } else {
         print_bench(arguments.after, one, all, &rows, &peaks);
         residue_rates::print(&residue_rows);
-        range_survey::print(&ranges);
+        range_rates::print(&ranges);
         product_rates::print(&products);
     }
     Ok(ExitCode::SUCCESS)

@@ -16,7 +16,7 @@ use job::{
     outcome::Outcome,
     programs::{Bounds, Code, ProgramFiles, RunInput, RunReport},
 };
-use record::verdict::Certificate;
+use record::verdict::TaskCertificate;
 use tokio::runtime::Handle;
 use transport::{Connection, blob};
 use wire::{
@@ -66,7 +66,7 @@ impl ProgramCache {
 /// Runs the programs of one job. Certificates of folded outcomes must have `quorum` agreeing ballots.
 #[derive(Debug)]
 pub(crate) struct JobPrograms {
-    pub(crate) library: Arc<ProgramCache>,
+    pub(crate) cache: Arc<ProgramCache>,
     pub(crate) job: JobId,
     pub(crate) quorum: u32,
     /// The tail of standard error for each of the task's first few failed runs, by run index.
@@ -76,22 +76,22 @@ pub(crate) struct JobPrograms {
 fn stderr_of_failed(runs: &[RunReport]) -> Vec<(u32, String)> {
     let failed =
         (0..).zip(runs).filter(|(_, report)| report.run.result().is_none()).take(REFUSED_RUNS_NAMED_MAX);
-    let end = |(position, report): (u32, &RunReport)| {
-        let text = String::from_utf8_lossy(&report.errors);
+    let stderr_tail = |(position, report): (u32, &RunReport)| {
+        let text = String::from_utf8_lossy(&report.stderr);
         let text = text[text.ceil_char_boundary(text.len().saturating_sub(TEXT_BYTES_MAX))..].trim_end();
         (!text.is_empty()).then(|| (position, text.to_owned()))
     };
-    failed.filter_map(end).collect()
+    failed.filter_map(stderr_tail).collect()
 }
 
 impl ProgramRunner for JobPrograms {
     fn files(&self, digest: Digest) -> Result<Arc<ProgramFiles>, NotRun> {
         // The lock is held during the fetch, so that concurrent tasks do not fetch the same files.
-        let mut cache = self.library.files.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = self.cache.files.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, files)) = cache.iter().find(|(known, _)| *known == digest) {
             return Ok(Arc::clone(files));
         }
-        let bytes = self.library.fetch(BlobName::ExpressionFile(digest), EXPRESSION_FILE_BYTES_MAX)?;
+        let bytes = self.cache.fetch(BlobName::ExpressionFile(digest), EXPRESSION_FILE_BYTES_MAX)?;
         let failed = |reason: String| NotRun::Failed(format!("the job's files are invalid: {reason}"));
         let text = std::str::from_utf8(&bytes).map_err(|error| failed(error.to_string()))?;
         let files = Arc::new(ProgramFiles::open(text.into()).map_err(|error| failed(error.to_string()))?);
@@ -103,13 +103,12 @@ impl ProgramRunner for JobPrograms {
     fn outcome(&self, index: u64) -> Result<Outcome, NotRun> {
         let failed =
             |reason: String| NotRun::Failed(format!("task {index}, on which this task depends: {reason}"));
-        let proof =
-            self.library.fetch(BlobName::Certificate(self.job, index), CERTIFICATE_BYTES_MAX as u64)?;
-        let proof = Certificate::check(&proof, self.quorum).map_err(|error| failed(error.to_string()))?;
+        let proof = self.cache.fetch(BlobName::Certificate(self.job, index), CERTIFICATE_BYTES_MAX as u64)?;
+        let proof = TaskCertificate::check(&proof, self.quorum).map_err(|error| failed(error.to_string()))?;
         if (proof.job, proof.index) != (self.job, index) {
             return Err(failed("its certificate is about another task".to_owned()));
         }
-        let bytes = self.library.fetch(BlobName::Outcome(proof.accepted), OUTCOME_BYTES_MAX)?;
+        let bytes = self.cache.fetch(BlobName::Outcome(proof.accepted), OUTCOME_BYTES_MAX)?;
         Outcome::from_bytes(&bytes, bytes.len()).map_err(|error| failed(error.to_string()))
     }
 
@@ -120,7 +119,7 @@ impl ProgramRunner for JobPrograms {
         runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<RunReport>, NotRun> {
-        let report = self.library.sandboxes.run(code, bounds, runs, is_wanted)?;
+        let report = self.cache.sandboxes.run(code, bounds, runs, is_wanted)?;
         *self.stderr.lock().unwrap_or_else(PoisonError::into_inner) = stderr_of_failed(&report);
         Ok(report)
     }

@@ -116,8 +116,8 @@ impl Sandboxes {
         if runs.is_empty() {
             return Ok(Vec::new());
         }
-        let has_it = |process: &SandboxProcess| process.programs.contains(&code.digest);
-        let (mut process, program) = if let Some(process) = self.take_idle(has_it) {
+        let has_program = |process: &SandboxProcess| process.programs.contains(&code.digest);
+        let (mut process, program) = if let Some(process) = self.take_idle(has_program) {
             (process, None)
         } else {
             let compiled = self.compilation(code, bounds)?.wait(is_wanted)?;

@@ -59,6 +59,6 @@ pub(super) enum Difference {
     /// The file is too long to hold the value in any layout.
     Oversized {
         bytes: u64,
-        most: u64,
+        limit: u64,
     },
 }

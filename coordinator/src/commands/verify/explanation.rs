@@ -64,8 +64,8 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
     let found = &verified.findings;
     let mut sentences = vec![task_counts(found)];
     if let (Some(quorum), Some(together)) = (found.quorum_min, found.wrong_together_min) {
-        let is_alone = found.policy.auditing.mode == Mode::Audited;
-        sentences.push(if is_alone {
+        let is_audited = found.policy.auditing.mode == Mode::Audited;
+        sentences.push(if is_audited {
             format!(
                 "at least {quorum} workers signed each accepted value, as the policy asks: one computed it, and the others \
                  tested it"
@@ -78,7 +78,9 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
         });
         sentences.extend(audits(found));
         sentences.push(match together {
-            0 | 1 => "one worker's mistake would go undetected: no other worker checked its values".to_owned(),
+            0 | 1 => {
+                "one worker's mistake would go undetected: no other worker checked its values".to_owned()
+            }
             _ => format!(
                 "a wrong value would need the same mistake, or the same lie, from at least {together} workers"
             ),
@@ -114,18 +116,20 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
 }
 
 /// Describes how the newest version of answers differs from the certificate's older version.
-fn versions(today: &VersionChanges) -> String {
+fn versions(changes: &VersionChanges) -> String {
     let newest = Version::NEWEST.number();
-    let changed = match (today.changed, &today.first_change) {
+    let changed = match (changes.changed, &changes.first_change) {
         (0, _) => "which says the same".to_owned(),
-        (changed, Some(place)) => format!("which says otherwise in {}, at first in {place}", tasks(changed)),
+        (changed, Some(location)) => {
+            format!("which says otherwise in {}, at first in {location}", tasks(changed))
+        }
         (changed, None) => format!("which says otherwise in {}", tasks(changed)),
     };
     format!("its answers are of an earlier version, and were compared with version {newest}, {changed}")
 }
 
-fn versions_to_json(today: &VersionChanges) -> serde_json::Value {
-    let VersionChanges { changed, first_change } = today;
+fn versions_to_json(changes: &VersionChanges) -> serde_json::Value {
+    let VersionChanges { changed, first_change } = changes;
     json!({ "version": Version::NEWEST.number(), "changed_tasks": changed, "first_change": first_change })
 }
 
@@ -133,7 +137,7 @@ fn versions_to_json(today: &VersionChanges) -> serde_json::Value {
 fn audits(found: &Findings) -> Option<String> {
     let passed = found.audits_min?;
     let count = if passed == 1 { "1 audit".to_owned() } else { format!("{passed} audits") };
-    let worth = match found.audit_error_log2 {
+    let guarantee = match found.audit_error_log2 {
         Some(log2) => format!(
             "; wrong digits pass one by an honest auditor with a probability below 2^{log2}, as docs/trust.md explains"
         ),
@@ -141,19 +145,19 @@ fn audits(found: &Findings) -> Option<String> {
     };
     Some(format!(
         "each accepted value passed at least {count}: tests with random challenges \
-         that the auditors chose and signed{worth}"
+         that the auditors chose and signed{guarantee}"
     ))
 }
 
 fn task_counts(found: &Findings) -> String {
     let mut sentence = format!("accepted: {} of {}", found.accepted, tasks(found.tasks));
-    for (count, what) in [
+    for (count, label) in [
         (found.undecided, "ended undecided"),
         (found.failed, "could be run by no worker"),
         (found.open, "are open"),
     ] {
         if count > 0 {
-            let _ = write!(sentence, ", {count} {what}");
+            let _ = write!(sentence, ", {count} {label}");
         }
     }
     if found.over.is_none() {
@@ -205,13 +209,13 @@ fn signers(found: &Findings) -> Vec<String> {
 fn cosigners(found: &Cosigners) -> String {
     let Cosigners { coordinators, signed, liars_needed } = found;
     let keys: Vec<String> = signed.iter().map(ToString::to_string).collect();
-    let worth = match liars_needed {
+    let guarantee = match liars_needed {
         0 => "another history may have as many signatures".to_owned(),
         1 => "another history with as many signatures needs one of them to sign both".to_owned(),
         liars => format!("another history with as many signatures needs {liars} of them to sign both"),
     };
     format!(
-        "{} of the {coordinators} coordinators that share this ledger signed that it has these entries: {}; {worth}",
+        "{} of the {coordinators} coordinators that share this ledger signed that it has these entries: {}; {guarantee}",
         signed.len(),
         keys.join(", ")
     )
@@ -231,14 +235,14 @@ fn worker(found: &WorkerFindings) -> String {
         let plural = if found.audits == 1 { "" } else { "s" };
         let _ = write!(sentence, "{comma}made {} audit{plural}", found.audits);
     }
-    for (count, what) in [
+    for (count, label) in [
         (found.dissented, "outvoted on"),
         (found.corrected, "corrected on"),
         (found.undecided, "voted without a result on"),
         (found.equivocated, "signed two different answers on"),
     ] {
         if count > 0 {
-            let _ = write!(sentence, ", {what} {count}");
+            let _ = write!(sentence, ", {label} {count}");
         }
     }
     sentence

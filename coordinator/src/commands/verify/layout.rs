@@ -176,9 +176,9 @@ mod tests {
     fn against_pi(file: &str) -> Compared {
         let task = Task::from(Asked { constant: Constant::Pi, decimals: 50 });
         let accepted = Outcome::digest_of_bytes(&Outcome::Digits(PI.to_owned()).to_bytes());
-        let mut held = tempfile::tempfile().expect("a temporary file");
-        held.write_all(file.as_bytes()).expect("writable");
-        compare(&mut held, &task, accepted).expect("it can be read").expect("it can be computed")
+        let mut temp_file = tempfile::tempfile().expect("a temporary file");
+        temp_file.write_all(file.as_bytes()).expect("writable");
+        compare(&mut temp_file, &task, accepted).expect("it can be read").expect("it can be computed")
     }
 
     #[test]

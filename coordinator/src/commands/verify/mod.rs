@@ -79,11 +79,11 @@ fn verify(arguments: &Verify) -> Result<CertificateCheck, CommandError> {
         }
         fault => CommandError::Unproven(format!("{}: {fault}", arguments.file.display())),
     };
-    let mut examination = CertificateReader::open(input, &arguments.trust).map_err(to_error)?;
-    let plan = examination.plan().clone();
+    let mut reader = CertificateReader::open(input, &arguments.trust).map_err(to_error)?;
+    let plan = reader.plan().clone();
     let compared = match &arguments.value {
         Some(path) => {
-            let compared = value::compare(&mut examination, path, &plan).map_err(|error| match error {
+            let compared = value::compare(&mut reader, path, &plan).map_err(|error| match error {
                 value::CompareError::Certificate(fault) => to_error(fault),
                 value::CompareError::File(source) => {
                     CommandError::File { action: "read", path: path.clone(), source }
@@ -93,14 +93,14 @@ fn verify(arguments: &Verify) -> Result<CertificateCheck, CommandError> {
         }
         None => None,
     };
-    let accepted = |index: u64| examination.accepted(index);
+    let accepted = |index: u64| reader.accepted(index);
     let tasks: Vec<(u64, Digest)> = if arguments.recheck {
         (0..plan.tasks()).filter_map(|index| Some((index, accepted(index)?))).collect()
     } else {
         Vec::new()
     };
     // Only `finish` proves that the coordinator signed everything that was read.
-    let findings = examination.finish().map_err(to_error)?;
+    let findings = reader.finish().map_err(to_error)?;
     if let Some((path, Compared::Differs(difference))) = &compared {
         let shown = path.display();
         return Err(CommandError::Unproven(format!("{shown} is not the accepted value: {difference}")));
@@ -152,18 +152,18 @@ fn recheck(plan: &Plan, tasks: &[(u64, Digest)], quiet: bool) -> Result<Rechecke
                 plan.summary(*index)
             )));
         }
-        if let Some(today) = task.upgraded() {
+        if let Some(newest) = task.upgraded() {
             let read = |bytes: &[u8]| {
                 Outcome::decode_for_display(bytes, bytes.len()).ok().map(Outcome::without_refusal_messages)
             };
-            let newer = outcome_of(&today)?;
-            let today = rechecked.version_changes.get_or_insert_default();
+            let newer = outcome_of(&newest)?;
+            let newest = rechecked.version_changes.get_or_insert_default();
             if let (Some(outcome), Some(newer)) = (read(&outcome), read(&newer))
                 && outcome != newer
             {
-                today.changed += 1;
-                let place = || plan.describe_difference(*index, &outcome, &newer);
-                today.first_change = today.first_change.take().or_else(place);
+                newest.changed += 1;
+                let location = || plan.describe_difference(*index, &outcome, &newer);
+                newest.first_change = newest.first_change.take().or_else(location);
             }
         }
         bar.inc(1);

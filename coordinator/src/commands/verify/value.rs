@@ -75,8 +75,8 @@ impl fmt::Display for Difference {
                 write!(f, "its digest is {found}, but {accepted} was accepted")
             }
             Self::Empty => write!(f, "it is empty"),
-            Self::Oversized { bytes, most } => {
-                write!(f, "it has {bytes} bytes, but no layout of the value exceeds {most}")
+            Self::Oversized { bytes, limit } => {
+                write!(f, "it has {bytes} bytes, but no layout of the value exceeds {limit}")
             }
         }
     }
@@ -93,18 +93,18 @@ pub(super) fn open_file(path: &Path) -> io::Result<File> {
 
 /// Compares a file with the value that a certificate proves.
 pub(super) fn compare<R: Read>(
-    examination: &mut CertificateReader<R>,
+    reader: &mut CertificateReader<R>,
     path: &Path,
     plan: &Plan,
 ) -> Result<Compared, CompareError> {
     let mut file = open_file(path)?;
     let bytes = file.metadata()?.len();
-    match examination.accepted(0) {
-        Some(accepted) if !examination.holds_outcomes() => {
-            let most =
+    match reader.accepted(0) {
+        Some(accepted) if !reader.holds_outcomes() => {
+            let limit =
                 HEADER_BYTES_MAX.saturating_add(plan.outcome_bytes_max(0).saturating_mul(LAYOUT_FACTOR));
-            if bytes > most {
-                return Ok(Compared::Differs(Difference::Oversized { bytes, most }));
+            if bytes > limit {
+                return Ok(Compared::Differs(Difference::Oversized { bytes, limit }));
             }
             let compared = compare_digits(&file, bytes, accepted)?;
             let (Compared::Differs(Difference::Digest { .. }), Some(task)) = (&compared, plan.task(0)) else {
@@ -113,7 +113,7 @@ pub(super) fn compare<R: Read>(
             // If the file cannot be read twice, such as a pipe, report only the digest mismatch.
             Ok(layout::compare(&mut file, &task, accepted).ok().flatten().unwrap_or(compared))
         }
-        _ => compare_outcomes(examination, BufReader::with_capacity(1 << 16, file), plan),
+        _ => compare_outcomes(reader, BufReader::with_capacity(1 << 16, file), plan),
     }
 }
 
@@ -142,28 +142,28 @@ fn compare_digits(mut file: impl Read, bytes: u64, accepted: Digest) -> io::Resu
 }
 
 fn compare_outcomes<R: Read>(
-    examination: &mut CertificateReader<R>,
+    reader: &mut CertificateReader<R>,
     file: impl BufRead,
     plan: &Plan,
 ) -> Result<Compared, CompareError> {
     let mut comparison = ValueComparer::of(file)?;
     let mut assembler = ResultAssembler::new(plan);
-    while let Some((_, outcome)) = examination.next_outcome().map_err(CompareError::Certificate)? {
+    while let Some((_, outcome)) = reader.next_outcome().map_err(CompareError::Certificate)? {
         assembler.push(outcome.as_ref(), &mut comparison)?;
-        assembler.skip(examination.skip_absent(), &mut comparison)?;
+        assembler.skip(reader.skip_absent(), &mut comparison)?;
     }
     assembler.finish(&mut comparison)?;
     Ok(comparison.end()?)
 }
 
 /// Strips the `\r` of Windows line ends from a file. Values never contain that byte.
-struct PlainLines<R> {
+struct CrStripper<R> {
     file: R,
     /// The number of bytes stripped.
     dropped: u64,
 }
 
-impl<R: Read> Read for PlainLines<R> {
+impl<R: Read> Read for CrStripper<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
             let count = self.file.read(buffer)?;
@@ -184,7 +184,7 @@ impl<R: Read> Read for PlainLines<R> {
 
 /// Compares the bytes written to it with the content of a file.
 struct ValueComparer<R> {
-    file: PlainLines<R>,
+    file: CrStripper<R>,
     bytes: u64,
     lines: u64,
     /// Whether the file ended with only a newline missing.
@@ -197,13 +197,13 @@ impl<R: Read> Write for ValueComparer<R> {
         if self.difference.is_some() {
             return Ok(written.len());
         }
-        let mut held = Vec::new();
-        self.file.by_ref().take(written.len() as u64).read_to_end(&mut held)?;
-        let same = held.iter().zip(written).take_while(|(held, written)| held == written).count();
+        let mut actual = Vec::new();
+        self.file.by_ref().take(written.len() as u64).read_to_end(&mut actual)?;
+        let same = actual.iter().zip(written).take_while(|(actual, written)| actual == written).count();
         let lines = written.iter().take(same).filter(|byte| **byte == b'\n').count();
         self.bytes += same as u64;
         self.lines += lines as u64;
-        if same < held.len() {
+        if same < actual.len() {
             let byte = self.bytes + self.file.dropped;
             self.difference = Some(Difference::At { byte, line: self.lines });
         } else if same < written.len() {
@@ -229,7 +229,7 @@ impl<R: Read> ValueComparer<R> {
         const MARK: &[u8] = b"\xef\xbb\xbf";
         let mark = if file.fill_buf()?.starts_with(MARK) { MARK.len() } else { 0 };
         file.consume(mark);
-        let file = PlainLines { file, dropped: mark as u64 };
+        let file = CrStripper { file, dropped: mark as u64 };
         Ok(Self { file, bytes: 0, lines: 1, lacks_final_newline: false, difference: None })
     }
 

@@ -86,10 +86,10 @@ fn failing(work: &[BallotAt<'_>], is_valid: impl Fn(&SignedBallot) -> bool + Syn
             })
             .collect();
         // If a thread panicked, all ballots of its chunk count as forged.
-        let held = shares.into_iter().zip(work.chunks(share));
-        let held =
-            held.flat_map(|(checked, part)| checked.join().unwrap_or_else(|_| vec![false; part.len()]));
-        held.enumerate().filter(|(_, held)| !held).map(|(index, _)| index).collect()
+        let results = shares.into_iter().zip(work.chunks(share));
+        let results =
+            results.flat_map(|(checked, part)| checked.join().unwrap_or_else(|_| vec![false; part.len()]));
+        results.enumerate().filter(|(_, results)| !results).map(|(index, _)| index).collect()
     })
 }
 

@@ -45,9 +45,7 @@ impl Enrolled {
     fn check_key(role: &str, key: &NodeId, faults: &mut Vec<String>) {
         let who = key.short();
         if !key.is_valid() {
-            faults.push(format!(
-                "{role} {who} is enrolled with an invalid or weak key"
-            ));
+            faults.push(format!("{role} {who} is enrolled with an invalid or weak key"));
         }
     }
 

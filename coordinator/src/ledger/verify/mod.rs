@@ -68,7 +68,7 @@ pub struct LedgerFault {
 
 impl LedgerFindings {
     /// Returns whether no fault was found.
-    pub fn is_sound(&self) -> bool {
+    pub fn is_valid(&self) -> bool {
         self.faults_count == 0
     }
 
@@ -172,7 +172,7 @@ impl LedgerVerifier<'_> {
         }
         self.check_ballots();
         on_progress(size, size);
-        self.check_ends();
+        self.final_checks();
         Ok(self.summary())
     }
 
@@ -193,7 +193,7 @@ impl LedgerVerifier<'_> {
             self.found.fault(position, "it does not match its digest");
         }
         // Grow the tree with the stored digest, so that one damaged entry causes only one fault.
-        self.grow(stored, is_packed);
+        self.push_leaf(stored, is_packed);
         self.found.entries += 1;
         match Entry::from_bytes(&bytes) {
             Ok(entry) => self.read(position, entry),
@@ -203,7 +203,7 @@ impl LedgerVerifier<'_> {
         true
     }
 
-    fn grow(&mut self, leaf: Digest, is_packed: bool) {
+    fn push_leaf(&mut self, leaf: Digest, is_packed: bool) {
         let mut complete = Vec::new();
         if let Err(error) = self.frontier.push(leaf, |number, digest| complete.push((number, digest))) {
             self.found.fault(None, error.to_string());
@@ -215,9 +215,9 @@ impl LedgerVerifier<'_> {
             }
             match self.snapshot.node(number) {
                 Ok(stored) if stored == digest => {}
-                Ok(_) => self
-                    .found
-                    .fault(None, format!("node {number} of the tree does not match its entries")),
+                Ok(_) => {
+                    self.found.fault(None, format!("node {number} of the tree does not match its entries"))
+                }
                 Err(error) => self.found.fault(None, error.to_string()),
             }
         }
@@ -284,7 +284,7 @@ impl LedgerVerifier<'_> {
     }
 
     /// Runs the checks that need all entries to have been read.
-    fn check_ends(&mut self) {
+    fn final_checks(&mut self) {
         while let Some(signed) = self.heads.pop_front() {
             let size = signed.head.tree.size;
             self.found.fault(None, format!("a head covers {size} entries, but the ledger has fewer"));
@@ -313,9 +313,9 @@ impl LedgerVerifier<'_> {
             self.found.fault(None, "the index of jobs does not match the entries");
         }
         // The leaves are stored with the entries, so only the inner nodes are counted here.
-        let above = self.found.nodes.saturating_sub(self.found.entries);
+        let inner_nodes = self.found.nodes.saturating_sub(self.found.entries);
         for (what, held, expected) in [
-            ("nodes", self.snapshot.nodes_count(), above),
+            ("nodes", self.snapshot.nodes_count(), inner_nodes),
             ("rows of the index", index.map(|(_, runs)| runs), self.runs),
         ] {
             match held {

@@ -109,12 +109,12 @@ impl RuleChecker {
 impl JobRules {
     fn decided(&mut self, decided: &Decided, faults: &mut Vec<String>) {
         self.task_ids.insert(decided.index, decided.task);
-        let about_it = |signed: &SignedBallot| {
+        let is_for_task = |signed: &SignedBallot| {
             let replica = signed.ballot.replica;
             (replica.job, replica.index, replica.task) == (decided.job, decided.index, decided.task)
         };
         let counted = decided.ballots.iter().chain(&decided.audits).map(|counted| &counted.ballot);
-        if !counted.chain(decided.equivocations.iter().flatten()).all(about_it) {
+        if !counted.chain(decided.equivocations.iter().flatten()).all(is_for_task) {
             faults.push(format!("a ballot is not about task {}", decided.index));
         }
         let workers: Vec<NodeId> =
@@ -158,11 +158,11 @@ impl JobRules {
             ));
         }
         let task = self.plan.as_ref().and_then(|plan| plan.task(decided.index));
-        let bar = decided
+        let rule = decided
             .acceptance_rule(&self.policy, task.map_or(TaskCapabilities::ONE, |task| task.capabilities()));
         let ballots = decided.ballots.iter().map(|counted| &counted.ballot.ballot);
         let audits = decided.audits.iter().map(|counted| &counted.ballot.ballot);
-        if let Err(shortfall) = bar.winners(&accepted, ballots, audits, 0) {
+        if let Err(shortfall) = rule.winners(&accepted, ballots, audits, 0) {
             faults.push(shortfall.to_string());
         }
     }
@@ -180,7 +180,9 @@ fn check_accusations(decided: &Decided, faults: &mut Vec<String>) {
         }
         if !voters.insert(first.worker) {
             let worker = first.worker.short();
-            faults.push(format!("worker {worker} equivocated, but was already accused or has a counted ballot"));
+            faults.push(format!(
+                "worker {worker} equivocated, but was already accused or has a counted ballot"
+            ));
         }
     }
 }

@@ -25,39 +25,39 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Adds the findings to the result's context. May block, unless the job is reconciled and runs no program.
 pub(super) fn inspect(
-    JobResult { work, context, .. }: &mut JobResult,
+    JobResult { definition, context, .. }: &mut JobResult,
     verdicts: &Verdicts,
     shared: &ServerContext,
 ) {
     let may_be_lost = context.removed.is_none() && context.state == JobState::Incomplete;
-    let (job, found) = (context.job, &mut context.outcomes);
+    let (job, findings) = (context.job, &mut context.outcomes);
     for (index, digest) in &verdicts.accepted {
         if may_be_lost && !shared.outcomes.holds(job, digest) {
-            found.lost.insert(*index);
+            findings.lost.insert(*index);
         }
-        if work.plan.files().is_some()
+        if definition.plan.files().is_some()
             && let Some(bytes) = shared.outcomes.get(job, digest)
             && let Ok(outcome) = Outcome::decode_for_display(&bytes, bytes.len())
         {
-            let runs = work.plan.refused_runs(*index, &outcome);
-            found.refused_runs += runs.len() as u64;
-            found.first_refused.extend(runs);
-            found.first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
+            let runs = definition.plan.refused_runs(*index, &outcome);
+            findings.refused_runs += runs.len() as u64;
+            findings.first_refused.extend(runs);
+            findings.first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
         }
     }
-    let parted = verdicts
+    let split = verdicts
         .undecided
         .iter()
-        .filter_map(|decided| Some((decided.index, AxisSplit::of(decided, &work.submitted.policy)?)));
-    let parted: std::collections::BTreeMap<u64, AxisSplit> = parted.collect();
-    found.differences.extend(parted.into_iter().take(NOTES_MAX).filter_map(|(index, parted)| {
-        let answers = Handle::current().block_on(fetch_both(
+        .filter_map(|decided| Some((decided.index, AxisSplit::of(decided, &definition.submitted.policy)?)));
+    let split: std::collections::BTreeMap<u64, AxisSplit> = split.collect();
+    findings.differences.extend(split.into_iter().take(NOTES_MAX).filter_map(|(index, split)| {
+        let outcomes = Handle::current().block_on(fetch_both(
             shared,
-            parted.sides,
-            work.plan.outcome_bytes_max(index),
+            split.sides,
+            definition.plan.outcome_bytes_max(index),
         ))?;
-        let [one, other] = answers.map(|bytes| Outcome::from_bytes(&bytes, bytes.len()).ok());
-        Some((index, work.plan.describe_dispute(index, [&one?, &other?])?))
+        let [one, other] = outcomes.map(|bytes| Outcome::from_bytes(&bytes, bytes.len()).ok());
+        Some((index, definition.plan.describe_dispute(index, [&one?, &other?])?))
     }));
 }
 

@@ -36,12 +36,12 @@ pub(crate) async fn list(
 
 pub(crate) async fn archive(
     stream: &mut Stream,
-    folder: String,
+    directory: String,
     before_ms: u64,
     ledger: &LedgerReader,
 ) -> Result<(), ClientRequestError> {
     let ledger = ledger.clone();
-    let archived = task::spawn_blocking(move || ledger.archive(&folder, before_ms))
+    let archived = task::spawn_blocking(move || ledger.archive(&directory, before_ms))
         .await
         .map_err(|_| ClientRequestError::Stopping)?;
     finish(stream, archived.map(Response::Archived)).await
@@ -49,9 +49,9 @@ pub(crate) async fn archive(
 
 async fn finish(
     stream: &mut Stream,
-    answer: Result<Response, LedgerError>,
+    response: Result<Response, LedgerError>,
 ) -> Result<(), ClientRequestError> {
-    stream.writer.feed(&answer.unwrap_or_else(|error| Response::Error(error.to_string()))).await?;
+    stream.writer.feed(&response.unwrap_or_else(|error| Response::Error(error.to_string()))).await?;
     Ok(stream.writer.finish().await?)
 }
 

@@ -25,7 +25,7 @@ pub(super) struct ReadyResult {
 /// verdict is being committed.
 pub(super) fn is_in_memory(result: &JobResult) -> bool {
     result.entries.is_some()
-        && result.work.plan.files().is_none()
+        && result.definition.plan.files().is_none()
         && result.context.state == JobState::Reconciled
 }
 
@@ -57,8 +57,8 @@ fn write_now(mut result: JobResult, shared: &ServerContext) -> io::Result<ReadyR
     })?;
     inspection::inspect(&mut result, &verdicts, shared);
     let reporter = Reporter {
-        plan: (*result.work.plan).clone(),
-        policy: result.work.submitted.policy.clone(),
+        plan: (*result.definition.plan).clone(),
+        policy: result.definition.submitted.policy.clone(),
         context: result.context.clone(),
     };
     let written = reporter.finish(None, |draft| each_entry(&mut |entry| reporter.add(draft, entry)))?;
@@ -73,8 +73,8 @@ pub(super) async fn send(
 ) -> Result<(), ClientRequestError> {
     let ReadyResult { result, verdicts, written: WrittenReport { brief, report, ballots } } = ready;
     let (text, file, brief) = (
-        &result.work.submitted.text,
-        result.work.file.clone().filter(|_| with_file),
+        &result.definition.submitted.text,
+        result.definition.file.clone().filter(|_| with_file),
         brief.filter(|_| with_brief),
     );
     let header = Response::Result {
@@ -83,7 +83,7 @@ pub(super) async fn send(
         brief_bytes: brief.as_ref().map_or(0, |brief| brief.len() as u64),
         report_bytes: report.iter().map(ReportPart::length_bytes).sum(),
         ballots_bytes: ballots.iter().map(ReportPart::length_bytes).sum(),
-        tasks: result.work.plan.tasks(),
+        tasks: result.definition.plan.tasks(),
     };
     stream.writer.feed(&header).await?;
     stream.writer.feed_bytes(text.as_bytes()).await?;

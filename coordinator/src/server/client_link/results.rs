@@ -92,29 +92,33 @@ pub(super) async fn blocking<T: Send + 'static>(
 
 /// Returns the result of a job whose tasks are all decided. Plans the job again unless the caller passes its
 /// `work`.
-pub(super) async fn decided(
+pub(super) async fn decided_result(
     job: JobId,
-    work: Option<JobDefinition>,
+    definition: Option<JobDefinition>,
     shared: &ServerContext,
 ) -> Result<JobResult, ClientRequestError> {
     let context = *call_core(shared, |reply| CoreRequest::Result { job, reply })
         .await?
         .map_err(ClientRequestError::Refused)?;
     let refused = move |why: String| ClientRequestError::Refused(format!("job {job} has no result: {why}"));
-    let work = match work {
+    let definition = match definition {
         None => {
             blocking(shared, move |shared| {
                 JobDefinition::load(job, &shared.ledger).map_err(|error| refused(error.to_string()))
             })
             .await?
         }
-        work => work,
+        definition => definition,
     };
-    let work = work.ok_or_else(|| refused(match &context.removed {
-        Some(why) => format!("{why}; its expression file was removed too, so there is no report or certificate"),
-        None => "its submission is missing from the ledger; run `coordinator ledger verify`".to_owned(),
-    }))?;
-    Ok(JobResult { work, context, entries: None })
+    let definition = definition.ok_or_else(|| {
+        refused(match &context.removed {
+            Some(why) => {
+                format!("{why}; its expression file was removed too, so there is no report or certificate")
+            }
+            None => "its submission is missing from the ledger; run `coordinator ledger verify`".to_owned(),
+        })
+    })?;
+    Ok(JobResult { definition, context, entries: None })
 }
 
 fn no_certificate(job: JobId) -> impl Fn(CertificateError) -> ClientRequestError {
@@ -143,7 +147,7 @@ pub(super) async fn send(
                 continue;
             };
             if sent_work.is_none() {
-                send_job(stream, sent_work.insert(running.work), with_file).await?;
+                send_job(stream, sent_work.insert(running.definition), with_file).await?;
             }
             // This context is provisional, so the client may have to rewrite the output that it renders from
             // it.
@@ -157,9 +161,9 @@ pub(super) async fn send(
         }
     }
     let is_job_sent = sent_work.is_some();
-    let mut result = decided(job, sent_work, shared).await?;
+    let mut result = decided_result(job, sent_work, shared).await?;
     if !is_job_sent {
-        send_job(stream, &result.work, with_file).await?;
+        send_job(stream, &result.definition, with_file).await?;
     }
     draft = update_draft(job, draft, shared).await?;
     (result, draft) = blocking(shared, move |shared| {
@@ -169,10 +173,10 @@ pub(super) async fn send(
     .await?;
     send_context(stream, &result.context, &draft.verdicts).await?;
     draft = send_entries(stream, draft, shared).await?;
-    let (entries, (rest, verdicts)) =
+    let (entries, (certificate, verdicts)) =
         blocking(shared, move |shared| sign(job, draft, shared).map_err(no_certificate(job))).await?;
     send_framed(stream, |length_bytes| Response::Entries { length_bytes }, entries).await?;
-    send_framed(stream, |length_bytes| Response::Certificate { length_bytes }, rest).await?;
+    send_framed(stream, |length_bytes| Response::Certificate { length_bytes }, certificate).await?;
     outcomes::send(stream, &result, &verdicts, shared).await?;
     Ok(stream.writer.finish().await?)
 }

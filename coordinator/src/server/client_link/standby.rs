@@ -59,8 +59,8 @@ pub(crate) async fn follow(
         awaited.entry(job).or_default().push_back(digest);
     }
     let reader = ledger.clone();
-    let is_ours = task::spawn_blocking(move || is_prefix(&reader, &copy)).await;
-    if !is_ours.map_err(|_| ClientRequestError::Stopping)?? {
+    let is_copy_valid = task::spawn_blocking(move || is_prefix(&reader, &copy)).await;
+    if !is_copy_valid.map_err(|_| ClientRequestError::Stopping)?? {
         let reason = "this coordinator's ledger does not continue that copy of it: make a new copy with \
                       `coordinator backup`, and run no coordinator on the copy while this one is running";
         stream.writer.send(&Response::Error(reason.to_owned())).await?;
@@ -206,7 +206,7 @@ impl SegmentBuilder<'_> {
                 self.length_bytes += outcome.len();
                 self.segment.outcomes.push((job, digest, ByteBuf::from(outcome)));
             }
-            Ok(None) if self.outcomes.is_long(&digest) => self.segment.long.push(digest),
+            Ok(None) if self.outcomes.is_long(&digest) => self.segment.long_outcomes.push(digest),
             Ok(None) => return false,
             // Skip the outcome: the backup is then no worse than this ledger.
             Err(error) => warn!(%error, "an accepted outcome cannot be read"),

@@ -68,10 +68,9 @@ impl Core {
                 ));
             }
             Some(_) if value.is_empty() => None,
-            Some(ClusterSetting::Keep) => value
-                .parse::<ByteSize>()
-                .err()
-                .map(|error| format!("a size limit for the results: {error}")),
+            Some(ClusterSetting::Keep) => {
+                value.parse::<ByteSize>().err().map(|error| format!("a size limit for the results: {error}"))
+            }
             Some(ClusterSetting::Share(_)) => {
                 let is_share = value.parse::<u32>().is_ok_and(|share| (1..=SHARE_MAX).contains(&share));
                 (!is_share).then(|| format!("an integer from 1 to {SHARE_MAX}"))

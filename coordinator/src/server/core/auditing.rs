@@ -37,7 +37,7 @@ impl Core {
         if is_stored && !witness {
             return self.apply_or_log(Input::EvidenceHeld { job, index, prover: order.prover });
         }
-        let Some(plan) = record.work.as_ref().map(|work| Arc::clone(&work.plan)) else { return };
+        let Some(plan) = record.definition.as_ref().map(|work| Arc::clone(&work.plan)) else { return };
         if witness {
             record.witnesses.entry(index).or_default().push((order.outcome, order.prover));
         }
@@ -87,8 +87,8 @@ impl Core {
 
     /// Deletes the witnesses of a task whose audits are finished.
     pub(super) fn drop_witnesses(&mut self, job: JobId, index: u64) {
-        let given = self.jobs.get_mut(&job).and_then(|record| record.witnesses.remove(&index));
-        for (outcome, prover) in given.into_iter().flatten() {
+        let witnesses = self.jobs.get_mut(&job).and_then(|record| record.witnesses.remove(&index));
+        for (outcome, prover) in witnesses.into_iter().flatten() {
             self.witnesses.remove(outcome, prover);
         }
     }

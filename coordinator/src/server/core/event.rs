@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use job::{JobSpec, plan::Plan};
-use record::{ledger::Entry, ledger::Submitted, report::ReportContext, verdict::Certificate};
+use record::{ledger::Entry, ledger::Submitted, report::ReportContext, verdict::TaskCertificate};
 use tokio::sync::{mpsc, oneshot, watch};
 use transport::Connection;
 use wire::{
@@ -120,7 +120,7 @@ pub enum SubmitResult {
 /// A job and the data for its report.
 #[derive(Debug)]
 pub struct JobResult {
-    pub work: JobDefinition,
+    pub definition: JobDefinition,
     pub context: ReportContext,
     /// The job's entries, if they are in memory. Otherwise they are read from the ledger.
     pub entries: Option<Vec<Entry>>,
@@ -192,7 +192,7 @@ pub enum CoreRequest {
     Certificate {
         job: JobId,
         index: u64,
-        reply: oneshot::Sender<Option<Certificate>>,
+        reply: oneshot::Sender<Option<TaskCertificate>>,
     },
     /// Returns the connection of a worker, if it is connected.
     Connection {

@@ -14,11 +14,11 @@ use crate::server::outcomes::AcceptedOutcomes;
 impl Core {
     /// Fetches and stores the accepted outcome from a worker that voted for it.
     pub(super) fn fetch(&self, worker: NodeId, job: JobId, index: u64, digest: Digest) {
-        let work = self.jobs.get(&job).and_then(|record| record.work.as_ref());
-        let (Some(sender), Some(work)) = (self.sender.upgrade(), work) else { return };
+        let definition = self.jobs.get(&job).and_then(|record| record.definition.as_ref());
+        let (Some(sender), Some(definition)) = (self.sender.upgrade(), definition) else { return };
         let connection = self.connected.get(&worker).map(|peer| peer.connection.clone());
         let outcomes = Arc::clone(&self.outcomes);
-        let plan = Arc::clone(&work.plan);
+        let plan = Arc::clone(&definition.plan);
         task::spawn(async move {
             let result = match connection {
                 Some(connection) => fetch_and_store(&connection, &outcomes, &plan, index, digest).await,
@@ -48,13 +48,17 @@ impl Core {
             record.inline.remove(&index);
         }
         let connection = self.connected.get(&worker).map(|peer| peer.connection.clone());
-        let known = self.driver.machine().state().job(replica.job).is_none_or(|job| {
-            let places = &job.notes.differences;
-            places.range((worker, 0)..=(worker, u64::MAX)).count() >= NOTES_MAX
-                || places.contains_key(&(worker, index))
+        let skip_comparison = self.driver.machine().state().job(replica.job).is_none_or(|job| {
+            let differences = &job.notes.differences;
+            differences.range((worker, 0)..=(worker, u64::MAX)).count() >= NOTES_MAX
+                || differences.contains_key(&(worker, index))
         });
         // A finished job has no plan, so a late dissenter is corrected without a comparison.
-        let plan = record.work.as_ref().filter(|_| !known).map(|work| Arc::clone(&work.plan));
+        let plan = record
+            .definition
+            .as_ref()
+            .filter(|_| !skip_comparison)
+            .map(|definition| Arc::clone(&definition.plan));
         let outcomes = Arc::clone(&self.outcomes);
         task::spawn(async move {
             let difference = if let Some(plan) = plan {

@@ -64,12 +64,12 @@ pub(super) struct PlannedTasks {
 }
 
 impl PlannedTasks {
-    pub(super) fn new(work: &JobDefinition, submitter: Submitter) -> Self {
+    pub(super) fn new(definition: &JobDefinition, submitter: Submitter) -> Self {
         Self {
-            plan: Arc::clone(&work.plan),
-            is_question: is_question(&work.submitted.text),
+            plan: Arc::clone(&definition.plan),
+            is_question: is_question(&definition.submitted.text),
             submitter,
-            priority: work.priority,
+            priority: definition.priority,
         }
     }
 }

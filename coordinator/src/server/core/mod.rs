@@ -207,7 +207,7 @@ impl Core {
             }
             CoreEvent::FromWorker { worker, report } => self.on_worker_report(worker, report),
             CoreEvent::Fetched { job, index, worker, result } => self.on_fetched(job, index, worker, result),
-            CoreEvent::EvidenceFetched(obtained) => self.on_evidence_fetched(obtained),
+            CoreEvent::EvidenceFetched(fetched) => self.on_evidence_fetched(fetched),
             CoreEvent::Compared { worker, replica, accepted, difference } => {
                 if let Some(text) = difference {
                     let (job, index) = (replica.job, replica.index);
@@ -240,8 +240,8 @@ impl Core {
         }
     }
 
-    fn on_worker_connected(&mut self, worker_in: AdmittedWorker) {
-        let AdmittedWorker { worker, operator, introduction, outbox, connection, session } = worker_in;
+    fn on_worker_connected(&mut self, admitted: AdmittedWorker) {
+        let AdmittedWorker { worker, operator, introduction, outbox, connection, session } = admitted;
         if self.close_if_revoked(&connection) {
             return;
         }
@@ -279,12 +279,12 @@ impl Core {
     }
 
     fn on_worker_report(&mut self, worker: NodeId, report: ValidatedMessage) {
-        let said = match report {
-            ValidatedMessage::Cast(said) => {
+        let received = match report {
+            ValidatedMessage::Cast(received) => {
                 if let Some(peer) = self.connected.get_mut(&worker) {
                     peer.bundles += 1;
                 }
-                return said.into_iter().for_each(|said| self.on_ballot(worker, said));
+                return received.into_iter().for_each(|received| self.on_ballot(worker, received));
             }
             ValidatedMessage::Failed { replica, reason } => {
                 let failed = Input::ReplicaFailed { worker, replica, reason: reason.clone() };
@@ -307,11 +307,11 @@ impl Core {
                 self.apply_input(Input::CorrectionAcknowledged { worker, replica, digest })
             }
         };
-        self.count_if_rejected(worker, said);
+        self.count_if_rejected(worker, received);
     }
 
-    fn count_if_rejected(&mut self, worker: NodeId, said: Result<(), Rejected>) {
-        if let Err(rejected) = said {
+    fn count_if_rejected(&mut self, worker: NodeId, received: Result<(), Rejected>) {
+        if let Err(rejected) = received {
             debug!(worker = %worker.short(), %rejected, "rejected");
             self.count_rejection(worker, &rejected.to_string());
         }
@@ -319,8 +319,8 @@ impl Core {
 
     /// Counts a ballot. Its inline outcome is retained only if the ballot counts, so a worker can make the
     /// coordinator hold at most one short outcome per leased replica.
-    fn on_ballot(&mut self, worker: NodeId, said: BundleItem<AuthenticBallot>) {
-        let BundleItem { ballot, outcome, compute_us } = said;
+    fn on_ballot(&mut self, worker: NodeId, received: BundleItem<AuthenticBallot>) {
+        let BundleItem { ballot, outcome, compute_us } = received;
         let (replica, digest) = (ballot.ballot().replica, ballot.ballot().digest);
         let input = Input::BallotCast { ballot, outcome_held: outcome.is_some(), compute_us };
         let now_ms = self.now_ms();
@@ -346,7 +346,7 @@ impl Core {
         while let Some(step) = self.driver.next_step() {
             match step {
                 DriverStep::Output(output) => self.execute(output),
-                DriverStep::Deferred(answer) => self.run_deferred(answer),
+                DriverStep::Deferred(action) => self.run_deferred(action),
             }
         }
     }
@@ -390,7 +390,7 @@ impl Core {
                 self.deliver_result(job);
                 if let Some(record) = self.jobs.get_mut(&job) {
                     record.inline.clear();
-                    record.work = None;
+                    record.definition = None;
                 }
                 self.long_tasks.release_all(job);
                 self.evict_if_full();
@@ -424,12 +424,12 @@ impl Core {
         self.watched = watched;
         for (job, progress) in updates {
             let is_over = progress.state.is_over();
-            let answer = DeferredAction::Progress(job, Box::new(progress));
+            let action = DeferredAction::Progress(job, Box::new(progress));
             if is_over {
-                self.driver.when_durable(answer);
+                self.driver.when_durable(action);
                 self.deliver_result(job);
             } else {
-                self.driver.when_durable_lazily(answer);
+                self.driver.when_durable_lazily(action);
             }
         }
         self.run_steps();

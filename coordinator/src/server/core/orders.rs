@@ -8,7 +8,7 @@ use tracing::warn;
 use transport::CloseCode;
 use wire::{
     identity::NodeId,
-    limits::{FRAME_GATHERED_BYTES_MAX, FRAME_ITEMS_MAX, INLINE_TASK_BYTES_MAX},
+    limits::{FRAME_BATCH_BYTES_MAX, FRAME_ITEMS_MAX, INLINE_TASK_BYTES_MAX},
     message::{CoordinatorMessage, Lease},
 };
 
@@ -46,7 +46,8 @@ impl Core {
         let replica = lease.replica;
         let Some(record) = self.jobs.get(&replica.job) else { return };
         if !self.long_tasks.holds(replica.job, replica.index) {
-            let planned = record.work.as_ref().and_then(|work| work.plan.task_bytes(replica.index));
+            let planned =
+                record.definition.as_ref().and_then(|definition| definition.plan.task_bytes(replica.index));
             let Some(bytes) = planned else { return };
             if bytes.len() <= INLINE_TASK_BYTES_MAX {
                 lease.task = Some(bytes);
@@ -81,7 +82,7 @@ fn leases_per_frame(leases: &[Lease]) -> usize {
     let mut bytes = 0;
     let fits = |lease: &&Lease| {
         bytes += lease.task.as_ref().map_or(0, Vec::len);
-        bytes <= FRAME_GATHERED_BYTES_MAX
+        bytes <= FRAME_BATCH_BYTES_MAX
     };
     leases.iter().take(FRAME_ITEMS_MAX).take_while(fits).count().max(1)
 }

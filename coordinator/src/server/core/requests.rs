@@ -10,7 +10,7 @@ use wire::{
 };
 
 use super::{Core, CoreRequest, DeferredAction, JobResult};
-use crate::server::queries::{self, unknown};
+use crate::server::queries::{self, unknown_job};
 
 impl Core {
     pub(super) fn on_request(&mut self, request: CoreRequest) {
@@ -61,9 +61,13 @@ impl Core {
                 self.reply(reply, workers);
             }
             CoreRequest::Running { job, reply } => {
-                let work = self.jobs.get(&job).and_then(|record| record.work.clone());
-                let running = work.and_then(|work| {
-                    Some(Box::new(JobResult { work, context: self.report_context(job)?, entries: None }))
+                let definition = self.jobs.get(&job).and_then(|record| record.definition.clone());
+                let running = definition.and_then(|definition| {
+                    Some(Box::new(JobResult {
+                        definition,
+                        context: self.report_context(job)?,
+                        entries: None,
+                    }))
                 });
                 // Reply at once. The client treats this result as provisional until the job's verdicts are
                 // committed.
@@ -134,16 +138,23 @@ impl Core {
         if self.state().end_of(job).is_some() {
             return Ok(());
         }
-        self.apply_input(Input::JobAbandoned { job }).map_err(|_| unknown(job))
+        self.apply_input(Input::JobAbandoned { job }).map_err(|_| unknown_job(job))
     }
 
     /// Checks that `by` is the job's submitter or the operator (`None`). The last argument names the action
     /// in the error message.
-    pub(super) fn check_permission(&self, job: JobId, by: Option<NodeId>, what: &str) -> Result<(), String> {
-        let submitter = self.state().job(job).ok_or_else(|| unknown(job))?.submitter;
+    pub(super) fn check_permission(
+        &self,
+        job: JobId,
+        by: Option<NodeId>,
+        action: &str,
+    ) -> Result<(), String> {
+        let submitter = self.state().job(job).ok_or_else(|| unknown_job(job))?.submitter;
         if by.is_some_and(|by| by != submitter) {
-            return Err(format!("job {job} is another client's: only its submitter or the operator \
-                 may {what}"));
+            return Err(format!(
+                "job {job} is another client's: only its submitter or the operator \
+                 may {action}"
+            ));
         }
         Ok(())
     }
@@ -187,7 +198,7 @@ impl Core {
     /// Returns the current context for a job's report.
     pub(super) fn report_context(&self, id: JobId) -> Option<ReportContext> {
         let status = self.state().end_of(id).or_else(|| self.driver.machine().job(id).map(Job::state))?;
-        queries::result(self.state(), id, status, self.retention.missing.contains(&id))
+        queries::report_context(self.state(), id, status, self.retention.missing.contains(&id))
     }
 
     /// Returns the context for a job's report, or an error if the job is unknown or still running.

@@ -91,9 +91,9 @@ impl Core {
             && let Some(Busy { job, workers, left_ms }) = machine.busy_with(id, self.now_ms())
             && let Some(busy) = self.state().job(job)
         {
-            let who = if workers == 1 { "worker is" } else { "workers are" };
+            let subject = if workers == 1 { "worker is" } else { "workers are" };
             let left = left_ms.map(|ms| format!(", {} left", format_estimate(ms))).unwrap_or_default();
-            progress.waiting = Some(format!("{workers} {who} busy with `{}`{left}", busy.name));
+            progress.waiting = Some(format!("{workers} {subject} busy with `{}`{left}", busy.name));
         }
         Some(progress)
     }

@@ -25,7 +25,7 @@ use super::{
 /// The core's data for one job.
 pub(super) struct JobRecord {
     /// The job's text and plan. `None` once the job is finished.
-    pub(super) work: Option<JobDefinition>,
+    pub(super) definition: Option<JobDefinition>,
     pub(super) progress: watch::Sender<JobProgress>,
     /// The last progress that was published or is waiting for its commit.
     pub(super) progress_queued: Option<JobProgress>,
@@ -58,7 +58,8 @@ impl Core {
             ));
         }
         let added = submission.file.as_ref().map_or(0, |file| file.len());
-        let files = self.jobs.values().filter_map(|record| Some(record.work.as_ref()?.file.as_ref()?.len()));
+        let files =
+            self.jobs.values().filter_map(|record| Some(record.definition.as_ref()?.file.as_ref()?.len()));
         let held: usize = if added == 0 { 0 } else { files.sum() };
         if held + added > JOB_FILES_HELD_BYTES_MAX {
             return Err(format!(
@@ -70,9 +71,10 @@ impl Core {
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
         let is_question = job::is_question(&submitted.text);
         let few_tasks = plan.tasks() <= SHORT_TASKS_MAX;
-        let work = JobDefinition { submitted: submitted.clone(), file, plan, priority: spec.priority };
-        let tasks = Box::new(PlannedTasks::new(&work, submitter(self.state(), submitted.submitter, user)));
-        let mut record = JobRecord::new(Some(work));
+        let definition = JobDefinition { submitted: submitted.clone(), file, plan, priority: spec.priority };
+        let tasks =
+            Box::new(PlannedTasks::new(&definition, submitter(self.state(), submitted.submitter, user)));
+        let mut record = JobRecord::new(Some(definition));
         let progress = record.progress.subscribe();
         let (result_sender, result) = oneshot::channel();
         let (durable_sender, is_durable) = oneshot::channel();
@@ -100,17 +102,17 @@ impl Core {
         let Some(record) = self.jobs.get_mut(&job) else { return };
         let entries = record.entries.take();
         let Some(result_sender) = record.result_sender.take() else { return };
-        if let (Some(work), Some(context)) = (record.work.clone(), self.report_context(job)) {
+        if let (Some(definition), Some(context)) = (record.definition.clone(), self.report_context(job)) {
             // The submitter may have disconnected.
-            let _ = result_sender.send(Box::new(JobResult { work, context, entries }));
+            let _ = result_sender.send(Box::new(JobResult { definition, context, entries }));
         }
     }
 }
 
 impl JobRecord {
-    pub(super) fn new(work: Option<JobDefinition>) -> Self {
+    pub(super) fn new(definition: Option<JobDefinition>) -> Self {
         Self {
-            work,
+            definition,
             progress: watch::Sender::new(JobProgress::starting()),
             progress_queued: None,
             inline: BTreeMap::new(),

@@ -101,13 +101,13 @@ impl Core {
             let Some(votes) = &job.votes else { continue };
             let mut record =
                 JobRecord::new(if job.end.is_none() { JobDefinition::load(id, ledger)? } else { None });
-            if let Some(work) = &record.work {
+            if let Some(definition) = &record.definition {
                 plans.insert(
                     id,
-                    Box::new(PlannedTasks::new(work, submitter(&applied.state, job.submitter, 0))),
+                    Box::new(PlannedTasks::new(definition, submitter(&applied.state, job.submitter, 0))),
                 );
                 record.short_bytes = rows.short_outcomes_bytes(id)?;
-                if work.plan.prerequisites(work.plan.tasks().saturating_sub(1)) > 0 {
+                if definition.plan.prerequisites(definition.plan.tasks().saturating_sub(1)) > 0 {
                     // Later tasks fetch the outcomes of earlier ones by digest.
                     for outcome in ledger.short_outcomes(id)? {
                         let outcome = outcome?;
@@ -115,7 +115,7 @@ impl Core {
                         self.outcomes.restore(outcome);
                     }
                 }
-                for (digest, positions) in applied.outcomes_outside(id) {
+                for (digest, positions) in applied.external_outcomes(id) {
                     if self.outcomes.adopt(*digest) {
                         record.stored.insert(*digest);
                     } else {

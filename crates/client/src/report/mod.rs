@@ -17,7 +17,7 @@ use job::{plan::Plan, policy::Policy};
 use record::{
     ledger::Entry,
     report::{JobReport, ReportContext, TaskReport},
-    verdict::{Certificate, Verdict},
+    verdict::{TaskCertificate, Verdict},
 };
 use serde::Serialize;
 use wire::{ballot::SignedBallot, status::JobState};
@@ -80,7 +80,7 @@ pub struct WrittenReport {
 pub struct TaskBallots {
     pub index: u64,
     /// The ballots that decided the task.
-    pub certificate: Option<Certificate>,
+    pub certificate: Option<TaskCertificate>,
     /// The late ballots of an accepted task, or all ballots of any other task.
     pub others: Vec<SignedBallot>,
     /// Pairs of different ballots of one worker for one replica.
@@ -169,7 +169,7 @@ impl Reporter {
         }
         let ReportDraft { window, sums, verdicts, first, ballots, .. } = draft;
         let report = sums.into_report(self, self.plan.tasks());
-        let brief = || serde_json::to_vec(&JobReport { verdicts: first.held, ..report.clone() });
+        let brief = || serde_json::to_vec(&JobReport { verdicts: first.verdicts, ..report.clone() });
         let written = WrittenReport {
             brief: (report.tasks > SHORT_TASKS_MAX).then(brief).transpose()?,
             report: verdicts.finish_report(report)?,
@@ -198,17 +198,17 @@ impl Reporter {
 /// The first few accepted verdicts and the first few others.
 #[derive(Debug, Default)]
 struct FirstVerdicts {
-    held: Vec<TaskReport>,
+    verdicts: Vec<TaskReport>,
     accepted: usize,
 }
 
 impl FirstVerdicts {
     fn offer(&mut self, verdict: &TaskReport) {
         let is_accepted = verdict.verdict == "accepted";
-        let alike = if is_accepted { self.accepted } else { self.held.len() - self.accepted };
+        let alike = if is_accepted { self.accepted } else { self.verdicts.len() - self.accepted };
         if alike < BRIEF_VERDICTS_MAX {
             self.accepted += usize::from(is_accepted);
-            self.held.push(verdict.clone());
+            self.verdicts.push(verdict.clone());
         }
     }
 }
@@ -299,7 +299,7 @@ mod tests {
         };
         let mut first = FirstVerdicts::default();
         (0..10_000).for_each(|index| first.offer(&verdict(index)));
-        let held: Vec<u64> = first.held.iter().map(|verdict| verdict.index).collect();
+        let held: Vec<u64> = first.verdicts.iter().map(|verdict| verdict.index).collect();
         let count = BRIEF_VERDICTS_MAX as u64;
         assert_eq!(held, (0..count).chain(5_000..5_000 + count).collect::<Vec<_>>());
     }

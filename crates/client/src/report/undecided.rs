@@ -31,16 +31,16 @@ impl Reporter {
         let index = task.decided.index;
         let mut reason = match AxisSplit::of(&task.decided, &self.policy) {
             Some(AxisSplit { axis, values: [one, other], .. }) => {
-                let place = self
+                let location = self
                     .context
                     .outcomes
                     .differences
                     .get(&index)
-                    .map(|place| format!(", first at {place}"))
+                    .map(|location| format!(", first at {location}"))
                     .unwrap_or_default();
                 // Only numerical tasks have formulas.
-                let what = if axis == Axis::Formula { "numbers" } else { "answers" };
-                format!("the {axis}s {one} and {other} give different {what}{place}")
+                let noun = if axis == Axis::Formula { "numbers" } else { "answers" };
+                format!("the {axis}s {one} and {other} give different {noun}{location}")
             }
             None if self.context.state == JobState::Abandoned => {
                 "the job was stopped before enough workers gave the same answer".to_owned()
@@ -84,17 +84,20 @@ impl AxisSplit {
 impl Reporter {
     /// Explains why the answer with the most ballots did not win.
     fn shortfall(&self, task: &FinishedTask) -> String {
-        let ways =
+        let capabilities =
             self.plan.task(task.decided.index).map_or(TaskCapabilities::ONE, |task| task.capabilities());
-        let bar = task.decided.acceptance_rule(&self.policy, ways);
+        let rule = task.decided.acceptance_rule(&self.policy, capabilities);
         let audits = || task.audits.iter().filter(|(_, late)| !late).map(|(cast, _)| &cast.ballot.ballot);
         let agreeing =
             |digest: Digest| ballots_before_verdict(task).filter(|ballot| ballot.digest == digest).count();
         let strongest =
             ballots_before_verdict(task).map(|ballot| ballot.digest).max_by_key(|digest| agreeing(*digest));
-        let lacks = strongest
-            .and_then(|digest| bar.winners(&digest, ballots_before_verdict(task), audits(), 0).err());
-        lacks.map_or_else(|| "too few workers gave the same answer".to_owned(), |lacks| lacks.to_string())
+        let shortfall = strongest
+            .and_then(|digest| rule.winners(&digest, ballots_before_verdict(task), audits(), 0).err());
+        shortfall.map_or_else(
+            || "too few workers gave the same answer".to_owned(),
+            |shortfall| shortfall.to_string(),
+        )
     }
 }
 

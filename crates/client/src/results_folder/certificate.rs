@@ -42,30 +42,30 @@ impl<'c> CertificateFile<'c> {
         path: PathBuf,
     ) -> Result<Self, CommandError> {
         let damaged = || CommandError::Broken("the certificate is damaged".to_owned());
-        let lead = stream.take(ABRIDGED_HEADER_BYTES).await?;
-        let preamble = stream.take(preamble_bytes(&lead).ok_or_else(damaged)?).await?;
+        let header = stream.take(ABRIDGED_HEADER_BYTES).await?;
+        let preamble = stream.take(preamble_bytes(&header).ok_or_else(damaged)?).await?;
         let failed = |error| failed(error, &path);
         let out = File::create(&path).map_err(|error| failed(error.into()))?;
         let mut completion = Completion::begin(BufWriter::with_capacity(FILE_BUFFER_BYTES, out));
         let mut length_bytes = 0;
-        for bytes in [&lead, &preamble, file.unwrap_or_default()] {
+        for bytes in [&header, &preamble, file.unwrap_or_default()] {
             completion.bytes(bytes).map_err(failed)?;
             length_bytes += bytes.len() as u64;
         }
-        let mut piece = vec![0; FILE_BUFFER_BYTES];
+        let mut chunk = vec![0; FILE_BUFFER_BYTES];
         loop {
-            let unread =
+            let read_error =
                 |source| CommandError::File { action: "read", path: tempfile::env::temp_dir(), source };
-            let read = stream.entries().read(&mut piece).map_err(unread)?;
+            let read = stream.entries().read(&mut chunk).map_err(read_error)?;
             if read == 0 {
                 break;
             }
-            completion.bytes(&piece[..read]).map_err(failed)?;
+            completion.bytes(&chunk[..read]).map_err(failed)?;
             length_bytes += read as u64;
         }
-        while let Some(piece) = stream.next_piece().await? {
-            completion.bytes(&piece).map_err(failed)?;
-            length_bytes += piece.len() as u64;
+        while let Some(chunk) = stream.next_chunk().await? {
+            completion.bytes(&chunk).map_err(failed)?;
+            length_bytes += chunk.len() as u64;
         }
         let signature = stream.take(SIGNATURE_BYTES).await?;
         let signature = Signature(signature.try_into().map_err(|_| damaged())?);
@@ -82,18 +82,18 @@ impl<'c> CertificateFile<'c> {
     /// # Errors
     /// If reading or writing fails.
     pub fn copy_outcomes(&mut self, earlier: &Path, from: u64) -> Result<(), CommandError> {
-        let unread = |source| CommandError::File { action: "read", path: earlier.to_owned(), source };
-        let mut file = File::open(earlier).map_err(unread)?;
-        let end = file.metadata().map_err(unread)?.len().saturating_sub(SIGNATURE_BYTES);
-        file.seek(SeekFrom::Start(from)).map_err(unread)?;
+        let read_error = |source| CommandError::File { action: "read", path: earlier.to_owned(), source };
+        let mut file = File::open(earlier).map_err(read_error)?;
+        let end = file.metadata().map_err(read_error)?.len().saturating_sub(SIGNATURE_BYTES);
+        file.seek(SeekFrom::Start(from)).map_err(read_error)?;
         let mut left = file.take(end.saturating_sub(from));
-        let mut piece = vec![0; FILE_BUFFER_BYTES];
+        let mut chunk = vec![0; FILE_BUFFER_BYTES];
         loop {
-            let read = left.read(&mut piece).map_err(unread)?;
+            let read = left.read(&mut chunk).map_err(read_error)?;
             if read == 0 {
                 return Ok(());
             }
-            self.completion.bytes(&piece[..read]).map_err(|error| failed(error, &self.path))?;
+            self.completion.bytes(&chunk[..read]).map_err(|error| failed(error, &self.path))?;
         }
     }
 
@@ -146,8 +146,8 @@ impl<'c> CertificateFile<'c> {
         let failed = |error| failed(BuildError::Write(error), &path);
         let mut whole = client.certificate(job, false).await?;
         let mut file = BufWriter::with_capacity(FILE_BUFFER_BYTES, File::create(&path).map_err(failed)?);
-        while let Some(piece) = whole.next_piece().await? {
-            file.write_all(&piece).map_err(failed)?;
+        while let Some(chunk) = whole.next_chunk().await? {
+            file.write_all(&chunk).map_err(failed)?;
         }
         file.write_all(&whole.take(SIGNATURE_BYTES).await?).map_err(failed)?;
         file.flush().map_err(failed)

@@ -77,14 +77,14 @@ impl RawCheckpoint<&Integer> {
 
 /// A writer that hashes everything it writes.
 struct DigestWriter<'w> {
-    into: &'w mut dyn Write,
+    writer: &'w mut dyn Write,
     hasher: Hasher,
 }
 
 impl DigestWriter<'_> {
     fn bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.hasher.update(bytes);
-        self.into.write_all(bytes)
+        self.writer.write_all(bytes)
     }
 
     fn word(&mut self, word: u64) -> io::Result<()> {
@@ -106,28 +106,28 @@ pub(super) fn write(
     checkpoint: &RawCheckpoint<&Integer>,
     identity: &Digest,
     (from, to): (u64, u64),
-    into: &mut dyn Write,
+    writer: &mut dyn Write,
 ) -> io::Result<()> {
-    let mut sealed = DigestWriter { into, hasher: Hasher::new(Domain::Checkpoint) };
-    sealed.bytes(MAGIC)?;
-    sealed.word(VERSION)?;
-    sealed.bytes(&identity.0)?;
-    sealed.word(from)?;
-    sealed.word(to)?;
-    sealed.word(checkpoint.words.len() as u64)?;
-    sealed.words(&checkpoint.words)?;
-    sealed.word(checkpoint.numbers.len() as u64)?;
+    let mut body = DigestWriter { writer, hasher: Hasher::new(Domain::Checkpoint) };
+    body.bytes(MAGIC)?;
+    body.word(VERSION)?;
+    body.bytes(&identity.0)?;
+    body.word(from)?;
+    body.word(to)?;
+    body.word(checkpoint.words.len() as u64)?;
+    body.words(&checkpoint.words)?;
+    body.word(checkpoint.numbers.len() as u64)?;
     for StoredNumber { value, form, twos, error } in &checkpoint.numbers {
         let limbs = value.as_limbs();
         for word in
             [*twos, error.unwrap_or(EXACT), *form, 2 * limbs.len() as u64 + u64::from(value.is_negative())]
         {
-            sealed.word(word)?;
+            body.word(word)?;
         }
-        sealed.words(limbs)?;
+        body.words(limbs)?;
     }
-    let digest = sealed.hasher.finish();
-    into.write_all(&digest.0)
+    let digest = body.hasher.finish();
+    writer.write_all(&digest.0)
 }
 
 /// The unread bytes of a checkpoint.
@@ -166,15 +166,15 @@ pub(super) fn read(
     identity: &Digest,
     (from, to): (u64, u64),
 ) -> Result<(RawCheckpoint, Digest), CheckpointFault> {
-    let Some((sealed, digest)) = bytes.split_last_chunk::<DIGEST_BYTES>() else {
+    let Some((body, digest)) = bytes.split_last_chunk::<DIGEST_BYTES>() else {
         return Err(CheckpointFault::Damaged);
     };
-    let mut reader = CheckpointReader(sealed);
+    let mut reader = CheckpointReader(body);
     if reader.bytes(MAGIC.len() as u64) != Ok(MAGIC) || reader.word() != Ok(VERSION) {
         return Err(CheckpointFault::Version);
     }
     let digest = Digest(*digest);
-    if Digest::of(Domain::Checkpoint, sealed) != digest {
+    if Digest::of(Domain::Checkpoint, body) != digest {
         return Err(CheckpointFault::Damaged);
     }
     if reader.bytes(DIGEST_BYTES as u64)? != identity.0 || (reader.word()?, reader.word()?) != (from, to) {

@@ -108,7 +108,7 @@ pub enum CheckpointEvent<'e> {
         fault: &'e CheckpointFault,
     },
     /// A write failed. The computation continues without checkpoints.
-    Full {
+    WriteFailed {
         error: &'e io::Error,
     },
 }
@@ -122,7 +122,7 @@ struct CheckpointIndex {
     store: Arc<dyn CheckpointStorage>,
     interval: Duration,
     entries: Mutex<BTreeMap<CheckpointKey, WrittenBy>>,
-    is_full: AtomicBool,
+    write_failed: AtomicBool,
 }
 
 /// Identifies a checkpoint by its stage and the range that it covers.
@@ -162,13 +162,13 @@ impl Checkpoints {
     /// Writes a checkpoint to `store` whenever a crash would lose about `interval` of computing time. With a
     /// zero interval, every range that is large enough is saved. Checkpoints already in the store are used.
     pub fn new(store: Arc<dyn CheckpointStorage>, interval: Duration) -> Self {
-        let known = store.names().into_iter().filter_map(|name| CheckpointKey::from_name(&name));
-        let entries = known.take(CHECKPOINTS_MAX).map(|key| (key, WrittenBy::EarlierRun)).collect();
+        let stored_keys = store.names().into_iter().filter_map(|name| CheckpointKey::from_name(&name));
+        let entries = stored_keys.take(CHECKPOINTS_MAX).map(|key| (key, WrittenBy::EarlierRun)).collect();
         Self(Arc::new(CheckpointIndex {
             store,
             interval,
             entries: Mutex::new(entries),
-            is_full: AtomicBool::new(false),
+            write_failed: AtomicBool::new(false),
         }))
     }
 
@@ -246,14 +246,14 @@ impl CheckpointStage<'_> {
         }
         let entries = self.state.entries();
         let (first, last) = (CheckpointKey { stage: self.id, from: 0, to: 0 }, u64::MAX);
-        let mine = entries.range(first..=CheckpointKey { from: 0, to: last, ..first });
-        mine.filter(|(_, origin)| **origin == WrittenBy::EarlierRun).map(|(key, _)| key.to).max()
+        let stage_entries = entries.range(first..=CheckpointKey { from: 0, to: last, ..first });
+        stage_entries.filter(|(_, origin)| **origin == WrittenBy::EarlierRun).map(|(key, _)| key.to).max()
     }
 
     /// Returns whether a checkpoint is due: `unsaved`, the computing time that a crash would lose, has
     /// reached the interval, and no write has failed.
     pub(crate) fn is_due(&self, unsaved: Duration) -> bool {
-        unsaved >= self.state.interval && !self.state.is_full.load(Ordering::Relaxed)
+        unsaved >= self.state.interval && !self.state.write_failed.load(Ordering::Relaxed)
     }
 
     /// Returns whether this stage has any checkpoint. If so, its final result is saved too, so that a crash
@@ -271,8 +271,8 @@ impl CheckpointStage<'_> {
         let bytes = checkpoint.encoded_len();
         let mut fill = |into: &mut dyn Write| format::write(checkpoint, &self.identity, (from, to), into);
         if let Err(error) = self.state.store.write(&key.to_string(), bytes, &mut fill) {
-            if !self.state.is_full.swap(true, Ordering::Relaxed) {
-                self.state.store.notify(&CheckpointEvent::Full { error: &error });
+            if !self.state.write_failed.swap(true, Ordering::Relaxed) {
+                self.state.store.notify(&CheckpointEvent::WriteFailed { error: &error });
             }
             return;
         }

@@ -64,11 +64,11 @@ impl ApproxInt {
 
     /// Returns a `k` with `|x| >= 2^k`, or `None` if `x` may be zero.
     pub(super) fn bits_at_least(&self) -> Option<u64> {
-        let least = (self.mantissa.bits() + self.exponent).checked_sub(1)?;
+        let log2_min = (self.mantissa.bits() + self.exponent).checked_sub(1)?;
         match self.error {
-            None => (self.mantissa.bits() > 0).then_some(least),
+            None => (self.mantissa.bits() > 0).then_some(log2_min),
             // If the error is at most half the value, at least half remains.
-            Some(error) => (error < least && least > 0).then(|| least - 1),
+            Some(error) => (error < log2_min && log2_min > 0).then(|| log2_min - 1),
         }
     }
 
@@ -133,8 +133,8 @@ impl ApproxInt {
         precision: u64,
     ) -> Result<[Self; 2], Interrupted> {
         let [first, second] = others;
-        let made = checks.products(site, &self.mantissa, [&first.mantissa, &second.mantissa])?;
-        let Some([one, other]) = made else {
+        let products = checks.products(site, &self.mantissa, [&first.mantissa, &second.mantissa])?;
+        let Some([one, other]) = products else {
             // Truncate the first product before computing the second.
             return Ok([
                 self.times(first, checks, site, precision)?,
@@ -149,9 +149,13 @@ impl ApproxInt {
 
     /// Builds the product with `other` from the already multiplied mantissas.
     fn product_with(&self, other: &Self, mantissa: CheckedInt) -> Self {
-        let mine = self.error.map(|error| error + other.bits_at_most());
-        let theirs = other.error.map(|error| error + self.bits_at_most());
-        Self { mantissa, exponent: self.exponent + other.exponent, error: add_errors(mine, theirs) }
+        let first_error = self.error.map(|error| error + other.bits_at_most());
+        let second_error = other.error.map(|error| error + self.bits_at_most());
+        Self {
+            mantissa,
+            exponent: self.exponent + other.exponent,
+            error: add_errors(first_error, second_error),
+        }
     }
 
     /// The sum, truncated to about `precision` bits.
@@ -163,8 +167,8 @@ impl ApproxInt {
         precision: u64,
     ) -> Result<Self, Interrupted> {
         let (high, low) = if self.exponent >= other.exponent { (self, other) } else { (other, self) };
-        let up = high.exponent - low.exponent;
-        let mantissa = checks.sum(site, (&high.mantissa, up), &low.mantissa, false)?;
+        let shift_bits = high.exponent - low.exponent;
+        let mantissa = checks.sum(site, (&high.mantissa, shift_bits), &low.mantissa, false)?;
         let sum = Self { mantissa, exponent: low.exponent, error: add_errors(self.error, other.error) };
         sum.truncate(checks, site, precision)
     }
@@ -184,9 +188,9 @@ impl ApproxInt {
 }
 
 /// Bounds the sum of two errors, each given as a base-2 logarithm.
-fn add_errors(mine: Option<u64>, theirs: Option<u64>) -> Option<u64> {
-    match (mine, theirs) {
-        (Some(mine), Some(theirs)) => Some(mine.max(theirs) + 1),
+fn add_errors(first_error: Option<u64>, second_error: Option<u64>) -> Option<u64> {
+    match (first_error, second_error) {
+        (Some(first_error), Some(second_error)) => Some(first_error.max(second_error) + 1),
         (one, None) | (None, one) => one,
     }
 }

@@ -152,8 +152,8 @@ impl<'c> ResidueChecks<'c> {
             let mut result = make(if is_retry { MulBackend::Gmp } else { MulBackend::Fast(self.control) })?;
             self.control.check()?;
             self.control.inject_fault(drill_bit, is_retry, target(&mut result));
-            if let Some(right) = verify(result) {
-                return Ok(right);
+            if let Some(checked) = verify(result) {
+                return Ok(checked);
             }
             self.control.count_failed_check();
         }
@@ -172,12 +172,12 @@ impl<'c> ResidueChecks<'c> {
         let (control, reducer) = (self.control, &self.reducer);
         let make = |method| make(&Self { control, reducer: Arc::clone(reducer), deferred: Some(method) });
         let verify = |mut numbers: [N; COUNT]| {
-            for long in numbers.iter_mut().map(&integer) {
-                let actual = self.form(&long.value);
-                if !self.agree(actual, long.form) {
+            for number in numbers.iter_mut().map(&integer) {
+                let actual = self.form(&number.value);
+                if !self.agree(actual, number.form) {
                     return None;
                 }
-                long.form = actual;
+                number.form = actual;
             }
             Some(numbers)
         };
@@ -215,12 +215,12 @@ impl<'c> ResidueChecks<'c> {
         if matches!(self.deferred, Some(MulBackend::Gmp)) {
             return Ok(None);
         }
-        let made = product::products(self.control, &common.value, factors.map(|factor| &factor.value));
-        let Some(made) = made else { return Ok(None) };
-        let [first, second] = made.map(|product| Cell::new(Some(product)));
-        let verified = |made: &Cell<Option<Integer>>, factor: &CheckedInt| {
+        let batched = product::products(self.control, &common.value, factors.map(|factor| &factor.value));
+        let Some(batched) = batched else { return Ok(None) };
+        let [first, second] = batched.map(|product| Cell::new(Some(product)));
+        let verified = |batched: &Cell<Option<Integer>>, factor: &CheckedInt| {
             let form = self.prime().product(common.form, factor.form);
-            self.compute_checked(site, form, |method| match (method, made.take()) {
+            self.compute_checked(site, form, |method| match (method, batched.take()) {
                 (MulBackend::Fast(_), Some(product)) => product,
                 _ => product::product(&common.value, &factor.value, method),
             })
@@ -324,8 +324,8 @@ impl<'c> ResidueChecks<'c> {
         };
         let verify = |parts: [Integer; 3]| {
             let parts = parts.map(|part| self.wrap(part));
-            let places = [0, middle, high];
-            let forms = parts.iter().zip(places).map(|(part, place)| self.form_of_shifted(part, place));
+            let offsets = [0, middle, high];
+            let forms = parts.iter().zip(offsets).map(|(part, offset)| self.form_of_shifted(part, offset));
             let form = forms.fold(0, |sum, form| self.prime().add(sum, form));
             self.agree(form, expected).then_some(parts)
         };

@@ -132,6 +132,6 @@ impl LoadedCheckpoint {
 }
 
 /// Copies integers into exact numbers for a checkpoint.
-pub(super) fn exact<const N: usize>(longs: [&CheckedInt; N]) -> [ApproxInt; N] {
-    longs.map(|long| ApproxInt::exact(long.clone(), 0))
+pub(super) fn exact<const N: usize>(integers: [&CheckedInt; N]) -> [ApproxInt; N] {
+    integers.map(|integer| ApproxInt::exact(integer.clone(), 0))
 }

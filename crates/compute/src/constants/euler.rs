@@ -56,17 +56,17 @@ fn factorial_terms(scale: u32, bits: u64) -> u64 {
 pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
     let (checks, control) = (reals.checks, reals.checks.control());
     let triples = factorial_terms(2, reals.bits / 2 + 2);
-    let [above, _, below, _] = control.phase("product tree", || {
+    let [x_numerator, _, x_denominator, _] = control.phase("product tree", || {
         let progress = PhaseProgress::tree(control, triples, 0, 700);
         let checkpointer = Checkpointer::new(checks, "continued fraction", format_args!("{triples} triples"));
-        let tree = Triples { checks, progress, keeping: checkpointer };
+        let tree = TripleTree { checks, progress, checkpointer };
         Ok::<_, Interrupted>(tree.product((1, triples + 1), NeededColumns::First)?.0)
     })?;
     let value = control.phase("division and root", || {
         // [2; x] = 2 + 1 / x, where x is the continued fraction of the triples.
-        let numerator = checks.sum(Site::Arithmetic, (&above, 1), &below, false)?;
+        let numerator = checks.sum(Site::Arithmetic, (&x_numerator, 1), &x_denominator, false)?;
         let numerator = checks.shifted(Site::Division, &numerator, reals.bits)?;
-        checks.quotient(Site::Division, &numerator, &above)
+        checks.quotient(Site::Division, &numerator, &x_numerator)
     })?;
     control.set_permille(850);
     Ok(Fixed { value, error: 2 })
@@ -83,13 +83,13 @@ enum NeededColumns {
     Both,
 }
 
-struct Triples<'t, 'c> {
+struct TripleTree<'t, 'c> {
     checks: &'t ResidueChecks<'c>,
     progress: PhaseProgress<'t>,
-    keeping: Checkpointer<'c>,
+    checkpointer: Checkpointer<'c>,
 }
 
-impl Triples<'_, '_> {
+impl TripleTree<'_, '_> {
     /// Returns the product of the matrices `(x 1; 1 0)` over the partial quotients `1, 2k, 1` for
     /// `from <= k < to`, and the computing time that no checkpoint covers.
     ///
@@ -130,7 +130,7 @@ impl Triples<'_, '_> {
             // Every left child needs both columns, so the root is the only node that starts at 1 and needs
             // just the first column.
             let is_root = from == 1 && columns == NeededColumns::First;
-            self.keeping.save(((from, to), is_root), &mut unsaved, contents);
+            self.checkpointer.save(((from, to), is_root), &mut unsaved, contents);
         }
         Ok((product, unsaved))
     }
@@ -139,7 +139,7 @@ impl Triples<'_, '_> {
     fn load(&self, (from, to): (u64, u64), columns: NeededColumns) -> Option<Matrix> {
         let length = u64::from(u64::BITS - to.leading_zeros());
         let bits_max = (to - from).saturating_mul(length + 4).saturating_add(128);
-        self.keeping.load((from, to), (bits_max, 0), self.checks, |loaded| {
+        self.checkpointer.load((from, to), (bits_max, 0), self.checks, |loaded| {
             if !matches_product(&loaded, (from, to), columns) {
                 return Err(CheckpointFault::Wrong);
             }

@@ -38,10 +38,10 @@ struct Argument {
 }
 
 impl Argument {
-    fn at_least(least: u64, smalls: &[u32]) -> Self {
+    fn at_least(least: u64, small_factors: &[u32]) -> Self {
         let mut twos = 0;
         loop {
-            if let Some(small) = smalls.iter().find(|small| u64::from(**small) << twos >= least) {
+            if let Some(small) = small_factors.iter().find(|small| u64::from(**small) << twos >= least) {
                 return Self { small: *small, twos };
             }
             twos += 1;
@@ -61,8 +61,8 @@ impl Argument {
         }
         if self.small > 1 {
             for Summand { times, series } in basis.logarithm(self.small).summands {
-                match formula.summands.iter_mut().find(|known| known.series == series) {
-                    Some(known) => known.times.numerator += times.numerator,
+                match formula.summands.iter_mut().find(|existing| existing.series == series) {
+                    Some(existing) => existing.times.numerator += times.numerator,
                     None => formula.summands.push(Summand { times, series }),
                 }
             }
@@ -123,7 +123,7 @@ pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsEr
     let (checks, control) = (reals.checks, reals.checks.control());
     let precision = reals.bits + GUARD_BITS;
     let mut terms = n.value() * 4_971 / 1_000 + 64;
-    let BesselSums { above, below, bessel, divisor } = control.phase("binary splitting", || {
+    let BesselSums { numerator, denominator, bessel, divisor } = control.phase("binary splitting", || {
         loop {
             let progress = PhaseProgress::tree(control, terms, 10, 700);
             let square = n.value() * n.value();
@@ -142,7 +142,7 @@ pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsEr
     })?;
     let ratio = control.phase("division and root", || {
         let one = Integer::from(1);
-        reals.ratio((above, &one), (below, &one))
+        reals.ratio((numerator, &one), (denominator, &one))
     })?;
     control.set_permille(800);
     let logarithm = n.logarithm(&FOUR_TERMS, reals)?;
@@ -171,21 +171,21 @@ fn correction(
         a: Polynomial::constant(1),
         b: Polynomial::constant(1),
     };
-    let (above, below) = first_terms(&series, 2 * n.value() - 1, precision, checks)?;
+    let (numerator, denominator) = first_terms(&series, 2 * n.value() - 1, precision, checks)?;
     let times_square = |number: &ApproxInt, root: &ApproxInt| {
         let root = root.truncated(checks, Site::Arithmetic, precision)?;
         let square = root.times(&root, checks, Site::Arithmetic, precision)?;
         number.times(&square, checks, Site::Arithmetic, precision)
     };
-    let (above, below) = (times_square(&above, divisor)?, times_square(&below, bessel)?);
-    Ok(reals.ratio((above, &Integer::from(1)), (below, &Integer::from(4 * n.value())))?.0)
+    let (numerator, denominator) = (times_square(&numerator, divisor)?, times_square(&denominator, bessel)?);
+    Ok(reals.ratio((numerator, &Integer::from(1)), (denominator, &Integer::from(4 * n.value())))?.0)
 }
 
-/// The result of the binary splitting. `S / I` is `above` divided by `below`, and `I` is `bessel` divided by
+/// The result of the binary splitting. `S / I` is `numerator` divided by `denominator`, and `I` is `bessel` divided by
 /// `divisor`.
 struct BesselSums {
-    above: ApproxInt,
-    below: ApproxInt,
+    numerator: ApproxInt,
+    denominator: ApproxInt,
     bessel: ApproxInt,
     divisor: ApproxInt,
 }
@@ -226,7 +226,7 @@ struct BesselNode {
 }
 
 impl BesselNode {
-    fn of_sums(sums: [ApproxInt; 6], p_bits: u64) -> Self {
+    fn from_sums(sums: [ApproxInt; 6], p_bits: u64) -> Self {
         let [powers, divisors, total, harmonic, indices, weighted] = sums;
         Self {
             p: powers,
@@ -242,55 +242,55 @@ impl BesselNode {
 }
 
 impl BesselTree<'_, '_> {
-    fn split(&self, from: u64, to: u64, wants_p: bool) -> Result<BesselNode, Interrupted> {
+    fn split(&self, from: u64, to: u64, needs_p: bool) -> Result<BesselNode, Interrupted> {
         let terms = to - from;
         if terms <= BLOCK_TERMS {
             return self.leaf(from, to);
         }
         let is_checkpointed = terms >= CHECKPOINT_TERMS_MIN;
-        if is_checkpointed && let Some(node) = self.load((from, to), wants_p) {
+        if is_checkpointed && let Some(node) = self.load((from, to), needs_p) {
             self.progress.skipped(terms)?;
             return Ok(node);
         }
         let middle = from + terms / 2;
         let left = || self.split(from, middle, true);
-        let right = || self.split(middle, to, wants_p);
+        let right = || self.split(middle, to, needs_p);
         let (left, right) = if terms >= PARALLEL_TERMS { join(left, right) } else { (left(), right()) };
         let (left, right) = (left?, right?);
         let started = Instant::now();
         self.progress.merged(terms)?;
-        let mut node = self.merge(&left, &right, wants_p, terms >= PARALLEL_TERMS)?;
+        let mut node = self.merge(&left, &right, needs_p, terms >= PARALLEL_TERMS)?;
         node.unsaved = left.unsaved + right.unsaved + started.elapsed();
         if is_checkpointed {
             let BesselNode { p, q, t, c, d, v, p_bits, unsaved } = &mut node;
             let contents = || CheckpointContents { words: vec![*p_bits], numbers: vec![p, q, t, c, d, v] };
             // Every left child needs its P, so the root is the only node that starts at 1 and does not need
             // P.
-            self.checkpointer.save(((from, to), from == 1 && !wants_p), unsaved, contents);
+            self.checkpointer.save(((from, to), from == 1 && !needs_p), unsaved, contents);
         }
         Ok(node)
     }
 
     /// Loads the node for `from <= k < to` from an earlier run's checkpoint.
-    fn load(&self, (from, to): (u64, u64), wants_p: bool) -> Option<BesselNode> {
+    fn load(&self, (from, to): (u64, u64), needs_p: bool) -> Option<BesselNode> {
         let length = |value: u64| u64::from(u64::BITS - value.leading_zeros());
         let term = length(self.square) + 4 * length(to);
         let bits_max = (to - from).saturating_mul(term).saturating_add(128);
         self.checkpointer.load((from, to), (bits_max, 1), self.checks, |loaded| {
             let [p_bits] = loaded.words[..] else { return Err(CheckpointFault::Malformed) };
-            if p_bits > bits_max || !self.matches_sums(&loaded, (from, to), wants_p) {
+            if p_bits > bits_max || !self.matches_sums(&loaded, (from, to), needs_p) {
                 return Err(CheckpointFault::Wrong);
             }
             let sums = loaded.numbers()?;
-            Ok(BesselNode::of_sums(sums, p_bits))
+            Ok(BesselNode::from_sums(sums, p_bits))
         })
     }
 
     /// Returns whether each exact loaded number matches the sums, recomputed term by term modulo a prime.
-    fn matches_sums(&self, loaded: &LoadedCheckpoint, (from, to): (u64, u64), wants_p: bool) -> bool {
+    fn matches_sums(&self, loaded: &LoadedCheckpoint, (from, to): (u64, u64), needs_p: bool) -> bool {
         let prime = loaded.prime();
         let [powers, rest @ ..] = self.residues(prime, (from, to));
-        let powers = if wants_p { powers } else { prime.one() };
+        let powers = if needs_p { powers } else { prime.one() };
         let [divisors, total, harmonic, indices, weighted] = rest;
         let found = loaded.numbers.iter().zip([powers, divisors, total, harmonic, indices, weighted]);
         found.fold(true, |all, (number, form)| all && (!number.is_exact() || loaded.form(number) == form))
@@ -344,31 +344,31 @@ impl BesselTree<'_, '_> {
             let mut exponent = twos;
             let numbers = numbers
                 .map(|number| ApproxInt::exact(self.checks.wrap(number), std::mem::take(&mut exponent)));
-            let is_right = numbers.iter().zip(expected).all(|(number, expected)| {
+            let is_correct = numbers.iter().zip(expected).all(|(number, expected)| {
                 self.checks.agree(self.checks.form_of_shifted(&number.mantissa, number.exponent), expected)
             });
-            is_right.then_some(numbers)
+            is_correct.then_some(numbers)
         };
         let sums = self.checks.verified(Site::Leaf, |_| make(), |numbers| &mut numbers[5], verify)?;
         let p_bits = sums[0].bits_at_most();
-        Ok(BesselNode::of_sums(sums, p_bits))
+        Ok(BesselNode::from_sums(sums, p_bits))
     }
 
     fn merge(
         &self,
         left: &BesselNode,
         right: &BesselNode,
-        wants_p: bool,
+        needs_p: bool,
         parallel: bool,
     ) -> Result<BesselNode, Interrupted> {
-        let merged = |checks: &ResidueChecks<'_>| self.merge_numbers(left, right, wants_p, parallel, checks);
+        let merged = |checks: &ResidueChecks<'_>| self.merge_numbers(left, right, needs_p, parallel, checks);
         // V is the longest number.
         let sums = if left.v.bits_at_most() + right.v.bits_at_most() < self.precision {
             self.checks.check_at_end(Site::Merge, ApproxInt::mantissa, merged)?
         } else {
             merged(self.checks)?
         };
-        Ok(BesselNode::of_sums(sums, left.p.bits_at_most() + right.p_bits))
+        Ok(BesselNode::from_sums(sums, left.p.bits_at_most() + right.p_bits))
     }
 
     /// Computes P, Q, T, C, D and V of the union of two adjacent nodes.
@@ -376,7 +376,7 @@ impl BesselTree<'_, '_> {
         &self,
         left: &BesselNode,
         right: &BesselNode,
-        wants_p: bool,
+        needs_p: bool,
         parallel: bool,
         checks: &ResidueChecks<'_>,
     ) -> Result<[ApproxInt; 6], Interrupted> {
@@ -391,7 +391,7 @@ impl BesselTree<'_, '_> {
             Ok::<_, Interrupted>((c, sum, divisors))
         };
         let bessel = || {
-            let (product, p) = if wants_p {
+            let (product, p) = if needs_p {
                 both(&left.p, [&right.t, &right.p])?.into()
             } else {
                 (times(&left.p, &right.t)?, ApproxInt::exact(checks.wrap(1), 0))
@@ -434,11 +434,6 @@ impl BesselTree<'_, '_> {
         let denominator = d.times(&total, self.checks, Site::Merge, self.precision)?;
         let tail_error = denominator.bits_at_most().saturating_sub(bits);
         let error = Some(v.error.map_or(tail_error, |error| error.max(tail_error) + 1));
-        Ok(Some(BesselSums {
-            above: ApproxInt { error, ..v },
-            below: denominator,
-            bessel: total,
-            divisor: q,
-        }))
+        Ok(Some(BesselSums { numerator: ApproxInt { error, ..v }, denominator, bessel: total, divisor: q }))
     }
 }

@@ -50,15 +50,15 @@ const ERROR_MAX: u64 = 1 << 62;
 const WITNESS_ERROR_MAX: u64 = 1 << 40;
 
 /// The guard bits that were truncated when a formula's value became an enclosure.
-pub(super) struct Guards {
+pub(super) struct GuardBits {
     /// The precision of the formula's [`Reals`].
     pub(super) bits: u64,
-    pub(super) guard: u64,
-    pub(super) below: CheckedInt,
+    pub(super) count: u64,
+    pub(super) value: CheckedInt,
 }
 
 /// An [`Enclosure`], its truncated guard bits, and the formula's additional output.
-pub(super) type Enclosed<P> = (Enclosure, Guards, P);
+pub(super) type Enclosed<P> = (Enclosure, GuardBits, P);
 
 /// Evaluates a formula with increasing precision until its error is small enough. Returns an enclosure at
 /// `bits` bits.
@@ -68,24 +68,24 @@ pub(super) fn enclose_value<P>(
     for_witness: bool,
     formula: impl Fn(&Reals<'_, '_>) -> Result<(Fixed, P), DigitsError>,
 ) -> Result<Enclosed<P>, DigitsError> {
-    let mut guard = GUARD_BITS;
+    let mut count = GUARD_BITS;
     let error_max = if for_witness { WITNESS_ERROR_MAX } else { ERROR_MAX };
-    while guard <= GUARD_BITS_MAX {
+    while count <= GUARD_BITS_MAX {
         checks.control().check().map_err(Interrupted::from)?;
-        let reals = Reals { checks, bits: u64::from(bits) + guard, for_witness };
+        let reals = Reals { checks, bits: u64::from(bits) + count, for_witness };
         let (Fixed { value, error }, parts) = formula(&reals)?;
         if error < error_max {
             // With error < 2^62 and 64 guard bits, x lies in (v - 1, v + 2), where v is the value truncated
             // to `bits` bits.
-            let (low, below) = checks.split(Site::Arithmetic, &value, guard)?;
-            let guards = Guards { bits: reals.bits, guard, below };
-            if error == 0 && is_multiple(&value, guard) {
+            let (low, below) = checks.split(Site::Arithmetic, &value, count)?;
+            let guards = GuardBits { bits: reals.bits, count, value: below };
+            if error == 0 && is_multiple(&value, count) {
                 return Ok((Enclosure { low, width: 0 }, guards, parts));
             }
             let low = checks.sum(Site::Arithmetic, (&low, 0), &checks.wrap(1), true)?;
             return Ok((Enclosure { low, width: 3 }, guards, parts));
         }
-        guard *= 4;
+        count *= 4;
     }
     Err(DigitsError::Unsettled)
 }
@@ -303,11 +303,11 @@ fn signed(bits: u64) -> i64 {
     i64::try_from(bits).unwrap_or(i64::MAX)
 }
 
-trait Logarithm {
+trait Ilog2OrZero {
     fn ilog2_or_zero(self) -> u64;
 }
 
-impl Logarithm for u64 {
+impl Ilog2OrZero for u64 {
     fn ilog2_or_zero(self) -> u64 {
         u64::from(self.max(1).ilog2())
     }

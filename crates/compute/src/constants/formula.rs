@@ -78,14 +78,14 @@ pub(super) fn value_and_trace(
 /// Sums all series of the formula in parallel.
 fn sums(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Vec<(SeriesRatio, Sum)>, DigitsError> {
     let bits = reals.bits + EXTRA_BITS;
-    let each = |Summand { times, series }: &Summand| {
+    let sum_one = |Summand { times, series }: &Summand| {
         let permille = (10, 740);
         Ok((*times, sum(series, (bits, reals.for_witness), reals.checks, permille)?))
     };
     if let [only] = &formula.summands[..] {
-        Ok(vec![each(only)?])
+        Ok(vec![sum_one(only)?])
     } else {
-        formula.summands.par_iter().map(each).collect()
+        formula.summands.par_iter().map(sum_one).collect()
     }
 }
 
@@ -106,19 +106,20 @@ fn total(
 ) -> Result<Total, Interrupted> {
     let is_single = sums.len() == 1;
     let quotient = |(times, sum): (SeriesRatio, Sum)| {
-        let (mut above, mut below) = (Integer::from(times.numerator), Integer::from(times.denominator));
+        let (mut factor_numerator, mut factor_denominator) =
+            (Integer::from(times.numerator), Integer::from(times.denominator));
         if is_single && formula.inverts {
-            std::mem::swap(&mut above, &mut below);
+            std::mem::swap(&mut factor_numerator, &mut factor_denominator);
         }
         if is_single {
-            above *= formula.times.numerator;
-            below *= formula.times.denominator;
+            factor_numerator *= formula.times.numerator;
+            factor_denominator *= formula.times.denominator;
         }
         let Sum { numerator, denominator, terms } = sum;
         let (dividend, divisor) =
             if is_single && formula.inverts { (denominator, numerator) } else { (numerator, denominator) };
         let untruncated = reals.for_witness.then(|| (dividend.clone(), divisor.clone()));
-        let (value, division) = reals.ratio((dividend, &above), (divisor, &below))?;
+        let (value, division) = reals.ratio((dividend, &factor_numerator), (divisor, &factor_denominator))?;
         let traced = untruncated.map(|(dividend, divisor)| {
             let value = (!is_single).then(|| value.value.clone());
             let dividend_twos = dividend.twos();

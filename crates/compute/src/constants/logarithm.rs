@@ -48,10 +48,10 @@ impl Basis {
         }
         let n = u64::from(n);
         if n != smooth {
-            let (above, below) = (n.abs_diff(smooth), n + smooth);
-            let common = greatest_common_divisor(above, below);
+            let (numerator, denominator) = (n.abs_diff(smooth), n + smooth);
+            let common = greatest_common_divisor(numerator, denominator);
             let sign = if n > smooth { 2 } else { -2 };
-            summands.push(artanh(sign, above / common, below / common));
+            summands.push(artanh(sign, numerator / common, denominator / common));
         }
         SeriesFormula::sum_of(summands)
     }

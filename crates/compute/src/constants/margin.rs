@@ -7,11 +7,11 @@ const LOG2_5: u128 = 2_552_986_939_189;
 
 /// Returns `digits * base / 2^40`, rounded up. `base` is a base-2 logarithm in units of 2^-40, such as
 /// [`LOG2_10`].
-pub(crate) fn logarithm(digits: u64, base: u128) -> u64 {
+pub(crate) fn digits_to_bits(digits: u64, base: u128) -> u64 {
     u64::try_from((u128::from(digits) * base).div_ceil(1 << 40)).unwrap_or(u64::MAX)
 }
 
 /// Returns a `k` with `width 5^digits <= 2^k`.
 pub(crate) fn margin_bits(digits: u64, width: u64) -> u64 {
-    logarithm(digits, LOG2_5) + u64::from(u64::BITS - width.leading_zeros())
+    digits_to_bits(digits, LOG2_5) + u64::from(u64::BITS - width.leading_zeros())
 }

@@ -29,8 +29,8 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
     let checks = reals.checks;
     let error = a.error.max(b.error);
     let checkpointer = {
-        let begins = (a.value.form(), b.value.form());
-        Checkpointer::new(checks, "mean of Gauss", format_args!("{begins:?}, {} bits", reals.bits))
+        let initial_residues = (a.value.form(), b.value.form());
+        Checkpointer::new(checks, "mean of Gauss", format_args!("{initial_residues:?}, {} bits", reals.bits))
     };
     let (mut steps, [mut a, mut b]) =
         load_state(&checkpointer, reals).unwrap_or_else(|| (0, [a.value.clone(), b.value.clone()]));

@@ -71,7 +71,7 @@ use wire::{
 use self::{
     checked_int::ResidueChecks,
     decimal::{ConvertedDigits, RadixOutput},
-    fixed::{Fixed, Guards, Reals},
+    fixed::{Fixed, GuardBits, Reals},
     splitting::SumError,
 };
 use crate::control::{Cancelled, Control, HardwareFault, Interrupted};
@@ -258,7 +258,7 @@ fn prove_digits<P>(
     method: RadixMethod,
     checks: &ResidueChecks<'_>,
     value: impl Fn(&Reals<'_, '_>) -> Result<(Fixed, P), DigitsError>,
-) -> Result<(ConvertedDigits, (Guards, P)), DigitsError> {
+) -> Result<(ConvertedDigits, (GuardBits, P)), DigitsError> {
     let for_witness = method.output == RadixOutput::TextAndTrace;
     let enclose = |bits: u32| {
         let (enclosure, guards, parts) = fixed::enclose_value(bits, checks, for_witness, &value)?;

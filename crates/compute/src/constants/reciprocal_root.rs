@@ -36,35 +36,37 @@ pub(super) fn square_root(
     checks: &ResidueChecks<'_>,
 ) -> Result<(CheckedInt, NewtonTrace), Interrupted> {
     let site = Site::Root;
-    let small = checks.wrap(n);
+    let radicand = checks.wrap(n);
     let widths = widths(bits);
     let mut width = widths[0];
-    let one = |places: u64| checks.shifted(site, &checks.wrap(1), places);
+    let one = |exponent: u64| checks.shifted(site, &checks.wrap(1), exponent);
     let mut inverse = checks.wrap(((Integer::from(1) << super::checked_int::shift(2 * width)) / n).sqrt());
     for &next in &widths[1..] {
         checks.control().check()?;
         // Write `4^w = n m + r`. Then `d 2^(2w) = n (m - (2^w y)^2) + r`, where `m - (2^w y)^2` is below
         // `2^(w + 21)`. Truncate d to v fractional bits.
-        let (nearest, remainder) = checks.div_rem(site, &one(2 * width)?, &small)?;
+        let (nearest, remainder) = checks.div_rem(site, &one(2 * width)?, &radicand)?;
         let short = checks.minus_square(site, &nearest, &inverse, width + 24)?;
-        let residual = checks.sum(site, (&checks.product(site, &short, &small)?, 0), &remainder, false)?;
+        let residual = checks.sum(site, (&checks.product(site, &short, &radicand)?, 0), &remainder, false)?;
         let residual = rescale(checks, &residual, 2 * width, next)?;
         // y d / 2 has w + v fractional bits, plus one for the halving.
-        let change = rescale(checks, &checks.product(site, &residual, &inverse)?, width + next + 1, next)?;
-        inverse = checks.sum(site, (&inverse, next - width), &change, false)?;
+        let correction =
+            rescale(checks, &checks.product(site, &residual, &inverse)?, width + next + 1, next)?;
+        inverse = checks.sum(site, (&inverse, next - width), &correction, false)?;
         width = next;
     }
     checks.control().check()?;
-    let root = checks.product(site, &inverse, &small)?;
+    let root = checks.product(site, &inverse, &radicand)?;
     // r * 2^(2w) is below `2^(w + 53)`.
-    let residual = checks.minus_square(site, &checks.shifted(site, &small, 2 * width)?, &root, width + 56)?;
+    let residual =
+        checks.minus_square(site, &checks.shifted(site, &radicand, 2 * width)?, &root, width + 56)?;
     checks.control().check()?;
     // r y / 2 has 3 w fractional bits, plus one for the halving. s0 has w.
     let point = bits.max(width);
     let step = checks.product(site, &residual, &inverse)?;
-    let (change, truncated) = checks.split(site, &step, 3 * width + 1 - point)?;
+    let (correction, truncated) = checks.split(site, &step, 3 * width + 1 - point)?;
     drop(step);
-    let sum = checks.sum(site, (&root, point - width), &change, false)?;
+    let sum = checks.sum(site, (&root, point - width), &correction, false)?;
     let sum = if point == bits { sum } else { rescale(checks, &sum, point, bits)? };
     Ok((sum, NewtonTrace { width, inverse, residual, truncated }))
 }

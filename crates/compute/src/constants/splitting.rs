@@ -191,36 +191,36 @@ struct SplitTree<'t, 'c> {
 }
 
 impl SplitTree<'_, '_> {
-    /// Sums a non-empty range, or loads it from a checkpoint. Computes P only if `wants_p` is set.
-    fn split(&self, range: Range, wants_p: bool) -> Result<SplitNode, Interrupted> {
+    /// Sums a non-empty range, or loads it from a checkpoint. Computes P only if `needs_p` is set.
+    fn split(&self, range: Range, needs_p: bool) -> Result<SplitNode, Interrupted> {
         if range.terms() <= BLOCK_TERMS {
             return self.leaf(range);
         }
         if range.terms() < CHECKPOINT_TERMS_MIN {
-            return self.compute_node(range, wants_p);
+            return self.compute_node(range, needs_p);
         }
-        if let Some(node) = self.load(range, wants_p) {
+        if let Some(node) = self.load(range, needs_p) {
             self.progress.skipped(range.terms())?;
             return Ok(node);
         }
-        let mut node = self.compute_node(range, wants_p)?;
+        let mut node = self.compute_node(range, needs_p)?;
         self.save(range, &mut node);
         Ok(node)
     }
 
-    fn compute_node(&self, range: Range, wants_p: bool) -> Result<SplitNode, Interrupted> {
+    fn compute_node(&self, range: Range, needs_p: bool) -> Result<SplitNode, Interrupted> {
         let (left, right) = range.halves();
         let parallel = range.terms() >= PARALLEL_TERMS;
         let (left, right) = if parallel {
-            join(|| self.split(left, true), || self.split(right, wants_p))
+            join(|| self.split(left, true), || self.split(right, needs_p))
         } else {
-            (self.split(left, true), self.split(right, wants_p))
+            (self.split(left, true), self.split(right, needs_p))
         };
         let (left, right) = (left?, right?);
         let started = Instant::now();
         self.progress.merged(range.terms())?;
         let unsaved = left.unsaved + right.unsaved;
-        let mut node = self.merge(left, right, wants_p, parallel)?;
+        let mut node = self.merge(left, right, needs_p, parallel)?;
         node.unsaved = unsaved + started.elapsed();
         Ok(node)
     }
@@ -229,7 +229,7 @@ impl SplitTree<'_, '_> {
         &self,
         left: SplitNode,
         right: SplitNode,
-        wants_p: bool,
+        needs_p: bool,
         parallel: bool,
     ) -> Result<SplitNode, Interrupted> {
         let p_bits = left.p_bits.min(left.p.bits_at_most()) + right.p_bits;
@@ -240,10 +240,10 @@ impl SplitTree<'_, '_> {
         let [p, qb, b, t] = if is_short && bits[0] + bits[1] < self.precision {
             self.checks.check_at_end(Site::Merge, ApproxInt::mantissa, |checks| {
                 let [left, right] = [&left, &right].map(|node| node.each_ref().map(Cow::Borrowed));
-                self.merge_numbers(left, right, wants_p, parallel, checks)
+                self.merge_numbers(left, right, needs_p, parallel, checks)
             })?
         } else {
-            self.merge_numbers(left.map(Cow::Owned), right.map(Cow::Owned), wants_p, parallel, self.checks)?
+            self.merge_numbers(left.map(Cow::Owned), right.map(Cow::Owned), needs_p, parallel, self.checks)?
         };
         Ok(SplitNode { p, p_bits, qb, b, t, unsaved: Duration::ZERO })
     }
@@ -254,7 +254,7 @@ impl SplitTree<'_, '_> {
         &self,
         [p1, q1, b1, t1]: [Cow<'_, ApproxInt>; 4],
         [p2, q2, b2, t2]: [Cow<'_, ApproxInt>; 4],
-        wants_p: bool,
+        needs_p: bool,
         parallel: bool,
         checks: &ResidueChecks<'_>,
     ) -> Result<[ApproxInt; 4], Interrupted> {
@@ -266,7 +266,7 @@ impl SplitTree<'_, '_> {
         };
         let by_right = move || both(&q2, [&t1, &q1]);
         let by_left = move || {
-            let (t, p) = match (has_p, wants_p) {
+            let (t, p) = match (has_p, needs_p) {
                 (true, true) => both(&p1, [&t2, &p2])?.into(),
                 (true, false) => (t2.times(&p1, checks, Site::Merge, precision)?, one()),
                 (false, _) => (t2.into_owned(), one()),
@@ -302,11 +302,11 @@ impl ResidueChecks<'_> {
         let verify = |LeafValues { p, p_twos, qb, qb_twos, b, t }: LeafValues| {
             let numbers = [(p, p_twos), (qb, qb_twos), (b, 0), (t, 0)]
                 .map(|(mantissa, twos)| ApproxInt::exact(self.wrap(mantissa), twos));
-            let is_right = numbers.iter().zip(expected).all(|(number, expected)| {
+            let is_correct = numbers.iter().zip(expected).all(|(number, expected)| {
                 self.agree(self.form_of_shifted(&number.mantissa, number.exponent), expected)
             });
-            is_right.then_some(numbers)
+            is_correct.then_some(numbers)
         };
-        self.verified(Site::Leaf, |_| make(), |block| &mut block.t, verify)
+        self.verified(Site::Leaf, |_| make(), |leaf| &mut leaf.t, verify)
     }
 }

@@ -157,10 +157,10 @@ mod tests {
 
     /// The integral of `s^(2 a) v^(2 k)` over s from 0 to 1, for `v = s (1 - s^2) / 24`.
     fn beta_integral(a: u32, k: u32) -> Rational {
-        let expanded = |place: u32| {
-            let binomial = Rational::from(Integer::from(2 * k).binomial(place));
-            let signed = if place.is_multiple_of(2) { binomial } else { -binomial };
-            signed / (2 * a + 2 * k + 2 * place + 1)
+        let expanded = |power: u32| {
+            let binomial = Rational::from(Integer::from(2 * k).binomial(power));
+            let signed = if power.is_multiple_of(2) { binomial } else { -binomial };
+            signed / (2 * a + 2 * k + 2 * power + 1)
         };
         (0..=2 * k).map(expanded).sum::<Rational>() / Integer::from(24).pow(2 * k)
     }
@@ -196,11 +196,11 @@ mod tests {
             let square = Rational::from(s.square_ref());
             let v: Rational = s * (Rational::from(1) - &square) / 24;
             let v_slope = (Rational::from(1) - Rational::from(&square * 3)) / 24;
-            let rest = Rational::from(1) - v.square();
+            let denominator = Rational::from(1) - v.square();
             let integrand = Rational::from((15, 2))
                 * (Rational::from(square.square_ref()) + &square * Rational::from(199))
-                / &rest;
-            let derivative = Rational::from(6) / (Rational::from(9) - square) - v_slope * 16 / rest;
+                / &denominator;
+            let derivative = Rational::from(6) / (Rational::from(9) - square) - v_slope * 16 / denominator;
             assert_eq!(integrand, derivative * 720);
         }
     }

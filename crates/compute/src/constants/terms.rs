@@ -51,15 +51,15 @@ impl Terms {
             number.assign(value);
             number
         };
-        let mut block =
+        let mut leaf =
             LeafValues { p: number(1), p_twos: 0, qb: number(1), qb_twos: 0, b: number(1), t: number(0) };
         let (mut addend, mut words) = (number(0), FactoredValue::default());
         for k in from..to {
-            let LeafValues { p, p_twos, qb, qb_twos, b, t } = &mut block;
+            let LeafValues { p, p_twos, qb, qb_twos, b, t } = &mut leaf;
             self.q.at(k, &mut words);
             words.multiply(qb);
             words.multiply(t);
-            let mut up = words.twos;
+            let mut shift_bits = words.twos;
             self.p.at(k, &mut words);
             words.multiply(p);
             *p_twos += words.twos;
@@ -74,14 +74,14 @@ impl Terms {
                 *b <<= shift(words.twos);
                 words.multiply(qb);
                 words.multiply(t);
-                up += words.twos;
+                shift_bits += words.twos;
             }
-            *qb_twos += up;
-            *t <<= shift(up);
+            *qb_twos += shift_bits;
+            *t <<= shift(shift_bits);
             addend <<= shift(addend_twos);
             *t += &addend;
         }
-        block
+        leaf
     }
 }
 
@@ -106,7 +106,7 @@ impl WordFactor {
         Some(value)
     }
 
-    fn long_at(&self, k: u64) -> Integer {
+    fn big_at(&self, k: u64) -> Integer {
         self.coefficients.iter().rev().fold(Integer::new(), |value, coefficient| value * k + *coefficient)
     }
 }
@@ -127,7 +127,7 @@ impl FactoredPolynomial {
         for factor in &self.factors {
             match factor.at(k) {
                 Some(value) => (0..factor.power).for_each(|_| words.push_factor(value)),
-                None => (0..factor.power).for_each(|_| words.wide.push(factor.long_at(k))),
+                None => (0..factor.power).for_each(|_| words.wide.push(factor.big_at(k))),
             }
         }
     }

@@ -5,7 +5,7 @@ mod parts;
 
 use super::{
     decimal::RadixTrace,
-    fixed::Guards,
+    fixed::GuardBits,
     formula::{FormulaTrace, QuotientTrace},
 };
 use parts::WitnessWriter;
@@ -13,10 +13,10 @@ use parts::WitnessWriter;
 pub use parts::{Witness, WitnessPart};
 
 /// Builds a witness from the traces of a computation. The big integers are moved into it, not copied.
-pub(super) fn witness(guards: Guards, trace: FormulaTrace, radix_trace: RadixTrace) -> Witness {
+pub(super) fn witness(guards: GuardBits, trace: FormulaTrace, radix_trace: RadixTrace) -> Witness {
     let mut writer = WitnessWriter::default();
     writer.field(guards.bits);
-    writer.field(guards.guard);
+    writer.field(guards.count);
     let has_guards = trace.summands.len() == 1 || trace.root.is_some();
     for QuotientTrace { terms, dividend_low, dividend_twos, divisor, value, division } in trace.summands {
         writer.field(terms);
@@ -43,7 +43,7 @@ pub(super) fn witness(guards: Guards, trace: FormulaTrace, radix_trace: RadixTra
         }
     }
     if has_guards {
-        writer.integer(guards.below.into_value());
+        writer.integer(guards.value.into_value());
     }
     writer.field(radix_trace.steps.len() as u64);
     for step in radix_trace.steps {

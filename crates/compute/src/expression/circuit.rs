@@ -91,10 +91,10 @@ impl Circuit {
             });
         }
         let mut instructions = Vec::with_capacity(formulas.len() * 2);
-        let mut waiting: Vec<(u32, usize)> = Vec::new();
+        let mut pending_jumps: Vec<(u32, usize)> = Vec::new();
         for (index, formula) in (0_u32..).zip(formulas) {
             if let Some(gate) = gates[index as usize] {
-                waiting.push((gate, instructions.len()));
+                pending_jumps.push((gate, instructions.len()));
                 let target = usize::MAX;
                 instructions.push(match formulas[gate as usize] {
                     LogicFormula::And(..) => CircuitOp::SkipIfFalse { target },
@@ -112,7 +112,7 @@ impl Circuit {
                 LogicFormula::And(..) => CircuitOp::And,
                 LogicFormula::Or(..) => CircuitOp::Or,
             });
-            if let Some((_, skip)) = waiting.pop_if(|(gate, _)| *gate == index) {
+            if let Some((_, skip)) = pending_jumps.pop_if(|(gate, _)| *gate == index) {
                 let end = instructions.len();
                 if let CircuitOp::SkipIfFalse { target } | CircuitOp::SkipIfTrue { target } =
                     &mut instructions[skip]

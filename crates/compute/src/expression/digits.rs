@@ -84,8 +84,8 @@ pub(super) fn leading_digits(
     for (bits, is_last) in precisions(last_bits) {
         let interval = match enclose_value(work, value, bits)? {
             EnclosureResult::Within(interval) => interval,
-            EnclosureResult::Unclear(what) => {
-                reason = what;
+            EnclosureResult::Unclear(cause) => {
+                reason = cause;
                 continue;
             }
         };

@@ -8,7 +8,7 @@ use job::{
     answers::Version,
     expressions::{RefusalKind, Words},
 };
-use wire::limits::SETTLED_BITS_MAX;
+use wire::limits::SEPARATION_BITS_MAX;
 
 use super::{
     AnswerRules,
@@ -119,7 +119,7 @@ impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
                 // Most sides that are claimed to be equal are equal, so more precision would be wasted on an
                 // equation.
                 let is_equation = operator == Comparison::Equal;
-                try_separate(work, left, right, if is_equation { bits_max } else { SETTLED_BITS_MAX })
+                try_separate(work, left, right, if is_equation { bits_max } else { SEPARATION_BITS_MAX })
             }
             relation => Ok(relation),
         }
@@ -127,7 +127,7 @@ impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
 
     fn evaluate(&mut self, steps: &[PostfixStep]) -> Result<TermValue, EvalStop> {
         let settled_bits_max =
-            if self.rules.answers.is_first() { self.precision_bits_max } else { SETTLED_BITS_MAX };
+            if self.rules.answers.is_first() { self.precision_bits_max } else { SEPARATION_BITS_MAX };
         evaluate(&mut self.work, steps, self.variable, (self.precision_bits_max, settled_bits_max))
     }
 

@@ -87,8 +87,10 @@ fn product(
 ) -> Result<Rational, EvalStop> {
     let size = bits(left) + bits(right);
     check_bits(u128::from(size), || describe_operation(operator, left, right))?;
-    let is_plain = operator == BinaryOperator::Multiply && is_integer(left) && is_integer(right);
-    work.charge(product_units(size) + if is_plain { 0 } else { 2 * gcd_units(bits(left).max(bits(right))) })?;
+    let is_integer_product = operator == BinaryOperator::Multiply && is_integer(left) && is_integer(right);
+    work.charge(
+        product_units(size) + if is_integer_product { 0 } else { 2 * gcd_units(bits(left).max(bits(right))) },
+    )?;
     Ok(if operator == BinaryOperator::Multiply {
         Rational::from(left * right)
     } else {

@@ -175,8 +175,8 @@ fn factorial(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop
         return Err(undefined(Words::NotDefinedOfNegative.of([name()])));
     }
     // By Stirling's formula, n! < n^n / 2^n for n above 6. Smaller n can be checked directly.
-    let digits = u128::from(integer_bits(n).max(1) - 1);
-    let size = n.to_u64().map_or(u128::from(u64::MAX), |n| u128::from(n) * digits + 1);
+    let bits_per_factor = u128::from(integer_bits(n).max(1) - 1);
+    let size = n.to_u64().map_or(u128::from(u64::MAX), |n| u128::from(n) * bits_per_factor + 1);
     check_bits(size, name)?;
     let (Some(n), Ok(size)) = (n.to_u32(), u64::try_from(size)) else {
         return Err(refuse(RefusalKind::Size, Words::TooLargePower.of([name()])));

@@ -46,12 +46,12 @@ impl IntegerAnswers {
         self.skipped = 0;
         Some(match read_integers(text, self)? {
             IntegerReading::Value(value) => Answer::Value { text: value.to_string(), exact: true },
-            IntegerReading::Claim(truth) => {
+            IntegerReading::Boolean(truth) => {
                 let checksum = Checksum::from_digest(Digest::of(Domain::Values, &self.evidence));
                 if truth.is_true {
                     Answer::True { checksum }
                 } else {
-                    Answer::False { parts_after: truth.parts_after(), checksum }
+                    Answer::False { equal_digits: truth.parts_after(), checksum }
                 }
             }
         })
@@ -79,7 +79,7 @@ impl IntegerTruth {
 
 impl IntegerAlgebra for IntegerAnswers {
     type Number = i128;
-    type Truth = IntegerTruth;
+    type Boolean = IntegerTruth;
 
     #[inline]
     fn integer(&mut self, value: i128) -> i128 {

@@ -14,7 +14,7 @@ use rug::{
     float::{Constant, Round},
     ops::Pow,
 };
-use wire::limits::ENCLOSED_EXPONENT_MAX;
+use wire::limits::INTERVAL_EXPONENT_MAX;
 
 /// The reason that an operation yields no interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub(super) enum IntervalError {
     Undefined(Words),
     /// The operation is defined for only some values of the operands. A higher precision may decide.
     Unclear(Words),
-    /// The binary exponent exceeds [`ENCLOSED_EXPONENT_MAX`], or an argument is too large for its function.
+    /// The binary exponent exceeds [`INTERVAL_EXPONENT_MAX`], or an argument is too large for its function.
     OutOfRange(Words),
 }
 
@@ -103,8 +103,8 @@ impl Interval {
     pub(super) fn checked(self) -> Result<Self, IntervalError> {
         let exponent =
             |end: &Float| if end.is_zero() { None } else { Some(end.get_exp().unwrap_or(i32::MAX)) };
-        let is_above = |end: &Float| exponent(end).is_some_and(|exponent| exponent > ENCLOSED_EXPONENT_MAX);
-        let is_below = |end: &Float| exponent(end).is_some_and(|exponent| exponent < -ENCLOSED_EXPONENT_MAX);
+        let is_above = |end: &Float| exponent(end).is_some_and(|exponent| exponent > INTERVAL_EXPONENT_MAX);
+        let is_below = |end: &Float| exponent(end).is_some_and(|exponent| exponent < -INTERVAL_EXPONENT_MAX);
         let ends = [&self.low, &self.high];
         if !ends.into_iter().any(|end| is_above(end) || is_below(end)) {
             return Ok(self);

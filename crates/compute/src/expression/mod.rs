@@ -154,7 +154,7 @@ fn answer_plain(expression: &Expression, rules: AnswerRules, control: &Control) 
     Ok(match truth {
         Truth::True => Answer::True { checksum },
         Truth::False(formula) => Answer::False {
-            parts_after: formula.and_then(|formula| evaluator.parts_after(formula)),
+            equal_digits: formula.and_then(|formula| evaluator.parts_after(formula)),
             checksum,
         },
         Truth::Unknown(Uncertainty::SidesAgree) => Answer::Agrees { digits: rules.digits(), checksum },
@@ -177,7 +177,7 @@ fn answer_statement(
     }
     Ok(match RangeScanner::new(body, rules, control).answer(*first, *last)? {
         RangeAnswer::AllTrue { checksum } => Answer::True { checksum },
-        RangeAnswer::Counterexample { checksum, .. } => Answer::False { parts_after: None, checksum },
+        RangeAnswer::Counterexample { checksum, .. } => Answer::False { equal_digits: None, checksum },
         RangeAnswer::Unsettled { digits, checksum, .. } => Answer::Agrees { digits, checksum },
         RangeAnswer::ProbablePrime { checksum, .. } => Answer::ProbablePrime { checksum },
         RangeAnswer::Refused { value, refusal: Refusal { kind, message } } => {

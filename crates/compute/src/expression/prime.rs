@@ -18,10 +18,10 @@ use wire::limits::PRIME_BITS_MAX;
 use super::work::{EvalStop, WorkBudget, integer_bits, product_units, refuse};
 pub(super) use crate::residues::is_prime as is_prime_u64;
 
-/// Miller-Rabin bases that are deterministic for every odd number below [`DECIDED_BELOW`].
+/// Miller-Rabin bases that are deterministic for every odd number below [`DETERMINISTIC_BOUND`].
 const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
 /// The smallest strong pseudoprime to all of [`BASES_WIDE`].
-const DECIDED_BELOW: u128 = 3_317_044_064_679_887_385_961_981;
+const DETERMINISTIC_BOUND: u128 = 3_317_044_064_679_887_385_961_981;
 /// The trial division bound for factoring n - 1 in Pocklington's criterion.
 const TRIAL_LIMIT: u32 = 1 << 16;
 
@@ -70,7 +70,7 @@ fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, Ev
     if n.is_even() {
         return Ok(Some(false));
     }
-    if n.to_u128().is_some_and(|n| n < DECIDED_BELOW) {
+    if n.to_u128().is_some_and(|n| n < DETERMINISTIC_BOUND) {
         work.charge(BASES_WIDE.len() as u64 * power_units(bits))?;
         return Ok(Some(BASES_WIDE.iter().all(|&base| is_strong_probable_prime(n, base))));
     }
@@ -172,8 +172,10 @@ fn pocklington(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, E
         let mut has_witness = false;
         for base in BASES_WIDE {
             work.charge(2 * power_units(bits))?;
-            let Ok(whole) = Integer::from(base).pow_mod(&n_minus_one, n) else { return Ok(Some(false)) };
-            if whole != 1 {
+            let Ok(fermat_power) = Integer::from(base).pow_mod(&n_minus_one, n) else {
+                return Ok(Some(false));
+            };
+            if fermat_power != 1 {
                 return Ok(Some(false));
             }
             let part = Integer::from(&n_minus_one / prime);

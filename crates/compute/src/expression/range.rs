@@ -132,8 +132,9 @@ impl<'e> RangeScanner<'e> {
         let mut segment = SegmentResult::default();
         let mut stack = Vec::new();
         for value in first..=last {
-            let quick = self.fast.as_ref().and_then(|fast| fast.answer(&self.circuit, &mut stack, value));
-            let (truth, term) = match quick {
+            let fast_result =
+                self.fast.as_ref().and_then(|fast| fast.answer(&self.circuit, &mut stack, value));
+            let (truth, term) = match fast_result {
                 Some((is_true, term)) => (if is_true { Truth::True } else { Truth::False(None) }, term),
                 None => match self.general(&mut stack, value) {
                     Ok(answer) => answer,
@@ -266,7 +267,7 @@ mod tests {
     #[test]
     fn integer_bodies_take_the_fast_path() {
         let control = Control::default();
-        for (body, is_quick) in [
+        for (body, is_fast) in [
             ("n^5 % 30 == n % 30", true),
             ("is_prime(n^2 + n + 41) or gcd(n, 6) > 1 and powmod(2, n, 7) != 3", true),
             ("n + 1.5 > n", false),
@@ -274,7 +275,7 @@ mod tests {
         ] {
             let expression = parse_body(body, "n").unwrap();
             let scanner = RangeScanner::new(&expression, RULES, &control);
-            assert_eq!(scanner.fast.is_some(), is_quick, "{body}");
+            assert_eq!(scanner.fast.is_some(), is_fast, "{body}");
             if let Some(fast) = &scanner.fast {
                 assert!(fast.answer(&scanner.circuit, &mut Vec::new(), 12).is_some(), "{body}");
             }

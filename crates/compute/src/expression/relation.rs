@@ -45,9 +45,9 @@ pub(super) fn relate(
     precision_bits_max: u32,
 ) -> Result<Relation, EvalStop> {
     if let (TermValue::Exact(left), TermValue::Exact(right)) = (left, right) {
-        let is_plain = left.denom() == right.denom();
+        let has_same_denominator = left.denom() == right.denom();
         let size = bits(left) + bits(right);
-        work.charge(if is_plain { linear_units(size) } else { 2 * product_units(size) })?;
+        work.charge(if has_same_denominator { linear_units(size) } else { 2 * product_units(size) })?;
         return Ok(Relation::Exact(left.cmp(right)));
     }
     let is_absolute = is_zero(left) || is_zero(right);
@@ -55,8 +55,8 @@ pub(super) fn relate(
     for (bits, is_last) in precisions(precision_bits_max) {
         let (left, right) = match (enclose_value(work, left, bits)?, enclose_value(work, right, bits)?) {
             (EnclosureResult::Within(left), EnclosureResult::Within(right)) => (left, right),
-            (EnclosureResult::Unclear(what), _) | (_, EnclosureResult::Unclear(what)) => {
-                reason = what;
+            (EnclosureResult::Unclear(cause), _) | (_, EnclosureResult::Unclear(cause)) => {
+                reason = cause;
                 continue;
             }
         };

@@ -34,12 +34,12 @@ const PRODUCT_UNITS: u64 = 4 * PRIMES as u64;
 /// The cost of generating the primes.
 const PRIMES_UNITS: u64 = 400_000;
 
-/// Retries an expression modulo primes if its refusal, `first`, is for size or work. Returns the refusal if
+/// Retries an expression modulo primes if its refusal, `refusal`, is for size or work. Returns the refusal if
 /// the residues prove nothing.
 pub(super) fn retry_modulo_primes(
     text: &str,
     expression: &Expression,
-    first: Refusal,
+    refusal: Refusal,
     control: &Control,
 ) -> Result<Answer, EvalStop> {
     let [
@@ -50,10 +50,10 @@ pub(super) fn retry_modulo_primes(
         },
     ] = expression.formulas()
     else {
-        return Ok(Answer::Refused(first));
+        return Ok(Answer::Refused(refusal));
     };
-    if !matches!(first.kind, RefusalKind::Size | RefusalKind::Work) {
-        return Ok(Answer::Refused(first));
+    if !matches!(refusal.kind, RefusalKind::Size | RefusalKind::Work) {
+        return Ok(Answer::Refused(refusal));
     }
     let mut work = WorkBudget::new(RESIDUE_WORK_UNITS_MAX, control);
     let programs = compile_side(&mut work, expression.term(*left)).and_then(|left| {
@@ -65,15 +65,15 @@ pub(super) fn retry_modulo_primes(
         Ok(programs) => programs,
         Err(ResidueCompileError::Stop(EvalStop::Cancelled(cancelled))) => return Err(cancelled.into()),
         Err(ResidueCompileError::Unsupported | ResidueCompileError::Stop(EvalStop::Refused(_))) => {
-            return Ok(Answer::Refused(first));
+            return Ok(Answer::Refused(refusal));
         }
     };
     let primes = random_primes(&[b"expression:", text.as_bytes()].concat(), PRIMES);
-    let Ok(primes) = <[_; PRIMES]>::try_from(primes) else { return Ok(Answer::Refused(first)) };
+    let Ok(primes) = <[_; PRIMES]>::try_from(primes) else { return Ok(Answer::Refused(refusal)) };
     let left = interleaved_residues(&left, &primes, control)?;
     let right = interleaved_residues(&right, &primes, control)?;
     if left == right {
-        let Refusal { kind, message } = first;
+        let Refusal { kind, message } = refusal;
         let (primes, bits) = (Message::shown(PRIMES), Message::shown(RANDOM_PRIME_BITS));
         let message = Words::SameResidues.of([message, primes, bits]);
         return Ok(Answer::Refused(Refusal { kind, message }));
@@ -83,7 +83,7 @@ pub(super) fn retry_modulo_primes(
     evidence.residues(&primes, &right);
     let checksum = evidence.checksum();
     Ok(match operator {
-        Comparison::Equal => Answer::False { parts_after: None, checksum },
+        Comparison::Equal => Answer::False { equal_digits: None, checksum },
         _ => Answer::True { checksum },
     })
 }

@@ -273,8 +273,9 @@ impl TermFolder<'_, '_> {
             RoundingResult::Integer(value) => return Ok(value),
             RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
         };
-        let beyond = (last_bits, settled_bits_max);
-        let further = self.work.attempt(4, |work| round_within(work, program, (name, is_ceiling), beyond))?;
+        let extended_range = (last_bits, settled_bits_max);
+        let further =
+            self.work.attempt(4, |work| round_within(work, program, (name, is_ceiling), extended_range))?;
         match further {
             Some(RoundingResult::Integer(value)) => Ok(value),
             _ => Err(unsettled(Words::Within.of([name.into(), reason.into()]), last_bits)),
@@ -303,8 +304,8 @@ fn round_within(
         bits = precisions(last_bits).map(|(next, _)| next).find(|next| *next > bits).unwrap_or(last_bits);
         let interval = match enclose(work, program, bits)? {
             EnclosureResult::Within(interval) => interval,
-            EnclosureResult::Unclear(what) => {
-                reason = what;
+            EnclosureResult::Unclear(cause) => {
+                reason = cause;
                 continue;
             }
         };

@@ -34,21 +34,21 @@ pub(super) fn refuse(kind: RefusalKind, message: impl Into<Message>) -> EvalStop
 pub(super) struct WorkBudget<'c> {
     control: &'c Control,
     limit: u64,
-    left: u64,
+    remaining: u64,
 }
 
 impl<'c> WorkBudget<'c> {
     /// Creates a budget of `limit` units. Every charge also checks `control` for cancellation.
     pub(super) fn new(limit: u64, control: &'c Control) -> Self {
-        Self { control, limit, left: limit }
+        Self { control, limit, remaining: limit }
     }
 
     /// Charges for an operation that is about to run.
     pub(super) fn charge(&mut self, units: u64) -> Result<(), EvalStop> {
         self.control.check()?;
-        match self.left.checked_sub(units) {
+        match self.remaining.checked_sub(units) {
             Some(left) => {
-                self.left = left;
+                self.remaining = left;
                 Ok(())
             }
             None => Err(refuse(RefusalKind::Work, Words::TooMuchWork.of([Message::shown(self.limit)]))),
@@ -62,10 +62,10 @@ impl<'c> WorkBudget<'c> {
         shares: u64,
         attempt: impl FnOnce(&mut Self) -> Result<T, EvalStop>,
     ) -> Result<Option<T>, EvalStop> {
-        let given = self.left / shares;
-        let mut part = Self { left: given, ..*self };
+        let allowance = self.remaining / shares;
+        let mut part = Self { remaining: allowance, ..*self };
         let result = attempt(&mut part);
-        self.left -= given - part.left;
+        self.remaining -= allowance - part.remaining;
         match result {
             Ok(found) => Ok(Some(found)),
             Err(EvalStop::Refused(_)) => Ok(None),
@@ -74,13 +74,13 @@ impl<'c> WorkBudget<'c> {
     }
 }
 
-/// Refuses a value whose size bound exceeds `EXACT_BITS_MAX`. `what` describes the operation and its
+/// Refuses a value whose size bound exceeds `EXACT_BITS_MAX`. `describe` describes the operation and its
 /// operands.
-pub(super) fn check_bits(bits: u128, what: impl FnOnce() -> Message) -> Result<(), EvalStop> {
+pub(super) fn check_bits(bits: u128, describe: impl FnOnce() -> Message) -> Result<(), EvalStop> {
     if bits <= u128::from(EXACT_BITS_MAX) {
         return Ok(());
     }
-    let message = Words::TooManyBits.of([what(), rounded(bits), Message::shown(EXACT_BITS_MAX)]);
+    let message = Words::TooManyBits.of([describe(), rounded(bits), Message::shown(EXACT_BITS_MAX)]);
     Err(refuse(RefusalKind::Size, message))
 }
 

@@ -12,8 +12,8 @@ pub enum AuditFault {
     #[error("the witness has {bytes} bytes, more than the limit of {limit} for this task")]
     WitnessTooLong { bytes: u64, limit: u64 },
     /// A field of the witness is missing, malformed or out of bounds.
-    #[error("the witness is malformed or out of bounds at its `{what}`")]
-    Witness { what: &'static str },
+    #[error("the witness is malformed or out of bounds at its `{name}`")]
+    Witness { name: &'static str },
     /// The output of a program run is wrong.
     #[error("run {number} {reason}")]
     Run {
@@ -34,15 +34,13 @@ pub enum AuditFault {
         terms: u64,
     },
     /// A divisor is zero modulo one of the primes, so the quotient cannot be checked.
-    #[error(
-        "the {what} is a multiple of the prime {prime}; this almost never happens by chance"
-    )]
-    Divisor { what: &'static str, prime: u64 },
-    #[error("the {what} does not hold modulo the prime {prime}")]
-    Relation { what: &'static str, prime: u64 },
+    #[error("the {name} is a multiple of the prime {prime}; this almost never happens by chance")]
+    Divisor { name: &'static str, prime: u64 },
+    #[error("the {name} does not hold modulo the prime {prime}")]
+    Relation { name: &'static str, prime: u64 },
     /// The relations hold, but an error bound is too large to prove the digits.
-    #[error("the error bound does not prove the digits: the {what} is too large")]
-    TooCoarse { what: &'static str },
+    #[error("the error bound does not prove the digits: the {name} is too large")]
+    TooCoarse { name: &'static str },
     /// The enclosure also admits a neighbouring digit string.
     #[error("the last digit is not proven: all further digits that the witness covers are nines")]
     NotProven,

@@ -48,31 +48,31 @@ pub(super) fn product_modulo(
 
 /// Returns the coefficients of the product, scaled by the number of blocks.
 fn convolve(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, blocks: usize) -> Buffer {
-    let tree = FftPlan::for_blocks(blocks);
-    if let Some(parts) = tree.parts(blocks) {
+    let plan = FftPlan::for_blocks(blocks);
+    if let Some(parts) = plan.parts(blocks) {
         let mut data = Buffer::new(blocks);
         let length = blocks / parts.len();
         let mut other = b.map(|_| Buffer::new(length));
-        for (part, (factors, tree)) in data.blocks().chunks_exact_mut(length).zip(parts) {
+        for (part, (factors, plan)) in data.blocks().chunks_exact_mut(length).zip(parts) {
             let transform = |words: &[u64], to: &mut [FftBlock]| {
                 spread_sum(registers, (words, bits), factors, to);
-                tree.forward(registers, to);
+                plan.forward(registers, to);
             };
             transform(a, part);
             if let (Some(b), Some(other)) = (b, &mut other) {
                 transform(b, other.blocks());
             }
-            tree.multiply(registers, part, other.as_ref().map(Buffer::as_slice));
-            tree.inverse(registers, part);
+            plan.multiply(registers, part, other.as_ref().map(Buffer::as_slice));
+            plan.inverse(registers, part);
         }
         drop(other);
-        tree.join_parts(registers, data.blocks());
+        plan.join_parts(registers, data.blocks());
         return data;
     }
     let transformed = |words: &[u64]| {
         let mut buffer = Buffer::new(blocks);
         spread(registers, words, bits, buffer.blocks());
-        tree.forward(registers, buffer.blocks());
+        plan.forward(registers, buffer.blocks());
         buffer
     };
     let (mut data, other) = match b {
@@ -83,9 +83,9 @@ fn convolve(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, b
             (a, Some(b))
         }
     };
-    tree.multiply(registers, data.blocks(), other.as_ref().map(Buffer::as_slice));
+    plan.multiply(registers, data.blocks(), other.as_ref().map(Buffer::as_slice));
     drop(other);
-    tree.inverse(registers, data.blocks());
+    plan.inverse(registers, data.blocks());
     data
 }
 
@@ -99,18 +99,18 @@ pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2
     if needed[0] != needed[1] || needed[0] >= IN_PARTS_BLOCKS {
         return None;
     }
-    let (blocks, tree) = (needed[0], FftPlan::for_blocks(needed[0]));
+    let (blocks, plan) = (needed[0], FftPlan::for_blocks(needed[0]));
     let transformed = |words: &[u64]| {
         let mut buffer = Buffer::new(blocks);
         spread(registers, words, bits, buffer.blocks());
-        tree.forward(registers, buffer.blocks());
+        plan.forward(registers, buffer.blocks());
         buffer
     };
     let common = transformed(common);
     let product = |factor: &[u64], words: usize| {
         let mut data = transformed(factor);
-        tree.multiply(registers, data.blocks(), Some(common.as_slice()));
-        tree.inverse(registers, data.blocks());
+        plan.multiply(registers, data.blocks(), Some(common.as_slice()));
+        plan.inverse(registers, data.blocks());
         propagate_carries(registers, data.as_slice(), bits, words)
     };
     // Large products each use all threads, and would need too much memory together.

@@ -335,14 +335,14 @@ impl<const BITS: u32> SimdRoutine for Carry<'_, BITS> {
                             (word, filled) = (sum, filled + 2 * BITS);
                             continue;
                         }
-                        put(sum, bytes, (at, segment_bytes), 8);
+                        store_lane_bytes(sum, bytes, (at, segment_bytes), 8);
                         (word, filled) = (two.bits(64 - filled), filled + 2 * BITS - 64);
                         at += 8;
                     }
                     from += L::COUNT;
                 }
             }
-            put(word, bytes, (at, segment_bytes), filled as usize / 8);
+            store_lane_bytes(word, bytes, (at, segment_bytes), filled as usize / 8);
             carry.store(&mut carries[group..]);
         }
         let mut errors = [0.0_f64; WIDTH];
@@ -354,7 +354,7 @@ impl<const BITS: u32> SimdRoutine for Carry<'_, BITS> {
 
 /// Writes the first `count` bytes of each lane to that lane's segment.
 #[inline(always)]
-fn put<L: Lanes>(word: L, bytes: &mut [u8], (at, segment_bytes): (usize, usize), count: usize) {
+fn store_lane_bytes<L: Lanes>(word: L, bytes: &mut [u8], (at, segment_bytes): (usize, usize), count: usize) {
     let mut lanes = [0.0; WIDTH];
     word.store(&mut lanes);
     let mut lane = 0;

@@ -81,9 +81,9 @@ pub(crate) fn products(control: &Control, common: &Integer, factors: [&Integer; 
     if words.len().min(others[0].len()).min(others[1].len()) < FACTOR_WORDS_MIN {
         return None;
     }
-    let found = offload::products(control, words, others).or_else(|| fft_products(words, others))?;
+    let result = offload::products(control, words, others).or_else(|| fft_products(words, others))?;
     let mut signs = factors.iter().map(|factor| (**factor < 0) != (*common < 0));
-    Some(found.map(|magnitude| if signs.next() == Some(true) { -magnitude } else { magnitude }))
+    Some(result.map(|magnitude| if signs.next() == Some(true) { -magnitude } else { magnitude }))
 }
 
 pub(crate) fn square(a: &Integer, backend: MulBackend<'_>) -> Integer {
@@ -111,11 +111,11 @@ pub(crate) fn product_minus(
     bits: u64,
     backend: MulBackend<'_>,
 ) -> Integer {
-    let found = match backend {
+    let result = match backend {
         MulBackend::Fast(control) if control.multiplier().is_none() => wraparound_product(a, b, bits + 2),
         _ => None,
     };
-    let Some((product, length)) = found else {
+    let Some((product, length)) = result else {
         return b.map_or_else(|| square(a, backend), |b| product(a, b, backend)) - known;
     };
     let is_negative = b.is_some_and(|b| (*a < 0) != (*b < 0));
@@ -247,8 +247,8 @@ mod tests {
         let Some((_, length)) = wraparound_product(&a, Some(&b), 64_000) else { return };
         let half = Integer::from(1) << (length - 1);
         let known = Integer::from(&a * &b) - &half;
-        let found = product_minus((&a, Some(&b)), &known, 63_998, MulBackend::Fast(&Control::default()));
-        assert!(found == half || found == -(half + 1_u32));
+        let result = product_minus((&a, Some(&b)), &known, 63_998, MulBackend::Fast(&Control::default()));
+        assert!(result == half || result == -(half + 1_u32));
     }
 
     #[test]

@@ -24,12 +24,12 @@ const CORRECTIONS_MAX: u32 = 8;
 /// Returns `floor(a / b)` and the remainder, for positive b. The result is meaningless if the computation is
 /// cancelled.
 pub(crate) fn div_rem(a: &Integer, b: &Integer, backend: MulBackend<'_>) -> (Integer, Integer) {
-    let found = match backend {
+    let result = match backend {
         MulBackend::Fast(control) => by_reciprocal(a, b, control),
         MulBackend::Gmp => Ok(None),
     };
-    match found {
-        Ok(Some(found)) => found,
+    match result {
+        Ok(Some(result)) => result,
         Ok(None) => Integer::from(a).div_rem_floor(b.clone()),
         Err(Cancelled) => (Integer::new(), Integer::new()),
     }
@@ -80,10 +80,10 @@ fn by_reciprocal(
 }
 
 /// Approximates `a 2^-bit_count` times a reciprocal with `width` fractional bits.
-fn quotient(a: &Integer, inverse: &Integer, (places, width): (u64, u64), control: &Control) -> Integer {
+fn quotient(a: &Integer, inverse: &Integer, (bit_count, width): (u64, u64), control: &Control) -> Integer {
     let cut = bits(a).saturating_sub(width + GUARD_BITS);
     let top = Integer::from(a >> shift(cut));
-    product(&top, inverse, MulBackend::Fast(control)) >> shift(width + places - cut)
+    product(&top, inverse, MulBackend::Fast(control)) >> shift(width + bit_count - cut)
 }
 
 /// Computes `2^length / b` with `width` fractional bits, for b of `length` bits. The relative error is below
@@ -113,8 +113,8 @@ fn reciprocal(b: &Integer, length: u64, width: u64, control: &Control) -> Result
     );
     let residual = residual >> shift(half);
     control.check()?;
-    let change = product(&residual, &inverse, MulBackend::Fast(control)) >> shift(half + GUARD_BITS);
-    Ok((inverse << shift(width - half)) + change)
+    let correction = product(&residual, &inverse, MulBackend::Fast(control)) >> shift(half + GUARD_BITS);
+    Ok((inverse << shift(width - half)) + correction)
 }
 
 fn bits(number: &Integer) -> u64 {
@@ -124,12 +124,12 @@ fn bits(number: &Integer) -> u64 {
     }
 }
 
-fn shift(places: u64) -> usize {
-    usize::try_from(places).unwrap_or(usize::MAX)
+fn shift(bit_count: u64) -> usize {
+    usize::try_from(bit_count).unwrap_or(usize::MAX)
 }
 
-fn narrow(places: u64) -> u32 {
-    u32::try_from(places).unwrap_or(u32::MAX)
+fn narrow(bit_count: u64) -> u32 {
+    u32::try_from(bit_count).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]
@@ -143,8 +143,8 @@ mod tests {
     /// on the other.
     fn number(words: usize) -> impl Strategy<Value = Integer> {
         (prop::collection::vec(any::<u64>(), words), 0..=words, any::<bool>(), any::<bool>()).prop_map(
-            |(mut words, place, ones, above)| {
-                let part = if above { &mut words[place..] } else { &mut words[..place] };
+            |(mut words, index, ones, above)| {
+                let part = if above { &mut words[index..] } else { &mut words[..index] };
                 part.fill(if ones { u64::MAX } else { 0 });
                 *words.last_mut().unwrap() |= 1 << 63;
                 Integer::from_digits(&words, Order::Lsf)
@@ -159,8 +159,8 @@ mod tests {
             let multiple = Integer::from(&quotient * &b);
             for off in [-1, 0, 1] {
                 let a = Integer::from(&multiple + off);
-                let found = by_reciprocal(&a, &b, &Control::default());
-                assert_eq!(found, Ok(Some(a.div_rem_floor(b.clone()))));
+                let result = by_reciprocal(&a, &b, &Control::default());
+                assert_eq!(result, Ok(Some(a.div_rem_floor(b.clone()))));
             }
         }
     }

@@ -32,27 +32,27 @@ const PARALLEL_BLOCKS: usize = 2_048;
 /// An angle, as a rational fraction of a full turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct UnitAngle {
-    part: u64,
-    of: u64,
+    numerator: u64,
+    denominator: u64,
 }
 
 impl UnitAngle {
     /// Adds `turns` full turns and divides the angle by `by`.
     fn divided(self, turns: u64, by: u64) -> Self {
-        Self { part: self.part + turns * self.of, of: self.of * by }
+        Self { numerator: self.numerator + turns * self.denominator, denominator: self.denominator * by }
     }
 
     fn times(self, count: u64) -> Self {
-        Self { part: self.part * count % self.of, of: self.of }
+        Self { numerator: self.numerator * count % self.denominator, denominator: self.denominator }
     }
 
     /// The point on the unit circle at this angle. For accuracy, it is computed from the offset to the
     /// nearest quarter turn.
     #[expect(clippy::cast_precision_loss, reason = "each integer is rounded only once")]
     fn root(self) -> Twiddle {
-        let quarter = (8 * self.part + self.of) / (2 * self.of);
-        let (ahead, behind) = (4 * self.part, quarter * self.of);
-        let rest = ahead.abs_diff(behind) as f64 / self.of as f64;
+        let quarter = (8 * self.numerator + self.denominator) / (2 * self.denominator);
+        let (ahead, behind) = (4 * self.numerator, quarter * self.denominator);
+        let rest = ahead.abs_diff(behind) as f64 / self.denominator as f64;
         let (sine, cosine) = (FRAC_PI_2 * if ahead < behind { -rest } else { rest }).sin_cos();
         match quarter % 4 {
             0 => [cosine, sine],
@@ -98,8 +98,8 @@ pub(super) fn release() {
 
 /// Returns the twiddle factors of at least the first `count` nodes of the subtree with angle `angle`.
 fn roots(angle: UnitAngle, count: usize) -> Arc<[NodeTwiddles]> {
-    let mut known = ROOTS.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(roots) = known.get(&angle).filter(|roots| roots.len() >= count) {
+    let mut cache = ROOTS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(roots) = cache.get(&angle).filter(|roots| roots.len() >= count) {
         return Arc::clone(roots);
     }
     let mut turns = Vec::with_capacity(count + 4);
@@ -115,7 +115,7 @@ fn roots(angle: UnitAngle, count: usize) -> Arc<[NodeTwiddles]> {
     let roots =
         roots.map(|angle| NodeTwiddles { own: angle.divided(0, 2).root(), even: angle.divided(0, 4).root() });
     let roots: Arc<[NodeTwiddles]> = roots.collect();
-    known.insert(angle, Arc::clone(&roots));
+    cache.insert(angle, Arc::clone(&roots));
     roots
 }
 
@@ -125,7 +125,7 @@ impl FftPlan {
         if let Some(plan) = PLANS.read().unwrap_or_else(PoisonError::into_inner).get(&blocks) {
             return Arc::clone(plan);
         }
-        let root = UnitAngle { part: 1, of: 4 };
+        let root = UnitAngle { numerator: 1, denominator: 4 };
         let is_power = blocks.is_power_of_two();
         let plan = if blocks >= IN_PARTS_BLOCKS && is_power {
             Self::mixed_radix(root, 4, blocks)
@@ -217,38 +217,38 @@ impl FftPlan {
     }
 }
 
-/// Applies `act` to each child, in parallel if the data is large.
+/// Applies `visit` to each child, in parallel if the data is large.
 fn for_each_child(
-    trees: &[FftPlan],
+    plans: &[FftPlan],
     data: &mut [FftBlock],
-    act: &(impl Fn(&FftPlan, &mut [FftBlock]) + Sync),
+    visit: &(impl Fn(&FftPlan, &mut [FftBlock]) + Sync),
 ) {
-    if let [plan] = trees {
-        return act(plan, data);
+    if let [plan] = plans {
+        return visit(plan, data);
     }
-    let (left, right) = trees.split_at(trees.len() / 2);
+    let (left, right) = plans.split_at(plans.len() / 2);
     let is_long = data.len() >= PARALLEL_BLOCKS;
-    let (low, high) = data.split_at_mut(data.len() / trees.len() * left.len());
+    let (low, high) = data.split_at_mut(data.len() / plans.len() * left.len());
     if is_long {
-        join(|| for_each_child(left, low, act), || for_each_child(right, high, act));
+        join(|| for_each_child(left, low, visit), || for_each_child(right, high, visit));
     } else {
-        for_each_child(left, low, act);
-        for_each_child(right, high, act);
+        for_each_child(left, low, visit);
+        for_each_child(right, high, visit);
     }
 }
 
-/// Applies `act` to the four children of a radix-4 node, in parallel if the data is large.
-fn for_each_quarter(data: &mut [FftBlock], first: usize, act: &(impl Fn(&mut [FftBlock], usize) + Sync)) {
+/// Applies `visit` to the four children of a radix-4 node, in parallel if the data is large.
+fn for_each_quarter(data: &mut [FftBlock], first: usize, visit: &(impl Fn(&mut [FftBlock], usize) + Sync)) {
     let is_long = data.len() >= PARALLEL_BLOCKS;
     let [a, b, c, d] = quarters(data);
     if is_long {
         join(
-            || join(|| act(a, first), || act(b, first + 1)),
-            || join(|| act(c, first + 2), || act(d, first + 3)),
+            || join(|| visit(a, first), || visit(b, first + 1)),
+            || join(|| visit(c, first + 2), || visit(d, first + 3)),
         );
     } else {
         for (index, quarter) in [a, b, c, d].into_iter().enumerate() {
-            act(quarter, first + index);
+            visit(quarter, first + index);
         }
     }
 }
@@ -261,14 +261,14 @@ fn quarters(data: &mut [FftBlock]) -> [&mut [FftBlock]; 4] {
     [a, b, c, d]
 }
 
-/// Applies `act` to corresponding ranges of several slices, in parallel if the data is large.
+/// Applies `visit` to corresponding ranges of several slices, in parallel if the data is large.
 fn for_each_range<const COUNT: usize>(
     parts: [&mut [FftBlock]; COUNT],
-    act: &(impl Fn([&mut [FftBlock]; COUNT]) + Sync),
+    visit: &(impl Fn([&mut [FftBlock]; COUNT]) + Sync),
 ) {
     let middle = parts.first().map_or(0, |part| part.len() / 2);
     if 2 * middle * COUNT < PARALLEL_BLOCKS {
-        return act(parts);
+        return visit(parts);
     }
     let (mut upper, mut index) = ([(); COUNT].map(|()| <&mut [FftBlock]>::default()), 0);
     let lower = parts.map(|part| {
@@ -277,7 +277,7 @@ fn for_each_range<const COUNT: usize>(
         index += 1;
         low
     });
-    join(|| for_each_range(lower, act), || for_each_range(upper, act));
+    join(|| for_each_range(lower, visit), || for_each_range(upper, visit));
 }
 
 fn forward_radix4(registers: Registers, data: &mut [FftBlock], roots: &[NodeTwiddles], node: usize) {

@@ -23,16 +23,16 @@ impl RangeProgram {
             match *gate {
                 Gate::Evaluate { atom: Atom::Compare { operator, left, right }, .. } => {
                     program.term(expression.term(left), false)?;
-                    program.instructions.push(RangeInstruction::Side);
+                    program.instructions.push(RangeInstruction::AbsorbSide);
                     program.term(expression.term(right), true)?;
                     let accepted = accepted(operator);
                     program
                         .instructions
-                        .extend([RangeInstruction::Side, RangeInstruction::Compare { accepted }]);
+                        .extend([RangeInstruction::AbsorbSide, RangeInstruction::Compare { accepted }]);
                 }
                 Gate::Evaluate { atom: Atom::IsPrime(term), .. } => {
                     program.term(expression.term(term), false)?;
-                    program.instructions.extend([RangeInstruction::Side, RangeInstruction::IsPrime]);
+                    program.instructions.extend([RangeInstruction::AbsorbSide, RangeInstruction::IsPrime]);
                 }
                 Gate::Not { .. } => program.instructions.push(RangeInstruction::Not),
                 Gate::And => program.instructions.push(RangeInstruction::And),
@@ -58,17 +58,17 @@ impl RangeProgram {
         (program.stack_used()? <= STACK_MAX).then_some(program)
     }
 
-    /// Appends instructions that leave the term's value in the accumulator. `is_held` means that the
+    /// Appends instructions that leave the term's value in the accumulator. `must_save` means that the
     /// accumulator's current value must be saved on the stack.
-    fn term(&mut self, steps: &[PostfixStep], mut is_held: bool) -> Option<()> {
+    fn term(&mut self, steps: &[PostfixStep], mut must_save: bool) -> Option<()> {
         for step in steps {
             match step {
-                PostfixStep::Integer(value) => self.load_constant(i128::from(*value), is_held),
-                PostfixStep::Number(number) => self.load_constant(number.to_integer()?, is_held),
+                PostfixStep::Integer(value) => self.load_constant(i128::from(*value), must_save),
+                PostfixStep::Number(number) => self.load_constant(number.to_integer()?, must_save),
                 PostfixStep::Variable => self.instructions.push(RangeInstruction::Binary {
                     operation: RangeOp::Load,
                     source: OperandSource::Variable,
-                    keep: is_held,
+                    keep: must_save,
                 }),
                 PostfixStep::Negate => self.instructions.push(RangeInstruction::Negate),
                 PostfixStep::Binary(operator) => self.binary(operation(*operator)),
@@ -79,7 +79,7 @@ impl RangeProgram {
                 PostfixStep::Call(Function::PowMod) => self.instructions.push(RangeInstruction::PowerModulo),
                 PostfixStep::Call(_) | PostfixStep::Constant(_) => return None,
             }
-            is_held = true;
+            must_save = true;
         }
         Some(())
     }

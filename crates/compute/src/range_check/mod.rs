@@ -26,9 +26,9 @@
 
 mod compile;
 mod program;
-mod twin;
+mod reference;
 mod wide;
 
 pub use program::{LISTED_MAX, RangeProgram, halves, reciprocal};
-pub use twin::range_check;
+pub use reference::range_check;
 pub use wide::{Int256, Width, shift_left, shift_right};

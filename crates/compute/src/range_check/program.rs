@@ -63,7 +63,7 @@ pub(super) enum RangeInstruction {
     Negate,
     Absolute,
     /// Adds the accumulator to the checksum.
-    Side,
+    AbsorbSide,
     /// Compares the top of the stack (left) with the accumulator (right). Bits 0, 1 and 2 of `accepted`
     /// accept less, equal and greater.
     Compare {
@@ -211,9 +211,9 @@ impl RangeProgram {
         }
         for divisor in &self.divisors {
             let shift = divisor.value.leading_zeros();
-            let normal = divisor.value << shift;
-            words.extend(halves(normal));
-            words.extend(halves(reciprocal(normal)));
+            let normalized = divisor.value << shift;
+            words.extend(halves(normalized));
+            words.extend(halves(reciprocal(normalized)));
             words.extend([shift, divisor.exponent, 0, 0]);
         }
         words
@@ -239,7 +239,7 @@ impl RangeProgram {
             RangeInstruction::PowerModulo => [13, 0],
             RangeInstruction::Negate => [14, 0],
             RangeInstruction::Absolute => [15, 0],
-            RangeInstruction::Side => [16, 0],
+            RangeInstruction::AbsorbSide => [16, 0],
             RangeInstruction::Compare { accepted } => [17, accepted],
             RangeInstruction::IsPrime => [18, 0],
             RangeInstruction::Not => [19, 0],
@@ -268,8 +268,8 @@ impl RangeOp {
 }
 
 /// Returns floor((2^128 - 1) / d) - 2^64 for a normalized divisor d, which is one whose top bit is set.
-pub fn reciprocal(normal: u64) -> u64 {
-    let quotient = u128::MAX.checked_div(u128::from(normal)).unwrap_or(0);
+pub fn reciprocal(normalized: u64) -> u64 {
+    let quotient = u128::MAX.checked_div(u128::from(normalized)).unwrap_or(0);
     u64::try_from(quotient & u128::from(u64::MAX)).unwrap_or(0)
 }
 

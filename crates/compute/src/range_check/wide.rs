@@ -183,9 +183,9 @@ impl Int256 {
 fn add(a: [u64; WORDS], b: [u64; WORDS]) -> [u64; WORDS] {
     let mut carry = false;
     std::array::from_fn(|index| {
-        let (sum, over) = a[index].overflowing_add(b[index]);
-        let (sum, over_again) = sum.overflowing_add(u64::from(carry));
-        carry = over || over_again;
+        let (sum, overflowed) = a[index].overflowing_add(b[index]);
+        let (sum, carry_overflowed) = sum.overflowing_add(u64::from(carry));
+        carry = overflowed || carry_overflowed;
         sum
     })
 }
@@ -194,9 +194,9 @@ fn add(a: [u64; WORDS], b: [u64; WORDS]) -> [u64; WORDS] {
 fn subtract(a: [u64; WORDS], b: [u64; WORDS]) -> ([u64; WORDS], bool) {
     let mut borrow = false;
     let difference = std::array::from_fn(|index| {
-        let (difference, under) = a[index].overflowing_sub(b[index]);
-        let (difference, under_again) = difference.overflowing_sub(u64::from(borrow));
-        borrow = under || under_again;
+        let (difference, underflowed) = a[index].overflowing_sub(b[index]);
+        let (difference, borrow_underflowed) = difference.overflowing_sub(u64::from(borrow));
+        borrow = underflowed || borrow_underflowed;
         difference
     });
     (difference, borrow)

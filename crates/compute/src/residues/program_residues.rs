@@ -30,7 +30,7 @@ pub fn residues(
     control: &Control,
 ) -> Result<Vec<Vec<u64>>, Cancelled> {
     let groups = moduli.len().div_ceil(LANES) as u64;
-    let (all, done) = (groups * programs.len() as u64, AtomicU64::new(0));
+    let (total, done) = (groups * programs.len() as u64, AtomicU64::new(0));
     programs
         .par_iter()
         .map(|program| {
@@ -45,7 +45,7 @@ pub fn residues(
                         each.map(|residue| residue.map(|[residue]| residue)).collect::<Result<_, _>>()?
                     };
                     let so_far = done.fetch_add(1, Ordering::Relaxed) + 1;
-                    control.set_permille(u16::try_from(so_far * 1000 / all).unwrap_or(1000));
+                    control.set_permille(u16::try_from(so_far * 1000 / total).unwrap_or(1000));
                     Ok(row)
                 })
                 .collect();
@@ -163,7 +163,7 @@ impl<'m, const N: usize> ModulusLanes<'m, N> {
         std::array::from_fn(|lane| sum(left[lane], self.values[lane] - right[lane], self.values[lane]))
     }
 
-    fn spend(&mut self, products: u64) -> Result<(), Cancelled> {
+    fn count_products(&mut self, products: u64) -> Result<(), Cancelled> {
         self.products += products;
         if self.products >= PRODUCTS_PER_CHECK {
             self.products = 0;
@@ -177,7 +177,7 @@ impl<'m, const N: usize> ModulusLanes<'m, N> {
     fn constant(&mut self, words: &[u64]) -> Result<[u64; N], Cancelled> {
         let mut form = [0; N];
         for word in words {
-            self.spend(2)?;
+            self.count_products(2)?;
             let shifted = self.product(&form, &self.squares);
             form = self.sum(&shifted, &self.product(&[*word; N], &self.squares));
         }
@@ -189,7 +189,7 @@ impl<'m, const N: usize> ModulusLanes<'m, N> {
         let mut result: [u64; N] = std::array::from_fn(|lane| self.moduli[lane].one());
         let mut begun = false;
         for word in exponent {
-            self.spend(2 * u64::from(u64::BITS))?;
+            self.count_products(2 * u64::from(u64::BITS))?;
             for bit in (0..u64::BITS).rev() {
                 if begun {
                     result = self.product(&result, &result);

@@ -133,8 +133,8 @@ impl PolynomialRing<'_> {
 
     fn sum(&self, left: &[u64], right: &[u64]) -> Vec<u64> {
         let at = |forms: &[u64], index: usize| forms.get(index).copied().unwrap_or(0);
-        let places = 0..left.len().max(right.len());
-        places.map(|index| self.0.add(at(left, index), at(right, index))).collect()
+        let degrees = 0..left.len().max(right.len());
+        degrees.map(|index| self.0.add(at(left, index), at(right, index))).collect()
     }
 
     /// Returns the polynomial f(k + 1), given f(k).

@@ -117,11 +117,11 @@ pub(super) fn forms<const N: usize, W: Word>(vectors: [&VectorReducer; N], words
     for block in words.chunks(BLOCK_WORDS) {
         // SAFETY: a `VectorReducer` is constructed only after `is_available` has confirmed the CPU features.
         let sums = unsafe { limb_sums(limbs, block) };
-        for place in 0..N {
-            let VectorReducer { modulus, block, .. } = vectors[place];
-            let part = modulus.product(vectors[place].form(sums[place]), powers[place]);
-            forms[place] = modulus.add(forms[place], part);
-            powers[place] = modulus.product(powers[place], *block);
+        for index in 0..N {
+            let VectorReducer { modulus, block, .. } = vectors[index];
+            let part = modulus.product(vectors[index].form(sums[index]), powers[index]);
+            forms[index] = modulus.add(forms[index], part);
+            powers[index] = modulus.product(powers[index], *block);
         }
     }
     forms
@@ -138,10 +138,10 @@ pub(super) fn forms_of_decimals<const N: usize>(
     for block in blocks {
         // SAFETY: a `VectorReducer` is constructed only after `is_available` has confirmed the CPU features.
         let sums = unsafe { decimal_sums(powers, block) };
-        for place in 0..N {
-            let VectorReducer { modulus, decimal_block, .. } = vectors[place];
-            let above = modulus.product(forms[place], *decimal_block);
-            forms[place] = modulus.add(above, vectors[place].form(sums[place]));
+        for index in 0..N {
+            let VectorReducer { modulus, decimal_block, .. } = vectors[index];
+            let above = modulus.product(forms[index], *decimal_block);
+            forms[index] = modulus.add(above, vectors[index].form(sums[index]));
         }
     }
     forms
@@ -160,12 +160,12 @@ fn limb_sums<const N: usize, W: Word>(powers: [&Powers; N], words: &[W]) -> [[u6
     let total = size_of_val(words);
     let mut sums = [[_mm512_setzero_si512(); 4]; N];
     // Limb i starts at bit 52 i, which is in the middle of a byte for odd i.
-    let firsts = [0_u8, 6, 13, 19, 26, 32, 39, 45];
-    let mut places = [0_u8; 64];
-    for (place, byte) in places.iter_mut().zip(0_u8..) {
-        *place = firsts[usize::from(byte / 8)] + byte % 8;
+    let first_bytes = [0_u8, 6, 13, 19, 26, 32, 39, 45];
+    let mut byte_indices = [0_u8; 64];
+    for (index, byte) in byte_indices.iter_mut().zip(0_u8..) {
+        *index = first_bytes[usize::from(byte / 8)] + byte % 8;
     }
-    let places = loaded(&places);
+    let byte_indices = loaded(&byte_indices);
     let shifts = loaded(&[0_u64, 4, 0, 4, 0, 4, 0, 4]);
     for (register, start) in (0..REGISTERS).zip((0..total).step_by(REGISTER_BYTES)) {
         let count = (total - start).min(REGISTER_BYTES);
@@ -173,7 +173,7 @@ fn limb_sums<const N: usize, W: Word>(powers: [&Powers; N], words: &[W]) -> [[u6
         // lie within the slice, and the other bytes are masked out and not read.
         let piece = unsafe { _mm512_maskz_loadu_epi8((1 << count) - 1, bytes.add(start).cast()) };
         // IFMA ignores the bits above the 52 of a limb.
-        let limbs = _mm512_srlv_epi64(_mm512_permutexvar_epi8(places, piece), shifts);
+        let limbs = _mm512_srlv_epi64(_mm512_permutexvar_epi8(byte_indices, piece), shifts);
         for prime in 0..N {
             let low = loaded(lanes(&powers[prime].low, register));
             let high = loaded(lanes(&powers[prime].high, register));

@@ -54,10 +54,10 @@ impl WordReducer {
         assert!(modulus.value() >> RANDOM_PRIME_BITS == 0, "a larger modulus would overflow the sums");
         let word = modulus.montgomery_form(modulus.one());
         let mut powers = [1; BLOCK_WORDS];
-        for place in 1..BLOCK_WORDS {
+        for index in 1..BLOCK_WORDS {
             // `word` is 2^64 in Montgomery form, and its Montgomery product with a plain residue is a plain
             // residue.
-            powers[place] = modulus.product(powers[place - 1], word);
+            powers[index] = modulus.product(powers[index - 1], word);
         }
         let block = modulus.product(modulus.montgomery_form(powers[BLOCK_WORDS - 1]), word);
         let decimals = modulus.montgomery_form(10_000_000_000_000_000);
@@ -132,8 +132,8 @@ impl WordReducer {
         let (powers, _) = self.powers.as_chunks::<SUM_WORDS>();
         for (words, powers) in groups.iter().zip(powers) {
             let mut sum = 0_u128;
-            for place in 0..SUM_WORDS {
-                sum += u128::from(words[place].word()) * u128::from(powers[place]);
+            for index in 0..SUM_WORDS {
+                sum += u128::from(words[index].word()) * u128::from(powers[index]);
             }
             add(sum);
         }
@@ -184,11 +184,11 @@ pub(crate) fn forms<const N: usize, W: Word>(reducers: [&WordReducer; N], words:
 
 /// The portable implementation of [`forms`]. All reducers process a chunk while it is still in the cache.
 fn forms_by_words<const N: usize, W: Word>(reducers: [&WordReducer; N], words: &[W]) -> [u64; N] {
-    let (near, top) = words.as_chunks::<L1_WORDS>();
+    let (chunk, top) = words.as_chunks::<L1_WORDS>();
     let mut forms = reducers.map(|reducer| reducer.continue_reduction(0, top));
-    for near in near.iter().rev() {
+    for chunk in chunk.iter().rev() {
         for (form, reducer) in forms.iter_mut().zip(reducers) {
-            *form = reducer.continue_reduction(*form, near);
+            *form = reducer.continue_reduction(*form, chunk);
         }
     }
     forms
@@ -255,7 +255,7 @@ mod tests {
 
     fn reducers(seed: u64) -> [WordReducer; 2] {
         let primes = random_primes(&seed.to_le_bytes(), 2);
-        std::array::from_fn(|place| WordReducer::new(primes[place]))
+        std::array::from_fn(|index| WordReducer::new(primes[index]))
     }
 
     /// Generates runs of equal words, so that all bits of a limb are often set.

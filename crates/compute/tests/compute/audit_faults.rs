@@ -33,8 +33,8 @@ const CONSTANTS: [Constant; 9] = [
 ];
 
 /// A deterministic pseudorandom number, derived from the trial and a purpose.
-fn pseudorandom(trial: u64, what: u64) -> u64 {
-    let mut state = trial.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ what.wrapping_mul(0xbf58_476d_1ce4_e5b9);
+fn pseudorandom(trial: u64, purpose: u64) -> u64 {
+    let mut state = trial.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ purpose.wrapping_mul(0xbf58_476d_1ce4_e5b9);
     for _ in 0..3 {
         state = (state ^ (state >> 29)).wrapping_mul(0x94d0_49bb_1331_11eb) ^ (state >> 32);
     }
@@ -145,13 +145,13 @@ fn trial(number: u64, computations: &[((Task, Formula), FaultFreeRun)]) -> (&'st
     let slices = witness.as_ref().map(Witness::slices);
     let evidence = (&outcome[..], slices.as_deref());
     let finding = audit_with(&CpuSeriesSums, task, *formula, evidence, &seed, &Control::default()).unwrap();
-    let end = match (outcome == baseline.outcome.to_bytes(), finding) {
+    let result = match (outcome == baseline.outcome.to_bytes(), finding) {
         (true, AuditFinding::Passed { .. }) => TrialResult::RightAndPassed,
         (true, AuditFinding::Failed(_)) => TrialResult::RightAndFailed,
         (false, AuditFinding::Failed(_)) => TrialResult::WrongAndFailed,
         (false, AuditFinding::Passed { .. }) => TrialResult::WrongAndPassed,
     };
-    (name, end)
+    (name, result)
 }
 
 #[test]
@@ -163,14 +163,15 @@ fn a_single_wrong_bit_anywhere_is_caught_if_it_reaches_the_digits() {
             ((task, formula), baseline)
         })
         .collect();
-    let ends: Vec<_> = (0..TRIALS).into_par_iter().map(|number| trial(number, &computations)).collect();
+    let trial_results: Vec<_> =
+        (0..TRIALS).into_par_iter().map(|number| trial(number, &computations)).collect();
     let mut counts: BTreeMap<(&str, TrialResult), u64> = BTreeMap::new();
-    for end in ends {
-        *counts.entry(end).or_default() += 1;
+    for result in trial_results {
+        *counts.entry(result).or_default() += 1;
     }
     println!("{counts:#?}");
     let count = |wanted: TrialResult| -> u64 {
-        counts.iter().filter(|((_, end), _)| *end == wanted).map(|(_, count)| count).sum()
+        counts.iter().filter(|((_, result), _)| *result == wanted).map(|(_, count)| count).sum()
     };
     assert_eq!(count(TrialResult::WrongAndPassed), 0, "{counts:?}");
     // Make sure that the trials have coverage: faults at every site must have produced wrong digits.

@@ -50,7 +50,7 @@ fn strength(finding: AuditFinding) -> Strength {
 }
 
 #[test]
-fn right_answers_pass_and_the_strength_counts_members() {
+fn correct_answers_pass_and_report_the_sample_size() {
     let few = expressions(["1 + 1", "pi < 22 / 7", "1 / 0 == 1", "sin(", "2 == 3"].map(str::to_owned));
     assert_eq!(
         strength(audited(&few, &correct_outcome(&few), [1; 32])),
@@ -65,10 +65,10 @@ fn right_answers_pass_and_the_strength_counts_members() {
 }
 
 #[test]
-fn a_wrong_answer_is_found_when_it_is_drawn() {
+fn a_wrong_answer_is_detected_when_it_is_sampled() {
     let task = expressions((0..16).map(|n| format!("{n} + 1 == {}", n + 1)));
     let Outcome::Answers(mut answers) = correct_outcome(&task) else { panic!("no answers") };
-    answers[5] = Answer::False { parts_after: None, checksum: Checksum([0; 16]) };
+    answers[5] = Answer::False { equal_digits: None, checksum: Checksum([0; 16]) };
     let outcome = Outcome::Answers(answers);
     let caught = (0..100_u8).filter(|byte| {
         matches!(
@@ -89,7 +89,7 @@ fn an_answer_with_another_checksum_is_wrong() {
 }
 
 #[test]
-fn another_number_of_answers_fails() {
+fn a_wrong_number_of_answers_fails() {
     let task = expressions((0..3).map(|n| format!("{n} == {n}")));
     let Outcome::Answers(mut answers) = correct_outcome(&task) else { panic!("no answers") };
     answers.pop();

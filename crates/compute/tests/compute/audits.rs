@@ -46,7 +46,7 @@ fn audited(task: &Task, formula: Formula, text: &str, witness: &[u8], seed: [u8;
 }
 
 #[test]
-fn right_digits_pass_by_every_formula_at_every_size() {
+fn correct_digits_pass_for_every_formula_and_size() {
     for decimals in (0..40).chain([100, 384, 385, 1_000, 2_345, 7_000, 23_456, 60_000]) {
         for (task, formula) in auditable(decimals) {
             let (text, witness) = computed(&task, formula);

@@ -51,10 +51,10 @@ impl CheckpointStorage for InMemoryCheckpoints {
         if self.bytes_max.is_some_and(|max| bytes > max) {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let mut kept = Vec::new();
-        fill(&mut kept)?;
-        assert_eq!(kept.len() as u64, bytes, "a checkpoint has its announced length");
-        self.entries.lock().unwrap().insert(name.to_owned(), kept);
+        let mut written = Vec::new();
+        fill(&mut written)?;
+        assert_eq!(written.len() as u64, bytes, "a checkpoint has its announced length");
+        self.entries.lock().unwrap().insert(name.to_owned(), written);
         let mut left = self.writes_left.lock().unwrap();
         *left = left.saturating_sub(1);
         if *left == 0 {
@@ -72,7 +72,7 @@ impl CheckpointStorage for InMemoryCheckpoints {
             CheckpointEvent::Resumed { kind, from, to } => format!("resumed {kind} {from} {to}"),
             CheckpointEvent::Saved { kind, from, to, .. } => format!("saved {kind} {from} {to}"),
             CheckpointEvent::Rejected { fault, .. } => format!("rejected: {fault}"),
-            CheckpointEvent::Full { error } => format!("full: {error}"),
+            CheckpointEvent::WriteFailed { error } => format!("full: {error}"),
         };
         self.events.lock().unwrap().push(events);
     }
@@ -88,18 +88,18 @@ impl InMemoryCheckpoints {
         self.entries.lock().unwrap().clone()
     }
 
-    fn count_events(&self, what: &str) -> usize {
-        self.events.lock().unwrap().iter().filter(|line| line.starts_with(what)).count()
+    fn count_events(&self, prefix: &str) -> usize {
+        self.events.lock().unwrap().iter().filter(|line| line.starts_with(prefix)).count()
     }
 
     /// Returns a control that checkpoints to this store.
-    fn control(self: &Arc<Self>, every: Duration) -> Control {
-        self.attach(Control::default(), every)
+    fn control(self: &Arc<Self>, interval: Duration) -> Control {
+        self.attach(Control::default(), interval)
     }
 
-    fn attach(self: &Arc<Self>, control: Control, every: Duration) -> Control {
+    fn attach(self: &Arc<Self>, control: Control, interval: Duration) -> Control {
         *self.control.lock().unwrap() = control.clone();
-        control.set_checkpoints(Checkpoints::new(self.clone(), every));
+        control.set_checkpoints(Checkpoints::new(self.clone(), interval));
         control
     }
 }
@@ -169,15 +169,15 @@ fn a_finished_tree_is_one_checkpoint_and_is_not_summed_again() {
 fn a_tree_with_checkpoints_always_saves_its_root() {
     for computation in [COMPUTATIONS[0], COMPUTATIONS[3], COMPUTATIONS[7]] {
         let (constant, formula, decimals) = computation;
-        let seldom = |store: &Arc<InMemoryCheckpoints>| {
+        let run_with_long_interval = |store: &Arc<InMemoryCheckpoints>| {
             digits(constant, formula, decimals, &store.control(Duration::from_hours(1))).unwrap()
         };
         let second = InMemoryCheckpoints::with(checkpoints_after(computation, 3), u64::MAX);
-        seldom(&second);
+        run_with_long_interval(&second);
         assert!(second.count_events("resumed") > 0, "{computation:?}");
         assert_eq!(second.count_events("saved"), 1, "{computation:?}: {:?}", second.events);
         let third = InMemoryCheckpoints::with(second.entries(), u64::MAX);
-        assert_eq!(seldom(&third), uninterrupted(computation));
+        assert_eq!(run_with_long_interval(&third), uninterrupted(computation));
         assert_eq!(
             (third.count_events("resumed"), third.count_events("saved")),
             (1, 0),
@@ -239,13 +239,13 @@ fn wrong_numbers_in_a_checkpoint_are_detected_by_a_second_prime() {
             let first = InMemoryCheckpoints::with(BTreeMap::new(), 1);
             let drill = FaultDrill { site, result_index, bit: 40, repeats: true, checks_enabled: false };
             let control = first.attach(Control::with_drill(drill), Duration::ZERO);
-            let cut_off = threads.install(|| digits(constant, formula, decimals, &control));
-            assert!(matches!(cut_off, Err(DigitsError::Cancelled(_))));
+            let interrupted = threads.install(|| digits(constant, formula, decimals, &control));
+            assert!(matches!(interrupted, Err(DigitsError::Cancelled(_))));
             let second = InMemoryCheckpoints::with(first.entries(), u64::MAX);
             assert_eq!(run(computation, &second), Some(uninterrupted(computation)));
             let events = second.events.lock().unwrap();
-            let is_refused = |line: &String| line.ends_with("do not match the computation modulo a prime");
-            assert!(events.iter().any(is_refused), "{computation:?}, {result_index}: {events:?}");
+            let is_rejected = |line: &String| line.ends_with("do not match the computation modulo a prime");
+            assert!(events.iter().any(is_rejected), "{computation:?}, {result_index}: {events:?}");
         }
     }
 }
@@ -255,8 +255,8 @@ fn a_witness_is_the_same_after_an_interruption() {
     let (constant, formula, decimals) = COMPUTATIONS[0];
     let whole = digits_with_witness(constant, formula, decimals, &Control::default()).unwrap();
     let first = InMemoryCheckpoints::with(BTreeMap::new(), 5);
-    let cut_off = digits_with_witness(constant, formula, decimals, &first.control(Duration::ZERO));
-    assert!(matches!(cut_off, Err(DigitsError::Cancelled(_))));
+    let interrupted = digits_with_witness(constant, formula, decimals, &first.control(Duration::ZERO));
+    assert!(matches!(interrupted, Err(DigitsError::Cancelled(_))));
     let second = InMemoryCheckpoints::with(first.entries(), u64::MAX);
     let resumed = digits_with_witness(constant, formula, decimals, &second.control(Duration::ZERO));
     assert_eq!(resumed, Ok(whole));

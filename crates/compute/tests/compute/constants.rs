@@ -92,7 +92,7 @@ fn the_first_fifty_decimals_are_the_published_ones() {
 }
 
 #[test]
-fn six_nines_of_pi_stand_at_the_feynman_point() {
+fn pi_has_six_nines_at_the_feynman_point() {
     let pi = agreed(Constant::Pi, 770);
     let places = pi.strip_prefix("3.").unwrap();
     assert_eq!(&places[758..770], "134999999837");
@@ -196,7 +196,7 @@ fn out_of_bounds_requests_have_clear_errors() {
 }
 
 #[test]
-fn no_constant_takes_the_formula_of_another() {
+fn a_formula_of_another_constant_is_rejected() {
     let formulas = ALL.iter().flat_map(|constant| constant.formulas()).copied().chain([Formula::Direct]);
     for formula in formulas {
         for constant in ALL.into_iter().filter(|constant| !constant.formulas().contains(&formula)) {

@@ -66,7 +66,7 @@ fn digits_by_mpfr(constant: HexConstant, after: u32, count: u32) -> String {
 }
 
 #[test]
-fn the_digits_after_0_are_the_first_after_the_point() {
+fn the_window_at_position_0_starts_after_the_point() {
     let known = [
         (HexConstant::Pi, "243F6A8885A308D313198A2E03707344"),
         (HexConstant::Ln2, "B17217F7D1CF79ABC9E3B39803F2F6AF"),
@@ -82,7 +82,7 @@ fn the_digits_after_0_are_the_first_after_the_point() {
 }
 
 #[test]
-fn each_series_is_its_constant_to_200_digits() {
+fn each_series_sums_to_its_constant_to_200_digits() {
     let bits = 800;
     for (constant, formula) in all_formulas() {
         let series = constant.series(formula).expect("a formula of the constant");
@@ -102,7 +102,7 @@ fn each_series_is_its_constant_to_200_digits() {
 }
 
 #[test]
-fn windows_at_small_positions_are_those_of_mpfr() {
+fn windows_at_small_positions_match_mpfr() {
     for after in [1, 7, 100, 1000, 4097] {
         for (constant, formula) in all_formulas() {
             let known = digits_by_mpfr(constant, after, 32);
@@ -126,7 +126,7 @@ fn pi_after_a_million_is_the_same_by_both_formulas_and_by_mpfr() {
 }
 
 #[test]
-fn pi_after_a_million_is_that_of_chudnovskys_decimals_in_base_16() {
+fn pi_after_a_million_digits_matches_the_converted_chudnovsky_decimals() {
     // 16^1,000,020 is below 10^1,204,145, so an error of 10^-1,204,200 is far below the last digit compared.
     let (after, count, decimals) = (1_000_000, 20, 1_204_200);
     let text =

@@ -26,9 +26,9 @@ fn answer_text(text: &str) -> String {
     ask(text).to_string()
 }
 
-fn parts_after(text: &str) -> Option<u32> {
+fn digits_in_common(text: &str) -> Option<u32> {
     match ask(text) {
-        Answer::False { parts_after, .. } => parts_after,
+        Answer::False { equal_digits, .. } => equal_digits,
         other => panic!("{text}: {other}"),
     }
 }
@@ -145,30 +145,30 @@ fn near_misses_are_false_and_report_where_they_diverge() {
         ("pi > 22/7", 3),
         ("2^100000 == 2^100000 + 1", 30102),
     ] {
-        assert_eq!(parts_after(text), Some(digits), "{text}");
+        assert_eq!(digits_in_common(text), Some(digits), "{text}");
     }
 }
 
 #[test]
 fn digits_are_counted_only_where_one_comparison_decides() {
-    assert_eq!(parts_after("1 == 2 or 3 == 4"), None);
-    assert_eq!(parts_after("1 < 1"), None);
-    assert_eq!(parts_after("1 == 1 and 1000 == 1001"), Some(3));
-    assert_eq!(parts_after("pi == pi and 1000 == 1001"), Some(3));
-    assert_eq!(parts_after("not 1000 != 1001"), Some(3));
-    assert_eq!(parts_after("not (1 == 1 or 2 == 2)"), None);
-    assert_eq!(parts_after("is_prime(8)"), None);
+    assert_eq!(digits_in_common("1 == 2 or 3 == 4"), None);
+    assert_eq!(digits_in_common("1 < 1"), None);
+    assert_eq!(digits_in_common("1 == 1 and 1000 == 1001"), Some(3));
+    assert_eq!(digits_in_common("pi == pi and 1000 == 1001"), Some(3));
+    assert_eq!(digits_in_common("not 1000 != 1001"), Some(3));
+    assert_eq!(digits_in_common("not (1 == 1 or 2 == 2)"), None);
+    assert_eq!(digits_in_common("is_prime(8)"), None);
 }
 
 #[test]
 fn sides_that_are_proven_to_differ_never_agree() {
     let text = "exp(pi * sqrt(163)) == 262537412640768744";
     for digits in [1, 29, 30, 1000] {
-        assert!(matches!(ask_to(text, digits), Answer::False { parts_after: Some(29), .. }), "{digits}");
+        assert!(matches!(ask_to(text, digits), Answer::False { equal_digits: Some(29), .. }), "{digits}");
     }
     assert!(matches!(ask_to("exp(ln(3)) == 3", 3000), Answer::Agrees { digits: 3000, .. }));
     assert!(matches!(ask_to("exp(ln(3)) == 3", 0), Answer::Agrees { digits: 1, .. }));
-    assert!(matches!(ask_to("10^100 == 10^100 + 1", 5), Answer::False { parts_after: Some(100), .. }));
+    assert!(matches!(ask_to("10^100 == 10^100 + 1", 5), Answer::False { equal_digits: Some(100), .. }));
 }
 
 #[test]
@@ -193,8 +193,8 @@ fn a_provable_inequality_is_decided_however_close_the_sides_are() {
     ] {
         assert_eq!(answer_text(text), "true", "{text}");
     }
-    assert_eq!(parts_after("exp(-231) == 0"), Some(100));
-    assert_eq!(parts_after("zeta(400) <= 1"), Some(120));
+    assert_eq!(digits_in_common("exp(-231) == 0"), Some(100));
+    assert_eq!(digits_in_common("zeta(400) <= 1"), Some(120));
     assert_eq!(answer_text("for n in 1..=300: exp(-n) == 0"), "false");
 }
 
@@ -234,7 +234,7 @@ fn version_1_answers_are_unchanged() {
 
 #[test]
 fn undecided_comparisons_propagate_through_boolean_operators() {
-    assert_eq!(parts_after("pi == pi and 1 == 2"), Some(0));
+    assert_eq!(digits_in_common("pi == pi and 1 == 2"), Some(0));
     assert_eq!(answer_text("pi == pi or 1 == 1"), "true");
     assert_eq!(answer_text("pi == pi or 1 == 2"), "agrees to 50 digits");
     assert_eq!(answer_text("1 == 1 and not pi == pi"), "agrees to 50 digits");
@@ -341,7 +341,7 @@ fn undefined_and_ill_typed_expressions_are_refused() {
 }
 
 #[test]
-fn a_prime_that_cannot_be_proven_is_not_called_one() {
+fn an_unproven_prime_is_reported_as_probably_prime() {
     // The neighbours of 2^1024 - 105 have too few small prime factors for a proof.
     for text in [
         "is_prime(2^1024 - 105)",
@@ -385,7 +385,7 @@ fn large_primes_are_proven_by_factors_of_their_neighbours() {
 }
 
 #[test]
-fn a_range_given_as_one_expression_is_answered_as_one() {
+fn a_range_inside_one_expression_gets_a_single_answer() {
     assert_eq!(answer_text("for n in 1..=100: n^5 % 30 == n % 30"), "true");
     assert_eq!(answer_text("for n in 0..=40: is_prime(n^2 + n + 41)"), "false");
     assert_eq!(answer_text("for n in 2..=4: exp(ln(n)) == n"), "agrees to 50 digits");
@@ -466,9 +466,9 @@ proptest! {
         let (left, right) = (Rational::from((a, b)), Rational::from((c, d)));
         match ask(&format!("{a}/{b} == {c}/{d}")) {
             Answer::True { .. } => prop_assert_eq!(left, right),
-            Answer::False { parts_after, .. } => {
+            Answer::False { equal_digits, .. } => {
                 prop_assert_ne!(&left, &right);
-                prop_assert_eq!(parts_after, Some(count_agreeing_digits(&left, &right)));
+                prop_assert_eq!(equal_digits, Some(count_agreeing_digits(&left, &right)));
             }
             other => prop_assert!(false, "{}", other),
         }
@@ -479,16 +479,16 @@ proptest! {
         let left = Integer::from(a) * Integer::from(10).pow(zeros);
         let right = Integer::from(&left + near);
         let expected = count_agreeing_digits(&Rational::from(&left), &Rational::from(&right));
-        prop_assert_eq!(parts_after(&format!("{left} == {right}")), Some(expected));
+        prop_assert_eq!(digits_in_common(&format!("{left} == {right}")), Some(expected));
     }
 
     #[test]
     fn an_enclosed_side_diverges_at_the_same_digit_as_the_exact_one(a in 1_u64..1_000_000, near in 1_u64..1000, zeros in 0_u32..30) {
         let left = Integer::from(a) * Integer::from(10).pow(zeros);
         let right = Integer::from(&left + near);
-        let exact = parts_after(&format!("{left} == {right}"));
-        prop_assert_eq!(parts_after(&format!("{left} + (pi - pi) == {right}")), exact);
-        prop_assert_eq!(parts_after(&format!("{right} == {left} * exp(ln(7)) / 7")), exact);
+        let exact = digits_in_common(&format!("{left} == {right}"));
+        prop_assert_eq!(digits_in_common(&format!("{left} + (pi - pi) == {right}")), exact);
+        prop_assert_eq!(digits_in_common(&format!("{right} == {left} * exp(ln(7)) / 7")), exact);
     }
 
     #[test]

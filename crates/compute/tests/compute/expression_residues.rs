@@ -27,7 +27,7 @@ fn refusal(text: &str) -> String {
 }
 
 #[test]
-fn equations_beyond_all_bounds_are_proven_false_and_inequations_true() {
+fn oversized_unequal_sides_are_proven_to_differ() {
     for (left, right) in [
         ("2^(10^15) + 1", "3^(10^14)"),
         ("2^(3^40)", "2^(3^40) + 1"),
@@ -41,7 +41,7 @@ fn equations_beyond_all_bounds_are_proven_false_and_inequations_true() {
         ("(2^100000000)^0", "0"),
     ] {
         let equation = format!("{left} == {right}");
-        assert!(matches!(ask(&equation), Answer::False { parts_after: None, .. }), "{equation}");
+        assert!(matches!(ask(&equation), Answer::False { equal_digits: None, .. }), "{equation}");
         let inequation = format!("{left} != {right}");
         assert!(matches!(ask(&inequation), Answer::True { .. }), "{inequation}");
     }
@@ -95,7 +95,7 @@ fn expressions_unsuitable_for_residues_keep_their_refusal() {
     }
     // Small sides do not use residues. They are compared exactly, which also yields the digit where they
     // diverge.
-    assert!(matches!(ask("2^1000 == 2^1000 + 1"), Answer::False { parts_after: Some(301), .. }));
+    assert!(matches!(ask("2^1000 == 2^1000 + 1"), Answer::False { equal_digits: Some(301), .. }));
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn the_checksum_covers_the_primes_and_residues() {
         }
     }
     let checksum = Checksum::from_digest(hasher.finish());
-    assert_eq!(ask(text), Answer::False { parts_after: None, checksum });
+    assert_eq!(ask(text), Answer::False { equal_digits: None, checksum });
     assert_eq!(ask(&text.replace("==", "!=")), ask(&text.replace("==", "!=")));
     let Answer::False { checksum: other, .. } = ask("2^(10^15) + 1  == 3^(10^14)") else { panic!("false") };
     assert_ne!(other, checksum, "a different text must give different primes");

@@ -12,16 +12,16 @@ fn number(words: std::ops::Range<usize>) -> impl Strategy<Value = Vec<u64>> {
     (runs, words, any::<u64>()).prop_map(|(runs, words, salt)| {
         let runs = runs.iter().cycle().flat_map(|(word, count)| std::iter::repeat_n(*word, *count));
         // Vary the limbs within each random run.
-        let salted = runs.zip(1_u64..).map(|(word, place)| match word {
+        let salted = runs.zip(1_u64..).map(|(word, index)| match word {
             0 | u64::MAX => word,
-            _ => word ^ salt.wrapping_mul(place),
+            _ => word ^ salt.wrapping_mul(index),
         });
         salted.take(words - 1).chain([1 << 63 | salt]).collect()
     })
 }
 
 #[test]
-fn a_thousand_products_of_every_length_are_those_of_gmp() {
+fn products_of_every_size_class_match_gmp() {
     let mut runner = TestRunner::deterministic();
     // The size classes start near the FFT threshold and grow by a factor of four.
     for (least, cases) in [(120, 1_000), (480, 1_000), (1_920, 1_000), (7_680, 100)] {
@@ -40,8 +40,8 @@ fn worst_case_digits_are_multiplied_correctly() {
     // Every FFT digit is close to half the base, which maximizes the coefficients.
     for bits in 17..=22 {
         let mut number = Integer::new();
-        for place in 0..400_000 / bits {
-            number += ((Integer::from(1) << (bits - 1)) - 1_u32) << (place * bits);
+        for index in 0..400_000 / bits {
+            number += ((Integer::from(1) << (bits - 1)) - 1_u32) << (index * bits);
         }
         let words = number.to_digits(Order::Lsf);
         assert!(multiply_on_cpu(&words, &words) == Integer::from(number.square_ref()), "{bits} bits");

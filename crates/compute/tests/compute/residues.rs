@@ -41,20 +41,20 @@ fn programs() -> impl Strategy<Value = ResidueProgram> {
     ];
     proptest::collection::vec(step, 1..24).prop_map(|steps| {
         // Skip steps with too few operands, and add up the values that remain on the stack.
-        let (mut kept, mut held) = (vec![ResidueOp::Constant(Integer::from(5))], 1);
+        let (mut valid_steps, mut stack_len) = (vec![ResidueOp::Constant(Integer::from(5))], 1);
         for step in steps {
             let operands = match &step {
                 ResidueOp::Constant(_) => 0,
                 ResidueOp::Negate | ResidueOp::Power(_) => 1,
                 _ => 2,
             };
-            if operands <= held {
-                held = held - operands + 1;
-                kept.push(step);
+            if operands <= stack_len {
+                stack_len = stack_len - operands + 1;
+                valid_steps.push(step);
             }
         }
-        kept.extend(std::iter::repeat_n(ResidueOp::Add, held - 1));
-        ResidueProgram::new(kept).unwrap()
+        valid_steps.extend(std::iter::repeat_n(ResidueOp::Add, stack_len - 1));
+        ResidueProgram::new(valid_steps).unwrap()
     })
 }
 
@@ -160,7 +160,7 @@ fn huge_powers_are_distinguished_by_their_residues() {
 }
 
 #[test]
-fn random_primes_are_different_primes_of_61_bits_and_follow_from_the_bytes() {
+fn random_primes_are_distinct_61_bit_primes_determined_by_the_seed() {
     let primes = random_primes(b"some bytes", 500);
     let mut values: Vec<u64> = primes.iter().map(Modulus::value).collect();
     assert!(values.iter().all(|value| is_prime(*value) && value.ilog2() == 60));

@@ -106,7 +106,7 @@ fn steep_factors_and_negative_ones_are_summed_like_any_other() {
 }
 
 #[test]
-fn a_task_of_series_is_computed_by_the_formula_of_the_lease() {
+fn a_series_task_uses_the_formula_of_its_lease() {
     let ln2 = single(series((1, 0), "1", "2", "1", "k"));
     let e = single(series((1, 1), "1", "k", "1", "1"));
     let task = Task::Series(SeriesDigits { formulas: Box::new([ln2, e]), decimals: 20 });

@@ -82,7 +82,7 @@ pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -
     require(input, ")", "an operator, `,` or `)`")?;
     leave(input);
     let span = start..input.state.token_end;
-    let wrong = |takes: &str| {
+    let arity_error = |takes: &str| {
         let message = format!("`{}` takes {takes}, found {arguments}", callee.name);
         fail(ErrorKind::Syntax, span.clone(), message)
     };
@@ -92,23 +92,23 @@ pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -
             false
         }
         CalleeKind::Fixed(function) => {
-            return wrong(
+            return arity_error(
                 ["no argument", "one argument", "two arguments", "three arguments"][function.arity()],
             );
         }
         CalleeKind::Folded(_) if arguments >= 2 => false,
-        CalleeKind::Folded(_) => return wrong("two arguments or more"),
+        CalleeKind::Folded(_) => return arity_error("two arguments or more"),
         CalleeKind::Either(one, two) if arguments <= 2 => {
             input.state.steps.push(PostfixStep::Call(if arguments == 1 { one } else { two }));
             false
         }
-        CalleeKind::Either(..) => return wrong("one argument or two"),
+        CalleeKind::Either(..) => return arity_error("one argument or two"),
         CalleeKind::IsPrime if arguments == 1 => true,
-        CalleeKind::IsPrime => return wrong("one argument"),
+        CalleeKind::IsPrime => return arity_error("one argument"),
     };
     let term = Term { first, end: input.state.steps_len() };
     let kind = if is_prime {
-        OperandKind::Truth { formula: input.state.push_formula(LogicFormula::IsPrime(term)), tail: None }
+        OperandKind::Boolean { formula: input.state.push_formula(LogicFormula::IsPrime(term)), tail: None }
     } else {
         OperandKind::Number(term)
     };

@@ -78,7 +78,7 @@ pub(super) enum OperandKind {
     Number(Term),
     /// A boolean operand. `tail` is the right operand of the last comparison, as long as a chain can continue
     /// from it.
-    Truth {
+    Boolean {
         formula: u32,
         tail: Option<Term>,
     },
@@ -92,16 +92,16 @@ impl PrattOperand {
     pub(super) fn number(&self) -> Parsed<Term> {
         match self.kind {
             OperandKind::Number(term) => Ok(term),
-            OperandKind::Truth { .. } => {
+            OperandKind::Boolean { .. } => {
                 let message = "expected a number, found something that is true or false".to_owned();
                 fail(ErrorKind::Type, self.span(), message)
             }
         }
     }
 
-    pub(super) fn truth(&self) -> Parsed<u32> {
+    pub(super) fn boolean(&self) -> Parsed<u32> {
         match self.kind {
-            OperandKind::Truth { formula, .. } => Ok(formula),
+            OperandKind::Boolean { formula, .. } => Ok(formula),
             OperandKind::Number(_) => {
                 let message =
                     "expected a comparison, found a number (compare it with something, as in `x != 0`)"
@@ -126,7 +126,7 @@ pub(super) fn value(input: &mut ParserInput<'_>) -> Parsed<Range<usize>> {
 
 /// Fails with a type error unless the operand is boolean.
 pub(super) fn require_boolean(operand: &PrattOperand) -> Parsed<()> {
-    operand.truth().map(|_| ())
+    operand.boolean().map(|_| ())
 }
 
 pub(super) fn enter(input: &mut ParserInput<'_>) -> Parsed<()> {
@@ -172,7 +172,7 @@ fn parenthesised(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOpera
     let mut inner = any_expression(input)?;
     require(input, ")", "an operator or `)`")?;
     leave(input);
-    if let OperandKind::Truth { tail, .. } = &mut inner.kind {
+    if let OperandKind::Boolean { tail, .. } = &mut inner.kind {
         *tail = None;
     }
     Ok(PrattOperand { kind: inner.kind, start, end: input.state.token_end })

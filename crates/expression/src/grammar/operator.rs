@@ -31,7 +31,7 @@ pub(crate) fn prefix<'t>(
         take_token(input, 3);
         return Ok(Prefix(30, |input, operand| {
             leave(input);
-            let formula = LogicFormula::Not(operand.truth()?);
+            let formula = LogicFormula::Not(operand.boolean()?);
             Ok(logic(input, formula, &operand, &operand))
         }));
     }
@@ -120,7 +120,7 @@ fn logic(
     right: &PrattOperand,
 ) -> PrattOperand {
     let formula = input.state.push_formula(formula);
-    PrattOperand { kind: OperandKind::Truth { formula, tail: None }, start: left.start, end: right.end }
+    PrattOperand { kind: OperandKind::Boolean { formula, tail: None }, start: left.start, end: right.end }
 }
 
 fn binary(
@@ -140,7 +140,7 @@ fn conjunction(
     left: &PrattOperand,
     right: &PrattOperand,
 ) -> Parsed<PrattOperand> {
-    let formula = LogicFormula::And(left.truth()?, right.truth()?);
+    let formula = LogicFormula::And(left.boolean()?, right.boolean()?);
     Ok(logic(input, formula, left, right))
 }
 
@@ -149,7 +149,7 @@ fn disjunction(
     left: &PrattOperand,
     right: &PrattOperand,
 ) -> Parsed<PrattOperand> {
-    let formula = LogicFormula::Or(left.truth()?, right.truth()?);
+    let formula = LogicFormula::Or(left.boolean()?, right.boolean()?);
     Ok(logic(input, formula, left, right))
 }
 
@@ -161,7 +161,7 @@ fn compare(
     right: &PrattOperand,
 ) -> Parsed<PrattOperand> {
     let right_term = right.number()?;
-    let formula = if let OperandKind::Truth { formula, tail: Some(tail) } = left.kind {
+    let formula = if let OperandKind::Boolean { formula, tail: Some(tail) } = left.kind {
         let link =
             input.state.push_formula(LogicFormula::Compare { operator, left: tail, right: right_term });
         input.state.push_formula(LogicFormula::And(formula, link))
@@ -169,6 +169,6 @@ fn compare(
         let left_term = left.number()?;
         input.state.push_formula(LogicFormula::Compare { operator, left: left_term, right: right_term })
     };
-    let kind = OperandKind::Truth { formula, tail: Some(right_term) };
+    let kind = OperandKind::Boolean { formula, tail: Some(right_term) };
     Ok(PrattOperand { kind, start: left.start, end: right.end })
 }

@@ -28,10 +28,10 @@ fn number_at(text: &str, offset: usize) -> Option<Range<usize>> {
     while let Some(before) = text[..start].strip_suffix(SEPARATORS).filter(|before| ends_in_digit(before)) {
         start = before.trim_end_matches(is_digit).len();
     }
-    let rest_after = |text: &str| text.len() - text.trim_start_matches(is_digit).len();
-    let mut end = offset + rest_after(&text[offset..]);
+    let digit_count = |text: &str| text.len() - text.trim_start_matches(is_digit).len();
+    let mut end = offset + digit_count(&text[offset..]);
     while let Some(after) = text[end..].strip_prefix(SEPARATORS).filter(|after| after.starts_with(is_digit)) {
-        end = text.len() - after.len() + rest_after(after);
+        end = text.len() - after.len() + digit_count(after);
     }
     let number = text[start..end].trim_start_matches(SEPARATORS);
     let start = end - number.len();
@@ -48,9 +48,9 @@ fn remedy(number: &str) -> Option<String> {
         let are_groups = first.len() <= 3 && others.iter().all(|group| group.len() == 3);
         are_groups.then(|| digits.join("_"))
     };
-    let is_alike = |separators: &[char]| separators.iter().all(|separator| *separator == separators[0]);
+    let all_equal = |separators: &[char]| separators.iter().all(|separator| *separator == separators[0]);
     let (fraction, whole) = digits.split_last()?;
-    if is_alike(&separators) {
+    if all_equal(&separators) {
         return match (groups(&digits), last, others) {
             (Some(grouped), ',', []) => Some(format!(
                 "write `{grouped}`, or `{}.{fraction}` where it is a decimal comma",
@@ -61,7 +61,7 @@ fn remedy(number: &str) -> Option<String> {
             _ => None,
         };
     }
-    let is_point = matches!(last, ',' | '.') && is_alike(others) && others[0] != *last;
+    let is_point = matches!(last, ',' | '.') && all_equal(others) && others[0] != *last;
     let whole = groups(whole).filter(|_| is_point)?;
     Some(format!("write `{whole}.{fraction}`"))
 }

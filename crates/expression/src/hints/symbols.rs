@@ -90,39 +90,38 @@ const SYMBOLS: &[(SymbolPosition, &str, &str)] = &[
 
 const PERCENT: &str = "it is the remainder; write `50/100` for 50 percent";
 
-/// Returns a hint for the symbol at byte offset `place`. The symbol may start earlier: in `1 /= 2` the parser
+/// Returns a hint for the symbol at byte offset `at`. The symbol may start earlier: in `1 /= 2` the parser
 /// fails at the `=`.
-pub(super) fn hint(text: &str, place: usize) -> Option<Hint> {
+pub(super) fn hint(text: &str, at: usize) -> Option<Hint> {
     let start_of = |symbol: &str| {
-        let starts =
-            (place.saturating_sub(symbol.len() - 1)..=place).filter(|start| text.is_char_boundary(*start));
+        let starts = (at.saturating_sub(symbol.len() - 1)..=at).filter(|start| text.is_char_boundary(*start));
         starts.into_iter().find(|start| text[*start..].starts_with(symbol))
     };
     // Any matching symbol contains the character at the error.
-    let here = text[place..].chars().next().filter(|here| *here != ' ');
+    let here = text[at..].chars().next().filter(|here| *here != ' ');
     let candidates = SYMBOLS.iter().filter(|(_, symbols, _)| here.is_some_and(|here| symbols.contains(here)));
     let entries = candidates.flat_map(|(position, symbols, remedy)| {
         symbols.split(' ').filter_map(move |symbol| Some((start_of(symbol)?, symbol, *position, *remedy)))
     });
-    let fitting = entries.filter(|(start, _, position, _)| match position {
+    let applicable = entries.filter(|(start, _, position, _)| match position {
         SymbolPosition::Start => text[..*start].trim().is_empty(),
         SymbolPosition::Operand => !is_after_operand(text, *start),
         SymbolPosition::Operator => is_after_operand(text, *start),
         SymbolPosition::Anywhere => true,
     });
     // Among equally long matches, the first entry is the most specific.
-    let longest = fitting.reduce(|best, next| if next.1.len() > best.1.len() { next } else { best });
+    let longest = applicable.reduce(|best, next| if next.1.len() > best.1.len() { next } else { best });
     if let Some((start, symbol, _, remedy)) = longest {
         return Some(Hint { span: start..start + symbol.len(), remedy: remedy.to_owned() });
     }
-    let start = text[..place].trim_end().strip_suffix('%')?.len();
+    let start = text[..at].trim_end().strip_suffix('%')?.len();
     Some(Hint { span: start..start + 1, remedy: PERCENT.to_owned() })
 }
 
 pub(super) fn catalogue() -> impl Iterator<Item = (String, &'static str)> {
-    let each = SYMBOLS.iter().flat_map(|(place, symbols, remedy)| {
+    let each = SYMBOLS.iter().flat_map(|(at, symbols, remedy)| {
         symbols.split(' ').map(move |symbol| {
-            let text = match place {
+            let text = match at {
                 SymbolPosition::Start | SymbolPosition::Operand => format!("{symbol}5 == 5"),
                 SymbolPosition::Operator | SymbolPosition::Anywhere => format!("5 {symbol} 5"),
             };

@@ -150,7 +150,7 @@ fn the_end_of_a_range_is_left_out_or_included_as_in_rust() {
 }
 
 #[test]
-fn a_range_that_makes_no_sense_is_refused_with_the_reason() {
+fn an_invalid_range_is_rejected_with_a_reason() {
     for (text, message) in [
         ("for n in 5..5: n == n", "the range from 5 to 5 holds no value; swap or widen its bounds"),
         (
@@ -212,7 +212,7 @@ fn an_error_is_rendered_with_a_caret_under_its_span() {
 }
 
 #[test]
-fn a_mistake_in_a_long_text_is_shown_in_a_window() {
+fn an_error_in_long_input_is_shown_in_a_window() {
     let text = format!("{} @ {}", vec!["1"; 500].join(" + "), vec!["2"; 500].join(" + "));
     let shown = error(&text).render(&text);
     let lines: Vec<&str> = shown.lines().collect();
@@ -231,7 +231,7 @@ fn control_characters_do_not_break_the_line_that_is_shown() {
 }
 
 #[test]
-fn a_text_over_the_length_limit_is_refused_by_its_length() {
+fn input_over_the_length_limit_is_a_length_error() {
     let fits = format!("{}1", "1+".repeat(EXPRESSION_BYTES_MAX / 2 - 1));
     assert_eq!(plain(&fits).steps().len(), EXPRESSION_BYTES_MAX - 1);
     for long in ["(".repeat(1_000_000), "-".repeat(1_000_000), "1!".repeat(1_000_000), "2^".repeat(1_000_000)]

@@ -116,7 +116,7 @@ fn only_ambiguous_input_is_reported() {
         let ParseError { message, span, .. } =
             find_ambiguity(text).unwrap_or_else(|| panic!("{text} is not reported as ambiguous"));
         assert!(readings.iter().all(|reading| message.contains(reading)), "{text}: {message}");
-        assert!(text.get(span).is_some_and(|place| !place.is_empty()), "{text}");
+        assert!(text.get(span).is_some_and(|marked| !marked.is_empty()), "{text}");
     }
     for text in [
         "5 != 121",
@@ -180,9 +180,9 @@ fn printed() -> impl Strategy<Value = String> {
         prop::sample::select(vec!["pi", "e", "phi", "1_000", "2.5", "1e3"]).prop_map(str::to_owned),
     ];
     leaf.prop_recursive(4, 24, 2, |inner| {
-        let signs = vec!["+", "-", "*", "/", "//", "%", "^"];
+        let operators = vec!["+", "-", "*", "/", "//", "%", "^"];
         prop_oneof![
-            (inner.clone(), prop::sample::select(signs), inner.clone())
+            (inner.clone(), prop::sample::select(operators), inner.clone())
                 .prop_map(|(left, sign, right)| format!("({left} {sign} {right})")),
             (inner.clone(), inner.clone()).prop_map(|(left, right)| format!("gcd({left}, {right})")),
             inner.clone().prop_map(|operand| format!("-{operand}")),
@@ -230,7 +230,7 @@ fn only_unambiguous_symbols_are_respelled() {
     ] {
         assert_eq!(respell(written), plain);
     }
-    for doubtful in ["2²3", "3²!", "2² ^ 3", "2².5", "√4!", "√2e3", "√n", "2¹²3"] {
-        assert_eq!(respell(doubtful), doubtful);
+    for ambiguous in ["2²3", "3²!", "2² ^ 3", "2².5", "√4!", "√2e3", "√n", "2¹²3"] {
+        assert_eq!(respell(ambiguous), ambiguous);
     }
 }

@@ -24,11 +24,11 @@ impl SeriesSums for GpuSeriesSums<'_> {
     fn series_residues(
         &self,
         series: &HypergeometricSeries,
-        stretch: Range<u64>,
+        segment: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
     ) -> Result<Vec<RangeResidues>, SeriesResiduesError> {
-        Ok(self.0.series_residues(series, stretch, moduli, control).expect("the GPU stays in service"))
+        Ok(self.0.series_residues(series, segment, moduli, control).expect("the GPU stays in service"))
     }
 }
 
@@ -48,14 +48,14 @@ fn a_gpu_audit_matches_a_cpu_audit() {
             let (whole, pieces) = (witness.to_bytes(), witness.slices());
             let changed =
                 format!("{}{}", &text[..text.len() - 1], if text.ends_with('1') { "2" } else { "1" });
-            for (text, is_right) in [(&text, true), (&changed, false)] {
+            for (text, is_correct) in [(&text, true), (&changed, false)] {
                 let outcome = Outcome::Digits(text.clone()).to_bytes();
                 let evidence = (outcome.as_slice(), Some(&pieces[..]));
                 let (seed, control) = ([9; 32], Control::default());
                 let finding = audit_with(&GpuSeriesSums(engine), &task, formula, evidence, &seed, &control);
                 let reference = audit(&task, formula, &outcome, Some(&whole), &seed, &control);
                 assert_eq!(finding, reference, "{constant} by {formula}");
-                assert_eq!(matches!(finding, Ok(AuditFinding::Passed { .. })), is_right);
+                assert_eq!(matches!(finding, Ok(AuditFinding::Passed { .. })), is_correct);
             }
         }
     }

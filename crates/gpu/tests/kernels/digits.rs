@@ -140,13 +140,13 @@ fn tasks() -> impl Strategy<Value = HexTerms> {
 fn random_series_match_long_division() {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[11; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
-    let drawn: Vec<HexTerms> = (0..400)
+    let generated: Vec<HexTerms> = (0..400)
         .map(|_| tasks().new_tree(&mut runner).expect("no filter").current())
         .filter(|task| task.check().is_ok())
         .collect();
-    assert!(drawn.len() > 150, "only {} of the generated tasks are in bounds", drawn.len());
+    assert!(generated.len() > 150, "only {} of the generated tasks are in bounds", generated.len());
     for engine in engines() {
-        for task in &drawn {
+        for task in &generated {
             let known = reference_sum(task).expect("in bounds");
             assert_eq!(on_gpu(engine, task), known, "{} {task:?}", engine.variant());
         }
@@ -154,7 +154,7 @@ fn random_series_match_long_division() {
 }
 
 #[test]
-fn every_workgroup_writes_its_sum_whatever_the_size() {
+fn every_workgroup_writes_its_sum_at_any_dispatch_size() {
     let series = HexConstant::Pi.fastest_series();
     let task = HexTerms { series, after: 1_000_000, first_term: 5, end_term: 6, fraction_bits: 128 };
     let component = task.series.components[2];

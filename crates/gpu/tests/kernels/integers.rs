@@ -17,7 +17,7 @@ use rug::{
 use crate::adapters::engines;
 
 /// Generates numbers of both signs and every bit length, including values near powers of two.
-fn wides(width: Width) -> impl Strategy<Value = Int256> {
+fn wide_integers(width: Width) -> impl Strategy<Value = Int256> {
     let bits = u32::try_from(64 * width.words()).expect("small");
     (0..bits, any::<[u64; 4]>(), 0_u8..4, any::<bool>()).prop_map(move |(shift, random, shape, negative)| {
         let random = Integer::from_digits(&random, Order::Lsf) % (Integer::from(1) << shift);
@@ -38,12 +38,11 @@ fn words() -> impl Strategy<Value = u64> {
 
 fn operands(width: Width) -> impl Strategy<Value = IntegerOperands> {
     let exponent = prop_oneof![0_u32..12, 0_u32..300, any::<u32>()];
-    (wides(width), wides(width), words(), words(), exponent, any::<bool>(), 0_u32..64).prop_map(
-        |(a, b, divisor, word, exponent, divisor_is_negative, shift)| {
+    (wide_integers(width), wide_integers(width), words(), words(), exponent, any::<bool>(), 0_u32..64)
+        .prop_map(|(a, b, divisor, word, exponent, divisor_is_negative, shift)| {
             let divisor = divisor.max(1);
             IntegerOperands { a, b, divisor, word, exponent, divisor_is_negative, shift }
-        },
-    )
+        })
 }
 
 /// Returns `count` random operands from a fixed seed.

@@ -29,7 +29,7 @@ fn assert_matches_gmp(engine: &GpuEngine, a: &[u64], b: &[u64]) {
 }
 
 #[test]
-fn the_edges_of_every_length_are_multiplied_exactly() {
+fn products_at_lengths_around_powers_of_two_are_exact() {
     for engine in engines() {
         for length_log2 in [0, 1, 6, 11, 12, 14] {
             for length in [(1_usize << length_log2) - 1, 1 << length_log2, (1 << length_log2) + 1] {

@@ -130,9 +130,9 @@ fn random_bodies(count: usize) -> Vec<(String, i128)> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[17; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let bodies = proptest::collection::vec((body(), firsts()), count);
-    let drawn = bodies.new_tree(&mut runner).expect("no filter").current();
+    let generated = bodies.new_tree(&mut runner).expect("no filter").current();
     let has_kernel = |body: &str| parse_body(body, "n").expect("a body").has_kernel();
-    drawn.into_iter().filter(|(body, _)| has_kernel(body)).collect()
+    generated.into_iter().filter(|(body, _)| has_kernel(body)).collect()
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn every_kernel_matches_the_cpu_reference() {
 }
 
 #[test]
-fn every_workgroup_counts_and_sums_whatever_the_size() {
+fn counts_and_sums_match_at_any_dispatch_size() {
     for engine in engines() {
         for values in [0, 1, 63, 64, 65, 1023, 1024, 1025, 5000] {
             compare(engine, "n^5 % 30 == n % 30 and n != 1007 and n != 1500", Width::Two, 1, values);

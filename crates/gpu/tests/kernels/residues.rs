@@ -28,9 +28,9 @@ fn generate<T: std::fmt::Debug>(strategy: impl Strategy<Value = T>) -> T {
 
 /// Generates integers of up to `words` words, including edge cases.
 fn integers(words: usize) -> impl Strategy<Value = Integer> {
-    let drawn = proptest::collection::vec(any::<u64>(), 0..=words);
+    let generated = proptest::collection::vec(any::<u64>(), 0..=words);
     let magnitude = prop_oneof![
-        4 => drawn.prop_map(|words| Integer::from_digits(&words, Order::Lsf)),
+        4 => generated.prop_map(|words| Integer::from_digits(&words, Order::Lsf)),
         1 => prop::sample::select(vec![0, 1, 2, u64::from(u32::MAX), 1 << 32, u64::MAX]).prop_map(Integer::from),
     ];
     (magnitude, any::<bool>())
@@ -147,9 +147,9 @@ fn programs_beyond_the_kernel_limits_are_computed_correctly() {
 #[test]
 fn segments_of_random_series_match_gmp() {
     let moduli = moduli();
-    let drawn = generate(proptest::collection::vec((series(), 0_u64..1000), 6));
+    let generated = generate(proptest::collection::vec((series(), 0_u64..1000), 6));
     for engine in engines() {
-        for (number, (series, first)) in drawn.iter().enumerate() {
+        for (number, (series, first)) in generated.iter().enumerate() {
             let segment = *first..*first + [65, 1, 64, 200, 63, 129][number];
             let known = reference_series_residues(series, segment.clone(), &moduli);
             let expected =

@@ -57,21 +57,23 @@ struct SequenceState {
 }
 
 impl ReplicatedState for SequenceState {
-    fn apply(&mut self, changes: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, StateApplyError>> {
+    fn apply(&mut self, proposals: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, StateApplyError>> {
         Box::pin(async move {
-            let unread = self.applied.1.load(Ordering::Relaxed);
-            if unread > 0 && changes.iter().any(|change| **change == *unread.to_string().as_bytes()) {
+            let unreadable = self.applied.1.load(Ordering::Relaxed);
+            if unreadable > 0
+                && proposals.iter().any(|proposal| **proposal == *unreadable.to_string().as_bytes())
+            {
                 return Err(StateApplyError::Newer("it is of a newer version".to_owned()));
             }
             let mut applied = self.applied.0.lock().unwrap_or_else(PoisonError::into_inner);
-            let take = |change: Bytes| {
-                let fits = *change == *applied.len().to_string().as_bytes();
-                if fits {
-                    applied.push(change);
+            let take = |proposal: Bytes| {
+                let is_next = *proposal == *applied.len().to_string().as_bytes();
+                if is_next {
+                    applied.push(proposal);
                 }
-                fits
+                is_next
             };
-            Ok(changes.into_iter().map(take).collect())
+            Ok(proposals.into_iter().map(take).collect())
         })
     }
 
@@ -79,7 +81,11 @@ impl ReplicatedState for SequenceState {
         Box::pin(async move { Ok(self.applied.all().len().to_string().into_bytes()) })
     }
 
-    fn catch_up(&mut self, position: Vec<u8>, members: Vec<String>) -> BoxFuture<'_, Result<(), String>> {
+    fn install_snapshot(
+        &mut self,
+        position: Vec<u8>,
+        members: Vec<String>,
+    ) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             assert!(!members.is_empty());
             let length = String::from_utf8(position).ok().and_then(|length| length.parse().ok());
@@ -87,8 +93,8 @@ impl ReplicatedState for SequenceState {
             let source =
                 self.others.iter().map(AppliedProposals::all).max_by_key(Vec::len).unwrap_or_default();
             let mut applied = self.applied.0.lock().unwrap_or_else(PoisonError::into_inner);
-            let here = applied.len();
-            applied.extend(source.into_iter().take(length).skip(here));
+            let local = applied.len();
+            applied.extend(source.into_iter().take(length).skip(local));
             Ok(())
         })
     }
@@ -104,7 +110,7 @@ async fn open(
     let state = SequenceState { applied: applied[own].clone(), others: applied.to_vec() };
     let file = DirectFile::open(&dir.join(format!("{number}.journal"))).expect("a file");
     let recovered = Recovered::read(&file).expect("a valid journal");
-    let setup = MemberConfig {
+    let config = MemberConfig {
         journal: Journal::resume(Box::new(file), recovered).expect("a good disk"),
         old_log_dir: dir.join(number.to_string()),
         member: HIGH + number,
@@ -113,7 +119,7 @@ async fn open(
         connection: ConnectionConfig::default(),
         entries_retained: RETAINED,
     };
-    Group::open(setup, Box::new(state)).await
+    Group::open(config, Box::new(state)).await
 }
 
 struct LoopbackMember {
@@ -138,16 +144,16 @@ impl LoopbackMember {
         let mut listener = timeout(TIMEOUT, listening).await.expect("a port");
         let address = listener.local_address().to_string();
         let group = open(dir, number, &address, applied).await.expect("a valid log");
-        let here = group.clone();
+        let local = group.clone();
         let serving = tokio::spawn(async move {
             // Aborting this task also aborts the connections, which frees the port.
             let mut connections = JoinSet::new();
             while let Some(connection) = listener.accept().await {
-                let here = here.clone();
+                let local = local.clone();
                 connections.spawn(async move {
                     let mut streams = JoinSet::new();
                     while let Ok(mut stream) = connection.accept_stream().await {
-                        let here = here.clone();
+                        let local = local.clone();
                         streams.spawn(async move {
                             let Ok(Opening::Group(GroupRequest::Log { length_bytes })) =
                                 stream.opening().await
@@ -158,12 +164,12 @@ impl LoopbackMember {
                             let message = group::read_message(&mut stream.reader, length_bytes)
                                 .await
                                 .expect("a message");
-                            let answer = match here.handle_message(&message).await {
-                                Ok(answer) => GroupResponse::Log(answer),
+                            let response = match local.handle_message(&message).await {
+                                Ok(response) => GroupResponse::Log(response),
                                 Err(error) => GroupResponse::Refused(error.to_string()),
                             };
                             // The requester may have timed out.
-                            let _ = stream.writer.send(&answer).await;
+                            let _ = stream.writer.send(&response).await;
                         });
                     }
                 });
@@ -210,7 +216,7 @@ async fn group_of(size: usize, dir: &TempDir) -> (Vec<Option<LoopbackMember>>, V
         members.push(Some(LoopbackMember::start(dir.path(), number, &listen, &applied).await));
     }
     let first = members[0].as_ref().expect("the member is running");
-    first.group.found().await.expect("the group is founded");
+    first.group.bootstrap().await.expect("the group is founded");
     for (number, member) in members.iter().enumerate().skip(1) {
         let address = member.as_ref().expect("the member is running").address.clone();
         while first.group.admit(HIGH + number as u64, &address, true).await.is_err() {
@@ -237,9 +243,9 @@ async fn a_stopped_leader_is_replaced_and_catches_up_after_its_restart() {
     until_converged(&applied).await;
     let leader = propose(&members, &applied[0], 1).await;
     let other = &applied[(leader + 1) % 3].clone();
-    let gone = members[leader].take().expect("the member is running");
-    let address = gone.address.clone();
-    gone.stop().await;
+    let stopped = members[leader].take().expect("the member is running");
+    let address = stopped.address.clone();
+    stopped.stop().await;
     // More entries than the others retain, so the stopped member must install a snapshot.
     propose(&members, other, 4 * usize::try_from(RETAINED).expect("small")).await;
     members[leader] = Some(LoopbackMember::start(dir.path(), leader as u64, &address, &applied).await);
@@ -258,8 +264,12 @@ async fn all_members_skip_a_proposal_out_of_sequence_and_the_proposer_learns_it(
     let leader = propose(&members, &applied[0], 1).await;
     let group = &members[leader].as_ref().expect("the member is running").group;
     let next = applied[leader].all().len();
-    for (change, fits) in [(next + 1, false), (next, true), (next, false), (next + 1, true)] {
-        assert_eq!(group.propose(change.to_string().into_bytes()).await, Ok(fits), "{change} after {next}");
+    for (proposal, is_next) in [(next + 1, false), (next, true), (next, false), (next + 1, true)] {
+        assert_eq!(
+            group.propose(proposal.to_string().into_bytes()).await,
+            Ok(is_next),
+            "{proposal} after {next}"
+        );
     }
     until_converged(&applied).await;
     assert_eq!(applied[0].all().len(), next + 2);
@@ -275,9 +285,9 @@ async fn a_member_that_lost_synced_entries_refuses_to_start() {
     until_converged(&applied).await;
     let leader = propose(&members, &applied[0], 1).await;
     let lost = (leader + 1) % 3;
-    let gone = members[lost].take().expect("the member is running");
-    let address = gone.address.clone();
-    gone.stop().await;
+    let stopped = members[lost].take().expect("the member is running");
+    let address = stopped.address.clone();
+    stopped.stop().await;
     let log = dir.path().join(lost.to_string());
     let file = OpenOptions::new().write(true).open(log.with_extension("journal")).expect("writable");
     for is_wiped in [false, true] {
@@ -309,9 +319,9 @@ async fn an_older_member_retains_unreadable_entries_until_it_is_upgraded() {
     applied[older].cannot_read(next);
     propose(&members, &applied[leader], 1).await;
     // With the third member stopped, every commit needs the older one.
-    let gone = members[third].take().expect("the member is running");
-    let address = gone.address.clone();
-    gone.stop().await;
+    let stopped = members[third].take().expect("the member is running");
+    let address = stopped.address.clone();
+    stopped.stop().await;
     assert_eq!(propose(&members, &applied[leader], 20).await, leader);
     assert_eq!(applied[older].all().len(), next);
     members[third] = Some(LoopbackMember::start(dir.path(), third as u64, &address, &applied).await);

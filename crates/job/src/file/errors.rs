@@ -12,20 +12,20 @@ pub type JobFileError = PositionedFault<JobFileFault>;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JobFileErrors {
     expression_file: Option<String>,
-    mistakes: FaultReport<JobFileFault>,
+    report: FaultReport<JobFileFault>,
 }
 
 impl JobFileErrors {
     /// The retained errors, ordered by position. Never empty.
     #[must_use]
     pub fn errors(&self) -> &[JobFileError] {
-        &self.mistakes.first
+        &self.report.first
     }
 
     /// The number of errors omitted from [`Self::errors`].
     #[must_use]
     pub fn more(&self) -> usize {
-        self.mistakes.more
+        self.report.more
     }
 
     /// The path of the expression file that contains the errors, as written in the job file. Returns `None`
@@ -43,15 +43,15 @@ impl JobFileErrors {
             None => path.to_owned(),
             Some(file) => Path::new(path).with_file_name(file).display().to_string(),
         };
-        self.mistakes.lines(&format!("{shown_path}:"))
+        self.report.lines(&format!("{shown_path}:"))
     }
 }
 
 impl fmt::Display for JobFileErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.expression_file {
-            None => f.write_str(&self.mistakes.lines("")),
-            Some(file) => f.write_str(&self.mistakes.lines(&format!("{file}:"))),
+            None => f.write_str(&self.report.lines("")),
+            Some(file) => f.write_str(&self.report.lines(&format!("{file}:"))),
         }
     }
 }
@@ -62,6 +62,6 @@ impl JobFaults {
     /// Resolves the error offsets against `text`, the contents of the job file or of `expression_file`.
     pub(crate) fn into_errors(self, text: &str, expression_file: Option<&str>) -> JobFileErrors {
         let expression_file = expression_file.map(str::to_owned);
-        JobFileErrors { expression_file, mistakes: self.into_report(text) }
+        JobFileErrors { expression_file, report: self.into_report(text) }
     }
 }

@@ -19,7 +19,7 @@ pub enum JobFileFault {
     Toml(#[from] strict_toml::TomlFault),
     /// A string that is not one of the allowed values.
     #[error("`{key}` is `{value}`; {help}")]
-    UnknownWord {
+    UnknownValue {
         key: &'static str,
         value: String,
         /// Suggests the closest allowed value, or lists them all.

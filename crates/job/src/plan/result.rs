@@ -48,7 +48,7 @@ impl<'p> ResultAssembler<'p> {
     ///
     /// # Errors
     /// Any error from writing to `out`.
-    pub fn push_text(&mut self, digits: &str, out: &mut impl Write) -> io::Result<()> {
+    pub fn push_digits(&mut self, digits: &str, out: &mut impl Write) -> io::Result<()> {
         if self.next_task >= self.tasks {
             return Ok(());
         }

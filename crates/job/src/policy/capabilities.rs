@@ -29,7 +29,7 @@ pub enum AuditMethod {
     /// No audit is possible, as for a sum of many terms, which reveals nothing about its parts.
     Nothing,
     /// The auditor recomputes a sample of the task's items.
-    Members,
+    SampledItems,
     /// The auditor checks the series sums, and the values derived from them, modulo primes. The prover
     /// retains the large intermediate numbers as its *witness*.
     Residues,
@@ -41,7 +41,7 @@ impl AuditMethod {
     pub fn covers(self, formula: Formula) -> bool {
         match self {
             Self::Nothing => false,
-            Self::Members => true,
+            Self::SampledItems => true,
             Self::Residues => formula.sums_series(),
         }
     }

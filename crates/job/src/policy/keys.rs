@@ -32,7 +32,10 @@ pub const KEYS: [PolicyKey; 9] = [
         description: "how many workers in total may lie, fail or be absent",
         example: "`tolerate = 1`",
         read: |key, table, draft, faults| {
-            put(table.number(key.name, 0..=(REPLICAS_MAX - 1) / 2, key.example, faults), &mut draft.tolerate)
+            store_field(
+                table.number(key.name, 0..=(REPLICAS_MAX - 1) / 2, key.example, faults),
+                &mut draft.tolerate,
+            )
         },
         format: |policy| policy.tolerate.to_string(),
     },
@@ -43,7 +46,7 @@ pub const KEYS: [PolicyKey; 9] = [
         description: "how many equal ballots decide a task",
         example: "`quorum = 2`",
         read: |key, table, draft, faults| {
-            put(table.number(key.name, 1..=REPLICAS_MAX, key.example, faults), &mut draft.quorum)
+            store_field(table.number(key.name, 1..=REPLICAS_MAX, key.example, faults), &mut draft.quorum)
         },
         format: |policy| policy.quorum.to_string(),
     },
@@ -54,7 +57,7 @@ pub const KEYS: [PolicyKey; 9] = [
         description: "how many workers compute each task at first",
         example: "`replicas = 3`",
         read: |key, table, draft, faults| {
-            put(table.number(key.name, 1..=REPLICAS_MAX, key.example, faults), &mut draft.replicas)
+            store_field(table.number(key.name, 1..=REPLICAS_MAX, key.example, faults), &mut draft.replicas)
         },
         format: |policy| policy.replicas.to_string(),
     },
@@ -65,7 +68,10 @@ pub const KEYS: [PolicyKey; 9] = [
         description: "the maximum number of replicas of a disputed task",
         example: "`max_replicas = 9`",
         read: |key, table, draft, faults| {
-            put(table.number(key.name, 1..=REPLICAS_MAX, key.example, faults), &mut draft.max_replicas)
+            store_field(
+                table.number(key.name, 1..=REPLICAS_MAX, key.example, faults),
+                &mut draft.max_replicas,
+            )
         },
         format: |policy| policy.max_replicas.to_string(),
     },
@@ -75,7 +81,7 @@ pub const KEYS: [PolicyKey; 9] = [
         bounds: "a list of `\"operator\"`, `\"engine\"`, `\"formula\"`, `\"device\"`",
         description: "the properties in which the agreeing workers must differ",
         example: "`distinct = [\"formula\"]`",
-        read: |key, table, draft, faults| put(axes(key, table, faults), &mut draft.distinct),
+        read: |key, table, draft, faults| store_field(axes(key, table, faults), &mut draft.distinct),
         format: |policy| list(&policy.distinct.iter().map(|axis| axis.name()).collect::<Vec<_>>()),
     },
     PolicyKey {
@@ -85,7 +91,7 @@ pub const KEYS: [PolicyKey; 9] = [
         description: "which workers vote: one per replica, or every live worker",
         example: "`electorate = \"sample\"`",
         read: |key, table, draft, faults| {
-            put(one_of(key, table, Electorate::ALL, Electorate::name, faults), &mut draft.electorate)
+            store_field(one_of(key, table, Electorate::ALL, Electorate::name, faults), &mut draft.electorate)
         },
         format: |policy| string(policy.electorate.name()),
     },
@@ -95,7 +101,7 @@ pub const KEYS: [PolicyKey; 9] = [
         bounds: "`\"1s\"` to `\"1day\"`",
         description: "how long a worker may report no progress on a task",
         example: "`lease = \"60s\"`",
-        read: |key, table, draft, faults| put(duration(key, table, faults), &mut draft.lease_ms),
+        read: |key, table, draft, faults| store_field(duration(key, table, faults), &mut draft.lease_ms),
         format: |policy| string(&format!("{}ms", policy.lease_ms)),
     },
     PolicyKey {
@@ -105,7 +111,7 @@ pub const KEYS: [PolicyKey; 9] = [
         description: "whether every worker computes, or one computes and the others audit",
         example: "`mode = \"audited\"`",
         read: |key, table, draft, faults| {
-            put(one_of(key, table, Mode::ALL, Mode::name, faults), &mut draft.mode)
+            store_field(one_of(key, table, Mode::ALL, Mode::name, faults), &mut draft.mode)
         },
         format: |policy| string(policy.auditing.mode.name()),
     },
@@ -116,7 +122,7 @@ pub const KEYS: [PolicyKey; 9] = [
         description: "how many audits an outcome must pass",
         example: "`audit = 1`",
         read: |key, table, draft, faults| {
-            put(table.number(key.name, 0..=REPLICAS_MAX, key.example, faults), &mut draft.audit)
+            store_field(table.number(key.name, 0..=REPLICAS_MAX, key.example, faults), &mut draft.audit)
         },
         format: |policy| policy.auditing.audit.to_string(),
     },
@@ -134,9 +140,9 @@ const NAMES: [&str; KEYS.len()] = {
     names
 };
 
-fn put<T>(field: TomlField<T>, place: &mut Option<T>) -> bool {
+fn store_field<T>(field: TomlField<T>, slot: &mut Option<T>) -> bool {
     let is_good = !matches!(field, TomlField::Invalid);
-    *place = field.valid().map(|located| located.value);
+    *slot = field.valid().map(|located| located.value);
     is_good
 }
 
@@ -158,7 +164,7 @@ fn one_of<T: Copy, const N: usize>(
 }
 
 fn unknown(key: &PolicyKey, value: &str, known: &[&str]) -> JobFileFault {
-    JobFileFault::UnknownWord { key: key.name, value: quoted(value), help: did_you_mean(value, known) }
+    JobFileFault::UnknownValue { key: key.name, value: quoted(value), help: did_you_mean(value, known) }
 }
 
 fn axes(key: &PolicyKey, table: &Section<'_>, faults: &mut JobFaults) -> TomlField<Vec<Axis>> {

@@ -104,8 +104,8 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut JobFault
     };
     let policy = policy::read(section.as_ref(), capabilities, is_recorded, faults)?;
     if let Some(fault) = (assumed.policy_fault)(&policy) {
-        let place = section.as_ref().map_or(top.offset_of(assumed.name()), Section::offset);
-        faults.push(place, fault);
+        let position = section.as_ref().map_or(top.offset_of(assumed.name()), Section::offset);
+        faults.push(position, fault);
     }
     Some(JobSpec { name: name?, description: description?, priority: priority?, work: work?, policy })
 }
@@ -152,7 +152,7 @@ fn kind(top: &Section<'_>, faults: &mut JobFaults) -> Option<KindEntry> {
     let known = KINDS.into_iter().find(|known| known.name() == value);
     if known.is_none() {
         let help = did_you_mean(value, &KINDS.map(|kind| kind.name()));
-        faults.push(offset, JobFileFault::UnknownWord { key: "kind", value: quoted(value), help });
+        faults.push(offset, JobFileFault::UnknownValue { key: "kind", value: quoted(value), help });
     }
     known
 }
@@ -162,7 +162,8 @@ fn priority(top: &Section<'_>, faults: &mut JobFaults) -> Option<Priority> {
         let known = value.parse().ok();
         if known.is_none() {
             let help = did_you_mean(value, &Priority::ALL.map(Priority::name));
-            faults.push(offset, JobFileFault::UnknownWord { key: Priority::KEY, value: quoted(value), help });
+            faults
+                .push(offset, JobFileFault::UnknownValue { key: Priority::KEY, value: quoted(value), help });
         }
         known
     });

@@ -133,16 +133,16 @@ impl<F> Faults<F> {
     /// Converts the byte offsets to lines and columns in `text`.
     #[must_use]
     pub fn into_report(self, text: &str) -> FaultReport<F> {
-        let placed = |(offset, fault)| {
+        let with_position = |(offset, fault)| {
             let (line, column) = position(text, offset);
             PositionedFault { line, column, fault }
         };
-        FaultReport { first: self.first.into_iter().map(placed).collect(), more: self.more }
+        FaultReport { first: self.first.into_iter().map(with_position).collect(), more: self.more }
     }
 
     fn insert(&mut self, offset: usize, fault: F) {
-        let place = self.first.partition_point(|(other, _)| *other <= offset);
-        self.first.insert(place, (offset, fault));
+        let index = self.first.partition_point(|(other, _)| *other <= offset);
+        self.first.insert(index, (offset, fault));
         if self.first.len() > FILE_ERRORS_MAX {
             self.first.pop();
             self.more += 1;

@@ -32,11 +32,11 @@ pub fn parse<'t, F: From<TomlFault>>(text: &'t str, faults: &mut Faults<F>) -> D
         (DeTable::new(), vec![first])
     };
     let end = text.len()..text.len();
-    let placed = errors.iter().map(|error| {
+    let with_offsets = errors.iter().map(|error| {
         let span = error.span().unwrap_or_else(|| end.clone());
         (span.start, (error.message(), span))
     });
-    faults.push_toml(text, placed, |(message, span), line| match (message, text.get(span)) {
+    faults.push_toml(text, with_offsets, |(message, span), line| match (message, text.get(span)) {
         ("duplicate key", Some(key)) => format!("`{}` is already there; keep one of the two", quoted(key)),
         (message, _) => hints::toml_line(line).unwrap_or_else(|| message.to_owned()),
     });

@@ -137,12 +137,12 @@ impl<'t> Section<'t> {
 
     /// The byte offset of `key`, or of the table if the key is missing.
     pub fn offset_of(&self, key: &str) -> usize {
-        let place = |(key, value): (&Spanned<_>, &Spanned<DeValue<'_>>)| match value.get_ref() {
+        let start_of = |(key, value): (&Spanned<_>, &Spanned<DeValue<'_>>)| match value.get_ref() {
             // For a table header, point at its opening bracket.
             DeValue::Table(_) => key.span().start.min(value.span().start),
             _ => key.span().start,
         };
-        self.table.get_key_value(key).map_or(self.offset, place)
+        self.table.get_key_value(key).map_or(self.offset, start_of)
     }
 
     pub fn has(&self, key: &str) -> bool {

@@ -41,7 +41,7 @@ fn planned(name: &str) -> (JobSpec, Plan) {
 }
 
 #[test]
-fn every_ready_made_job_is_valid_and_named_like_its_file() {
+fn every_bundled_job_is_valid_and_named_like_its_file() {
     let names = names();
     assert!(names.len() >= 8, "{names:?}");
     for name in names {
@@ -53,7 +53,7 @@ fn every_ready_made_job_is_valid_and_named_like_its_file() {
 }
 
 #[test]
-fn every_ready_made_job_has_an_expected_outcome_for_each_of_its_expressions() {
+fn every_bundled_job_has_an_expected_result() {
     for name in names() {
         let (spec, plan) = planned(&name);
         let expected = read(&format!("tests/expected/{name}.txt"));

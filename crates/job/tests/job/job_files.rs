@@ -84,7 +84,7 @@ fn an_expression_file_is_named_by_a_path_below_the_job_file() {
 }
 
 #[test]
-fn everything_wrong_is_reported_at_once_in_the_order_of_the_file() {
+fn all_errors_are_reported_at_once_in_file_order() {
     let text = "nam = \"A b\"\nname = \"A b\"\nkind = \"digits\"\n[digits]\nconstant = \"pie\"\ndecimls = 3\n\
                 decimals = 0\n[policy]\nquorum = \"2\"\nadaptive = 1\ndistinct = [\"formular\", 3]\nlease = 60\n";
     assert_eq!(

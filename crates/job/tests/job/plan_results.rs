@@ -77,14 +77,14 @@ fn digits_are_written_verbatim() {
 }
 
 #[test]
-fn push_text_matches_push_of_a_digits_outcome() {
+fn push_digits_matches_push_of_a_digits_outcome() {
     let digits = "3.14159265";
     for plan in [plan_of_digits(), plan_of_lines("1 < 2\n3 < 4\n"), plan_of_range(2)] {
         let mut text = Vec::new();
         let mut assembler = ResultAssembler::new(&plan);
         // Push one more outcome than there are tasks.
         for _ in 0..=plan.tasks() {
-            assembler.push_text(digits, &mut text).expect("writing to a Vec cannot fail");
+            assembler.push_digits(digits, &mut text).expect("writing to a Vec cannot fail");
         }
         let counts = assembler.finish(&mut text).expect("writing to a Vec cannot fail");
         let outcomes =
@@ -101,8 +101,8 @@ fn expressions_make_one_line_each_in_the_order_of_the_job() {
     );
     let answers = vec![
         true_answer(),
-        Answer::False { parts_after: None, checksum: CHECKSUM },
-        Answer::False { parts_after: Some(3), checksum: CHECKSUM },
+        Answer::False { equal_digits: None, checksum: CHECKSUM },
+        Answer::False { equal_digits: Some(3), checksum: CHECKSUM },
         Answer::Agrees { digits: 100, checksum: CHECKSUM },
         Answer::Value { text: "265252859812191058636308480000000".to_owned(), exact: true },
         Answer::Value { text: "3.14159…".to_owned(), exact: false },
@@ -134,7 +134,7 @@ fn expressions_make_one_line_each_in_the_order_of_the_job() {
 }
 
 #[test]
-fn the_pieces_of_a_range_are_joined() {
+fn the_answers_of_subranges_are_joined() {
     let piece = i128::from(TASK_KERNEL_RANGE_VALUES_MAX);
     let plan = plan_of_range(3);
     let joined = |outcomes: [Option<Outcome>; 3]| {
@@ -191,7 +191,7 @@ fn an_accepted_outcome_of_another_shape_counts_as_undecided() {
 }
 
 #[test]
-fn no_text_of_an_answer_or_an_expression_breaks_a_line() {
+fn control_characters_in_a_result_line_become_spaces() {
     let plan = Plan::new(&JobSpec::parse(&ask_job_text("1 <\n\t2")).expect("valid"), None).expect("valid");
     let answer = Answer::Value { text: "1\n2\t\u{1b}[31m".to_owned(), exact: true };
     let (text, _) = result(&plan, &[Some(Outcome::Answers(vec![answer]))]);
@@ -241,7 +241,7 @@ fn a_wrong_answer_is_named_by_the_number_of_its_expression_in_the_job() {
     let answers = |wrong: &[usize]| {
         let answer = |number| {
             if wrong.contains(&number) {
-                Answer::False { parts_after: None, checksum: CHECKSUM }
+                Answer::False { equal_digits: None, checksum: CHECKSUM }
             } else {
                 true_answer()
             }

@@ -120,7 +120,7 @@ fn blank_lines_and_comments_do_not_count_and_line_ends_may_be_anything() {
 }
 
 #[test]
-fn a_range_whose_body_has_no_kernel_is_cut_into_shorter_pieces() {
+fn a_range_without_a_kernel_is_split_into_shorter_subranges() {
     let values = i128::from(TASK_RANGE_VALUES_MAX);
     for (body, pieces) in [("n^2 >= 0", 1), ("sqrt(n^2) >= 0", 2)] {
         let plan = plan_of_file(&format!("for n in 0..={values}: {body}")).expect("valid");
@@ -136,7 +136,7 @@ fn a_range_whose_body_has_no_kernel_is_cut_into_shorter_pieces() {
 }
 
 #[test]
-fn a_range_is_cut_into_pieces_between_the_batches_around_it() {
+fn the_subranges_of_a_range_lie_between_the_adjacent_batches() {
     let values = i128::from(TASK_KERNEL_RANGE_VALUES_MAX);
     let text = format!("1 == 1\n2 == 2\nfor n in -5..={}: n^2 >= 0\n3 == 3\n", values - 5);
     let plan = plan_of_file(&text).expect("valid");
@@ -168,7 +168,7 @@ fn a_range_is_cut_into_pieces_between_the_batches_around_it() {
 }
 
 #[test]
-fn ranges_at_the_ends_of_the_integers_are_cut_without_overflow() {
+fn ranges_at_the_i128_limits_are_split_without_overflow() {
     let (least, most) = ("-(2^126) - 2^126", "2^126 - 1 + 2^126");
     for (first, last, pieces) in [
         (format!("{most} - 5"), most.to_owned(), 1),
@@ -293,7 +293,7 @@ fn of_many_syntax_errors_the_first_twenty_are_shown() {
 }
 
 #[test]
-fn a_file_without_expressions_and_a_file_that_is_not_there_are_errors() {
+fn an_empty_or_missing_expression_file_is_an_error() {
     let render = |plan: Result<Plan, JobFileErrors>| plan.expect_err("no plan").render("j.toml");
     let empty = "sub/lines.txt:1:1: the job has no expressions; write at least one";
     assert_eq!(render(plan_of_file("# nothing\n\n")), empty);

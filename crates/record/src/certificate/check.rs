@@ -307,19 +307,20 @@ impl EntryVerifier {
         let unproven = |shortfall| CertificateFault::Unproven { index, shortfall };
         let ballots = || decided.ballots.iter().map(|counted| &counted.ballot.ballot);
         let audits = || decided.audits.iter().map(|counted| &counted.ballot.ballot);
-        let today = task.capabilities();
-        self.findings.fewer_ways += u64::from(decided.ways.is_some_and(|then| then.are_fewer_than(today)));
-        let bar = decided.acceptance_rule(&self.policy, today);
-        let winners = bar.winners(&accepted, ballots(), audits(), 0).map_err(unproven)?;
+        let current = task.capabilities();
+        self.findings.fewer_ways +=
+            u64::from(decided.ways.is_some_and(|recorded| recorded.are_fewer_than(current)));
+        let acceptance_rule = decided.acceptance_rule(&self.policy, current);
+        let winners = acceptance_rule.winners(&accepted, ballots(), audits(), 0).map_err(unproven)?;
         if self.findings.trusted.workers {
             let mut trusted = winners.clone();
             trusted.retain(|ballot| self.trust.contains(&ballot.worker));
             if signers(&trusted) < quorum {
                 return Err(CertificateFault::Untrusted { index, trusted: signers(&trusted), quorum });
             }
-            bar.check_diversity(&trusted.into_iter()).map_err(unproven)?;
+            acceptance_rule.check_diversity(&trusted.into_iter()).map_err(unproven)?;
         }
-        if let Some(rule) = bar.audit {
+        if let Some(rule) = acceptance_rule.audit {
             let passed = AuditTally::new(rule, ballots(), audits()).passes(&accepted);
             self.findings.audits_min = Some(least(self.findings.audits_min, passed));
         } else {
@@ -341,9 +342,9 @@ impl EntryVerifier {
             .iter()
             .map(|axis| (axis.name(), distinct_values(winners, |domain| axis.value_in(domain))));
         let build = (BUILD, distinct_values(winners, |domain| domain.build.to_string()));
-        for (axis, shown) in axes.chain([build]) {
-            let fewest = self.spread.entry(axis).or_insert(shown);
-            *fewest = shown.min(*fewest);
+        for (axis, distinct) in axes.chain([build]) {
+            let fewest = self.spread.entry(axis).or_insert(distinct);
+            *fewest = distinct.min(*fewest);
         }
     }
 

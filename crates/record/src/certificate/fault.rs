@@ -31,9 +31,7 @@ pub enum CertificateFault {
     #[error("the certificate has extra bytes after its signature")]
     Trailing,
     /// The signature at the end of the file is invalid.
-    #[error(
-        "coordinator {coordinator} has not signed this certificate: it was changed or forged"
-    )]
+    #[error("coordinator {coordinator} has not signed this certificate: it was changed or forged")]
     Signature { coordinator: NodeId },
     #[error("coordinator {coordinator} has not signed the head of the ledger")]
     HeadSignature { coordinator: NodeId },

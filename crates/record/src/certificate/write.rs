@@ -133,11 +133,11 @@ impl<W: Write> CertificateBuilder<W> {
     /// [`BuildError::Write`].
     pub fn begin(
         out: W,
-        heading: impl Into<CertificateHead>,
+        head: impl Into<CertificateHead>,
         entries: u64,
         file: Option<&[u8]>,
     ) -> Result<Self, BuildError> {
-        Self::begin_on(HashingWriter::new(out, false), heading.into(), entries, file)
+        Self::begin_on(HashingWriter::new(out, false), head.into(), entries, file)
     }
 
     /// Starts an abridged certificate, which omits the expression file and the outcomes. The caller must
@@ -148,11 +148,11 @@ impl<W: Write> CertificateBuilder<W> {
     /// As [`CertificateBuilder::begin`].
     pub fn abridged(
         out: W,
-        heading: impl Into<CertificateHead>,
+        head: impl Into<CertificateHead>,
         entries: u64,
         file: Option<&[u8]>,
     ) -> Result<Self, BuildError> {
-        Self::begin_on(HashingWriter::new(out, true), heading.into(), entries, file)
+        Self::begin_on(HashingWriter::new(out, true), head.into(), entries, file)
     }
 
     fn begin_on(

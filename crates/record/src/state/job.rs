@@ -136,11 +136,11 @@ impl RecentTask {
         let agrees =
             self.accepted.filter(|_| ballot.audit.is_none()).map(|accepted| accepted == ballot.digest);
         if let Some(agrees) = agrees {
-            let finding =
+            let evidence =
                 if agrees && !is_disqualified { EngineEvidence::Right } else { EngineEvidence::Wrong };
-            standings.note(ballot.worker, ballot.domain.engine, finding);
+            standings.record_evidence(ballot.worker, ballot.domain.engine, evidence);
             if is_disqualified {
-                standings.note(ballot.worker, ballot.domain.engine, EngineEvidence::FailedAudit);
+                standings.record_evidence(ballot.worker, ballot.domain.engine, EngineEvidence::FailedAudit);
             }
         }
         let is_dissent = agrees == Some(false);
@@ -209,7 +209,11 @@ impl JobFacts {
             }
         }
         for [first, _] in &decided.equivocations {
-            standings.note(first.ballot.worker, first.ballot.domain.engine, EngineEvidence::Equivocated);
+            standings.record_evidence(
+                first.ballot.worker,
+                first.ballot.domain.engine,
+                EngineEvidence::Equivocated,
+            );
         }
         if let Some(votes) = &mut self.votes {
             votes.decided.insert(decided.index);
@@ -234,7 +238,7 @@ impl JobFacts {
         // A leader records no ballot twice, so a second one for a replica contradicts the first.
         if task.ballots.iter().any(|(number, _)| *number == ballot.replica.number) {
             if task.accepted.is_some() {
-                standings.note(ballot.worker, ballot.domain.engine, EngineEvidence::Equivocated);
+                standings.record_evidence(ballot.worker, ballot.domain.engine, EngineEvidence::Equivocated);
             }
         } else if task.count(ballot, position, false, standings) {
             self.count_dissent(ballot.worker);

@@ -44,14 +44,14 @@ impl AnswerHistory {
     #[must_use]
     pub fn upper_bound_ppm(&self) -> u32 {
         let (wrong, all) = self.clamped();
-        ppm(((2 * wrong + 3) * MILLION + self.root() + 1).div_ceil(2 * (all + 3)))
+        ppm(((2 * wrong + 3) * MILLION + self.sqrt_term() + 1).div_ceil(2 * (all + 3)))
     }
 
     /// Returns the square-root term of the bound, times a million. The bound is the Wilson score interval
     /// (*Probable inference*, 1927) with z² = 3, slightly above the one-sided 95 % value of 2.71. This choice
     /// puts the bound within 2 % of the posterior's quantile, and gives about 3 / n if no answer was wrong
     /// (the rule of three).
-    fn root(&self) -> u128 {
+    fn sqrt_term(&self) -> u128 {
         let (wrong, all) = self.clamped();
         let spread = (12 * wrong * (all - wrong) * MILLION * MILLION).checked_div(all).unwrap_or(0);
         (spread + 9 * MILLION * MILLION).isqrt()
@@ -213,8 +213,8 @@ impl Standings {
     }
 
     /// Updates an engine's record with new evidence.
-    pub fn note(&mut self, worker: NodeId, engine: Engine, finding: EngineEvidence) {
-        match finding {
+    pub fn record_evidence(&mut self, worker: NodeId, engine: Engine, evidence: EngineEvidence) {
+        match evidence {
             EngineEvidence::Right => self.engine_mut(worker, engine).count_answer(true),
             EngineEvidence::Wrong => self.engine_mut(worker, engine).count_answer(false),
             EngineEvidence::FailedAudit => self.engine_mut(worker, engine).failed_audits += 1,
@@ -339,10 +339,10 @@ mod tests {
         let mut standings = Standings::default();
         standings.quarantine(id(0), Engine::Cpu, QuarantineReason::Equivocated, 0);
         for number in 1..STANDINGS_MAX {
-            standings.note(id(number), Engine::Cpu, EngineEvidence::Right);
+            standings.record_evidence(id(number), Engine::Cpu, EngineEvidence::Right);
         }
-        standings.note(id(1), Engine::Cpu, EngineEvidence::Right);
-        standings.note(id(STANDINGS_MAX), Engine::Cpu, EngineEvidence::Right);
+        standings.record_evidence(id(1), Engine::Cpu, EngineEvidence::Right);
+        standings.record_evidence(id(STANDINGS_MAX), Engine::Cpu, EngineEvidence::Right);
         let is_known = |number: usize| standings.get(&id(number)).is_some();
         assert!(is_known(0) && is_known(1) && !is_known(2) && is_known(STANDINGS_MAX));
         assert!(standings.by_worker.len() < STANDINGS_MAX);

@@ -178,14 +178,14 @@ fn a_changed_challenge_breaks_the_signature() {
 }
 
 #[test]
-fn a_changed_byte_and_a_cut_anywhere_are_refused_where_there_are_audits_too() {
+fn an_audited_certificate_is_refused_if_changed_or_truncated() {
     let audits = [(2, 1, 1, true), (3, 1, 1, false), (4, 1, 1, true)];
     let whole = scenario_with(TEXT, &value(1), &[(1, 1)], &audits).certificate();
     check(&whole).expect("a good certificate");
-    for place in 0..whole.len() {
+    for offset in 0..whole.len() {
         let mut changed = whole.clone();
-        changed[place] ^= 1 << (place % 8);
-        assert!(check(&changed).is_err(), "byte {place}");
-        assert!(check(&whole[..place]).is_err(), "cut to {place} bytes");
+        changed[offset] ^= 1 << (offset % 8);
+        assert!(check(&changed).is_err(), "byte {offset}");
+        assert!(check(&whole[..offset]).is_err(), "cut to {offset} bytes");
     }
 }

@@ -4,7 +4,7 @@
 use job::outcome::Outcome;
 use record::{
     certificate::{CertificateBuilder, CertificateFault as Fault},
-    ledger::{Decided, Entry, Record, RecordedWays, Submitted},
+    ledger::{Decided, Entry, Record, RecordedCapabilities, Submitted},
     rule::Shortfall,
     standing::{QuarantineReason, Quarantined},
     verdict::Verdict,
@@ -81,7 +81,7 @@ fn a_quorum_below_the_policys_is_refused() {
 }
 
 #[test]
-fn a_quorum_above_the_policys_binds() {
+fn a_recorded_quorum_above_the_policys_must_be_met() {
     let fault = falsify(expressions(), |scenario| decided(scenario, 0).quorum = 4);
     assert_fault!(
         fault,
@@ -237,7 +237,7 @@ fn winners_must_differ_as_the_policy_asks() {
 }
 
 #[test]
-fn another_digest_than_the_winners_is_not_accepted() {
+fn a_verdict_for_a_digest_without_ballots_is_refused() {
     let fault =
         falsify(expressions(), |scenario| decided(scenario, 0).verdict = Verdict::Accepted(Digest([5; 32])));
     assert_fault!(
@@ -247,7 +247,7 @@ fn another_digest_than_the_winners_is_not_accepted() {
 }
 
 #[test]
-fn tasks_are_those_of_the_text_and_decided_once() {
+fn tasks_must_match_the_job_text_and_be_decided_once() {
     let fault = falsify(expressions(), |scenario| decided(scenario, 0).task = TaskId(Digest([5; 32])));
     assert_fault!(fault, Fault::TaskDiffers { index: 0 });
     let fault = falsify(expressions(), |scenario| decided(scenario, 0).index = 1);
@@ -371,7 +371,7 @@ fn an_equivocation_must_be_proven() {
 }
 
 #[test]
-fn late_ballots_and_corrections_follow_what_they_are_about() {
+fn late_ballots_and_corrections_must_match_an_earlier_verdict() {
     let fault = falsify(expressions(), |scenario| scenario.records.swap(3, 4));
     assert_fault!(fault, Fault::NotLate { index: 2, .. });
     let fault = falsify(expressions(), |scenario| {
@@ -430,7 +430,7 @@ fn the_final_state_must_match_the_verdicts() {
 }
 
 #[test]
-fn outcomes_are_what_was_accepted() {
+fn outcomes_must_match_the_accepted_digests() {
     let fault = falsify(expressions(), |scenario| scenario.outcomes[0] = Some(true_answer(8).to_bytes()));
     assert_fault!(fault, Fault::OutcomeDiffers { index: 0, .. });
     let fault = falsify(expressions(), |scenario| scenario.outcomes.swap(0, 1));
@@ -503,7 +503,7 @@ fn a_formula_added_after_the_verdict_does_not_invalidate_the_certificate() {
     let ballots = [1, 3].map(|number| scenario.ballot(0, number, &value).sign(&worker(number)));
     set_ballots(decided(&mut scenario, 0), ballots.to_vec());
     assert!(check(&scenario.certificate()).is_err(), "both used one formula of two");
-    decided(&mut scenario, 0).ways = Some(RecordedWays { formulas: 1, engines: 1 });
+    decided(&mut scenario, 0).ways = Some(RecordedCapabilities { formulas: 1, engines: 1 });
     let found = check(&scenario.certificate()).expect("there was one formula then");
     assert_eq!((found.accepted, found.fewer_ways), (1, 1));
 }

@@ -71,9 +71,9 @@ fn completed(
     file: Option<&str>,
     outcomes: &[Option<Vec<u8>>],
 ) -> Result<Vec<u8>, CompletionError> {
-    let lead_bytes = usize::try_from(ABRIDGED_HEADER_BYTES).expect("small");
-    let preamble = preamble_bytes(&abridged[..lead_bytes]).expect("a certificate");
-    let (front, rest) = abridged.split_at(lead_bytes + usize::try_from(preamble).expect("small"));
+    let header_bytes = usize::try_from(ABRIDGED_HEADER_BYTES).expect("small");
+    let preamble = preamble_bytes(&abridged[..header_bytes]).expect("a certificate");
+    let (front, rest) = abridged.split_at(header_bytes + usize::try_from(preamble).expect("small"));
     let (entries, signature) = rest.split_at(rest.len() - usize::try_from(SIGNATURE_BYTES).expect("small"));
     let mut completion = Completion::begin(Vec::new());
     completion.bytes(front)?;
@@ -127,8 +127,8 @@ fn an_invalid_header_has_no_preamble_length() {
     assert_eq!(preamble_bytes(&good[..16]), Some(150));
     let too_long = [&good[..12], &[0, 0, 32, 1]].concat();
     let other = [b"SOMETHIN", &good[8..16]].concat();
-    for lead in [&too_long[..], &other, &good[..15], b""] {
-        assert_eq!(preamble_bytes(lead), None, "{lead:?}");
+    for header in [&too_long[..], &other, &good[..15], b""] {
+        assert_eq!(preamble_bytes(header), None, "{header:?}");
     }
 }
 
@@ -208,7 +208,7 @@ fn every_changed_byte_is_noticed() {
 }
 
 #[test]
-fn every_changed_bit_of_the_ends_is_noticed() {
+fn every_changed_bit_near_the_start_or_end_is_noticed() {
     let bytes = digits().certificate();
     for offset in (0..260).chain(bytes.len() - 80..bytes.len()) {
         for bit in 0..8 {

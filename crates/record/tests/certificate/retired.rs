@@ -20,7 +20,7 @@ fn decided(scenario: &mut JobScenario, index: usize) -> &mut Decided {
 }
 
 #[test]
-fn values_that_rest_on_one_ballot_are_counted_and_need_no_other() {
+fn single_ballot_verdicts_are_accepted_and_counted() {
     let findings = check(&adaptive().certificate()).expect("a good certificate");
     assert_eq!((findings.accepted, findings.alone, findings.disputed), (3, 1, 1));
     assert_eq!((findings.quorum_min, findings.wrong_together_min), (Some(1), Some(1)));

@@ -12,11 +12,11 @@ use wire::{
     formula::Formula,
     identity::{NodeId, SecretKey},
     ids::{JobId, TaskId},
-    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TracePlace},
+    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange},
 };
 
 const JOB: JobId = JobId([7; 16]);
-const PLACE: TracePlace = TracePlace { tree: 0, from: 561, to: 1_072 };
+const RANGE: TermRange = TermRange { tree: 0, from: 561, to: 1_072 };
 
 fn domain() -> FailureDomain {
     FailureDomain {
@@ -37,7 +37,7 @@ fn fault() -> LocatedFault {
         task: TaskId(Digest([2; 32])),
         accepted: Digest([3; 32]),
         winner: NodeId([4; 32]),
-        parting: FaultLocation::Node { place: PLACE, trees: 1, digests: [Digest([5; 32]), Digest([6; 32])] },
+        location: FaultLocation::Node { range: RANGE, trees: 1, digests: [Digest([5; 32]), Digest([6; 32])] },
         class: Some(FaultClass::Deterministic),
         rounds: 9,
         bytes: 2_345,
@@ -66,8 +66,8 @@ fn vector(record: Record) -> (usize, String) {
 }
 
 #[test]
-fn the_bytes_of_entries_are_those_that_ledgers_hold() {
-    let terms = FaultyTerms { formula: Formula::Chudnovsky, place: PLACE, trees: 1 };
+fn entry_encodings_match_those_in_existing_ledgers() {
+    let terms = FaultyTerms { formula: Formula::Chudnovsky, range: RANGE, trees: 1 };
     let quarantined = |reason| {
         Record::Quarantined(Quarantined {
             worker: NodeId([1; 32]),
@@ -80,7 +80,7 @@ fn the_bytes_of_entries_are_those_that_ledgers_hold() {
         vector(Record::Located(Box::new(fault()))),
         vector(Record::SealBroken(Box::new(broken_seal()))),
         vector(quarantined(QuarantineReason::Lasting(terms))),
-        vector(quarantined(QuarantineReason::Kind { worker: NodeId([4; 32]), stretch: terms })),
+        vector(quarantined(QuarantineReason::Kind { worker: NodeId([4; 32]), terms })),
         vector(quarantined(QuarantineReason::BrokeSeal)),
         vector(Record::Forgotten { job: JOB, by: None }),
         vector(Record::Forgotten { job: JOB, by: Some(NodeId([4; 32])) }),

@@ -252,18 +252,18 @@ const LINES: &str =
 /// Returns a job with four tasks: a unanimous one, a disputed one whose dissenter is corrected, a range with
 /// a late ballot, and an undecided one with an equivocation.
 pub(crate) fn expressions() -> JobScenario {
-    expressions_answered(Version::NEWEST)
+    expressions_with_version(Version::NEWEST)
 }
 
-pub(crate) fn expressions_answered(answers: Version) -> JobScenario {
+pub(crate) fn expressions_with_version(answers: Version) -> JobScenario {
     let mut scenario = JobScenario::with_version(EXPRESSIONS, Some(LINES), answers);
-    let (clear, wrong) = (true_answer(1), true_answer(2));
+    let (right, wrong) = (true_answer(1), true_answer(2));
     let range = Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([3; 16]) });
     // Task 0: three workers sign individually.
-    let ballots = (1..=3).map(|number| scenario.ballot(0, number, &clear).sign(&worker(number))).collect();
-    let first = scenario.decided(0, Some(&clear), ballots);
+    let ballots = (1..=3).map(|number| scenario.ballot(0, number, &right).sign(&worker(number))).collect();
+    let first = scenario.decided(0, Some(&right), ballots);
     // Task 1: worker 1 is wrong. The others sign bundles that also cover task 2.
-    let no = Outcome::Answers(vec![Answer::False { parts_after: Some(0), checksum: Checksum([2; 16]) }]);
+    let no = Outcome::Answers(vec![Answer::False { equal_digits: Some(0), checksum: Checksum([2; 16]) }]);
     let mut second = vec![scenario.ballot(1, 1, &wrong).sign(&worker(1))];
     let mut third = Vec::new();
     for number in 2..=3 {
@@ -278,9 +278,9 @@ pub(crate) fn expressions_answered(answers: Version) -> JobScenario {
     let late = scenario.ballot(2, 1, &range).sign(&worker(1));
     // Task 3: worker 1 signs two digests, and two others disagree.
     let pair =
-        [scenario.ballot(3, 1, &clear).sign(&worker(1)), scenario.ballot(3, 1, &wrong).sign(&worker(1))];
+        [scenario.ballot(3, 1, &right).sign(&worker(1)), scenario.ballot(3, 1, &wrong).sign(&worker(1))];
     let ballots =
-        vec![scenario.ballot(3, 2, &clear).sign(&worker(2)), scenario.ballot(3, 3, &wrong).sign(&worker(3))];
+        vec![scenario.ballot(3, 2, &right).sign(&worker(2)), scenario.ballot(3, 3, &wrong).sign(&worker(3))];
     let mut fourth = scenario.decided(3, None, ballots);
     fourth.equivocations.push(pair);
     scenario.records.extend([
@@ -292,7 +292,7 @@ pub(crate) fn expressions_answered(answers: Version) -> JobScenario {
         Record::Decided(fourth),
     ]);
     scenario.over(JobState::Incomplete);
-    scenario.outcomes = vec![Some(clear.to_bytes()), Some(no.to_bytes()), Some(range.to_bytes()), None];
+    scenario.outcomes = vec![Some(right.to_bytes()), Some(no.to_bytes()), Some(range.to_bytes()), None];
     scenario
 }
 

@@ -21,7 +21,7 @@ use wire::{
 use crate::{
     check,
     scenario::{
-        DIGITS_VALUE, JobScenario, adaptive, coordinator, digits, expressions_answered, node, old_answer,
+        DIGITS_VALUE, JobScenario, adaptive, coordinator, digits, expressions_with_version, node, old_answer,
     },
 };
 
@@ -62,8 +62,8 @@ fn the_committed_certificates_are_what_is_written_today() {
     compare("digits.quorate", &digits().certificate());
     compare("cosigned.quorate", &digits().cosigned_certificate(&[50, 51]));
     compare("digits-value.txt", DIGITS_VALUE.as_bytes());
-    compare("expressions.quorate", &expressions_answered(Version::First).certificate());
-    compare("expressions-2.quorate", &expressions_answered(Version::Second).certificate());
+    compare("expressions.quorate", &expressions_with_version(Version::First).certificate());
+    compare("expressions-2.quorate", &expressions_with_version(Version::Second).certificate());
     compare("old-answer.quorate", &old_answer().certificate());
     compare("adaptive.quorate", &adaptive().certificate());
 }

@@ -12,7 +12,7 @@ use std::{
 
 use job::{digits::Constant, hex_digits::HexConstant, outcome::Outcome, policy, programs::ProgramFiles};
 use record::{
-    ledger::{Record, RecordedWays},
+    ledger::{Record, RecordedCapabilities},
     standing::{QuarantineReason, Quarantined},
     verdict::Verdict,
 };
@@ -48,7 +48,7 @@ impl PythonVerifier {
         Self { python, stdout: output }
     }
 
-    fn judge(&mut self, certificate: &[u8]) -> Result<String, String> {
+    fn verify(&mut self, certificate: &[u8]) -> Result<String, String> {
         let name = format!("certificate-{}.quorate", std::process::id());
         let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
         fs::write(&path, certificate).expect("the certificate is written");
@@ -70,7 +70,7 @@ impl PythonVerifier {
 /// Returns the output of `quorate.verifier` for a valid certificate, or its reason for rejecting it.
 pub(crate) fn verify_in_python(certificate: &[u8]) -> Result<String, String> {
     static VERIFIER: LazyLock<Mutex<PythonVerifier>> = LazyLock::new(|| Mutex::new(PythonVerifier::start()));
-    VERIFIER.lock().unwrap_or_else(PoisonError::into_inner).judge(certificate)
+    VERIFIER.lock().unwrap_or_else(PoisonError::into_inner).verify(certificate)
 }
 
 /// Asserts that both verifiers accept the scenario's certificate.
@@ -124,8 +124,8 @@ fn digits_of(constant: &str, policy: &str) -> String {
 fn by_every_formula(text: &str, formulas: &[Formula]) -> [Vec<u8>; 2] {
     let count = u8::try_from(formulas.len()).expect("few");
     let whole = agreed(text, count);
-    let mut poorer = whole.clone();
-    let Record::Decided(decided) = &mut poorer.records[1] else { panic!("a verdict") };
+    let mut lacking_one = whole.clone();
+    let Record::Decided(decided) = &mut lacking_one.records[1] else { panic!("a verdict") };
     for counted in &mut decided.ballots {
         let mut ballot = counted.ballot.ballot.clone();
         if ballot.domain.formula == formulas[0] {
@@ -134,11 +134,11 @@ fn by_every_formula(text: &str, formulas: &[Formula]) -> [Vec<u8>; 2] {
         let key = (1..=count).map(worker).find(|key| key.node_id() == ballot.worker);
         counted.ballot = ballot.sign(&key.expect("one of them"));
     }
-    [whole.certificate(), poorer.certificate()]
+    [whole.certificate(), lacking_one.certificate()]
 }
 
 #[test]
-fn it_knows_every_constant_and_how_many_formulas_each_has() {
+fn python_knows_every_constant_and_its_formula_count() {
     let mut seen = vec![Formula::Direct, Formula::Audit];
     for name in Constant::NAMES.into_iter().chain(["series"]) {
         let constant = name.parse::<Constant>();
@@ -149,9 +149,9 @@ fn it_knows_every_constant_and_how_many_formulas_each_has() {
         let text = if constant.is_ok() { digits_of(name, &policy) } else { series(&policy) };
         let certificates = by_every_formula(&text, formulas);
         assert_eq!(certificates.each_ref().map(|bytes| check(bytes).is_ok()), [true, false], "{name}");
-        let [whole, poorer] = certificates.each_ref().map(|bytes| verify_in_python(bytes));
+        let [whole, lacking_one] = certificates.each_ref().map(|bytes| verify_in_python(bytes));
         assert!(whole.is_ok(), "{name}: {whole:?}");
-        assert!(poorer.is_err(), "{name}: quorate.verifier does not know that it has {count} formulas");
+        assert!(lacking_one.is_err(), "{name}: quorate.verifier does not know that it has {count} formulas");
         seen.extend(formulas);
     }
     let unseen: Vec<_> = Formula::ALL.into_iter().filter(|formula| !seen.contains(formula)).collect();
@@ -176,7 +176,7 @@ fn program(keys: &str, inputs: usize) -> JobScenario {
 }
 
 #[test]
-fn it_knows_every_kind_of_job() {
+fn python_knows_every_kind_of_job() {
     let two_engines = "[policy]\ndistinct = [\"engine\"]\n";
     let window = |constant: HexConstant, more: &str| {
         let text =
@@ -209,7 +209,7 @@ fn it_knows_every_kind_of_job() {
 }
 
 #[test]
-fn it_knows_every_key_of_a_policy() {
+fn python_knows_every_policy_key() {
     for key in policy::KEYS {
         let text = match key.name {
             "tolerate" => "tolerate = 2",
@@ -260,7 +260,7 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
 }
 
 #[test]
-fn it_knows_every_record_and_so_does_the_page() {
+fn python_and_the_specification_know_every_record() {
     let mut scenario = expressions();
     let ballot = scenario.ballot(0, 1, &true_answer(1)).sign(&worker(1));
     let (job, accepted) = (scenario.job, ballot.ballot.digest);
@@ -272,7 +272,7 @@ fn it_knows_every_record_and_so_does_the_page() {
         task: ballot.ballot.replica.task,
         accepted,
         winner: node(2),
-        parting: FaultLocation::Unknown,
+        location: FaultLocation::Unknown,
         class: None,
         rounds: 3,
         bytes: 1 << 40,
@@ -306,13 +306,13 @@ fn it_knows_every_record_and_so_does_the_page() {
 }
 
 #[test]
-fn it_uses_the_formula_count_recorded_in_a_verdict() {
+fn python_uses_the_formula_count_recorded_in_a_verdict() {
     let certificate_with = |formulas, used: [u8; 2]| {
         let mut scenario = digits();
         let value = Outcome::Digits(crate::scenario::DIGITS_VALUE.to_owned());
         let ballots = used.map(|number| scenario.ballot(0, number, &value).sign(&worker(number)));
         let mut decided = scenario.decided(0, Some(&value), ballots.to_vec());
-        decided.ways = Some(RecordedWays { formulas, engines: 1 });
+        decided.ways = Some(RecordedCapabilities { formulas, engines: 1 });
         scenario.records[1] = Record::Decided(decided);
         scenario.certificate()
     };

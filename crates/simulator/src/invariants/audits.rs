@@ -32,11 +32,11 @@ impl AuditRecount {
     pub(super) fn of(record: &ObservedTask, accepted: &Digest, scenario: &Scenario) -> Option<Self> {
         let auditing = scenario.policy.auditing;
         let quorum = scenario.policy.quorum as usize;
-        let is_alone = auditing.mode == Mode::Audited;
-        if !is_alone && auditing.audit == 0 {
+        let is_single_prover = auditing.mode == Mode::Audited;
+        if !is_single_prover && auditing.audit == 0 {
             return None;
         }
-        let others = if is_alone { quorum - 1 } else { 0 };
+        let others = if is_single_prover { quorum - 1 } else { 0 };
         let passes_needed = others.max(auditing.audit as usize);
         let (mut best, mut signers, mut any_struck) = (None, BTreeSet::new(), false);
         for (prover, outcome) in record.ballots() {
@@ -57,11 +57,11 @@ impl AuditRecount {
             signers.insert(prover);
             signers.extend(passes);
         }
-        Some(Self { best, passes_needed, signers, needs_majority: !is_alone && !any_struck })
+        Some(Self { best, passes_needed, signers, needs_majority: !is_single_prover && !any_struck })
     }
 
     pub(super) fn check(&self, index: u64, quorum: usize) -> Result<(), Violation> {
-        let fail = |what: String| Err(Violation { invariant: INVARIANT, what });
+        let fail = |detail: String| Err(Violation { invariant: INVARIANT, detail });
         let (passes, failures) = self.best.unwrap_or_default();
         let needed = self.passes_needed;
         if passes < needed || passes <= failures {

@@ -48,7 +48,7 @@ impl SizeBounds {
         }
     }
 
-    pub(super) fn check(&self, machine: &Machine, planned: usize, waiting: usize) -> Result<(), Violation> {
+    pub(super) fn check(&self, machine: &Machine, scheduled: usize, waiting: usize) -> Result<(), Violation> {
         let sizes = machine.sizes();
         let kinds = [
             ("workers", sizes.workers, self.workers),
@@ -58,12 +58,12 @@ impl SizeBounds {
             ("pending corrections", sizes.pending_corrections, self.pending_corrections),
             ("orders", sizes.outputs, 0),
             ("orders that wait for the disk", waiting, self.waiting),
-            ("events", planned, self.events),
+            ("events", scheduled, self.events),
         ];
-        for (what, size, most) in kinds {
-            if size as u64 > most {
-                let what = format!("there are {size} {what}, but at most {most} can be needed");
-                return Err(Violation { invariant: "nothing grows without a bound", what });
+        for (detail, size, max) in kinds {
+            if size as u64 > max {
+                let detail = format!("there are {size} {detail}, but at most {max} can be needed");
+                return Err(Violation { invariant: "nothing grows without a bound", detail });
             }
         }
         Ok(())

@@ -8,11 +8,11 @@ use super::{Violation, WorkerStates, WorldHistory};
 use crate::values;
 
 pub(super) fn check(
-    record: &WorldHistory,
+    history: &WorldHistory,
     machine: &Machine,
     members: &impl WorkerStates,
 ) -> Result<(), Violation> {
-    for (task, seen) in record.tasks() {
+    for (task, seen) in history.tasks() {
         if machine.job(task.job).is_some_and(|job| job.is_lost(task.index)) {
             continue;
         }
@@ -22,10 +22,10 @@ pub(super) fn check(
             dissenters.filter(|worker| members.is_present(*worker) && members.accepts_corrections(*worker))
         {
             if members.stored(worker, task) != Some(*accepted) {
-                let (who, index) = (values::worker_name(worker), task.index);
-                let what =
-                    format!("{who} dissented on task {index}, is present, and still holds another outcome");
-                return Err(Violation { invariant: "every dissenter is corrected", what });
+                let (name, index) = (values::worker_name(worker), task.index);
+                let detail =
+                    format!("{name} dissented on task {index}, is present, and still holds another outcome");
+                return Err(Violation { invariant: "every dissenter is corrected", detail });
             }
         }
     }

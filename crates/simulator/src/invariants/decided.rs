@@ -9,7 +9,7 @@ use crate::scenario::Scenario;
 
 const INVARIANT: &str = "every task is decided";
 
-pub(super) fn check(record: &WorldHistory, machine: &Machine, scenario: &Scenario) -> Result<(), Violation> {
+pub(super) fn check(history: &WorldHistory, machine: &Machine, scenario: &Scenario) -> Result<(), Violation> {
     if !scenario.has_enough_honest() {
         return Ok(());
     }
@@ -21,18 +21,18 @@ pub(super) fn check(record: &WorldHistory, machine: &Machine, scenario: &Scenari
         let waiting = progress.as_ref().and_then(|progress| progress.waiting.clone()).unwrap_or_default();
         let open = progress.map_or(0, |progress| progress.tasks - progress.accepted - progress.unaccepted);
         let state = state.state();
-        let what = match state {
+        let detail = match state {
             JobState::Running => format!("job {job} is stuck with {open} tasks open: {waiting}"),
             _ => format!("job {job} is stuck in state {state:?}: {waiting}"),
         };
-        return Err(Violation { invariant: INVARIANT, what });
+        return Err(Violation { invariant: INVARIANT, detail });
     }
-    for (task, seen) in record.tasks() {
+    for (task, seen) in history.tasks() {
         let Some(verdict @ (Verdict::Undecided | Verdict::Failed(_))) = seen.verdict() else { continue };
         let (index, job) = (task.index, task.job);
-        let what =
+        let detail =
             format!("task {index} of job {job} ended {verdict:?}, although there were enough honest workers");
-        return Err(Violation { invariant: INVARIANT, what });
+        return Err(Violation { invariant: INVARIANT, detail });
     }
     Ok(())
 }

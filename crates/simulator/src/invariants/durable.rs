@@ -2,7 +2,7 @@
 //! announced verdict survives a crash.
 
 use record::{
-    ledger::{Entry, Record as Written},
+    ledger::{Entry, Record},
     verdict::Verdict,
 };
 use vote::{Machine, tally::TallyState};
@@ -13,18 +13,18 @@ use crate::values::{worker_name, worker_number};
 
 const INVARIANT: &str = "accepted means durable";
 
-fn fail(what: String) -> Result<(), Violation> {
-    Err(Violation { invariant: INVARIANT, what })
+fn fail(detail: String) -> Result<(), Violation> {
+    Err(Violation { invariant: INVARIANT, detail })
 }
 
 /// Records that these entries are durable.
 pub(super) fn synced(history: &mut WorldHistory, entries: &[Entry]) -> Result<(), Violation> {
     for entry in entries {
         match &entry.record {
-            Written::Submitted(submitted) => {
+            Record::Submitted(submitted) => {
                 history.submitted.insert(submitted.job);
             }
-            Written::Decided(decided) => {
+            Record::Decided(decided) => {
                 let task = SimTaskKey { job: decided.job, index: decided.index };
                 let seen = history.task_mut(task);
                 one_verdict::check_synced(task, seen, &decided.verdict)?;
@@ -34,30 +34,30 @@ pub(super) fn synced(history: &mut WorldHistory, entries: &[Entry]) -> Result<()
                 let voters = signed.map(|counted| &counted.ballot.ballot.worker);
                 seen.durable_voters.extend(voters.chain(equivocators).map(worker_number));
             }
-            Written::Late(counted) => {
+            Record::Late(counted) => {
                 let ballot = &counted.ballot.ballot;
                 history
                     .task_mut(SimTaskKey::of(&ballot.replica))
                     .durable_voters
                     .push(worker_number(&ballot.worker));
             }
-            Written::Over { job, state } => {
+            Record::Over { job, state } => {
                 history.finished.insert(*job, *state);
             }
-            Written::Founded { .. }
-            | Written::Enrolled(_)
-            | Written::Corrected { .. }
-            | Written::Revoked { .. }
-            | Written::ClientEnrolled { .. }
-            | Written::Removed { .. }
-            | Written::Quarantined(_)
-            | Written::Tested(_)
-            | Written::Located(_)
-            | Written::SealBroken(_)
-            | Written::Readmitted { .. }
-            | Written::Forgotten { .. }
-            | Written::Agreed(_)
-            | Written::Noted { .. } => {}
+            Record::Founded { .. }
+            | Record::Enrolled(_)
+            | Record::Corrected { .. }
+            | Record::Revoked { .. }
+            | Record::ClientEnrolled { .. }
+            | Record::Removed { .. }
+            | Record::Quarantined(_)
+            | Record::Tested(_)
+            | Record::Located(_)
+            | Record::SealBroken(_)
+            | Record::Readmitted { .. }
+            | Record::Forgotten { .. }
+            | Record::Agreed(_)
+            | Record::Noted { .. } => {}
         }
     }
     Ok(())
@@ -102,8 +102,8 @@ pub(super) fn check_counted(
     if history.task(SimTaskKey::of(replica)).is_some_and(|seen| seen.durable_voters.contains(&number)) {
         return Ok(());
     }
-    let (who, index) = (worker_name(number), replica.index);
-    fail(format!("the ballot of {who} on task {index} is confirmed, but it is not synced"))
+    let (name, index) = (worker_name(number), replica.index);
+    fail(format!("the ballot of {name} on task {index} is confirmed, but it is not synced"))
 }
 
 pub(super) fn check_finished(history: &WorldHistory, job: JobId, state: JobState) -> Result<(), Violation> {
@@ -116,21 +116,23 @@ pub(super) fn check_finished(history: &WorldHistory, job: JobId, state: JobState
 /// Checks that every announced verdict still holds after a restart.
 pub(super) fn check_restarted(history: &WorldHistory, machine: &Machine) -> Result<(), Violation> {
     for (task, seen) in history.tasks() {
-        let Some(told) = &seen.announced else { continue };
+        let Some(announced) = &seen.announced else { continue };
         // The oldest finished jobs have been evicted.
         let Some(job) = machine.job(task.job) else { continue };
         let holds = job.is_settled(task.index)
-            || job.tally(task.index).is_some_and(|tally| match (tally.state(), told) {
+            || job.tally(task.index).is_some_and(|tally| match (tally.state(), announced) {
                 (
                     TallyState::Decided(decision) | TallyState::Reconciled(decision),
                     Verdict::Accepted(accepted),
                 ) => decision.accepted == *accepted,
-                (TallyState::Exhausted(verdict), told) => verdict == told,
+                (TallyState::Exhausted(verdict), announced) => verdict == announced,
                 _ => false,
             });
         if !holds {
             let index = task.index;
-            return fail(format!("task {index} was announced as {told:?}, but a restart lost that verdict"));
+            return fail(format!(
+                "task {index} was announced as {announced:?}, but a restart lost that verdict"
+            ));
         }
     }
     Ok(())

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use record::{
-    ledger::{Decided, Entry, Record as Written},
+    ledger::{Decided, Entry, Record},
     verdict::Verdict,
 };
 use wire::{ballot::Ballot, digest::Digest, ids::JobId, status::JobState};
@@ -82,19 +82,19 @@ impl WorldHistory {
 
     /// Rebuilds the history from the log that survived a crash. Ballots and verdicts that are not in the log
     /// are dropped, but announcements are remembered.
-    pub(super) fn rebuild(&mut self, entries: &[Entry], keeps: impl Fn(&Digest) -> bool) {
+    pub(super) fn rebuild(&mut self, entries: &[Entry], survived: impl Fn(&Digest) -> bool) {
         for seen in self.tasks.values_mut() {
             let ObservedTask { durable, durable_voters, announced, .. } = std::mem::take(seen);
             *seen = ObservedTask { durable, durable_voters, announced, ..ObservedTask::default() };
         }
         for entry in entries {
             match &entry.record {
-                Written::Decided(decided) => {
+                Record::Decided(decided) => {
                     let seen = self.task_mut(SimTaskKey { job: decided.job, index: decided.index });
                     seen.restore(decided);
-                    seen.held = matches!(&decided.verdict, Verdict::Accepted(digest) if keeps(digest));
+                    seen.held = matches!(&decided.verdict, Verdict::Accepted(digest) if survived(digest));
                 }
-                Written::Late(counted) => {
+                Record::Late(counted) => {
                     let ballot = &counted.ballot.ballot;
                     let (voter, number) = (worker_number(&ballot.worker), ballot.replica.number);
                     // An audit that arrives after the verdict changes nothing.
@@ -106,7 +106,7 @@ impl WorldHistory {
                         );
                     }
                 }
-                Written::Corrected { job, index, worker, .. } => {
+                Record::Corrected { job, index, worker, .. } => {
                     let seen = self.task_mut(SimTaskKey { job: *job, index: *index });
                     seen.acknowledged.push(worker_number(worker));
                 }

@@ -28,7 +28,7 @@ pub(super) fn check(
     let agreeing = || record.ballots().filter(|(_, digest)| digest == accepted).map(|(worker, _)| worker);
     let (votes, all) = (agreeing().count(), record.ballots().count());
     let quorum = scenario.policy.quorum as usize;
-    let fail = |what: String| Err(Violation { invariant: INVARIANT, what });
+    let fail = |detail: String| Err(Violation { invariant: INVARIANT, detail });
     let trial = audits::AuditRecount::of(record, accepted, scenario);
     if let Some(trial) = &trial {
         trial.check(index, quorum)?;
@@ -42,11 +42,12 @@ pub(super) fn check(
     let tally = machine.job(task.job).and_then(|job| job.tally(index));
     // A replica that recomputes the outcome after the verdict does not affect the vote.
     let computing = |tally: &Tally| tally.outstanding().filter(|(_, issued)| issued.audit.is_none()).count();
-    let out = tally.filter(|tally| tally.is_open()).map_or(0, computing);
-    if needs_majority && 2 * votes <= all + out {
-        let what =
-            format!("task {index} is accepted with {votes} of {all} ballots, and {out} may still come");
-        return fail(what);
+    let outstanding = tally.filter(|tally| tally.is_open()).map_or(0, computing);
+    if needs_majority && 2 * votes <= all + outstanding {
+        let detail = format!(
+            "task {index} is accepted with {votes} of {all} ballots, and {outstanding} may still come"
+        );
+        return fail(detail);
     }
     if scenario.policy.electorate == Electorate::Sample && scenario.policy.distinct.contains(&Axis::Operator)
     {
@@ -61,18 +62,16 @@ pub(super) fn check(
             .collect();
         if operators.len() < quorum {
             let count = operators.len();
-            return fail(format!(
-                "task {index} is accepted by {count} operators, and {quorum} are required"
-            ));
+            return fail(format!("task {index} is accepted by {count} operators, and {quorum} are required"));
         }
     }
     let written = decided.ballots.len();
     if written != all {
         return fail(format!("the log has {written} ballots on task {index}, and {all} were counted"));
     }
-    let (written, heard) = (decided.audits.len(), record.findings().len());
-    if written != heard {
-        return fail(format!("the log has {written} audits on task {index}, and {heard} were counted"));
+    let (written, observed) = (decided.audits.len(), record.findings().len());
+    if written != observed {
+        return fail(format!("the log has {written} audits on task {index}, and {observed} were counted"));
     }
     // Inspect the certificate's ballots in the tally, without building the certificate.
     let Some((tally, decision)) = tally.and_then(|tally| Some((tally, tally.decision()?))) else {

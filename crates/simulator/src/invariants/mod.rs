@@ -39,7 +39,7 @@ mod standing;
 mod truth;
 
 use record::{
-    ledger::{Decided, Entry, Record as Written},
+    ledger::{Decided, Entry, Record},
     verdict::Verdict,
 };
 use vote::Machine;
@@ -77,12 +77,12 @@ impl SimTaskKey {
 
 /// A violated invariant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{invariant}: {what}")]
+#[error("{invariant}: {detail}")]
 pub struct Violation {
     /// The invariant's name.
     pub invariant: &'static str,
     /// A description of what happened.
-    pub what: String,
+    pub detail: String,
 }
 
 /// The state of a world's workers once the world is idle.
@@ -123,12 +123,12 @@ impl Invariants {
     }
 
     /// Records a ballot that the machine accepted.
-    pub fn ballot_taken(&mut self, task: SimTaskKey, worker: u32, replica_number: u32, digest: Digest) {
+    pub fn ballot_accepted(&mut self, task: SimTaskKey, worker: u32, replica_number: u32, digest: Digest) {
         self.history.task_mut(task).add_ballot(worker, replica_number, digest);
     }
 
     /// Records an audit that the machine accepted.
-    pub fn audit_taken(
+    pub fn audit_accepted(
         &mut self,
         task: SimTaskKey,
         auditor: u32,
@@ -216,7 +216,7 @@ impl Invariants {
     ///
     /// # Errors
     /// Fails on an unjustified quarantine or readmission.
-    pub fn written(&mut self, record: &Written, at_ms: u64) -> Result<(), Violation> {
+    pub fn written(&mut self, record: &Record, at_ms: u64) -> Result<(), Violation> {
         self.standings.written(record, at_ms, &self.scenario)
     }
 
@@ -280,20 +280,20 @@ impl Invariants {
         durable::check_finished(&self.history, job, state)
     }
 
-    /// Rebuilds the history after a coordinator crash. `entries` is the surviving log, `kept` is the part of
-    /// it that was not synced, and `keeps` returns whether an accepted outcome survived.
+    /// Rebuilds the history after a coordinator crash. `entries` is the surviving log, `unsynced` is the part of
+    /// it that was not synced, and `survived` returns whether an accepted outcome survived.
     ///
     /// # Errors
     /// Fails if the surviving entries violate an invariant.
     pub fn crashed(
         &mut self,
         entries: &[Entry],
-        kept: &[Entry],
-        keeps: impl Fn(&Digest) -> bool,
+        unsynced: &[Entry],
+        survived: impl Fn(&Digest) -> bool,
     ) -> Result<(), Violation> {
-        durable::synced(&mut self.history, kept)?;
+        durable::synced(&mut self.history, unsynced)?;
         self.presence.reset();
-        self.history.rebuild(entries, keeps);
+        self.history.rebuild(entries, survived);
         self.standings.rebuild(entries, &self.scenario)
     }
 
@@ -313,13 +313,13 @@ impl Invariants {
         self.standings.check(machine, &self.scenario)
     }
 
-    /// Checks the sizes at the end of a step. `planned` counts the scheduled events, and `waiting` counts the
+    /// Checks the sizes at the end of a step. `scheduled` counts the scheduled events, and `waiting` counts the
     /// outputs that wait for a sync.
     ///
     /// # Errors
     /// Fails if any size exceeds its bound.
-    pub fn step(&self, machine: &Machine, planned: usize, waiting: usize) -> Result<(), Violation> {
-        self.bounds.check(machine, planned, waiting)
+    pub fn step(&self, machine: &Machine, scheduled: usize, waiting: usize) -> Result<(), Violation> {
+        self.bounds.check(machine, scheduled, waiting)
     }
 
     /// Checks the final state of an idle world.
@@ -327,7 +327,7 @@ impl Invariants {
     /// # Errors
     /// Fails if a task is undecided despite enough honest workers, a standing is wrong, or a dissenter is
     /// uncorrected.
-    pub fn at_rest(
+    pub fn check_final_state(
         &self,
         machine: &Machine,
         scenario: &Scenario,

@@ -9,7 +9,7 @@ use super::{SimTaskKey, Violation, WorldHistory};
 pub(super) fn check(history: &WorldHistory, replica: &ReplicaId) -> Result<(), Violation> {
     let Some(seen) = history.task(SimTaskKey::of(replica)) else { return Ok(()) };
     let index = replica.index;
-    let what = match seen.verdict() {
+    let detail = match seen.verdict() {
         Some(Verdict::Accepted(_)) if seen.held => {
             format!("task {index} is leased again although it is accepted and its outcome is held")
         }
@@ -18,5 +18,5 @@ pub(super) fn check(history: &WorldHistory, replica: &ReplicaId) -> Result<(), V
         }
         _ => return Ok(()),
     };
-    Err(Violation { invariant: "what is decided is not computed again", what })
+    Err(Violation { invariant: "what is decided is not computed again", detail })
 }

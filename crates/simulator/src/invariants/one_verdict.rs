@@ -13,7 +13,7 @@ pub(super) fn check_written(
 ) -> Result<(), Violation> {
     match record.verdict() {
         None => Ok(()),
-        Some(before) => Err(again(task, before, verdict, "decided")),
+        Some(before) => Err(duplicate_verdict(task, before, verdict, "decided")),
     }
 }
 
@@ -24,7 +24,7 @@ pub(super) fn check_announced(
 ) -> Result<(), Violation> {
     match &record.announced {
         None => Ok(()),
-        Some(before) => Err(again(task, before, verdict, "announced")),
+        Some(before) => Err(duplicate_verdict(task, before, verdict, "announced")),
     }
 }
 
@@ -35,11 +35,11 @@ pub(super) fn check_synced(
 ) -> Result<(), Violation> {
     match &record.durable {
         None => Ok(()),
-        Some(before) => Err(again(task, before, verdict, "in the log")),
+        Some(before) => Err(duplicate_verdict(task, before, verdict, "in the log")),
     }
 }
 
-fn again(task: SimTaskKey, before: &Verdict, verdict: &Verdict, how: &str) -> Violation {
-    let what = format!("task {} was {before:?} and is {how} again as {verdict:?}", task.index);
-    Violation { invariant: INVARIANT, what }
+fn duplicate_verdict(task: SimTaskKey, before: &Verdict, verdict: &Verdict, how: &str) -> Violation {
+    let detail = format!("task {} was {before:?} and is {how} again as {verdict:?}", task.index);
+    Violation { invariant: INVARIANT, detail }
 }

@@ -71,10 +71,10 @@ impl Presence {
         history: &WorldHistory,
         machine: &Machine,
     ) -> Result<(), Violation> {
-        let who = || worker_name(worker);
+        let name = || worker_name(worker);
         if self.standby.contains(&worker) {
-            let what = format!("{} is on standby, and is leased task {index}", who());
-            return Err(Violation { invariant: "who is on standby gets no lease", what });
+            let detail = format!("{} is on standby, and is leased task {index}", name());
+            return Err(Violation { invariant: "who is on standby gets no lease", detail });
         }
         let Some((due_ms, missed)) = self.missed.get(&worker) else { return Ok(()) };
         if *due_ms <= self.latest_ms {
@@ -86,8 +86,8 @@ impl Presence {
             !acknowledged && machine.job(task.job).is_some()
         };
         let Some(task) = missed.iter().find(is_owed) else { return Ok(()) };
-        let what =
-            format!("{} is leased task {index} before it knows how task {} was decided", who(), task.index);
-        Err(Violation { invariant: "who comes back hears first what it missed", what })
+        let detail =
+            format!("{} is leased task {index} before it knows how task {} was decided", name(), task.index);
+        Err(Violation { invariant: "who comes back hears first what it missed", detail })
     }
 }

@@ -7,8 +7,8 @@ use wire::codec;
 
 use super::Violation;
 
-fn violation(what: String) -> Violation {
-    Violation { invariant: "a log can be replayed", what }
+fn violation(detail: String) -> Violation {
+    Violation { invariant: "a log can be replayed", detail }
 }
 
 impl From<TakeoverError> for Violation {
@@ -17,8 +17,8 @@ impl From<TakeoverError> for Violation {
     }
 }
 
-pub(crate) fn check_entry(position: u64, broken: &[RuleViolation]) -> Result<(), Violation> {
-    broken.first().map_or(Ok(()), |rule| Err(violation(format!("entry {position}: {rule}"))))
+pub(crate) fn check_entry(position: u64, violations: &[RuleViolation]) -> Result<(), Violation> {
+    violations.first().map_or(Ok(()), |rule| Err(violation(format!("entry {position}: {rule}"))))
 }
 
 pub(crate) fn through_snapshot(state: &State) -> Result<State, Violation> {

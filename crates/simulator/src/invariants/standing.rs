@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use record::{
     audit::AuditTally,
-    ledger::{Decided, Entry, Record as Written},
+    ledger::{Decided, Entry, Record},
     standing::QuarantineReason,
     verdict::Verdict,
 };
@@ -29,9 +29,9 @@ const NO_LEASE: &str = "who is in quarantine gets no lease";
 /// The number of consecutive wrong answers that put an engine in quarantine.
 const WRONG_IN_A_ROW: u32 = 3;
 /// The duration of the first quarantine. Each later one is twice as long as the one before.
-const FIRST_PAUSE_MS: u64 = 10 * 60 * 1000;
+const FIRST_QUARANTINE_MS: u64 = 10 * 60 * 1000;
 /// The maximum error of the coordinator's clock in an entry's timestamp.
-const CLOCK_MS_MAX: u64 = 2 * 120_000;
+const CLOCK_ERROR_MS_MAX: u64 = 2 * 120_000;
 
 /// The standing of one engine of a worker, recounted from the log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -68,22 +68,22 @@ impl ExpectedStandings {
     }
 
     fn answer(&mut self, worker: u32, engine: Engine, is_right: bool) {
-        let plain = self.entry_mut(worker, engine);
+        let standing = self.entry_mut(worker, engine);
         if is_right {
-            plain.right += 1;
+            standing.right += 1;
         } else {
-            plain.wrong += 1;
+            standing.wrong += 1;
         }
-        if !plain.in_quarantine {
-            plain.wrong_in_a_row = if is_right { 0 } else { plain.wrong_in_a_row + 1 };
+        if !standing.in_quarantine {
+            standing.wrong_in_a_row = if is_right { 0 } else { standing.wrong_in_a_row + 1 };
         }
     }
 
     fn equivocate(&mut self, worker: u32, engine: Engine) {
         self.entry_mut(worker, engine).equivocations += 1;
         for engine in [Engine::Cpu, Engine::Gpu] {
-            let plain = self.entry_mut(worker, engine);
-            plain.has_equivocated |= !plain.in_quarantine;
+            let standing = self.entry_mut(worker, engine);
+            standing.has_equivocated |= !standing.in_quarantine;
         }
     }
 
@@ -95,15 +95,16 @@ impl ExpectedStandings {
         let Verdict::Accepted(accepted) = &decided.verdict else { return };
         let ballots = || decided.ballots.iter().map(|counted| &counted.ballot.ballot);
         let audits = || decided.audits.iter().map(|counted| &counted.ballot.ballot);
-        let said = ballots().chain(audits());
-        let said =
-            said.map(|said| ((worker_number(&said.worker), said.replica.number), said.digest)).collect();
-        self.accepted.insert(task, Accepted { digest: *accepted, ballots: said });
-        let hearing = scenario.policy.audit_rule().map(|rule| AuditTally::new(rule, ballots(), audits()));
-        for said in ballots() {
-            let is_struck = hearing.as_ref().is_some_and(|hearing| hearing.is_disqualified(&said.worker));
-            let worker = worker_number(&said.worker);
-            self.answer(worker, said.domain.engine, said.digest == *accepted && !is_struck);
+        let cast = ballots().chain(audits());
+        let cast =
+            cast.map(|cast| ((worker_number(&cast.worker), cast.replica.number), cast.digest)).collect();
+        self.accepted.insert(task, Accepted { digest: *accepted, ballots: cast });
+        let audit_tally = scenario.policy.audit_rule().map(|rule| AuditTally::new(rule, ballots(), audits()));
+        for cast in ballots() {
+            let is_struck =
+                audit_tally.as_ref().is_some_and(|audit_tally| audit_tally.is_disqualified(&cast.worker));
+            let worker = worker_number(&cast.worker);
+            self.answer(worker, cast.domain.engine, cast.digest == *accepted && !is_struck);
         }
     }
 
@@ -131,32 +132,32 @@ impl ExpectedStandings {
 
     pub(super) fn written(
         &mut self,
-        record: &Written,
+        record: &Record,
         at_ms: u64,
         scenario: &Scenario,
     ) -> Result<(), Violation> {
         match record {
-            Written::Decided(decided) => self.decided(decided, scenario),
-            Written::Late(counted) => self.late(counted),
-            Written::Quarantined(quarantined) => {
+            Record::Decided(decided) => self.decided(decided, scenario),
+            Record::Late(counted) => self.late(counted),
+            Record::Quarantined(quarantined) => {
                 let worker = worker_number(&quarantined.worker);
                 self.check_grounds(worker, quarantined.engine, quarantined.reason, scenario)?;
-                let plain = self.entry_mut(worker, quarantined.engine);
-                (plain.in_quarantine, plain.has_equivocated) = (true, false);
-                plain.until_ms = at_ms + (FIRST_PAUSE_MS << plain.quarantines);
-                plain.quarantines += 1;
+                let standing = self.entry_mut(worker, quarantined.engine);
+                (standing.in_quarantine, standing.has_equivocated) = (true, false);
+                standing.until_ms = at_ms + (FIRST_QUARANTINE_MS << standing.quarantines);
+                standing.quarantines += 1;
             }
-            Written::Readmitted { worker, engine } => {
+            Record::Readmitted { worker, engine } => {
                 let worker = worker_number(worker);
-                let plain = self.entry_mut(worker, *engine);
-                if !plain.in_quarantine || at_ms + CLOCK_MS_MAX < plain.until_ms {
-                    let (who, until_ms) = (worker_name(worker), plain.until_ms);
-                    let what = format!(
-                        "{who} is readmitted at {at_ms} ms, but its quarantine ends at {until_ms} ms"
+                let standing = self.entry_mut(worker, *engine);
+                if !standing.in_quarantine || at_ms + CLOCK_ERROR_MS_MAX < standing.until_ms {
+                    let (name, until_ms) = (worker_name(worker), standing.until_ms);
+                    let detail = format!(
+                        "{name} is readmitted at {at_ms} ms, but its quarantine ends at {until_ms} ms"
                     );
-                    return Err(Violation { invariant: INVARIANT, what });
+                    return Err(Violation { invariant: INVARIANT, detail });
                 }
-                (plain.in_quarantine, plain.wrong_in_a_row) = (false, 0);
+                (standing.in_quarantine, standing.wrong_in_a_row) = (false, 0);
             }
             _ => {}
         }
@@ -170,20 +171,20 @@ impl ExpectedStandings {
         reason: QuarantineReason,
         scenario: &Scenario,
     ) -> Result<(), Violation> {
-        let plain = *self.entry_mut(worker, engine);
-        let has_grounds = !plain.in_quarantine
+        let standing = *self.entry_mut(worker, engine);
+        let has_grounds = !standing.in_quarantine
             && match reason {
-                QuarantineReason::Equivocated => plain.has_equivocated,
+                QuarantineReason::Equivocated => standing.has_equivocated,
                 QuarantineReason::WrongInARow(answers) => {
-                    plain.wrong_in_a_row == answers && answers >= WRONG_IN_A_ROW
+                    standing.wrong_in_a_row == answers && answers >= WRONG_IN_A_ROW
                 }
                 // Only earlier versions quarantine for the other reasons.
                 _ => false,
             };
         let is_honest = scenario.members.get(worker as usize).is_some_and(|m| !m.behaviour.is_faulty());
-        let what = if !has_grounds {
+        let detail = if !has_grounds {
             format!(
-                "{} is put in quarantine because {reason}, and the log has {plain:?}",
+                "{} is put in quarantine because {reason}, and the log has {standing:?}",
                 worker_name(worker)
             )
         } else if is_honest && scenario.keeps_fault_bound() {
@@ -191,7 +192,7 @@ impl ExpectedStandings {
         } else {
             return Ok(());
         };
-        Err(Violation { invariant: INVARIANT, what })
+        Err(Violation { invariant: INVARIANT, detail })
     }
 
     pub(super) fn check_lease(
@@ -200,12 +201,12 @@ impl ExpectedStandings {
         engine: Engine,
         replica: &ReplicaId,
     ) -> Result<(), Violation> {
-        if self.by_engine.get(&(worker, engine)).is_none_or(|plain| !plain.in_quarantine) {
+        if self.by_engine.get(&(worker, engine)).is_none_or(|standing| !standing.in_quarantine) {
             return Ok(());
         }
-        let (who, index) = (worker_name(worker), replica.index);
-        let what = format!("{who} is in quarantine with its {engine}, and is leased task {index}");
-        Err(Violation { invariant: NO_LEASE, what })
+        let (name, index) = (worker_name(worker), replica.index);
+        let detail = format!("{name} is in quarantine with its {engine}, and is leased task {index}");
+        Err(Violation { invariant: NO_LEASE, detail })
     }
 
     /// Recounts from the log that survived a crash.
@@ -227,11 +228,11 @@ impl ExpectedStandings {
             let expected = (plain.right, plain.wrong, plain.equivocations, plain.in_quarantine);
             let is_due = plain.has_equivocated || plain.wrong_in_a_row >= WRONG_IN_A_ROW;
             if known != expected || (is_due && !plain.in_quarantine) {
-                let who = worker_name(*worker);
-                let what = format!(
-                    "for the {engine} of {who}, the machine has {record:?} but the log has {plain:?}"
+                let name = worker_name(*worker);
+                let detail = format!(
+                    "for the {engine} of {name}, the machine has {record:?} but the log has {plain:?}"
                 );
-                return Err(Violation { invariant: INVARIANT, what });
+                return Err(Violation { invariant: INVARIANT, detail });
             }
         }
         Ok(())

@@ -17,9 +17,9 @@ pub(super) fn check(task: SimTaskKey, verdict: &Verdict, scenario: &Scenario) ->
         return Ok(());
     }
     let (faulty, tolerate) = (scenario.faulty(), scenario.policy.tolerate);
-    let what = format!(
+    let detail = format!(
         "task {} is accepted with a wrong value; {faulty} workers are faulty, and the policy tolerates {tolerate}",
         task.index
     );
-    Err(Violation { invariant: "no wrong value within the fault bound", what })
+    Err(Violation { invariant: "no wrong value within the fault bound", detail })
 }

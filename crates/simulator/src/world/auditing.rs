@@ -63,11 +63,11 @@ impl<D: Decider> World<D> {
     pub(super) fn prove(&mut self, number: u32, (job, index): (JobId, u64), outcome: Digest) {
         let worker = &mut self.workers[number as usize];
         let stored = worker.stored.get(&(values::job_number(job), index));
-        let gives = stored.is_some_and(|stored| stored.digest == outcome)
+        let delivers = stored.is_some_and(|stored| stored.digest == outcome)
             && worker.member.behaviour != Behaviour::Withholds
             && worker.member.as_prover != ProverBehaviour::Withholds;
         let is_valid = worker.member.as_prover != ProverBehaviour::GivesBadProof;
-        let evidence = gives.then_some(SimEvidence { outcome, is_valid });
+        let evidence = delivers.then_some(SimEvidence { outcome, is_valid });
         worker.outbox.push(SimWorkerMessage::Evidence { job, index, evidence });
     }
 
@@ -128,13 +128,13 @@ impl<D: Decider> World<D> {
         let finding = |passes: bool| if passes { outcome } else { rejection() };
         let worker = &self.workers[number as usize];
         let behaviour =
-            if worker.conduct.inverts_audits { AuditorBehaviour::Inverts } else { worker.member.as_auditor };
+            if worker.drill.inverts_audits { AuditorBehaviour::Inverts } else { worker.member.as_auditor };
         let (digest, contradiction) = match behaviour {
             AuditorBehaviour::Honest => (finding(is_true && is_valid), None),
             AuditorBehaviour::PassesAll => (outcome, None),
             AuditorBehaviour::RejectsAll => (rejection(), None),
             AuditorBehaviour::Inverts => (finding(!is_true), None),
-            AuditorBehaviour::SaysBoth => (outcome, Some(rejection())),
+            AuditorBehaviour::Equivocates => (outcome, Some(rejection())),
         };
         SimAnswer { work, digest, contradiction }
     }

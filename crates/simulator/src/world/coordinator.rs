@@ -66,7 +66,7 @@ pub(super) fn tasks(scenario: &Scenario, job: JobId) -> Box<dyn Tasks> {
     let (formulas, audits) = if scenario.two_formulas {
         (TWO_FORMULAS, AuditMethod::Residues)
     } else {
-        (ONE_FORMULA, AuditMethod::Members)
+        (ONE_FORMULA, AuditMethod::SampledItems)
     };
     let count = scenario.jobs.get(values::job_number(job) as usize).map_or(0, |planned| planned.tasks);
     Box::new(SimulatedTasks { job, count, formulas, audits })
@@ -235,25 +235,25 @@ impl<D: Decider> World<D> {
     /// its own.
     fn receive_bundle(&mut self, from: u32, bundle: SimBundle) -> Result<(), Stopped> {
         let SimBundle { ballots, signed_by } = bundle;
-        let is_its_own = |said: &BundleItem<Ballot>| {
-            signed_by == from && values::worker_number(&said.ballot.worker) == from
+        let is_from_sender = |item: &BundleItem<Ballot>| {
+            signed_by == from && values::worker_number(&item.ballot.worker) == from
         };
-        if !ballots.iter().all(is_its_own) {
+        if !ballots.iter().all(is_from_sender) {
             self.counts.forgeries += 1;
             if let Some(transcript) = &mut self.transcript {
-                for forged in ballots.iter().filter(|said| !is_its_own(said)) {
+                for forged in ballots.iter().filter(|item| !is_from_sender(item)) {
                     transcript.forgery(forged.ballot.replica, from);
                 }
             }
             return self.close(from);
         }
         self.counts.bundles += 1;
-        self.driver.decider().bundle_arrives(&ballots);
-        ballots.into_iter().try_for_each(|said| self.receive_ballot(from, said))
+        self.driver.decider().on_bundle(&ballots);
+        ballots.into_iter().try_for_each(|item| self.receive_ballot(from, item))
     }
 
-    fn receive_ballot(&mut self, from: u32, said: BundleItem<Ballot>) -> Result<(), Stopped> {
-        let BundleItem { ballot, compute_us, .. } = said;
+    fn receive_ballot(&mut self, from: u32, item: BundleItem<Ballot>) -> Result<(), Stopped> {
+        let BundleItem { ballot, compute_us, .. } = item;
         let (replica, digest) = (ballot.replica, ballot.digest);
         let audit = ballot.audit;
         if let Some(transcript) = self.transcript.as_mut().filter(|_| audit.is_none()) {
@@ -271,11 +271,11 @@ impl<D: Decider> World<D> {
             world.counts.ballots += 1;
             let task = SimTaskKey::of(&replica);
             match audit {
-                None => world.invariants.ballot_taken(task, from, replica.number, digest),
+                None => world.invariants.ballot_accepted(task, from, replica.number, digest),
                 Some(audited) => {
                     world.counts.audits += 1;
                     world.counts.rejections += u64::from(digest != audited.outcome);
-                    world.invariants.audit_taken(task, from, replica.number, (digest, &audited));
+                    world.invariants.audit_accepted(task, from, replica.number, (digest, &audited));
                 }
             }
         })?;

@@ -58,7 +58,7 @@ impl<D: Decider> World<D> {
         let Some(mut deposed) = self.deposed.take() else { return Ok(()) };
         let now_ms = self.network.now_us() / 1000 + deposed.clock_ahead_ms;
         let outcome_held = self.scenario.inline_outcomes;
-        for input in messages.into_iter().flat_map(|said| inputs(number, said, outcome_held)) {
+        for input in messages.into_iter().flat_map(|item| inputs(number, item, outcome_held)) {
             // A rejected input arrived too late.
             let _ = deposed.driver.handle(input, now_ms);
         }
@@ -115,16 +115,16 @@ impl<D: Decider> World<D> {
 
 /// Converts a worker's message to inputs. Forged ballots are skipped, because detecting them is left to the
 /// current leader.
-fn inputs(number: u32, said: SimWorkerMessage, outcome_held: bool) -> Vec<Input> {
+fn inputs(number: u32, item: SimWorkerMessage, outcome_held: bool) -> Vec<Input> {
     let worker = values::node_id(number);
-    match said {
+    match item {
         SimWorkerMessage::Cast(bundle) => {
-            let own = bundle.ballots.into_iter().filter(|said| said.ballot.worker == worker);
-            let cast = own.map(|said| {
+            let own = bundle.ballots.into_iter().filter(|item| item.ballot.worker == worker);
+            let cast = own.map(|item| {
                 let signed =
-                    SignedBallot { ballot: said.ballot, bundle: None, signature: Signature([0; 64]) };
+                    SignedBallot { ballot: item.ballot, bundle: None, signature: Signature([0; 64]) };
                 let ballot = AuthenticBallot::assume_authentic(signed);
-                Input::BallotCast { ballot, outcome_held, compute_us: said.compute_us }
+                Input::BallotCast { ballot, outcome_held, compute_us: item.compute_us }
             });
             cast.collect()
         }

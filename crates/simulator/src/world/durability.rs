@@ -112,16 +112,16 @@ impl<D: Decider> World<D> {
         self.up = false;
         self.incarnation += 1;
         self.counts.coordinator_crashes += 1;
-        self.keep_outcomes(crash.outcomes_kept_per_million);
+        self.draw_surviving_outcomes(crash.outcome_survival_per_million);
         let (synced, appended) = (self.disk.synced(), self.disk.entries().len());
         let unsynced = u64::try_from(appended - synced).unwrap_or(u64::MAX);
-        let kept = if crash.loses_all { 0 } else { self.disk_rng.in_range(0..=unsynced) };
-        let lost = self.disk.crash(usize::try_from(kept).unwrap_or(usize::MAX));
+        let surviving = if crash.loses_all { 0 } else { self.disk_rng.in_range(0..=unsynced) };
+        let lost = self.disk.crash(usize::try_from(surviving).unwrap_or(usize::MAX));
         self.counts.records_lost += lost as u64;
-        let kept = self.disk.entries().get(synced..).unwrap_or_default();
-        count_verdicts(&mut self.counts, kept);
-        let outcomes = &self.outcomes_kept;
-        self.invariants.crashed(self.disk.entries(), kept, |digest| outcomes.contains(digest))?;
+        let surviving = self.disk.entries().get(synced..).unwrap_or_default();
+        count_verdicts(&mut self.counts, surviving);
+        let outcomes = &self.surviving_outcomes;
+        self.invariants.crashed(self.disk.entries(), surviving, |digest| outcomes.contains(digest))?;
         self.fetches.clear();
         self.evidence.clear();
         let sessions = self.sessions.clone();
@@ -160,13 +160,13 @@ impl<D: Decider> World<D> {
     }
 
     /// Lets each held outcome survive the crash with a probability of `per_million` in a million.
-    fn keep_outcomes(&mut self, per_million: u32) {
+    fn draw_surviving_outcomes(&mut self, per_million: u32) {
         let tasks = self.invariants.history().tasks();
         let held = tasks.filter(|(_, seen)| seen.held).filter_map(|(_, seen)| match seen.verdict() {
             Some(Verdict::Accepted(accepted)) => Some(*accepted),
             _ => None,
         });
-        self.outcomes_kept = held.filter(|_| self.disk_rng.happens(per_million)).collect();
+        self.surviving_outcomes = held.filter(|_| self.disk_rng.happens(per_million)).collect();
     }
 
     /// Restarts the coordinator from its log.
@@ -192,7 +192,7 @@ impl<D: Decider> World<D> {
         let entries = self.disk.entries();
         let is_unheld = |entry: &Entry| match &entry.record {
             Record::Decided(decided) => {
-                decided.verdict.accepted().is_some_and(|digest| !self.outcomes_kept.contains(&digest))
+                decided.verdict.accepted().is_some_and(|digest| !self.surviving_outcomes.contains(&digest))
             }
             _ => false,
         };

@@ -175,7 +175,7 @@ pub struct World<D> {
     /// The workers whose enrolment is recorded.
     enrolled: BTreeSet<u32>,
     /// The accepted outcomes that survived the last crash.
-    outcomes_kept: BTreeSet<Digest>,
+    surviving_outcomes: BTreeSet<Digest>,
     disk_rng: SimRng,
     network: SimNetwork<SimEvent>,
     workers: Vec<SimWorker>,
@@ -198,7 +198,7 @@ pub struct World<D> {
     rng: SimRng,
     eavesdroppers: Eavesdroppers,
     /// The first digest cast on each task, for workers that copy.
-    overheard: BTreeMap<SimTaskKey, Digest>,
+    first_digests: BTreeMap<SimTaskKey, Digest>,
     /// The last bundle from any worker, for workers that replay all or part of it.
     last_sent: Option<SimBundle>,
     transcript: Option<SimTranscript>,
@@ -239,9 +239,9 @@ impl<D: Decider> World<D> {
         if scenario.faults_end_us > 0 {
             network.schedule(scenario.faults_end_us, SimEvent::FaultsEnd);
         }
-        let behaves = |as_this| scenario.members.iter().any(|member| member.behaviour == as_this);
-        let sends_again = behaves(Behaviour::Replays) || behaves(Behaviour::Mixes);
-        let eavesdroppers = match (sends_again, behaves(Behaviour::Copies)) {
+        let has_behaviour = |behaviour| scenario.members.iter().any(|member| member.behaviour == behaviour);
+        let sends_again = has_behaviour(Behaviour::Replays) || has_behaviour(Behaviour::Mixes);
+        let eavesdroppers = match (sends_again, has_behaviour(Behaviour::Copies)) {
             (true, _) => Eavesdroppers::Replay,
             (false, true) => Eavesdroppers::Copy,
             (false, false) => Eavesdroppers::Nobody,
@@ -260,7 +260,7 @@ impl<D: Decider> World<D> {
             faults_ended: false,
             invariants: Invariants::new(&scenario),
             counts: WorldCounts::default(),
-            overheard: BTreeMap::new(),
+            first_digests: BTreeMap::new(),
             last_sent: None,
             transcript: None,
             make: Box::new(make),
@@ -279,7 +279,7 @@ impl<D: Decider> World<D> {
             disk: SimDisk::default(),
             follower: record::state::State::default(),
             enrolled: BTreeSet::new(),
-            outcomes_kept: BTreeSet::new(),
+            surviving_outcomes: BTreeSet::new(),
             disk_rng: SimRng::new(scenario.seed, RngStream::Disk),
             scenario,
             driver,
@@ -331,7 +331,7 @@ impl<D: Decider> World<D> {
             }
         }
         let workers = WorkersView::new(self);
-        self.invariants.at_rest(self.driver.machine(), &self.scenario, &workers)?;
+        self.invariants.check_final_state(self.driver.machine(), &self.scenario, &workers)?;
         self.apply_committed()?;
         crate::invariants::replayable::check_same(&self.follower, self.driver.machine().state())?;
         Ok(())
@@ -452,8 +452,8 @@ impl<'w> WorkersView<'w> {
 
 impl WorkerStates for WorkersView<'_> {
     fn is_present(&self, worker: u32) -> bool {
-        let of = |worker: &SimWorker| worker.is_running && worker.session.is_some();
-        self.workers.get(worker as usize).is_some_and(of)
+        let is_connected = |worker: &SimWorker| worker.is_running && worker.session.is_some();
+        self.workers.get(worker as usize).is_some_and(is_connected)
             && self.sessions.get(worker as usize).is_some_and(Option::is_some)
             && !self.standby.contains(&worker)
     }

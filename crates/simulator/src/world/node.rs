@@ -69,7 +69,7 @@ impl<D: Decider> World<D> {
     /// Offers a lease to a worker. Returns whether the worker accepted it and did not already have it.
     fn accept_lease(&mut self, number: u32, work: &SimLease) -> bool {
         let worker = &mut self.workers[number as usize];
-        if worker.conduct.is_silent {
+        if worker.drill.is_silent {
             return false;
         }
         if worker.member.behaviour == Behaviour::Fails {
@@ -81,8 +81,8 @@ impl<D: Decider> World<D> {
 
     /// Schedules the completion of leases in batches of random size, as a real worker batches light tasks.
     fn compute(&mut self, number: u32, mut leases: &[SimLease]) {
-        let SimWorker { incarnation, conduct, .. } = self.workers[number as usize];
-        let delay_us = u64::try_from(conduct.delay.as_micros()).unwrap_or(u64::MAX);
+        let SimWorker { incarnation, drill, .. } = self.workers[number as usize];
+        let delay_us = u64::try_from(drill.delay.as_micros()).unwrap_or(u64::MAX);
         let (shortest_us, longest_us) = self.scenario.compute_us;
         while !leases.is_empty() {
             let length = 1 << self.rng.in_range(0..=RUN_LOG2_MAX);
@@ -128,14 +128,14 @@ impl<D: Decider> World<D> {
         let (digest, contradiction) = match worker.member.behaviour {
             Behaviour::Drill(_) => {
                 let others = worker.stored.len() as u64;
-                let lies = worker.conduct.lies_about(&work.replica.task, work.formula, others);
-                let contradiction = worker.conduct.equivocates.then(|| wrong(number + 1));
+                let lies = worker.drill.lies_about(&work.replica.task, work.formula, others);
+                let contradiction = worker.drill.equivocates.then(|| wrong(number + 1));
                 (if lies { wrong(number + 1) } else { truth }, contradiction)
             }
             Behaviour::Forges => (wrong(number + 1), None),
             Behaviour::LiesTogether => (wrong(0), None),
             Behaviour::Mixes if self.rng.happens(300_000) => (wrong(number + 1), None),
-            Behaviour::Copies => (*self.overheard.get(&SimTaskKey::of(&work.replica))?, None),
+            Behaviour::Copies => (*self.first_digests.get(&SimTaskKey::of(&work.replica))?, None),
             _ => (truth, None),
         };
         Some(SimAnswer { work, digest, contradiction })
@@ -165,7 +165,7 @@ impl<D: Decider> World<D> {
             _ => number,
         };
         if self.eavesdroppers > Eavesdroppers::Nobody && answer.work.audit.is_none() {
-            self.overheard.entry(SimTaskKey::of(&answer.work.replica)).or_insert(answer.digest);
+            self.first_digests.entry(SimTaskKey::of(&answer.work.replica)).or_insert(answer.digest);
         }
         let worker = &mut self.workers[number as usize];
         for digest in std::iter::once(answer.digest).chain(answer.contradiction) {
@@ -178,7 +178,7 @@ impl<D: Decider> World<D> {
     /// A silent worker sends none.
     pub(super) fn schedule_heartbeat(&mut self, number: u32) {
         let worker = &mut self.workers[number as usize];
-        if !worker.heartbeat_scheduled && !worker.conduct.is_silent {
+        if !worker.heartbeat_scheduled && !worker.drill.is_silent {
             worker.heartbeat_scheduled = true;
             self.heartbeats_scheduled += 1;
             let interval_ms = match self.scenario.liveness {

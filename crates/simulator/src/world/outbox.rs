@@ -24,8 +24,8 @@ pub(super) struct SimOutbox {
 }
 
 impl SimOutbox {
-    pub(super) fn cast(&mut self, said: BundleItem<Ballot>) {
-        self.ballots.push(said);
+    pub(super) fn cast(&mut self, item: BundleItem<Ballot>) {
+        self.ballots.push(item);
     }
 
     /// Queues a message other than a ballot.
@@ -98,10 +98,10 @@ impl<D: Decider> World<D> {
                 others.extend(source.get(drawn).cloned());
             }
         }
-        for mut said in others {
-            said.ballot.worker = values::node_id(number);
+        for mut item in others {
+            item.ballot.worker = values::node_id(number);
             let position = usize::try_from(self.rng.in_range(0..=ballots.len() as u64)).unwrap_or(0);
-            ballots.insert(position, said);
+            ballots.insert(position, item);
         }
     }
 }

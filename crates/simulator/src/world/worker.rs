@@ -67,7 +67,7 @@ pub(super) struct SimWorker {
     pub(super) number: u32,
     pub(super) member: PlannedWorker,
     /// The drill's behaviour, or `DrillBehaviour::HONEST` if the worker runs no drill.
-    pub(super) conduct: DrillBehaviour,
+    pub(super) drill: DrillBehaviour,
     /// Whether the worker offers a CPU engine in addition to its own. Audits need one.
     has_cpu: bool,
     /// Whether the process is running.
@@ -93,7 +93,7 @@ impl SimWorker {
         Self {
             number,
             has_cpu,
-            conduct: member.behaviour.conduct(),
+            drill: member.behaviour.drill_behaviour(),
             member,
             is_running: true,
             incarnation: 0,

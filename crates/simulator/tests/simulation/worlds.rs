@@ -70,27 +70,28 @@ fn each_round_records_its_ballots_and_convicts_only_faulty_workers() {
         ..Options::default()
     };
     let scenario = Scenario::draw(&options, 4, 3).in_rounds();
-    let (report, story) = World::new(scenario).with_transcript().run();
+    let (report, transcript) = World::new(scenario).with_transcript().run();
     assert_eq!(report.violation, None);
-    let story = story.expect("the transcript is enabled");
-    assert_eq!(story.rounds().count(), 3);
-    for (_, round) in story.rounds() {
+    let transcript = transcript.expect("the transcript is enabled");
+    assert_eq!(transcript.rounds().count(), 3);
+    for (_, round) in transcript.rounds() {
         assert!(matches!(round.result, Some(Verdict::Accepted(_))) && round.is_right, "{round:?}");
         assert_eq!(round.asked, 7);
         assert!(round.votes >= 4, "{round:?}");
         assert_eq!(round.proposer(), round.ballots.first());
-        let behaves = |worker: &u32| story.behaviours()[*worker as usize].is_faulty();
-        assert!(round.convicted.iter().all(behaves), "{round:?}");
+        let is_faulty = |worker: &u32| transcript.behaviours()[*worker as usize].is_faulty();
+        assert!(round.convicted.iter().all(is_faulty), "{round:?}");
     }
 }
 
 #[test]
 fn the_transcript_records_the_elections() {
     let options = Options { coordinators: Some(3), faults: FaultLevel::None, ..Options::default() };
-    let (report, story) = World::new(Scenario::draw(&options, 7, 20).in_rounds()).with_transcript().run();
+    let (report, transcript) =
+        World::new(Scenario::draw(&options, 7, 20).in_rounds()).with_transcript().run();
     assert_eq!((report.violation, report.counts.accepted), (None, 20));
-    let story = story.expect("the transcript is enabled");
-    let elections = story.elections();
+    let transcript = transcript.expect("the transcript is enabled");
+    let elections = transcript.elections();
     assert!(elections.len() as u64 == report.counts.coordinator_crashes + 1 && elections.len() > 1);
     assert!(elections.is_sorted_by(|one, next| one.term < next.term && one.at_us <= next.at_us));
     assert!(elections.iter().any(|election| election.leader > 0), "{elections:?}");

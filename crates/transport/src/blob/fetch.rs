@@ -222,7 +222,7 @@ impl PartialBlob {
         let missing = length_bytes - self.held_bytes();
         let waited = tokio::time::timeout(self.stall_timeout, reader.next_bytes(missing)).await;
         let waited =
-            waited.unwrap_or_else(|_| Err(FrameError::silent("piece of the blob", self.stall_timeout)));
+            waited.unwrap_or_else(|_| Err(FrameError::timed_out("piece of the blob", self.stall_timeout)));
         let Some(piece) = waited.map_err(|reason| self.classify(reason))? else { return Ok(false) };
         append_within(&mut self.bytes, &piece, length_bytes);
         if self.bytes.len() - self.hashed >= HASH_BATCH_BYTES {

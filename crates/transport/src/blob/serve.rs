@@ -89,7 +89,7 @@ pub async fn serve(
 ) -> Result<u64, ServeBlobError> {
     let served = respond(&mut stream, request, source).await;
     if served.is_err() {
-        stream.writer.abandon();
+        stream.writer.reset();
     }
     served
 }
@@ -143,11 +143,11 @@ async fn respond(
 
 /// Skips the first `offset` bytes of the pieces.
 fn skip_bytes(offset: u64, pieces: Vec<Bytes>) -> impl Iterator<Item = Bytes> + Send {
-    let mut before = usize::try_from(offset).unwrap_or(usize::MAX);
+    let mut to_skip = usize::try_from(offset).unwrap_or(usize::MAX);
     pieces.into_iter().map(move |bytes| {
-        let passed = before.min(bytes.len());
-        before -= passed;
-        bytes.slice(passed..)
+        let skipped = to_skip.min(bytes.len());
+        to_skip -= skipped;
+        bytes.slice(skipped..)
     })
 }
 

@@ -25,7 +25,7 @@ use crate::directory::sync_directory;
 #[derive(Debug)]
 pub struct BlobStore {
     /// `None` if all blobs stay in memory.
-    folder: Option<PathBuf>,
+    directory: Option<PathBuf>,
     memory_bytes_max: u64,
     is_synced: bool,
     index: Mutex<Index>,
@@ -61,19 +61,19 @@ impl Index {
 impl BlobStore {
     #[must_use]
     pub fn in_memory() -> Self {
-        Self { folder: None, memory_bytes_max: u64::MAX, is_synced: false, index: Mutex::default() }
+        Self { directory: None, memory_bytes_max: u64::MAX, is_synced: false, index: Mutex::default() }
     }
 
     /// Returns a store that syncs every blob to a file, so that it survives a power failure.
     #[must_use]
-    pub fn durable(folder: PathBuf) -> Self {
-        Self { is_synced: true, ..Self::spilling(folder, 0) }
+    pub fn durable(directory: PathBuf) -> Self {
+        Self { is_synced: true, ..Self::spilling(directory, 0) }
     }
 
     /// Returns a store that writes files only when its memory budget is used up, and does not sync them.
     #[must_use]
-    pub fn spilling(folder: PathBuf, memory_bytes_max: usize) -> Self {
-        Self { folder: Some(folder), memory_bytes_max: memory_bytes_max as u64, ..Self::in_memory() }
+    pub fn spilling(directory: PathBuf, memory_bytes_max: usize) -> Self {
+        Self { directory: Some(directory), memory_bytes_max: memory_bytes_max as u64, ..Self::in_memory() }
     }
 
     fn index(&self) -> MutexGuard<'_, Index> {
@@ -81,14 +81,14 @@ impl BlobStore {
     }
 
     #[must_use]
-    pub fn folder(&self) -> Option<&Path> {
-        self.folder.as_deref()
+    pub fn directory(&self) -> Option<&Path> {
+        self.directory.as_deref()
     }
 
     /// Returns the path that a blob's file has or would have, or `None` for an in-memory store.
     #[must_use]
     pub fn path(&self, digest: &Digest) -> Option<PathBuf> {
-        Some(self.folder()?.join(digest.to_string()))
+        Some(self.directory()?.join(digest.to_string()))
     }
 
     /// Stores the concatenation of `pieces` and adds one holder. An existing file is replaced, which repairs
@@ -101,25 +101,29 @@ impl BlobStore {
         let mut index = self.index();
         let fits = !self.is_synced && length_bytes <= self.memory_bytes_max - index.memory_bytes;
         let stays_in_memory = index.held.get(&digest).map_or(fits, |held| held.pieces.is_some());
-        let Some(folder) = self.folder().filter(|_| !stays_in_memory) else {
+        let Some(directory) = self.directory().filter(|_| !stays_in_memory) else {
             index.hold(digest, StoredBlob { holders: 1, length_bytes, pieces: Some(pieces) });
             return Ok(());
         };
         drop(index);
-        fs::create_dir_all(folder)?;
-        let mut file = NamedTempFile::new_in(folder)?;
+        fs::create_dir_all(directory)?;
+        let mut file = NamedTempFile::new_in(directory)?;
         pieces.iter().try_for_each(|piece| file.write_all(piece))?;
         if self.is_synced {
             file.as_file().sync_all()?;
         }
         // The lock prevents an earlier holder from deleting the file before the new holder is counted.
         let mut index = self.index();
-        file.persist(folder.join(digest.to_string()))?;
+        file.persist(directory.join(digest.to_string()))?;
         index.hold(digest, StoredBlob { holders: 1, length_bytes, pieces: None });
         drop(index);
         if self.is_synced {
             // Sync the parent too, because the directory itself may be new.
-            folder.ancestors().take(2).try_for_each(sync_directory).inspect_err(|_| self.release(&digest))?;
+            directory
+                .ancestors()
+                .take(2)
+                .try_for_each(sync_directory)
+                .inspect_err(|_| self.release(&digest))?;
         }
         Ok(())
     }
@@ -169,7 +173,7 @@ impl BlobStore {
     }
 
     fn files(&self) -> impl Iterator<Item = (PathBuf, Option<Digest>)> {
-        let entries = self.folder().into_iter().flat_map(fs::read_dir).flatten().flatten();
+        let entries = self.directory().into_iter().flat_map(fs::read_dir).flatten().flatten();
         entries.map(|entry| (entry.path(), entry.file_name().to_str().and_then(Digest::from_hex)))
     }
 

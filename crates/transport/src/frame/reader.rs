@@ -69,11 +69,11 @@ impl FrameReader {
     /// Like [`FrameReader::require`], with a timeout. Cancel-safe.
     ///
     /// # Errors
-    /// As [`FrameReader::require`], and [`FrameError::Silent`].
+    /// As [`FrameReader::require`], and [`FrameError::TimedOut`].
     pub async fn require_within<T: DeserializeOwned>(&mut self, limit: Duration) -> Result<T, FrameError> {
         tokio::time::timeout(limit, self.require())
             .await
-            .map_err(|_| FrameError::silent(name_of::<T>(), limit))?
+            .map_err(|_| FrameError::timed_out(name_of::<T>(), limit))?
     }
 
     /// Returns the next value if it is already buffered, without waiting. Use this after
@@ -106,7 +106,7 @@ impl FrameReader {
     /// is allocated as the bytes arrive. `stall` is the timeout for each chunk.
     ///
     /// # Errors
-    /// [`FrameError::OverLimit`] before anything is read, [`FrameError::Truncated`], [`FrameError::Silent`] or
+    /// [`FrameError::OverLimit`] before anything is read, [`FrameError::Truncated`], [`FrameError::TimedOut`] or
     /// [`FrameError::Stream`].
     pub async fn exact_bytes(
         &mut self,
@@ -124,7 +124,7 @@ impl FrameReader {
                 return Ok(bytes);
             }
             let piece = tokio::time::timeout(stall, self.next_bytes(missing)).await;
-            let piece = piece.map_err(|_| FrameError::silent("piece of the announced bytes", stall))??;
+            let piece = piece.map_err(|_| FrameError::timed_out("piece of the announced bytes", stall))??;
             let Some(piece) = piece else {
                 let received_bytes = bytes.len() as u64;
                 return Err(FrameError::Truncated { received_bytes, expected_bytes: count });

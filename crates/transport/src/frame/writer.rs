@@ -12,7 +12,7 @@ use crate::close::{ConnectionLost, StreamError};
 const BATCH_BYTES: usize = 64 * 1024;
 
 /// The sending half of a stream. Dropping it finishes the stream cleanly but discards unflushed frames.
-/// [`FrameWriter::abandon`] resets the stream instead.
+/// [`FrameWriter::reset`] resets the stream instead.
 #[derive(Debug)]
 pub struct FrameWriter {
     stream: SendStream,
@@ -149,7 +149,7 @@ impl FrameWriter {
     }
 
     /// Resets the stream and discards unsent data.
-    pub fn abandon(&mut self) {
+    pub fn reset(&mut self) {
         self.batch.clear();
         self.writing.clear();
         // This fails only if the stream is already closed.

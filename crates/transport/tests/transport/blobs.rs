@@ -79,7 +79,7 @@ async fn serve_one(connection: &Connection, source: &impl BlobSource) -> Result<
 }
 
 /// Responds to one request with the given length and bytes, and returns the requested offset.
-async fn answer_one(connection: &Connection, claimed_bytes: u64, bytes: &[u8]) -> u64 {
+async fn respond_once(connection: &Connection, claimed_bytes: u64, bytes: &[u8]) -> u64 {
     let (mut stream, request) = accept_request(connection).await;
     let reply = BlobReply::Found { length_bytes: claimed_bytes };
     stream.writer.feed(&reply).await.expect("it is fed");
@@ -94,7 +94,7 @@ async fn answer_one(connection: &Connection, claimed_bytes: u64, bytes: &[u8]) -
 async fn fetch_from_mock(name: BlobName, claimed_bytes: u64, bytes: &[u8]) -> Result<Bytes, BlobError> {
     let pair = pair().await;
     let fetching = blob::fetch(&pair.client, name, LENGTH_MAX);
-    with_timeout(async { tokio::join!(fetching, answer_one(&pair.server, claimed_bytes, bytes)) }).await.0
+    with_timeout(async { tokio::join!(fetching, respond_once(&pair.server, claimed_bytes, bytes)) }).await.0
 }
 
 #[tokio::test]
@@ -144,8 +144,8 @@ async fn datagrams_grow_to_the_configured_maximum() {
 
 #[tokio::test]
 async fn an_empty_blob_and_one_from_a_file_arrive() {
-    let folder = tempfile::tempdir().expect("a directory");
-    let path = folder.path().join("outcome");
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().join("outcome");
     let pair = pair().await;
     for length in [0, 1, 256 * 1024, LENGTH] {
         let bytes = noise(length);
@@ -236,9 +236,9 @@ async fn a_malformed_reply_is_an_error() {
 }
 
 #[tokio::test]
-async fn a_storage_that_fails_breaks_the_stream_and_never_ends_it_early() {
-    let folder = tempfile::tempdir().expect("a directory");
-    let path = folder.path().join("outcome");
+async fn a_storage_error_resets_the_stream_instead_of_finishing_it() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().join("outcome");
     let bytes = noise(1000);
     std::fs::write(&path, &bytes).expect("it can be written");
     let pair = pair().await;
@@ -313,7 +313,7 @@ async fn a_stalled_transfer_times_out_and_retains_its_bytes() {
 
     // A peer that claims a different length contradicts the first one, so all received bytes are discarded.
     let (contradicted, offset) = with_timeout(async {
-        tokio::join!(partial.resume(&pair.client), answer_one(&pair.server, 900, &bytes[400..900]))
+        tokio::join!(partial.resume(&pair.client), respond_once(&pair.server, 900, &bytes[400..900]))
     })
     .await;
     assert_eq!(offset, 400);
@@ -324,7 +324,7 @@ async fn a_stalled_transfer_times_out_and_retains_its_bytes() {
     ));
     assert_eq!(partial.held_bytes(), 0);
     let (fetched, offset) = with_timeout(async {
-        tokio::join!(partial.resume(&pair.client), answer_one(&pair.server, 1000, &bytes))
+        tokio::join!(partial.resume(&pair.client), respond_once(&pair.server, 1000, &bytes))
     })
     .await;
     assert_eq!(offset, 0);
@@ -339,7 +339,7 @@ async fn a_certificate_always_starts_anew_because_its_name_does_not_fix_its_byte
         let (mut stream, request) = accept_request(&pair.server).await;
         stream.writer.feed(&BlobReply::Found { length_bytes: 1000 }).await.expect("it is fed");
         stream.writer.send_bytes(Bytes::from(noise(400))).await.expect("it is sent");
-        stream.writer.abandon();
+        stream.writer.reset();
         request.offset
     };
     let (broken, offset) = with_timeout(async { tokio::join!(partial.resume(&pair.client), breaking) }).await;
@@ -347,7 +347,7 @@ async fn a_certificate_always_starts_anew_because_its_name_does_not_fix_its_byte
     assert_eq!(offset, 0);
     let newer = noise(1200);
     let (fetched, offset) = with_timeout(async {
-        tokio::join!(partial.resume(&pair.client), answer_one(&pair.server, 1200, &newer))
+        tokio::join!(partial.resume(&pair.client), respond_once(&pair.server, 1200, &newer))
     })
     .await;
     assert_eq!(offset, 0, "nothing of the older one is used");

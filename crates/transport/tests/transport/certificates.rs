@@ -19,7 +19,7 @@ use crate::support::{TIMEOUT, key, listen, with_timeout};
 struct Authority {
     issuer: Issuer<'static, KeyPair>,
     root: String,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 /// The parameters of a certificate to issue.
@@ -38,8 +38,8 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = KeyPair::generate().expect("random bytes");
         let root = params.self_signed(&key).expect("valid parameters").pem();
-        let folder = tempfile::tempdir().expect("a folder");
-        Self { issuer: Issuer::new(params, key), root, folder }
+        let directory = tempfile::tempdir().expect("a folder");
+        Self { issuer: Issuer::new(params, key), root, directory }
     }
 
     /// Issues a certificate for the node `name`, which trusts this CA.
@@ -50,7 +50,7 @@ impl Authority {
         let key = KeyPair::generate().expect("random bytes");
         let certificate = params.signed_by(&key, &self.issuer).expect("valid parameters").pem();
         let write = |what: &str, text: &str| {
-            let path = self.folder.path().join(format!("{name}.{what}"));
+            let path = self.directory.path().join(format!("{name}.{what}"));
             fs::write(&path, text).expect("writable");
             path
         };
@@ -142,7 +142,7 @@ async fn an_invalid_certificate_is_refused_on_both_sides_with_the_reason() {
     authority.revoke(7, &informed.authority);
     let elsewhere = authority.issue("elsewhere", &CertificateSpec { host: "example.org", ..VALID });
     let foreign = || trusting(other.issue("foreign", &VALID));
-    for (server_shows, client_shows, whose, reason) in [
+    for (server_shows, client_shows, subject, reason) in [
         (expired(), valid(), "of the coordinator", "expired"),
         (valid(), expired(), "this node's", "expired"),
         (foreign(), valid(), "of the coordinator", "not issued by a CA"),
@@ -152,7 +152,7 @@ async fn an_invalid_certificate_is_refused_on_both_sides_with_the_reason() {
         (elsewhere, valid(), "of the coordinator", "not for this address"),
     ] {
         let text = refused(Some(server_shows), Some(client_shows)).await;
-        assert!(text.contains(whose) && text.contains(reason), "{whose}, {reason}: {text}");
+        assert!(text.contains(subject) && text.contains(reason), "{subject}, {reason}: {text}");
     }
 }
 

@@ -160,12 +160,12 @@ async fn a_decoding_error_names_the_expected_type() {
 }
 
 #[tokio::test]
-async fn an_abandoned_stream_is_not_taken_for_a_finished_one() {
+async fn a_reset_stream_is_not_mistaken_for_a_finished_one() {
     let pair = pair().await;
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
-    ours.writer.abandon();
+    ours.writer.reset();
     let error = with_timeout(theirs.reader.next::<Welcome>()).await.expect_err("it is broken");
-    assert!(matches!(error, FrameError::Stream(StreamError::AbandonedByPeer(_))), "{error:?}");
+    assert!(matches!(error, FrameError::Stream(StreamError::ResetByPeer(_))), "{error:?}");
     assert_eq!(with_timeout(ours.writer.send(&1)).await, Err(StreamError::Finished));
     // In the other direction, dropping the reader stops the writer.
     let (ours, mut theirs) = pair.stream(&ANY).await;
@@ -176,7 +176,7 @@ async fn an_abandoned_stream_is_not_taken_for_a_finished_one() {
 }
 
 #[tokio::test]
-async fn a_stream_without_an_opening_is_given_up() {
+async fn a_stream_without_an_opening_times_out() {
     let config =
         ConnectionConfig { opening_timeout: Duration::from_millis(50), ..ConnectionConfig::default() };
     let pair = pair_with(config).await;
@@ -184,7 +184,7 @@ async fn a_stream_without_an_opening_is_given_up() {
     // Send only half of a length prefix where an opening is expected.
     with_timeout(ours.writer.send_bytes(Bytes::from_static(&[0, 0]))).await.expect("it is sent");
     let error = with_timeout(theirs.opening()).await.expect_err("there is none");
-    assert!(matches!(error, FrameError::Silent { what: "Opening", waited_ms: 50 }), "{error:?}");
+    assert!(matches!(error, FrameError::TimedOut { what: "Opening", waited_ms: 50 }), "{error:?}");
     assert!(error.to_string().contains("sent nothing for 50 ms"), "{error}");
 }
 

@@ -102,14 +102,14 @@ fn alert_of(error: &ConnectionError) -> u64 {
 }
 
 #[tokio::test]
-async fn a_client_of_another_protocol_version_is_turned_away_with_the_alert_for_it() {
+async fn a_client_of_another_protocol_version_gets_the_alpn_alert() {
     let (error, statistics) = rejected(OTHER_ALPN, &ClientKey::Key(&key(2))).await;
     assert_eq!(alert_of(&error), 0x100 + 120, "{error}");
     assert_eq!((statistics.accepted, statistics.handshakes_failed), (1, 1));
 }
 
 #[tokio::test]
-async fn a_client_without_a_key_is_turned_away_and_told_that_it_is_incompatible() {
+async fn a_client_without_a_key_is_rejected_as_incompatible() {
     let (error, statistics) = rejected(ALPN, &ClientKey::Nothing).await;
     assert!((0x100..0x200).contains(&alert_of(&error)), "{error}");
     assert!(error.to_string().contains("incompatible"), "{error}");
@@ -187,7 +187,7 @@ async fn a_full_listener_refuses_until_a_slot_is_free() {
 }
 
 #[tokio::test]
-async fn the_reason_for_closing_reaches_the_other_side_fit_for_a_terminal() {
+async fn the_close_reason_reaches_the_peer_sanitised() {
     let pair = pair().await;
     let reason = format!("key revoked\x1b[31m by its operator {}", "ä".repeat(TEXT_BYTES_MAX));
     pair.server.close_and_flush(CloseCode::Refused, &reason).await;
@@ -204,7 +204,7 @@ async fn the_reason_for_closing_reaches_the_other_side_fit_for_a_terminal() {
 }
 
 #[tokio::test]
-async fn closing_the_listener_tells_every_peer() {
+async fn closing_the_listener_notifies_every_peer() {
     let pair = pair().await;
     with_timeout(pair.listener.close(CloseCode::ShuttingDown, "maintenance until noon")).await;
     let expected = "the peer closed the connection: maintenance until noon";
@@ -212,7 +212,7 @@ async fn closing_the_listener_tells_every_peer() {
 }
 
 #[tokio::test]
-async fn an_address_that_is_taken_is_named_with_what_to_do() {
+async fn a_bind_error_names_the_address_and_the_remedy() {
     let listener = listen(ListenerConfig::default());
     let address = listener.local_address();
     let error = Listener::bind(&key(3), address, ListenerConfig::default()).expect_err("it is taken");

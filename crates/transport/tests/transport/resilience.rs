@@ -97,7 +97,7 @@ async fn nodes_beyond_the_handshake_limit_wait_and_all_connect() {
 }
 
 #[tokio::test]
-async fn a_handshake_that_takes_too_long_is_given_up() {
+async fn a_stalled_handshake_times_out() {
     let mut listener =
         listen(ListenerConfig { handshake_timeout: Duration::from_millis(50), ..ListenerConfig::default() });
     let relay = UdpRelay::to(listener.local_address(), RelayMode::StallHandshakes).await;

@@ -23,26 +23,26 @@ fn listen_at(address: SocketAddr, key_number: u8) -> Listener {
 
 /// Connects to a node that then crashes without closing the connection. Returns the connection and the node's
 /// address.
-fn connect_then_crash_server(here: &Runtime) -> (Connection, SocketAddr) {
-    let there = Runtime::new().expect("a runtime");
-    let mut listener = there.block_on(async { listen_at(loopback(), 1) });
+fn connect_then_crash_server(client_runtime: &Runtime) -> (Connection, SocketAddr) {
+    let server_runtime = Runtime::new().expect("a runtime");
+    let mut listener = server_runtime.block_on(async { listen_at(loopback(), 1) });
     let address = listener.local_address();
-    let connecting = here.spawn(async move {
+    let connecting = client_runtime.spawn(async move {
         connect_with(&key(2), key(1).node_id(), &address.to_string(), TIMEOUT, &long_idle_timeout()).await
     });
-    let accepted = there.block_on(with_timeout(listener.accept())).expect("the node listens");
-    let connection = here.block_on(with_timeout(connecting)).expect("it ran").expect("it connects");
+    let accepted = server_runtime.block_on(with_timeout(listener.accept())).expect("the node listens");
+    let connection = client_runtime.block_on(with_timeout(connecting)).expect("it ran").expect("it connects");
     // Drop the runtime first, so that no close frame can be sent.
-    drop(there);
+    drop(server_runtime);
     drop((accepted, listener));
     (connection, address)
 }
 
 #[test]
 fn a_peer_learns_of_a_restart_with_its_next_packet_and_not_by_a_timeout() {
-    let here = Runtime::new().expect("a runtime");
-    let (connection, address) = connect_then_crash_server(&here);
-    let lost = here.block_on(async {
+    let client_runtime = Runtime::new().expect("a runtime");
+    let (connection, address) = connect_then_crash_server(&client_runtime);
+    let lost = client_runtime.block_on(async {
         let _again = listen_at(address, 1);
         with_timeout(connection.closed()).await
     });
@@ -62,16 +62,17 @@ fn a_node_with_the_same_key_and_another_salt_ends_no_connection() {
 }
 
 fn ends_no_connection(listen: impl FnOnce(SocketAddr) -> Listener) {
-    let (here, there) = (Runtime::new().expect("a runtime"), Runtime::new().expect("a runtime"));
-    let (connection, address) = connect_then_crash_server(&here);
-    let stranger = there.block_on(async { listen(address) });
+    let (client_runtime, server_runtime) =
+        (Runtime::new().expect("a runtime"), Runtime::new().expect("a runtime"));
+    let (connection, address) = connect_then_crash_server(&client_runtime);
+    let stranger = server_runtime.block_on(async { listen(address) });
     // Wait for several keep-alive packets, which the other node must not answer with a valid reset.
-    let closed =
-        here.block_on(async { tokio::time::timeout(Duration::from_millis(500), connection.closed()).await });
+    let closed = client_runtime
+        .block_on(async { tokio::time::timeout(Duration::from_millis(500), connection.closed()).await });
     assert!(closed.is_err(), "{closed:?}");
-    drop(there);
+    drop(server_runtime);
     drop(stranger);
-    here.block_on(async {
+    client_runtime.block_on(async {
         let _again = listen_at(address, 1);
         assert_eq!(with_timeout(connection.closed()).await, ConnectionLost::Restarted);
     });

@@ -90,7 +90,7 @@ pub struct Job {
     /// The moving average of the time from lease to ballot. `None` before the first ballot.
     pub(crate) typical_ms: Option<u64>,
     /// Whether the timer that checks for stragglers is set.
-    pub(crate) tail_watched: bool,
+    pub(crate) straggler_timer_set: bool,
     pub(crate) state: JobState,
     pub(crate) submitted_ms: u64,
 }
@@ -125,7 +125,7 @@ impl Job {
             seats_all_workers: false,
             first_number,
             typical_ms: None,
-            tail_watched: false,
+            straggler_timer_set: false,
             state: JobState::Running,
             submitted_ms: now_ms,
         }
@@ -277,7 +277,7 @@ impl Job {
         let weights =
             || worker.free_weights().filter(move |weight| (*weight == Weight::Question) == is_question);
         for weight in weights() {
-            let mut passed = None;
+            let mut scanned_to = None;
             for (stamp, index) in self.vacancies.unscanned(id, weight) {
                 if let Some(placement) = self.placement(index, id, worker) {
                     if first.as_ref().is_none_or(|(before, ..)| *before > stamp) {
@@ -285,9 +285,9 @@ impl Job {
                     }
                     break;
                 }
-                passed = Some(stamp);
+                scanned_to = Some(stamp);
             }
-            if let Some(stamp) = passed {
+            if let Some(stamp) = scanned_to {
                 self.vacancies.mark_scanned(id, weight, stamp);
             }
         }
@@ -360,22 +360,28 @@ impl Job {
             Electorate::Sample => {
                 // A job from an earlier version may ask for a single answer. It gets the default vote
                 // instead.
-                let plain = if policy.quorum == 1 && policy.retired.lead().is_some() {
+                let effective = if policy.quorum == 1 && policy.retired.lead().is_some() {
                     Policy::default()
                 } else {
                     policy.clone()
                 };
-                (plain.quorum, plain.replicas, policy.max_replicas)
+                (effective.quorum, effective.replicas, policy.max_replicas)
             }
             Electorate::All => {
                 let seats = workers_live.max(policy.replicas);
                 (policy.quorum.max(seats / 2 + 1), seats, seats)
             }
         };
-        let bar = AcceptanceRule::new(policy, quorum, terms.ways());
+        let acceptance = AcceptanceRule::new(policy, quorum, terms.capabilities());
         // If one worker computes and the others audit, the tally starts with a single seat.
-        let seats = if bar.audit.is_some_and(|rule| rule.is_single_prover) { 1 } else { seats };
-        TallyRules { bar, seats, seats_max, lease_ms: policy.lease_ms, first_number: self.first_number }
+        let seats = if acceptance.audit.is_some_and(|rule| rule.is_single_prover) { 1 } else { seats };
+        TallyRules {
+            acceptance,
+            seats,
+            seats_max,
+            lease_ms: policy.lease_ms,
+            first_number: self.first_number,
+        }
     }
 
     /// Returns whether every task has a verdict of any kind.

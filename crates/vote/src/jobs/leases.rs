@@ -70,7 +70,7 @@ impl Jobs {
             engine,
             formula,
             lease_ms: tally.rules().lease_ms,
-            quorum: tally.rules().bar.quorum,
+            quorum: tally.rules().acceptance.quorum,
             audit,
             witness: audit.is_none() && tally.wants_witness(formula),
         });

@@ -30,7 +30,7 @@ pub(crate) enum JobTimer {
     /// A lease may have expired.
     Lease(LeaseTimer),
     /// Check whether the job's last tasks are waiting for a straggler.
-    Tail(JobId),
+    Stragglers(JobId),
     /// The deadline for late ballots on a decided task.
     Close(TaskKey),
 }
@@ -76,11 +76,11 @@ impl Jobs {
         id: JobId,
         policy: Policy,
         tasks: Box<dyn Tasks>,
-        asks_everybody: bool,
+        seats_all_workers: bool,
         now_ms: u64,
     ) -> &mut Job {
         let mut job = Job::new(policy, tasks, self.first_number, now_ms);
-        job.seats_all_workers = asks_everybody;
+        job.seats_all_workers = seats_all_workers;
         self.queue.push(id);
         self.known.entry(id).or_insert(job)
     }

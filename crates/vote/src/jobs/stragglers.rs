@@ -25,11 +25,15 @@ const CHECKS_MAX: usize = 4096;
 
 impl Jobs {
     /// Schedules the next check for stragglers, once the job has received a ballot and has no unopened tasks.
-    fn watch_tail(&mut self, id: JobId, now_ms: u64) {
+    fn set_straggler_timer(&mut self, id: JobId, now_ms: u64) {
         let Some(job) = self.known.get_mut(&id) else { return };
-        if !job.tail_watched && !job.state().is_over() && !job.has_unopened() && job.typical_ms.is_some() {
-            job.tail_watched = true;
-            self.timers.insert((now_ms + CHECK_INTERVAL_MS, JobTimer::Tail(id)));
+        if !job.straggler_timer_set
+            && !job.state().is_over()
+            && !job.has_unopened()
+            && job.typical_ms.is_some()
+        {
+            job.straggler_timer_set = true;
+            self.timers.insert((now_ms + CHECK_INTERVAL_MS, JobTimer::Stragglers(id)));
         }
     }
 
@@ -40,8 +44,8 @@ impl Jobs {
             let typical_ms = job.typical_ms.unwrap_or(age_ms);
             job.typical_ms = Some(smoothed(typical_ms, age_ms));
         }
-        if !job.has_unopened() && !job.tail_watched {
-            self.watch_tail(id, now_ms);
+        if !job.has_unopened() && !job.straggler_timer_set {
+            self.set_straggler_timer(id, now_ms);
         }
     }
 
@@ -49,7 +53,7 @@ impl Jobs {
     /// the job still has leases.
     pub(crate) fn stragglers(&mut self, id: JobId, roster: &Roster, now_ms: u64) -> Vec<(ReplicaId, NodeId)> {
         let Some(job) = self.known.get_mut(&id) else { return Vec::new() };
-        job.tail_watched = false;
+        job.straggler_timer_set = false;
         let Some(typical_ms) = job.typical_ms.filter(|_| !job.state().is_over()) else { return Vec::new() };
         let late_ms = typical_ms.saturating_mul(LATE_FACTOR).max(LATE_MS_MIN);
         let leases =
@@ -61,7 +65,7 @@ impl Jobs {
             checked.filter(|(replica, worker)| self.is_straggler(replica, worker, roster, late_ms, now_ms));
         let late: Vec<(ReplicaId, NodeId)> = late.map(|(replica, worker)| (*replica, *worker)).collect();
         if has_leases {
-            self.watch_tail(id, now_ms);
+            self.set_straggler_timer(id, now_ms);
         }
         late
     }

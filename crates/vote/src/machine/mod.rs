@@ -296,7 +296,7 @@ impl Machine {
             if self.jobs.next_timer_ms() == Some(at_ms) {
                 match self.jobs.take_timer() {
                     Some(jobs::JobTimer::Lease(end)) => self.on_lease_timer(end, now_ms),
-                    Some(jobs::JobTimer::Tail(job)) => self.on_straggler_timer(job, now_ms),
+                    Some(jobs::JobTimer::Stragglers(job)) => self.on_straggler_timer(job, now_ms),
                     Some(jobs::JobTimer::Close(task)) => self.on_close_timer(task),
                     None => break,
                 }

@@ -101,9 +101,11 @@ impl Takeover {
                 Some(tasks) => {
                     (index < tasks.count()).then(|| tasks.terms(index)).filter(|terms| terms.id == id)
                 }
-                None => {
-                    Some(TaskTerms { id, audits: job::task::AuditMethod::Members, ..TaskTerms::impossible() })
-                }
+                None => Some(TaskTerms {
+                    id,
+                    audits: job::task::AuditMethod::SampledItems,
+                    ..TaskTerms::impossible()
+                }),
             };
             let terms = terms.ok_or(TakeoverError::UnknownTask { job, index })?;
             let (recent, mut late) = (votes.recent.get(&index), Vec::new());

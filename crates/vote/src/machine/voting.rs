@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ::job::task::Weight;
 use record::{
     ledger::Record,
-    verdict::{Certificate, Verdict},
+    verdict::{TaskCertificate, Verdict},
 };
 use wire::{
     ballot::{AuthenticBallot, CountedBallot},
@@ -294,12 +294,12 @@ impl Machine {
 
     /// Returns the proof of an accepted task: the ballots that were counted before the verdict. Returns
     /// `None` for a settled task, because only the ledger has its ballots.
-    pub fn certificate(&self, id: JobId, index: u64) -> Option<Certificate> {
+    pub fn certificate(&self, id: JobId, index: u64) -> Option<TaskCertificate> {
         let tally = self.jobs.tally((id, index))?;
         let accepted = tally.decision()?.accepted;
         let ballots = tally.timely().cloned();
         let audits = tally.audits().iter().filter(|cast| !cast.late).map(|cast| cast.ballot.signed().clone());
-        let quorum = tally.rules().bar.quorum;
-        Some(Certificate::of((id, index, tally.terms().id), (accepted, quorum), ballots, audits))
+        let quorum = tally.rules().acceptance.quorum;
+        Some(TaskCertificate::of((id, index, tally.terms().id), (accepted, quorum), ballots, audits))
     }
 }

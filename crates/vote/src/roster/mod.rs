@@ -391,7 +391,7 @@ mod tests {
     #[test]
     fn equivocation_quarantines_each_engine_once_and_a_fully_quarantined_worker_is_no_elector() {
         let (mut roster, mut standings) = (joined(None), Standings::default());
-        standings.note(WORKER, Engine::Cpu, EngineEvidence::Equivocated);
+        standings.record_evidence(WORKER, Engine::Cpu, EngineEvidence::Equivocated);
         for engine in ENGINES {
             let reason =
                 standings.get(&WORKER).unwrap().engine(engine).fault().expect("both engines are at fault");

@@ -459,11 +459,11 @@ impl Schedule {
     /// In a closed electorate, returns the tasks with a vacancy that no known worker can take. Whether a
     /// worker fits depends only on the task's own history, so only changed tasks are checked.
     pub(crate) fn take_unfillable(&mut self, jobs: &Jobs, roster: &Roster) -> Vec<TaskKey> {
-        let fits_nobody = |task: &TaskKey| {
+        let is_unfillable = |task: &TaskKey| {
             let tally = jobs.tally(*task).filter(|_| jobs.has_vacancy(*task));
             tally.is_some_and(|tally| roster.iter().all(|(id, w)| dispatch::place(tally, id, w).is_err()))
         };
-        mem::take(&mut self.maybe_unfillable).into_iter().filter(fits_nobody).collect()
+        mem::take(&mut self.maybe_unfillable).into_iter().filter(is_unfillable).collect()
     }
 
     /// Returns whether [`Schedule::take_unfillable`] has tasks to check.

@@ -59,8 +59,8 @@ impl Tally {
 
     #[must_use]
     pub fn count(&self) -> CountResult {
-        match (&self.trials, self.hearing()) {
-            (Some(trials), Some(hearing)) => self.count_with_audits(trials, &hearing),
+        match (&self.trials, self.audit_tally()) {
+            (Some(trials), Some(audit_tally)) => self.count_with_audits(trials, &audit_tally),
             _ => self.count_computed(),
         }
     }
@@ -72,10 +72,11 @@ impl Tally {
         let seats = cast + remaining;
         let mut fewest_more = None;
         for (digest, agreeing) in self.digests() {
-            if self.rules.bar.check_majority(&digest, self.computed(), remaining).is_ok() {
+            if self.rules.acceptance.check_majority(&digest, self.computed(), remaining).is_ok() {
                 return CountResult::Won(digest);
             }
-            let for_votes = self.rules.bar.needed(cast - agreeing, 0).saturating_sub(agreeing + remaining);
+            let for_votes =
+                self.rules.acceptance.needed(cast - agreeing, 0).saturating_sub(agreeing + remaining);
             let more = for_votes.max(self.missing_spread(&digest).saturating_sub(vacant));
             fewest_more = Some(fewest_more.map_or(more, |fewest: u32| fewest.min(more)));
         }
@@ -95,7 +96,7 @@ impl Tally {
             values.extend(self.outstanding().map(|(_, issued)| issued.value_on(*axis)));
             needed.saturating_sub(u32::try_from(values.len()).unwrap_or(u32::MAX))
         };
-        self.rules.bar.spread.iter().map(missing).max().unwrap_or(0)
+        self.rules.acceptance.spread.iter().map(missing).max().unwrap_or(0)
     }
 
     /// The ballots of the digest with the most votes.
@@ -108,10 +109,10 @@ impl Tally {
     /// have there, and the required number of values.
     pub(crate) fn spread_shortfall(&self) -> Option<(Axis, Vec<String>, u32)> {
         let leading = self.leading_ballots();
-        let bar = &self.rules.bar;
+        let acceptance = &self.rules.acceptance;
         let agreeing = u32::try_from(leading.len()).unwrap_or(u32::MAX);
-        match bar.check_diversity(&leading.iter().map(|cast| cast.ballot.ballot())) {
-            Err(Shortfall::NotDiverse { axis, needed, .. }) if agreeing >= bar.quorum => {
+        match acceptance.check_diversity(&leading.iter().map(|cast| cast.ballot.ballot())) {
+            Err(Shortfall::NotDiverse { axis, needed, .. }) if agreeing >= acceptance.quorum => {
                 let values: BTreeSet<String> =
                     leading.iter().map(|cast| axis.value_in(&cast.ballot.ballot().domain)).collect();
                 Some((axis, values.into_iter().collect(), needed))

@@ -23,13 +23,13 @@ impl Tally {
             index,
             task: self.terms.id,
             verdict,
-            quorum: self.rules.bar.quorum,
+            quorum: self.rules.acceptance.quorum,
             opened_ms: self.opened_ms,
             disputed: self.disputed,
             ballots: self.ballots.values().map(counted).collect(),
             equivocations: self.equivocations.values().cloned().collect(),
             audits: self.audits().iter().filter(|cast| !cast.late).map(counted).collect(),
-            ways: policy.depends_on_capabilities().then(|| self.terms.ways().into()),
+            ways: policy.depends_on_capabilities().then(|| self.terms.capabilities().into()),
         }
     }
 
@@ -58,7 +58,7 @@ impl Tally {
         };
         let ballots: BTreeMap<NodeId, CastBallot> = record.ballots.iter().map(authentic).collect();
         let audits = record.audits.iter().map(|counted| authentic(counted).1).collect();
-        let trials = rules.bar.audit.map(|rule| Box::new(AuditState::restored(rule, audits)));
+        let trials = rules.acceptance.audit.map(|rule| Box::new(AuditState::restored(rule, audits)));
         let equivocations = record.equivocations.iter().map(|pair| (pair[0].ballot.worker, pair.clone()));
         let state = match &record.verdict {
             Verdict::Accepted(accepted) => TallyState::Decided(Decision {
@@ -75,7 +75,10 @@ impl Tally {
             terms,
             trials,
             seats: u32::try_from(ballots.len()).unwrap_or(u32::MAX),
-            rules: TallyRules { bar: AcceptanceRule { quorum: record.quorum, ..rules.bar }, ..rules },
+            rules: TallyRules {
+                acceptance: AcceptanceRule { quorum: record.quorum, ..rules.acceptance },
+                ..rules
+            },
             issued: Vec::new(),
             ballots,
             equivocations: equivocations.collect(),

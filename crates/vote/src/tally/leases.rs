@@ -56,9 +56,9 @@ impl Tally {
 
     /// Counts one worker's attempts at computing (`None`) or at one audit.
     pub(super) fn leases_of(&self, worker: &NodeId, audit: Option<AuditOrder>) -> u32 {
-        let is_like =
+        let is_attempt =
             |issued: &&IssuedReplica| issued.worker == *worker && issued.audit == audit && !issued.declined;
-        let leases = self.issued.iter().filter(is_like).count();
+        let leases = self.issued.iter().filter(is_attempt).count();
         u32::try_from(leases).unwrap_or(u32::MAX)
     }
 
@@ -156,7 +156,7 @@ impl Tally {
     /// tally stops waiting for it.
     pub(crate) fn renew(&mut self, number: u32, permille: u16, now_ms: u64) -> bool {
         let lease_ms = self.rules.lease_ms;
-        let is_audited = self.rules.bar.audit.is_some();
+        let is_audited = self.rules.acceptance.audit.is_some();
         let mut furthest = self.permille;
         let mut is_stalled = false;
         if let Some(lease) = self.replica_mut(number).and_then(|issued| issued.lease.as_mut())

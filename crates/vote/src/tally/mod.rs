@@ -43,7 +43,7 @@ const PARDONS_MAX: u32 = 8;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TallyRules {
     /// What a digest needs to win.
-    pub bar: AcceptanceRule,
+    pub acceptance: AcceptanceRule,
     /// The initial number of seats.
     pub seats: u32,
     pub seats_max: u32,
@@ -198,7 +198,7 @@ pub struct Tally {
 impl Tally {
     #[must_use]
     pub fn new(terms: TaskTerms, rules: TallyRules, now_ms: u64) -> Self {
-        let rule = rules.bar.audit;
+        let rule = rules.acceptance.audit;
         Self {
             terms,
             trials: rule.map(|rule| Box::new(AuditState::new(rule))),
@@ -342,7 +342,7 @@ impl Tally {
             TallyState::Decided(decision) if decision.rerun && !decision.held => {
                 // A quorum of workers includes an honest one, so the others cannot block the outcome by never
                 // answering.
-                self.rules.bar.quorum.saturating_sub(self.outstanding_count())
+                self.rules.acceptance.quorum.saturating_sub(self.outstanding_count())
             }
             TallyState::Decided(_) | TallyState::Reconciled(_) | TallyState::Exhausted(_) => 0,
         }
@@ -361,9 +361,9 @@ impl Tally {
 
     /// The formulas that may be assigned. If one worker computes alone, only auditable formulas qualify.
     pub(crate) fn formulas(&self) -> impl Iterator<Item = Formula> {
-        let is_alone = self.is_alone();
-        let may = move |formula: &Formula| !is_alone || self.terms.audits.covers(*formula);
-        self.terms.formulas.iter().copied().filter(may)
+        let is_single_prover = self.is_single_prover();
+        let is_allowed = move |formula: &Formula| !is_single_prover || self.terms.audits.covers(*formula);
+        self.terms.formulas.iter().copied().filter(is_allowed)
     }
 
     /// The progress in thousandths. This is the highest of any replica, because a worker that reconnects
@@ -469,7 +469,7 @@ impl Tally {
     pub(crate) fn is_spent(&self) -> bool {
         // An audited task has one seat, but one failure proves nothing. Require as many failures as a vote
         // would need ballots.
-        let votes = self.rules.seats.max(self.rules.bar.quorum).min(16) as usize;
+        let votes = self.rules.seats.max(self.rules.acceptance.quorum).min(16) as usize;
         let all_failed = self.ballots.is_empty() && self.failures.len() >= votes;
         self.is_open()
             && self.outstanding().next().is_none()

@@ -90,7 +90,7 @@ impl AuditState {
 
 impl Tally {
     /// Returns whether one worker computes and the others only audit.
-    pub(super) fn is_alone(&self) -> bool {
+    pub(super) fn is_single_prover(&self) -> bool {
         self.trials.as_ref().is_some_and(|trials| trials.rule.is_single_prover)
     }
 
@@ -108,7 +108,7 @@ impl Tally {
         }
         match self.terms.audits {
             AuditMethod::Residues => &[Engine::Cpu, Engine::Gpu],
-            AuditMethod::Members | AuditMethod::Nothing => &[Engine::Cpu],
+            AuditMethod::SampledItems | AuditMethod::Nothing => &[Engine::Cpu],
         }
     }
 
@@ -147,7 +147,7 @@ impl Tally {
     }
 
     /// Evaluates the ballots and audits. Returns `None` if the policy requires no audits.
-    pub fn hearing(&self) -> Option<AuditTally> {
+    pub fn audit_tally(&self) -> Option<AuditTally> {
         let trials = self.trials.as_ref()?;
         Some(AuditTally::new(trials.rule, self.computed(), self.audited()))
     }
@@ -223,10 +223,10 @@ impl Tally {
         // An equivocation removes the prover's ballot.
         let has_ballot = self.ballots.contains_key(&prover);
         !has_ballot
-            || self.hearing().is_some_and(|hearing| {
+            || self.audit_tally().is_some_and(|audit_tally| {
                 let majority =
-                    || self.rules.bar.check_majority(&outcome, self.computed(), self.remaining().0);
-                hearing.is_disqualified(&prover) || (hearing.needs_majority() && majority().is_err())
+                    || self.rules.acceptance.check_majority(&outcome, self.computed(), self.remaining().0);
+                audit_tally.is_disqualified(&prover) || (audit_tally.needs_majority() && majority().is_err())
             })
     }
 
@@ -298,24 +298,24 @@ impl Tally {
     pub(super) fn awaited_count(&self) -> u32 {
         let computing = self.outstanding().filter(|(_, issued)| issued.audit.is_none());
         let idle = computing.filter(|(_, issued)| issued.is_stalled()).count();
-        let out = self.outstanding_count();
-        let all_are_awaited = || self.hearing().is_none_or(|hearing| hearing.needs_majority());
+        let outstanding = self.outstanding_count();
+        let all_are_awaited = || self.audit_tally().is_none_or(|audit_tally| audit_tally.needs_majority());
         if idle == 0 || all_are_awaited() {
-            return out;
+            return outstanding;
         }
-        out.saturating_sub(u32::try_from(idle).unwrap_or(u32::MAX))
+        outstanding.saturating_sub(u32::try_from(idle).unwrap_or(u32::MAX))
     }
 
     /// Returns how many of the trial's audits are counted and how many are awaited.
     fn audits_of_trial(&self, trial: &AuditTrial) -> (u32, u32) {
-        let is_of = |ballot: &Ballot| {
+        let is_for_trial = |ballot: &Ballot| {
             ballot.audit.is_some_and(|audited| {
                 (audited.prover, audited.outcome) == (trial.order.prover, trial.order.outcome)
             })
         };
-        let counted = self.audits().iter().filter(|cast| is_of(cast.ballot.ballot())).count();
-        let out = self.awaited_audits(trial).count();
-        (u32::try_from(counted).unwrap_or(u32::MAX), u32::try_from(out).unwrap_or(u32::MAX))
+        let counted = self.audits().iter().filter(|cast| is_for_trial(cast.ballot.ballot())).count();
+        let outstanding = self.awaited_audits(trial).count();
+        (u32::try_from(counted).unwrap_or(u32::MAX), u32::try_from(outstanding).unwrap_or(u32::MAX))
     }
 
     /// The number of vacant auditor seats.
@@ -323,8 +323,8 @@ impl Tally {
         if !trial.is_ready {
             return 0;
         }
-        let (counted, out) = self.audits_of_trial(trial);
-        trial.seats.saturating_sub(counted + out)
+        let (counted, outstanding) = self.audits_of_trial(trial);
+        trial.seats.saturating_sub(counted + outstanding)
     }
 
     /// Returns whether this worker may audit the outcome on trial. A worker that computed the same outcome
@@ -361,18 +361,19 @@ impl Tally {
                 .any(|(_, issued)| issued.value_on(axis) == value)
     }
 
-    pub(super) fn count_with_audits(&self, trials: &AuditState, hearing: &AuditTally) -> CountResult {
-        let (bar, (remaining, _)) = (&self.rules.bar, self.remaining());
-        let wins = |digest: &Digest| bar.winners(digest, self.computed(), self.audited(), remaining).is_ok();
+    pub(super) fn count_with_audits(&self, trials: &AuditState, audit_tally: &AuditTally) -> CountResult {
+        let (acceptance, (remaining, _)) = (&self.rules.acceptance, self.remaining());
+        let wins =
+            |digest: &Digest| acceptance.winners(digest, self.computed(), self.audited(), remaining).is_ok();
         if let Some((winner, _)) = self.digests().into_iter().find(|(digest, _)| wins(digest)) {
             return CountResult::Won(winner);
         }
         if let Some(trial) =
-            trials.current.as_ref().filter(|trial| !hearing.is_disqualified(&trial.order.prover))
+            trials.current.as_ref().filter(|trial| !audit_tally.is_disqualified(&trial.order.prover))
         {
-            let (counted, out) = self.audits_of_trial(trial);
+            let (counted, outstanding) = self.audits_of_trial(trial);
             let is_spent = self.attempts_at(Some(trial.order)) >= self.attempts_max();
-            return if !trial.is_ready || out > 0 || (counted < trial.seats && !is_spent) {
+            return if !trial.is_ready || outstanding > 0 || (counted < trial.seats && !is_spent) {
                 CountResult::Open
             } else if trial.seats < self.rules.seats_max && !is_spent {
                 CountResult::NeedsAudit
@@ -380,10 +381,10 @@ impl Tally {
                 CountResult::AbandonTrial(trial.order.prover)
             };
         }
-        let candidate = match hearing.needs_majority().then(|| self.count_computed()) {
-            Some(CountResult::Won(winner)) => self.next_prover(trials, hearing, Some(&winner)),
+        let candidate = match audit_tally.needs_majority().then(|| self.count_computed()) {
+            Some(CountResult::Won(winner)) => self.next_prover(trials, audit_tally, Some(&winner)),
             Some(other) => return other,
-            None => self.next_prover(trials, hearing, None),
+            None => self.next_prover(trials, audit_tally, None),
         };
         if let Some(order) = candidate {
             return CountResult::StartTrial(order);
@@ -406,8 +407,8 @@ impl Tally {
     fn next_prover(
         &self,
         trials: &AuditState,
-        hearing: &AuditTally,
-        of: Option<&Digest>,
+        audit_tally: &AuditTally,
+        winner: Option<&Digest>,
     ) -> Option<AuditOrder> {
         let digests = self.digests();
         let agreeing = |digest: &Digest| {
@@ -417,11 +418,11 @@ impl Tally {
             .iter()
             .filter(|(worker, cast)| {
                 let body = cast.ballot.ballot();
-                !hearing.is_disqualified(worker)
+                !audit_tally.is_disqualified(worker)
                     && !trials.abandoned.contains(worker)
                     && trials.withheld.get(worker).is_none_or(|withheld| withheld.may_be_asked())
                     && self.terms.audits.covers(body.domain.formula)
-                    && of.is_none_or(|outcome| *outcome == body.digest)
+                    && winner.is_none_or(|outcome| *outcome == body.digest)
             })
             // Provers that withheld their evidence come last.
             .max_by_key(|(worker, cast)| {

@@ -144,7 +144,7 @@ fn without_audits_the_same_three_would_have_been_believed() {
 }
 
 #[test]
-fn an_auditor_that_lies_can_neither_overturn_a_right_value_nor_carry_a_wrong_one() {
+fn a_lying_auditor_can_neither_overturn_a_right_value_nor_pass_a_wrong_one() {
     for (seed, auditing) in (0..40).zip([FakeAuditor::RejectsAll, FakeAuditor::PassesAll].into_iter().cycle())
     {
         let mut cluster = VoteCluster::new(false, seed);
@@ -166,7 +166,7 @@ fn the_audit_of_an_equivocating_auditor_does_not_count() {
     for seed in 0..20 {
         let mut cluster = VoteCluster::new(false, seed);
         let auditor = cluster.add("m", FakeBehaviour::Honest);
-        cluster.worker(auditor).auditing = FakeAuditor::SaysBoth;
+        cluster.worker(auditor).auditing = FakeAuditor::Equivocates;
         for operator in ["a", "b", "c"] {
             cluster.add(operator, FakeBehaviour::Honest);
         }
@@ -242,7 +242,7 @@ fn a_closed_cluster_without_an_auditor_ends_undecided() {
 }
 
 #[test]
-fn an_auditor_of_the_prover_s_own_operator_is_not_asked_where_operators_must_differ() {
+fn an_auditor_with_the_same_operator_as_the_prover_is_not_asked_if_operators_must_differ() {
     let mut cluster = VoteCluster::new(false, 1);
     for _ in 0..3 {
         cluster.add("a", FakeBehaviour::Honest);
@@ -320,7 +320,7 @@ fn one_worker_that_cannot_compute_a_task_leaves_it_to_another() {
 
 /// One voter of the apparent majority equivocates while that majority's outcome is on trial.
 #[test]
-fn a_majority_that_is_lost_while_it_is_audited_is_sought_again() {
+fn voting_resumes_when_the_majority_is_lost_during_an_audit() {
     for seed in 0..60 {
         let mut cluster = VoteCluster::new(false, seed);
         cluster.add("m", FakeBehaviour::Equivocates);
@@ -428,7 +428,7 @@ fn an_outsider_that_cannot_audit_does_not_block_insiders() {
 }
 
 #[test]
-fn provers_that_were_cut_off_before_their_evidence_came_are_tried_again_when_they_are_back() {
+fn provers_that_disconnect_before_delivering_evidence_are_retried_when_they_reconnect() {
     let mut cluster = VoteCluster::new(false, 1);
     let workers = ["a", "b"].map(|operator| cluster.add(operator, FakeBehaviour::Honest));
     cluster.submit(Policy { tolerate: 0, quorum: 2, replicas: 2, max_replicas: 2, ..audited() }, 1);
@@ -493,8 +493,9 @@ fn an_auditor_whose_rejection_came_too_late_is_no_dissenter_after_a_crash() {
         *cluster.leases.iter().rev().find(lease).expect("one of the silent ones is asked to audit");
     let tally =
         cluster.machine.job(JOB).and_then(|job| job.tally(replica.index)).expect("it waits for late ballots");
-    let is_its = |issued: &&IssuedReplica| issued.worker == worker && issued.audit.is_some();
-    let order = tally.issued().iter().find(is_its).and_then(|issued| issued.audit).expect("that audit");
+    let is_workers_audit = |issued: &&IssuedReplica| issued.worker == worker && issued.audit.is_some();
+    let order =
+        tally.issued().iter().find(is_workers_audit).and_then(|issued| issued.audit).expect("that audit");
     let rejection = cluster.audit_ballot(worker, replica, order, false);
     cluster.cast(rejection).expect("it was leased that audit");
     let dissents = |cluster: &VoteCluster| -> u64 {
@@ -533,7 +534,7 @@ proptest! {
             cluster.worker(liar).auditing = match audits {
                 0 => FakeAuditor::PassesAll,
                 1 => FakeAuditor::RejectsAll,
-                2 => FakeAuditor::SaysBoth,
+                2 => FakeAuditor::Equivocates,
                 _ => FakeAuditor::Honest,
             };
         }

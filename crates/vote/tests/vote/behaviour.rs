@@ -21,5 +21,5 @@ pub(crate) enum FakeAuditor {
     Honest,
     PassesAll,
     RejectsAll,
-    SaysBoth,
+    Equivocates,
 }

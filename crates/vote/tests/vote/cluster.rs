@@ -13,7 +13,7 @@ use job::{
 pub(crate) use crate::behaviour::{FakeAuditor, FakeBehaviour};
 use record::{
     ledger::{Enrolment, Entry, Record},
-    verdict::{Certificate, Verdict},
+    verdict::{TaskCertificate, Verdict},
 };
 use vote::{
     Abilities, Config, Input, Machine, Output, Rejected, Takeover, TakeoverError, TaskTerms, Tasks,
@@ -106,7 +106,7 @@ pub(crate) struct VoteCluster {
     pub(crate) now_ms: u64,
     pub(crate) verdicts: BTreeMap<u64, Verdict>,
     /// Captured when each verdict was announced.
-    pub(crate) certificates: BTreeMap<u64, Certificate>,
+    pub(crate) certificates: BTreeMap<u64, TaskCertificate>,
     pub(crate) over: Option<JobState>,
     pub(crate) leases: Vec<(NodeId, ReplicaId, Formula)>,
     pub(crate) cancelled: Vec<ReplicaId>,
@@ -239,16 +239,16 @@ impl VoteCluster {
         let (electorate_closed, liveness) = (self.closed, self.liveness);
         let config = Config { electorate_closed, liveness, reassigns_stragglers: false, ..Config::default() };
         self.machine = Machine::new(config, [self.seed.to_le_bytes()[1]; 32]);
-        let sample = self.sample();
-        self.machine.take_over(takeover(&self.records, holds, |_| Box::new(sample)), self.now_ms);
+        let tasks = self.cluster_tasks();
+        self.machine.take_over(takeover(&self.records, holds, |_| Box::new(tasks)), self.now_ms);
         self.drain_outputs();
-        let here: Vec<NodeId> = self
+        let connected: Vec<NodeId> = self
             .workers
             .iter()
             .filter(|worker| worker.connected)
             .map(|worker| worker.key.node_id())
             .collect();
-        for id in here {
+        for id in connected {
             self.join(id);
         }
     }
@@ -264,11 +264,11 @@ impl VoteCluster {
 
     pub(crate) fn submit_as(&mut self, job: JobId, policy: Policy, tasks: u64) {
         self.tasks = tasks;
-        let tasks = Box::new(self.sample());
+        let tasks = Box::new(self.cluster_tasks());
         self.handle(Input::synthetic_job(job, policy, tasks)).expect("a new job is accepted");
     }
 
-    fn sample(&self) -> ClusterTasks {
+    fn cluster_tasks(&self) -> ClusterTasks {
         let Self { tasks, engines, answers, first_stage, .. } = *self;
         ClusterTasks { tasks, engines, answers, first_stage }
     }
@@ -326,7 +326,7 @@ impl VoteCluster {
             FakeAuditor::Honest if is_right => &[true],
             FakeAuditor::Honest | FakeAuditor::RejectsAll => &[false],
             FakeAuditor::PassesAll => &[true],
-            FakeAuditor::SaysBoth => &[true, false],
+            FakeAuditor::Equivocates => &[true, false],
         };
         self.audits.push((id, order.prover));
         for passes in findings {
@@ -370,9 +370,9 @@ impl VoteCluster {
                 Output::FetchEvidence { job, index, order, .. } => {
                     let AuditOrder { prover, outcome, .. } = order;
                     let worker = self.worker(prover);
-                    let gives = worker.stored.get(&index) == Some(&outcome)
+                    let delivers = worker.stored.get(&index) == Some(&outcome)
                         && worker.behaviour != FakeBehaviour::WithholdsEvidence;
-                    self.queue.push_back(if gives {
+                    self.queue.push_back(if delivers {
                         Input::EvidenceHeld { job, index, prover }
                     } else {
                         Input::EvidenceWithheld { job, index, prover }

@@ -120,7 +120,7 @@ fn two_liars_lose_among_five_with_a_quorum_of_three() {
 fn equivocation_counts_as_no_ballot_and_is_kept_as_proof() {
     for seed in 0..20 {
         let mut cluster = VoteCluster::new(false, seed);
-        let two_faced = cluster.add("a", FakeBehaviour::Equivocates);
+        let equivocator = cluster.add("a", FakeBehaviour::Equivocates);
         cluster.submit(Policy { quorum: 2, replicas: 3, ..Policy::default() }, 1);
         while cluster.deliver_one() {}
         cluster.add("b", FakeBehaviour::Honest);
@@ -128,8 +128,8 @@ fn equivocation_counts_as_no_ballot_and_is_kept_as_proof() {
         cluster.run();
         assert_eq!(cluster.verdicts[&0], Verdict::Accepted(truth(0)));
         let tally = cluster.machine.job(JOB).and_then(|job| job.tally(0)).expect("the task was opened");
-        assert!(!tally.ballots().contains_key(&two_faced));
-        let [first, second] = &tally.equivocations()[&two_faced];
+        assert!(!tally.ballots().contains_key(&equivocator));
+        let [first, second] = &tally.equivocations()[&equivocator];
         assert_ne!(first.ballot.digest, second.ballot.digest);
         assert!(first.is_authentic() && second.is_authentic());
     }

@@ -59,7 +59,7 @@ impl Tasks for JobLoad {
 }
 
 /// Three workers. Each runs its heavy tasks in parallel and, alongside them, its light tasks in sequence.
-struct Farm {
+struct FairnessCluster {
     machine: Machine,
     now_ms: u64,
     loads: Vec<JobLoad>,
@@ -76,9 +76,9 @@ fn key(number: u8) -> SecretKey {
     SecretKey::from_seed(&[number; 32])
 }
 
-impl Farm {
+impl FairnessCluster {
     fn new(slots: u32) -> Self {
-        let mut farm = Self {
+        let mut cluster = Self {
             machine: Machine::new(Config::default(), [5; 32]),
             now_ms: 0,
             loads: Vec::new(),
@@ -87,7 +87,7 @@ impl Farm {
         };
         for number in 0..3 {
             let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: "d".to_owned() }];
-            farm.handle(Input::WorkerJoined {
+            cluster.handle(Input::WorkerJoined {
                 worker: worker(number),
                 operator: "o".to_owned(),
                 engines,
@@ -96,7 +96,7 @@ impl Farm {
                 resumes: Vec::new(),
             });
         }
-        farm
+        cluster
     }
 
     fn load(&self, job: JobId) -> JobLoad {
@@ -173,8 +173,8 @@ impl Farm {
     /// Runs for ten minutes and checks each job's percentage of the time, in submission order.
     #[track_caller]
     fn assert_shares(&mut self, expected: &[u64]) {
-        let used = |farm: &Self| -> Vec<u64> {
-            farm.machine.jobs().map(|(job, _)| farm.accepted(job) * farm.load(job).task_ms).collect()
+        let used = |cluster: &Self| -> Vec<u64> {
+            cluster.machine.jobs().map(|(job, _)| cluster.accepted(job) * cluster.load(job).task_ms).collect()
         };
         let earlier = used(self);
         self.run_for(600);
@@ -190,107 +190,114 @@ impl Farm {
 }
 
 #[test]
-fn clients_get_equal_time_whatever_their_tasks_take_and_whenever_they_come() {
+fn clients_get_equal_time_regardless_of_task_length_and_arrival_time() {
     for (slots, weight, task_ms) in
         [(1, Weight::Heavy, 5000), (4, Weight::Heavy, 20_000), (1, Weight::Light, 1500)]
     {
-        let mut farm = Farm::new(slots);
-        farm.submit(JobLoad { weight, task_ms, ..endless_job(1) });
-        farm.run_for(300);
-        farm.submit(JobLoad { weight, ..endless_job(2) });
-        farm.assert_shares(&[50, 50]);
+        let mut cluster = FairnessCluster::new(slots);
+        cluster.submit(JobLoad { weight, task_ms, ..endless_job(1) });
+        cluster.run_for(300);
+        cluster.submit(JobLoad { weight, ..endless_job(2) });
+        cluster.assert_shares(&[50, 50]);
     }
 }
 
 #[test]
 fn light_and_heavy_jobs_do_not_starve_each_other() {
-    let mut farm = Farm::new(1);
-    farm.submit(JobLoad { weight: Weight::Light, task_ms: 100, ..endless_job(1) });
-    farm.run_for(10);
-    farm.submit(endless_job(2));
-    farm.assert_shares(&[50, 50]);
+    let mut cluster = FairnessCluster::new(1);
+    cluster.submit(JobLoad { weight: Weight::Light, task_ms: 100, ..endless_job(1) });
+    cluster.run_for(10);
+    cluster.submit(endless_job(2));
+    cluster.assert_shares(&[50, 50]);
 }
 
 #[test]
 fn workers_in_lockstep_reach_verdicts_on_every_job() {
-    let mut farm = Farm::new(1);
+    let mut cluster = FairnessCluster::new(1);
     for account in 1..=3 {
-        farm.submit(endless_job(account));
+        cluster.submit(endless_job(account));
     }
-    farm.assert_shares(&[33, 33, 33]);
+    cluster.assert_shares(&[33, 33, 33]);
 }
 
 #[test]
 fn more_users_more_jobs_and_a_high_priority_gain_nothing_against_another_client() {
-    let mut farm = Farm::new(1);
+    let mut cluster = FairnessCluster::new(1);
     for user in [1, 1, 2] {
-        farm.submit(JobLoad { user, priority: Priority::High, ..endless_job(1) });
+        cluster.submit(JobLoad { user, priority: Priority::High, ..endless_job(1) });
     }
-    farm.submit(endless_job(2));
-    farm.assert_shares(&[12, 12, 25, 50]);
+    cluster.submit(endless_job(2));
+    cluster.assert_shares(&[12, 12, 25, 50]);
 }
 
 #[test]
 fn a_share_weighs_a_client_and_a_priority_orders_its_jobs() {
-    let mut farm = Farm::new(1);
-    farm.handle(Input::ShareSet { account: [1; 16], share: 3 });
-    farm.submit(JobLoad { priority: Priority::Low, ..endless_job(1) });
-    farm.submit(endless_job(1));
-    farm.submit(endless_job(2));
-    farm.assert_shares(&[0, 75, 25]);
+    let mut cluster = FairnessCluster::new(1);
+    cluster.handle(Input::ShareSet { account: [1; 16], share: 3 });
+    cluster.submit(JobLoad { priority: Priority::Low, ..endless_job(1) });
+    cluster.submit(endless_job(1));
+    cluster.submit(endless_job(2));
+    cluster.assert_shares(&[0, 75, 25]);
 }
 
 #[test]
 fn jobs_of_one_task_finish_in_order() {
-    let mut farm = Farm::new(1);
-    let jobs = [(); 6].map(|()| farm.submit(JobLoad { tasks: 1, task_ms: 1000, ..endless_job(1) }));
-    farm.run_for(3);
-    assert_eq!(jobs.map(|job| farm.accepted(job)), [1, 1, 1, 0, 0, 0]);
+    let mut cluster = FairnessCluster::new(1);
+    let jobs = [(); 6].map(|()| cluster.submit(JobLoad { tasks: 1, task_ms: 1000, ..endless_job(1) }));
+    cluster.run_for(3);
+    assert_eq!(jobs.map(|job| cluster.accepted(job)), [1, 1, 1, 0, 0, 0]);
 }
 
 #[test]
 fn a_question_bypasses_busy_workers_and_a_blocked_job_reports_its_blocker() {
-    let mut farm = Farm::new(1);
-    let big = farm.submit(JobLoad { task_ms: 3_600_000, ..endless_job(1) });
-    let waiting = farm.submit(endless_job(2));
-    farm.run_for(10);
-    let busy = farm.machine.busy_with(waiting, farm.now_ms).expect("it waits");
+    let mut cluster = FairnessCluster::new(1);
+    let big = cluster.submit(JobLoad { task_ms: 3_600_000, ..endless_job(1) });
+    let waiting = cluster.submit(endless_job(2));
+    cluster.run_for(10);
+    let busy = cluster.machine.busy_with(waiting, cluster.now_ms).expect("it waits");
     assert_eq!((busy.job, busy.workers, busy.left_ms), (big, 3, Some(90_000)));
-    assert_eq!(farm.machine.busy_with(big, farm.now_ms), None);
+    assert_eq!(cluster.machine.busy_with(big, cluster.now_ms), None);
 
-    farm.submit(JobLoad { weight: Weight::Light, task_ms: 50_000, ..endless_job(1) });
-    let question = farm.submit(JobLoad { weight: Weight::Question, tasks: 1, task_ms: 1, ..endless_job(1) });
-    farm.run_for(1);
-    assert_eq!(farm.accepted(question), 1);
+    cluster.submit(JobLoad { weight: Weight::Light, task_ms: 50_000, ..endless_job(1) });
+    let question =
+        cluster.submit(JobLoad { weight: Weight::Question, tasks: 1, task_ms: 1, ..endless_job(1) });
+    cluster.run_for(1);
+    assert_eq!(cluster.accepted(question), 1);
 }
 
 #[test]
 fn a_paused_job_frees_its_workers_earns_no_credit_and_loses_no_attempts() {
-    let mut farm = Farm::new(1);
-    let job = farm.submit(endless_job(1));
+    let mut cluster = FairnessCluster::new(1);
+    let job = cluster.submit(endless_job(1));
     for paused in [true, false].repeat(100) {
-        farm.handle(Input::JobPaused { job, paused });
+        cluster.handle(Input::JobPaused { job, paused });
     }
-    farm.handle(Input::JobPaused { job, paused: true });
-    assert!(farm.running.is_empty());
-    farm.submit(endless_job(2));
-    farm.assert_shares(&[0, 100]);
-    farm.handle(Input::JobPaused { job, paused: false });
-    farm.assert_shares(&[50, 50]);
-    assert_eq!(farm.machine.progress(job).unwrap().unaccepted, 0);
+    cluster.handle(Input::JobPaused { job, paused: true });
+    assert!(cluster.running.is_empty());
+    cluster.submit(endless_job(2));
+    cluster.assert_shares(&[0, 100]);
+    cluster.handle(Input::JobPaused { job, paused: false });
+    cluster.assert_shares(&[50, 50]);
+    assert_eq!(cluster.machine.progress(job).unwrap().unaccepted, 0);
 }
 
 #[test]
 fn a_drained_worker_finishes_its_lease_and_gets_no_other() {
-    let mut farm = Farm::new(1);
-    let job = farm.submit(JobLoad { tasks: 3, ..endless_job(1) });
-    farm.handle(Input::WorkerDraining { worker: worker(0), draining: true });
-    farm.run_for(5);
-    assert_eq!(farm.accepted(job), 1);
+    let mut cluster = FairnessCluster::new(1);
+    let job = cluster.submit(JobLoad { tasks: 3, ..endless_job(1) });
+    cluster.handle(Input::WorkerDraining { worker: worker(0), draining: true });
+    cluster.run_for(5);
+    assert_eq!(cluster.accepted(job), 1);
     assert!(
-        farm.machine.progress(job).unwrap().waiting.unwrap().contains("1 of the 3 workers here is drained")
+        cluster
+            .machine
+            .progress(job)
+            .unwrap()
+            .waiting
+            .unwrap()
+            .contains("1 of the 3 workers here is drained")
     );
-    farm.handle(Input::WorkerDraining { worker: worker(0), draining: false });
-    farm.run_for(5);
-    assert_eq!(farm.accepted(job), 3);
+    cluster.handle(Input::WorkerDraining { worker: worker(0), draining: false });
+    cluster.run_for(5);
+    assert_eq!(cluster.accepted(job), 3);
 }

@@ -230,8 +230,8 @@ fn a_task_too_large_for_some_is_computed_by_a_larger_worker_however_many_refuse_
     let mut cluster = VoteCluster::new(false, 1);
     let reason = "it needs 1.9 GB of memory and this worker has 45 MB";
     let refuse_all = |cluster: &mut VoteCluster, from: usize| {
-        for place in from.. {
-            let Some((worker, replica, _)) = cluster.leases.get(place).copied() else { return place };
+        for position in from.. {
+            let Some((worker, replica, _)) = cluster.leases.get(position).copied() else { return position };
             let refused = Input::ReplicaFailed { worker, replica, reason: reason.to_owned() };
             cluster.handle(refused).expect("the replica was leased");
         }

@@ -16,7 +16,7 @@ use wire::{
 
 use super::cluster::{FakeBehaviour, JOB, SentKind, VoteCluster, truth};
 
-fn watched() -> VoteCluster {
+fn with_failure_detection() -> VoteCluster {
     VoteCluster::with_liveness(false, 1, Some(LivenessConfig::default()))
 }
 
@@ -62,10 +62,10 @@ fn normal_tail(z: f64) -> f64 {
 #[test]
 fn a_worker_is_suspect_when_phi_reaches_the_threshold() {
     for threshold in 1..=SUSPICION_THRESHOLD_MAX {
-        let rhythm = LivenessConfig::new(1_000, threshold);
+        let config = LivenessConfig::new(1_000, threshold);
         // Without samples, the detector uses a pause of two heartbeats, a mean of one and a deviation of a
         // quarter.
-        let silence_ms = FailureDetector::new(rhythm, 0).silence_ms();
+        let silence_ms = FailureDetector::new(config, 0).silence_ms();
         #[expect(clippy::cast_precision_loss, reason = "at most a few thousand milliseconds")]
         let z = (silence_ms - 3_000) as f64 / 250.0;
         let phi = -normal_tail(z).log10();
@@ -75,8 +75,8 @@ fn a_worker_is_suspect_when_phi_reaches_the_threshold() {
 
 /// The timeout by the paper's formula, in floating point, over the last 64 intervals.
 #[expect(clippy::cast_precision_loss, reason = "at most a few thousand milliseconds")]
-fn reference_silence_ms(intervals_ms: &[u64], rhythm: LivenessConfig) -> f64 {
-    let heartbeat_ms = rhythm.heartbeat_ms() as f64;
+fn reference_silence_ms(intervals_ms: &[u64], config: LivenessConfig) -> f64 {
+    let heartbeat_ms = config.heartbeat_ms() as f64;
     let samples: Vec<f64> = intervals_ms
         .iter()
         .map(|ms| *ms as f64)
@@ -160,7 +160,7 @@ proptest! {
 
 #[test]
 fn a_suspect_keeps_its_leases_and_gets_no_new_ones() {
-    let mut cluster = watched();
+    let mut cluster = with_failure_detection();
     let silent = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
     cluster.pass_ms(LivenessConfig::default().silence_ms_min());
@@ -179,7 +179,7 @@ fn a_suspect_keeps_its_leases_and_gets_no_new_ones() {
 
 #[test]
 fn the_task_of_a_worker_on_standby_goes_to_another_long_before_its_lease_ends() {
-    let mut cluster = watched();
+    let mut cluster = with_failure_detection();
     let silent = cluster.add("a", FakeBehaviour::Silent);
     cluster.add("b", FakeBehaviour::Honest);
     cluster.submit(Policy { quorum: 2, replicas: 2, ..Policy::default() }, 1);
@@ -194,7 +194,7 @@ fn the_task_of_a_worker_on_standby_goes_to_another_long_before_its_lease_ends() 
 
 #[test]
 fn a_worker_back_from_standby_resumes_leases_that_were_not_reassigned() {
-    let mut cluster = watched();
+    let mut cluster = with_failure_detection();
     let silent = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
     let (_, replica, formula) = cluster.leases[0];
@@ -213,7 +213,7 @@ fn a_worker_back_from_standby_resumes_leases_that_were_not_reassigned() {
 #[test]
 fn a_returning_worker_gets_its_corrections_before_new_leases() {
     for reconnects in [false, true] {
-        let mut cluster = watched();
+        let mut cluster = with_failure_detection();
         let liar = cluster.add("a", FakeBehaviour::Lies(1));
         cluster.submit(Policy::default(), 1);
         while cluster.deliver_one() {}
@@ -254,7 +254,7 @@ fn a_returning_worker_gets_its_corrections_before_new_leases() {
 
 #[test]
 fn a_worker_that_never_acknowledges_gets_leases_after_the_deadline() {
-    let mut cluster = watched();
+    let mut cluster = with_failure_detection();
     let liar = cluster.add("a", FakeBehaviour::Lies(1));
     cluster.submit(Policy::default(), 1);
     while cluster.deliver_one() {}
@@ -274,8 +274,8 @@ fn a_worker_that_never_acknowledges_gets_leases_after_the_deadline() {
 }
 
 #[test]
-fn an_electorate_of_all_counts_only_those_that_are_alive() {
-    let mut cluster = watched();
+fn an_electorate_of_all_counts_only_live_workers() {
+    let mut cluster = with_failure_detection();
     for number in 0..7 {
         cluster.add("x", if number < 3 { FakeBehaviour::Silent } else { FakeBehaviour::Honest });
     }
@@ -288,7 +288,7 @@ fn an_electorate_of_all_counts_only_those_that_are_alive() {
 
 #[test]
 fn a_coordinator_that_slept_does_not_blame_its_workers() {
-    let mut cluster = watched();
+    let mut cluster = with_failure_detection();
     let worker = cluster.add("a", FakeBehaviour::Silent);
     cluster.now_ms += 3_600_000;
     cluster.machine.handle_timeout(cluster.now_ms);
@@ -299,7 +299,7 @@ fn a_coordinator_that_slept_does_not_blame_its_workers() {
 
 #[test]
 fn liveness_does_not_affect_standing() {
-    let mut cluster = watched();
+    let mut cluster = with_failure_detection();
     let silent = cluster.add("a", FakeBehaviour::Silent);
     cluster.submit(Policy::default(), 1);
     cluster.pass_ms(60_000);

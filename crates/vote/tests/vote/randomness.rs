@@ -28,13 +28,13 @@ proptest! {
 
 #[test]
 fn every_number_and_every_order_is_drawn_about_as_often() {
-    let mut lots = ScheduleRng::new([7; 32]);
+    let mut rng = ScheduleRng::new([7; 32]);
     let mut numbers = [0_u32; 5];
     let mut orders: BTreeMap<[u8; 3], u32> = BTreeMap::new();
     for _ in 0..6000 {
-        numbers[usize::try_from(lots.below(5)).expect("below 5")] += 1;
+        numbers[usize::try_from(rng.below(5)).expect("below 5")] += 1;
         let mut order = [0, 1, 2];
-        lots.shuffle(&mut order);
+        rng.shuffle(&mut order);
         *orders.entry(order).or_default() += 1;
     }
     // Five standard deviations: 155 and 144.

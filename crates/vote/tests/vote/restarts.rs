@@ -127,7 +127,7 @@ fn a_decided_task_awaits_late_ballots_only_until_its_deadline() {
 }
 
 #[test]
-fn a_record_that_ends_a_job_again_or_without_an_end_is_refused() {
+fn a_record_that_ends_a_job_twice_or_in_a_non_final_state_is_refused() {
     let mut cluster = cluster(&[FakeBehaviour::Honest; 3]);
     cluster.submit(Policy::default(), 1);
     assert_eq!(cluster.machine.open_jobs(), 1);
@@ -137,8 +137,10 @@ fn a_record_that_ends_a_job_again_or_without_an_end_is_refused() {
     assert_eq!(cluster.machine.open_jobs(), 0, "the job stays finished after a restart");
     for state in [JobState::Reconciled, JobState::Running] {
         let entry = Entry { at_ms: cluster.now_ms, record: Record::Over { job: JOB, state } };
-        let broken = cluster.machine.state().clone().apply(&entry);
-        assert!(broken.contains(&RuleViolation::EndedAgain) && broken.iter().all(RuleViolation::is_fatal));
-        assert_eq!(broken.contains(&RuleViolation::NonFinalState), state == JobState::Running);
+        let violations = cluster.machine.state().clone().apply(&entry);
+        assert!(
+            violations.contains(&RuleViolation::EndedAgain) && violations.iter().all(RuleViolation::is_fatal)
+        );
+        assert_eq!(violations.contains(&RuleViolation::NonFinalState), state == JobState::Running);
     }
 }

@@ -31,9 +31,9 @@ fn record_of(cluster: &VoteCluster, worker: NodeId) -> EngineRecord {
 
 fn quarantined(cluster: &VoteCluster) -> Vec<(usize, NodeId, Engine, QuarantineReason)> {
     let records = cluster.records.iter().enumerate();
-    let found = records.filter_map(|(place, entry)| match &entry.record {
+    let found = records.filter_map(|(position, entry)| match &entry.record {
         Record::Quarantined(Quarantined { worker, engine, reason, .. }) => {
-            Some((place, *worker, *engine, *reason))
+            Some((position, *worker, *engine, *reason))
         }
         _ => None,
     });
@@ -79,12 +79,12 @@ fn an_equivocation_quarantines_every_engine_at_once() {
         &[FakeBehaviour::Honest, FakeBehaviour::Honest, FakeBehaviour::Honest, FakeBehaviour::Equivocates],
         3,
     );
-    let two_faced = id(&cluster, 3);
+    let equivocator = id(&cluster, 3);
     cluster.submit(Policy::default(), 8);
     cluster.run();
     let found = quarantined(&cluster);
-    let [(_, first, cpu, why), (_, second, gpu, _), ..] = &found[..] else { panic!("{found:?}") };
-    assert_eq!((*first, *second, *why), (two_faced, two_faced, QuarantineReason::Equivocated));
+    let [(_, first, cpu, reason), (_, second, gpu, _), ..] = &found[..] else { panic!("{found:?}") };
+    assert_eq!((*first, *second, *reason), (equivocator, equivocator, QuarantineReason::Equivocated));
     assert_ne!(cpu, gpu);
 }
 
@@ -106,11 +106,11 @@ fn readmissions(cluster: &VoteCluster) -> usize {
 fn a_worker_is_readmitted_with_a_clean_record_after_a_delay_that_doubles() {
     let mut cluster = cluster(&FOUR_AND_A_LIAR, 5);
     let liar = id(&cluster, 0);
-    for (number, pause_ms) in
+    for (number, quarantine_ms) in
         [(0, FIRST_QUARANTINE_MS), (1, 2 * FIRST_QUARANTINE_MS), (2, 4 * FIRST_QUARANTINE_MS)]
     {
         until_quarantine(&mut cluster, number);
-        cluster.pass_ms(pause_ms - 1);
+        cluster.pass_ms(quarantine_ms - 1);
         assert_eq!(readmissions(&cluster), usize::from(number), "the quarantine has not ended");
         cluster.crash(true);
         cluster.pass_ms(1);

@@ -22,11 +22,11 @@ use crate::{
 
 impl SplitTree<'_, '_> {
     /// Loads the node for `range` from an earlier run's checkpoint.
-    pub(super) fn load(&self, range: Range, wants_p: bool) -> Option<SplitNode> {
+    pub(super) fn load(&self, range: Range, needs_p: bool) -> Option<SplitNode> {
         let Range { from, to, .. } = range;
         let bits_max = self.bits_max(range);
         self.checkpointer.load((from, to), (bits_max, 2 + bits_max), self.checks, |loaded| {
-            self.validate(loaded, range, wants_p, bits_max)
+            self.validate(loaded, range, needs_p, bits_max)
         })
     }
 
@@ -57,19 +57,19 @@ impl SplitTree<'_, '_> {
         &self,
         loaded: LoadedCheckpoint,
         range: Range,
-        wants_p: bool,
+        needs_p: bool,
         bits_max: u64,
     ) -> Result<SplitNode, CheckpointFault> {
         let [p_bits, ..] = loaded.words[..] else { return Err(CheckpointFault::Malformed) };
-        let is_right = {
+        let is_correct = {
             let [p, qb, b, t] = &loaded.numbers[..] else { return Err(CheckpointFault::Malformed) };
             let series = HypergeometricSeries::from(self.series);
             let expected = ReducedSeries::new(&series, loaded.prime()).sum_range(range.from, range.to);
-            matches_recurrence(&loaded, [p, qb, b, t], &expected, wants_p)
+            matches_recurrence(&loaded, [p, qb, b, t], &expected, needs_p)
         };
         let [p, qb, b, t] = loaded.numbers()?;
-        let is_bound = p_bits <= bits_max && !(wants_p && p.is_exact() && p.bits_at_most() > p_bits);
-        if !(is_right && is_bound) {
+        let is_within_bounds = p_bits <= bits_max && !(needs_p && p.is_exact() && p.bits_at_most() > p_bits);
+        if !(is_correct && is_within_bounds) {
             return Err(CheckpointFault::Wrong);
         }
         Ok(SplitNode { p, p_bits, qb, b, t, unsaved: Duration::ZERO })
@@ -88,13 +88,14 @@ fn matches_recurrence(
     let [p0, q0, b0, t0] =
         [expected.p, expected.q, expected.b, expected.t].map(|word| prime.montgomery_form(word));
     let qb0 = prime.product(q0, b0);
-    let has_same_ratio = |above: u64, above0: u64| prime.product(above, qb0) == prime.product(above0, qb);
+    let has_same_ratio =
+        |numerator: u64, numerator0: u64| prime.product(numerator, qb0) == prime.product(numerator0, qb);
     let [p_exact, qb_exact, b_exact, t_exact] = numbers.map(ApproxInt::is_exact);
-    let is_p = !has_p || !p_exact || !qb_exact || has_same_ratio(p, p0);
-    let is_t = !t_exact || !qb_exact || has_same_ratio(t, t0);
-    let is_b = !b_exact || b == b0;
+    let p_matches = !has_p || !p_exact || !qb_exact || has_same_ratio(p, p0);
+    let t_matches = !t_exact || !qb_exact || has_same_ratio(t, t0);
+    let b_matches = !b_exact || b == b0;
     // An all-zero node would satisfy every ratio, so reject it.
-    is_p && is_t && is_b && (!qb_exact || qb != 0 || qb0 == 0)
+    p_matches && t_matches && b_matches && (!qb_exact || qb != 0 || qb0 == 0)
 }
 
 /// An upper bound on the bit length of the polynomial's values at indices below `to`.

@@ -20,7 +20,7 @@ pub struct WitnessPart(PartStorage);
 
 #[derive(Debug, Clone)]
 enum PartStorage {
-    Gathered(Vec<[u8; 8]>),
+    Words(Vec<[u8; 8]>),
     /// The part's bytes are the limbs of the magnitude, without the sign.
     #[cfg(target_endian = "little")]
     Number(Integer),
@@ -41,7 +41,7 @@ impl Witness {
 
     #[must_use]
     pub fn length_bytes(&self) -> u64 {
-        self.slices().iter().map(|piece| piece.len() as u64).sum()
+        self.slices().iter().map(|slice| slice.len() as u64).sum()
     }
 
     #[must_use]
@@ -53,7 +53,7 @@ impl Witness {
 impl AsRef<[u8]> for WitnessPart {
     fn as_ref(&self) -> &[u8] {
         match &self.0 {
-            PartStorage::Gathered(words) => words.as_flattened(),
+            PartStorage::Words(words) => words.as_flattened(),
             #[cfg(target_endian = "little")]
             PartStorage::Number(number) => {
                 let limbs = number.as_limbs();
@@ -103,7 +103,7 @@ impl WitnessWriter {
 
     fn close_part(&mut self) {
         if !self.buffered.is_empty() {
-            self.parts.push(WitnessPart(PartStorage::Gathered(std::mem::take(&mut self.buffered))));
+            self.parts.push(WitnessPart(PartStorage::Words(std::mem::take(&mut self.buffered))));
         }
     }
 }
@@ -118,7 +118,7 @@ fn part_of(mut value: Integer) -> WitnessPart {
 /// Copies the limbs in little-endian byte order.
 #[cfg(not(target_endian = "little"))]
 fn part_of(value: Integer) -> WitnessPart {
-    WitnessPart(PartStorage::Gathered(value.as_limbs().iter().map(|limb| limb.to_le_bytes()).collect()))
+    WitnessPart(PartStorage::Words(value.as_limbs().iter().map(|limb| limb.to_le_bytes()).collect()))
 }
 
 #[cfg(test)]
@@ -141,7 +141,7 @@ mod tests {
         }
         let expected: Vec<u8> = expected.iter().flat_map(|word| word.to_le_bytes()).collect();
         assert_eq!((witness.to_bytes(), witness.length_bytes()), (expected.clone(), expected.len() as u64));
-        let lengths: Vec<usize> = witness.slices().iter().map(|piece| piece.len() / 8).collect();
+        let lengths: Vec<usize> = witness.slices().iter().map(|slice| slice.len() / 8).collect();
         assert_eq!(lengths, [2, 1001, 3, 1001]);
     }
 }

@@ -111,9 +111,9 @@ impl<'n> Curve<'n> {
     fn doubled(&self, point: &CurvePoint) -> CurvePoint {
         let sum = self.square(&Integer::from(&point.x + &point.z));
         let difference = self.square(&Integer::from(&point.x - &point.z));
-        let four = Integer::from(&sum - &difference);
-        let rest = self.product(&self.coefficient, &four) + &difference;
-        CurvePoint { x: self.product(&sum, &difference), z: self.product(&four, &rest) }
+        let four_xz = Integer::from(&sum - &difference);
+        let rest = self.product(&self.coefficient, &four_xz) + &difference;
+        CurvePoint { x: self.product(&sum, &difference), z: self.product(&four_xz, &rest) }
     }
 
     /// Differential addition: returns `a + b`, given `difference = a - b`.

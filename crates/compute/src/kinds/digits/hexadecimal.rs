@@ -135,8 +135,8 @@ mod tests {
     fn decimals_of_another_constant_fail_for_every_seed() {
         let text = decimals_of(Constant::Catalan, 2000);
         for seed in seeds() {
-            let found = check(Constant::Ln2, &text, &seed, &Control::default());
-            assert!(matches!(found, Err(AuditAbort::Fault(AuditFault::Hexadecimal { .. }))));
+            let result = check(Constant::Ln2, &text, &seed, &Control::default());
+            assert!(matches!(result, Err(AuditAbort::Fault(AuditFault::Hexadecimal { .. }))));
         }
     }
 
@@ -145,8 +145,8 @@ mod tests {
         let mut text = decimals_of(Constant::Pi, 1500).into_bytes();
         text[10] = if text[10] == b'9' { b'8' } else { text[10] + 1 };
         let text = String::from_utf8(text).expect("digits");
-        let found = seeds().filter(|seed| check(Constant::Pi, &text, seed, &Control::default()).is_err());
-        assert_eq!(found.count(), seeds().count());
+        let result = seeds().filter(|seed| check(Constant::Pi, &text, seed, &Control::default()).is_err());
+        assert_eq!(result.count(), seeds().count());
     }
 
     #[test]

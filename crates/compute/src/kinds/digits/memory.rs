@@ -32,13 +32,13 @@ const BASE_BYTES: u64 = 8 * 1024 * 1024;
 /// times as long as those of the Chudnovsky series.
 pub(crate) fn memory_bytes(decimals: u64, weight: u64, with_witness: bool, threads: NonZeroUsize) -> u64 {
     // Concurrent merges each hold their own products.
-    let others = (threads.get() as u64).min(THREADS_MAX) - 1;
-    let shared = 5 * others * decimals.min(SHARED_DIGITS_MAX);
+    let extra_threads = (threads.get() as u64).min(THREADS_MAX) - 1;
+    let shared = 5 * extra_threads * decimals.min(SHARED_DIGITS_MAX);
     // A witness needs exact sums, which are much longer for slowly converging series.
     let weight = if with_witness { 2 * weight } else { weight };
-    let of_digits = weight.saturating_mul(decimals.saturating_mul(16).saturating_add(shared));
+    let digits_bytes = weight.saturating_mul(decimals.saturating_mul(16).saturating_add(shared));
     let tables = decimals.min(TABLES_DIGITS_MAX) * TABLES_BYTES;
-    let expected = of_digits.saturating_add(tables);
+    let expected = digits_bytes.saturating_add(tables);
     BASE_BYTES + expected.saturating_add(expected / 6)
 }
 

@@ -43,9 +43,9 @@ impl ComputeKind for Batch {
         };
         chosen.sort_unstable();
         chosen.dedup();
-        let mut wanted = chosen.iter().copied().peekable();
+        let mut sampled = chosen.iter().copied().peekable();
         for ((text, answer), number) in self.expressions.iter().zip(&answers).zip(0..) {
-            if wanted.next_if_eq(&number).is_none() {
+            if sampled.next_if_eq(&number).is_none() {
                 continue;
             }
             let computed = expression::answer(text, rules(self), challenge.control)?;
@@ -67,16 +67,20 @@ fn rules(batch: &Batch) -> AnswerRules {
 fn answers(batch: &Batch, control: &Control) -> Result<Vec<Answer>, Cancelled> {
     control.check()?;
     let (rules, expressions) = (rules(batch), &batch.expressions);
-    let mut quick = IntegerAnswers::default();
-    let first: Vec<Option<Answer>> = expressions.iter().map(|text| quick.answer(text)).collect();
-    let left: Vec<&str> =
-        expressions.iter().zip(&first).filter(|(_, answer)| answer.is_none()).map(|(text, _)| text).collect();
-    if left.is_empty() {
+    let mut fast_path = IntegerAnswers::default();
+    let fast_answers: Vec<Option<Answer>> = expressions.iter().map(|text| fast_path.answer(text)).collect();
+    let remaining: Vec<&str> = expressions
+        .iter()
+        .zip(&fast_answers)
+        .filter(|(_, answer)| answer.is_none())
+        .map(|(text, _)| text)
+        .collect();
+    if remaining.is_empty() {
         // Unlike `flatten`, this collects in place.
-        return Ok(first.into_iter().map_while(std::convert::identity).collect());
+        return Ok(fast_answers.into_iter().map_while(std::convert::identity).collect());
     }
-    let late: Result<Vec<Answer>, Cancelled> =
-        left.into_par_iter().map(|text| expression::answer_generally(text, rules, control)).collect();
-    let mut late = late?.into_iter();
-    Ok(first.into_iter().filter_map(|answer| answer.or_else(|| late.next())).collect())
+    let slow_answers: Result<Vec<Answer>, Cancelled> =
+        remaining.into_par_iter().map(|text| expression::answer_generally(text, rules, control)).collect();
+    let mut slow_answers = slow_answers?.into_iter();
+    Ok(fast_answers.into_iter().filter_map(|answer| answer.or_else(|| slow_answers.next())).collect())
 }

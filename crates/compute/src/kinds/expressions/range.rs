@@ -37,9 +37,9 @@ impl ComputeKind for RangeTask {
 }
 
 /// Evaluates the task's expression over `first..=last`.
-fn answer(piece: &RangeTask, first: i128, last: i128, control: &Control) -> Result<RangeAnswer, Cancelled> {
-    let rules = AnswerRules { agree_digits: piece.agree_digits, answers: piece.answers };
-    expression::answer_range(&piece.body, first, last, rules, control)
+fn answer(task: &RangeTask, first: i128, last: i128, control: &Control) -> Result<RangeAnswer, Cancelled> {
+    let rules = AnswerRules { agree_digits: task.agree_digits, answers: task.answers };
+    expression::answer_range(&task.body, first, last, rules, control)
 }
 
 /// The results that are consistent with a claimed answer, for the values on one side of the value that the
@@ -47,7 +47,7 @@ fn answer(piece: &RangeTask, first: i128, last: i128, control: &Control) -> Resu
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Allowed {
     True,
-    TrueOrOpen,
+    TrueOrUndecided,
 }
 
 struct RangeAuditor<'c> {
@@ -77,7 +77,7 @@ impl RangeAuditor<'_> {
                 ((*value, Allowed::True), Some(*value), true)
             }
             RangeAnswer::Counterexample { value, .. } | RangeAnswer::Refused { value, .. } => {
-                ((*value, Allowed::TrueOrOpen), Some(*value), false)
+                ((*value, Allowed::TrueOrUndecided), Some(*value), false)
             }
         };
         if let Some(value) = named {
@@ -95,7 +95,7 @@ impl RangeAuditor<'_> {
             checked += self.check_sample(first, before_last, allowed)?;
         }
         if after && end < last {
-            checked += self.check_sample(end + 1, last, Allowed::TrueOrOpen)?;
+            checked += self.check_sample(end + 1, last, Allowed::TrueOrUndecided)?;
         }
         Ok(Strength::Sampled { checked, members })
     }
@@ -115,11 +115,11 @@ impl RangeAuditor<'_> {
         let is_consistent = match (self.claimed, &computed) {
             (RangeAnswer::Counterexample { .. }, RangeAnswer::Counterexample { .. })
             | (RangeAnswer::ProbablePrime { .. }, RangeAnswer::ProbablePrime { .. }) => true,
-            (RangeAnswer::Refused { refusal, .. }, RangeAnswer::Refused { refusal: own, .. }) => {
-                refusal == own
+            (RangeAnswer::Refused { refusal, .. }, RangeAnswer::Refused { refusal: recomputed, .. }) => {
+                refusal == recomputed
             }
-            (RangeAnswer::Unsettled { digits, .. }, RangeAnswer::Unsettled { digits: own, .. }) => {
-                digits == own
+            (RangeAnswer::Unsettled { digits, .. }, RangeAnswer::Unsettled { digits: recomputed, .. }) => {
+                digits == recomputed
             }
             _ => false,
         };
@@ -140,7 +140,7 @@ impl RangeAuditor<'_> {
             let is_consistent = match computed {
                 RangeAnswer::AllTrue { .. } => true,
                 RangeAnswer::Unsettled { .. } | RangeAnswer::ProbablePrime { .. } => {
-                    allowed == Allowed::TrueOrOpen
+                    allowed == Allowed::TrueOrUndecided
                 }
                 RangeAnswer::Counterexample { .. } | RangeAnswer::Refused { .. } => false,
             };

@@ -86,8 +86,8 @@ impl ComputeKind for ProgramTask {
                 None => return Err(run_fault(number, "gives a different result on this machine")),
             }
         }
-        let found = execution.programs.run(check, self.bounds, checks, &execution.is_wanted())?;
-        let failed = outputs.iter().zip(&found).find(|(_, report)| report.run.result().is_none());
+        let reports = execution.programs.run(check, self.bounds, checks, &execution.is_wanted())?;
+        let failed = outputs.iter().zip(&reports).find(|(_, report)| report.run.result().is_none());
         match failed {
             Some((number, _)) => Err(run_fault(*number, "does not pass the job's check")),
             None => Ok(sampled(claimed.len() as u64)),
@@ -135,7 +135,7 @@ impl<'d> ProgramExecution<'d> {
             }
             Some(ProgramStep::Fold(tasks)) => match self.outputs(tasks)? {
                 Some(outputs) => self.run(vec![self.task.fold(outputs)]),
-                None => Ok(vec![Run::Stopped(Stopped::Unfounded)]),
+                None => Ok(vec![Run::Stopped(Stopped::FoldInput)]),
             },
             None => Err(NotRun::Failed("the job has no task with this index".to_owned())),
         }

@@ -17,7 +17,7 @@ use crate::{
 
 impl ComputeKind for SeriesDigits {
     fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
-        let (series, is_first) = chosen(self, formula);
+        let (series, is_first) = select_series(self, formula);
         Ok(Outcome::Digits(constants::series_digits(series, self.decimals, is_first, control)?))
     }
 
@@ -26,14 +26,14 @@ impl ComputeKind for SeriesDigits {
         formula: Formula,
         control: &Control,
     ) -> Result<(Outcome, Option<Witness>), EngineError> {
-        let (series, is_first) = chosen(self, formula);
+        let (series, is_first) = select_series(self, formula);
         let (digits, witness) =
             constants::series_digits_with_witness(series, self.decimals, is_first, control)?;
         Ok((Outcome::Digits(digits), witness))
     }
 
     fn memory_bytes(&self, formula: Formula, with_witness: bool, threads: NonZeroUsize) -> u64 {
-        let (weight, tables_bytes) = weight(chosen(self, formula).0, self.decimals);
+        let (weight, tables_bytes) = weight(select_series(self, formula).0, self.decimals);
         digits::memory_bytes(self.decimals, weight, with_witness, threads).saturating_add(tables_bytes)
     }
 
@@ -42,28 +42,28 @@ impl ComputeKind for SeriesDigits {
     }
 
     fn is_auditable(&self, formula: Formula) -> bool {
-        named(self, formula).is_some()
+        try_select_series(self, formula).is_some()
     }
 
     fn witness_bytes_max(&self, formula: Formula) -> u64 {
-        named(self, formula).map_or(0, |series| digits::witness_bytes_max(series, self.decimals))
+        try_select_series(self, formula).map_or(0, |series| digits::witness_bytes_max(series, self.decimals))
     }
 
     fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
-        let series = named(self, challenge.formula).ok_or(AuditFault::NotAuditable)?;
+        let series = try_select_series(self, challenge.formula).ok_or(AuditFault::NotAuditable)?;
         digits::audit(series, self.decimals, challenge.digits()?, challenge)
     }
 }
 
 /// Returns the job's series for `formula`, and whether it is the first of the two.
-fn chosen(task: &SeriesDigits, formula: Formula) -> (&SeriesFormula, bool) {
+fn select_series(task: &SeriesDigits, formula: Formula) -> (&SeriesFormula, bool) {
     let [first, second] = &*task.formulas;
     if formula == Formula::SecondSeries { (second, false) } else { (first, true) }
 }
 
 /// Returns the job's series for `formula`, or `None` if `formula` names neither of the two.
-fn named(task: &SeriesDigits, formula: Formula) -> Option<&SeriesFormula> {
-    matches!(formula, Formula::FirstSeries | Formula::SecondSeries).then(|| chosen(task, formula).0)
+fn try_select_series(task: &SeriesDigits, formula: Formula) -> Option<&SeriesFormula> {
+    matches!(formula, Formula::FirstSeries | Formula::SecondSeries).then(|| select_series(task, formula).0)
 }
 
 /// Returns the length of the formula's numbers relative to those of the Chudnovsky series, and a memory
@@ -71,14 +71,14 @@ fn named(task: &SeriesDigits, formula: Formula) -> Option<&SeriesFormula> {
 /// is rejected later, when it is computed.
 fn weight(formula: &SeriesFormula, decimals: u64) -> (u64, u64) {
     let bits = decimals.saturating_mul(10) / 3 + 64;
-    let mut found = (0, 0);
+    let mut maxima = (0, 0);
     for summand in &formula.summands {
         let series = &summand.series;
         let hump = Convergence::of(series).map_or(0, |convergence| convergence.hump_bits());
         let terms = series.terms(bits).unwrap_or(0);
         // Allow one byte for each integer up to 16 k + 2^20.
         let table = (terms + series.first).saturating_mul(16).saturating_add(1 << 20).min(1 << 31);
-        found = (found.0.max(4 * (bits.saturating_add(hump)).div_ceil(bits)), found.1.max(table));
+        maxima = (maxima.0.max(4 * (bits.saturating_add(hump)).div_ceil(bits)), maxima.1.max(table));
     }
-    found
+    maxima
 }

@@ -19,7 +19,7 @@ impl Lanes for [f64; COUNT] {
     #[inline(always)]
     fn load(from: &[f64]) -> Self {
         let from = &from[..COUNT];
-        each(|place| from[place])
+        each(|lane| from[lane])
     }
 
     #[inline(always)]
@@ -34,56 +34,56 @@ impl Lanes for [f64; COUNT] {
 
     #[inline(always)]
     fn plus(self, other: Self) -> Self {
-        each(|place| self[place] + other[place])
+        each(|lane| self[lane] + other[lane])
     }
 
     #[inline(always)]
     fn minus(self, other: Self) -> Self {
-        each(|place| self[place] - other[place])
+        each(|lane| self[lane] - other[lane])
     }
 
     #[inline(always)]
     fn times(self, other: Self) -> Self {
-        each(|place| self[place] * other[place])
+        each(|lane| self[lane] * other[lane])
     }
 
     #[inline(always)]
     fn times_plus(self, factor: Self, more: Self) -> Self {
-        each(|place| self[place].mul_add(factor[place], more[place]))
+        each(|lane| self[lane].mul_add(factor[lane], more[lane]))
     }
 
     #[inline(always)]
     fn times_from(self, factor: Self, more: Self) -> Self {
-        each(|place| (-self[place]).mul_add(factor[place], more[place]))
+        each(|lane| (-self[lane]).mul_add(factor[lane], more[lane]))
     }
 
     #[inline(always)]
     fn largest(self, other: Self) -> Self {
-        each(|place| if self[place] > other[place].abs() { self[place] } else { other[place].abs() })
+        each(|lane| if self[lane] > other[lane].abs() { self[lane] } else { other[lane].abs() })
     }
 
     #[inline(always)]
     fn across(self, above: Self, from: usize) -> Self {
-        each(|place| if from + place < COUNT { self[from + place] } else { above[from + place - COUNT] })
+        each(|lane| if from + lane < COUNT { self[from + lane] } else { above[from + lane - COUNT] })
     }
 
     #[inline(always)]
     fn filled(self, integers: Self, up: u32) -> Self {
         let integers = integers.bits(0);
-        each(|place| f64::from_bits(self[place].to_bits() | integers[place].to_bits() << up))
+        each(|lane| f64::from_bits(self[lane].to_bits() | integers[lane].to_bits() << up))
     }
 
     #[inline(always)]
     fn bits(self, cut: u32) -> Self {
-        each(|place| f64::from_bits(((self[place] + TWO_TO_52).to_bits() ^ TWO_TO_52.to_bits()) >> cut))
+        each(|lane| f64::from_bits(((self[lane] + TWO_TO_52).to_bits() ^ TWO_TO_52.to_bits()) >> cut))
     }
 
     #[inline(always)]
     fn transpose(rows: &mut [Self]) {
         if let Some(rows) = rows.first_chunk_mut::<COUNT>() {
             let [a, b, c, d] = *rows;
-            for (place, row) in rows.iter_mut().enumerate() {
-                *row = [a[place], b[place], c[place], d[place]];
+            for (lane, row) in rows.iter_mut().enumerate() {
+                *row = [a[lane], b[lane], c[lane], d[lane]];
             }
         }
     }

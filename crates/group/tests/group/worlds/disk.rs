@@ -87,11 +87,11 @@ impl SimRaftDisk {
         let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
         files.incarnation += 1;
         let end = files.log.last_key_value().map_or(0, |(index, _)| index + 1);
-        let left = random_in(files.unsynced.min(end)..=end);
-        files.log.split_off(&left);
-        files.unsynced = left;
+        let first_lost = random_in(files.unsynced.min(end)..=end);
+        files.log.split_off(&first_lost);
+        files.unsynced = first_lost;
         // The commit index is written after the entries that it covers, so it is lost with them.
-        files.committed = files.committed.filter(|committed| committed.index < left);
+        files.committed = files.committed.filter(|committed| committed.index < first_lost);
         files.busy_until = None;
         Self {
             files: Arc::clone(&self.files),
@@ -102,12 +102,12 @@ impl SimRaftDisk {
 
     /// Stores a snapshot before it is installed. Raft purges the log first, and a crash may come between the
     /// two steps.
-    pub(crate) async fn record_pending_snapshot(&self, due: &Snapshot<Types>) {
+    pub(crate) async fn record_pending_snapshot(&self, pending: &Snapshot<Types>) {
         self.sync().await;
         let Some(mut files) = self.files() else { return };
-        let SnapshotMeta { last_log_id: applied, last_membership: membership, .. } = due.meta.clone();
+        let SnapshotMeta { last_log_id: applied, last_membership: membership, .. } = pending.meta.clone();
         if files.snapshot.as_ref().and_then(|stored| stored.applied) < applied {
-            files.snapshot = Some(SimSnapshot { applied, membership, state: (*due.snapshot).clone() });
+            files.snapshot = Some(SimSnapshot { applied, membership, state: (*pending.snapshot).clone() });
         }
     }
 
@@ -240,11 +240,11 @@ impl NumberList {
     }
 
     /// Stores a snapshot, unless the stored one is newer.
-    fn store_snapshot(&self, seen: SimSnapshot) {
+    fn store_snapshot(&self, snapshot: SimSnapshot) {
         if let Some(mut files) = self.disk.files()
-            && files.snapshot.as_ref().is_none_or(|stored| stored.applied <= seen.applied)
+            && files.snapshot.as_ref().is_none_or(|stored| stored.applied <= snapshot.applied)
         {
-            files.snapshot = Some(seen);
+            files.snapshot = Some(snapshot);
         }
     }
 }

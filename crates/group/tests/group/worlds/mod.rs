@@ -94,10 +94,10 @@ impl SimGroup {
         first.initialize(members).await.expect("the group is new");
         // Wait for the first commit. Otherwise the only copy of the membership could be lost with this
         // member.
-        let is_led = |metrics: &RaftMetrics<u64, EmptyNode>| {
+        let has_leader = |metrics: &RaftMetrics<u64, EmptyNode>| {
             metrics.last_applied.is_some_and(|last| last.leader_id.term > 0)
         };
-        first.metrics().wait_for(is_led).await.map(drop).expect("the member is running");
+        first.metrics().wait_for(has_leader).await.map(drop).expect("the member is running");
         group
     }
 
@@ -116,8 +116,8 @@ impl SimGroup {
         self.with(|members| members.insert(number, SimMember { raft, disk, state }));
     }
 
-    fn with<T>(&self, look: impl FnOnce(&mut BTreeMap<u64, SimMember>) -> T) -> T {
-        look(&mut self.members.lock().unwrap_or_else(PoisonError::into_inner))
+    fn with<T>(&self, access: impl FnOnce(&mut BTreeMap<u64, SimMember>) -> T) -> T {
+        access(&mut self.members.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn roster(&self) -> MutexGuard<'_, SimRoster> {
@@ -127,8 +127,8 @@ impl SimGroup {
     /// Chooses a member at random.
     fn random_member(&self) -> u64 {
         let numbers = self.roster().numbers.clone();
-        let drawn = usize::try_from(random_in(0..=numbers.len() as u64 - 1)).unwrap_or(0);
-        numbers.into_iter().nth(drawn).expect("the group has members")
+        let index = usize::try_from(random_in(0..=numbers.len() as u64 - 1)).unwrap_or(0);
+        numbers.into_iter().nth(index).expect("the group has members")
     }
 
     fn raft(&self, number: u64) -> Option<Raft<Types>> {
@@ -137,11 +137,11 @@ impl SimGroup {
 
     /// Describes each member's state, for failure messages.
     fn describe(&self) -> Vec<String> {
-        let told = |(number, member): (&u64, &SimMember)| {
+        let reported = |(number, member): (&u64, &SimMember)| {
             let metrics = member.raft.metrics();
             format!("{number}, {} numbers: {}", member.state.numbers().len(), metrics.borrow().summary())
         };
-        self.with(|members| members.iter().map(told).collect())
+        self.with(|members| members.iter().map(reported).collect())
     }
 
     fn states(&self) -> Vec<Vec<u64>> {
@@ -228,8 +228,8 @@ impl SimGroup {
             };
             let leaders: Vec<_> = members.iter().filter_map(leads).collect();
             // A deposed leader may not know it yet, so there can be several.
-            let drawn = usize::try_from(random_in(0..=leaders.len().max(1) as u64 - 1)).unwrap_or(0);
-            leaders.into_iter().nth(drawn)
+            let index = usize::try_from(random_in(0..=leaders.len().max(1) as u64 - 1)).unwrap_or(0);
+            leaders.into_iter().nth(index)
         });
         let (_, raft, base) = leader?;
         let written =
@@ -241,15 +241,15 @@ impl SimGroup {
 
 /// Proposes numbers until `is_over` is set. Returns the position and value of each acknowledged number.
 async fn run_client(group: SimGroup, first: u64, is_over: Arc<Mutex<bool>>) -> Vec<(usize, u64)> {
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     for number in first.. {
         if *is_over.lock().unwrap_or_else(PoisonError::into_inner) {
             break;
         }
-        told.extend(group.propose(number).await.map(|position| (position, number)));
+        reported.extend(group.propose(number).await.map(|position| (position, number)));
         SeededRuntime::sleep(Duration::from_millis(random_in(0..=60))).await;
     }
-    told
+    reported
 }
 
 /// Waits a random time and injects a random fault.
@@ -282,9 +282,9 @@ async fn world(seed: u64) -> usize {
     }
     *is_over.lock().unwrap_or_else(PoisonError::into_inner) = true;
     group.links.heal();
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     for client in clients {
-        told.extend(client.await.expect("the client finishes"));
+        reported.extend(client.await.expect("the client finishes"));
     }
     let deadline = <runtime::VirtualInstant as openraft::Instant>::now() + Duration::from_millis(CONVERGE_MS);
     let states = loop {
@@ -301,14 +301,14 @@ async fn world(seed: u64) -> usize {
             group.describe()
         );
     };
-    for (position, number) in &told {
+    for (position, number) in &reported {
         assert_eq!(
             states[0].get(*position),
             Some(number),
             "seed {seed}: position {position} was acknowledged"
         );
     }
-    told.len()
+    reported.len()
 }
 
 #[test]
@@ -323,23 +323,23 @@ fn an_append_whose_first_entries_were_purged_is_detected() {
             .collect(),
         leader_commit: None,
     };
-    for (before, indexes, is_whole) in [
+    for (before, indexes, expected) in [
         (Some(15), &[16, 17][..], true),
         (Some(15), &[26, 27], false),
         (Some(15), &[], true),
         (None, &[0, 1], true),
         (None, &[1], false),
     ] {
-        assert_eq!(group::is_contiguous(&request(before, indexes)), is_whole, "{indexes:?} after {before:?}");
+        assert_eq!(group::is_contiguous(&request(before, indexes)), expected, "{indexes:?} after {before:?}");
     }
 }
 
 fn worlds(seeds: std::ops::Range<u64>) {
     let count = usize::try_from(seeds.end - seeds.start).expect("the count fits");
-    let told: usize = seeds.map(|seed| run(seed, world(seed))).sum();
+    let reported: usize = seeds.map(|seed| run(seed, world(seed))).sum();
     assert!(
-        told > 50 * count,
-        "{told} numbers in {count} worlds: too few were acknowledged to test anything"
+        reported > 50 * count,
+        "{reported} numbers in {count} worlds: too few were acknowledged to test anything"
     );
 }
 

@@ -135,13 +135,13 @@ pub(crate) struct SimRaftClient {
     throttle: CommitThrottle<Types>,
 }
 
-fn unreachable(what: &str) -> Unreachable {
-    Unreachable::new(&io::Error::other(what.to_owned()))
+fn unreachable(reason: &str) -> Unreachable {
+    Unreachable::new(&io::Error::other(reason.to_owned()))
 }
 
 impl SimRoute {
     /// Simulates the transit of one message, and returns the peer unless the message is lost.
-    async fn travel(&self) -> Result<SimEndpoint, Unreachable> {
+    async fn transmit(&self) -> Result<SimEndpoint, Unreachable> {
         SeededRuntime::sleep(Duration::from_micros(random_in(50..=DELAY_US_MAX))).await;
         let SimClientFactory { from, incarnation, links, .. } = &self.source;
         let is_lost = with_probability(LOST_PERCENT);
@@ -161,10 +161,10 @@ impl SimRoute {
         &self,
         request: impl FnOnce(SimEndpoint) -> F,
     ) -> Result<T, Unreachable> {
-        let endpoint = self.travel().await?;
+        let endpoint = self.transmit().await?;
         let incarnation = self.peer_incarnation();
         let response = request(endpoint).await.map_err(|_| unreachable("it has stopped"))?;
-        self.travel().await?;
+        self.transmit().await?;
         // Drop the response if the peer has crashed in the meantime.
         if incarnation == self.peer_incarnation() { Ok(response) } else { Err(unreachable("it has crashed")) }
     }

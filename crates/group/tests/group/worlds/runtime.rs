@@ -52,8 +52,8 @@ impl RuntimeState {
     }
 }
 
-fn with_world<T>(look: impl FnOnce(&mut RuntimeState) -> T) -> T {
-    WORLD.with_borrow_mut(look)
+fn with_world<T>(access: impl FnOnce(&mut RuntimeState) -> T) -> T {
+    WORLD.with_borrow_mut(access)
 }
 
 /// The `SplitMix64` generator.
@@ -140,8 +140,8 @@ where
     let outcome = loop {
         let count = ready.lock().unwrap_or_else(PoisonError::into_inner).len() as u64;
         if count > 0 {
-            let drawn = usize::try_from(random_in(0..=count - 1)).unwrap_or(0);
-            let task = ready.lock().unwrap_or_else(PoisonError::into_inner).swap_remove(drawn);
+            let index = usize::try_from(random_in(0..=count - 1)).unwrap_or(0);
+            let task = ready.lock().unwrap_or_else(PoisonError::into_inner).swap_remove(index);
             task.run();
             continue;
         }

@@ -94,9 +94,9 @@ impl fmt::Display for Constant {
         match self {
             Self::Sqrt(n) => write!(f, "sqrt({n})"),
             Self::Ln(n) => write!(f, "ln({n})"),
-            word => {
-                f.write_str(FIXED_NAMES.iter().find(|(known, _)| known == word).map_or("", |(_, name)| name))
-            }
+            constant => f.write_str(
+                FIXED_NAMES.iter().find(|(known, _)| known == constant).map_or("", |(_, name)| name),
+            ),
         }
     }
 }
@@ -118,8 +118,8 @@ impl FromStr for Constant {
     type Err = ConstantError;
 
     fn from_str(text: &str) -> Result<Self, ConstantError> {
-        if let Some((word, _)) = FIXED_NAMES.iter().find(|(_, name)| *name == text) {
-            return Ok(*word);
+        if let Some((constant, _)) = FIXED_NAMES.iter().find(|(_, name)| *name == text) {
+            return Ok(*constant);
         }
         let within = |name: &str| text.strip_prefix(name)?.strip_suffix(')');
         if let Some(radicand) = within("sqrt(") {

@@ -147,8 +147,8 @@ impl OutcomeKind for String {
         let middle = self.len() / 2;
         let mut digits = self.bytes().enumerate().skip(middle);
         let at = digits.find(|(_, byte)| byte.is_ascii_digit()).map_or(0, |(at, _)| at);
-        let changed = |(place, character): (usize, char)| match character.to_digit(10) {
-            Some(digit) if place == at => char::from_digit((digit + 1) % 10, 10).unwrap_or(character),
+        let changed = |(index, character): (usize, char)| match character.to_digit(10) {
+            Some(digit) if index == at => char::from_digit((digit + 1) % 10, 10).unwrap_or(character),
             _ => character,
         };
         Outcome::Digits(self.chars().enumerate().map(changed).collect())

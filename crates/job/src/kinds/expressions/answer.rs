@@ -41,7 +41,8 @@ pub enum Answer {
     False {
         /// The number of significant digits to which the sides of the failed comparison agree. `None` if no
         /// single comparison decides the answer.
-        parts_after: Option<u32>,
+        #[serde(rename = "parts_after")]
+        equal_digits: Option<u32>,
         checksum: Checksum,
     },
     /// The sides were neither proven different nor proven equal.
@@ -109,7 +110,7 @@ impl OutcomeKind for Vec<Answer> {
                 Answer::True { checksum }
                 | Answer::Agrees { checksum, .. }
                 | Answer::ProbablePrime { checksum } => {
-                    Answer::False { parts_after: None, checksum: *checksum }
+                    Answer::False { equal_digits: None, checksum: *checksum }
                 }
                 Answer::Value { .. } | Answer::Refused(_) => Answer::True { checksum: Checksum([0; 16]) },
             };
@@ -199,7 +200,7 @@ impl fmt::Display for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::True { .. } => f.write_str("true"),
-            Self::False { parts_after: Some(digits @ 1..), .. } => {
+            Self::False { equal_digits: Some(digits @ 1..), .. } => {
                 write!(f, "false (the sides part after {digits} significant digits)")
             }
             Self::False { .. } => f.write_str("false"),

@@ -58,8 +58,8 @@ impl From<RangeRecord> for RangeTask {
 }
 
 impl From<RangeTask> for RangeRecord {
-    fn from(piece: RangeTask) -> Self {
-        let RangeTask { agree_digits, body, first, last, answers } = piece;
+    fn from(task: RangeTask) -> Self {
+        let RangeTask { agree_digits, body, first, last, answers } = task;
         let (variable, body) = (body.variable().to_owned(), body.text().to_owned());
         Self { agree_digits, variable, body, first, last, answers }
     }
@@ -75,7 +75,7 @@ impl TaskKind for Batch {
     }
 
     fn audits(&self) -> AuditMethod {
-        AuditMethod::Members
+        AuditMethod::SampledItems
     }
 
     fn outcome_bytes_max(&self) -> u64 {
@@ -106,7 +106,7 @@ impl TaskKind for RangeTask {
     }
 
     fn audits(&self) -> AuditMethod {
-        AuditMethod::Members
+        AuditMethod::SampledItems
     }
 
     fn outcome_bytes_max(&self) -> u64 {

@@ -27,10 +27,10 @@ pub(super) enum ExpressionClass {
 
 impl ExpressionClass {
     /// The number of tasks that a range splits into, or 0 for a batched expression.
-    pub(super) fn pieces(&self) -> u64 {
+    pub(super) fn subranges(&self) -> u64 {
         match self {
             Self::Batched => 0,
-            Self::Ranged(range) => range.pieces,
+            Self::Ranged(range) => range.subranges,
         }
     }
 }
@@ -42,7 +42,7 @@ pub(super) struct ParsedRange {
     pub(super) first: i128,
     pub(super) last: i128,
     /// The number of tasks, at most [`TASKS_MAX`].
-    pub(super) pieces: u64,
+    pub(super) subranges: u64,
     /// Whether a GPU kernel can evaluate the body.
     pub(super) has_kernel: bool,
 }
@@ -104,7 +104,7 @@ pub(super) fn classify(text: &str) -> Result<ExpressionClass, (usize, Expression
             body: RangeBody::parsed(range.variable, &text[range.body_span], range.body),
             first: range.first,
             last: range.last,
-            pieces: steps + 1,
+            subranges: steps + 1,
             has_kernel,
         })),
         _ => {

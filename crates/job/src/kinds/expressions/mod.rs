@@ -112,12 +112,12 @@ fn parse_inline(text: &str, check: &AtOffset<Strings<'_>>, faults: &mut JobFault
         return None;
     }
     let mut range_tasks: u64 = 0;
-    let mut readings = Vec::with_capacity(texts.len());
+    let mut classes = Vec::with_capacity(texts.len());
     for expression in texts {
         match classify(expression.value) {
-            Ok(reading) => {
-                range_tasks = range_tasks.saturating_add(reading.pieces());
-                readings.push(reading);
+            Ok(class) => {
+                range_tasks = range_tasks.saturating_add(class.subranges());
+                classes.push(class);
             }
             Err((at, fault)) => faults.push(file_offset(text, expression, at), fault),
         }
@@ -126,8 +126,8 @@ fn parse_inline(text: &str, check: &AtOffset<Strings<'_>>, faults: &mut JobFault
         faults.push(check.offset, ExpressionsFault::TooManyTasks);
         return None;
     }
-    let are_read = *all_strings && readings.len() == texts.len();
-    are_read.then(|| InlineChecks::new(texts.iter().map(|text| text.value.to_owned()).zip(readings)))
+    let all_classified = *all_strings && classes.len() == texts.len();
+    all_classified.then(|| InlineChecks::new(texts.iter().map(|text| text.value.to_owned()).zip(classes)))
 }
 
 /// Maps byte `at` of a TOML string's value to an offset in the file. For a string with escapes, returns the
@@ -137,7 +137,9 @@ fn file_offset(text: &str, string: &TomlString<'_>, at: usize) -> usize {
     let start = string.span.start;
     // Without escapes, the value appears verbatim after one quote, or after three quotes and a newline.
     match written.find(string.value) {
-        Some(lead) if written.len() - string.value.len() <= 2 * lead && lead <= 5 => start + lead + at,
+        Some(value_start) if written.len() - string.value.len() <= 2 * value_start && value_start <= 5 => {
+            start + value_start + at
+        }
         _ => start,
     }
 }

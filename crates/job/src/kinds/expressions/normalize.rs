@@ -15,9 +15,9 @@ use crate::file::{JobFaults, JobFileErrors, string};
 
 /// Returns the byte offset and the error if `text` is ambiguous.
 pub(super) fn find_ambiguity(text: &str) -> Option<(usize, ExpressionsFault)> {
-    let question = typed::find_ambiguity(text)?;
-    let excerpt = excerpt(&question, text);
-    Some((question.span.start, ExpressionsFault::Ambiguous { message: question.message, excerpt }))
+    let ambiguity = typed::find_ambiguity(text)?;
+    let excerpt = excerpt(&ambiguity, text);
+    Some((ambiguity.span.start, ExpressionsFault::Ambiguous { message: ambiguity.message, excerpt }))
 }
 
 /// Collects warnings for the inline expressions, or normalizes and checks the expression file.
@@ -80,11 +80,11 @@ pub fn is_list(text: &str) -> bool {
     const LINES: usize = 20;
     let mut lines =
         text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).take(LINES);
-    let is_of_job = |line: &str| {
+    let looks_like_toml = |line: &str| {
         line.starts_with('[')
             || line.split_once('=').is_some_and(|(_, value)| value.trim_start().starts_with(['"', '\'']))
     };
-    !lines.clone().any(is_of_job)
+    !lines.clone().any(looks_like_toml)
         && lines.any(|line| expression::is_expression(&Respeller::default().respell(&typed::normalize(line))))
 }
 

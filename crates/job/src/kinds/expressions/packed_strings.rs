@@ -143,7 +143,7 @@ mod tests {
     use wire::codec;
 
     #[test]
-    fn a_list_that_claims_more_than_it_holds_or_holds_no_texts_is_refused() {
+    fn a_truncated_list_or_a_list_of_non_strings_is_refused() {
         // A list that declares 2^32 - 1 strings but has none, a list of one number, and a list of one string
         // with invalid UTF-8.
         for bytes in [&[0xdd, 0xff, 0xff, 0xff, 0xff][..], &[0x91, 5], &[0x91, 0xa1, 0xff]] {

@@ -73,8 +73,8 @@ impl ExpressionPlan {
         match unit.kind {
             UnitKind::Batch(_) => Some(TaskLocation::Batch(unit)),
             UnitKind::Range(_) => {
-                let range = if let Some(kept) = self.cached_ranges.get(&unit.first_task) {
-                    kept.clone()
+                let range = if let Some(cached) = self.cached_ranges.get(&unit.first_task) {
+                    cached.clone()
                 } else {
                     // Cannot fail: the text parsed as a range during splitting, and parsing is deterministic.
                     let found = self.source.find(unit.cursor)?;
@@ -175,7 +175,7 @@ impl TaskList for ExpressionPlan {
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
-        Box::new(LineAssembler { plan: self, unit: 0, pieces: 0, range: JoinedRange::default() })
+        Box::new(LineAssembler { plan: self, unit: 0, received: 0, range: JoinedRange::default() })
     }
 }
 
@@ -211,7 +211,7 @@ struct LineAssembler<'p> {
     /// The index of the unit that the next outcome belongs to.
     unit: usize,
     /// The number of outcomes received for that unit.
-    pieces: u32,
+    received: u32,
     range: JoinedRange,
 }
 
@@ -230,14 +230,14 @@ impl Assembler for LineAssembler<'_> {
                 }
                 self.unit += 1;
             }
-            UnitKind::Range(pieces) => {
+            UnitKind::Range(subranges) => {
                 self.range.join(outcome);
-                self.pieces += 1;
-                if self.pieces == pieces {
+                self.received += 1;
+                if self.received == subranges {
                     let range = std::mem::take(&mut self.range);
                     value
                         .line(Some((range.class(), &range)), source.texts(unit).next().unwrap_or_default())?;
-                    self.pieces = 0;
+                    self.received = 0;
                     self.unit += 1;
                 }
             }
@@ -249,10 +249,10 @@ impl Assembler for LineAssembler<'_> {
         match self.plan.units.get(self.unit).map(|unit| unit.kind) {
             // Missing subranges can be skipped together: after the first, they do not change the range's
             // answer.
-            Some(UnitKind::Range(pieces)) => {
-                let together = u32::try_from(absent).unwrap_or(u32::MAX).min(pieces - self.pieces);
-                self.pieces += together - 1;
-                together.into()
+            Some(UnitKind::Range(subranges)) => {
+                let covered = u32::try_from(absent).unwrap_or(u32::MAX).min(subranges - self.received);
+                self.received += covered - 1;
+                covered.into()
             }
             Some(UnitKind::Batch(_)) | None => 1,
         }

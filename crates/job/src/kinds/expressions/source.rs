@@ -81,15 +81,15 @@ pub struct InlineChecks {
 }
 
 impl InlineChecks {
-    pub(super) fn new(read: impl Iterator<Item = (String, ExpressionClass)>) -> Self {
+    pub(super) fn new(classified: impl Iterator<Item = (String, ExpressionClass)>) -> Self {
         let mut ranges = BTreeMap::new();
-        let keep = |(index, (text, reading)): (u32, (String, ExpressionClass))| {
-            if let ExpressionClass::Ranged(range) = reading {
+        let extract_range = |(index, (text, class)): (u32, (String, ExpressionClass))| {
+            if let ExpressionClass::Ranged(range) = class {
                 ranges.insert(index, range);
             }
             text
         };
-        let texts = (0..).zip(read).map(keep).collect();
+        let texts = (0..).zip(classified).map(extract_range).collect();
         Self { texts, ranges: Arc::new(ranges) }
     }
 
@@ -117,8 +117,8 @@ impl Eq for InlineChecks {}
 impl From<Vec<String>> for InlineChecks {
     fn from(texts: Vec<String>) -> Self {
         Self::new(texts.into_iter().map(|text| {
-            let reading = classify(&text).unwrap_or(ExpressionClass::Batched);
-            (text, reading)
+            let class = classify(&text).unwrap_or(ExpressionClass::Batched);
+            (text, class)
         }))
     }
 }

@@ -45,7 +45,7 @@ impl Unit {
     pub(super) fn tasks(&self) -> u32 {
         match self.kind {
             UnitKind::Batch(_) => 1,
-            UnitKind::Range(pieces) => pieces,
+            UnitKind::Range(subranges) => subranges,
         }
     }
 
@@ -95,8 +95,8 @@ pub(super) fn split(source: &ExpressionStore, batch: Option<u16>, faults: &mut J
             continue;
         }
         match source.classify(&found) {
-            Ok(reading) => {
-                if !splitter.push(&found, reading) {
+            Ok(class) => {
+                if !splitter.push(&found, class) {
                     faults.push(found.offset, ExpressionsFault::TooManyTasks);
                     break;
                 }
@@ -148,17 +148,17 @@ impl BatchCapacity {
 
 impl ExpressionSplitter {
     /// Adds an expression. Returns `false` if the job would have too many tasks.
-    fn push(&mut self, found: &SourceExpression<'_>, reading: ExpressionClass) -> bool {
-        match reading {
+    fn push(&mut self, found: &SourceExpression<'_>, class: ExpressionClass) -> bool {
+        match class {
             ExpressionClass::Batched => self.push_batched(found),
             ExpressionClass::Ranged(range) => {
-                let Some(pieces) = u32::try_from(range.pieces).ok() else { return false };
+                let Some(subranges) = u32::try_from(range.subranges).ok() else { return false };
                 self.open = None;
                 self.split.has_kernel |= range.has_kernel;
-                if pieces >= CACHED_RANGE_TASKS_MIN {
+                if subranges >= CACHED_RANGE_TASKS_MIN {
                     self.split.cached_ranges.insert(self.tasks, range);
                 }
-                self.start_unit(found.cursor, UnitKind::Range(pieces));
+                self.start_unit(found.cursor, UnitKind::Range(subranges));
             }
         }
         self.expressions += 1;
@@ -167,8 +167,8 @@ impl ExpressionSplitter {
 
     /// Adds an expression to the open batch if it fits, otherwise starts a new batch.
     fn push_batched(&mut self, found: &SourceExpression<'_>) {
-        let is_part = self.batch.is_none() && is_quick(found.text);
-        let parts = if is_part { 1 } else { QUICK_PER_EXPRESSION };
+        let counts_as_quick = self.batch.is_none() && is_quick(found.text);
+        let parts = if counts_as_quick { 1 } else { QUICK_PER_EXPRESSION };
         let bytes = found.text.len();
         let left = self.open.and_then(|capacity| capacity.minus(bytes, parts));
         if let (Some(left), Some(Unit { kind: UnitKind::Batch(count), .. })) =

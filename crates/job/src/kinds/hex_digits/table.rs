@@ -90,7 +90,7 @@ fn constant(section: &Section<'_>, faults: &mut JobFaults) -> Option<HexConstant
     let read = value.parse().ok();
     if read.is_none() {
         let help = did_you_mean(value, &HexConstant::ALL.map(HexConstant::name));
-        faults.push(offset, JobFileFault::UnknownWord { key: "constant", value: quoted(value), help });
+        faults.push(offset, JobFileFault::UnknownValue { key: "constant", value: quoted(value), help });
     }
     read
 }
@@ -112,7 +112,8 @@ fn formula(
             if read.is_none() {
                 let names: Vec<&str> = known.iter().map(|formula| formula.name()).collect();
                 let help = did_you_mean(value, &names);
-                faults.push(offset, JobFileFault::UnknownWord { key: "formula", value: quoted(value), help });
+                faults
+                    .push(offset, JobFileFault::UnknownValue { key: "formula", value: quoted(value), help });
             }
             read
         }

@@ -48,9 +48,9 @@ impl HexWindow {
         let terms = series.terms(after, fraction_bits);
         let components = series.components.len().max(1) as u64;
         let evaluations = terms.saturating_mul(components);
-        let aimed =
+        let task_evaluations =
             (evaluations / HEX_TASKS_TARGET).clamp(HEX_TASK_EVALUATIONS_MIN, HEX_TASK_EVALUATIONS_MAX);
-        let task_terms = aimed.div_ceil(components).max(terms.div_ceil(TASKS_MAX));
+        let task_terms = task_evaluations.div_ceil(components).max(terms.div_ceil(TASKS_MAX));
         Self { series, after, digits, guard_bits, fraction_bits, terms, task_terms }
     }
 
@@ -112,10 +112,10 @@ fn error_units(series: &DigitSeries, terms: u64) -> u64 {
 /// Adds or subtracts `by` at the lowest limb and propagates the carry, modulo 1.
 fn ripple(limbs: &[u64], by: u64, step: fn(u64, u64) -> (u64, bool)) -> Vec<u64> {
     let mut carry = by;
-    let place = |limb: &u64| {
+    let apply = |limb: &u64| {
         let (result, over) = step(*limb, carry);
         carry = u64::from(over);
         result
     };
-    limbs.iter().map(place).collect()
+    limbs.iter().map(apply).collect()
 }

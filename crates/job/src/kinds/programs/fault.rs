@@ -36,7 +36,9 @@ pub(super) enum ProgramFault {
     NoProgram { key: &'static str },
     #[error("the file is not WebAssembly, which begins with \\0asm as .wasm, and with ( as .wat: {hint}")]
     ForeignProgram { hint: &'static str },
-    #[error("the program has {bytes} bytes and the limit is {PROGRAM_BYTES_MAX}; build it without debug information")]
+    #[error(
+        "the program has {bytes} bytes and the limit is {PROGRAM_BYTES_MAX}; build it without debug information"
+    )]
     ProgramTooLong { bytes: usize },
     #[error("the job has no inputs; each file or non-blank line is one input")]
     NoInputs,

@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_are_cut_into_about_a_thousand_tasks() {
+    fn runs_are_grouped_into_about_a_thousand_tasks() {
         let batch = |runs| RunLayout::new(runs, None, false).map(|layout| (layout.batch, layout.tasks()));
         assert_eq!(batch(1), Some((1, 1)));
         assert_eq!(batch(1000), Some((1, 1000)));

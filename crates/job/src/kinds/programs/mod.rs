@@ -226,12 +226,12 @@ fn numbers(section: &Section<'_>, faults: &mut JobFaults) -> TomlField<IntegerRa
 
 impl Program {
     fn layout(&self, runs: u64) -> Result<RunLayout, ProgramFault> {
-        let cut = RunLayout::new(runs, self.batch, self.folds).ok_or(ProgramFault::TooManyTasks)?;
+        let layout = RunLayout::new(runs, self.batch, self.folds).ok_or(ProgramFault::TooManyTasks)?;
         let output_kib = self.bounds.output_kib;
-        if cut.batch.saturating_mul(output_kib) > PROGRAM_TASK_OUTPUT_KIB_MAX {
-            return Err(ProgramFault::TaskTooLong { batch: cut.batch, output_kib });
+        if layout.batch.saturating_mul(output_kib) > PROGRAM_TASK_OUTPUT_KIB_MAX {
+            return Err(ProgramFault::TaskTooLong { batch: layout.batch, output_kib });
         }
-        Ok(cut)
+        Ok(layout)
     }
 
     /// Treats a `.wat` file as text and any other file as binary.
@@ -242,7 +242,7 @@ impl Program {
     }
 
     fn audits(&self) -> AuditMethod {
-        if self.check.is_some() { AuditMethod::Members } else { AuditMethod::Nothing }
+        if self.check.is_some() { AuditMethod::SampledItems } else { AuditMethod::Nothing }
     }
 }
 

@@ -52,7 +52,7 @@ impl ProgramTasks {
             numbers,
             bounds: program.bounds,
             is_checked: program.check.is_some(),
-            cut: program.layout(runs)?,
+            layout: program.layout(runs)?,
             index: 0,
         };
         Ok(Self {
@@ -95,7 +95,7 @@ fn first_difference(one: &[Run], other: &[Run]) -> usize {
 
 impl TaskList for ProgramTasks {
     fn count(&self) -> u64 {
-        self.first.cut.tasks()
+        self.first.layout.tasks()
     }
 
     fn task(&self, index: u64) -> Option<Task> {
@@ -103,7 +103,7 @@ impl TaskList for ProgramTasks {
     }
 
     fn prerequisites(&self, index: u64) -> u64 {
-        self.first.cut.prerequisites(index)
+        self.first.layout.prerequisites(index)
     }
 
     fn files(&self) -> Option<&Arc<ProgramFiles>> {
@@ -112,8 +112,8 @@ impl TaskList for ProgramTasks {
 
     fn summary(&self, index: u64) -> Option<String> {
         let name = &self.name;
-        Some(match self.first.cut.step(index)? {
-            ProgramStep::Runs(_) if self.first.cut.runs == 1 => format!("a run of {name}"),
+        Some(match self.first.layout.step(index)? {
+            ProgramStep::Runs(_) if self.first.layout.runs == 1 => format!("a run of {name}"),
             ProgramStep::Runs(runs) if runs.end - runs.start == 1 => {
                 format!("{} of {name}", self.describe_run(runs.start))
             }
@@ -130,7 +130,7 @@ impl TaskList for ProgramTasks {
         if same == accepted.len().min(other.len()) {
             return Some(format!("{} runs instead of {}", other.len(), accepted.len()));
         }
-        Some(match self.first.cut.step(index)? {
+        Some(match self.first.layout.step(index)? {
             ProgramStep::Runs(runs) => self.describe_run(runs.start + same as u64),
             ProgramStep::Fold(_) => "the folded output".to_owned(),
         })
@@ -147,12 +147,12 @@ impl TaskList for ProgramTasks {
     }
 
     fn refused_runs(&self, index: u64, outcome: &Outcome) -> Vec<RefusedRun> {
-        let (Outcome::Runs(runs), Some(part)) = (outcome, self.first.cut.step(index)) else {
+        let (Outcome::Runs(runs), Some(step)) = (outcome, self.first.layout.step(index)) else {
             return Vec::new();
         };
         let refused = |(position, run): (u32, &Run)| {
             let reason = run.refusal()?;
-            let run = match &part {
+            let run = match &step {
                 ProgramStep::Runs(runs) => self.describe_run_with_input(runs.start + u64::from(position)),
                 ProgramStep::Fold(tasks) => format!("the fold of tasks {} to {}", tasks.start, tasks.end - 1),
             };
@@ -161,13 +161,14 @@ impl TaskList for ProgramTasks {
         // A fold with a missing input never ran. Report only the failed run that caused it.
         (0..)
             .zip(runs)
-            .filter(|(_, run)| **run != Run::Stopped(RunAbort::Unfounded))
+            .filter(|(_, run)| **run != Run::Stopped(RunAbort::FoldInput))
             .filter_map(refused)
             .collect()
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
-        let skipped = if self.first.cut.prerequisites(self.count() - 1) > 0 { self.count() - 1 } else { 0 };
+        let skipped =
+            if self.first.layout.prerequisites(self.count() - 1) > 0 { self.count() - 1 } else { 0 };
         Box::new(OutputAssembler { skipped })
     }
 }
@@ -196,8 +197,8 @@ impl Assembler for OutputAssembler {
     }
 
     fn skip_missing(&mut self, absent: u64) -> u64 {
-        let passed = absent.min(self.skipped).max(1);
-        self.skipped = self.skipped.saturating_sub(passed - 1);
-        passed
+        let covered = absent.min(self.skipped).max(1);
+        self.skipped = self.skipped.saturating_sub(covered - 1);
+        covered
     }
 }

@@ -62,5 +62,6 @@ pub struct RunReport {
     pub instructions: u64,
     /// The tail of the run's standard error.
     #[serde(with = "serde_bytes")]
-    pub errors: Vec<u8>,
+    #[serde(rename = "errors")]
+    pub stderr: Vec<u8>,
 }

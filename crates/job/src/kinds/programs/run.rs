@@ -32,7 +32,8 @@ pub enum RunAbort {
     Output,
     Trap(Trap),
     /// A fold could not run: one of its input runs failed, or the inputs are too long in total.
-    Unfounded,
+    #[serde(rename = "Unfounded")]
+    FoldInput,
 }
 
 /// A WebAssembly trap.
@@ -41,7 +42,8 @@ pub enum Trap {
     /// The `unreachable` instruction, which ends a panic or a failed assertion.
     Unreachable,
     /// An out-of-bounds access to memory or to a table.
-    OutOfMemory,
+    #[serde(rename = "OutOfMemory")]
+    OutOfBounds,
     /// A call to a missing function, or with the wrong signature.
     Call,
     /// An integer division by zero.
@@ -97,11 +99,11 @@ impl fmt::Display for RunAbort {
             Self::Memory => "it asked for more memory than it may have; raise `memory_mib`",
             Self::Output => "it wrote more than it may; raise `output_kib`",
             Self::Trap(Trap::Unreachable) => "it gave up, as after a panic",
-            Self::Trap(Trap::OutOfMemory) => "it reached outside of its memory",
+            Self::Trap(Trap::OutOfBounds) => "it reached outside of its memory",
             Self::Trap(Trap::Call) => "it called a function that is not there",
             Self::Trap(Trap::DivisionByZero) => "it divided by zero",
             Self::Trap(Trap::Overflow) => "a number is too large for its place",
-            Self::Unfounded => "a run whose output it was to fold gave none",
+            Self::FoldInput => "a run whose output it was to fold gave none",
         })
     }
 }

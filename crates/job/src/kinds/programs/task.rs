@@ -30,7 +30,8 @@ pub struct ProgramTask {
     pub bounds: Bounds,
     /// Whether the job has a check program.
     pub is_checked: bool,
-    pub cut: RunLayout,
+    #[serde(rename = "cut")]
+    pub layout: RunLayout,
     /// The index of the task in the job.
     pub index: u64,
 }
@@ -44,7 +45,7 @@ impl ProgramTask {
     /// Returns the task's work, or `None` if `index` is past the last task.
     #[must_use]
     pub fn step(&self) -> Option<ProgramStep> {
-        self.cut.step(self.index)
+        self.layout.step(self.index)
     }
 
     /// Builds the input of run `number`. `input` comes from the job's files.
@@ -83,7 +84,7 @@ impl ProgramTask {
 impl TaskKind for ProgramTask {
     fn audits(&self) -> AuditMethod {
         // The check program does not apply to a fold, so the auditor repeats the fold instead.
-        if self.is_checked { AuditMethod::Members } else { AuditMethod::Nothing }
+        if self.is_checked { AuditMethod::SampledItems } else { AuditMethod::Nothing }
     }
 
     fn sandbox_rules(&self) -> u32 {

@@ -95,8 +95,8 @@ impl Convergence {
     /// [`Self::bits_of`], reached where the ratio of successive terms crosses 1.
     #[must_use]
     pub fn hump_bits(&self) -> u64 {
-        let passes = -self.gain_limit / i64::from(self.degrees_gained.max(1)) / UNITS_PER_BIT;
-        let Ok(octave @ 0..=60) = u32::try_from(passes) else { return 0 };
+        let crossover_log2 = -self.gain_limit / i64::from(self.degrees_gained.max(1)) / UNITS_PER_BIT;
+        let Ok(octave @ 0..=60) = u32::try_from(crossover_log2) else { return 0 };
         let eighths = (8_u64..=16).map(|eighths| (eighths << octave) / 8);
         let lowest = eighths.map(|terms| self.bits_of(terms)).min().unwrap_or(0);
         u64::try_from(-lowest).unwrap_or(0)
@@ -118,7 +118,7 @@ impl Convergence {
 /// Checks that `polynomial` has no zero at any index from `first` on.
 fn check_no_zero(name: &'static str, polynomial: &Polynomial, first: u64) -> Result<(), SeriesFault> {
     let dominant_log2 = (0..=SERIES_ZEROS_LOG2_MAX).find(|s| bounds(polynomial, *s).0.is_some());
-    let Some(dominant_log2) = dominant_log2 else { return Err(SeriesFault::Uneven { name }) };
+    let Some(dominant_log2) = dominant_log2 else { return Err(SeriesFault::NonzeroUnproven { name }) };
     match (first..1 << dominant_log2).find(|k| !polynomial.is_not_zero_at(*k)) {
         Some(k) => Err(SeriesFault::Zero { name, k }),
         None => Ok(()),

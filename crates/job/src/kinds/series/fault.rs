@@ -69,7 +69,7 @@ pub enum SeriesFault {
         "cannot prove that `{name}` has no zero: its leading term does not dominate by \
          k = 2^{SERIES_ZEROS_LOG2_MAX}; write it as a product of simpler factors"
     )]
-    Uneven {
+    NonzeroUnproven {
         /// The name of the polynomial.
         name: &'static str,
     },

@@ -126,9 +126,9 @@ impl Planted {
         if rule.is_some() != self.bug.is_about_audits() {
             return false;
         }
-        let agreeing = || ballots.iter().map(|signed| &signed.ballot).filter(|said| said.digest == digest);
+        let agreeing = || ballots.iter().map(|signed| &signed.ballot).filter(|cast| cast.digest == digest);
         let ballot_count = agreeing().count();
-        let voters = agreeing().map(|said| said.worker).collect::<BTreeSet<_>>().len();
+        let voters = agreeing().map(|cast| cast.worker).collect::<BTreeSet<_>>().len();
         let quorum = policy.quorum as usize;
         match self.bug {
             Bug::QuorumOffByOne => voters + 1 >= quorum,
@@ -137,13 +137,13 @@ impl Planted {
             }
             Bug::BarDoesNotGrow => voters >= quorum && 2 * voters > policy.replicas as usize,
             Bug::AcceptsWithoutAudits => {
-                let computed = agreeing().filter(|said| said.audit.is_none()).count();
+                let computed = agreeing().filter(|cast| cast.audit.is_none()).count();
                 rule.is_some_and(|rule| !rule.is_single_prover)
                     && computed >= quorum
                     && 2 * computed > policy.replicas as usize
             }
             Bug::VouchesForItself => rule.is_some_and(|rule| {
-                let passes = agreeing().filter(|said| said.audit.is_some()).count();
+                let passes = agreeing().filter(|cast| cast.audit.is_some()).count();
                 rule.is_single_prover && ballot_count + 1 >= quorum && passes + 1 >= rule.passes as usize
             }),
             _ => false,
@@ -252,16 +252,16 @@ impl Decider for Planted {
                 self.policies.insert(submitted.job, submitted.policy.clone());
             }
             Input::BallotCast { ballot, .. } => {
-                let said = ballot.ballot();
+                let cast = ballot.ballot();
                 if self.bug == Bug::OneRejectionStrikesOut
-                    && let Some(audited) = said.audit
+                    && let Some(audited) = cast.audit
                 {
-                    let trial = (said.replica.job, said.replica.index, audited.prover);
-                    if self.struck.get(&trial).is_some_and(|first| *first != said.worker) {
+                    let trial = (cast.replica.job, cast.replica.index, audited.prover);
+                    if self.struck.get(&trial).is_some_and(|first| *first != cast.worker) {
                         return Ok(());
                     }
-                    if said.digest != audited.outcome {
-                        self.struck.insert(trial, said.worker);
+                    if cast.digest != audited.outcome {
+                        self.struck.insert(trial, cast.worker);
                     }
                 }
                 counted = Some(ballot.signed().clone());
@@ -272,11 +272,11 @@ impl Decider for Planted {
         if let Some(rejected) = self.refused.clone().filter(|_| is_ballot) {
             return if self.bug == Bug::LosesTheRestOfABundle { Ok(()) } else { Err(rejected) };
         }
-        let said = self.machine.handle(input, now_ms);
+        let cast = self.machine.handle(input, now_ms);
         if matches!(self.bug, Bug::DropsTheRestOfABundle | Bug::LosesTheRestOfABundle) && is_ballot {
-            self.refused = said.clone().err();
+            self.refused = cast.clone().err();
         }
-        said?;
+        cast?;
         if let Some(signed) = counted {
             let (replica, digest) = (signed.ballot.replica, signed.ballot.digest);
             let ballots = self.counted.entry((replica.job, replica.index)).or_default();
@@ -293,9 +293,9 @@ impl Decider for Planted {
         Ok(())
     }
 
-    fn bundle_arrives(&mut self, ballots: &[BundleItem<Ballot>]) {
+    fn on_bundle(&mut self, ballots: &[BundleItem<Ballot>]) {
         self.refused = None;
-        let bundle = ballots.iter().map(|said| (said.ballot.worker, said.ballot.replica)).collect();
+        let bundle = ballots.iter().map(|cast| (cast.ballot.worker, cast.ballot.replica)).collect();
         self.is_replay = ballots.len() > 1 && !self.bundles.insert(bundle);
     }
 
@@ -326,8 +326,8 @@ impl Decider for Planted {
         if self.bug == Bug::ForgetsVerdicts && is_of_first_task
             || self.bug == Bug::ForgetsQuarantines && is_of_quarantine
         {
-            let nothing = Record::Founded { coordinator: NodeId([0; 32]), version: 1 };
-            return state.apply(&Entry { at_ms: entry.at_ms, record: nothing });
+            let no_op = Record::Founded { coordinator: NodeId([0; 32]), version: 1 };
+            return state.apply(&Entry { at_ms: entry.at_ms, record: no_op });
         }
         state.apply(entry)
     }

@@ -25,7 +25,7 @@ fn first_violation_from(seed: u64, bug: Bug, options: Options) -> Option<Violati
 fn assert_found(bug: Bug, options: Options, invariant: &str, fragment: &str) {
     let violation = first_violation(bug, options).unwrap_or_else(|| panic!("{bug:?} is not found"));
     assert_eq!(violation.invariant, invariant, "{violation}");
-    assert!(violation.what.contains(fragment), "{violation}");
+    assert!(violation.detail.contains(fragment), "{violation}");
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn a_coordinator_that_comes_back_without_a_verdict_is_found() {
     let found: Vec<Violation> = (0..10).map(|campaign| 1000 * campaign).filter_map(found).collect();
     assert_eq!(found.len(), 10, "each campaign finds it: {found:?}");
     let is_lost_verdict = |it: &Violation| {
-        it.invariant == "accepted means durable" && it.what.contains("a restart lost that verdict")
+        it.invariant == "accepted means durable" && it.detail.contains("a restart lost that verdict")
     };
     assert!(found.iter().any(is_lost_verdict), "{found:?}");
 }
@@ -143,7 +143,7 @@ fn a_lease_for_a_worker_on_standby_is_found() {
 }
 
 #[test]
-fn the_rest_of_a_bundle_that_is_refused_with_one_of_its_ballots_is_found() {
+fn refusing_the_rest_of_a_bundle_after_a_bad_ballot_is_found() {
     for faults in [FaultLevel::None, FaultLevel::All] {
         let options = Options { faults, ..Options::default() };
         assert_found(
@@ -156,12 +156,12 @@ fn the_rest_of_a_bundle_that_is_refused_with_one_of_its_ballots_is_found() {
 }
 
 #[test]
-fn the_rest_of_a_bundle_that_is_lost_with_one_of_its_ballots_is_found() {
+fn dropping_the_rest_of_a_bundle_after_a_bad_ballot_is_found() {
     assert_found(Bug::LosesTheRestOfABundle, Options::default(), "quorum and majority", "");
 }
 
 #[test]
-fn a_bundle_that_is_counted_again_is_found_where_only_liars_send_it_again() {
+fn counting_a_replayed_bundle_twice_is_found_without_network_faults() {
     let options = Options { faults: FaultLevel::None, ..Options::default() };
     assert_found(Bug::CountsBundlesTwice, options, "quorum and majority", "is accepted with");
 }
@@ -191,7 +191,7 @@ fn a_prover_that_vouches_for_itself_is_found() {
 }
 
 #[test]
-fn a_rejection_by_one_auditor_that_strikes_a_prover_out_is_found_once_it_leaves_tasks_open() {
+fn disqualifying_a_prover_after_one_rejection_is_found() {
     let options = Options { faults: FaultLevel::None, ..Options::default() };
     assert_found(Bug::OneRejectionStrikesOut, options, "every task is decided", "");
 }

@@ -32,7 +32,7 @@ pub(super) struct Claims<'w> {
     pub(super) reciprocal: Option<ReciprocalClaim<'w>>,
     pub(super) root: Option<RootClaim<'w>>,
     /// The value of the guard bits. `None` if the value is a sum of quotients, which are known exactly.
-    pub(super) below: Option<WitnessInt<'w>>,
+    pub(super) guard_value: Option<WitnessInt<'w>>,
     pub(super) steps: Vec<StepClaim<'w>>,
     /// The remainder after the last digits are extracted.
     pub(super) remainder: WitnessInt<'w>,
@@ -97,15 +97,15 @@ impl<'w> Claims<'w> {
         let reciprocal = inverts_sum.then(|| ReciprocalClaim::read(&mut reader)).transpose()?;
         let root = (formula.root != 1).then(|| RootClaim::read(&mut reader)).transpose()?;
         let has_guards = is_single || root.is_some();
-        let below = has_guards.then(|| reader.magnitude("guards of the value")).transpose()?;
+        let guard_value = has_guards.then(|| reader.magnitude("guards of the value")).transpose()?;
         let count = reader.field("steps")?;
         if count > STEPS_MAX {
-            return Err(AuditFault::Witness { what: "steps" });
+            return Err(AuditFault::Witness { name: "steps" });
         }
         let steps = (0..count).map(|_| StepClaim::read(&mut reader)).collect::<Result<_, _>>()?;
         let remainder = reader.magnitude("rest of the digits")?;
         reader.end()?;
-        Ok(Self { bits, guard, series, reciprocal, root, below, steps, remainder })
+        Ok(Self { bits, guard, series, reciprocal, root, guard_value, steps, remainder })
     }
 }
 
@@ -124,8 +124,8 @@ impl<'w> SeriesClaim<'w> {
 }
 
 impl<'w> Scaled<'w> {
-    fn read(reader: &mut WitnessReader<'w>, what: &'static str) -> Result<Self, AuditFault> {
-        Ok(Self { mantissa: reader.integer(what)?, twos: reader.field(what)? })
+    fn read(reader: &mut WitnessReader<'w>, name: &'static str) -> Result<Self, AuditFault> {
+        Ok(Self { mantissa: reader.integer(name)?, twos: reader.field(name)? })
     }
 }
 

@@ -34,7 +34,7 @@ use super::{
     field::{PrimePair, ResiduePair},
     witness::WitnessInt,
 };
-use crate::constants::margin::{LOG2_10, logarithm, margin_bits};
+use crate::constants::margin::{LOG2_10, digits_to_bits, margin_bits};
 
 /// The number of digits validated per chunk.
 const CHUNK_DIGITS: usize = 4096;
@@ -59,10 +59,10 @@ impl<'t> DigitString<'t> {
         }
         // Scan without an early exit, so that the loop can be vectorized.
         let is_digits = |part: &[u8]| {
-            let others = |chunk: &[u8]| {
-                chunk.iter().fold(0, |others, byte| others | u8::from(byte.wrapping_sub(b'0') > 9))
+            let non_digits = |chunk: &[u8]| {
+                chunk.iter().fold(0, |non_digits, byte| non_digits | u8::from(byte.wrapping_sub(b'0') > 9))
             };
-            part.chunks(CHUNK_DIGITS).fold(0, |any, chunk| any | others(chunk)) == 0
+            part.chunks(CHUNK_DIGITS).fold(0, |any, chunk| any | non_digits(chunk)) == 0
         };
         if !is_digits(integer_part) || !is_digits(fraction_part) {
             return Err(malformed("it contains characters other than digits and a point"));
@@ -88,7 +88,7 @@ impl DigitString<'_> {
                 let zeros = self.fraction_part.iter().take_while(|digit| **digit == b'0').count();
                 -signed(u64::try_from((zeros as u128 * (LOG2_10 - 1)) >> 40).unwrap_or(0))
             }
-            integer_part => signed(logarithm(integer_part.len() as u64, LOG2_10)),
+            integer_part => signed(digits_to_bits(integer_part.len() as u64, LOG2_10)),
         }
     }
 }
@@ -110,34 +110,34 @@ pub(super) fn check_conversion(
     // The number exceeds `fraction` by at most `width` ulps.
     let mut width: u64 = 3;
     let mut places = text.fraction_part;
-    let mut before = field.decimals(text.integer_part);
+    let mut leading = field.decimals(text.integer_part);
     for step in &claims.steps {
-        let wrong = AuditFault::Witness { what: "step from bits to decimals" };
-        let count = usize::try_from(step.digits).map_err(|_| wrong.clone())?;
-        let (taken, left) = places.split_at_checked(count).ok_or(wrong.clone())?;
-        let point = bits.checked_sub(step.digits).ok_or(wrong.clone())?;
-        let next_bits = point.checked_sub(step.cut).ok_or(wrong.clone())?;
-        if taken.is_empty() || left.is_empty() || step.low.bits() > signed(step.cut) {
-            return Err(wrong);
+        let step_fault = AuditFault::Witness { name: "step from bits to decimals" };
+        let count = usize::try_from(step.digits).map_err(|_| step_fault.clone())?;
+        let (taken, remaining) = places.split_at_checked(count).ok_or(step_fault.clone())?;
+        let point = bits.checked_sub(step.digits).ok_or(step_fault.clone())?;
+        let next_bits = point.checked_sub(step.cut).ok_or(step_fault.clone())?;
+        if taken.is_empty() || remaining.is_empty() || step.low.bits() > signed(step.cut) {
+            return Err(step_fault);
         }
-        let digits = field.sum(field.product(before, field.power(10, step.digits)), field.decimals(taken));
+        let digits = field.sum(field.product(leading, field.power(10, step.digits)), field.decimals(taken));
         let theta = remainder_after(field, fraction, step.digits, (digits, point));
-        fraction = field.shifted(field.difference(theta, field.long(step.low)), -signed(step.cut));
+        fraction = field.shifted(field.difference(theta, field.witness_int(step.low)), -signed(step.cut));
         // The error grows by 10^digits, and is then counted in the larger ulps of the next step.
-        let growth = signed(logarithm(step.digits, LOG2_10)) - (signed(bits) - signed(next_bits));
+        let growth = signed(digits_to_bits(step.digits, LOG2_10)) - (signed(bits) - signed(next_bits));
         let grown =
             u32::try_from(growth.max(0)).ok().and_then(|places| width.checked_mul(1 << places.min(40)));
-        width = grown.filter(|_| growth <= 40).and_then(|width| width.checked_add(1)).ok_or(wrong)?;
+        width = grown.filter(|_| growth <= 40).and_then(|width| width.checked_add(1)).ok_or(step_fault)?;
         bits = next_bits;
-        places = left;
-        before = field.word(0);
+        places = remaining;
+        leading = field.word(0);
     }
     let digits = places.len() as u64;
-    let point = bits.checked_sub(digits).ok_or(AuditFault::Witness { what: "last step to decimals" })?;
-    let places_up = field.power(10, digits);
-    let last = field.sum(field.product(before, places_up), field.decimals(places));
+    let point = bits.checked_sub(digits).ok_or(AuditFault::Witness { name: "last step to decimals" })?;
+    let scale = field.power(10, digits);
+    let last = field.sum(field.product(leading, scale), field.decimals(places));
     let remainder = remainder_after(field, fraction, digits, (last, point));
-    field.check_equal("radix conversion equation", remainder, field.long(claims.remainder))?;
+    field.check_equal("radix conversion equation", remainder, field.witness_int(claims.remainder))?;
     if cannot_carry(claims.remainder, point, digits, width) { Ok(()) } else { Err(AuditFault::NotProven) }
 }
 
@@ -157,7 +157,7 @@ fn remainder_after(
 fn cannot_carry(remainder: WitnessInt<'_>, point: u64, digits: u64, width: u64) -> bool {
     // width 5^digits <= 2^from.
     let from = margin_bits(digits, width);
-    let has_zero = (from..point).any(|place| !remainder.bit(place));
+    let has_zero = (from..point).any(|bit_index| !remainder.bit(bit_index));
     remainder.bits() <= signed(point) && has_zero
 }
 

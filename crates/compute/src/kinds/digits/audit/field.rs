@@ -44,12 +44,12 @@ impl PrimePair {
     /// Returns `a / b`. Fails if a prime divides b, because the quotient is then undefined.
     pub(super) fn quotient(
         &self,
-        what: &'static str,
+        name: &'static str,
         a: ResiduePair,
         b: ResiduePair,
     ) -> Result<ResiduePair, AuditFault> {
         if let Some(index) = (0..PRIMES).find(|index| b[*index] == 0) {
-            return Err(AuditFault::Divisor { what, prime: self.0[index].modulus().value() });
+            return Err(AuditFault::Divisor { name, prime: self.0[index].modulus().value() });
         }
         Ok(self.each(|reducer, index| reducer.modulus().product(a[index], inverse(reducer, b[index]))))
     }
@@ -79,12 +79,12 @@ impl PrimePair {
         self.signed(forms(self.0.each_ref(), value.as_limbs()), *value < 0)
     }
 
-    pub(super) fn long(&self, long: WitnessInt<'_>) -> ResiduePair {
-        self.signed(self.magnitude(long), long.is_negative)
+    pub(super) fn witness_int(&self, number: WitnessInt<'_>) -> ResiduePair {
+        self.signed(self.magnitude(number), number.is_negative)
     }
 
-    pub(super) fn magnitude(&self, long: WitnessInt<'_>) -> ResiduePair {
-        self.words(long.words)
+    pub(super) fn magnitude(&self, number: WitnessInt<'_>) -> ResiduePair {
+        self.words(number.words)
     }
 
     fn words(&self, words: &[[u8; 8]]) -> ResiduePair {
@@ -96,11 +96,11 @@ impl PrimePair {
     }
 
     /// Returns the residues of `floor(magnitude / 2^cut)` and of the truncated bits.
-    pub(super) fn split(&self, long: WitnessInt<'_>, cut: u64) -> (ResiduePair, ResiduePair) {
+    pub(super) fn split(&self, number: WitnessInt<'_>, cut: u64) -> (ResiduePair, ResiduePair) {
         let zero = [0; PRIMES];
         let index = usize::try_from(cut / 64).unwrap_or(usize::MAX);
-        let Some((low, [middle, high @ ..])) = long.words.split_at_checked(index) else {
-            return (zero, self.magnitude(long));
+        let Some((low, [middle, high @ ..])) = number.words.split_at_checked(index) else {
+            return (zero, self.magnitude(number));
         };
         let (middle, bits) = (u64::from_le_bytes(*middle), cut % 64);
         let (above, below) = (middle >> bits, middle & ((1 << bits) - 1));
@@ -130,16 +130,16 @@ impl PrimePair {
         (denominator, self.sum(part(|part| part.t), offset))
     }
 
-    /// Checks that both sides of the relation `what` are equal.
+    /// Checks that both sides of the relation `name` are equal.
     pub(super) fn check_equal(
         &self,
-        what: &'static str,
+        name: &'static str,
         left: ResiduePair,
         right: ResiduePair,
     ) -> Result<(), AuditFault> {
         match (0..PRIMES).find(|index| left[*index] != right[*index]) {
             None => Ok(()),
-            Some(index) => Err(AuditFault::Relation { what, prime: self.0[index].modulus().value() }),
+            Some(index) => Err(AuditFault::Relation { name, prime: self.0[index].modulus().value() }),
         }
     }
 }

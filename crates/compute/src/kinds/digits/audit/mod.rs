@@ -195,7 +195,7 @@ pub(crate) fn audit(
     let Challenge { witness, seed, sums, control, .. } = *challenge;
     let witness = witness.ok_or(AuditFault::NoWitness)?;
     let limit = witness_bytes_max(formula, decimals);
-    let witness_bytes: usize = witness.iter().map(|piece| piece.len()).sum();
+    let witness_bytes: usize = witness.iter().map(|slice| slice.len()).sum();
     if witness_bytes as u64 > limit {
         return Err(AuditFault::WitnessTooLong { bytes: witness_bytes as u64, limit }.into());
     }
@@ -203,7 +203,7 @@ pub(crate) fn audit(
     let text = DigitString::read(text, decimals)?;
     let claims = Claims::read(formula, witness, limit.saturating_mul(8))?;
     if claims.bits > bounds::bits_max(decimals) || claims.guard == 0 || claims.guard >= claims.bits {
-        return Err(AuditFault::Witness { what: "bits" }.into());
+        return Err(AuditFault::Witness { name: "bits" }.into());
     }
     let field = PrimePair::new(seed);
     let audit = Audit { formula, claims: &claims, field: &field, sums, control };
@@ -214,7 +214,7 @@ pub(crate) fn audit(
         None => value,
     };
     if value.error >= signed(claims.guard) {
-        return Err(AuditFault::TooCoarse { what: "error of the value" }.into());
+        return Err(AuditFault::TooCoarse { name: "error of the value" }.into());
     }
     let above_guard = match value.above_guard {
         Some(known) => known,
@@ -231,12 +231,12 @@ pub(crate) fn audit(
 /// denominators cleared, each side is built from the witness's integers (each at most twice), the powers of
 /// two that the witness names, the digits and a power of five (neither longer than the fractional bits), and
 /// a few words.
-fn relation_bits(claims: &Claims<'_>, witness_bytes: usize, whole_digits: usize) -> i64 {
+fn relation_bits(claims: &Claims<'_>, witness_bytes: usize, integer_digits: usize) -> i64 {
     let fields = claims.series.iter().map(|claim| {
         signed(claim.dividend_twos) + signed(claim.divisor.twos) + signed(claim.cuts.0) + signed(claim.cuts.1)
     });
     let fields: i64 = fields.sum::<i64>() + 8 * signed(claims.bits);
-    let lengths = 8 * witness_bytes + 4 * whole_digits;
+    let lengths = 8 * witness_bytes + 4 * integer_digits;
     2 * (i64::try_from(lengths).unwrap_or(i64::MAX / 64) + fields) + 1024
 }
 
@@ -297,10 +297,10 @@ impl Audit<'_, '_> {
         }
         let mut total = Integer::new();
         let mut error = i64::MIN;
-        for (number, given) in (1..).zip(self.claims.series.iter().zip(sums)) {
-            let (_, own) = self.quotient(number, given, length)?;
-            total += given.0.quotient.map_or_else(Integer::new, |quotient| quotient.integer());
-            error = add_errors(error, own);
+        for (number, claim_and_sum) in (1..).zip(self.claims.series.iter().zip(sums)) {
+            let (_, quotient_error) = self.quotient(number, claim_and_sum, length)?;
+            total += claim_and_sum.0.quotient.map_or_else(Integer::new, |quotient| quotient.integer());
+            error = add_errors(error, quotient_error);
         }
         if let Some(division) = &self.claims.reciprocal {
             error = self.reciprocal(&total, error, division)?;
@@ -325,9 +325,9 @@ impl Audit<'_, '_> {
     /// Removes from a value the guard bits that the witness claims.
     fn strip_guard_bits(&self, value: ResiduePair) -> Result<ResiduePair, AuditFault> {
         let guard = signed(self.claims.guard);
-        let below = self.claims.below.filter(|below| below.bits() <= guard);
-        let below = below.ok_or(AuditFault::Witness { what: "guards of the value" })?;
-        Ok(self.field.shifted(self.field.difference(value, self.field.long(below)), -guard))
+        let below = self.claims.guard_value.filter(|below| below.bits() <= guard);
+        let below = below.ok_or(AuditFault::Witness { name: "guards of the value" })?;
+        Ok(self.field.shifted(self.field.difference(value, self.field.witness_int(below)), -guard))
     }
 
     /// Returns the quotient of a series and log2 of its error bound. With several series, the witness
@@ -345,29 +345,29 @@ impl Audit<'_, '_> {
         let inverts = is_single && formula.inverts;
         let (mut above, mut below) =
             (Integer::from(summand.times.numerator), Integer::from(summand.times.denominator));
-        let (mut over, mut under) = (sum.numerator, sum.denominator);
+        let (mut sum_numerator, mut sum_denominator) = (sum.numerator, sum.denominator);
         if inverts {
             std::mem::swap(&mut above, &mut below);
-            std::mem::swap(&mut over, &mut under);
+            std::mem::swap(&mut sum_numerator, &mut sum_denominator);
         }
         if is_single {
             above *= formula.times.numerator;
             below *= formula.times.denominator;
         }
-        let too_coarse = || AuditAbort::from(AuditFault::TooCoarse { what: "cut before a division" });
+        let too_coarse = || AuditAbort::from(AuditFault::TooCoarse { name: "cut before a division" });
         let (cut, divisor) = (signed(claim.cuts.0), claim.divisor);
         let d_bits = divisor.mantissa.bits() - signed(claim.cuts.1);
         if d_bits < 1 || (claim.cuts.1 > 0 && d_bits < 4) {
             return Err(too_coarse());
         }
         if claim.low.bits() > cut {
-            return Err(AuditFault::Witness { what: "low end of the dividend" }.into());
+            return Err(AuditFault::Witness { name: "low end of the dividend" }.into());
         }
         // Derive the dividend, (n 2^cut + low) 2^twos, from the divisor and the sum.
-        let ratio = field.quotient("denominator of a sum", over, under)?;
+        let ratio = field.quotient("denominator of a sum", sum_numerator, sum_denominator)?;
         let twos = signed(divisor.twos) - signed(claim.dividend_twos);
-        let dividend = field.product(field.shifted(field.long(divisor.mantissa), twos), ratio);
-        let n = field.shifted(field.difference(dividend, field.long(claim.low)), -cut);
+        let dividend = field.product(field.shifted(field.witness_int(divisor.mantissa), twos), ratio);
+        let n = field.shifted(field.difference(dividend, field.witness_int(claim.low)), -cut);
         let d = field.split(divisor.mantissa, claim.cuts.1).0;
         let d = if divisor.mantissa.is_negative { field.difference(field.word(0), d) } else { d };
         // Relation (2). n is multiplied by the rational factor's numerator `above`, and d by its denominator
@@ -375,10 +375,10 @@ impl Audit<'_, '_> {
         let up = signed(self.claims.bits) + cut - signed(claim.cuts.1) - twos;
         let left = field.shifted(field.product(n, field.integer(&above)), up.max(0));
         let divisor = field.shifted(field.product(d, field.integer(&below)), (-up).max(0));
-        let whole = field.difference(left, field.long(claim.remainder));
-        let (form, own_length) = match claim.quotient {
+        let whole = field.difference(left, field.witness_int(claim.remainder));
+        let (form, quotient_length) = match claim.quotient {
             Some(quotient) => {
-                let form = field.long(quotient);
+                let form = field.witness_int(quotient);
                 field.check_equal("quotient", whole, field.product(form, divisor))?;
                 (form, quotient.bits())
             }
@@ -390,7 +390,7 @@ impl Audit<'_, '_> {
             if claim.remainder.is_zero() { i64::MIN } else { claim.remainder.bits() - d_least };
         // Truncation removed less than one ulp from the dividend.
         let low_bits_error = if cut == 0 { i64::MIN } else { length(&above) + up.max(0) - d_least };
-        let size = add_errors(own_length, add_errors(remainder_error, low_bits_error));
+        let size = add_errors(quotient_length, add_errors(remainder_error, low_bits_error));
         // The truncated divisor has a relative error of 2^(1 - d_bits), which is doubled for the quotient.
         let truncation_error = if claim.cuts.1 == 0 { i64::MIN } else { size + 2 - d_bits };
         let coefficient = (length(&above), length(&below));
@@ -444,17 +444,17 @@ impl Audit<'_, '_> {
         let ReciprocalClaim { quotient, remainder } = division;
         let size = length(total);
         if error > size - 3 {
-            return Err(AuditFault::TooCoarse { what: "error of the sum whose reciprocal is taken" }.into());
+            return Err(AuditFault::TooCoarse { name: "error of the sum whose reciprocal is taken" }.into());
         }
         if !quotient.is_zero() && quotient.is_negative != (*total < 0) {
-            return Err(AuditFault::Witness { what: "sign of the reciprocal" }.into());
+            return Err(AuditFault::Witness { name: "sign of the reciprocal" }.into());
         }
         let magnitude = field.integer(&Integer::from(total.abs_ref()));
         let product = field.product(magnitude, field.magnitude(*quotient));
         field.check_equal(
             "reciprocal",
             field.power_of_two(2 * bits),
-            field.sum(product, field.long(*remainder)),
+            field.sum(product, field.witness_int(*remainder)),
         )?;
         let remainder_error = if remainder.is_zero() { i64::MIN } else { remainder.bits() - (size - 1) };
         Ok(add_errors(remainder_error, error.saturating_add(2 * bits + 1 - 2 * (size - 1))))
@@ -464,29 +464,30 @@ impl Audit<'_, '_> {
     fn times_root(&self, claim: &RootClaim<'_>, value: &AuditedValue) -> Result<AuditedValue, AuditAbort> {
         let (field, bits, width) = (self.field, signed(self.claims.bits), signed(claim.width));
         let n = Integer::from(self.formula.root);
-        let lost_places = 3 * width + 1 - bits;
-        if width > bits || lost_places < 0 || claim.inverse.is_zero() {
-            return Err(AuditFault::Witness { what: "width of the root" }.into());
+        let truncated_bits = 3 * width + 1 - bits;
+        if width > bits || truncated_bits < 0 || claim.inverse.is_zero() {
+            return Err(AuditFault::Witness { name: "width of the root" }.into());
         }
         let start = field.product(field.integer(&n), field.magnitude(claim.inverse));
-        let square = field.sum(field.product(start, start), field.long(claim.residual));
+        let square = field.sum(field.product(start, start), field.witness_int(claim.residual));
         field.check_equal("root", square, field.shifted(field.integer(&n), 2 * width))?;
-        let step = field.product(field.long(claim.residual), field.magnitude(claim.inverse));
-        let change = field.shifted(field.difference(step, field.long(claim.truncated)), -lost_places);
-        let root = field.sum(field.shifted(start, bits - width), change);
+        let step = field.product(field.witness_int(claim.residual), field.magnitude(claim.inverse));
+        let correction =
+            field.shifted(field.difference(step, field.witness_int(claim.truncated)), -truncated_bits);
+        let root = field.sum(field.shifted(start, bits - width), correction);
         // s0 = sqrt(n) 2^width (1 + e) with |e| <= |residual| / (n 4^width).
         let relative = claim.residual.bits() - 2 * width - (length(&n) - 1);
         if relative > -2 {
-            return Err(AuditFault::TooCoarse { what: "error of the root" }.into());
+            return Err(AuditFault::TooCoarse { name: "error of the root" }.into());
         }
         // The error is 2 e^2 sqrt(n) 2^bits plus the loss from the last truncation.
-        let root_error = add_errors(2 * relative + 1 + 16 + bits, claim.truncated.bits() - lost_places);
+        let root_error = add_errors(2 * relative + 1 + 16 + bits, claim.truncated.bits() - truncated_bits);
         // z s = cut 2^bits + low.
         if claim.low.bits() > bits {
-            return Err(AuditFault::Witness { what: "low part of the product" }.into());
+            return Err(AuditFault::Witness { name: "low part of the product" }.into());
         }
         let product = field.product(value.form, root);
-        let cut = field.shifted(field.difference(product, field.long(claim.low)), -bits);
+        let cut = field.shifted(field.difference(product, field.witness_int(claim.low)), -bits);
         // |s| < 2^(bits + 17), and the product of the two errors is smaller than either error.
         let size = add_errors(value.length, value.error) - bits;
         let error =

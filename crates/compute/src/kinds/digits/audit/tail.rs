@@ -13,7 +13,7 @@ use rug::Integer;
 use crate::control::{Cancelled, Control};
 
 /// The first index that is part of a segment. Smaller indices are evaluated individually.
-const SINGLE_BELOW: u64 = 64;
+const SEGMENTS_START: u64 = 64;
 /// The length of a segment is its first index divided by this.
 const SEGMENT_DIVISOR: u64 = 16;
 /// The number of fractional bits of `f(k) / k^d`.
@@ -62,9 +62,9 @@ impl Magnitude {
             let mantissa = u64::try_from(wide).unwrap_or(u64::MAX) << shift.unsigned_abs();
             return Self { mantissa, exponent: exponent + shift };
         }
-        let kept = wide >> shift;
-        let rounds_up = kept << shift != wide && toward == Toward::Infinity;
-        match u64::try_from(kept + u128::from(rounds_up)) {
+        let truncated = wide >> shift;
+        let rounds_up = truncated << shift != wide && toward == Toward::Infinity;
+        match u64::try_from(truncated + u128::from(rounds_up)) {
             Ok(mantissa) => Self { mantissa, exponent: exponent + shift },
             // Rounded up to 2^64.
             Err(_) => Self { mantissa: 1 << 63, exponent: exponent + shift + 1 },
@@ -98,45 +98,45 @@ pub(super) fn tail_log2(
     last: u64,
     control: &Control,
 ) -> Result<Option<i64>, Cancelled> {
-    let mut product = RatioProduct { series, above: Magnitude::ONE, below: Magnitude::ONE };
+    let mut product = RatioProduct { series, numerator: Magnitude::ONE, denominator: Magnitude::ONE };
     let mut next = series.first;
     while next <= last {
         control.check()?;
-        let wanted = if next < SINGLE_BELOW { next } else { next + next / SEGMENT_DIVISOR };
-        product.multiply_segment(next, wanted.min(last));
-        if product.above.mantissa == 0 {
+        let segment_last = if next < SEGMENTS_START { next } else { next + next / SEGMENT_DIVISOR };
+        product.multiply_segment(next, segment_last.min(last));
+        if product.numerator.mantissa == 0 {
             return Ok(None);
         }
-        next = wanted.min(last) + 1;
+        next = segment_last.min(last) + 1;
     }
-    let growing = convergence.degrees_gained;
-    for first in (series.first..=last).step_by(1 << 16).filter(|_| growing > 0) {
+    let degree_gap = convergence.degrees_gained;
+    for first in (series.first..=last).step_by(1 << 16).filter(|_| degree_gap > 0) {
         control.check()?;
-        // Indices below `SINGLE_BELOW` already include their powers of k.
-        for k in first.max(SINGLE_BELOW)..=last.min(first + (1 << 16) - 1) {
+        // Indices below `SEGMENTS_START` already include their powers of k.
+        for k in first.max(SEGMENTS_START)..=last.min(first + (1 << 16) - 1) {
             let index = Magnitude::rounded(k.into(), 0, Toward::Zero);
-            for _ in 0..growing {
-                product.below = product.below.times(index, Toward::Zero);
+            for _ in 0..degree_gap {
+                product.denominator = product.denominator.times(index, Toward::Zero);
             }
         }
     }
-    let above = product.above.exponent + 64;
-    let below = product.below.exponent + 63;
-    Ok(Some(above - below + convergence.tail_log2(last)))
+    let numerator = product.numerator.exponent + 64;
+    let denominator = product.denominator.exponent + 63;
+    Ok(Some(numerator - denominator + convergence.tail_log2(last)))
 }
 
-/// The running products of p and of q. For k from [`SINGLE_BELOW`] on, they exclude the factor
+/// The running products of p and of q. For k from [`SEGMENTS_START`] on, they exclude the factor
 /// `k^(deg q - deg p)`.
 struct RatioProduct<'s> {
     series: &'s Hypergeometric,
-    above: Magnitude,
-    below: Magnitude,
+    numerator: Magnitude,
+    denominator: Magnitude,
 }
 
 impl RatioProduct<'_> {
     /// Multiplies in the terms `from..=to`.
     fn multiply_segment(&mut self, from: u64, to: u64) {
-        if from < SINGLE_BELOW {
+        if from < SEGMENTS_START {
             return (from..=to).for_each(|k| self.multiply_term(k, false));
         }
         let terms = to - from + 1;
@@ -144,8 +144,8 @@ impl RatioProduct<'_> {
         let q = segment_bound(&self.series.q, (from, to), Toward::Zero);
         match (p, q) {
             (Some(p), Some(q)) => {
-                self.above = self.above.times(p.power(terms, Toward::Infinity), Toward::Infinity);
-                self.below = self.below.times(q.power(terms, Toward::Zero), Toward::Zero);
+                self.numerator = self.numerator.times(p.power(terms, Toward::Infinity), Toward::Infinity);
+                self.denominator = self.denominator.times(q.power(terms, Toward::Zero), Toward::Zero);
             }
             // Bisect a segment on which the denominator might vanish.
             _ if terms > 1 => {
@@ -162,13 +162,13 @@ impl RatioProduct<'_> {
     fn multiply_term(&mut self, k: u64, is_divided: bool) {
         let p = Magnitude::of(&evaluate(&self.series.p, k), 0, Toward::Infinity);
         let q = Magnitude::of(&evaluate(&self.series.q, k), 0, Toward::Zero);
-        self.above = self.above.times(p, Toward::Infinity);
-        self.below = self.below.times(q, Toward::Zero);
+        self.numerator = self.numerator.times(p, Toward::Infinity);
+        self.denominator = self.denominator.times(q, Toward::Zero);
         if is_divided {
             let degrees = self.series.q.degree().saturating_sub(self.series.p.degree());
             let index = Magnitude::rounded(k.into(), 0, Toward::Infinity);
             let power = index.power(degrees.into(), Toward::Infinity);
-            self.above = self.above.times(power, Toward::Infinity);
+            self.numerator = self.numerator.times(power, Toward::Infinity);
         }
     }
 }
@@ -211,8 +211,8 @@ fn segment_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward
 }
 
 /// Returns the floor and the ceiling of the quotient.
-fn quotients(above: &Integer, below: &Integer) -> (Integer, Integer) {
-    let (floor, remainder) = Integer::from(above).div_rem_floor(below.clone());
+fn quotients(numerator: &Integer, denominator: &Integer) -> (Integer, Integer) {
+    let (floor, remainder) = Integer::from(numerator).div_rem_floor(denominator.clone());
     let ceiling = if remainder == 0 { floor.clone() } else { Integer::from(&floor + 1) };
     (floor, ceiling)
 }

@@ -72,35 +72,35 @@ impl<'w> WitnessReader<'w> {
             && let Some((next, further)) = self.later_slices.split_first()
         {
             let (words, []) = next.as_chunks::<8>() else {
-                return Err(AuditFault::Witness { what: "length" });
+                return Err(AuditFault::Witness { name: "length" });
             };
             (self.rest, self.later_slices) = (words, further);
         }
         Ok(())
     }
 
-    fn word(&mut self, what: &'static str) -> Result<u64, AuditFault> {
-        let (first, rest) = self.rest.split_first().ok_or(AuditFault::Witness { what })?;
+    fn word(&mut self, name: &'static str) -> Result<u64, AuditFault> {
+        let (first, rest) = self.rest.split_first().ok_or(AuditFault::Witness { name })?;
         self.rest = rest;
         self.advance()?;
         Ok(u64::from_le_bytes(*first))
     }
 
-    pub(crate) fn field(&mut self, what: &'static str) -> Result<u64, AuditFault> {
-        let field = self.word(what)?;
-        if field <= self.field_max { Ok(field) } else { Err(AuditFault::Witness { what }) }
+    pub(crate) fn field(&mut self, name: &'static str) -> Result<u64, AuditFault> {
+        let field = self.word(name)?;
+        if field <= self.field_max { Ok(field) } else { Err(AuditFault::Witness { name }) }
     }
 
-    pub(crate) fn integer(&mut self, what: &'static str) -> Result<WitnessInt<'w>, AuditFault> {
-        let header = self.word(what)?;
-        let count = usize::try_from(header / 2).map_err(|_| AuditFault::Witness { what })?;
+    pub(crate) fn integer(&mut self, name: &'static str) -> Result<WitnessInt<'w>, AuditFault> {
+        let header = self.word(name)?;
+        let count = usize::try_from(header / 2).map_err(|_| AuditFault::Witness { name })?;
         // The writer never splits an integer across slices.
-        let (words, rest) = self.rest.split_at_checked(count).ok_or(AuditFault::Witness { what })?;
+        let (words, rest) = self.rest.split_at_checked(count).ok_or(AuditFault::Witness { name })?;
         let is_negative = header % 2 == 1;
         // The encoding must be canonical: no leading zero limbs and no negative zero.
         let is_canonical = words.last().map_or(!is_negative, |top| *top != [0; 8]);
         if !is_canonical {
-            return Err(AuditFault::Witness { what });
+            return Err(AuditFault::Witness { name });
         }
         self.rest = rest;
         self.advance()?;
@@ -108,12 +108,12 @@ impl<'w> WitnessReader<'w> {
     }
 
     /// Reads a non-negative integer.
-    pub(crate) fn magnitude(&mut self, what: &'static str) -> Result<WitnessInt<'w>, AuditFault> {
-        let long = self.integer(what)?;
-        if long.is_negative { Err(AuditFault::Witness { what }) } else { Ok(long) }
+    pub(crate) fn magnitude(&mut self, name: &'static str) -> Result<WitnessInt<'w>, AuditFault> {
+        let number = self.integer(name)?;
+        if number.is_negative { Err(AuditFault::Witness { name }) } else { Ok(number) }
     }
 
     pub(crate) fn end(self) -> Result<(), AuditFault> {
-        if self.rest.is_empty() { Ok(()) } else { Err(AuditFault::Witness { what: "end" }) }
+        if self.rest.is_empty() { Ok(()) } else { Err(AuditFault::Witness { name: "end" }) }
     }
 }

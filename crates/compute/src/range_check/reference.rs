@@ -16,7 +16,7 @@ struct RangeInterpreter {
     stack: [Int256; STACK_MAX],
     top: usize,
     /// A stack of booleans, with the top in bit 0.
-    truths: u32,
+    booleans: u32,
     evidence: MixedEvidence,
 }
 
@@ -29,7 +29,7 @@ pub fn range_check(program: &RangeProgram, width: Width, variable: i128) -> Opti
         accumulator: Int256::ZERO,
         stack: [Int256::ZERO; STACK_MAX],
         top: 0,
-        truths: 0,
+        booleans: 0,
         evidence: MixedEvidence::new(variable),
     };
     let wide_variable = Int256::from(variable);
@@ -37,13 +37,13 @@ pub fn range_check(program: &RangeProgram, width: Width, variable: i128) -> Opti
     while let Some(instruction) = program.instructions.get(next) {
         next += 1;
         match *instruction {
-            RangeInstruction::SkipIfFalse { target } if interpreter.truths & 1 == 0 => next = target,
-            RangeInstruction::SkipIfTrue { target } if interpreter.truths & 1 == 1 => next = target,
+            RangeInstruction::SkipIfFalse { target } if interpreter.booleans & 1 == 0 => next = target,
+            RangeInstruction::SkipIfTrue { target } if interpreter.booleans & 1 == 1 => next = target,
             RangeInstruction::SkipIfFalse { .. } | RangeInstruction::SkipIfTrue { .. } => {}
             other => interpreter.step(program, other, wide_variable)?,
         }
     }
-    Some((interpreter.truths & 1 == 1, interpreter.evidence.term()))
+    Some((interpreter.booleans & 1 == 1, interpreter.evidence.term()))
 }
 
 impl RangeInterpreter {
@@ -84,20 +84,20 @@ impl RangeInterpreter {
             }
             RangeInstruction::Negate => self.set(Int256::ZERO.subtract(self.accumulator)?)?,
             RangeInstruction::Absolute => self.set(Int256::signed(self.accumulator.magnitude(), false)?)?,
-            RangeInstruction::Side => self.evidence.integer(self.accumulator.low_bits().cast_signed()),
+            RangeInstruction::AbsorbSide => self.evidence.integer(self.accumulator.low_bits().cast_signed()),
             RangeInstruction::Compare { accepted } => {
                 let order = self.pop()?.order(self.accumulator);
-                self.push_truth(accepted >> (order as i8 + 1) & 1 == 1);
+                self.push_boolean(accepted >> (order as i8 + 1) & 1 == 1);
             }
             RangeInstruction::IsPrime => {
-                let is_below = self.accumulator.is_negative();
-                let is_prime = !is_below && is_prime_u64(self.accumulator.to_word()?);
+                let is_negative_value = self.accumulator.is_negative();
+                let is_prime = !is_negative_value && is_prime_u64(self.accumulator.to_word()?);
                 self.evidence.prime(is_prime);
-                self.push_truth(is_prime);
+                self.push_boolean(is_prime);
             }
-            RangeInstruction::Not => self.truths ^= 1,
-            RangeInstruction::And => self.truths = self.truths >> 1 & (self.truths | !1),
-            RangeInstruction::Or => self.truths = self.truths >> 1 | self.truths & 1,
+            RangeInstruction::Not => self.booleans ^= 1,
+            RangeInstruction::And => self.booleans = self.booleans >> 1 & (self.booleans | !1),
+            RangeInstruction::Or => self.booleans = self.booleans >> 1 | self.booleans & 1,
             RangeInstruction::SkipIfFalse { .. } | RangeInstruction::SkipIfTrue { .. } => {}
         }
         Some(())
@@ -119,8 +119,8 @@ impl RangeInterpreter {
         self.stack.get(self.top).copied()
     }
 
-    fn push_truth(&mut self, is_true: bool) {
-        self.truths = self.truths << 1 | u32::from(is_true);
+    fn push_boolean(&mut self, is_true: bool) {
+        self.booleans = self.booleans << 1 | u32::from(is_true);
     }
 }
 

@@ -51,7 +51,7 @@ pub struct OlderLedger {
 
 impl KnownCoordinators {
     #[must_use]
-    pub fn in_folder(state_dir: &Path) -> Self {
+    pub fn in_directory(state_dir: &Path) -> Self {
         Self { state_dir: state_dir.to_owned() }
     }
 
@@ -139,8 +139,8 @@ mod tests {
 
     #[test]
     fn the_most_recent_coordinator_is_remembered() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let known = KnownCoordinators::in_folder(folder.path());
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let known = KnownCoordinators::in_directory(directory.path());
         assert_eq!(known.last(), None);
         let coordinator = |number: u8, port: u16| KnownCoordinator {
             address: format!("host:{port}"),
@@ -151,7 +151,7 @@ mod tests {
             assert!(known.knows(next.key) && !known.knows(key(3).node_id()));
             assert_eq!(known.last(), Some(next));
         }
-        std::fs::write(folder.path().join(COORDINATORS_FILE), "[{").expect("writable");
+        std::fs::write(directory.path().join(COORDINATORS_FILE), "[{").expect("writable");
         assert_eq!(known.last(), None, "a corrupt file counts as empty");
         known.record(coordinator(2, 1)).expect("and is replaced");
         assert_eq!(known.last(), Some(coordinator(2, 1)));
@@ -159,8 +159,8 @@ mod tests {
 
     #[test]
     fn a_shorter_or_forked_ledger_is_reported_until_it_is_longer() {
-        let folder = tempfile::tempdir().expect("a temporary folder");
-        let (known, signer) = (KnownCoordinators::in_folder(folder.path()), key(1));
+        let directory = tempfile::tempdir().expect("a temporary folder");
+        let (known, signer) = (KnownCoordinators::in_directory(directory.path()), key(1));
         let compare = |signed| known.check_head(signer.node_id(), &signed).expect("writable");
         assert_eq!(compare(head(&signer, 50, 1)), None);
         assert_eq!(compare(head(&signer, 50, 1)), None);

@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::{
-    complaint::{Complaint, settle},
     repository,
     rust_source::RustSource,
+    violation::{LintViolation, assert_no_violations},
 };
 
 /// The path segments of a module, from the crate root.
@@ -93,9 +93,9 @@ fn shortest_cycle<'i, 's>(
 }
 
 /// Returns one violation per cycle. A module that is part of a reported cycle starts no further search.
-fn cycles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec<Complaint> {
+fn cycles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec<LintViolation> {
     let imports = imports(sources, root);
-    let (mut complaints, mut reported) = (Vec::new(), BTreeSet::new());
+    let (mut violations, mut reported) = (Vec::new(), BTreeSet::new());
     for start in imports.keys() {
         let Some(cycle) = shortest_cycle(&imports, start).filter(|_| !reported.contains(start)) else {
             continue;
@@ -107,10 +107,10 @@ fn cycles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec<
         let message =
             format!("import cycle: {}; move what they share into a module below them", steps.join(", "));
         let Import { file, line } = cycle[0].1;
-        complaints.push(Complaint::new(*file, *line, message));
+        violations.push(LintViolation::new(*file, *line, message));
         reported.extend(cycle.into_iter().map(|(module, _)| module));
     }
-    complaints
+    violations
 }
 
 #[test]
@@ -120,7 +120,10 @@ fn modules_have_no_import_cycles() {
         .filter_map(|source| Some(format!("{}/src/", source.file.split_once("/src/")?.0)))
         .collect();
     assert!(roots.contains("coordinator/src/"));
-    settle("circles", roots.iter().flat_map(|root| cycles(repository::rust_sources().iter(), root)));
+    assert_no_violations(
+        "circles",
+        roots.iter().flat_map(|root| cycles(repository::rust_sources().iter(), root)),
+    );
 }
 
 #[cfg(test)]
@@ -132,7 +135,7 @@ mod tests {
             .iter()
             .map(|(file, text)| RustSource::read(&format!("a/src/{file}"), text).unwrap())
             .collect();
-        cycles(sources.iter(), "a/src/").into_iter().map(|complaint| complaint.message).collect()
+        cycles(sources.iter(), "a/src/").into_iter().map(|violation| violation.message).collect()
     }
 
     #[test]

@@ -61,7 +61,7 @@ pub(crate) fn on_cpu(threads: usize) -> Result<Vec<RangeRow>, SurveyError> {
         let program = parse_body(BODY, "n").ok().and_then(|body| RangeProgram::compile(&body));
         let Some(program) = program else { continue };
         let Ok(values_per_s) = rate(|last| {
-            pool.install(|| twin(&program, last));
+            pool.install(|| run_reference(&program, last));
             Ok::<(), Infallible>(())
         });
         rows.push(row(engine::cpu_name(), variant_name("twin, ", threads), values_per_s));
@@ -78,9 +78,9 @@ fn row(engine: String, variant: String, values_per_s: f64) -> RangeRow {
     RangeRow { engine, variant, values_per_s }
 }
 
-fn variant_name(what: &str, threads: usize) -> String {
+fn variant_name(prefix: &str, threads: usize) -> String {
     let plural = if threads == 1 { "" } else { "s" };
-    format!("{what}{threads} thread{plural}")
+    format!("{prefix}{threads} thread{plural}")
 }
 
 fn task(last: i128) -> Task {
@@ -88,7 +88,7 @@ fn task(last: i128) -> Task {
     Task::Range(RangeTask { agree_digits: 100, body, first: 1, last, answers: Version::NEWEST })
 }
 
-fn twin(program: &RangeProgram, last: i128) {
+fn run_reference(program: &RangeProgram, last: i128) {
     let chunks = u64::try_from(last / CHUNK_VALUES).unwrap_or(0);
     let sum = (0..=chunks).into_par_iter().map(|chunk| {
         let first = 1 + i128::from(chunk) * CHUNK_VALUES;
@@ -121,9 +121,9 @@ fn rate<E>(run: impl Fn(i128) -> Result<(), E>) -> Result<f64, E> {
 
 /// Returns the row's rate relative to the CPU reference on one thread and on all threads.
 fn ratios(rows: &[RangeRow], row: &RangeRow) -> [f64; 2] {
-    let mut twins = rows.iter().filter(|row| row.variant.starts_with("twin"));
-    let one = twins.next().map_or(f64::NAN, |twin| twin.values_per_s);
-    let all = twins.next_back().map_or(one, |twin| twin.values_per_s);
+    let mut references = rows.iter().filter(|row| row.variant.starts_with("twin"));
+    let one = references.next().map_or(f64::NAN, |reference| reference.values_per_s);
+    let all = references.next_back().map_or(one, |reference| reference.values_per_s);
     [row.values_per_s / one, row.values_per_s / all]
 }
 
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_grow_until_a_run_is_long_and_ratios_are_to_the_twin() {
+    fn ranges_grow_until_a_run_is_long_and_ratios_are_to_the_cpu_reference() {
         let tried = std::cell::RefCell::new(Vec::new());
         let failed = rate(|last| {
             tried.borrow_mut().push(last);

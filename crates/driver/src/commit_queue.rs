@@ -17,21 +17,21 @@ const BATCH_ENTRIES_MAX: usize = 256;
 
 /// The data that one commit makes durable atomically.
 #[derive(Debug, Default)]
-pub struct CommitBatch<Beside> {
+pub struct CommitBatch<Extra> {
     /// In the order in which they were appended.
     pub entries: Vec<Entry>,
     /// The caller's extra data.
-    pub extra: Beside,
+    pub extra: Extra,
 }
 
 /// A durable log of entries.
-pub trait Log<Beside> {
+pub trait Log<Extra> {
     /// Queues a batch, which must become durable after all earlier ones. The caller reports the number of
     /// durable batches with [`Driver::mark_durable`](crate::Driver::mark_durable).
     ///
     /// # Errors
     /// Returns the batch if the log is full until another batch becomes durable.
-    fn append(&mut self, batch: CommitBatch<Beside>) -> Result<(), CommitBatch<Beside>>;
+    fn append(&mut self, batch: CommitBatch<Extra>) -> Result<(), CommitBatch<Extra>>;
 }
 
 /// Whether a deferred step requires an immediate commit.
@@ -43,10 +43,10 @@ pub(crate) enum Urgency {
 
 /// The queue of deferred steps, and the batch for the next commit.
 #[derive(Debug)]
-pub(crate) struct CommitQueue<Step, Beside> {
+pub(crate) struct CommitQueue<Step, Extra> {
     /// Each step with the number of batches that must be durable before it is released.
     waiting: VecDeque<(u64, Step)>,
-    pending: CommitBatch<Beside>,
+    pending: CommitBatch<Extra>,
     has_extra: bool,
     /// When `commit` first saw the pending batch.
     pending_since_ms: Option<u64>,
@@ -59,7 +59,7 @@ pub(crate) struct CommitQueue<Step, Beside> {
     durable: u64,
 }
 
-impl<Step, Beside: Default> Default for CommitQueue<Step, Beside> {
+impl<Step, Extra: Default> Default for CommitQueue<Step, Extra> {
     fn default() -> Self {
         Self {
             waiting: VecDeque::new(),
@@ -74,12 +74,12 @@ impl<Step, Beside: Default> Default for CommitQueue<Step, Beside> {
     }
 }
 
-impl<Step, Beside: Default> CommitQueue<Step, Beside> {
+impl<Step, Extra: Default> CommitQueue<Step, Extra> {
     pub(crate) fn append(&mut self, entry: Entry) {
         self.pending.entries.push(entry);
     }
 
-    pub(crate) fn extra_data(&mut self) -> &mut Beside {
+    pub(crate) fn extra_data(&mut self) -> &mut Extra {
         self.has_extra = true;
         &mut self.pending.extra
     }
@@ -87,13 +87,13 @@ impl<Step, Beside: Default> CommitQueue<Step, Beside> {
     /// Defers a step until all earlier entries are durable.
     pub(crate) fn defer(&mut self, step: Step, urgency: Urgency) {
         self.is_urgent |= urgency == Urgency::Urgent;
-        let needs = self.accepted + u64::from(!self.pending.entries.is_empty());
-        self.waiting.push_back((needs, step));
+        let required = self.accepted + u64::from(!self.pending.entries.is_empty());
+        self.waiting.push_back((required, step));
     }
 
     /// Returns the first deferred step if its entries are durable.
     pub(crate) fn next_ready(&mut self) -> Option<Step> {
-        self.waiting.pop_front_if(|(needs, _)| *needs <= self.durable).map(|(_, step)| step)
+        self.waiting.pop_front_if(|(required, _)| *required <= self.durable).map(|(_, step)| step)
     }
 
     pub(crate) fn make_urgent(&mut self) {
@@ -117,7 +117,7 @@ impl<Step, Beside: Default> CommitQueue<Step, Beside> {
         Some(self.pending_since_ms.filter(|_| !self.is_full)? + BATCH_DELAY_MS)
     }
 
-    pub(crate) fn commit(&mut self, log: &mut impl Log<Beside>, now_ms: u64) -> bool {
+    pub(crate) fn commit(&mut self, log: &mut impl Log<Extra>, now_ms: u64) -> bool {
         if self.pending.entries.is_empty() && !self.has_extra {
             // With nothing to write, an urgent step needs no commit.
             self.is_urgent = false;

@@ -38,13 +38,13 @@ enum NoticeKind {
 }
 
 /// The recipients of job events.
-pub(crate) struct Listeners {
+pub(crate) struct EventSinks {
     pub(crate) program: Option<PathBuf>,
     pub(crate) traces: Option<Arc<Traces>>,
 }
 
 /// Polls the cluster forever and reports new events.
-pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, Listeners { program, traces }: Listeners) {
+pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, EventSinks { program, traces }: EventSinks) {
     let (began, mut reported) = (Instant::now(), None);
     let (queue, mut notices) = mpsc::channel::<(NoticeKind, JobStatus)>(QUEUE_MAX);
     if let Some(program) = program {

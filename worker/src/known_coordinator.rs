@@ -3,7 +3,7 @@
 
 use std::{convert::Infallible, io, time::Duration};
 
-use program::known::{KnownCoordinator, KnownCoordinators};
+use program::known_coordinators::{KnownCoordinator, KnownCoordinators};
 use tracing::{debug, warn};
 use transport::{Connection, blob::fetch_head, leader_watch::CoordinatorAddresses, task};
 
@@ -44,19 +44,21 @@ pub(crate) async fn watch_ledger(
     }
     let (mut has_warned, mut recorded) = (false, config.coordinator.address.clone());
     loop {
-        if let Some(now) =
-            coordinators.as_ref().and_then(CoordinatorAddresses::now).filter(|now| *now != recorded)
+        if let Some(addresses) = coordinators
+            .as_ref()
+            .and_then(CoordinatorAddresses::current)
+            .filter(|addresses| *addresses != recorded)
         {
-            record_address(config, now.clone()).await;
-            recorded = now;
+            record_address(config, addresses.clone()).await;
+            recorded = addresses;
         }
         if let Some(head) = fetch_head(connection).await {
             let key = config.coordinator.key;
             let compared = with_known(config, move |known| known.check_head(key, &head)).await;
             debug!(entries = head.head.tree.size, "looked at the ledger");
             match compared {
-                Some(Ok(Some(older))) if !has_warned => {
-                    warn!("{older}");
+                Some(Ok(Some(warning))) if !has_warned => {
+                    warn!("{warning}");
                     has_warned = true;
                 }
                 Some(Err(error)) => debug!(%error, "cannot record the ledger head"),
@@ -73,7 +75,7 @@ async fn with_known<T: Send + 'static>(
     config: &WorkerConfig,
     work: impl FnOnce(KnownCoordinators) -> io::Result<T> + Send + 'static,
 ) -> Option<io::Result<T>> {
-    let known = config.persistent.then(|| KnownCoordinators::in_folder(&config.state_dir))?;
+    let known = config.persistent.then(|| KnownCoordinators::in_directory(&config.state_dir))?;
     // The panic hook has already printed any panic.
     task::spawn_blocking(move || work(known)).await.ok()
 }

@@ -197,7 +197,7 @@ async fn a_temporary_refusal_is_logged_once_and_retried() {
 fn an_abandoned_task_is_cancelled_when_its_worker_rejoins() {
     let mut cluster = Cluster::start();
     let relay = Relay::to(cluster.address());
-    let mut far = cluster.worker(&WorkerSpec {
+    let mut remote = cluster.worker(&WorkerSpec {
         name: "ada",
         operator: "ada",
         misbehave: Some("slow=1h"),
@@ -205,13 +205,13 @@ fn an_abandoned_task_is_cancelled_when_its_worker_rejoins() {
         ..WorkerSpec::default()
     });
     let job = submit_detached(&cluster);
-    far.wait_for("leased");
+    remote.wait_for("leased");
     // Long enough for both sides to time the connection out.
     relay.cut_for(Duration::from_secs(13));
     assert!(cluster.run_client(&["abandon", &job]).status.success());
-    far.wait_for("the connection to the coordinator is gone");
-    far.wait_for("joined");
-    far.wait_for("the replica was cancelled");
+    remote.wait_for("the connection to the coordinator is gone");
+    remote.wait_for("joined");
+    remote.wait_for("the replica was cancelled");
 }
 
 #[test]

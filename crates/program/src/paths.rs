@@ -27,7 +27,7 @@ pub(crate) fn config_file() -> Option<PathBuf> {
 
 /// Returns the first configuration file that exists, or else the path under `preferred`.
 fn first_config_file(preferred: PathBuf, others: impl Iterator<Item = PathBuf>) -> PathBuf {
-    let file = |folder: PathBuf| folder.join("quorate").join("config.toml");
+    let file = |directory: PathBuf| directory.join("quorate").join("config.toml");
     let preferred = file(preferred);
     if preferred.exists() {
         preferred
@@ -73,10 +73,10 @@ mod tests {
         let [preferred, other] = ["Preferences", "Application Support"].map(|name| home.path().join(name));
         let found = || first_config_file(preferred.clone(), [other.clone()].into_iter());
         assert!(found().starts_with(&preferred));
-        for folder in [&other, &preferred] {
-            std::fs::create_dir_all(folder.join("quorate")).expect("a folder");
-            std::fs::write(folder.join("quorate/config.toml"), "").expect("a file");
-            assert!(found().starts_with(folder));
+        for directory in [&other, &preferred] {
+            std::fs::create_dir_all(directory.join("quorate")).expect("a folder");
+            std::fs::write(directory.join("quorate/config.toml"), "").expect("a file");
+            assert!(found().starts_with(directory));
         }
     }
 }
