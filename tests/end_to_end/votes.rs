@@ -165,7 +165,7 @@ fn workers_that_agree_by_one_wrong_formula_do_not_win_where_formulas_must_differ
         format!("name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = 50_000\n{policy}");
     let mut submitted = watched(&cluster, &cluster.job_file("e", &job));
     submitted.wait_for(
-        "task 0 waits for another worker: each answers once, and all 3 here have been asked, and those that agree have the formula \
+        "task 0 waits for another worker: each answers once, and all 3 here have been asked, and the agreeing ballots have the formula \
          `factorial-series`, where 2 different ones must agree",
     );
     let _fourth = cluster.worker(&broken("dan"));

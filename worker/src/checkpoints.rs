@@ -251,9 +251,9 @@ impl CheckpointStorage for CheckpointDir {
         let unfinished = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).tempfile_in(&path)?;
         let mut buffered = BufWriter::new(unfinished);
         fill(&mut buffered)?;
-        let file = buffered.into_inner()?;
-        file.as_file().sync_all()?;
-        file.persist(path.join(name))?;
+        let written = buffered.into_inner()?;
+        written.as_file().sync_all()?;
+        written.persist(path.join(name))?;
         // Makes the rename durable.
         sync_directory(&path)
     }

@@ -58,7 +58,7 @@ fn sync_for_waiters(
                 synced.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string()));
             match waiter {
                 SyncWaiter::Entries(syncing, last) => {
-                    syncing.complete(synced.and_then(|()| mark.write(last)))
+                    syncing.complete(synced.and_then(|()| mark.write(last)));
                 }
                 SyncWaiter::Other(reply) => reply.send(synced).unwrap_or_default(),
             }

@@ -116,9 +116,9 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
 }
 
 /// Describes how the newest version of answers differs from the certificate's older version.
-fn versions(changes: &VersionChanges) -> String {
+fn versions(comparison: &VersionChanges) -> String {
     let newest = Version::NEWEST.number();
-    let changed = match (changes.changed, &changes.first_change) {
+    let changed = match (comparison.changed, &comparison.first_change) {
         (0, _) => "which says the same".to_owned(),
         (changed, Some(location)) => {
             format!("which says otherwise in {}, at first in {location}", tasks(changed))
@@ -128,8 +128,8 @@ fn versions(changes: &VersionChanges) -> String {
     format!("its answers are of an earlier version, and were compared with version {newest}, {changed}")
 }
 
-fn versions_to_json(changes: &VersionChanges) -> serde_json::Value {
-    let VersionChanges { changed, first_change } = changes;
+fn versions_to_json(comparison: &VersionChanges) -> serde_json::Value {
+    let VersionChanges { changed, first_change } = comparison;
     json!({ "version": Version::NEWEST.number(), "changed_tasks": changed, "first_change": first_change })
 }
 

@@ -216,7 +216,7 @@ impl LedgerVerifier<'_> {
             match self.snapshot.node(number) {
                 Ok(stored) if stored == digest => {}
                 Ok(_) => {
-                    self.found.fault(None, format!("node {number} of the tree does not match its entries"))
+                    self.found.fault(None, format!("node {number} of the tree does not match its entries"));
                 }
                 Err(error) => self.found.fault(None, error.to_string()),
             }

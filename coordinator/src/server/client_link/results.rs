@@ -91,7 +91,7 @@ pub(super) async fn blocking<T: Send + 'static>(
 }
 
 /// Returns the result of a job whose tasks are all decided. Plans the job again unless the caller passes its
-/// `work`.
+/// `definition`.
 pub(super) async fn decided_result(
     job: JobId,
     definition: Option<JobDefinition>,
