@@ -5,9 +5,11 @@ use std::io::IsTerminal;
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
 /// The valid log targets: the project's crates and the dependencies that log.
-const LOG_TARGETS: [&str; 22] = [
+const LOG_TARGETS: [&str; 24] = [
     "coordinator",
     "worker",
+    "client",
+    "gpu",
     "transport",
     "compute",
     "wire",
@@ -99,6 +101,7 @@ mod tests {
             ("WARN", "WARN"),
             ("info, worker=Warning", "info,worker=warn"),
             ("worker", "worker"),
+            ("client=debug,gpu::engine=debug", "client=debug,gpu::engine=debug"),
             ("coordinator::server=debug,quinn=off", "coordinator::server=debug,quinn=off"),
             ("[vote{job=1}]=debug", "[vote{job=1}]=debug"),
         ] {
