@@ -7,6 +7,8 @@
 
 use std::time::Duration;
 
+use job::series::{Hypergeometric, Polynomial, PolynomialFactor};
+
 use super::{
     approx_int::ApproxInt,
     checked_int::{CheckedInt, ResidueChecks},
@@ -37,7 +39,8 @@ pub(super) struct CheckpointContents<'n> {
 }
 
 impl<'c> Checkpointer<'c> {
-    /// `parameters` must describe everything that the stage's numbers depend on.
+    /// `parameters` must describe everything that the stage's numbers depend on. Its hash names the stored
+    /// checkpoints, so it must not contain the derived `Debug` text of our types, which a rename changes.
     pub(super) fn new(
         checks: &ResidueChecks<'c>,
         kind: &'static str,
@@ -134,4 +137,39 @@ impl LoadedCheckpoint {
 /// Copies integers into exact numbers for a checkpoint.
 pub(super) fn exact<const N: usize>(integers: [&CheckedInt; N]) -> [ApproxInt; N] {
     integers.map(|integer| ApproxInt::exact(integer.clone(), 0))
+}
+
+/// Describes a series for the parameters of a [`Checkpointer`]. This text is a stored format.
+pub(super) fn series_key(series: &Hypergeometric) -> String {
+    let factor = |PolynomialFactor { coefficients, power }: &PolynomialFactor| {
+        format!("Factor {{ coefficients: {coefficients:?}, power: {power} }}")
+    };
+    let polynomial = |Polynomial { constant, factors }: &Polynomial| {
+        let factors: Vec<String> = factors.iter().map(factor).collect();
+        format!("Polynomial {{ constant: {constant}, factors: [{}] }}", factors.join(", "))
+    };
+    let Hypergeometric { first, plus, p, q, a, b } = series;
+    let [p, q, a, b] = [p, q, a, b].map(polynomial);
+    format!("Hypergeometric {{ first: {first}, plus: {plus}, p: {p}, q: {q}, a: {a}, b: {b} }}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_series_has_the_key_under_which_released_workers_stored_its_checkpoints() {
+        let constant = |constant| Polynomial { constant, factors: Vec::new() };
+        let factor =
+            |coefficients: &[i128], power| PolynomialFactor { coefficients: coefficients.into(), power };
+        let p = Polynomial { constant: -1, factors: vec![factor(&[-5, 6], 1), factor(&[0, 1], 3)] };
+        let series = Hypergeometric { first: 1, plus: -2, p, q: constant(7), a: constant(8), b: constant(9) };
+        assert_eq!(
+            series_key(&series),
+            "Hypergeometric { first: 1, plus: -2, p: Polynomial { constant: -1, factors: [\
+             Factor { coefficients: [-5, 6], power: 1 }, Factor { coefficients: [0, 1], power: 3 }] }, \
+             q: Polynomial { constant: 7, factors: [] }, a: Polynomial { constant: 8, factors: [] }, \
+             b: Polynomial { constant: 9, factors: [] } }"
+        );
+    }
 }

@@ -29,7 +29,7 @@ use rayon::join;
 use super::{
     approx_int::ApproxInt,
     checked_int::ResidueChecks,
-    checkpointer::{CHECKPOINT_TERMS_MIN, Checkpointer},
+    checkpointer::{CHECKPOINT_TERMS_MIN, Checkpointer, series_key},
     progress::PhaseProgress,
     terms::{LeafValues, Terms},
 };
@@ -121,8 +121,9 @@ fn splitting_tree(
     let (terms, count) = (Terms::new(series), to - from);
     let progress = PhaseProgress::tree(checks.control(), count, permille.0, permille.1);
     let reduced = ReducedSeries::new(&HypergeometricSeries::from(series), checks.prime());
+    let key = series_key(series);
     let checkpointer =
-        Checkpointer::new(checks, "series", format_args!("{series:?}, {count} terms, {precision} bits"));
+        Checkpointer::new(checks, "series", format_args!("{key}, {count} terms, {precision} bits"));
     let tree = SplitTree { series, terms, reduced, checks, progress, precision, checkpointer };
     tree.split(Range { from, to, depth: 0 }, false)
 }
