@@ -99,7 +99,7 @@ pub const KEYS: [PolicyKey; 9] = [
         name: "lease",
         default: "`\"60s\"`",
         bounds: "`\"1s\"` to `\"1day\"`",
-        description: "how long a worker may report no progress on a task",
+        description: "how long a worker may be silent about a task",
         example: "`lease = \"60s\"`",
         read: |key, table, draft, faults| store_field(duration(key, table, faults), &mut draft.lease_ms),
         format: |policy| string(&format!("{}ms", policy.lease_ms)),

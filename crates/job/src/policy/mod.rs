@@ -37,7 +37,7 @@ pub struct Policy {
     /// Winning ballots must differ on these axes.
     pub distinct: Vec<Axis>,
     pub electorate: Electorate,
-    /// The maximum time for which a worker may report no progress.
+    /// The maximum time for which a worker may be silent about a task.
     pub lease_ms: u64,
     pub auditing: Auditing,
     /// Settings that only earlier releases support.
