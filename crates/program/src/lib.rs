@@ -12,6 +12,7 @@
 mod address;
 mod certificates;
 mod config_file;
+pub mod digit_file;
 pub mod exit;
 pub mod job_file;
 pub mod known_coordinators;

@@ -79,6 +79,10 @@ pub const TASK_KERNEL_RANGE_VALUES_MAX: u64 = 1 << 22;
 
 /// The maximum number of decimals of a constant.
 pub const DECIMALS_MAX: u64 = 1_000_000_000;
+/// The maximum number of spot checks in a table that is claimed.
+pub const CLAIM_SPOTS_MAX: usize = 1000;
+/// The maximum number of digits in one spot check.
+pub const CLAIM_SPOT_DIGITS_MAX: usize = 1000;
 pub const SQRT_RADICAND_MAX: u64 = u32::MAX as u64;
 pub const LN_ARGUMENT_MAX: u64 = u32::MAX as u64;
 /// The maximum number of decimals of a series that is defined in a job file.

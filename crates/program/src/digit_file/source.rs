@@ -1,0 +1,126 @@
+//! Buffers the bytes of a file. Unpacks gzip, converts UTF-16 to UTF-8, and refuses other formats by name.
+
+use std::io::{self, ErrorKind, Read};
+
+use flate2::read::MultiGzDecoder;
+
+use super::DigitFileError;
+
+/// How far the reader looks ahead. The largest table of spot checks fits, also in groups of five.
+const WINDOW_BYTES: usize = 2 << 20;
+const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+/// The offset and bytes by which each format is known, and its name.
+const PACKED: [(usize, &[u8], &str); 8] = [
+    (0, b"PK\x03\x04", "zip"),
+    (0, b"\xfd7zXZ", "xz"),
+    (0, b"BZh", "bzip2"),
+    (0, b"\x28\xb5\x2f\xfd", "zstd"),
+    (0, b"7z\xbc\xaf", "7-Zip"),
+    (0, b"Rar!\x1a", "rar"),
+    (0, GZIP_MAGIC, "gzip twice"),
+    (257, b"ustar", "tar"),
+];
+
+pub(super) struct DigitSource<'a> {
+    input: Box<dyn Read + 'a>,
+    is_gzip: bool,
+    /// Converts two bytes to a code unit, if the text is UTF-16.
+    utf16: Option<fn([u8; 2]) -> u16>,
+    window: Vec<u8>,
+    /// The number of bytes of the window that have been taken.
+    taken: usize,
+    /// Whether the window reaches the end of the file.
+    pub(super) has_ended: bool,
+    /// Whether the gzip stream has ended early.
+    pub(super) is_cut_short: bool,
+}
+
+impl<'a> DigitSource<'a> {
+    /// Recognises the encoding and fills the window.
+    pub(super) fn open(mut input: impl Read + 'a) -> Result<Self, DigitFileError> {
+        let mut magic = Vec::new();
+        input.by_ref().take(2).read_to_end(&mut magic)?;
+        let is_gzip = magic == GZIP_MAGIC;
+        let input = io::Cursor::new(magic).chain(input);
+        let mut source = Self {
+            input: if is_gzip { Box::new(MultiGzDecoder::new(input)) } else { Box::new(input) },
+            is_gzip,
+            utf16: None,
+            window: Vec::new(),
+            taken: 0,
+            has_ended: false,
+            is_cut_short: false,
+        };
+        source.refill()?;
+        source.utf16 = match source.window[..] {
+            [0xff, 0xfe, ..] => Some(u16::from_le_bytes),
+            [0xfe, 0xff, ..] => Some(u16::from_be_bytes),
+            _ => None,
+        };
+        source.convert(0);
+        source.refill()?;
+        if source.window.starts_with("\u{feff}".as_bytes()) {
+            source.taken = 3;
+        }
+        source.check_format()?;
+        Ok(source)
+    }
+
+    fn check_format(&self) -> Result<(), DigitFileError> {
+        let bytes = self.unread();
+        let has = |at: usize, magic: &[u8]| bytes.get(at..).is_some_and(|rest| rest.starts_with(magic));
+        Err(match PACKED.iter().find(|(at, magic, _)| has(*at, magic)) {
+            Some((.., format)) => DigitFileError::Packed { format },
+            None if has(0, b"%PDF") => DigitFileError::Pdf,
+            None if has(0, b"QUORCERT") => DigitFileError::Certificate,
+            None if bytes.iter().take(16).any(|byte| *byte == 0) => DigitFileError::Binary,
+            None if bytes.is_empty() && self.is_cut_short => {
+                DigitFileError::DamagedGzip(ErrorKind::UnexpectedEof.into())
+            }
+            None if bytes.is_empty() => DigitFileError::Empty,
+            None => return Ok(()),
+        })
+    }
+
+    pub(super) fn unread(&self) -> &[u8] {
+        &self.window[self.taken..]
+    }
+
+    /// Takes the first `bytes` of [`Self::unread`].
+    pub(super) fn take(&mut self, bytes: usize) -> &[u8] {
+        self.taken += bytes;
+        &self.window[self.taken - bytes..self.taken]
+    }
+
+    /// Reads until the window is full or the file ends.
+    pub(super) fn refill(&mut self) -> Result<(), DigitFileError> {
+        self.window.drain(..self.taken);
+        self.taken = 0;
+        while !self.has_ended && self.window.len() < WINDOW_BYTES {
+            let before = self.window.len();
+            // An even number keeps the code units of UTF-16 whole.
+            let wanted = (WINDOW_BYTES - before).next_multiple_of(2);
+            match self.input.by_ref().take(wanted as u64).read_to_end(&mut self.window) {
+                Ok(bytes) => self.has_ended = bytes < wanted,
+                Err(error) if self.is_gzip && error.kind() == ErrorKind::UnexpectedEof => {
+                    (self.has_ended, self.is_cut_short) = (true, true);
+                }
+                Err(error) if self.is_gzip && error.kind() == ErrorKind::InvalidInput => {
+                    return Err(DigitFileError::DamagedGzip(error));
+                }
+                Err(error) => return Err(error.into()),
+            }
+            self.convert(before);
+        }
+        Ok(())
+    }
+
+    /// Converts the window from UTF-16, starting at `from`.
+    fn convert(&mut self, from: usize) {
+        let Some(unit) = self.utf16 else { return };
+        let units = self.window[from..].as_chunks().0.iter().map(|pair| unit(*pair));
+        let text: String = char::decode_utf16(units).map(|found| found.unwrap_or('\u{fffd}')).collect();
+        self.window.truncate(from);
+        self.window.extend_from_slice(text.as_bytes());
+    }
+}

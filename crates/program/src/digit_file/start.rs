@@ -1,0 +1,179 @@
+//! Finds where the digits start after a header, and their integer part.
+//!
+//! Each line may offer a start. A later one replaces an earlier one only if it is more convincing, and the
+//! search ends once a start is followed by many digits. A damaged line of digits offers a start as well, so
+//! that it is reported and not skipped as part of the header.
+
+use super::{
+    characters::{
+        LONG_RUN_DIGITS, count_digits, leading_digits, looks_like_digits, take_digits, trim_end, unindented,
+    },
+    lines::DigitLine,
+    numbering::LineNumbering,
+};
+
+/// A start that is followed by this many digits is not a number in the header.
+const CONVINCING_DIGITS: usize = 64;
+/// The longest text before the digits in their first line.
+const LABEL_BYTES_MAX: usize = 200;
+/// How much of a line is examined.
+const LINE_BYTES_MAX: usize = 512;
+
+pub(super) struct DigitStart {
+    /// The index among the lines that were searched.
+    pub(super) index: usize,
+    /// The byte of that line at which reading starts, which is after the point if there is one.
+    pub(super) at: usize,
+    pub(super) integer_part: Option<String>,
+    pub(super) has_point: bool,
+    /// Whether the first decimals are nearly those expected.
+    pub(super) is_expected: bool,
+    /// The number of digits after `at` in the first line.
+    pub(super) line_digits: usize,
+    has_label: bool,
+    /// The number of digits, counted up to [`CONVINCING_DIGITS`], and the index of the line after them.
+    digits: usize,
+    end: usize,
+}
+
+impl DigitStart {
+    fn replaces(&self, earlier: &Self) -> bool {
+        if self.is_expected && !earlier.is_expected {
+            return true;
+        }
+        if self.index < earlier.end {
+            // The earlier start would read this line as more of its decimals.
+            let is_mentioned = earlier.has_label && earlier.line_digits >= 4;
+            let is_small = !earlier.is_expected && (earlier.line_digits < 10 || earlier.has_label);
+            return self.is_expected && (self.has_point || is_mentioned)
+                || self.has_point && is_small && self.index <= earlier.index + 2;
+        }
+        let is_small = !earlier.is_expected && earlier.digits < if earlier.has_point { 5 } else { 10 };
+        self.digits > earlier.digits && (self.is_expected || self.has_point || is_small)
+    }
+}
+
+pub(super) fn find(
+    lines: &[DigitLine<'_>],
+    numbering: Option<LineNumbering>,
+    beginning: &str,
+) -> Option<DigitStart> {
+    let (integer, decimals) = beginning.split_once('.').unwrap_or((beginning, ""));
+    let search = StartSearch { lines, numbering, integer: integer.as_bytes(), decimals: decimals.as_bytes() };
+    let mut best: Option<DigitStart> = None;
+    for index in 0..lines.len() {
+        if best.as_ref().is_some_and(|best| best.digits >= CONVINCING_DIGITS && index >= best.end) {
+            break;
+        }
+        let found =
+            search.in_line(index).filter(|found| best.as_ref().is_none_or(|best| found.replaces(best)));
+        best = found.or(best);
+    }
+    best
+}
+
+struct StartSearch<'a> {
+    lines: &'a [DigitLine<'a>],
+    numbering: Option<LineNumbering>,
+    /// The expected integer part and first decimals.
+    integer: &'a [u8],
+    decimals: &'a [u8],
+}
+
+impl StartSearch<'_> {
+    /// Returns the start of a line after its number and indentation, and the offset of that text.
+    fn text(&self, index: usize) -> (&[u8], usize) {
+        let line = self.lines[index].text;
+        let numbered = self.numbering.and_then(|numbering| numbering.split(line));
+        let range = numbered.map_or(0..line.len(), |numbered| numbered.digits);
+        let text = unindented(&line[range.clone()]);
+        (&text[..text.len().min(LINE_BYTES_MAX)], range.end - text.len())
+    }
+
+    fn in_line(&self, index: usize) -> Option<DigitStart> {
+        let (text, offset) = self.text(index);
+        let after_label = |at: usize| {
+            let (label, rest) = text.split_at(at);
+            let starts_number = leading_digits(rest.strip_prefix(b".").unwrap_or(rest)) > 0
+                && !matches!(text[at - 1], b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' | b'.' | b',' | b'-');
+            let label = Some(label).filter(|_| starts_number).map(|label| trim_end(label, b"\""))?;
+            let is_equation = label.ends_with(b"=") || label.ends_with("≈".as_bytes());
+            let is_named = is_equation || label.ends_with(b":");
+            let has_letter = label.iter().any(|byte| byte.is_ascii_alphabetic() || *byte >= 0x80);
+            if !has_letter || !is_named && looks_like_digits(label) {
+                return None;
+            }
+            let start = self.start(index, rest, offset + at, true);
+            let is_value = start.is_expected && (is_named || start.line_digits >= 4)
+                || start.has_point && (is_equation || start.line_digits >= 10)
+                || start.has_point && is_named && (start.line_digits == 0 || start.line_digits >= 5)
+                || is_named && start.line_digits >= LONG_RUN_DIGITS;
+            is_value.then_some(start)
+        };
+        let labelled = (1..text.len().min(LABEL_BYTES_MAX)).filter_map(after_label);
+        labelled
+            .reduce(|first, other| if other.digits > first.digits { other } else { first })
+            .or_else(|| looks_like_digits(text).then(|| self.start(index, text, offset, false)))
+    }
+
+    fn start(&self, index: usize, text: &[u8], offset: usize, has_label: bool) -> DigitStart {
+        let (integer, rest) = text.split_at(leading_digits(text));
+        let after_point = match rest.trim_ascii_start() {
+            [b'.', after @ ..] if !after.starts_with(b".") => Some(after),
+            // A comma may also separate groups, as in `14159,26535` and `3,1,4`.
+            [b',', after @ ..] if integer.len() == self.integer.len() => {
+                Some(after).filter(|after| leading_digits(after) > 1 || count_digits(after) == 0)
+            }
+            _ => None,
+        }
+        // A point after many digits is a stray one.
+        .filter(|_| integer.len() <= self.integer.len().max(3));
+        let rest = after_point.unwrap_or(text);
+
+        let mut digits = Vec::new();
+        let is_open = looks_like_digits(text);
+        if is_open {
+            digits.extend(rest.iter().filter(|byte| byte.is_ascii_digit()));
+        } else {
+            take_digits(rest, &mut digits);
+        }
+        let (line_digits, mut end) = (digits.len(), index + 1);
+        while is_open && end < self.lines.len() && digits.len() < CONVINCING_DIGITS {
+            let (text, _) = self.text(end);
+            if !looks_like_digits(text) {
+                break;
+            }
+            digits.extend(text.iter().filter(|byte| byte.is_ascii_digit()));
+            end += 1;
+        }
+
+        let as_decimals = agreement(&digits, self.decimals);
+        let (integer, is_expected) = if after_point.is_some() {
+            (integer, as_decimals.is_some())
+        } else if agreement(&digits, &[self.integer, self.decimals].concat()) > as_decimals {
+            (&digits[..self.integer.len().min(digits.len())], true)
+        } else {
+            (&[][..], as_decimals.is_some())
+        };
+        DigitStart {
+            index,
+            at: offset + text.len() - rest.len(),
+            integer_part: (!integer.is_empty()).then(|| String::from_utf8_lossy(integer).into_owned()),
+            has_point: after_point.is_some(),
+            is_expected,
+            line_digits,
+            has_label,
+            digits: digits.len().min(CONVINCING_DIGITS),
+            end,
+        }
+    }
+}
+
+/// Returns how many digits are as expected, unless so few could be chance. A missing digit spoils all those
+/// after it, so four right ones at the start are enough.
+fn agreement(digits: &[u8], expected: &[u8]) -> Option<usize> {
+    let pairs = || digits.iter().zip(expected).map(|(found, expected)| found == expected);
+    let same = pairs().filter(|is_same| *is_same).count();
+    let is_close = same >= 2 && 4 * same >= 3 * pairs().count();
+    (is_close || pairs().take_while(|is_same| *is_same).count() >= 4).then_some(same)
+}

@@ -1,0 +1,206 @@
+//! Reads a table of spot checks: on each line some digits, and the place of the last one.
+
+use wire::limits::{CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX};
+
+use super::{
+    DigitFileError,
+    characters::{
+        count_digits, groups, has_word, leading_digits, looks_hexadecimal, looks_like_digits, take_digits,
+        without_ending,
+    },
+    lines::DigitLine,
+    numbering::LineNumbering,
+    start::DigitStart,
+};
+
+/// The words by which a heading names the column of places.
+const PLACE_WORDS: [&str; 7] = ["place", "places", "position", "positions", "pos", "index", "n"];
+
+/// A line, read with its place on one side.
+struct DigitRow {
+    line: u64,
+    place: u64,
+    digits: String,
+    is_marked: bool,
+    is_place_padded: bool,
+    /// Whether the digits are written like a round or large number: `2000000000`, `100,000`.
+    resembles_place: bool,
+}
+
+impl DigitRow {
+    fn parse(line: &DigitLine<'_>, is_first: bool) -> Option<Self> {
+        let text = without_ending(line.text);
+        [true, false].into_iter().find_map(|is_marked| {
+            let numbered = LineNumbering { is_first, is_marked }.split(text)?;
+            let (written, mut digits) = (&text[numbered.digits], Vec::new());
+            let width = leading_digits(written);
+            // Groups of several widths are more columns, not digits.
+            let mut others = groups(written).skip_while(|group| group.len() == width);
+            let is_even = others.next().is_none_or(|last| last.len() < width) && others.next().is_none();
+            (is_even && take_digits(written, &mut digits).is_empty()).then(|| Self {
+                line: line.number,
+                place: numbered.number,
+                is_marked,
+                is_place_padded: numbered.is_padded,
+                resembles_place: digits.ends_with(b"000000") || width <= 3 && width < digits.len(),
+                digits: String::from_utf8_lossy(&digits).into_owned(),
+            })
+        })
+    }
+
+    fn check(&self) -> Result<(), DigitFileError> {
+        let (line, place, digits) = (self.line, self.place, self.digits.len());
+        if digits > CLAIM_SPOT_DIGITS_MAX {
+            Err(DigitFileError::RowTooLong { line, digits })
+        } else if place > DECIMALS_MAX {
+            Err(DigitFileError::PlaceTooLarge { line })
+        } else if place < digits as u64 {
+            Err(DigitFileError::PlaceTooSmall { line, place, digits })
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// Returns the spot checks, or `None` if the lines are no table. `start` is where decimals would start.
+pub(super) fn read(
+    lines: &[DigitLine<'_>],
+    start: Option<&DigitStart>,
+) -> Result<Option<Vec<(u64, String)>>, DigitFileError> {
+    let [place_first, place_last] = [true, false].map(|is_first| {
+        lines.iter().filter_map(|line| DigitRow::parse(line, is_first)).collect::<Vec<DigitRow>>()
+    });
+    let Some(top) = place_first.iter().chain(&place_last).map(|row| row.line).min() else { return Ok(None) };
+    let (above, below) = lines.split_at(lines.partition_point(|line| line.number < top));
+    let heading = above.last().and_then(|line| is_place_first(line.text));
+
+    let rank = |rows: &[DigitRow]| {
+        let count = |test: fn(&DigitRow) -> bool| rows.iter().filter(|row| test(row)).count();
+        let has_one_width = rows.iter().all(|row| row.digits.len() == rows[0].digits.len());
+        let valid = count(|row| row.check().is_ok() && !row.resembles_place);
+        (
+            rows.len(),
+            count(|row| !row.resembles_place),
+            valid,
+            count(|row| !row.is_place_padded),
+            has_one_width,
+        )
+    };
+    let ranks = (rank(&place_first), rank(&place_last));
+    let is_tied = heading.is_none() && ranks.0 == ranks.1;
+    let largest = |rows: &[DigitRow]| rows.iter().map(|row| row.place).max();
+    let is_first = if is_tied { largest(&place_first) <= largest(&place_last) } else { ranks.0 > ranks.1 };
+    let rows = if heading.unwrap_or(is_first) { place_first } else { place_last };
+    if !is_table(lines, &rows, start, heading.is_some())? {
+        return Ok(None);
+    }
+
+    let is_row = |line: &&DigitLine<'_>| rows.binary_search_by_key(&line.number, |row| row.line).is_ok();
+    let bottom = rows.last().map_or(top, |row| row.line);
+    let is_damaged = |line: &&DigitLine<'_>| {
+        let is_between = (top..bottom).contains(&line.number) && count_digits(line.text) > 0;
+        let has_letter = line.text.iter().any(u8::is_ascii_alphabetic);
+        // y-cruncher lists hexadecimal digits below the decimal ones.
+        let is_other_base = line.number > bottom && looks_hexadecimal(line.text);
+        let is_numeric = leading_digits(line.text) > 0 && has_letter && !has_word(line.text);
+        !is_other_base && (is_between || is_numeric || looks_like_digits(line.text) && !has_word(line.text))
+    };
+    if let Some(line) = above.iter().chain(below).filter(|line| !is_row(line)).find(is_damaged) {
+        return Err(DigitFileError::NotARow { line: line.number });
+    }
+    rows.iter().try_for_each(DigitRow::check)?;
+    if rows.len() > CLAIM_SPOTS_MAX {
+        return Err(DigitFileError::TableTooLong);
+    }
+    if is_tied {
+        return Err(DigitFileError::Ambiguous { line: top });
+    }
+    let mut spots: Vec<(u64, String)> = rows.into_iter().map(|row| (row.place, row.digits)).collect();
+    spots.sort_unstable();
+    spots.dedup();
+    Ok(Some(spots))
+}
+
+/// Tells rows from lines of decimals in groups, whose first or last group could pass for a place.
+fn is_table(
+    lines: &[DigitLine<'_>],
+    rows: &[DigitRow],
+    start: Option<&DigitStart>,
+    has_heading: bool,
+) -> Result<bool, DigitFileError> {
+    let Some(first) = rows.first() else { return Ok(false) };
+    let numeric =
+        || lines.iter().filter(|line| looks_like_digits(line.text) && !looks_hexadecimal(line.text));
+    // A title may mention the constant. Any other point starts decimals.
+    let has_point = start.is_some_and(|start| {
+        let line = &lines[start.index];
+        start.has_point
+            && start.is_expected
+            && (start.line_digits == 0 || !has_word(line.text) && line.number >= first.line)
+            || start.has_point
+                && rows.len() == 1
+                && line.number == first.line
+                && !first.is_marked
+                && leading_digits(line.text) == 1
+    });
+    if has_heading && !has_point {
+        return Ok(true);
+    }
+    if has_point || 2 * rows.len() < numeric().count() {
+        return Ok(false);
+    }
+    if 2 * rows.iter().filter(|row| row.is_marked).count() > rows.len() {
+        return Ok(true);
+    }
+    let is_uneven = |line: &&DigitLine<'_>| {
+        let mut widths = groups(line.text).map(<[u8]>::len);
+        widths.next().is_some_and(|first| widths.any(|width| width != first))
+    };
+    let is_expected = start.is_some_and(|start| {
+        start.is_expected
+            || start.has_point && lines[start.index].number < first.line && start.line_digits >= 10
+    });
+    let are_valid = rows.iter().all(|row| row.check().is_ok());
+    if 2 * numeric().filter(is_uneven).count() <= numeric().count() && numeric().count() >= rows.len() {
+        return Ok(false);
+    }
+    if rows.len() > 1 {
+        return Ok(!is_expected || are_valid && rows.len() >= numeric().count());
+    }
+    // One line may be decimals whose last group is short, or whose integer part stands apart.
+    let Some(line) = lines.iter().find(|line| line.number == first.line) else { return Ok(false) };
+    let widths: Vec<usize> = groups(line.text).map(<[u8]>::len).collect();
+    let could_be_decimals = widths
+        .split_last()
+        .is_some_and(|(last, others)| *last < others[0] && others.iter().all(|width| *width == others[0]));
+    if is_expected || numeric().count() > 1 || widths.len() > 2 && !are_valid && first.place % 1000 > 0 {
+        Ok(false)
+    } else if could_be_decimals && first.place % 100 > 0 {
+        if widths.len() > 2 { Ok(false) } else { Err(DigitFileError::Ambiguous { line: first.line }) }
+    } else {
+        Ok(first.digits.len() <= CLAIM_SPOT_DIGITS_MAX || widths.len() == 2)
+    }
+}
+
+/// Reads a heading of two columns, one of which is named as that of the places.
+fn is_place_first(heading: &[u8]) -> Option<bool> {
+    let heading = String::from_utf8_lossy(heading).to_lowercase().replace("  ", "\t");
+    let has_letter = |column: &&str| column.contains(char::is_alphabetic);
+    let mut columns: Vec<&str> =
+        heading.split([':', '\t', ';', '|', ',']).filter(has_letter).take(3).collect();
+    if columns.len() == 1 {
+        columns = heading.split(' ').filter(has_letter).take(3).collect();
+        // `Decimal places` is a title.
+        columns.retain(|word| *word != "decimal");
+    }
+    let names_place =
+        |column: &str| column.split(|c: char| !c.is_alphabetic()).any(|word| PLACE_WORDS.contains(&word));
+    match columns[..] {
+        [first, last]
+            if names_place(first) != names_place(last) && !heading.contains(|c: char| c.is_ascii_digit()) =>
+        {
+            Some(names_place(first))
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,113 @@
+//! Decides from the first lines of a text whether it is one run of decimals or a table, and how its lines are
+//! numbered.
+
+use wire::limits::CLAIM_SPOTS_MAX;
+
+use super::{
+    DigitFile, DigitFileError,
+    characters::{count_digits, looks_hexadecimal, looks_like_digits},
+    decimals::DecimalSink,
+    lines::{self, DigitLine},
+    numbering::LineNumbering,
+    run::DecimalRun,
+    source::DigitSource,
+    start::{self, DigitStart},
+    table,
+};
+
+/// The number of lines that are examined: enough for the largest table below a long preamble.
+const LINES_MAX: usize = 4 * CLAIM_SPOTS_MAX;
+/// How much of a line shows what kind of line it is.
+const SAMPLE_BYTES: usize = 256;
+/// A count may be off by this much: by the integer part, the point, or a digit that is missing.
+const COUNT_SLACK: u64 = 2;
+
+pub(super) fn read(
+    mut source: DigitSource<'_>,
+    beginning: &str,
+    sink: DecimalSink<'_>,
+) -> Result<DigitFile, DigitFileError> {
+    let mut ahead = lines::look_ahead(&source);
+    let lines: Vec<DigitLine<'_>> = ahead.by_ref().take(LINES_MAX).collect();
+    let is_whole = ahead.count() == 0 && source.has_ended;
+    if is_hexadecimal(&lines) {
+        return Err(DigitFileError::Hexadecimal);
+    }
+    let numbered = LineNumbering::ALL.into_iter().find_map(|numbering| {
+        let start = start::find(&lines, Some(numbering), beginning)?;
+        is_one_run(&lines, numbering, &start).then_some((start, Some(numbering)))
+    });
+    let (start, numbering) = if let Some(numbered) = numbered {
+        numbered
+    } else {
+        let start = start::find(&lines, None, beginning);
+        match table::read(&lines, start.as_ref())? {
+            Some(_) if !is_whole => return Err(DigitFileError::TableTooLong),
+            Some(_) if source.is_cut_short => return Err(DigitFileError::TableCutShort),
+            Some(rows) => return Ok(DigitFile::Table(rows)),
+            None => (start.ok_or(DigitFileError::NoDecimals)?, None),
+        }
+    };
+    let mut run = DecimalRun::new(&lines, &start, numbering, sink);
+    lines::for_each(&mut source, |line| run.read(line))?;
+    run.finish()?;
+    Ok(DigitFile::Decimals { integer_part: start.integer_part, is_cut_short: source.is_cut_short })
+}
+
+/// Whether more of the text is hexadecimal than decimal. A checksum in the header is not enough.
+fn is_hexadecimal(lines: &[DigitLine<'_>]) -> bool {
+    let (mut hexadecimal, mut decimal) = (0, 0);
+    for DigitLine { text, .. } in lines {
+        let sample = &text[..text.len().min(SAMPLE_BYTES)];
+        if looks_hexadecimal(sample) {
+            hexadecimal += text.len();
+        } else if looks_like_digits(sample) {
+            decimal += text.len();
+        }
+    }
+    hexadecimal > 2 * decimal
+}
+
+/// Whether the numbers beside the lines count the digits from `start` on.
+fn is_one_run(lines: &[DigitLine<'_>], numbering: LineNumbering, start: &DigitStart) -> bool {
+    // For each numbered line: its number, and the count of digits before and after it.
+    let mut counts: Vec<(u64, [u64; 2])> = Vec::new();
+    let (mut digits, mut digit_lines, mut is_start_numbered) = (0, 0, false);
+    for (index, line) in lines.iter().enumerate().skip(start.index).filter(|(_, line)| !line.continues) {
+        let numbered = numbering.split(line.text);
+        let mut range = numbered.as_ref().map_or(0..line.text.len(), |numbered| numbered.digits.clone());
+        if index == start.index {
+            (range.start, is_start_numbered) = (start.at, numbered.is_some());
+        } else if !looks_like_digits(&line.text[range.clone()]) {
+            continue;
+        }
+        let before = digits;
+        digits += count_digits(&line.text[range]) as u64;
+        digit_lines += usize::from(digits > before);
+        counts.extend(numbered.map(|numbered| (numbered.number, [before, digits])));
+    }
+    let Some(&(first, [before, after])) = counts.first() else { return false };
+    let (steps, line_digits) = (counts.len() - 1, after - before);
+
+    // A point says that the digits start at the first decimal, whatever the counts say.
+    let follows_point = start.has_point && (is_start_numbered || start.line_digits == 0);
+    if numbering.is_marked && follows_point && 2 * counts.len() > digit_lines && first <= digits + line_digits
+    {
+        return true;
+    }
+    if steps == 0 && !(numbering.is_marked && (start.is_expected || start.has_point)) {
+        return false;
+    }
+    let step_slack = if line_digits >= 5 { COUNT_SLACK } else { 0 };
+    // A number is the count before its line, or after it.
+    (usize::from(!numbering.is_first)..2).any(|side| {
+        let agrees = |pair: &&[(u64, [u64; 2])]| {
+            let step = pair[1].0.checked_sub(pair[0].0);
+            step.is_some_and(|step| step.abs_diff(pair[1].1[side] - pair[0].1[side]) <= step_slack)
+        };
+        let agreeing = counts.windows(2).filter(agrees).count();
+        // Many steps that agree make up for a missing first line.
+        let slack = COUNT_SLACK + if agreeing >= 4 { line_digits } else { 0 };
+        first.abs_diff([before, after][side]) <= slack && (steps == 0 || 2 * agreeing > steps)
+    })
+}
