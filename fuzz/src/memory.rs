@@ -46,6 +46,10 @@ impl MemoryBound {
     /// several growing buffers.
     pub(crate) const TEXT: Self = Self { fixed_bytes: SLACK_BYTES, bytes_per_byte: 16 * GROWTH };
 
+    /// For reading a file of digits, which gzip may make much longer than the input. The window of 2 MiB, its
+    /// conversion from UTF-16, and the digits taken from it each grow in a list.
+    pub(crate) const DIGIT_WINDOW: Self = Self { fixed_bytes: 3 * GROWTH * (2 << 20), bytes_per_byte: 0 };
+
     /// For building a Merkle tree. An empty part takes three bytes of input, and yields one leaf and two
     /// nodes.
     pub(crate) const TREE: Self =

@@ -4,6 +4,7 @@
 //! for a command's response. Every process that a test starts is killed when its handle is dropped.
 
 pub mod cluster;
+pub mod digit_layouts;
 pub mod group;
 pub mod network;
 pub mod process;

@@ -1,5 +1,6 @@
 //! Builds valid inputs with the project's encoders, as starting points for mutation.
 
+pub mod digit_files;
 pub mod messages;
 pub mod records;
 pub mod texts;

@@ -2,6 +2,7 @@
 //! records, user text and certificates.
 
 mod certificates;
+mod digit_files;
 mod messages;
 mod records;
 mod texts;
@@ -42,6 +43,7 @@ pub const ALL: &[FuzzTarget] = &[
     texts::NAMES,
     texts::REPORTS,
     texts::PRINTED_HEADS,
+    digit_files::DIGIT_FILES,
 ];
 
 /// Checks that the error has a message.

@@ -75,4 +75,5 @@ no_input_breaks! {
     the_parser_of_names: "names",
     the_parser_of_reports: "reports",
     the_parser_of_printed_heads: "printed_heads",
+    the_reader_of_digit_files: "digit_files",
 }

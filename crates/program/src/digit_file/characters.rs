@@ -94,9 +94,16 @@ pub(super) fn groups(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     text.split(|byte| !byte.is_ascii_digit()).filter(|group| !group.is_empty())
 }
 
+/// Iterates over the runs of letters in a text.
+pub(super) fn words(text: &[u8]) -> impl Iterator<Item = &str> {
+    let parts =
+        text.utf8_chunks().flat_map(|chunk| chunk.valid().split(|other: char| !other.is_alphabetic()));
+    parts.filter(|word| !word.is_empty())
+}
+
 /// Whether the text has three letters in a row.
 pub(super) fn has_word(text: &[u8]) -> bool {
-    text.windows(3).any(|three| three.iter().all(|byte| byte.is_ascii_alphabetic() || *byte >= 0x80))
+    words(text).any(|word| word.chars().nth(2).is_some())
 }
 
 /// Whether a line is meant to be digits, even if it has stray characters. Other lines are text.
@@ -126,7 +133,7 @@ pub(super) fn looks_hexadecimal(line: &[u8]) -> bool {
     value.iter().all(|byte| byte.is_ascii_hexdigit() || b" \t.,:x\\".contains(byte))
         && letters >= 2
         && digits >= 4
-        && 6 * letters >= digits
+        && 8 * letters >= digits
 }
 
 pub(super) fn count_characters(text: &[u8]) -> u64 {

@@ -3,12 +3,15 @@
 //! Text after the last digits is a footer. Text between digits is a page heading if it occurs again or says
 //! "page", and an error otherwise.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use super::{
     DigitFileError,
     characters::{
-        has_word, looks_like_digits, take_digits, trim_end, trim_start, unindented, without_ending,
+        has_word, looks_like_digits, take_digits, trim_end, trim_start, unindented, without_ending, words,
     },
     decimals::DecimalSink,
     lines::DigitLine,
@@ -37,14 +40,14 @@ pub(super) struct DecimalRun<'a> {
     /// The digits of an integer part without a point that are still to be skipped.
     integer_digits: usize,
     bytes: u64,
-    /// The number of digits in the latest line that had any.
+    /// The number of digits in the longest line so far.
     line_digits: usize,
     /// The latest number beside a line, and the count of decimals before that line.
     latest_number: Option<(u64, u64)>,
     /// The letters of each line of text that is known to be a heading.
-    headings: BTreeSet<Vec<u8>>,
+    headings: BTreeSet<String>,
     /// Lines of text that have occurred once: the error, and the count of decimals before the line.
-    unexplained: BTreeMap<Vec<u8>, (DigitFileError, u64)>,
+    unexplained: BTreeMap<String, (DigitFileError, u64)>,
     /// The error to report if any more digits follow.
     end: Option<DigitFileError>,
     /// The number of lines of new text since the latest digits.
@@ -109,7 +112,7 @@ impl<'a> DecimalRun<'a> {
             if let Some(error) = self.end.take() {
                 return Err(error);
             }
-            (self.line_digits, self.text_lines) = (digits, 0);
+            (self.line_digits, self.text_lines) = (self.line_digits.max(digits), 0);
         }
         if !is_clean {
             // A remark may follow the last digits, as in `…1989 (1000 digits)`.
@@ -138,7 +141,7 @@ impl<'a> DecimalRun<'a> {
     }
 
     /// Returns the part of a line beside its number, or `None` if a cut line may end within the number.
-    fn without_number(&mut self, line: DigitLine<'_>) -> Option<std::ops::Range<usize>> {
+    fn without_number(&mut self, line: DigitLine<'_>) -> Option<Range<usize>> {
         let whole = 0..line.text.len();
         let has_edge =
             |at: &LineNumbering| if at.is_first { line.characters_before == 0 } else { !line.continues };
@@ -190,7 +193,7 @@ impl<'a> DecimalRun<'a> {
         let letters = letters(line.text);
         // A rule, or a page number as in `- 2 -`.
         let is_rule = letters.is_empty() && matches!(unindented(line.text), [b'-' | b'=' | b'*' | b'_', ..]);
-        let is_known = letters.starts_with(b"page") || self.headings.contains(&letters);
+        let is_known = letters.starts_with("page") || self.headings.contains(&letters);
         if is_rule || is_known && has_word(line.text) {
             return;
         }
@@ -209,7 +212,6 @@ impl<'a> DecimalRun<'a> {
 }
 
 /// Returns what stays the same in a heading from page to page.
-fn letters(line: &[u8]) -> Vec<u8> {
-    let letters = line.iter().filter(|byte| byte.is_ascii_alphabetic() || **byte >= 0x80);
-    letters.take(HEADING_LETTERS_MAX).map(u8::to_ascii_lowercase).collect()
+fn letters(line: &[u8]) -> String {
+    words(line).flat_map(str::chars).take(HEADING_LETTERS_MAX).flat_map(char::to_lowercase).collect()
 }

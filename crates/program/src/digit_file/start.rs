@@ -7,6 +7,7 @@
 use super::{
     characters::{
         LONG_RUN_DIGITS, count_digits, leading_digits, looks_like_digits, take_digits, trim_end, unindented,
+        words,
     },
     lines::DigitLine,
     numbering::LineNumbering,
@@ -19,6 +20,7 @@ const LABEL_BYTES_MAX: usize = 200;
 /// How much of a line is examined.
 const LINE_BYTES_MAX: usize = 512;
 
+#[expect(clippy::struct_excessive_bools, reason = "they are independent findings about one line")]
 pub(super) struct DigitStart {
     /// The index among the lines that were searched.
     pub(super) index: usize,
@@ -31,6 +33,10 @@ pub(super) struct DigitStart {
     /// The number of digits after `at` in the first line.
     pub(super) line_digits: usize,
     has_label: bool,
+    /// Whether all the expected decimals are there.
+    starts_exactly: bool,
+    /// The number of digits in the line above, if it starts with a group of five or more.
+    digits_above: usize,
     /// The number of digits, counted up to [`CONVINCING_DIGITS`], and the index of the line after them.
     digits: usize,
     end: usize,
@@ -39,11 +45,14 @@ pub(super) struct DigitStart {
 impl DigitStart {
     fn replaces(&self, earlier: &Self) -> bool {
         if self.is_expected && !earlier.is_expected {
-            return true;
+            // A full line of other digits is no header.
+            let is_full = self.digits_above >= self.line_digits.clamp(10, LONG_RUN_DIGITS);
+            let is_below_label = earlier.has_label && self.index == earlier.index + 1;
+            return self.has_point || is_below_label || !is_full || self.index >= earlier.end;
         }
         if self.index < earlier.end {
             // The earlier start would read this line as more of its decimals.
-            let is_mentioned = earlier.has_label && earlier.line_digits >= 4;
+            let is_mentioned = earlier.has_label && earlier.line_digits >= 4 && self.starts_exactly;
             let is_small = !earlier.is_expected && (earlier.line_digits < 10 || earlier.has_label);
             return self.is_expected && (self.has_point || is_mentioned)
                 || self.has_point && is_small && self.index <= earlier.index + 2;
@@ -59,7 +68,8 @@ pub(super) fn find(
     beginning: &str,
 ) -> Option<DigitStart> {
     let (integer, decimals) = beginning.split_once('.').unwrap_or((beginning, ""));
-    let search = StartSearch { lines, numbering, integer: integer.as_bytes(), decimals: decimals.as_bytes() };
+    let texts = lines.iter().map(|line| text_of(line.text, numbering)).collect();
+    let search = StartSearch { texts, integer: integer.as_bytes(), decimals: decimals.as_bytes() };
     let mut best: Option<DigitStart> = None;
     for index in 0..lines.len() {
         if best.as_ref().is_some_and(|best| best.digits >= CONVINCING_DIGITS && index >= best.end) {
@@ -72,26 +82,24 @@ pub(super) fn find(
     best
 }
 
+/// Returns the start of a line after its number and indentation, and the offset of that text.
+fn text_of(line: &[u8], numbering: Option<LineNumbering>) -> (&[u8], usize) {
+    let numbered = numbering.and_then(|numbering| numbering.split(line));
+    let range = numbered.map_or(0..line.len(), |numbered| numbered.digits);
+    let text = unindented(&line[range.clone()]);
+    (&text[..text.len().min(LINE_BYTES_MAX)], range.end - text.len())
+}
+
 struct StartSearch<'a> {
-    lines: &'a [DigitLine<'a>],
-    numbering: Option<LineNumbering>,
+    texts: Vec<(&'a [u8], usize)>,
     /// The expected integer part and first decimals.
     integer: &'a [u8],
     decimals: &'a [u8],
 }
 
 impl StartSearch<'_> {
-    /// Returns the start of a line after its number and indentation, and the offset of that text.
-    fn text(&self, index: usize) -> (&[u8], usize) {
-        let line = self.lines[index].text;
-        let numbered = self.numbering.and_then(|numbering| numbering.split(line));
-        let range = numbered.map_or(0..line.len(), |numbered| numbered.digits);
-        let text = unindented(&line[range.clone()]);
-        (&text[..text.len().min(LINE_BYTES_MAX)], range.end - text.len())
-    }
-
     fn in_line(&self, index: usize) -> Option<DigitStart> {
-        let (text, offset) = self.text(index);
+        let (text, offset) = self.texts[index];
         let after_label = |at: usize| {
             let (label, rest) = text.split_at(at);
             let starts_number = leading_digits(rest.strip_prefix(b".").unwrap_or(rest)) > 0
@@ -99,8 +107,7 @@ impl StartSearch<'_> {
             let label = Some(label).filter(|_| starts_number).map(|label| trim_end(label, b"\""))?;
             let is_equation = label.ends_with(b"=") || label.ends_with("≈".as_bytes());
             let is_named = is_equation || label.ends_with(b":");
-            let has_letter = label.iter().any(|byte| byte.is_ascii_alphabetic() || *byte >= 0x80);
-            if !has_letter || !is_named && looks_like_digits(label) {
+            if words(label).next().is_none() || !is_named && looks_like_digits(label) {
                 return None;
             }
             let start = self.start(index, rest, offset + at, true);
@@ -138,8 +145,8 @@ impl StartSearch<'_> {
             take_digits(rest, &mut digits);
         }
         let (line_digits, mut end) = (digits.len(), index + 1);
-        while is_open && end < self.lines.len() && digits.len() < CONVINCING_DIGITS {
-            let (text, _) = self.text(end);
+        while is_open && end < self.texts.len() && digits.len() < CONVINCING_DIGITS {
+            let (text, _) = self.texts[end];
             if !looks_like_digits(text) {
                 break;
             }
@@ -155,6 +162,7 @@ impl StartSearch<'_> {
         } else {
             (&[][..], as_decimals.is_some())
         };
+        let above = index.checked_sub(1).map(|above| self.texts[above].0);
         DigitStart {
             index,
             at: offset + text.len() - rest.len(),
@@ -163,6 +171,9 @@ impl StartSearch<'_> {
             is_expected,
             line_digits,
             has_label,
+            starts_exactly: digits[if after_point.is_some() { 0 } else { integer.len() }..]
+                .starts_with(self.decimals),
+            digits_above: above.filter(|above| leading_digits(above) >= 5).map_or(0, count_digits),
             digits: digits.len().min(CONVINCING_DIGITS),
             end,
         }

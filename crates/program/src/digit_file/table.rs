@@ -6,7 +6,7 @@ use super::{
     DigitFileError,
     characters::{
         count_digits, groups, has_word, leading_digits, looks_hexadecimal, looks_like_digits, take_digits,
-        without_ending,
+        without_ending, words,
     },
     lines::DigitLine,
     numbering::LineNumbering,
@@ -16,13 +16,17 @@ use super::{
 /// The words by which a heading names the column of places.
 const PLACE_WORDS: [&str; 7] = ["place", "places", "position", "positions", "pos", "index", "n"];
 
+/// A single line of groups without a mark or a heading is a spot check only up to this many digits.
+const SHORT_ROW_DIGITS_MAX: usize = 50;
+
 /// A line, read with its place on one side.
 struct DigitRow {
     line: u64,
     place: u64,
     digits: String,
     is_marked: bool,
-    is_place_padded: bool,
+    /// Whether the place has a leading zero, or the last group of digits is short.
+    is_unusual: bool,
     /// Whether the digits are written like a round or large number: `2000000000`, `100,000`.
     resembles_place: bool,
 }
@@ -41,7 +45,7 @@ impl DigitRow {
                 line: line.number,
                 place: numbered.number,
                 is_marked,
-                is_place_padded: numbered.is_padded,
+                is_unusual: numbered.is_padded || groups(written).any(|group| group.len() < width),
                 resembles_place: digits.ends_with(b"000000") || width <= 3 && width < digits.len(),
                 digits: String::from_utf8_lossy(&digits).into_owned(),
             })
@@ -71,23 +75,24 @@ pub(super) fn read(
         lines.iter().filter_map(|line| DigitRow::parse(line, is_first)).collect::<Vec<DigitRow>>()
     });
     let Some(top) = place_first.iter().chain(&place_last).map(|row| row.line).min() else { return Ok(None) };
-    let (above, below) = lines.split_at(lines.partition_point(|line| line.number < top));
+    let above = &lines[..lines.partition_point(|line| line.number < top)];
     let heading = above.last().and_then(|line| is_place_first(line.text));
 
+    // The side that explains more lines wins; the later criteria break ties.
     let rank = |rows: &[DigitRow]| {
         let count = |test: fn(&DigitRow) -> bool| rows.iter().filter(|row| test(row)).count();
-        let has_one_width = rows.iter().all(|row| row.digits.len() == rows[0].digits.len());
         let valid = count(|row| row.check().is_ok() && !row.resembles_place);
         (
             rows.len(),
             count(|row| !row.resembles_place),
             valid,
-            count(|row| !row.is_place_padded),
-            has_one_width,
+            count(|row| !row.is_unusual),
+            have_one_width(rows),
         )
     };
     let ranks = (rank(&place_first), rank(&place_last));
     let is_tied = heading.is_none() && ranks.0 == ranks.1;
+    // A tie is refused below. The smaller places then give the more helpful error.
     let largest = |rows: &[DigitRow]| rows.iter().map(|row| row.place).max();
     let is_first = if is_tied { largest(&place_first) <= largest(&place_last) } else { ranks.0 > ranks.1 };
     let rows = if heading.unwrap_or(is_first) { place_first } else { place_last };
@@ -99,13 +104,11 @@ pub(super) fn read(
     let bottom = rows.last().map_or(top, |row| row.line);
     let is_damaged = |line: &&DigitLine<'_>| {
         let is_between = (top..bottom).contains(&line.number) && count_digits(line.text) > 0;
-        let has_letter = line.text.iter().any(u8::is_ascii_alphabetic);
         // y-cruncher lists hexadecimal digits below the decimal ones.
         let is_other_base = line.number > bottom && looks_hexadecimal(line.text);
-        let is_numeric = leading_digits(line.text) > 0 && has_letter && !has_word(line.text);
-        !is_other_base && (is_between || is_numeric || looks_like_digits(line.text) && !has_word(line.text))
+        !is_other_base && (is_between || resembles_row(line.text, rows[0].digits.len()))
     };
-    if let Some(line) = above.iter().chain(below).filter(|line| !is_row(line)).find(is_damaged) {
+    if let Some(line) = lines.iter().filter(|line| !is_row(line)).find(is_damaged) {
         return Err(DigitFileError::NotARow { line: line.number });
     }
     rows.iter().try_for_each(DigitRow::check)?;
@@ -129,57 +132,83 @@ fn is_table(
     has_heading: bool,
 ) -> Result<bool, DigitFileError> {
     let Some(first) = rows.first() else { return Ok(false) };
-    let numeric =
-        || lines.iter().filter(|line| looks_like_digits(line.text) && !looks_hexadecimal(line.text));
-    // A title may mention the constant. Any other point starts decimals.
-    let has_point = start.is_some_and(|start| {
+    let first_text = lines[lines.partition_point(|line| line.number < first.line)].text;
+    let widths: Vec<usize> = groups(first_text).map(<[u8]>::len).collect();
+    let is_round = first.place > 0 && first.place.is_multiple_of(100);
+    // A title may mention the constant.
+    let is_title = |start: &&DigitStart| {
         let line = &lines[start.index];
-        start.has_point
-            && start.is_expected
-            && (start.line_digits == 0 || !has_word(line.text) && line.number >= first.line)
-            || start.has_point
-                && rows.len() == 1
-                && line.number == first.line
-                && !first.is_marked
-                && leading_digits(line.text) == 1
+        line.number < first.line
+            && has_word(line.text)
+            && start.line_digits > 0
+            && (is_round || rows.len() > 1)
+    };
+    let start = start.filter(|start| !is_title(start));
+    let is_expected = start.is_some_and(|start| start.is_expected);
+    // The comma of `2,71828` is a point, but not that of `1,000 2164201989`.
+    let is_in_doubt = rows.len() == 1 && !first.is_marked && !has_heading && !is_round;
+    let has_point = start.is_some_and(|start| {
+        start.has_point && (is_expected || is_in_doubt || lines[start.index].number < first.line)
     });
-    if has_heading && !has_point {
-        return Ok(true);
+    if has_point || has_heading {
+        return Ok(!has_point);
     }
-    if has_point || 2 * rows.len() < numeric().count() {
+
+    let is_numeric = |line: &&DigitLine<'_>| looks_like_digits(line.text) && !looks_hexadecimal(line.text);
+    let numeric = lines.iter().filter(is_numeric).count().max(rows.len());
+    if 2 * rows.len() < numeric {
         return Ok(false);
     }
     if 2 * rows.iter().filter(|row| row.is_marked).count() > rows.len() {
         return Ok(true);
     }
-    let is_uneven = |line: &&DigitLine<'_>| {
+    // Lines of decimals have groups of one width.
+    let is_even = |line: &&DigitLine<'_>| {
         let mut widths = groups(line.text).map(<[u8]>::len);
-        widths.next().is_some_and(|first| widths.any(|width| width != first))
+        widths.next().is_some_and(|first| widths.all(|width| width == first))
     };
-    let is_expected = start.is_some_and(|start| {
-        start.is_expected
-            || start.has_point && lines[start.index].number < first.line && start.line_digits >= 10
-    });
-    let are_valid = rows.iter().all(|row| row.check().is_ok());
-    if 2 * numeric().filter(is_uneven).count() <= numeric().count() && numeric().count() >= rows.len() {
+    if 2 * lines.iter().filter(is_numeric).filter(is_even).count() >= numeric {
         return Ok(false);
     }
+    let are_valid = rows.iter().all(|row| row.check().is_ok());
     if rows.len() > 1 {
-        return Ok(!is_expected || are_valid && rows.len() >= numeric().count());
+        // A row with the first decimals has a small place.
+        let is_first_decimals = |row: &DigitRow| {
+            start.is_some_and(|start| lines[start.index].number == row.line)
+                && row.place <= row.digits.len() as u64
+        };
+        let are_rows = rows.len() == numeric && (are_valid || have_one_width(rows));
+        return Ok(!is_expected || are_rows && rows.iter().any(is_first_decimals));
     }
     // One line may be decimals whose last group is short, or whose integer part stands apart.
-    let Some(line) = lines.iter().find(|line| line.number == first.line) else { return Ok(false) };
-    let widths: Vec<usize> = groups(line.text).map(<[u8]>::len).collect();
-    let could_be_decimals = widths
+    let ends_short = widths
         .split_last()
-        .is_some_and(|(last, others)| *last < others[0] && others.iter().all(|width| *width == others[0]));
-    if is_expected || numeric().count() > 1 || widths.len() > 2 && !are_valid && first.place % 1000 > 0 {
+        .is_some_and(|(last, others)| others.iter().all(|width| *width == others[0] && width > last));
+    if is_expected || numeric > 1 {
         Ok(false)
-    } else if could_be_decimals && first.place % 100 > 0 {
-        if widths.len() > 2 { Ok(false) } else { Err(DigitFileError::Ambiguous { line: first.line }) }
+    } else if widths.len() > 2 {
+        Ok(are_valid && !ends_short || is_round && first.digits.len() <= SHORT_ROW_DIGITS_MAX)
+    } else if ends_short && !is_round {
+        Err(DigitFileError::Ambiguous { line: first.line })
     } else {
-        Ok(first.digits.len() <= CLAIM_SPOT_DIGITS_MAX || widths.len() == 2)
+        Ok(true)
     }
+}
+
+/// Whether a line above or below the rows is a damaged row, not a title or a footer. Rows have `width` digits.
+fn resembles_row(text: &[u8], width: usize) -> bool {
+    let has_digits_of_row = width >= 8 && groups(text).any(|group| group.len() == width);
+    if has_word(text) {
+        return has_digits_of_row && words(text).count() == 1;
+    }
+    let starts_with_number = String::from_utf8_lossy(text).starts_with(char::is_numeric);
+    // A date has no letter.
+    let has_other_characters = words(text).next().is_some() || count_digits(text) == 0;
+    has_digits_of_row || looks_like_digits(text) || starts_with_number && has_other_characters
+}
+
+fn have_one_width(rows: &[DigitRow]) -> bool {
+    rows.iter().all(|row| row.digits.len() == rows[0].digits.len())
 }
 
 /// Reads a heading of two columns, one of which is named as that of the places.

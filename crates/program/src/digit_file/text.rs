@@ -1,11 +1,11 @@
 //! Decides from the first lines of a text whether it is one run of decimals or a table, and how its lines are
 //! numbered.
 
-use wire::limits::CLAIM_SPOTS_MAX;
+use wire::limits::{CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX};
 
 use super::{
     DigitFile, DigitFileError,
-    characters::{count_digits, looks_hexadecimal, looks_like_digits},
+    characters::{LONG_RUN_DIGITS, count_digits, groups, looks_hexadecimal, looks_like_digits},
     decimals::DecimalSink,
     lines::{self, DigitLine},
     numbering::LineNumbering,
@@ -95,8 +95,29 @@ fn is_one_run(lines: &[DigitLine<'_>], numbering: LineNumbering, start: &DigitSt
     {
         return true;
     }
-    if steps == 0 && !(numbering.is_marked && (start.is_expected || start.has_point)) {
+    // In a table, the row of the first decimals may stand below another one.
+    let above = lines[..start.index]
+        .last()
+        .filter(|line| looks_like_digits(line.text) && count_digits(line.text) > 5);
+    if !start.has_point && above.is_some_and(|line| numbering.split(line.text).is_some()) {
         return false;
+    }
+    if steps == 0 {
+        // A short line with an inexact count is a spot check, and a group of digits may look like a count.
+        let text =
+            lines[start.index..].iter().find_map(|line| Some((line.text, numbering.split(line.text)?)));
+        let is_apart = numbering.is_marked
+            || text.is_some_and(|(text, numbered)| {
+                let (digits, rest) = text.split_at(numbered.digits.end);
+                let is_one_group = groups(digits).last().is_some_and(|group| group.len() >= LONG_RUN_DIGITS);
+                !numbering.is_first && (is_one_group || rest.starts_with(b"  "))
+            });
+        let is_long = digits >= LONG_RUN_DIGITS as u64;
+        let is_from_start =
+            start.has_point || start.is_expected && is_long || digits > CLAIM_SPOT_DIGITS_MAX as u64;
+        if !is_apart || !(is_from_start || first == after || first <= 1 && (is_long || start.is_expected)) {
+            return false;
+        }
     }
     let step_slack = if line_digits >= 5 { COUNT_SLACK } else { 0 };
     // A number is the count before its line, or after it.
