@@ -11,9 +11,13 @@ use std::{
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use client::reach::COORDINATOR_HEADING;
 pub use client::reach::{Reach, StateDir};
-use job::Priority;
+use job::{
+    Priority,
+    claims::ClaimMethod,
+    digits::{Constant, ConstantError},
+};
 use program::{Address, parse_address, parse_name};
-use wire::limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SHARE_MAX, SUSPICION_THRESHOLD_MAX};
+use wire::limits::{DECIMALS_MAX, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SHARE_MAX, SUSPICION_THRESHOLD_MAX};
 
 use crate::byte_size::ByteSize;
 
@@ -57,7 +61,7 @@ pub enum CoordinatorCommand {
     Share(Share),
     /// Write the results of a finished job
     Result(ResultArgs),
-    /// Verify a job's certificate offline: exit code 0 if it is valid, 1 if not
+    /// Verify a certificate offline, or with --constant a file of digits: exit code 0 if it holds, 1 if not
     Verify(Verify),
     /// Stop a job
     Abandon(OneJob),
@@ -136,7 +140,6 @@ pub struct Serve {
     pub state: StateDir,
 }
 
-#[expect(clippy::struct_excessive_bools, reason = "the bools are independent command-line flags")]
 #[derive(Debug, Args)]
 pub struct Submit {
     /// The job file, a list of expressions, `-` for standard input, or the name of a ready-made job (`coordinator example` lists them)
@@ -144,15 +147,22 @@ pub struct Submit {
     /// The job's priority among your own jobs [default: that of the job file, or normal]
     #[arg(long, value_name = "low|normal|high")]
     pub priority: Option<Priority>,
-    /// Where to write the results [default: results/NAME-OF-THE-JOB]
-    #[arg(long, value_name = "DIR")]
-    pub out: Option<PathBuf>,
     /// Print the job's id and exit; `result` fetches the results later
     #[arg(long)]
     pub detach: bool,
     /// Print one JSON object at the end
     #[arg(long)]
     pub json: bool,
+    #[command(flatten)]
+    pub run: RunArgs,
+}
+
+/// The arguments that say where a job runs and where its results go.
+#[derive(Debug, Args)]
+pub struct RunArgs {
+    /// Where to write the results [default: results/NAME-OF-THE-JOB]
+    #[arg(long, value_name = "DIR")]
+    pub out: Option<PathBuf>,
     /// Use a cluster in this process, even if a coordinator is available
     #[arg(long)]
     pub embedded: bool,
@@ -328,7 +338,7 @@ pub struct ResultArgs {
 
 #[derive(Debug, Args)]
 pub struct Verify {
-    /// The certificate, such as results/NAME/certificate.quorate
+    /// The certificate, such as results/NAME/certificate.quorate, or with --constant the file of digits
     pub file: PathBuf,
     /// Compare this file with the value that the certificate proves
     #[arg(long, value_name = "FILE")]
@@ -339,9 +349,32 @@ pub struct Verify {
     /// Recompute every accepted task on this machine
     #[arg(long)]
     pub recheck: bool,
+    /// Check that the certificate is about this file of digits, which --recheck needs
+    #[arg(long, value_name = "FILE")]
+    pub data: Option<PathBuf>,
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
+    /// Have a cluster verify that the file holds the decimals of this constant, such as pi, e or sqrt(2)
+    #[arg(long, value_name = "NAME", value_parser = parse_constant, help_heading = CLAIM_HEADING)]
+    #[arg(conflicts_with_all = ["value", "trust", "recheck", "data"])]
+    pub constant: Option<Constant>,
+    /// The number of decimals that the file should have; later ones are ignored [default: all that it has]
+    #[arg(long, value_name = "N", requires = "constant", help_heading = CLAIM_HEADING)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=DECIMALS_MAX))]
+    pub decimals: Option<u64>,
+    /// `computation` computes every decimal, which also exposes a forgery; `window` never does
+    #[arg(long, value_name = "cheapest|window|computation", default_value = "cheapest")]
+    #[arg(requires = "constant", help_heading = CLAIM_HEADING)]
+    pub method: ClaimMethod,
+    #[command(flatten, next_help_heading = CLAIM_HEADING)]
+    pub run: RunArgs,
+}
+
+const CLAIM_HEADING: &str = "A file of digits";
+
+fn parse_constant(text: &str) -> Result<Constant, ConstantError> {
+    text.split_whitespace().collect::<String>().to_ascii_lowercase().parse()
 }
 
 #[derive(Debug, Args)]

@@ -27,7 +27,11 @@ use futures_util::{
     stream,
 };
 use job::{Attachment, AttachmentData};
-use program::job_file::{CheckedJob, UnusableJob};
+use program::{
+    claim_file,
+    job_file::{CheckedJob, UnusableJob},
+    local_pieces::LocalPieces,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tower::ServiceExt;
@@ -209,16 +213,15 @@ async fn submit(
         SubmitBody::ReadyMade { name } => ready_made::checked(&name)
             .unwrap_or_else(|| Err(CommandError::Input(format!("no ready-made job is named `{name}`"))))?,
         SubmitBody::Custom { job, mut expressions, files } => {
-            let read = |wanted: Attachment<'_>| match (wanted, expressions.take()) {
+            let read = |wanted: Attachment<'_>, pieces: &mut LocalPieces| match (wanted, expressions.take()) {
                 (Attachment::Text(_), Some(text)) => Ok(AttachmentData::Text(text)),
-                _ => uploaded_contents(&files, wanted),
+                _ => uploaded_contents(&files, wanted, pieces),
             };
             CheckedJob::check(&job, "the job", read).map_err(CommandError::from)?
         }
     };
     let nonce = nonce().map_err(CommandError::Runtime)?;
-    let file = checked.file.as_deref().map(|file| Bytes::copy_from_slice(file.as_bytes()));
-    let id = shared.cluster.client().await?.submit_for(user.0, &checked.text, file, nonce).await?;
+    let id = shared.cluster.client().await?.submit_job(user.0, &checked, nonce).await?;
     shared.cluster.invalidate();
     Ok((StatusCode::CREATED, Json(json!({ "job": id }))).into_response())
 }
@@ -227,6 +230,7 @@ async fn submit(
 fn uploaded_contents(
     files: &BTreeMap<String, String>,
     wanted: Attachment<'_>,
+    pieces: &mut LocalPieces,
 ) -> Result<AttachmentData, UnusableJob> {
     let invalid = UnusableJob::Invalid;
     let decode = |(name, text): (&String, &String)| {
@@ -244,6 +248,10 @@ fn uploaded_contents(
             AttachmentData::Text(text.map_err(|_| invalid(format!("the file {name} is not valid UTF-8")))?)
         }
         Attachment::Bytes(name) => AttachmentData::Bytes(file(name)?),
+        Attachment::Digits(name, constant) => {
+            let manifest = claim_file::read_from(&file(name)?[..], constant, pieces);
+            AttachmentData::Digits(manifest.map_err(|error| invalid(format!("the file {name} {error}")))?)
+        }
         Attachment::Directory(name) => {
             let is_within = |path: &str| path.strip_prefix(name).is_some_and(|rest| rest.starts_with('/'));
             let within = files.iter().filter(|(path, _)| is_within(path));

@@ -8,6 +8,7 @@ mod bad_input;
 mod bundles;
 mod certificates;
 mod checkpoints;
+mod claims;
 mod crashes;
 mod failures;
 mod files;

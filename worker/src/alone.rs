@@ -18,6 +18,7 @@ use clap::Args;
 use compute::{control::Control, engine};
 use job::{
     JobSpec,
+    claims::ClaimVerdict,
     outcome::Outcome,
     plan::{AnswerCounts, Plan, ResultAssembler},
     programs::RefusedRun,
@@ -26,6 +27,7 @@ use job::{
 use program::{
     exit,
     job_file::{CheckedJob, UnusableJob},
+    local_pieces::LocalPieces,
 };
 use serde_json::json;
 use wire::{formula::Formula, limits::REFUSED_RUNS_NAMED_MAX, memory::TooLarge};
@@ -120,6 +122,7 @@ struct ComputeReport {
     counts: AnswerCounts,
     digests: Vec<String>,
     first_refused: Vec<RefusedRun>,
+    claim: Option<ClaimVerdict>,
 }
 
 /// Computes the job and prints a report.
@@ -127,10 +130,10 @@ struct ComputeReport {
 /// # Errors
 /// Returns an [`AloneError`], which determines the exit code.
 pub fn run(arguments: &Compute) -> Result<ExitCode, AloneError> {
-    let CheckedJob { spec, plan, .. } = CheckedJob::read(&arguments.job)?;
+    let CheckedJob { spec, plan, pieces, .. } = CheckedJob::read(&arguments.job)?;
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads.get()).build()?;
-    let report = compute_all(&plan, arguments, (&pool, threads))?;
+    let report = compute_all((&plan, &pieces), arguments, (&pool, threads))?;
     if arguments.json {
         println!("{}", to_json(&spec, &plan, &report, threads.get()));
     } else {
@@ -138,26 +141,35 @@ pub fn run(arguments: &Compute) -> Result<ExitCode, AloneError> {
     }
     report.first_refused.iter().for_each(|run| eprintln!("refused: {run}"));
     let has_failed = plan.files().is_some() && report.counts.refused > 0;
-    Ok(ExitCode::from(if has_failed { exit::INCOMPLETE } else { exit::DONE }))
+    Ok(ExitCode::from(match report.claim.as_ref().map(ClaimVerdict::is_right) {
+        Some(Some(false)) => exit::FALSE,
+        None | Some(Some(true)) if !has_failed => exit::DONE,
+        _ => exit::INCOMPLETE,
+    }))
 }
 
 /// Computes one task as `worker compute` does, with the fastest formula and all threads, and returns the
-/// outcome's canonical bytes. `programs` holds the job's programs, if it has any.
+/// outcome's canonical bytes. `programs` and `pieces` are those of the job.
 ///
 /// # Errors
 /// Returns [`AloneError::Engine`] if the engine fails, and [`AloneError::TooLarge`] if there is too little
 /// memory. Both report task index 0.
-pub fn outcome_of(task: &Task, programs: Option<&Arc<LocalPrograms>>) -> Result<Vec<u8>, AloneError> {
+pub fn outcome_of(
+    task: &Task,
+    programs: Option<&Arc<LocalPrograms>>,
+    pieces: &Arc<LocalPieces>,
+) -> Result<Vec<u8>, AloneError> {
     let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
     let _memory = reserve(0, (task, formula), config::threads_available())?;
-    let outcome = engine::run_on_cpu(task, formula, &control_with(programs));
+    let outcome = engine::run_on_cpu(task, formula, &control_with(programs, pieces));
     let outcome = outcome.map_err(|error| AloneError::Engine { index: 0, reason: error.to_string() })?;
     Ok(outcome.to_bytes())
 }
 
-/// Returns a `Control` through which a task can run the job's programs.
-fn control_with(programs: Option<&Arc<LocalPrograms>>) -> Control {
+/// Returns a `Control` through which a task can run the job's programs and read its pieces.
+fn control_with(programs: Option<&Arc<LocalPrograms>>, pieces: &Arc<LocalPieces>) -> Control {
     let control = Control::default();
+    control.set_pieces(Arc::<LocalPieces>::clone(pieces));
     if let Some(programs) = programs {
         let programs: Arc<LocalPrograms> = Arc::clone(programs);
         control.set_program_runner(programs);
@@ -176,7 +188,7 @@ fn reserve(
 }
 
 fn compute_all(
-    plan: &Plan,
+    (plan, pieces): (&Plan, &Arc<LocalPieces>),
     arguments: &Compute,
     (pool, threads): (&rayon::ThreadPool, NonZeroUsize),
 ) -> Result<ComputeReport, AloneError> {
@@ -200,12 +212,14 @@ fn compute_all(
         let Some(task) = plan.task(index) else { break };
         let formulas = task.formulas();
         let formula = arguments.formula.or(formulas.first().copied()).unwrap_or(Formula::Direct);
+        // The window and the conversion of a claim have no choice of formula.
+        let formula = if index > 0 && formulas == [Formula::Direct] { Formula::Direct } else { formula };
         if !formulas.contains(&formula) {
             let known: Vec<&str> = formulas.iter().map(|formula| formula.name()).collect();
             return Err(AloneError::Formula { formula, known: known.join(" or ") });
         }
         let _memory = reserve(index, (&task, formula), threads)?;
-        let control = control_with(programs.as_ref());
+        let control = control_with(programs.as_ref(), pieces);
         let _checkpoint_guard = checkpoints.as_ref().map(|store| store.attach(&control, &task.id(), formula));
         let outcome = pool.install(|| engine::run_on_cpu(&task, formula, &control));
         let outcome = outcome.map_err(|error| AloneError::Engine { index, reason: error.to_string() })?;
@@ -225,9 +239,10 @@ fn compute_all(
         }
         assembler.push(Some(&outcome), &mut out).map_err(failed)?;
     }
+    let claim = assembler.take_claim_verdict();
     let counts = assembler.finish(&mut out).map_err(failed)?;
     out.flush().map_err(failed)?;
-    Ok(ComputeReport { phases, elapsed: started.elapsed(), counts, digests, first_refused })
+    Ok(ComputeReport { phases, elapsed: started.elapsed(), counts, digests, first_refused, claim })
 }
 
 /// Opens the checkpoint store, if requested. An unwritable directory is reported before anything is computed.
@@ -256,6 +271,9 @@ fn print(spec: &JobSpec, plan: &Plan, report: &ComputeReport, out: Option<&Path>
     if let Some(out) = out {
         println!("  written: {}", out.display());
     }
+    if let Some(verdict) = &report.claim {
+        print!("{verdict}");
+    }
 }
 
 fn to_json(spec: &JobSpec, plan: &Plan, report: &ComputeReport, threads: usize) -> serde_json::Value {
@@ -271,6 +289,7 @@ fn to_json(spec: &JobSpec, plan: &Plan, report: &ComputeReport, threads: usize) 
         "elapsed_s": report.elapsed.as_secs_f64(),
         "phases": phases,
         "digests": report.digests,
+        "claim": report.claim,
     })
 }
 

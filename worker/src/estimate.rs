@@ -8,7 +8,13 @@ use std::{
 };
 
 use compute::{control::Control, engine};
-use job::{outcome::Outcome, plan::Plan, policy::Policy, task::Task};
+use job::{
+    digits::{Constant, Digits},
+    outcome::Outcome,
+    plan::Plan,
+    policy::Policy,
+    task::Task,
+};
 use wire::{domain::Axis, formula::Formula};
 
 use crate::config::threads_available;
@@ -31,10 +37,15 @@ fn formulas(task: &Task, policy: &Policy) -> impl Iterator<Item = Formula> {
 
 /// Returns the maximum memory that a worker reserves for one task.
 pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
-    let Some(task) = plan.task(0) else { return 0 };
-    let bytes =
-        |formula| engine::memory_bytes(&task, formula, policy.audit_rule().is_some(), threads_available());
-    formulas(&task, policy).map(bytes).max().filter(|bytes| *bytes > 0).unwrap_or(engine::EXPRESSION_BYTES)
+    let of_task = |task: Task| {
+        let bytes = |formula| {
+            engine::memory_bytes(&task, formula, policy.audit_rule().is_some(), threads_available())
+        };
+        formulas(&task, policy).map(bytes).max()
+    };
+    // Only the last task of a claim differs in size from the others.
+    let tasks = [0, plan.tasks() - 1].into_iter().filter_map(|index| plan.task(index));
+    tasks.filter_map(of_task).max().filter(|bytes| *bytes > 0).unwrap_or(engine::EXPRESSION_BYTES)
 }
 
 /// Estimates the seconds that this machine's CPU needs for all tasks of a job without a program. Returns
@@ -50,9 +61,14 @@ pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
     {
         let task = plan.task(position * plan.tasks() / sample_count)?;
         samples += 1;
-        let time = |formula| match task.decimals() {
-            Some(decimals) => seconds_of_decimals(&task, formula, decimals),
-            None => seconds_by_progress(task.clone(), formula),
+        let time = |formula| match (&task, task.decimals()) {
+            // Converting decimals takes about as long as computing those of a square root.
+            (Task::Conversion(_), Some(decimals)) => {
+                let root = Digits { constant: Constant::Sqrt(2), decimals }.into();
+                seconds_of_decimals(&root, Formula::IntegerRoot, decimals)
+            }
+            (_, Some(decimals)) => seconds_of_decimals(&task, formula, decimals),
+            (_, None) => seconds_by_progress(task.clone(), formula),
         };
         total_s +=
             formulas(&task, policy).try_fold(0.0, |slowest, formula| Some(time(formula)?.max(slowest)))?;

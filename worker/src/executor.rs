@@ -52,6 +52,7 @@ use crate::{
     config::WorkerConfig,
     gpus::Gpus,
     memory::{self, NoMemory, Reservation},
+    pieces::PieceCache,
     programs,
     store::{OutcomeClass, OutcomeStore, StoreError},
 };
@@ -163,6 +164,7 @@ pub struct Executor {
     gpus: Arc<dyn Gpus>,
     /// `None` if this worker runs no user programs.
     programs: Option<Arc<programs::ProgramCache>>,
+    pieces: Arc<PieceCache>,
     behaviour: DrillBehaviour,
     /// Counts outcomes, for a drill that starts lying after a given number.
     outcomes: Arc<AtomicU64>,
@@ -206,6 +208,7 @@ impl Executor {
             checkpoints,
             gpus,
             programs,
+            pieces: Arc::new(PieceCache::open(&config.state_dir)),
             behaviour,
             outcomes,
             completed,
@@ -215,12 +218,17 @@ impl Executor {
         })
     }
 
+    /// Makes running and later tasks fetch their inputs over `connection`, or wait for one.
+    pub fn connect(&self, connection: Option<&Connection>) {
+        self.pieces.connect(connection);
+        if let (Some(programs), Some(connection)) = (&self.programs, connection) {
+            programs.connect(connection);
+        }
+    }
+
     /// Starts executing `leases`. Results arrive on the `completed` channel. Tasks too large to fit in a
     /// lease are fetched over `connection`.
     pub fn start(&self, leases: Vec<(Lease, Control)>, connection: &Connection) {
-        if let Some(programs) = &self.programs {
-            programs.connect(connection);
-        }
         let (mut light, mut questions, mut unqueued) =
             (Vec::with_capacity(leases.len()), Vec::new(), Vec::new());
         let is_delayed = !self.behaviour.delay.is_zero();
@@ -280,8 +288,13 @@ impl Executor {
         self.execute(task, work).await
     }
 
-    /// Computes a task as soon as memory and a slot are available.
+    /// Computes a task as soon as its pieces, memory and a slot are available.
     async fn execute(&self, task: Task, work: ReplicaWork) -> Result<Computed, NotComputed> {
+        if !task.pieces().is_empty() {
+            let pieces = self.pieces.obtain(task.pieces(), &work.control).await;
+            work.control.check().map_err(|_| NotComputed::Cancelled)?;
+            work.control.set_pieces(pieces.map_err(NotComputed::Failed)?);
+        }
         let executor = self.clone();
         // For decimals, a GPU only does the multiplications. The computation itself runs on the CPU and is
         // supervised as usual.

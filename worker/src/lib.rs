@@ -23,6 +23,7 @@ pub mod gpus;
 mod known_coordinator;
 pub mod link;
 pub mod memory;
+mod pieces;
 pub mod programs;
 mod quorums;
 pub mod service;

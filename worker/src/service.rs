@@ -319,6 +319,7 @@ impl Service {
                 let _ = reply.send(resumes.take(RESUMES_MAX).collect());
             }
             LinkEvent::Up { outbox, connection, operator, heartbeat } => {
+                self.executor.connect(Some(&connection));
                 self.session = Some(CoordinatorSession { outbox, connection, heartbeat });
                 self.domain.operator = operator.into();
                 let computing = self.running.iter().filter_map(|(id, work)| Some((work.key?, *id)));
@@ -327,7 +328,10 @@ impl Service {
                 self.resumed = computing.chain(vote).collect();
                 self.batcher.enqueue(self.uncounted.values().flatten().cloned());
             }
-            LinkEvent::Down => self.session = None,
+            LinkEvent::Down => {
+                self.executor.connect(None);
+                self.session = None;
+            }
             LinkEvent::Message(message) => self.handle_message(message).await,
             LinkEvent::Refused(_) => {}
         }

@@ -63,8 +63,8 @@ pub fn block_on(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
 fn runtime(command: &CoordinatorCommand) -> io::Result<Runtime> {
     let is_multi_threaded = match command {
         CoordinatorCommand::Ask(arguments) => arguments.embedded || arguments.reach.coordinator.is_none(),
-        CoordinatorCommand::Verify(_)
-        | CoordinatorCommand::Status(_)
+        CoordinatorCommand::Verify(arguments) => arguments.constant.is_some(),
+        CoordinatorCommand::Status(_)
         | CoordinatorCommand::Workers(_)
         | CoordinatorCommand::Clients(_)
         | CoordinatorCommand::Members(_)
@@ -115,7 +115,7 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Members(arguments) => members::run(arguments).await,
         CoordinatorCommand::Remove(arguments) => nodes::remove(arguments).await,
         CoordinatorCommand::Result(arguments) => watch::result(arguments).await,
-        CoordinatorCommand::Verify(arguments) => verify::run(&arguments),
+        CoordinatorCommand::Verify(arguments) => verify::run(arguments).await,
         CoordinatorCommand::Abandon(arguments) => abandon::run(arguments).await,
         CoordinatorCommand::Pause(arguments) => pause::run(arguments, true).await,
         CoordinatorCommand::Resume(arguments) => pause::run(arguments, false).await,

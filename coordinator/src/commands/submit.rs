@@ -2,12 +2,11 @@
 //! verified.
 
 use std::{
+    pin::pin,
     process::ExitCode,
-    sync::Arc,
     time::{Duration, Instant},
 };
 
-use bytes::Bytes;
 use job::plan::Plan;
 use program::interrupted;
 use wire::{domain::Axis, ids::JobId};
@@ -17,7 +16,7 @@ use super::{
     session::{self, Destination},
 };
 use crate::{
-    arguments::Submit,
+    arguments::{RunArgs, Submit},
     client::{
         Client, Target,
         follow::{Follower, default_dir},
@@ -40,7 +39,23 @@ pub(super) async fn run(arguments: Submit) -> Result<ExitCode, CommandError> {
     if let Some(flaw) = job.spec.flaw() {
         eprintln!("warning: {flaw}");
     }
-    if !arguments.detach {
+    run_job(job, &arguments.run, Awaiting { is_detached: arguments.detach, json: arguments.json }).await
+}
+
+/// Whether the command waits for the job, and how it prints.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Awaiting {
+    pub(super) is_detached: bool,
+    pub(super) json: bool,
+}
+
+/// Runs a job on the cluster that `arguments` select.
+pub(super) async fn run_job(
+    job: CheckedJob,
+    arguments: &RunArgs,
+    awaiting: Awaiting,
+) -> Result<ExitCode, CommandError> {
+    if !awaiting.is_detached {
         let dir = arguments.out.clone().unwrap_or_else(|| default_dir(&job.spec.name));
         results_folder::check(&dir)?;
     }
@@ -51,27 +66,27 @@ pub(super) async fn run(arguments: Submit) -> Result<ExitCode, CommandError> {
         return Err(CommandError::Input(reason.to_owned()));
     }
     let is_embedded = arguments.embedded || has_embedded_flags;
-    match Destination::find(&arguments.reach, is_embedded, arguments.json).await? {
+    match Destination::find(&arguments.reach, is_embedded, awaiting.json).await? {
         Destination::Cluster(found) => {
             let (target, client) = *found;
             let client = match client {
                 Some(client) => client,
                 None => Client::connect(&target).await?,
             };
-            run_on((&target, client), job, &arguments, OnInterrupt::Detach).await
+            run_on((&target, client), job, (arguments, awaiting), OnInterrupt::Detach).await
         }
-        Destination::Embedded(_) if arguments.detach => {
+        Destination::Embedded(_) if awaiting.is_detached => {
             let reason = "--detach needs a coordinator that keeps running; name one with --coordinator, or leave \
                           out --detach";
             Err(CommandError::Input(reason.to_owned()))
         }
-        Destination::Embedded(reason) => run_embedded(job, &arguments, reason.as_deref()).await,
+        Destination::Embedded(reason) => run_embedded(job, (arguments, awaiting), reason.as_deref()).await,
     }
 }
 
 async fn run_embedded(
     job: CheckedJob,
-    arguments: &Submit,
+    (arguments, awaiting): (&RunArgs, Awaiting),
     reason: Option<&str>,
 ) -> Result<ExitCode, CommandError> {
     let needed = job.spec.policy.replicas;
@@ -87,7 +102,7 @@ async fn run_embedded(
     let programs = job.plan.files().is_some();
     let config =
         EmbeddedConfig { liar: arguments.embedded_liar, gpus, programs, ..EmbeddedConfig::of(workers) };
-    if !arguments.json {
+    if !awaiting.json {
         let liar = if arguments.embedded_liar { " and one that is always wrong" } else { "" };
         let workers = session::number_of_workers(workers as usize);
         session::announce_embedded(reason, &format!("{workers}{liar}"));
@@ -96,12 +111,12 @@ async fn run_embedded(
         cluster = EmbeddedCluster::start(config) => cluster?,
         () = interrupted() => return Err(CommandError::Interrupted),
     };
-    if !arguments.json && !cluster.gpus().is_empty() {
+    if !awaiting.json && !cluster.gpus().is_empty() {
         eprintln!("one of the workers computes on a GPU: {}", cluster.gpus().join("; "));
     }
     let target = cluster.target();
     let result = match Client::connect(&target).await {
-        Ok(client) => run_on((&target, client), job, arguments, OnInterrupt::Abandon).await,
+        Ok(client) => run_on((&target, client), job, (arguments, awaiting), OnInterrupt::Abandon).await,
         Err(error) => Err(error),
     };
     cluster.stop().await;
@@ -120,27 +135,38 @@ enum OnInterrupt {
 async fn run_on(
     (target, client): (&Target, Client),
     job: CheckedJob,
-    arguments: &Submit,
+    (arguments, awaiting): (&RunArgs, Awaiting),
     on_interrupt: OnInterrupt,
 ) -> Result<ExitCode, CommandError> {
     // Catch Ctrl-C from here on, because there may be a job to detach from or to abandon.
     let (interrupted, started) = (interrupted(), Instant::now());
-    let file = job.file.clone().map(|file| Bytes::from_owner(Arc::<[u8]>::from(file)));
-    let (client, id) = client.submit_with_retry(&job.text, file).await?;
+    let mut interrupted = pin!(interrupted);
+    let (client, id) = tokio::select! {
+        biased;
+        submitted = Box::pin(client.submit_with_retry(&job)) => submitted?,
+        // Sending pieces can take minutes. Another submission takes only a round trip.
+        () = &mut interrupted, if !job.plan.pieces().is_empty() => return Err(CommandError::Interrupted),
+    };
     let name = job.spec.name.clone();
-    if arguments.detach {
+    if awaiting.is_detached {
         client.close().await;
-        summary::print_detached(&name, id, arguments.json);
+        summary::print_detached(&name, id, awaiting.json);
         return Ok(ExitCode::from(DONE));
     }
     let described = format!("job {name} ({id}): {}", describe_plan(&job.plan));
-    let mut follower = Follower::new(id, Some((job, started)), arguments.out.clone(), arguments.json);
+    let mut follower = Follower::new(id, Some((job, started)), arguments.out.clone(), awaiting.json);
     follower.print_note(&described);
     tokio::select! {
         ended = Box::pin(follower.follow(client)) => return ended,
         () = interrupted => {}
     }
     let written = follower.detach();
+    if let Some(step) = follower.search_job() {
+        // The step may have ended already.
+        let _ = abandon(Client::connect(target).await?, step).await;
+        eprintln!("interrupted; the file is wrong, and the search for its first wrong decimal has stopped");
+        return Ok(ExitCode::from(INTERRUPTED));
+    }
     if on_interrupt == OnInterrupt::Abandon {
         abandon(Client::connect(target).await?, id).await?;
     }

@@ -4,6 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use job::{outcome::Outcome, plan::Plan, programs::RunReport, task::Task};
+use program::local_pieces::LocalPieces;
 pub use worker::estimate;
 use worker::programs::LocalPrograms;
 
@@ -11,15 +12,18 @@ use worker::programs::LocalPrograms;
 pub type TrialRuns = ([Vec<RunReport>; 2], Duration);
 
 /// Recomputes the tasks of one job.
-pub struct Recheck(Option<Arc<LocalPrograms>>);
+pub struct Recheck {
+    programs: Option<Arc<LocalPrograms>>,
+    pieces: Arc<LocalPieces>,
+}
 
 impl Recheck {
-    /// Prepares to recompute the tasks of `plan`.
+    /// Prepares to recompute the tasks of `plan`, which read `pieces`.
     ///
     /// # Errors
     /// Returns the reason why this machine cannot compute the job.
-    pub fn of(plan: &Plan) -> Result<Self, String> {
-        LocalPrograms::of(plan).map(Self).map_err(|error| error.to_string())
+    pub fn of(plan: &Plan, pieces: Arc<LocalPieces>) -> Result<Self, String> {
+        Ok(Self { programs: LocalPrograms::of(plan).map_err(|error| error.to_string())?, pieces })
     }
 
     /// Computes a task and returns the canonical bytes of its outcome. Blocks and uses all CPUs. The caller
@@ -28,8 +32,9 @@ impl Recheck {
     /// # Errors
     /// Returns the reason why this machine cannot compute the task.
     pub fn compute(&self, index: u64, task: &Task) -> Result<Vec<u8>, String> {
-        let bytes = worker::alone::outcome_of(task, self.0.as_ref()).map_err(|error| error.to_string())?;
-        if let Some(programs) = &self.0
+        let bytes = worker::alone::outcome_of(task, self.programs.as_ref(), &self.pieces)
+            .map_err(|error| error.to_string())?;
+        if let Some(programs) = &self.programs
             && let Ok(outcome) = Outcome::from_bytes(&bytes, bytes.len())
         {
             programs.record(index, &outcome);
@@ -50,6 +55,6 @@ pub fn trial_run(plan: &Plan) -> Result<Option<TrialRuns>, String> {
 /// Computes the integer part and the first `decimals` decimals of a task's value. Returns `None` if the task
 /// does not ask for decimals or cannot be computed here.
 pub fn first_decimals(task: &Task, decimals: u64) -> Option<String> {
-    let bytes = worker::alone::outcome_of(&task.prefix(decimals)?, None).ok()?;
+    let bytes = worker::alone::outcome_of(&task.prefix(decimals)?, None, &Arc::default()).ok()?;
     Outcome::digits_in(&bytes).map(str::to_owned)
 }

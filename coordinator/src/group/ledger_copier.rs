@@ -30,7 +30,7 @@ use crate::{
     client::{Client, Target},
     exit::CommandError,
     ledger::{Durability, LedgerBatch, LedgerError, ShortOutcome},
-    server::{local_ledger::LocalLedger, outcomes::AcceptedOutcomes},
+    server::{core::JobDefinition, local_ledger::LocalLedger, outcomes::AcceptedOutcomes},
 };
 
 /// How long the source may take to send the next segment.
@@ -45,6 +45,8 @@ pub struct LedgerCopier {
     /// Long outcomes of jobs whose values were removed. Other jobs may share them, so each is deleted only if
     /// the source lacks it too.
     maybe_unused: BTreeSet<Digest>,
+    /// The pieces that were fetched since the start.
+    pieces: BTreeSet<Digest>,
     /// The blob being fetched. It survives a broken connection, so the transfer can resume.
     partial: Option<PartialBlob>,
 }
@@ -69,6 +71,7 @@ impl LedgerCopier {
             disk,
             outcomes,
             maybe_unused: BTreeSet::new(),
+            pieces: BTreeSet::new(),
             partial: None,
         })
     }
@@ -174,8 +177,9 @@ impl LedgerCopier {
         let mut forget = Vec::new();
         for entry in &entries {
             match &entry.record {
-                Record::Submitted(Submitted { file: Some(file), .. }) => {
+                Record::Submitted(submitted @ Submitted { file: Some(file), .. }) => {
                     self.fetch_file(*file, client).await?;
+                    self.fetch_pieces(submitted, client).await?;
                 }
                 Record::Forgotten { job, .. } => {
                     forget.push(*job);
@@ -208,6 +212,29 @@ impl LedgerCopier {
                 self.fetch(BlobName::ExpressionFile(digest), EXPRESSION_FILE_BYTES_MAX, client).await?
         {
             files.put(digest, bytes)?;
+        }
+        Ok(())
+    }
+
+    /// Fetches the pieces of a job as far as the source still has them, and deletes earlier ones that it has
+    /// dropped.
+    async fn fetch_pieces(&mut self, submitted: &Submitted, client: &Client) -> Result<(), CommandError> {
+        let Some(job) = JobDefinition::of(submitted, self.disk.reader())? else { return Ok(()) };
+        let wanted: BTreeSet<Digest> = job.plan.pieces().iter().copied().collect();
+        if wanted.is_subset(&self.pieces) {
+            return Ok(());
+        }
+        for digest in &self.pieces - &wanted {
+            if !client.has_blob(BlobName::ExpressionFile(digest)).await? {
+                self.disk.reader().files().store().remove(&digest);
+                self.pieces.remove(&digest);
+            }
+        }
+        for digest in wanted {
+            self.fetch_file(digest, client).await?;
+            if self.disk.reader().files().store().contains(&digest) {
+                self.pieces.insert(digest);
+            }
         }
         Ok(())
     }

@@ -27,17 +27,17 @@ impl ExpressionFiles {
         Self(Arc::new(BlobStore::in_memory()))
     }
 
-    pub fn store(&self) -> &BlobStore {
+    pub fn store(&self) -> &Arc<BlobStore> {
         &self.0
     }
 
-    /// Keeps the `named` files permanently and removes all others.
+    /// Drops all references, and keeps the `named` files permanently. The caller adds the references of open
+    /// jobs to their pieces, and then removes the other files.
     pub fn retain(&self, named: &BTreeSet<Digest>) {
         self.0.reset();
         for digest in named {
             self.0.hold(*digest, 1);
         }
-        self.0.remove_unheld();
     }
 
     /// Stores a file durably and adds a reference for one job, so that an entry may name it. Blocks on the

@@ -4,6 +4,7 @@ mod agreed;
 mod inspection;
 pub(crate) mod listing;
 mod outcomes;
+mod pieces;
 mod reports;
 mod results;
 pub(crate) mod standby;
@@ -79,6 +80,9 @@ pub(crate) enum ClientRequestError {
     /// The reason is sent to the client.
     #[error("{0}")]
     Refused(String),
+    /// The list is sent to the client.
+    #[error("the job reads pieces that have not arrived")]
+    MissingPieces(Vec<Digest>),
     #[error("the client left")]
     Gone,
     #[error(transparent)]
@@ -110,6 +114,9 @@ pub(crate) async fn serve(connection: Connection, shared: &ServerContext, tasks:
                     match handle_request(&mut stream, request, &connection, &shared).await {
                         Err(ClientRequestError::Refused(reason)) => {
                             finish(&mut stream, &Response::Error(reason)).await
+                        }
+                        Err(ClientRequestError::MissingPieces(missing)) => {
+                            finish(&mut stream, &Response::MissingPieces(missing)).await
                         }
                         answered => answered,
                     }
@@ -164,6 +171,9 @@ async fn handle_request(
                 }
                 Err(reason) => Response::Error(reason),
             }
+        }
+        Request::Piece { digest, length_bytes } => {
+            pieces::receive(stream, (digest, length_bytes), shared).await?
         }
         Request::Watch(job) => {
             watch_job(stream, job, shared).await?;
@@ -401,10 +411,11 @@ async fn submit(
         let planned = task::spawn_blocking(move || plan(text, file, by)).await;
         planned.map_err(|_| ClientRequestError::Stopping)?
     };
-    let submission = match planned {
+    let mut submission = match planned {
         Ok(submission) => Box::new(submission),
         Err(reason) => return Ok(Err(reason)),
     };
+    submission.pieces = pieces::hold(&submission.plan, shared).await?;
     if let (Some(digest), Some(text)) = (submission.submitted.file, submission.file.clone()) {
         let files = shared.ledger.files().clone();
         // The file can be 256 MiB, so share the buffer instead of copying it.
@@ -450,7 +461,7 @@ fn plan(
     let policy = spec.policy.clone();
     let answers = plan.answer_version();
     let submitted = Submitted { job, nonce, submitter: client, policy, text, file: file_digest, answers };
-    Ok(Submission { submitted, file, spec, plan: Arc::new(plan), user })
+    Ok(Submission { submitted, file, spec, plan: Arc::new(plan), pieces: None, user })
 }
 
 /// Like `follow_job`, but abandons the question if the client leaves before the answer.

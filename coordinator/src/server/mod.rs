@@ -28,13 +28,18 @@ use record::verdict::TaskCertificate;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{error, info, warn};
-use transport::{ListenError, Listener, blob::Blob, state_lock::InUse, task};
+use transport::{
+    ListenError, Listener,
+    blob::{Blob, BlobCache},
+    state_lock::InUse,
+    task,
+};
 use vote::Config;
 use wire::{
     digest::Digest,
     identity::SecretKey,
     ids::JobId,
-    limits::{INPUT_QUEUE_MAX, PROTOCOL_VERSION},
+    limits::{INPUT_QUEUE_MAX, PIECES_CACHED_MAX, PROTOCOL_VERSION},
 };
 
 use self::{
@@ -98,6 +103,8 @@ pub struct ServerContext {
     pub witnesses: Arc<Witnesses>,
     /// The tasks that are too large to send inside a lease.
     pub long_tasks: Arc<LongTasks>,
+    /// The recently used pieces, which are among the files of `ledger`.
+    pub pieces: Arc<BlobCache>,
     pub ledger: LedgerReader,
     /// The write progress of the ledger.
     pub progress: watch::Receiver<CommitProgress>,
@@ -138,6 +145,7 @@ impl ServerContext {
             outcomes: Arc::new(outcomes),
             witnesses: Arc::new(Witnesses::open(location.state_dir)),
             long_tasks: Arc::default(),
+            pieces: Arc::new(BlobCache::new(Arc::clone(ledger.reader().files().store()), PIECES_CACHED_MAX)),
             ledger: ledger.reader().clone(),
             progress: ledger.progress(),
             agreed: watch::Sender::new(()),

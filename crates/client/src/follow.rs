@@ -8,6 +8,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+use job::{
+    Work,
+    claims::{ClaimSearch, ClaimVerdict},
+};
 use record::report::JobReport;
 use transport::Backoff;
 use wire::{
@@ -20,9 +24,10 @@ use super::{
     display::Display,
     job_file::{self, CheckedJob},
     results_folder::{self, JobPhase, PendingCertificate, ValueSummary, WrittenResults},
+    search::Searcher,
     summary,
 };
-use crate::exit::{CommandError, DONE, INCOMPLETE};
+use crate::exit::{CommandError, DONE, FALSE, INCOMPLETE};
 
 /// The delay before requesting the results again. A coordinator that has decided every task may still be
 /// fetching an outcome.
@@ -48,6 +53,8 @@ pub struct Follower {
     folder: Option<PathBuf>,
     /// Whether to try to fetch the results before the job is finished.
     is_early_possible: bool,
+    /// The last job of the search for a claim's first wrong decimal.
+    search_job: Option<JobId>,
 }
 
 impl Follower {
@@ -61,7 +68,18 @@ impl Follower {
     ) -> Self {
         let (job, started) = submitted.unzip();
         let (display, written, folder) = (Display::new(quiet), None, None);
-        Self { id, job, out, quiet, display, started, written, folder, is_early_possible: true }
+        Self {
+            id,
+            job,
+            out,
+            quiet,
+            display,
+            started,
+            written,
+            folder,
+            is_early_possible: true,
+            search_job: None,
+        }
     }
 
     /// Prints a line above the progress bar.
@@ -75,6 +93,11 @@ impl Follower {
         self.folder.as_deref()
     }
 
+    /// Returns the last job of a search, which an interruption may have left running.
+    pub fn search_job(&self) -> Option<JobId> {
+        self.search_job
+    }
+
     /// Follows the job until it is finished and writes its results. Reconnects if the connection breaks.
     /// Cancel-safe: the directory holds either complete results or none.
     ///
@@ -86,15 +109,30 @@ impl Follower {
         self.finish(watched?).await
     }
 
-    /// Writes the results of a finished job and prints a summary. Reconnects if the connection breaks.
+    /// Writes the results of a finished job and prints a summary. If this command submitted a wrong claim, also
+    /// finds its first wrong decimal. Reconnects if the connection breaks.
     ///
     /// # Errors
     /// If no coordinator answers, or the results cannot be written.
     pub async fn finish(&mut self, client: Client) -> Result<ExitCode, CommandError> {
-        let (client, (written, after)) =
+        let (mut client, (written, after)) =
             Box::pin(client.with_retry(async |client| self.write(client).await, || {})).await?;
+        let mut search_report = None;
+        if !self.quiet {
+            print!("{}", summary::to_text(&written, after));
+        }
+        if let (Some(claim), Some(search)) = (&self.job, self.search(&written, after)) {
+            let (folder, running) = (&written.folder, &mut self.search_job);
+            let searcher = Searcher { claim, folder, is_quiet: self.quiet, running };
+            let (working, report) = Box::pin(searcher.run(client, search)).await?;
+            (client, search_report) = (working, Some(report));
+        }
         client.close().await;
-        summary::print(&written, after, self.quiet);
+        if self.quiet {
+            println!("{}", summary::to_json(&written, after, search_report.as_ref()));
+        } else {
+            print!("{}", summary::claim_text(&written, search_report.as_ref()));
+        }
         let is_removed = matches!(written.value, ValueSummary::Removed(_));
         let JobReport { accepted, tasks, status, .. } = &written.report;
         // The value is already final while dissenters are being corrected.
@@ -103,7 +141,19 @@ impl Follower {
             JobState::Correcting => accepted == tasks,
             JobState::Running | JobState::Incomplete | JobState::Abandoned => false,
         };
-        Ok(ExitCode::from(if is_accepted && !written.has_refused_runs { DONE } else { INCOMPLETE }))
+        Ok(ExitCode::from(match written.claim.as_ref().map(ClaimVerdict::is_right) {
+            Some(Some(false)) => FALSE,
+            None | Some(Some(true)) if is_accepted && !written.has_refused_runs => DONE,
+            _ => INCOMPLETE,
+        }))
+    }
+
+    /// Returns `None` unless the results leave a wrong decimal to be found, and this command has the file.
+    fn search(&self, written: &WrittenResults, elapsed: Duration) -> Option<ClaimSearch> {
+        let Work::Claim(claim) = &self.job.as_ref().filter(|_| self.started.is_some())?.spec.work else {
+            return None;
+        };
+        ClaimSearch::begin(claim, written.claim.as_ref()?, elapsed.as_secs_f64())
     }
 
     fn plan(&self) -> Option<job::plan::Plan> {

@@ -1,6 +1,6 @@
 //! Loads a job from a file, standard input, the ready-made jobs, or a result stream.
 
-use std::{io, path::Path};
+use std::{io, path::Path, sync::Arc};
 
 use job::{JobFileErrors, JobSpec, plan::Plan};
 pub use program::job_file::CheckedJob;
@@ -33,8 +33,8 @@ pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
         if job::expressions::is_list(&text) {
             return Ok(CheckedJob::from_list(text, "expressions.txt")?);
         }
-        return Ok(CheckedJob::check(&text, "standard input", |wanted| {
-            read_attachment(Path::new(""), wanted)
+        return Ok(CheckedJob::check(&text, "standard input", |wanted, pieces| {
+            read_attachment(Path::new(wanted.path()), wanted, pieces)
         })?);
     }
     let is_file = given.exists() && !given.is_dir();
@@ -55,7 +55,7 @@ pub fn of_result(stream: &mut ResultStream) -> Result<CheckedJob, CommandError> 
     let spec = JobSpec::parse_recorded(&text).map_err(broken)?;
     let file = stream.file.take();
     let plan = stream.plan.take().map_or_else(|| Plan::new(&spec, file.clone()), Ok).map_err(broken)?;
-    Ok(CheckedJob { text, spec, file, plan })
+    Ok(CheckedJob { text, spec, file, plan, pieces: Arc::default() })
 }
 
 /// Adds a hint about ready-made jobs if `given` is a bare name and no such file exists.

@@ -24,7 +24,9 @@ mod recorder;
 pub mod report;
 mod result;
 pub mod results_folder;
+pub mod search;
 mod standby;
+mod submission;
 pub mod summary;
 
 use std::{
@@ -450,7 +452,7 @@ impl Client {
         Ok(all)
     }
 
-    /// Submits a job. Submitting the same text and file again with the same [`nonce()`] returns the same job.
+    /// Submits a job that reads no pieces. Submitting the same text and file again with the same [`nonce()`] returns the same job.
     ///
     /// # Errors
     /// As [`Client::request`].
@@ -460,23 +462,7 @@ impl Client {
         file: Option<Bytes>,
         nonce: [u8; 16],
     ) -> Result<JobId, CommandError> {
-        self.submit_for(0, text, file, nonce).await
-    }
-
-    /// Like [`Client::submit`], for one of several users of this client. The users take turns within the
-    /// client's share.
-    ///
-    /// # Errors
-    /// As [`Client::request`].
-    pub async fn submit_for(
-        &self,
-        user: u64,
-        text: &str,
-        file: Option<Bytes>,
-        nonce: [u8; 16],
-    ) -> Result<JobId, CommandError> {
-        let (job, _) = self.submit_with(user, text, file, nonce, false).await?;
-        Ok(job)
+        Ok(self.submit_with(0, text, file, nonce, false).await?.0)
     }
 
     /// Runs `operation`, and runs it again on a new connection whenever the connection breaks. Calls
@@ -499,20 +485,6 @@ impl Client {
                 answered => return Ok((client, answered?)),
             }
         }
-    }
-
-    /// Submits a job, and retries with the same nonce if the connection breaks. Returns the working client
-    /// and the job's id.
-    ///
-    /// # Errors
-    /// As [`Client::request`] and [`Client::reconnect`].
-    pub async fn submit_with_retry(
-        self,
-        text: &str,
-        file: Option<Bytes>,
-    ) -> Result<(Self, JobId), CommandError> {
-        let nonce = nonce().map_err(CommandError::Runtime)?;
-        self.with_retry(async |client| client.submit(text, file.clone(), nonce).await, || {}).await
     }
 
     /// Submits a job, follows it to completion and starts to receive its results, all in one request.
@@ -554,6 +526,21 @@ impl Client {
         nonce: [u8; 16],
         follow: bool,
     ) -> Result<(JobId, Stream), CommandError> {
+        match self.send_submission(user, text, file, nonce, follow).await? {
+            (Response::Submitted(job), stream) => Ok((job, stream)),
+            (other, _) => Err(unexpected(&other)),
+        }
+    }
+
+    /// Sends a job, and returns the first response.
+    async fn send_submission(
+        &self,
+        user: u64,
+        text: &str,
+        file: Option<Bytes>,
+        nonce: [u8; 16],
+        follow: bool,
+    ) -> Result<(Response, Stream), CommandError> {
         let request = Request::Submit {
             job_bytes: text.len() as u64,
             file_bytes: file.as_ref().map(|bytes| bytes.len() as u64),
@@ -564,10 +551,7 @@ impl Client {
         let mut parts = vec![Bytes::copy_from_slice(text.as_bytes())];
         parts.extend(file);
         let mut stream = self.send(request, parts).await?;
-        match accepted(stream.reader.require_within(RESPONSE_TIMEOUT).await?)? {
-            Response::Submitted(job) => Ok((job, stream)),
-            other => Err(unexpected(&other)),
-        }
+        Ok((accepted(stream.reader.require_within(RESPONSE_TIMEOUT).await?)?, stream))
     }
 
     /// Follows a job's progress until the job is finished.
@@ -775,6 +759,7 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Match(_) => "match",
         Response::Job { .. } => "job",
         Response::Context { .. } => "context",
+        Response::MissingPieces(_) => "a list of missing pieces",
         Response::Archived(_) => "archived",
     };
     CommandError::Broken(format!("it sent an unexpected `{kind}` response"))

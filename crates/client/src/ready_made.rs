@@ -1,6 +1,6 @@
 //! Embeds the ready-made jobs in the executable, so that they run from any directory.
 
-use job::{Attachment, AttachmentData};
+use job::AttachmentData;
 use program::job_file::{CheckedJob, UnusableJob};
 
 use crate::exit::CommandError;
@@ -33,8 +33,8 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Parses and plans the ready-made job with this name. Returns `None` if there is no such job.
 pub fn checked(name: &str) -> Option<Result<CheckedJob, CommandError>> {
-    let checked = CheckedJob::check(job(name)?, name, |wanted| {
-        let (Attachment::Text(needed) | Attachment::Bytes(needed) | Attachment::Directory(needed)) = wanted;
+    let checked = CheckedJob::check(job(name)?, name, |wanted, _| {
+        let needed = wanted.path();
         let missing = || UnusableJob::Invalid(format!("{name} needs {needed}, which is not ready-made"));
         file(needed).map(|text| AttachmentData::Text(text.to_owned())).ok_or_else(missing)
     });

@@ -14,6 +14,7 @@ use std::{
 };
 
 use job::{
+    claims::ClaimVerdict,
     outcome::Outcome,
     plan::{AnswerCounts, Plan, ResultAssembler},
 };
@@ -52,6 +53,8 @@ pub struct WrittenResults {
     /// The first expressions that are false or refused, each with its number and its line in the value.
     pub first_failing: Vec<(u64, String)>,
     pub value: ValueSummary,
+    /// The verdict, if the job is a claim.
+    pub claim: Option<ClaimVerdict>,
     /// The offset of the outcomes in the certificate, if there is a certificate.
     outcomes_at: Option<u64>,
 }
@@ -161,6 +164,7 @@ pub async fn collect(
         pushed.map_err(failed)?;
         assembler.skip(absent, &mut value).map_err(failed)?;
     }
+    let claim = assembler.take_claim_verdict();
     let counts = assembler.finish(&mut value).map_err(failed)?;
     let has_refused_runs = plan.files().is_some() && counts.refused > 0;
     let counts = plan.expressions().map_or_else(AnswerCounts::default, |_| counts);
@@ -192,6 +196,7 @@ pub async fn collect(
         has_refused_runs,
         first_failing,
         value,
+        claim,
         outcomes_at,
     })
 }

@@ -3,14 +3,18 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use job::strict_toml::quoted;
+use job::{
+    claims::{ClaimFinding, ClaimVerdict},
+    strict_toml::quoted,
+};
 use record::report::{AuditsReport, DissenterReport};
-use serde_json::json;
+use serde_json::{Value, json};
 use wire::{ids::JobId, v1::RETIRED_RESULT_FIELD};
 
 use super::{
     job_name::short,
     results_folder::{REPORT_FILE, VALUE_FILE, ValueSummary, WrittenResults},
+    search::SearchReport,
 };
 
 pub fn print_detached(name: &str, id: JobId, as_json: bool) {
@@ -22,18 +26,10 @@ pub fn print_detached(name: &str, id: JobId, as_json: bool) {
     }
 }
 
-pub fn print(written: &WrittenResults, elapsed: Duration, as_json: bool) {
-    if as_json {
-        println!("{}", to_json(written, elapsed));
-    } else {
-        print!("{}", to_text(written, elapsed));
-    }
-}
-
-fn to_json(written: &WrittenResults, elapsed: Duration) -> serde_json::Value {
+pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration, search: Option<&SearchReport>) -> Value {
     let report = &written.report;
     let counts = &written.counts;
-    json!({
+    let mut summary = json!({
         "job": report.job,
         "job_id": report.job_id,
         "status": report.status,
@@ -61,10 +57,55 @@ fn to_json(written: &WrittenResults, elapsed: Duration) -> serde_json::Value {
         "output": written.folder,
         "moved_aside": written.moved_aside,
         "no_value": if let ValueSummary::Removed(why) = &written.value { Some(why) } else { None },
-    })
+    });
+    let found = search.and_then(|search| search.found.as_ref());
+    if let Some(verdict) = found.map(|(verdict, _)| verdict).or(written.claim.as_ref()) {
+        summary["claim"] = claim_json(verdict);
+    }
+    if let Some(SearchReport { jobs, elapsed, dissenters, .. }) = search {
+        let (elapsed_s, output) = (elapsed.as_secs_f64(), found.map(|(_, folder)| folder));
+        summary["search"] =
+            json!({ "jobs": jobs, "elapsed_s": elapsed_s, "dissenters": dissenters, "output": output });
+    }
+    summary
 }
 
-fn to_text(written: &WrittenResults, elapsed: Duration) -> String {
+/// Formats a verdict with its sentences.
+pub fn claim_json(verdict: &ClaimVerdict) -> Value {
+    let mut claim = json!(verdict);
+    claim["right"] = json!(verdict.is_right());
+    claim["verdict"] = json!(verdict.sentence());
+    claim["worth"] = json!(verdict.worth());
+    claim
+}
+
+/// Formats the verdict on a claim, after the result of any search. Empty for other jobs.
+pub(crate) fn claim_text(written: &WrittenResults, search: Option<&SearchReport>) -> String {
+    let Some(verdict) = &written.claim else { return String::new() };
+    let mut text = String::new();
+    for dissenter in search.iter().flat_map(|search| &search.dissenters) {
+        write_dissenter(&mut text, dissenter);
+    }
+    // Writing to a string cannot fail.
+    let _ = match search {
+        Some(SearchReport { found: Some((found, folder)), elapsed, .. }) => {
+            let (folder, elapsed_s) = (folder.display(), elapsed.as_secs_f64());
+            write!(
+                text,
+                "searched for {elapsed_s:.1} s; the certificate of the last step is in {folder}\n{found}"
+            )
+        }
+        Some(_) => write!(text, "the search has stopped, because one of its jobs is undecided\n{verdict}"),
+        None if verdict.finding == ClaimFinding::WrongAfterHead => {
+            let constant = verdict.constant;
+            writeln!(text, "{verdict}to find the decimal: coordinator verify FILE --constant '{constant}'")
+        }
+        None => write!(text, "{verdict}"),
+    };
+    text
+}
+
+pub(crate) fn to_text(written: &WrittenResults, elapsed: Duration) -> String {
     let report = &written.report;
     let mut text = String::new();
     let status = match report.refused_runs {

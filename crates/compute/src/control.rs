@@ -9,6 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use job::pieces::PieceSource;
 use rug::Integer;
 
 use crate::{checkpoint::Checkpoints, multiplier::Multiplier, programs::ProgramRunner};
@@ -106,6 +107,7 @@ struct ControlState {
     /// The number of products that `multiplier` computed.
     offloaded_products: AtomicU64,
     programs: OnceLock<Arc<dyn ProgramRunner>>,
+    pieces: OnceLock<Arc<dyn PieceSource>>,
 }
 
 /// A named part of a computation.
@@ -157,6 +159,15 @@ impl Control {
 
     pub(crate) fn programs(&self) -> Option<&dyn ProgramRunner> {
         self.0.programs.get().map(|programs| &**programs)
+    }
+
+    /// Sets the source of the pieces that the task reads. Only the first call has an effect.
+    pub fn set_pieces(&self, pieces: Arc<dyn PieceSource>) {
+        let _ = self.0.pieces.set(pieces);
+    }
+
+    pub(crate) fn pieces(&self) -> Option<&dyn PieceSource> {
+        self.0.pieces.get().map(|pieces| &**pieces)
     }
 
     /// Asks the computation to stop at its next check.

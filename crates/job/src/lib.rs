@@ -10,6 +10,7 @@ pub mod drill;
 mod file;
 mod kinds;
 pub mod outcome;
+pub mod pieces;
 pub mod plan;
 pub mod policy;
 mod spec;

@@ -6,6 +6,7 @@
 
 use wire::{
     codec::{self, DecodeError},
+    digest::Digest,
     domain::Engine,
     formula::Formula,
     ids::TaskId,
@@ -89,16 +90,22 @@ impl Task {
         TaskCapabilities::of(self.formulas(), self.engines(), self.audits())
     }
 
-    /// The number of decimals requested, or `None` if this is not a decimals task.
+    /// The number of decimals that the task computes or converts, or `None` if it does neither.
     #[must_use]
     pub fn decimals(&self) -> Option<u64> {
         self.kind().decimals()
     }
 
-    /// Returns the task for only the first `decimals` decimals, or `None` if this is not a decimals task.
+    /// Returns the task that computes only the first `decimals` decimals, or `None` if this task computes none.
     #[must_use]
     pub fn prefix(&self, decimals: u64) -> Option<Self> {
         self.kind().prefix(decimals)
+    }
+
+    /// The pieces that a worker needs before it can compute the task.
+    #[must_use]
+    pub fn pieces(&self) -> &[Digest] {
+        self.kind().pieces()
     }
 
     /// The maximum size of a correct outcome. A larger outcome is wrong without a vote.

@@ -7,13 +7,19 @@ use std::{
     sync::Arc,
 };
 
-use job::{Attachment, AttachmentData, JobFileErrors, JobSpec, expressions, plan::Plan};
+use job::{Attachment, AttachmentData, JobFileErrors, JobSpec, Work, expressions, plan::Plan};
 use wire::{
-    limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX},
+    domain::Axis,
+    limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, NAME_BYTES_MAX},
     v1::RETIRED_KEYS,
 };
 
-use crate::text_file::{self, ReadError};
+use crate::{
+    claim_file,
+    digit_file::DigitFileError,
+    local_pieces::LocalPieces,
+    text_file::{self, ReadError},
+};
 
 /// A validated job file with its attachments and plan.
 #[derive(Debug)]
@@ -22,6 +28,8 @@ pub struct CheckedJob {
     pub spec: JobSpec,
     pub file: Option<Arc<str>>,
     pub plan: Plan,
+    /// Empty if the job was not read from its files.
+    pub pieces: Arc<LocalPieces>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +56,9 @@ impl CheckedJob {
         if may_be_list && expressions::is_list(&text) {
             return Self::from_list(text, &path.file_name().unwrap_or_default().to_string_lossy());
         }
-        Self::check(&text, &path.display().to_string(), |attachment| read_attachment(directory, attachment))
+        Self::check(&text, &path.display().to_string(), |attachment, pieces| {
+            read_attachment(&directory.join(attachment.path()), attachment, pieces)
+        })
     }
 
     /// Builds a job that checks a bare list of expressions with the default policy.
@@ -59,7 +69,7 @@ impl CheckedJob {
         let text = expressions::job_for_list(file_name);
         let indented = text.trim_end().replace('\n', "\n  ");
         crate::eprintln!("note: this is a list of expressions; it is read as the job file\n  {indented}");
-        Self::check(&text, file_name, |_| Ok(AttachmentData::Text(std::mem::take(&mut list))))
+        Self::check(&text, file_name, |_, _| Ok(AttachmentData::Text(std::mem::take(&mut list))))
     }
 
     /// Parses and plans a job. `shown` is the file name for messages, and `read` loads the attachments.
@@ -69,7 +79,7 @@ impl CheckedJob {
     pub fn check(
         text: &str,
         shown: &str,
-        read: impl FnMut(Attachment<'_>) -> Result<AttachmentData, UnusableJob>,
+        mut read: impl FnMut(Attachment<'_>, &mut LocalPieces) -> Result<AttachmentData, UnusableJob>,
     ) -> Result<Self, UnusableJob> {
         let invalid =
             |errors: JobFileErrors| UnusableJob::Invalid(errors.render(shown).trim_end().to_owned());
@@ -88,32 +98,61 @@ impl CheckedJob {
         {
             crate::eprintln!("warning: {warning}");
         }
-        let files = spec.attachments().into_iter().map(read).collect::<Result<_, _>>()?;
+        let mut pieces = LocalPieces::default();
+        let files = spec.attachments().into_iter().map(|wanted| read(wanted, &mut pieces));
+        let files = files.collect::<Result<_, _>>()?;
         let normalized = spec.normalize(files).map_err(invalid)?;
         let plan = Plan::new(&spec, normalized.file.clone()).map_err(invalid)?;
         for note in respelled.into_iter().chain(normalized.notes) {
             crate::eprintln!("note: {note}");
         }
-        Ok(Self { text, spec, file: normalized.file, plan })
+        Ok(Self { text, spec, file: normalized.file, plan, pieces: Arc::new(pieces) })
+    }
+
+    /// Builds a job that does `work` with this job's files and policy. `number` is appended to the name.
+    ///
+    /// # Errors
+    /// If `work` does not fit the files.
+    pub fn follow_up(&self, work: Work, number: u32) -> Result<Self, UnusableJob> {
+        let mut spec = JobSpec { work, ..self.spec.clone() };
+        let suffix = format!("-{number}");
+        spec.name.truncate(NAME_BYTES_MAX - suffix.len());
+        spec.name.push_str(&suffix);
+        if matches!(spec.work, Work::HexDigits(_)) {
+            // A window has only one formula.
+            spec.policy.distinct.retain(|axis| *axis != Axis::Formula);
+        }
+        let file = self.file.clone().filter(|_| !spec.attachments().is_empty());
+        let plan =
+            Plan::new(&spec, file.clone()).map_err(|errors| UnusableJob::Invalid(errors.to_string()))?;
+        Ok(Self { text: spec.to_toml(), spec, file, plan, pieces: Arc::clone(&self.pieces) })
     }
 }
 
-/// Reads an attachment of a job file that is in `directory`.
+/// Reads an attachment from `path`, and adds any pieces of it to `pieces`.
 ///
 /// # Errors
 /// As [`CheckedJob::read`].
-pub fn read_attachment(directory: &Path, attachment: Attachment<'_>) -> Result<AttachmentData, UnusableJob> {
+pub fn read_attachment(
+    path: &Path,
+    attachment: Attachment<'_>,
+    pieces: &mut LocalPieces,
+) -> Result<AttachmentData, UnusableJob> {
     match attachment {
-        Attachment::Text(name) => {
-            let path = directory.join(name);
-            with_path(&path, text_file::read(&path, EXPRESSION_FILE_BYTES_MAX)).map(AttachmentData::Text)
+        Attachment::Text(_) => {
+            with_path(path, text_file::read(path, EXPRESSION_FILE_BYTES_MAX)).map(AttachmentData::Text)
         }
-        Attachment::Bytes(name) => {
-            let path = directory.join(name);
-            with_path(&path, text_file::read_bytes(&path, EXPRESSION_FILE_BYTES_MAX))
-                .map(AttachmentData::Bytes)
+        Attachment::Bytes(_) => {
+            with_path(path, text_file::read_bytes(path, EXPRESSION_FILE_BYTES_MAX)).map(AttachmentData::Bytes)
         }
-        Attachment::Directory(name) => read_directory(&directory.join(name)).map(AttachmentData::Directory),
+        Attachment::Directory(_) => read_directory(path).map(AttachmentData::Directory),
+        Attachment::Digits(_, constant) => match claim_file::read(path, constant, pieces) {
+            Ok(manifest) => Ok(AttachmentData::Digits(manifest)),
+            Err(DigitFileError::System(source)) => {
+                Err(UnusableJob::Unreadable { path: path.to_owned(), source })
+            }
+            Err(error) => Err(UnusableJob::Invalid(format!("{} {error}", path.display()))),
+        },
     }
 }
 

@@ -11,11 +11,13 @@
 
 mod address;
 mod certificates;
+pub mod claim_file;
 mod config_file;
 pub mod digit_file;
 pub mod exit;
 pub mod job_file;
 pub mod known_coordinators;
+pub mod local_pieces;
 mod logging;
 mod name;
 pub mod output;

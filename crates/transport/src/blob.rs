@@ -5,6 +5,7 @@
 //! them as they arrive, and an interrupted transfer can resume on a new connection ([`PartialBlob`]).
 //! [`serve()`] sends a blob from memory or from a file.
 
+mod cache;
 mod fetch;
 mod head;
 mod serve;
@@ -15,6 +16,7 @@ use std::time::Duration;
 use wire::message::BlobName;
 
 pub use self::{
+    cache::{BlobCache, HeldBlobs},
     fetch::{BlobError, PartialBlob, fetch},
     head::fetch_head,
     serve::{Blob, BlobSource, ServeBlobError, serve},

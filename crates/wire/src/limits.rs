@@ -57,6 +57,12 @@ pub const FILE_RECOVERY_BYTES_MAX: usize = 256 * 1024;
 pub const FILE_ERRORS_MAX: usize = 20;
 pub const CONFIG_FILE_BYTES_MAX: u64 = 64 * 1024;
 pub const EXPRESSION_FILE_BYTES_MAX: u64 = 256 * 1024 * 1024;
+/// The size of a piece of a long file. Only the last piece is shorter.
+pub const PIECE_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// The number of recently used pieces that a coordinator or a worker retains for later jobs.
+pub const PIECES_CACHED_MAX: usize = 1280;
+/// The maximum number of pieces that the open jobs of one coordinator read.
+pub const PIECES_OPEN_MAX: usize = 4096;
 /// The maximum number of expressions in one job.
 pub const EXPRESSIONS_MAX: usize = 10_000_000;
 /// The maximum number of tasks in one job.
@@ -85,6 +91,8 @@ pub const CLAIM_SPOTS_MAX: usize = 1000;
 pub const CLAIM_SPOT_DIGITS_MAX: usize = 1000;
 pub const SQRT_RADICAND_MAX: u64 = u32::MAX as u64;
 pub const LN_ARGUMENT_MAX: u64 = u32::MAX as u64;
+/// The maximum number of hexadecimal windows that the conversion of a claimed file yields.
+pub const CLAIM_WINDOWS_MAX: u64 = 1 << 18;
 /// The maximum number of decimals of a series that is defined in a job file.
 pub const SERIES_DECIMALS_MAX: u64 = 10_000_000;
 /// The maximum degree of a polynomial in a series.

@@ -225,7 +225,7 @@ pub enum BlobName {
     Witness(Digest, NodeId),
     /// The last durable head of the coordinator's ledger ([`crate::head::SignedHead`]).
     Head,
-    /// A file that was submitted with a job, by its digest.
+    /// A file that was submitted with a job, or a piece of a long one, by its digest.
     ExpressionFile(Digest),
 }
 
@@ -359,6 +359,9 @@ pub enum Request {
         directory: String,
         before_ms: u64,
     },
+    /// Stores a piece that [`Response::MissingPieces`] asked for. Its bytes follow, and the response is
+    /// [`Response::Done`].
+    Piece { digest: Digest, length_bytes: u64 },
 }
 
 /// Counts the data that a [`Request::Archive`] has moved.
@@ -466,6 +469,9 @@ pub enum Response {
     Context {
         length_bytes: u64,
     },
+    /// The submitted job reads these pieces, which the coordinator lacks. The client sends them and submits the
+    /// job again.
+    MissingPieces(Vec<Digest>),
 }
 
 /// In a result, this length means that the task has no accepted outcome.

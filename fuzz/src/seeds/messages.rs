@@ -137,6 +137,7 @@ pub fn requests() -> Vec<Request> {
         Request::Watch(job),
         Request::Abandon(job),
         Request::Status,
+        Request::Piece { digest: Digest([6; 32]), length_bytes: 9 },
         Request::Workers,
         Request::Archive { directory: "/archive".to_owned(), before_ms: 7 },
         Request::Result { job, file: true, brief: true, awaited: false, certified: true },
@@ -272,6 +273,7 @@ pub fn responses() -> Vec<Response> {
         Response::Archived(wire::message::Archived { entries: 128, files: 1, bytes: 9 }),
         Response::Job { submitted_bytes: 9, file_bytes: Some(7) },
         Response::Context { length_bytes: 9 },
+        Response::MissingPieces(vec![Digest([6; 32])]),
         Response::Result {
             job_bytes: 3,
             file_bytes: None,

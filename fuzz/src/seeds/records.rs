@@ -3,6 +3,7 @@
 
 use job::{
     JobSpec,
+    claims::{CommonPrefix, Comparison, Conversion, ConvertedDecimals, Excerpts, PackedDecimals},
     digits::{Constant, Digits},
     expressions::{Answer, Checksum, RangeAnswer, Refusal, RefusalKind, Words},
     hex_digits::Fraction,
@@ -71,6 +72,8 @@ pub fn outcomes() -> Vec<Outcome> {
         Outcome::Range(RangeAnswer::Unsettled { value: i128::MAX, digits: 10, checksum }),
         Outcome::Range(RangeAnswer::Refused { value: 0, refusal }),
         Outcome::HexSum(Fraction::from_limbs(&[1, u64::MAX])),
+        Outcome::Converted(ConvertedDecimals { windows: vec![7; 32], ending: "1415".to_owned() }),
+        Outcome::Compared(CommonPrefix { decimals: 3, claimed: "69".to_owned(), computed: "59".to_owned() }),
         Outcome::Runs(vec![
             Run::Ended { code: 3, output: b"97 118\n".to_vec() },
             Run::Stopped(RunAbort::Trap(Trap::Call)),
@@ -98,7 +101,13 @@ pub fn tasks() -> Vec<Task> {
         layout: RunLayout { runs: 9, batch: 2, folds: true },
         index: 5,
     };
-    bundled.chain(digits).chain([program.into()]).collect()
+    let file = PackedDecimals { count: 20_000, pieces: vec![Digest([6; 32])] };
+    let claims = [
+        Conversion { file: file.clone(), decimals: 20_000, after: 16_585, stride: 65, windows: 128 }.into(),
+        Comparison { constant: Constant::E, file, decimals: 15_000 }.into(),
+        Excerpts { constant: Constant::Pi, spots: vec![(100, 10), (u64::MAX, 1)] }.into(),
+    ];
+    bundled.chain(digits).chain([program.into()]).chain(claims).collect()
 }
 
 #[must_use]

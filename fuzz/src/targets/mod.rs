@@ -38,6 +38,7 @@ pub const ALL: &[FuzzTarget] = &[
     texts::EXPRESSIONS,
     texts::RANGE_BODIES,
     texts::EXPRESSION_FILES,
+    texts::CLAIM_MANIFESTS,
     texts::TOKENS,
     texts::TOKEN_CONTENTS,
     texts::NAMES,

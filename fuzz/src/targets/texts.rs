@@ -1,7 +1,7 @@
 //! Fuzzes the parsers of user text (job files, expressions, expression files, tokens and names) and of JSON
 //! output.
 
-use std::sync::Arc;
+use std::{io, sync::Arc};
 
 use data_encoding::BASE32_NOPAD;
 use expression::{self, Expression, ParseError, Statement, typed};
@@ -9,7 +9,7 @@ use job::{
     JobFileErrors, JobSpec,
     digits::Constant,
     hex_digits::{HexConstant, HexFormula},
-    plan::Plan,
+    plan::{Plan, ResultAssembler},
 };
 use record::report::JobReport;
 use wire::{
@@ -47,6 +47,12 @@ pub(super) const EXPRESSION_FILES: FuzzTarget = FuzzTarget {
     read: |bytes| expression_file(&String::from_utf8_lossy(bytes)),
     seeds: || texts(&[seeds::texts::LINES, include_str!("../../../jobs/expressions.txt")]),
     memory: MemoryBound::EXPRESSION.and(MemoryBound::TEXT),
+};
+pub(super) const CLAIM_MANIFESTS: FuzzTarget = FuzzTarget {
+    name: "claim_manifests",
+    read: |bytes| claim_manifest(&String::from_utf8_lossy(bytes)),
+    seeds: manifest_seeds,
+    memory: MemoryBound::TOML.and(MemoryBound::TEXT),
 };
 pub(super) const TOKENS: FuzzTarget = FuzzTarget {
     name: "tokens",
@@ -177,6 +183,35 @@ fn expression_file(text: &str) -> FuzzResult {
         assert!(plan.task(index).is_some() && !plan.summary(index).is_empty(), "task {index} of {tasks}");
     }
     assert!(plan.task(tasks).is_none() && plan.task(u64::MAX).is_none());
+    FuzzResult::Valid
+}
+
+fn manifest_seeds() -> Vec<Vec<u8>> {
+    let run = |count: usize| {
+        let head = "1".repeat(count.min(10_256));
+        format!("decimals {count}\ninteger 3\nhead {head}\nend missing\npiece {}\n", Digest([6; 32]))
+    };
+    texts(&[&run(12), &run(20_000), "spot 10 1415926535\nspot 100 679\n"])
+}
+
+/// Plans a claim, and derives a verdict from outcomes of every kind.
+fn claim_manifest(text: &str) -> FuzzResult {
+    let job = "name = \"c\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\nclaim = \"pi.txt\"\n";
+    let plan = match JobSpec::parse(job).and_then(|spec| Plan::new(&spec, Some(Arc::from(text)))) {
+        Ok(plan) => plan,
+        Err(errors) => return check_file_errors(&errors),
+    };
+    let outcomes = seeds::records::outcomes();
+    for later in &outcomes {
+        let mut assembler = ResultAssembler::new(&plan);
+        for index in 0..plan.tasks() {
+            assert!(!plan.summary(index).is_empty(), "task {index}");
+            let pushed =
+                assembler.push(if index == 0 { outcomes.first() } else { Some(later) }, &mut io::sink());
+            assert!(pushed.is_ok());
+        }
+        assert!(assembler.take_claim_verdict().is_some());
+    }
     FuzzResult::Valid
 }
 

@@ -76,4 +76,5 @@ no_input_breaks! {
     the_parser_of_reports: "reports",
     the_parser_of_printed_heads: "printed_heads",
     the_reader_of_digit_files: "digit_files",
+    the_planner_of_claims: "claim_manifests",
 }

@@ -8,7 +8,8 @@ use record::certificate::{Cosigners, Findings, WorkerFindings};
 use serde_json::json;
 use wire::identity::NodeId;
 
-use super::{CertificateCheck, Compared, VersionChanges};
+use super::{CertificateCheck, Compared, ProvenClaim, VersionChanges};
+use crate::client::summary;
 
 /// The maximum number of workers listed individually.
 const WORKERS_SHOWN_MAX: usize = 50;
@@ -25,11 +26,33 @@ pub(super) fn to_json(verified: &CertificateCheck) -> serde_json::Value {
         "holds": true,
         "findings": verified.findings,
         "value": value,
+        "claim": verified.claim.as_ref().map(claim_to_json),
         "rechecked_tasks": verified.rechecked.as_ref().map(|rechecked| rechecked.tasks),
         "newer_answers": verified.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(versions_to_json),
         "assumes": assumptions(&verified.findings),
         "does_not_prove": LIMITS,
     })
+}
+
+fn claim_to_json(claim: &ProvenClaim) -> serde_json::Value {
+    let mut json = summary::claim_json(&claim.verdict);
+    json["file"] = json!(claim.file);
+    json["data"] = json!(claim.data);
+    json["parts"] = json!(claim.parts);
+    json
+}
+
+fn claim_sentences(claim: &ProvenClaim) -> Vec<String> {
+    let identity = match &claim.data {
+        Some(path) => format!("{} has the digits that were verified", path.display()),
+        None => "--data FILE checks that a file has the digits that were verified".to_owned(),
+    };
+    let verdict = &claim.verdict;
+    [verdict.sentence(), verdict.method()]
+        .into_iter()
+        .chain(claim.parts.clone())
+        .chain([verdict.worth(), identity])
+        .collect()
 }
 
 pub(super) fn to_text(verified: &CertificateCheck, file: &Path) -> String {
@@ -45,6 +68,9 @@ pub(super) fn to_text(verified: &CertificateCheck, file: &Path) -> String {
             let _ = writeln!(text, "  - {sentence}");
         }
     };
+    if let Some(claim) = &verified.claim {
+        section(&format!("the verdict on {}", claim.file), &claim_sentences(claim));
+    }
     section("proven", &proven(verified));
     section("by", &signers(found));
     section("if", &assumptions(found));

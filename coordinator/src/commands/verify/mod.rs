@@ -1,6 +1,7 @@
 //! Implements `coordinator verify`, which checks a job's certificate and explains what it does and does not
-//! prove.
+//! prove, or has a cluster verify a file of digits.
 
+mod claim;
 mod comparison;
 mod explanation;
 mod layout;
@@ -11,15 +12,17 @@ use std::{
     io::BufReader,
     path::{Path, PathBuf},
     process::ExitCode,
+    sync::Arc,
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
 use job::{outcome::Outcome, plan::Plan};
+use program::local_pieces::LocalPieces;
 use record::certificate::{CertificateFault, CertificateReader, Findings};
 use serde_json::json;
 use wire::digest::Digest;
 
-use self::comparison::Compared;
+use self::{claim::ProvenClaim, comparison::Compared};
 use crate::{
     arguments::Verify,
     embedded::recheck::Recheck,
@@ -29,6 +32,8 @@ use crate::{
 /// The result of a successful verification.
 pub(super) struct CertificateCheck {
     findings: Findings,
+    /// Present if the job is a claim.
+    claim: Option<ProvenClaim>,
     /// The file given with `--value` and the result of comparing it.
     value: Option<(PathBuf, Compared)>,
     /// Present with `--recheck`.
@@ -53,8 +58,11 @@ struct VersionChanges {
     first_change: Option<String>,
 }
 
-pub(super) fn run(arguments: &Verify) -> Result<ExitCode, CommandError> {
-    match verify(arguments) {
+pub(super) async fn run(arguments: Verify) -> Result<ExitCode, CommandError> {
+    if let Some(constant) = arguments.constant {
+        return Box::pin(claim::run(arguments, constant)).await;
+    }
+    match verify(&arguments) {
         Ok(verified) => {
             if arguments.json {
                 println!("{}", explanation::to_json(&verified));
@@ -77,12 +85,28 @@ fn verify(arguments: &Verify) -> Result<CertificateCheck, CommandError> {
         CertificateFault::Read(source) => {
             CommandError::File { action: "read", path: arguments.file.clone(), source }
         }
+        fault @ CertificateFault::NotACertificate => CommandError::Unproven(format!(
+            "{}: {fault}; for a file of digits, name its constant, as in --constant pi",
+            arguments.file.display()
+        )),
         fault => CommandError::Unproven(format!("{}: {fault}", arguments.file.display())),
     };
     let mut reader = CertificateReader::open(input, &arguments.trust).map_err(to_error)?;
     let plan = reader.plan().clone();
-    let compared = match &arguments.value {
-        Some(path) => {
+    let pieces = arguments.data.as_ref().map(|path| claim::pieces_of(path, reader.spec(), reader.file()));
+    let pieces = pieces.transpose()?;
+    if arguments.recheck && pieces.is_none() && !plan.pieces().is_empty() {
+        let reason = "the certificate names the job's file only by digests; give that file with --data";
+        return Err(CommandError::Input(reason.to_owned()));
+    }
+    let claim = claim::read(&mut reader, arguments.data.clone()).map_err(to_error)?;
+    let compared = match (&arguments.value, &claim) {
+        (Some(path), Some(claim)) => {
+            let compared = value::compare_text(&claim.verdict.to_string(), path);
+            let unreadable = |source| CommandError::File { action: "read", path: path.clone(), source };
+            Some((path.clone(), compared.map_err(unreadable)?))
+        }
+        (Some(path), None) => {
             let compared = value::compare(&mut reader, path, &plan).map_err(|error| match error {
                 value::CompareError::Certificate(fault) => to_error(fault),
                 value::CompareError::File(source) => {
@@ -91,7 +115,7 @@ fn verify(arguments: &Verify) -> Result<CertificateCheck, CommandError> {
             })?;
             Some((path.clone(), compared))
         }
-        None => None,
+        (None, _) => None,
     };
     let accepted = |index: u64| reader.accepted(index);
     let tasks: Vec<(u64, Digest)> = if arguments.recheck {
@@ -105,9 +129,12 @@ fn verify(arguments: &Verify) -> Result<CertificateCheck, CommandError> {
         let shown = path.display();
         return Err(CommandError::Unproven(format!("{shown} is not the accepted value: {difference}")));
     }
-    let rechecked = if arguments.recheck { Some(recheck(&plan, &tasks, arguments.json)?) } else { None };
-    let uncompared_value = if compared.is_none() { sibling_value_file(&arguments.file) } else { None };
-    Ok(CertificateCheck { findings, value: compared, rechecked, uncompared_value })
+    let rechecked =
+        arguments.recheck.then(|| recheck((&plan, pieces.unwrap_or_default()), &tasks, arguments.json));
+    let rechecked = rechecked.transpose()?;
+    let uncompared_value =
+        sibling_value_file(&arguments.file).filter(|_| compared.is_none() && claim.is_none());
+    Ok(CertificateCheck { findings, claim, value: compared, rechecked, uncompared_value })
 }
 
 fn open(path: &Path) -> Result<File, CommandError> {
@@ -126,7 +153,11 @@ fn sibling_value_file(certificate: &Path) -> Option<PathBuf> {
 
 /// Recomputes every accepted task locally and compares the digests. A task with an older version of answers
 /// is also computed with the newest version.
-fn recheck(plan: &Plan, tasks: &[(u64, Digest)], quiet: bool) -> Result<Rechecked, CommandError> {
+fn recheck(
+    (plan, pieces): (&Plan, Arc<LocalPieces>),
+    tasks: &[(u64, Digest)],
+    quiet: bool,
+) -> Result<Rechecked, CommandError> {
     let mut rechecked = Rechecked { tasks: tasks.len() as u64, version_changes: None };
     let bar = if quiet { ProgressBar::hidden() } else { ProgressBar::new(tasks.len() as u64) };
     if let Ok(style) =
@@ -134,7 +165,7 @@ fn recheck(plan: &Plan, tasks: &[(u64, Digest)], quiet: bool) -> Result<Rechecke
     {
         bar.set_style(style.progress_chars("=> "));
     }
-    let recomputer = Recheck::of(plan).map_err(CommandError::Unproven)?;
+    let recomputer = Recheck::of(plan, pieces).map_err(CommandError::Unproven)?;
     for (index, accepted) in tasks {
         let Some(task) = plan.task(*index) else { continue };
         let outcome_of = |task| {

@@ -117,6 +117,13 @@ pub(super) fn compare<R: Read>(
     }
 }
 
+/// Compares a file with a short value.
+pub(super) fn compare_text(value: &str, path: &Path) -> io::Result<Compared> {
+    let mut comparison = ValueComparer::of(BufReader::new(open_file(path)?))?;
+    comparison.write_all(value.as_bytes())?;
+    comparison.end()
+}
+
 fn compare_digits(mut file: impl Read, bytes: u64, accepted: Digest) -> io::Result<Compared> {
     if bytes == 0 {
         return Ok(Compared::Differs(Difference::Empty));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use job::{JobSpec, plan::Plan};
 use record::{ledger::Entry, ledger::Submitted, report::ReportContext, verdict::TaskCertificate};
 use tokio::sync::{mpsc, oneshot, watch};
-use transport::Connection;
+use transport::{Connection, blob::HeldBlobs};
 use wire::{
     agreed::AgreedValue,
     ballot::{AuthenticBallot, ReplicaId},
@@ -105,6 +105,8 @@ pub struct Submission {
     pub file: Option<Arc<str>>,
     pub spec: JobSpec,
     pub plan: Arc<Plan>,
+    /// The pieces that the job reads, if there are any.
+    pub pieces: Option<HeldBlobs>,
     /// Identifies the submitting user among the users of one client.
     pub user: u64,
 }

@@ -25,7 +25,7 @@ impl JobDefinition {
     ///
     /// # Errors
     /// Fails if the expression file cannot be read.
-    pub(super) fn of(submitted: &Submitted, ledger: &LedgerReader) -> Result<Option<Self>, LedgerError> {
+    pub fn of(submitted: &Submitted, ledger: &LedgerReader) -> Result<Option<Self>, LedgerError> {
         let file: Option<Arc<str>> = match &submitted.file {
             None => None,
             Some(digest) => {

@@ -390,7 +390,7 @@ impl Core {
                 self.deliver_result(job);
                 if let Some(record) = self.jobs.get_mut(&job) {
                     record.inline.clear();
-                    record.definition = None;
+                    (record.definition, record.pieces) = (None, None);
                 }
                 self.long_tasks.release_all(job);
                 self.evict_if_full();

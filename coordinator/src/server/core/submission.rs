@@ -6,12 +6,13 @@ use client::report::SHORT_TASKS_MAX;
 use record::ledger::Entry;
 use tokio::sync::{oneshot, watch};
 use tracing::info;
+use transport::blob::HeldBlobs;
 use vote::Input;
 use wire::{
     digest::Digest,
     identity::NodeId,
     ids::JobId,
-    limits::{JOB_FILES_HELD_BYTES_MAX, JOBS_OPEN_MAX},
+    limits::{JOB_FILES_HELD_BYTES_MAX, JOBS_OPEN_MAX, PIECE_BYTES_MAX, PIECES_OPEN_MAX},
     status::JobProgress,
 };
 
@@ -26,6 +27,8 @@ use super::{
 pub(super) struct JobRecord {
     /// The job's text and plan. `None` once the job is finished.
     pub(super) definition: Option<JobDefinition>,
+    /// The pieces that the job reads, until it is finished.
+    pub(super) pieces: Option<HeldBlobs>,
     pub(super) progress: watch::Sender<JobProgress>,
     /// The last progress that was published or is waiting for its commit.
     pub(super) progress_queued: Option<JobProgress>,
@@ -67,14 +70,26 @@ impl Core {
                  {JOB_FILES_HELD_BYTES_MAX}; wait for one of these jobs to end, or abandon one"
             ));
         }
-        let Submission { submitted, file, spec, plan, user } = submission;
+        if submission.pieces.is_some() {
+            let plans = self.jobs.values().filter_map(|record| Some(&record.definition.as_ref()?.plan));
+            let pieces: BTreeSet<_> =
+                plans.chain([&submission.plan]).flat_map(|plan| plan.pieces()).collect();
+            if pieces.len() > PIECES_OPEN_MAX {
+                return Err(format!(
+                    "with yours, the open jobs would read more than the limit of {} GiB of files; wait for one of \
+                     these jobs to end, or abandon one",
+                    (PIECES_OPEN_MAX as u64 * PIECE_BYTES_MAX as u64) >> 30
+                ));
+            }
+        }
+        let Submission { submitted, file, spec, plan, pieces, user } = submission;
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
         let is_question = job::is_question(&submitted.text);
         let few_tasks = plan.tasks() <= SHORT_TASKS_MAX;
         let definition = JobDefinition { submitted: submitted.clone(), file, plan, priority: spec.priority };
         let tasks =
             Box::new(PlannedTasks::new(&definition, submitter(self.state(), submitted.submitter, user)));
-        let mut record = JobRecord::new(Some(definition));
+        let mut record = JobRecord { pieces, ..JobRecord::new(Some(definition)) };
         let progress = record.progress.subscribe();
         let (result_sender, result) = oneshot::channel();
         let (durable_sender, is_durable) = oneshot::channel();
@@ -113,6 +128,7 @@ impl JobRecord {
     pub(super) fn new(definition: Option<JobDefinition>) -> Self {
         Self {
             definition,
+            pieces: None,
             progress: watch::Sender::new(JobProgress::starting()),
             progress_queued: None,
             inline: BTreeMap::new(),

@@ -74,6 +74,14 @@ impl Core {
         core.driver.take_over(takeover, core.now_ms());
         core.outcomes.remove_orphans();
         shared.ledger.files().retain(core.state().files());
+        for record in core.jobs.values_mut() {
+            let pieces = record.definition.as_ref().map_or(&[][..], |definition| definition.plan.pieces());
+            record.pieces = Some(shared.pieces.hold(pieces));
+            for digest in pieces {
+                shared.pieces.touch(*digest);
+            }
+        }
+        shared.ledger.files().store().remove_unheld();
         if core.driver.machine().open_jobs() > 0 {
             info!(jobs = core.driver.machine().open_jobs(), "resuming the unfinished jobs");
         }

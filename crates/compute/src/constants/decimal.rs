@@ -165,7 +165,7 @@ fn convert_by_gmp(
 }
 
 /// Computes `5^exponent` by binary exponentiation.
-fn power_of_five(exponent: u64, checks: &ResidueChecks<'_>) -> Result<CheckedInt, Interrupted> {
+pub(super) fn power_of_five(exponent: u64, checks: &ResidueChecks<'_>) -> Result<CheckedInt, Interrupted> {
     const SITE: Site = Site::RadixConversion;
     let mut power = checks.wrap(1);
     for bit in (0..u64::BITS - exponent.leading_zeros()).rev() {

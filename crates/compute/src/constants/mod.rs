@@ -46,6 +46,7 @@ mod euler;
 mod euler_gamma;
 mod fixed;
 mod formula;
+pub(crate) mod from_decimals;
 mod gamma;
 mod gauss_legendre;
 mod logarithm;

@@ -5,6 +5,7 @@
 //! Each kind has a module here. [`of`] is the only place that dispatches on the kind of a task.
 
 mod challenge;
+mod claims;
 mod digits;
 mod expressions;
 mod fault;
@@ -37,6 +38,9 @@ pub(crate) fn of(task: &Task) -> &dyn ComputeKind {
         Task::HexTerms(task) => task,
         Task::Series(task) => task,
         Task::Program(task) => task,
+        Task::Conversion(task) => task,
+        Task::Comparison(task) => task,
+        Task::Excerpts(task) => task,
     }
 }
 

@@ -6,6 +6,7 @@ mod audit_faults;
 mod audit_samples;
 mod audits;
 mod checkpoints;
+mod claims;
 mod constants;
 mod digit_extraction;
 mod expression_answers;

@@ -5,6 +5,7 @@
 //! tasks that the work splits into ([`TaskList`]), the static properties of a task ([`TaskKind`]), and how outcomes
 //! combine into the job's value ([`Assembler`]).
 
+pub mod claims;
 pub mod digits;
 pub mod expressions;
 pub mod hex_digits;
@@ -14,7 +15,7 @@ pub mod series;
 use std::{fmt, io, sync::Arc};
 
 use serde::{Deserialize, Serialize};
-use wire::{domain::Engine, formula::Formula};
+use wire::{digest::Digest, domain::Engine, formula::Formula};
 
 use crate::{
     answers::Version,
@@ -53,6 +54,8 @@ registry! {
     Work of WorkKind {
         /// Decimal digits of a constant.
         Digits(digits::Digits),
+        /// The verdict on a file of decimals.
+        Claim(claims::Claim),
         /// A window of hexadecimal digits of a constant.
         HexDigits(hex_digits::HexDigits),
         /// Decimal digits of a positive number, computed with two formulas that the job supplies.
@@ -65,7 +68,7 @@ registry! {
 
 /// The job file table of each kind.
 pub(crate) const KINDS: [KindEntry; 5] = [
-    KindEntry::of::<digits::Digits>(),
+    KindEntry::of::<claims::DigitsTable>(),
     KindEntry::of::<hex_digits::HexDigits>(),
     KindEntry::of::<series::SeriesDigits>(),
     KindEntry::of::<expressions::Expressions>(),
@@ -88,6 +91,12 @@ registry! {
         Series(series::SeriesDigits),
         /// Runs of a program that the job supplies.
         Program(programs::ProgramTask),
+        /// Windows of hexadecimal digits of the number in a file.
+        Conversion(claims::Conversion),
+        /// The decimals in a file against those of a constant.
+        Comparison(claims::Comparison),
+        /// The decimals of a constant at given places.
+        Excerpts(claims::Excerpts),
     }
 }
 
@@ -95,7 +104,7 @@ registry! {
     /// The canonical result of a task.
     #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
     Outcome of OutcomeKind {
-        /// The integer part, a point and the requested decimals, in ASCII.
+        /// The integer part, a point and the requested decimals, in ASCII. Excerpts have only decimals.
         Digits(String),
         /// One answer per expression, in order.
         Answers(Vec<expressions::Answer>),
@@ -104,6 +113,8 @@ registry! {
         HexSum(hex_digits::Fraction),
         /// The result of each run of a program, in order.
         Runs(Vec<programs::Run>),
+        Converted(claims::ConvertedDecimals),
+        Compared(claims::CommonPrefix),
     }
 }
 
@@ -165,6 +176,16 @@ pub enum Attachment<'s> {
     Bytes(&'s str),
     /// A directory. Its files are read as bytes, in name order.
     Directory(&'s str),
+    /// The claimed digits of a constant, in any supported layout.
+    Digits(&'s str, digits::Constant),
+}
+
+impl<'s> Attachment<'s> {
+    #[must_use]
+    pub fn path(self) -> &'s str {
+        let (Self::Text(path) | Self::Bytes(path) | Self::Directory(path) | Self::Digits(path, _)) = self;
+        path
+    }
 }
 
 /// The loaded contents of an [`Attachment`].
@@ -173,6 +194,7 @@ pub enum AttachmentData {
     Text(String),
     Bytes(Vec<u8>),
     Directory(Vec<Vec<u8>>),
+    Digits(claims::ClaimManifest),
 }
 
 impl AttachmentData {
@@ -180,7 +202,7 @@ impl AttachmentData {
     pub fn into_text(self) -> Option<String> {
         match self {
             Self::Text(text) => Some(text),
-            Self::Bytes(_) | Self::Directory(_) => None,
+            _ => None,
         }
     }
 }
@@ -247,6 +269,10 @@ pub(crate) trait TaskList: fmt::Debug + Send + Sync {
     fn files(&self) -> Option<&Arc<programs::ProgramFiles>> {
         None
     }
+    /// The pieces that the tasks read.
+    fn pieces(&self) -> &[Digest] {
+        &[]
+    }
     /// Describes a task for display.
     fn summary(&self, index: u64) -> Option<String>;
     /// Describes where `other` first differs from `accepted`. Returns `None` if an outcome has the wrong kind
@@ -286,6 +312,10 @@ pub(crate) trait Assembler: fmt::Debug {
     fn skip_missing(&mut self, _absent: u64) -> u64 {
         1
     }
+    /// Returns the verdict after the last task of a claim.
+    fn take_claim_verdict(&mut self) -> Option<claims::ClaimVerdict> {
+        None
+    }
 }
 
 /// The properties of a task that are known before it is computed.
@@ -312,13 +342,17 @@ pub(crate) trait TaskKind {
     fn upgraded(&self) -> Option<Task> {
         None
     }
-    /// The number of decimals requested, or `None` if this is not a decimals task.
+    /// The number of decimals that the task computes or converts, or `None` if it does neither.
     fn decimals(&self) -> Option<u64> {
         None
     }
-    /// Returns the task for only the given number of leading decimals.
+    /// Returns the task that computes only the given number of leading decimals.
     fn prefix(&self, _decimals: u64) -> Option<Task> {
         None
+    }
+    /// The pieces that the task reads.
+    fn pieces(&self) -> &[Digest] {
+        &[]
     }
     /// The maximum size of a correct outcome.
     fn outcome_bytes_max(&self) -> u64;

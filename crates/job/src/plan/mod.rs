@@ -8,6 +8,8 @@ mod result;
 
 use std::sync::Arc;
 
+use wire::digest::Digest;
+
 use crate::{
     answers::Version,
     file::JobFileErrors,
@@ -104,6 +106,12 @@ impl Plan {
     #[must_use]
     pub fn files(&self) -> Option<&Arc<ProgramFiles>> {
         self.tasks.files()
+    }
+
+    /// The pieces that the tasks read. The coordinator needs them before it admits the job.
+    #[must_use]
+    pub fn pieces(&self) -> &[Digest] {
+        self.tasks.pieces()
     }
 
     /// Returns the program runs that failed in the outcome of task `index`.

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use super::Plan;
 use crate::{
-    kinds::Assembler,
+    kinds::{Assembler, claims::ClaimVerdict},
     outcome::Outcome,
     value::{AnswerCounts, ValueWriter},
 };
@@ -69,6 +69,11 @@ impl<'p> ResultAssembler<'p> {
             left -= covered;
         }
         Ok(())
+    }
+
+    /// Returns the verdict if the job is a claim and every task has been pushed or skipped.
+    pub fn take_claim_verdict(&mut self) -> Option<ClaimVerdict> {
+        self.assembler.take_claim_verdict()
     }
 
     /// Completes the result. The remaining tasks count as undecided.

@@ -67,7 +67,9 @@ fn every_bundled_job_has_an_expected_result() {
             Work::Expressions(_) => {
                 assert_eq!(Some(expected.lines().count() as u64), plan.expressions(), "{name}");
             }
-            Work::Program(_) => assert!(expected.ends_with('\n'), "{name} must end with a newline"),
+            Work::Program(_) | Work::Claim(_) => {
+                assert!(expected.ends_with('\n'), "{name} must end with a newline")
+            }
         }
     }
 }

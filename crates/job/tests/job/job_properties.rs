@@ -137,7 +137,7 @@ const CAPABILITIES: job::policy::TaskCapabilities =
 /// Like `CAPABILITIES`, with the number of auditable formulas of `work`.
 fn capabilities(work: &Work) -> job::policy::TaskCapabilities {
     let audited = match work {
-        Work::HexDigits(_) => 0,
+        Work::HexDigits(_) | Work::Claim(_) => 0,
         Work::Digits(Digits { constant, .. }) => {
             constant.formulas().iter().filter(|f| f.sums_series()).count()
         }

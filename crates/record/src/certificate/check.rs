@@ -7,7 +7,8 @@ use job::{plan::Plan, policy::Policy, task::Task};
 use wire::{
     ballot::{Ballot, CountedBallot, SignedBallot},
     digest::Digest,
-    domain::{Axis, FailureDomain},
+    domain::{Axis, Engine, FailureDomain},
+    formula::Formula,
     identity::{NodeId, Signature},
     ids::{JobId, TaskId},
     status::JobState,
@@ -26,6 +27,8 @@ use crate::{
 
 /// The maximum number of unaccepted tasks that the findings list.
 const UNACCEPTED_NAMED_MAX: usize = 16;
+/// The number of tasks whose formulas and engines are remembered. No claim has more.
+const METHODS_TASKS_MAX: u64 = 128;
 /// The name under which the findings list the build among the axes, although a policy cannot require builds
 /// to differ.
 const BUILD: &str = "build";
@@ -55,6 +58,8 @@ pub(super) struct EntryVerifier {
     verified_signatures: BTreeSet<(NodeId, Digest, Signature)>,
     workers: BTreeMap<NodeId, WorkerFindings>,
     spread: BTreeMap<&'static str, u32>,
+    /// The index, formula and engine of the winning ballots of the first [`METHODS_TASKS_MAX`] tasks.
+    pub(super) methods: BTreeSet<(u64, Formula, Engine)>,
     at_ms: u64,
     pub(super) findings: Findings,
 }
@@ -117,6 +122,7 @@ impl EntryVerifier {
             plan,
             trust,
             decided: BTreeMap::new(),
+            methods: BTreeSet::new(),
             uncorrected: BTreeSet::new(),
             numbers: BTreeMap::new(),
             verified_signatures: BTreeSet::new(),
@@ -325,6 +331,10 @@ impl EntryVerifier {
             self.findings.audits_min = Some(least(self.findings.audits_min, passed));
         } else {
             self.findings.alone += u64::from(decided.ballots.len() == 1);
+        }
+        if index < METHODS_TASKS_MAX {
+            self.methods
+                .extend(winners.iter().map(|ballot| (index, ballot.domain.formula, ballot.domain.engine)));
         }
         self.count_accepted(task, &winners, quorum);
         Ok(())

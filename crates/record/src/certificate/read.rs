@@ -7,6 +7,8 @@ use serde::{Serialize, de::DeserializeOwned};
 use wire::{
     codec,
     digest::{Digest, Domain, Hasher},
+    domain::Engine,
+    formula::Formula,
     identity::{NodeId, Signature},
     limits::{EXPRESSION_FILE_BYTES_MAX, LEDGER_ENTRY_BYTES_MAX},
 };
@@ -25,6 +27,8 @@ pub struct CertificateReader<R> {
     input: HashingReader<R>,
     coordinator: NodeId,
     spec: JobSpec,
+    /// The digest of the job's file.
+    file: Option<Digest>,
     verifier: EntryVerifier,
     next_outcome: u64,
     /// The number of tasks left in the current run without outcomes.
@@ -86,12 +90,18 @@ impl<R: Read> CertificateReader<R> {
             Some(bytes) => Some(input.limited("the expression file", bytes, EXPRESSION_FILE_BYTES_MAX)?),
             None => None,
         };
+        let digest = file.as_ref().map(|bytes| Digest::of(Domain::ExpressionFile, bytes));
         let (spec, verifier) = input.entries(&preamble, file, trust)?;
-        Ok(Self { input, coordinator, spec, verifier, next_outcome: 0, absent: 0 })
+        Ok(Self { input, coordinator, spec, file: digest, verifier, next_outcome: 0, absent: 0 })
     }
 
     pub fn spec(&self) -> &JobSpec {
         &self.spec
+    }
+
+    /// Returns the digest of the job's file, if it has one.
+    pub fn file(&self) -> Option<Digest> {
+        self.file
     }
 
     /// Returns the plan derived from the job's text.
@@ -102,6 +112,12 @@ impl<R: Read> CertificateReader<R> {
     /// Returns a task's accepted digest.
     pub fn accepted(&self, index: u64) -> Option<Digest> {
         self.verifier.accepted(index)
+    }
+
+    /// Returns the formulas and engines of the winning ballots of one of the first tasks.
+    pub fn winning_methods(&self, index: u64) -> impl Iterator<Item = (Formula, Engine)> {
+        let methods = self.verifier.methods.iter().filter(move |method| method.0 == index);
+        methods.map(|(_, formula, engine)| (*formula, *engine))
     }
 
     /// Returns whether the certificate includes the outcomes. For digits it does not, because the outcome is

@@ -10,13 +10,21 @@ use std::{
     sync::{LazyLock, Mutex, PoisonError},
 };
 
-use job::{digits::Constant, hex_digits::HexConstant, outcome::Outcome, policy, programs::ProgramFiles};
+use job::{
+    claims::{ClaimManifest, DECIMALS_PER_PIECE, PackedDecimals},
+    digits::Constant,
+    hex_digits::HexConstant,
+    outcome::Outcome,
+    policy,
+    programs::ProgramFiles,
+};
 use record::{
     ledger::{Record, RecordedCapabilities},
     standing::{QuarantineReason, Quarantined},
     verdict::Verdict,
 };
 use wire::{
+    digest::Digest,
     domain::Engine,
     formula::Formula,
     status::JobState,
@@ -106,7 +114,7 @@ fn agreed_with(text: &str, file: Option<&str>, workers: u8) -> JobScenario {
         scenario.records.push(Record::Decided(decided));
         scenario.outcomes.push(Some(outcome.to_bytes()));
     }
-    if scenario.plan.task(0).is_some_and(|task| task.decimals().is_some()) {
+    if scenario.plan.value_is_outcome() {
         scenario.outcomes.clear();
     }
     scenario.over(JobState::Reconciled);
@@ -175,6 +183,23 @@ fn program(keys: &str, inputs: usize) -> JobScenario {
     agreed_with(&text, Some(&file), 2)
 }
 
+/// Returns a claim on a file of `count` decimals.
+fn claim(keys: &str, count: u64) -> JobScenario {
+    let pieces = vec![Digest([7; 32]); usize::try_from(count.div_ceil(DECIMALS_PER_PIECE)).expect("few")];
+    let head = "1".repeat(usize::try_from(count.min(10_256)).expect("short"));
+    let packed = PackedDecimals { count, pieces };
+    let manifest =
+        ClaimManifest::Decimals { integer_part: Some("3".to_owned()), head, packed, is_cut_short: true };
+    claim_of(keys, &manifest)
+}
+
+fn claim_of(keys: &str, manifest: &ClaimManifest) -> JobScenario {
+    let text = format!(
+        "name = \"c\"\nkind = \"digits\"\n[digits]\nclaim = \"x\"\n{keys}\n[policy]\ndistinct = [\"engine\"]\n"
+    );
+    agreed_with(&text, Some(&manifest.to_string()), 2)
+}
+
 #[test]
 fn python_knows_every_kind_of_job() {
     let two_engines = "[policy]\ndistinct = [\"engine\"]\n";
@@ -197,6 +222,21 @@ fn python_knows_every_kind_of_job() {
         ("ranges with a kernel", agreed(&range, 2)),
         ("expressions", agreed(&checks, 2)),
         ("digits", digits()),
+        ("a short claim", claim("constant = \"pi\"", 10_000)),
+        ("a claim with a window", claim("constant = \"pi\"", 30_000_000)),
+        (
+            "a step of a search",
+            claim("constant = \"ln2\"\ndecimals = 20_000_000\nsearch_from = 11_111", 30_000_000),
+        ),
+        ("a computed claim", claim("constant = \"catalan\"\nmethod = \"computation\"", 10_001)),
+        ("a claim on a root", claim("constant = \"sqrt(3)\"\ndecimals = 99_999", 20_000)),
+        (
+            "a table",
+            claim_of(
+                "constant = \"e\"",
+                &ClaimManifest::Table(vec![(5, "28".to_owned()), (900, "1".to_owned())]),
+            ),
+        ),
         ("a program on numbers", program("first = -3\nlast = 2_000\nstep = 2\nbatch = 3\nfold = true\n", 0)),
         ("a program on lines", program("lines = \"x\"\narguments = [\"a\"]\ncheck = \"c\"\n", 2_500)),
         (

@@ -192,6 +192,11 @@ impl BlobStore {
         self.files().filter_map(|(_, digest)| digest).collect()
     }
 
+    /// Returns whether the blob's bytes are in memory or on the disk.
+    pub fn contains(&self, digest: &Digest) -> bool {
+        self.in_memory_blob(digest).is_some() || self.path(digest).is_some_and(|path| path.exists())
+    }
+
     pub fn is_held(&self, digest: &Digest) -> bool {
         self.index().held.contains_key(digest)
     }

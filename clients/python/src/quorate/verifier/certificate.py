@@ -81,7 +81,9 @@ class Job:
         demand(derive("job", told)[:16] == self.id, "the job's id is not its text's")
         spec = tomllib.loads(text)
         self.name = spec["name"]
-        self.has_outcomes = spec["kind"] not in ("digits", "series")
+        self.has_outcomes = (
+            spec["kind"] not in ("digits", "series") or "claim" in spec[spec["kind"]]
+        )
         own_policy = policy_of(spec.get("policy", {}))
         demand(self.policy in (own_policy, as_run_today(own_policy)), "the policy is not that of the text")
         self.tasks = tasks_of(spec, file, answers)

@@ -3,6 +3,7 @@
 import re
 from typing import Any
 
+from .claims import claim_tasks
 from .digests import derive
 from .encoding import Fault, demand
 from .kernels import has_kernel
@@ -54,6 +55,8 @@ def tasks_of(
     kind = job["kind"]
     table = job[kind]
     match kind:
+        case "digits" if "claim" in table:
+            return claim_tasks(table, _constant_of(table["constant"]), file)
         case "digits":
             return [{"Digits": [_constant_of(table["constant"]), table["decimals"]]}]
         case "series":
@@ -73,10 +76,13 @@ def tasks_of(
 def ways_of(task: Task) -> tuple[int, int]:
     """Count the formulas and the engines that can compute a task."""
     match task:
-        case {"Digits": [dict() as constant, _]}:
-            return len(FORMULAS[next(iter(constant))]), 1
-        case {"Digits": [constant, _]}:
-            return len(FORMULAS[constant]), 1
+        case (
+            {"Digits": [constant, *_]}
+            | {"Comparison": [constant, *_]}
+            | {"Excerpts": [constant, *_]}
+        ):
+            name = next(iter(constant)) if isinstance(constant, dict) else constant
+            return len(FORMULAS[name]), 1
         case {"Series": _}:
             return len(FORMULAS["Series"]), 1
         case {"Range": [_, variable, body, *_]}:

@@ -12,10 +12,7 @@
 //! systematically wrong library shows in the first digits, and the relations catch later faults. The reported
 //! error probability does not include this check.
 
-use job::{
-    digits::Constant,
-    hex_digits::{HexConstant, HexWindow},
-};
+use job::{digits::Constant, hex_digits::HexWindow};
 use rug::{Integer, integer::Order, ops::Pow};
 
 use crate::{
@@ -33,16 +30,6 @@ const SHARE: usize = 64;
 const DECIMALS_MIN: usize = 1000;
 const DECIMALS_MAX: usize = 16_384;
 
-/// Returns `None` unless the constant has a digit extraction formula.
-fn hex_constant(constant: Constant) -> Option<HexConstant> {
-    match constant {
-        Constant::Pi => Some(HexConstant::Pi),
-        Constant::Ln2 => Some(HexConstant::Ln2),
-        Constant::Catalan => Some(HexConstant::Catalan),
-        _ => None,
-    }
-}
-
 /// Checks the decimals against the constant at a position derived from `seed`. The syntax of `text` must
 /// already be validated. Passes if the constant has no digit extraction formula, or if there are too few
 /// decimals for a window.
@@ -52,7 +39,7 @@ pub(super) fn check(
     seed: &[u8; 32],
     control: &Control,
 ) -> Result<(), AuditAbort> {
-    let Some(hexadecimal) = hex_constant(constant) else { return Ok(()) };
+    let Some(hexadecimal) = constant.hexadecimal() else { return Ok(()) };
     let places = text.split_once('.').map_or("", |(_, places)| places);
     let used = (places.len() / SHARE).clamp(DECIMALS_MIN, DECIMALS_MAX).min(places.len());
     let Some(last) = last_position(used) else { return Ok(()) };

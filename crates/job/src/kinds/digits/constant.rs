@@ -3,13 +3,15 @@
 //! Every constant has at least two independent formulas. With `distinct = ["formula"]`, two computations that
 //! share no series must then agree on every digit.
 
-use std::{fmt, str::FromStr};
+use std::{f64::consts, fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 use wire::{
     formula::Formula,
     limits::{LN_ARGUMENT_MAX, SQRT_RADICAND_MAX},
 };
+
+use super::super::hex_digits::HexConstant;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Constant {
@@ -58,6 +60,46 @@ impl Constant {
             Self::Lemniscate => &[Formula::GaussMean, Formula::LemniscateArcs],
             Self::GammaThird | Self::GammaQuarter => &[Formula::GaussMean, Formula::Brown],
         }
+    }
+
+    /// Returns `None` unless a formula gives the constant's hexadecimal digits at any position.
+    #[must_use]
+    pub fn hexadecimal(self) -> Option<HexConstant> {
+        match self {
+            Self::Pi => Some(HexConstant::Pi),
+            Self::Ln2 => Some(HexConstant::Ln2),
+            Self::Catalan => Some(HexConstant::Catalan),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the constant is defined by a square root, so that squaring verifies it.
+    #[must_use]
+    pub fn is_algebraic(self) -> bool {
+        matches!(self, Self::Sqrt(_) | Self::GoldenRatio)
+    }
+
+    /// The value as a double. It serves to recognise digits, never to verify them.
+    #[must_use]
+    pub fn approximation(self) -> f64 {
+        match self {
+            Self::Pi => consts::PI,
+            Self::E => consts::E,
+            Self::Sqrt(n) => f64::from(n).sqrt(),
+            Self::GoldenRatio => consts::GOLDEN_RATIO,
+            Self::Ln2 => consts::LN_2,
+            Self::Ln(n) => f64::from(n).ln(),
+            Self::Zeta3 => 1.202_056_903_159_594_2,
+            Self::Catalan => 0.915_965_594_177_219,
+            Self::EulerGamma => consts::EULER_GAMMA,
+            Self::Lemniscate => 2.622_057_554_292_119_6,
+            Self::GammaThird => 2.678_938_534_707_747_5,
+            Self::GammaQuarter => 3.625_609_908_221_908,
+        }
+    }
+
+    pub(crate) fn without_argument() -> impl Iterator<Item = Self> {
+        FIXED_NAMES.into_iter().map(|(constant, _)| constant)
     }
 }
 

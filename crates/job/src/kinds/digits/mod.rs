@@ -1,4 +1,5 @@
-//! Implements the job kind `digits`, which computes the first decimals of a constant in a single task.
+//! Implements the job kind `digits`, which computes the first decimals of a constant in a single task. A
+//! table with a `claim` is verified instead ([`super::claims`]).
 
 mod constant;
 mod decimals;
@@ -11,10 +12,10 @@ use wire::{domain::Engine, formula::Formula, limits::DECIMALS_MAX, thousands::wi
 pub use constant::{Constant, ConstantError};
 pub(super) use decimals::{Decimals, OneTask, engines, outcome_bytes_max, witness_bytes_max};
 
-use super::{Outcome, OutcomeKind, Table, Task, TaskKind, TaskList, Weight, WorkKind};
+use super::{Outcome, OutcomeKind, Task, TaskKind, TaskList, Weight, WorkKind};
 use crate::{
     answers::Version,
-    file::{AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableFault, TableWriter, nearest, quoted},
+    file::{AtOffset, JobFaults, JobFileErrors, Section, TableFault, TableWriter, nearest, quoted},
     policy::{AuditMethod, TaskCapabilities},
 };
 
@@ -26,19 +27,19 @@ pub struct Digits {
     pub decimals: u64,
 }
 
-impl Table for Digits {
-    const KEYS: JobKeys = JobKeys { table: "digits", known: &["constant", "decimals"] };
-    const EXAMPLE: &'static str = "a table [digits] with `constant` and `decimals`";
-    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 2, engines: 2, audited: 1 };
+/// Parses the key `constant` of a `[digits]` table.
+pub(super) fn read_constant(section: &Section<'_>, faults: &mut JobFaults) -> Option<Constant> {
+    let AtOffset { value, offset } =
+        section.required("constant", "`constant = \"pi\"`", faults, Section::string)?;
+    // Whitespace, as in `sqrt( 2 )`, is ignored.
+    let name: String = value.split_whitespace().collect();
+    name.parse().map_err(|error| faults.push(offset, constant_fault(value, error))).ok()
+}
 
-    fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
-        let constant = section.required("constant", "`constant = \"pi\"`", faults, Section::string);
-        let constant = constant.and_then(|AtOffset { value, offset }| {
-            // Whitespace, as in `sqrt( 2 )`, is ignored.
-            let name: String = value.split_whitespace().collect();
-            let read = name.parse::<Constant>();
-            read.map_err(|error| faults.push(offset, constant_fault(value, error))).ok()
-        });
+impl Digits {
+    /// Parses a `[digits]` table that has no claim.
+    pub(super) fn read(section: &Section<'_>, faults: &mut JobFaults) -> Option<Self> {
+        let constant = read_constant(section, faults);
         let decimals = section.required(
             "decimals",
             "`decimals = 1_000_000`",
@@ -74,7 +75,7 @@ fn constant_fault(value: &str, error: ConstantError) -> InvalidConstant {
 
 impl WorkKind for Digits {
     fn name(&self) -> &'static str {
-        Self::KEYS.table
+        "digits"
     }
 
     fn capabilities(&self) -> TaskCapabilities {

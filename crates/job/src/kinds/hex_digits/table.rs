@@ -37,6 +37,19 @@ pub struct HexDigits {
     pub guard_bits: u32,
 }
 
+impl HexDigits {
+    /// Returns a window with the fastest formula and the default guard bits.
+    pub(crate) fn of(constant: HexConstant, after: u64, digits: u32) -> Self {
+        Self { constant, formula: constant.formulas()[0], after, digits, guard_bits: HEX_GUARD_BITS_DEFAULT }
+    }
+
+    pub(crate) fn tasks(self) -> Arc<dyn TaskList> {
+        let Self { constant, formula, after, digits, guard_bits } = self;
+        let series = constant.series(formula).unwrap_or_else(|| constant.fastest_series());
+        Arc::new(WindowTasks { constant, window: HexWindow::new(series, after, digits, guard_bits) })
+    }
+}
+
 impl Table for HexDigits {
     const KEYS: JobKeys =
         JobKeys { table: "hex-digits", known: &["constant", "formula", "after", "digits", "guard_bits"] };
@@ -138,9 +151,7 @@ impl WorkKind for HexDigits {
     }
 
     fn plan(&self, _file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
-        let Self { constant, formula, after, digits, guard_bits } = *self;
-        let series = constant.series(formula).unwrap_or_else(|| constant.fastest_series());
-        Ok(Arc::new(WindowTasks { constant, window: HexWindow::new(series, after, digits, guard_bits) }))
+        Ok(self.tasks())
     }
 }
 

@@ -251,7 +251,7 @@ fn program_bytes(contents: Option<AttachmentData>, key: &'static str) -> Result<
     let bytes = match contents {
         Some(AttachmentData::Text(text)) => text.into_bytes(),
         Some(AttachmentData::Bytes(bytes)) => bytes,
-        Some(AttachmentData::Directory(_)) | None => return Err(ProgramFault::FilesNotGiven),
+        _ => return Err(ProgramFault::FilesNotGiven),
     };
     if bytes.len() > PROGRAM_BYTES_MAX {
         return Err(ProgramFault::ProgramTooLong { bytes: bytes.len() });
@@ -309,7 +309,7 @@ impl WorkKind for Program {
                 lines.map(|line| format!("{line}\n").into_bytes()).collect()
             }
             Some(AttachmentData::Directory(files)) => files,
-            Some(AttachmentData::Bytes(_)) | None => Vec::new(),
+            _ => Vec::new(),
         };
         if let Inputs::Lines(path) | Inputs::Directory(path) = &self.inputs {
             if inputs.is_empty() {

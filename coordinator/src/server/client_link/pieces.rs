@@ -1,0 +1,67 @@
+//! Receives the pieces of a job's long files. They are stored and replicated like expression files, and deleted
+//! once no open job reads them and they have left the cache.
+
+use std::sync::Arc;
+
+use job::plan::Plan;
+use transport::{FrameError, blob::HeldBlobs, task};
+use wire::{
+    digest::Digest,
+    limits::PIECE_BYTES_MAX,
+    message::{BlobName, Response},
+};
+
+use super::{ClientRequestError, STALL_TIMEOUT, Stream};
+use crate::server::ServerContext;
+
+/// Receives one piece, checks it against its digest, and stores it on a majority of the group.
+pub(super) async fn receive(
+    stream: &mut Stream,
+    (digest, length_bytes): (Digest, u64),
+    shared: &ServerContext,
+) -> Result<Response, ClientRequestError> {
+    let _permit = shared.long_files.acquire().await.map_err(|_| ClientRequestError::Stopping)?;
+    let bytes = match stream.reader.exact_bytes(length_bytes, PIECE_BYTES_MAX as u64, STALL_TIMEOUT).await {
+        Err(error @ FrameError::OverLimit { .. }) => return Ok(Response::Error(format!("piece: {error}"))),
+        bytes => bytes?,
+    };
+    let (files, cache) = (shared.ledger.files().clone(), Arc::clone(&shared.pieces));
+    let stored = task::spawn_blocking(move || {
+        files.put(digest, bytes.into()).map(|()| {
+            cache.touch(digest);
+            files.store().release(&digest);
+        })
+    });
+    if let Err(error) = stored.await.map_err(|_| ClientRequestError::Stopping)? {
+        return Ok(Response::Error(format!("a piece of the job's files cannot be stored: {error}")));
+    }
+    shared.outcomes.replicate(BlobName::ExpressionFile(digest)).await;
+    Ok(Response::Done)
+}
+
+/// Holds the pieces of a job that is being submitted.
+///
+/// # Errors
+/// [`ClientRequestError::MissingPieces`] lists those that the client must send first.
+pub(super) async fn hold(
+    plan: &Arc<Plan>,
+    shared: &ServerContext,
+) -> Result<Option<HeldBlobs>, ClientRequestError> {
+    if plan.pieces().is_empty() {
+        return Ok(None);
+    }
+    let (plan, cache) = (Arc::clone(plan), Arc::clone(&shared.pieces));
+    let held = task::spawn_blocking(move || {
+        let (present, missing): (Vec<Digest>, _) =
+            plan.pieces().iter().partition(|digest| cache.store().contains(digest));
+        for digest in &present {
+            cache.touch(*digest);
+        }
+        if missing.is_empty() {
+            Ok(Some(cache.hold(&present)))
+        } else {
+            Err(ClientRequestError::MissingPieces(missing))
+        }
+    });
+    held.await.map_err(|_| ClientRequestError::Stopping)?
+}

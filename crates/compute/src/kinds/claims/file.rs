@@ -1,0 +1,113 @@
+//! Reads the decimals of a claimed file from its pieces, one piece at a time.
+
+use std::{io, ops::Range};
+
+use job::{
+    claims::{DECIMALS_PER_PIECE, DECIMALS_PER_WORD, PackedDecimals},
+    pieces::PieceSource,
+};
+
+use crate::{constants::from_decimals::DecimalWords, control::Control};
+
+const WORD_DECIMALS: u64 = DECIMALS_PER_WORD as u64;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ClaimTaskError {
+    #[error("the task's positions are outside the file or beyond the limits")]
+    OutOfBounds,
+    #[error("the file of digits is not available")]
+    NoFile,
+    #[error("a piece of the file of digits cannot be read: {0}")]
+    Unreadable(#[from] io::Error),
+    #[error("piece {0} of the file does not hold the announced decimals")]
+    Malformed(usize),
+}
+
+pub(super) struct DecimalsReader<'f> {
+    file: &'f PackedDecimals,
+    /// The number of decimals that the task verifies.
+    decimals: u64,
+    source: &'f dyn PieceSource,
+}
+
+impl<'f> DecimalsReader<'f> {
+    pub(super) fn new(
+        file: &'f PackedDecimals,
+        decimals: u64,
+        control: &'f Control,
+    ) -> Result<Self, ClaimTaskError> {
+        if !file.is_valid() || !(1..=file.count).contains(&decimals) {
+            return Err(ClaimTaskError::OutOfBounds);
+        }
+        Ok(Self { file, decimals, source: control.pieces().ok_or(ClaimTaskError::NoFile)? })
+    }
+
+    /// Reads the pieces that overlap `range`, each with the number of decimals before it.
+    fn pieces(&self, range: Range<u64>) -> impl Iterator<Item = Result<(u64, Vec<u64>), ClaimTaskError>> {
+        let starts = (0..).map(|index| index * DECIMALS_PER_PIECE);
+        let pieces = starts.zip(self.file.pieces.iter().enumerate());
+        let overlapping =
+            pieces.filter(move |(start, _)| *start < range.end && range.start < start + DECIMALS_PER_PIECE);
+        overlapping.map(|(start, (index, digest))| {
+            let bytes = self.source.piece(digest)?;
+            let words: Vec<u64> = bytes.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect();
+            let expected = (self.file.count - start).min(DECIMALS_PER_PIECE).div_ceil(WORD_DECIMALS);
+            let is_valid =
+                bytes.len() as u64 == 8 * expected && words.iter().all(|word| *word < 10_u64.pow(19));
+            if is_valid { Ok((start, words)) } else { Err(ClaimTaskError::Malformed(index + 1)) }
+        })
+    }
+
+    /// Returns the decimals that the task verifies.
+    pub(super) fn words(&self) -> Result<DecimalWords, ClaimTaskError> {
+        let mut words = Vec::new();
+        for piece in self.pieces(0..self.decimals) {
+            words.extend(piece?.1);
+        }
+        Ok(DecimalWords { words, count: self.decimals })
+    }
+
+    /// Returns the decimals in `range`, counted from 0, as far as the file has them.
+    pub(super) fn text(&self, range: Range<u64>) -> Result<String, ClaimTaskError> {
+        let range = range.start..range.end.min(self.file.count);
+        let mut text = String::new();
+        for piece in self.pieces(range.clone()) {
+            let (start, words) = piece?;
+            let skipped = range.start.saturating_sub(start) / WORD_DECIMALS;
+            let digits =
+                words.into_iter().skip(usize::try_from(skipped).unwrap_or(usize::MAX)).flat_map(unpack);
+            let placed = (start + skipped * WORD_DECIMALS..range.end).zip(digits);
+            text.extend(
+                placed.filter(|(place, _)| *place >= range.start).map(|(_, digit)| char::from(digit)),
+            );
+        }
+        Ok(text)
+    }
+
+    /// Returns how many of the verified decimals equal the leading ones of `computed`.
+    pub(super) fn common_prefix(&self, computed: &str) -> Result<usize, ClaimTaskError> {
+        let verified =
+            usize::try_from(self.decimals).map_or(computed.len(), |count| count.min(computed.len()));
+        let (mut groups, mut same) = (computed.as_bytes()[..verified].chunks(DECIMALS_PER_WORD), 0);
+        for piece in self.pieces(0..self.decimals) {
+            for (claimed, group) in piece?.1.into_iter().map(unpack).zip(&mut groups) {
+                if !claimed.starts_with(group) {
+                    return Ok(
+                        same + claimed.iter().zip(group).take_while(|(one, other)| one == other).count()
+                    );
+                }
+                same += group.len();
+            }
+        }
+        Ok(same)
+    }
+}
+
+fn unpack(mut word: u64) -> [u8; DECIMALS_PER_WORD] {
+    let mut digits = [b'0'; DECIMALS_PER_WORD];
+    for digit in digits.iter_mut().rev() {
+        *digit += (word % 10) as u8;
+        word /= 10;
+    }
+    digits
+}

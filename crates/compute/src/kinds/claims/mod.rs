@@ -1,0 +1,112 @@
+//! Computes the tasks that verify a file of decimals: its conversion to binary, its comparison with a constant,
+//! and the excerpts for a table. None of them can be audited.
+
+mod file;
+
+use std::num::NonZeroUsize;
+
+use job::{
+    claims::{
+        CommonPrefix, Comparison, Conversion, ConvertedDecimals, ENDING_DECIMALS, Excerpts,
+        FOLLOWING_DECIMALS, HEAD_DECIMALS,
+    },
+    digits::Digits,
+    outcome::Outcome,
+};
+use wire::{
+    formula::Formula,
+    limits::{CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX, CLAIM_WINDOWS_MAX},
+};
+
+use self::file::{ClaimTaskError, DecimalsReader};
+use super::{ComputeKind, EngineError};
+use crate::{
+    constants::{self, DigitsError, from_decimals},
+    control::Control,
+};
+
+/// An upper bound on the memory of a conversion, for each decimal and in addition.
+const CONVERSION_BYTES_PER_DECIMAL: u64 = 7;
+const CONVERSION_BASE_BYTES: u64 = 64 * 1024 * 1024;
+
+impl ComputeKind for Conversion {
+    fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
+        let file = DecimalsReader::new(&self.file, self.decimals, control)?;
+        let is_valid = (1..=CLAIM_WINDOWS_MAX).contains(&self.windows)
+            && self.after <= self.decimals
+            && (self.windows - 1).saturating_mul(self.stride) <= self.after;
+        let start = self.decimals.checked_sub(ENDING_DECIMALS as u64).filter(|_| is_valid);
+        let ending =
+            file.text(start.ok_or(ClaimTaskError::OutOfBounds)?..self.decimals + FOLLOWING_DECIMALS)?;
+        let positions: Vec<u64> = (0..self.windows).map(|index| self.after - index * self.stride).collect();
+        let windows = from_decimals::hexadecimal_windows(file.words()?, &positions, control);
+        let windows = windows.map_err(DigitsError::from)?.into_iter().flat_map(u128::to_be_bytes).collect();
+        Ok(Outcome::Converted(ConvertedDecimals { windows, ending }))
+    }
+
+    fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
+        self.decimals.saturating_mul(CONVERSION_BYTES_PER_DECIMAL).saturating_add(CONVERSION_BASE_BYTES)
+    }
+}
+
+impl ComputeKind for Comparison {
+    /// The formula `integer-root` squares the file's number, and takes the root only to locate an error.
+    fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
+        let (file, digits) = (DecimalsReader::new(&self.file, self.decimals, control)?, self.digits());
+        let mut squared = None;
+        if formula == Formula::IntegerRoot && self.decimals > HEAD_DECIMALS {
+            let following = u32::try_from(digits.decimals - self.decimals).unwrap_or(0);
+            let result =
+                from_decimals::following_by_squaring(self.constant, file.words()?, following, control);
+            squared = result.map_err(DigitsError::from)?.map(|mut next| {
+                // The number 0 has a digit, even if none is wanted.
+                next.truncate(following as usize);
+                (self.decimals, next)
+            });
+        }
+        let (decimals, computed) = if let Some(squared) = squared {
+            squared
+        } else {
+            let computed = decimals_of(digits, formula, control)?;
+            let same = file.common_prefix(&computed)?;
+            (same as u64, computed[same..].chars().zip(0..FOLLOWING_DECIMALS).map(|pair| pair.0).collect())
+        };
+        let claimed = file.text(decimals..decimals + FOLLOWING_DECIMALS)?;
+        Ok(Outcome::Compared(CommonPrefix { decimals, claimed, computed }))
+    }
+
+    fn memory_bytes(&self, formula: Formula, _with_witness: bool, threads: NonZeroUsize) -> u64 {
+        self.digits().memory_bytes(formula, false, threads)
+    }
+}
+
+impl ComputeKind for Excerpts {
+    fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
+        let fits = |(place, length): &(u64, u64)| length <= place && *length <= CLAIM_SPOT_DIGITS_MAX as u64;
+        if self.spots.len() > CLAIM_SPOTS_MAX || !self.spots.iter().all(fits) {
+            return Err(ClaimTaskError::OutOfBounds.into());
+        }
+        let computed = decimals_of(self.digits(), formula, control)?;
+        let excerpt = |(place, length): &(u64, u64)| {
+            computed.get(usize::try_from(place - length).ok()?..usize::try_from(*place).ok()?)
+        };
+        Ok(Outcome::Digits(self.spots.iter().filter_map(excerpt).collect()))
+    }
+
+    fn memory_bytes(&self, formula: Formula, _with_witness: bool, threads: NonZeroUsize) -> u64 {
+        self.digits().memory_bytes(formula, false, threads)
+    }
+}
+
+/// Computes the decimals without the integer part.
+fn decimals_of(digits: Digits, formula: Formula, control: &Control) -> Result<String, DigitsError> {
+    let mut text = constants::digits(digits.constant, formula, digits.decimals, control)?;
+    text.drain(..text.find('.').map_or(text.len(), |point| point + 1));
+    Ok(text)
+}
+
+impl From<ClaimTaskError> for EngineError {
+    fn from(error: ClaimTaskError) -> Self {
+        Self::Impossible(Box::new(error))
+    }
+}

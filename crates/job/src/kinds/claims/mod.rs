@@ -1,0 +1,211 @@
+//! Implements claims: jobs of kind `digits` that verify the decimals in a user's file.
+//!
+//! The client reduces the file to a [`ClaimManifest`] and to pieces of packed decimals (`manifest.rs`). The
+//! plan picks the tasks (`plan.rs`, `task.rs`), and their outcomes give a [`ClaimVerdict`] (`verdict.rs`).
+//! A hexadecimal window shows that some decimal is wrong (`window.rs`), and a [`ClaimSearch`] finds it with
+//! further jobs (`search.rs`).
+
+mod manifest;
+mod mistake;
+mod plan;
+mod resemblance;
+mod search;
+mod task;
+mod verdict;
+mod window;
+
+use std::{str::FromStr, sync::Arc};
+
+use wire::limits::DECIMALS_MAX;
+
+pub use manifest::{ClaimManifest, DECIMALS_PER_PIECE, DECIMALS_PER_WORD, DecimalPacker, PackedDecimals};
+pub use mistake::Mistake;
+pub use search::{ClaimSearch, SearchStep};
+pub use task::{CommonPrefix, Comparison, Conversion, ConvertedDecimals, Excerpts, FOLLOWING_DECIMALS};
+pub use verdict::{ClaimFinding, ClaimProof, ClaimVerdict};
+pub use window::ENDING_DECIMALS;
+
+use super::{
+    Attachment, AttachmentData, NormalizedInput, Table, TaskList, Work, WorkKind,
+    digits::{Constant, Digits, read_constant},
+};
+use crate::{
+    answers::Version,
+    file::{
+        JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableFault, TableWriter, did_you_mean,
+        quoted,
+    },
+    policy::TaskCapabilities,
+};
+
+/// The number of leading decimals that are always computed and compared. A window misses a difference that is
+/// a short sum of powers of two, and only an error in the first few decimals is such a sum by accident.
+pub const HEAD_DECIMALS: u64 = 10_000;
+
+/// The claim that a file holds the decimals of a constant.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Claim {
+    pub constant: Constant,
+    /// The file's path, relative to the job file.
+    pub file: String,
+    /// The number of decimals to verify, or `None` for all that the file has.
+    pub decimals: Option<u64>,
+    pub method: ClaimMethod,
+    /// If set, the workers report the file's hexadecimal digits from this decimal on, for a search.
+    pub search_from: Option<u64>,
+}
+
+/// How a claim is verified.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum ClaimMethod {
+    /// A window if the constant has a formula for one. A search takes whichever way is faster.
+    #[default]
+    Cheapest,
+    /// Only windows, also in a search.
+    Window,
+    /// Every decimal is computed and compared.
+    Computation,
+}
+
+impl ClaimMethod {
+    const ALL: [Self; 3] = [Self::Cheapest, Self::Window, Self::Computation];
+
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Cheapest => "cheapest",
+            Self::Window => "window",
+            Self::Computation => "computation",
+        }
+    }
+}
+
+/// The error suggests the nearest name.
+impl FromStr for ClaimMethod {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let known = Self::ALL.into_iter().find(|method| method.name() == text);
+        known.ok_or_else(|| did_you_mean(text, &Self::ALL.map(Self::name)))
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+enum ClaimFault {
+    #[error("`{0}` applies to a file of digits; add `claim = \"FILE\"`, or remove it")]
+    WithoutClaim(&'static str),
+    #[error(
+        "{0} has no formula for a window of hexadecimal digits, as pi, ln2 and catalan have; leave out the method"
+    )]
+    NoWindow(Constant),
+    #[error("the file is a table of spot checks, which are all computed; leave out `decimals`")]
+    DecimalsOfTable,
+    #[error(
+        "the description of the file of digits is missing or malformed; submit the job with `coordinator submit`"
+    )]
+    Manifest,
+}
+
+impl TableFault for ClaimFault {}
+
+/// The work that a `[digits]` table requests: decimals, or the verdict on a claim.
+pub(super) struct DigitsTable(Work);
+
+impl From<DigitsTable> for Work {
+    fn from(table: DigitsTable) -> Self {
+        table.0
+    }
+}
+
+impl Table for DigitsTable {
+    const KEYS: JobKeys =
+        JobKeys { table: "digits", known: &["constant", "decimals", "claim", "method", "search_from"] };
+    const EXAMPLE: &'static str = "a table [digits] with `constant` and `decimals`";
+    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 2, engines: 2, audited: 1 };
+
+    fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
+        if section.has("claim") {
+            return Some(Self(Claim::read(section, faults)?.into()));
+        }
+        for key in ["method", "search_from"].into_iter().filter(|key| section.has(key)) {
+            faults.push(section.offset_of(key), ClaimFault::WithoutClaim(key));
+        }
+        Some(Self(Digits::read(section, faults)?.into()))
+    }
+}
+
+impl Claim {
+    fn read(section: &Section<'_>, faults: &mut JobFaults) -> Option<Self> {
+        let constant = read_constant(section, faults);
+        let file = section.relative_path("claim", "`claim = \"pi.txt\"`", faults).valid();
+        let mut optional = |key, example| {
+            let read = section.integer(key, 1..=DECIMALS_MAX, example, faults);
+            read.and_then(|value, _| Some(Some(value))).or(None)
+        };
+        let decimals = optional("decimals", "`decimals = 1_000_000`");
+        let search_from = optional("search_from", "`search_from = 500_000`");
+        let method = section.string("method", "`method = \"computation\"`", faults);
+        let method = method.and_then(|value, offset| {
+            let fault = match (value.parse(), constant) {
+                (Ok(ClaimMethod::Window), Some(constant)) if constant.hexadecimal().is_none() => {
+                    ClaimFault::NoWindow(constant).into()
+                }
+                (Ok(method), _) => return Some(method),
+                (Err(help), _) => JobFileFault::UnknownValue { key: "method", value: quoted(value), help },
+            };
+            faults.push(offset, fault);
+            None
+        });
+        Some(Self {
+            constant: constant?,
+            file: file?.value,
+            decimals: decimals?,
+            method: method.or(ClaimMethod::Cheapest)?,
+            search_from: search_from?,
+        })
+    }
+
+    fn error(&self, fault: ClaimFault) -> JobFileErrors {
+        let mut faults = JobFaults::default();
+        faults.push(0, fault);
+        faults.into_errors("", Some(&self.file))
+    }
+}
+
+impl WorkKind for Claim {
+    fn name(&self) -> &'static str {
+        DigitsTable::KEYS.table
+    }
+
+    fn capabilities(&self) -> TaskCapabilities {
+        TaskCapabilities { formulas: self.constant.formulas().len(), engines: 2, audited: 0 }
+    }
+
+    fn attachments(&self) -> Vec<Attachment<'_>> {
+        vec![Attachment::Digits(&self.file, self.constant)]
+    }
+
+    fn normalize(&self, mut files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
+        let Some(AttachmentData::Digits(manifest)) = files.pop() else {
+            return Err(self.error(ClaimFault::Manifest));
+        };
+        Ok(NormalizedInput { file: Some(manifest.to_string().into()), notes: Vec::new() })
+    }
+
+    fn write(&self, table: &mut TableWriter) {
+        table.text("constant", &self.constant.to_string());
+        table.text("claim", &self.file);
+        table.text("method", self.method.name());
+        for (key, value) in [("decimals", self.decimals), ("search_from", self.search_from)] {
+            if let Some(value) = value {
+                table.plain(key, value);
+            }
+        }
+    }
+
+    fn plan(&self, file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
+        let manifest = file.and_then(|text| ClaimManifest::parse(&text)).ok_or(ClaimFault::Manifest);
+        let tasks = manifest.and_then(|manifest| plan::ClaimTasks::new(self, manifest));
+        Ok(Arc::new(tasks.map_err(|fault| self.error(fault))?))
+    }
+}

@@ -1,0 +1,179 @@
+//! Defines the tasks that only claims have, and their outcomes. No outcome is a mere "yes": each holds digits
+//! that a worker cannot know without doing the work.
+
+use serde::{Deserialize, Serialize};
+use wire::{digest::Digest, domain::Engine, formula::Formula, limits::OUTCOME_OVERHEAD_BYTES_MAX};
+
+use super::{
+    super::{
+        Outcome, OutcomeKind, Task, TaskKind, Weight,
+        digits::{Constant, Digits, engines},
+    },
+    PackedDecimals,
+};
+
+/// The number of decimals that an outcome quotes after a difference or after the last verified decimal. They
+/// show whether digits were changed, swapped, left out or added.
+pub const FOLLOWING_DECIMALS: u64 = 256;
+
+/// Converts the first `decimals` decimals of a file to a binary fraction x, and yields windows of 32
+/// hexadecimal digits. Window i, from 0, is `floor(x 16^(after - i stride + 32))` modulo 2^128.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Conversion {
+    pub file: PackedDecimals,
+    pub decimals: u64,
+    pub after: u64,
+    pub stride: u64,
+    pub windows: u64,
+}
+
+/// The outcome of a [`Conversion`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConvertedDecimals {
+    /// 16 bytes for each window, big-endian.
+    #[serde(with = "serde_bytes")]
+    pub windows: Vec<u8>,
+    /// The last [`ENDING_DECIMALS`](super::ENDING_DECIMALS) converted decimals, and up to
+    /// [`FOLLOWING_DECIMALS`] that follow them in the file.
+    pub ending: String,
+}
+
+/// Compares the first `decimals` decimals of a file with those of a constant.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Comparison {
+    pub constant: Constant,
+    pub file: PackedDecimals,
+    pub decimals: u64,
+}
+
+/// The outcome of a [`Comparison`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommonPrefix {
+    /// The number of leading decimals that are equal, at most the number compared.
+    pub decimals: u64,
+    /// The [`FOLLOWING_DECIMALS`] decimals after them in the file, or fewer if the file ends.
+    pub claimed: String,
+    /// The constant's decimals at the same places, or fewer at the limit for decimals.
+    pub computed: String,
+}
+
+/// Yields short runs of a constant's decimals, concatenated.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Excerpts {
+    pub constant: Constant,
+    /// The place of each run's last decimal, and the run's length.
+    pub spots: Vec<(u64, u64)>,
+}
+
+impl Comparison {
+    /// The computation that this task needs.
+    #[must_use]
+    pub fn digits(&self) -> Digits {
+        let decimals = self.decimals.saturating_add(FOLLOWING_DECIMALS).min(wire::limits::DECIMALS_MAX);
+        Digits { constant: self.constant, decimals }
+    }
+}
+
+impl Excerpts {
+    /// The computation that this task needs.
+    #[must_use]
+    pub fn digits(&self) -> Digits {
+        Digits { constant: self.constant, decimals: self.spots.iter().map(|spot| spot.0).max().unwrap_or(1) }
+    }
+}
+
+impl TaskKind for Conversion {
+    fn engines(&self) -> &'static [Engine] {
+        engines(self.decimals)
+    }
+
+    fn decimals(&self) -> Option<u64> {
+        Some(self.decimals)
+    }
+
+    fn pieces(&self) -> &[Digest] {
+        self.file.pieces_for(self.decimals)
+    }
+
+    fn outcome_bytes_max(&self) -> u64 {
+        self.windows.saturating_mul(16).saturating_add(OUTCOME_OVERHEAD_BYTES_MAX)
+    }
+}
+
+impl TaskKind for Comparison {
+    fn formulas(&self) -> &'static [Formula] {
+        self.constant.formulas()
+    }
+
+    fn engines(&self) -> &'static [Engine] {
+        engines(self.decimals)
+    }
+
+    fn decimals(&self) -> Option<u64> {
+        Some(self.decimals)
+    }
+
+    fn prefix(&self, decimals: u64) -> Option<Task> {
+        self.digits().prefix(decimals)
+    }
+
+    fn pieces(&self) -> &[Digest] {
+        self.file.pieces_for(self.decimals)
+    }
+
+    fn outcome_bytes_max(&self) -> u64 {
+        OUTCOME_OVERHEAD_BYTES_MAX
+    }
+}
+
+impl TaskKind for Excerpts {
+    fn formulas(&self) -> &'static [Formula] {
+        self.constant.formulas()
+    }
+
+    fn engines(&self) -> &'static [Engine] {
+        self.digits().engines()
+    }
+
+    fn decimals(&self) -> Option<u64> {
+        self.digits().decimals()
+    }
+
+    fn prefix(&self, decimals: u64) -> Option<Task> {
+        self.digits().prefix(decimals)
+    }
+
+    fn outcome_bytes_max(&self) -> u64 {
+        self.spots.iter().fold(OUTCOME_OVERHEAD_BYTES_MAX, |bytes, spot| bytes.saturating_add(spot.1))
+    }
+
+    fn weight(&self) -> Weight {
+        self.digits().weight()
+    }
+}
+
+impl OutcomeKind for ConvertedDecimals {
+    fn mismatch_message(&self) -> &'static str {
+        "a converted file where none was asked for"
+    }
+
+    /// Changes the first hexadecimal digit.
+    fn falsified(&self) -> Outcome {
+        let mut windows = self.windows.clone();
+        if let Some(first) = windows.first_mut() {
+            *first ^= 0x10;
+        }
+        Outcome::Converted(Self { windows, ending: self.ending.clone() })
+    }
+}
+
+impl OutcomeKind for CommonPrefix {
+    fn mismatch_message(&self) -> &'static str {
+        "a comparison where none was asked for"
+    }
+
+    /// Moves the difference by one decimal.
+    fn falsified(&self) -> Outcome {
+        Outcome::Compared(Self { decimals: self.decimals ^ 1, ..self.clone() })
+    }
+}

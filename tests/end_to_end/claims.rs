@@ -1,0 +1,255 @@
+//! Tests `coordinator verify FILE --constant NAME` and jobs with a `claim`, as a user with a file of digits
+//! runs them.
+
+use std::{fs, path::Path, process::Output};
+
+use quorate_tests::{
+    cluster::{Cluster, last_json},
+    digit_layouts::{gzip, layouts},
+    group::CoordinatorGroup,
+    process::{Process, command, printed, run, succeeds, until},
+};
+use serde_json::{Value, json};
+
+/// Computes the decimals of a constant in `folder`, without the integer part.
+fn decimals_of(folder: &Path, constant: &str, count: usize) -> String {
+    let (job, out) = (folder.join("digits.toml"), folder.join(format!("{constant}.value")));
+    let text =
+        format!("name = \"d\"\nkind = \"digits\"\n[digits]\nconstant = \"{constant}\"\ndecimals = {count}\n");
+    fs::write(&job, text).expect("writable");
+    succeeds(&run(command("worker").arg("compute").arg(job).arg("--out").arg(&out)));
+    fs::read_to_string(out).expect("written")[2..].to_owned()
+}
+
+/// Adds `digits` to the decimals from `place` on, counted from 1, and drops a carry into the integer part.
+fn plus(decimals: &str, place: usize, digits: &str) -> String {
+    let (mut sum, mut carry) = (decimals.as_bytes().to_vec(), 0);
+    let addends = digits.bytes().rev().chain(std::iter::repeat(b'0'));
+    for (digit, addend) in sum[..place - 1 + digits.len()].iter_mut().rev().zip(addends) {
+        let total = *digit - b'0' + addend - b'0' + carry;
+        (*digit, carry) = (b'0' + total % 10, total / 10);
+    }
+    String::from_utf8(sum).expect("digits")
+}
+
+/// Raises one decimal by 3, modulo 10.
+fn changed(decimals: &str, place: usize) -> String {
+    let digit = (decimals.as_bytes()[place - 1] - b'0' + 3) % 10;
+    format!("{}{digit}{}", &decimals[..place - 1], &decimals[place..])
+}
+
+fn json_of(output: &Output) -> Value {
+    last_json(&printed(output))
+}
+
+/// Returns files that claim to be pi: the integer part, the decimals, and what the verdict must say.
+fn cases(folder: &Path) -> Vec<(&'static str, String, String)> {
+    let (pi, e) = (decimals_of(folder, "pi", 20_000), decimals_of(folder, "e", 20_000));
+    let wrong = |text: String, place: &str, mistake: &str| {
+        ("3", text, format!("wrong decimal is {place}: *{mistake}"))
+    };
+    assert_eq!(
+        &pi[14_999..15_003],
+        "9395",
+        "the decimals that are swapped and left out differ from their neighbours"
+    );
+    vec![
+        ("3", pi.clone(), "right: the file is pi up to decimal 20,000".to_owned()),
+        wrong([&pi[..15_000], &pi[15_001..]].concat(), "15,001", "a digit is missing there"),
+        ("2", e, "wrong: *the file begins like e".to_owned()),
+        wrong(changed(&pi, 2), "2", "one digit was changed"),
+        wrong(changed(&pi, 12_345), "12,345", "one digit was changed"),
+        wrong(changed(&pi, 20_000), "20,000", "one digit was changed"),
+        wrong([&pi[..15_000], "93", &pi[15_002..]].concat(), "15,001", "two digits are swapped"),
+        // 2^-20.
+        wrong(plus(&pi, 7, "95367431640625"), "6", ""),
+        wrong(plus(&pi, 1, "5"), "1", "one digit was changed"),
+        ("3", pi[..13_579].to_owned(), "right: the file is pi up to decimal 13,579".to_owned()),
+    ]
+}
+
+/// Verifies each case in the layouts that `is_tried` selects by the indices of case and layout.
+fn verify_cases(is_tried: impl Fn(usize, usize) -> bool) {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bob"]);
+    for (case, (integer_part, decimals, expected)) in cases(cluster.folder()).into_iter().enumerate() {
+        for (_, (name, bytes)) in
+            (0..).zip(layouts(integer_part, &decimals)).filter(|(layout, _)| is_tried(case, *layout))
+        {
+            fs::write(cluster.folder().join(name), bytes).expect("writable");
+            let output = cluster.run_client(&["verify", name, "--constant", "pi"]);
+            let text = printed(&output);
+            let is_verdict = |line: &str| expected.split('*').all(|part| line.contains(part));
+            assert!(text.lines().any(is_verdict), "{name}: `{expected}` is missing in:\n{text}");
+            assert_eq!(
+                output.status.code(),
+                Some(i32::from(!expected.starts_with("right"))),
+                "{name}: {text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn each_kind_of_file_gets_its_verdict() {
+    verify_cases(|case, layout| case == 0 || layout == case || layout == (case + 4) % 10);
+}
+
+#[test]
+#[ignore = "long: half a minute"]
+fn each_kind_of_file_gets_its_verdict_in_every_layout() {
+    verify_cases(|_, _| true);
+}
+
+#[test]
+fn the_certificate_of_a_claim_holds_offline_and_names_its_file() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let pi = decimals_of(folder.path(), "pi", 12_000);
+    let coordinator =
+        |arguments: &str| run(command("coordinator").args(arguments.split(' ')).current_dir(folder.path()));
+    fs::write(folder.path().join("pi.txt"), format!("3.{pi}")).expect("writable");
+    fs::write(folder.path().join("pi.gz"), gzip(format!("3.\n{pi}\n").as_bytes())).expect("writable");
+    fs::write(folder.path().join("other.txt"), format!("3.{}", changed(&pi, 11_000))).expect("writable");
+    let job = "name = \"mine\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\nclaim = \"pi.txt\"\n\
+               [policy]\ndistinct = [\"formula\"]\n";
+    fs::write(folder.path().join("mine.toml"), job).expect("writable");
+    assert!(succeeds(&coordinator("check mine.toml")).contains("3 tasks"));
+    succeeds(&coordinator("submit mine.toml --embedded --no-gpu"));
+    let certificate = "verify results/mine/certificate.quorate";
+    let text = succeeds(&coordinator(certificate));
+    for part in [
+        "right: the file is pi up to decimal 12,000",
+        "decimals of pi: by chudnovsky on the cpu and by ",
+        "the window: by bellard on the cpu",
+        "to binary: on the cpu",
+        "the window finds accidents",
+    ] {
+        assert!(text.contains(part), "`{part}` is missing in:\n{text}");
+    }
+    let text = succeeds(&coordinator(&format!(
+        "{certificate} --data pi.gz --recheck --value results/mine/value.txt"
+    )));
+    assert!(
+        text.contains("pi.gz has the digits") && text.contains("3 tasks gave the same digests"),
+        "{text}"
+    );
+    assert_eq!(json_of(&coordinator(&format!("{certificate} --json")))["claim"]["right"], true);
+    for (arguments, code, part) in [
+        (format!("{certificate} --data other.txt"), 1, "does not have the digits"),
+        (format!("{certificate} --recheck"), 2, "--data"),
+        ("verify pi.txt".to_owned(), 1, "--constant pi"),
+        ("verify pi.txt --constant e --method window".to_owned(), 2, "e has no formula for a window"),
+        ("verify missing.txt --constant pi".to_owned(), 6, "cannot read missing.txt"),
+    ] {
+        let output = coordinator(&arguments);
+        assert!(
+            output.status.code() == Some(code) && printed(&output).contains(part),
+            "{}",
+            printed(&output)
+        );
+    }
+    let alone = run(command("worker").args(["compute", "mine.toml"]).current_dir(folder.path()));
+    assert!(succeeds(&alone).contains("right: the file is pi"));
+}
+
+#[test]
+fn a_liar_is_outvoted_and_named_in_the_window_and_in_the_conversion() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    fs::write(folder.path().join("pi.txt"), decimals_of(folder.path(), "pi", 11_000)).expect("writable");
+    let output = run(command("coordinator")
+        .args(["verify", "pi.txt", "--constant", "pi", "--embedded-liar", "--no-gpu", "--json"])
+        .current_dir(folder.path()));
+    let summary = json_of(&output);
+    assert_eq!((output.status.code(), &summary["claim"]["right"]), (Some(0), &json!(true)), "{summary}");
+    let liar = &summary["dissenters"][0];
+    assert_eq!(liar["name"], "embedded-liar");
+    let places = liar["where_first"].to_string();
+    assert!(places.contains("the sum of terms") && places.contains("the conversion of the file"), "{places}");
+}
+
+#[test]
+fn halving_ends_with_a_certificate_that_names_the_first_wrong_decimal() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bob"]);
+    let pi = decimals_of(cluster.folder(), "pi", 30_000);
+    fs::write(cluster.folder().join("pi.txt"), changed(&changed(&pi, 23_456), 25_000)).expect("writable");
+    let output =
+        cluster.run_client(&["verify", "pi.txt", "--constant", "pi", "--method", "window", "--json"]);
+    let summary = json_of(&output);
+    assert_eq!(output.status.code(), Some(1));
+    assert_eq!(
+        (&summary["claim"]["decimal"], &summary["claim"]["proof"]["method"]),
+        (&json!(23_456), &json!("window"))
+    );
+    let last = cluster.folder().join(summary["search"]["output"].as_str().expect("a folder"));
+    let text = succeeds(&run(command("coordinator").arg("verify").arg(last.join("certificate.quorate"))));
+    assert!(text.contains("the first wrong decimal is 23,456"), "{text}");
+    // Without the file, a later command can only repeat the first verdict.
+    let output = cluster.run_client(&["result", "claim-pi", "--out", "again"]);
+    assert!(
+        output.status.code() == Some(1) && printed(&output).contains("between decimals 10,001 and 30,000")
+    );
+}
+
+#[test]
+fn other_constants_tables_and_files_that_end_early_get_their_verdicts() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bob"]);
+    let (root, pi) =
+        (decimals_of(cluster.folder(), "sqrt(2)", 30_000), decimals_of(cluster.folder(), "pi", 30_000));
+    let table = |last: &str| format!("place,digits\n100,{}\n30000,{last}\n", &pi[90..100]).into_bytes();
+    let packed = gzip(format!("3.{pi}").as_bytes());
+    for (bytes, constant, code, part) in [
+        (format!("1.{root}").into_bytes(), "sqrt(2)", 0, "also against a forger"),
+        (changed(&root, 20_001).into_bytes(), "sqrt(2)", 1, "the first wrong decimal is 20,001"),
+        (table(&pi[29_990..]), "pi", 0, "every spot check agrees with pi"),
+        (table(&changed(&pi[29_990..], 2)), "pi", 1, "the first wrong decimal is 29,992"),
+        (packed[..packed.len() / 2].to_vec(), "pi", 1, "cut short: the file ends early, and is pi up to"),
+    ] {
+        fs::write(cluster.folder().join("digits"), bytes).expect("writable");
+        let output = cluster.run_client(&["verify", "digits", "--constant", constant]);
+        assert!(
+            output.status.code() == Some(code) && printed(&output).contains(part),
+            "{}",
+            printed(&output)
+        );
+    }
+}
+
+#[test]
+fn a_claim_survives_a_crash_and_its_pieces_travel_once() {
+    let mut cluster = Cluster::start();
+    fs::write(cluster.folder().join("pi.txt"), decimals_of(cluster.folder(), "pi", 11_000))
+        .expect("writable");
+    let job = "name = \"mine\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\nclaim = \"pi.txt\"\n";
+    let job = cluster.job_file("mine", job);
+    let mut submit = cluster.submit(&job);
+    until(|| printed(&cluster.run_client(&["status"])), |status| status.contains("mine"));
+    cluster.crash_coordinator();
+    let workers = cluster.honest_workers(&["ada", "bob"]);
+    submit.wait_for("\"right\":true");
+    let piece = |state: &Path| {
+        fs::read_dir(state.join("pieces")).expect("a cache").flatten().next().expect("a piece").path()
+    };
+    let modified = |path: &Path| fs::metadata(path).and_then(|file| file.modified()).expect("a time");
+    let cached = piece(&cluster.worker_dir("ada"));
+    let at_coordinator = cluster.state_dir().join("ledger.files").join(cached.file_name().expect("a name"));
+    let before = [&cached, &at_coordinator].map(|path| modified(path));
+    drop(workers);
+    fs::write(piece(&cluster.worker_dir("bob")), "damaged").expect("writable");
+    let _workers = cluster.honest_workers(&["ada", "bob"]);
+    let (code, text) = cluster.submit(&job).wait();
+    assert_eq!((code, [&cached, &at_coordinator].map(|path| modified(path))), (Some(0), before), "{text}");
+}
+
+#[test]
+fn a_claim_survives_the_loss_of_the_leader() {
+    let mut group = CoordinatorGroup::start(3);
+    fs::write(group.folder().join("pi.txt"), decimals_of(group.folder(), "pi", 11_000)).expect("writable");
+    let mut verify = Process::start(&mut group.client(&["verify", "pi.txt", "--constant", "pi"]));
+    verify.wait_for("3 tasks");
+    group.kill(group.leader());
+    let _workers = group.workers(&["ada", "bob"]);
+    let (code, text) = verify.wait();
+    assert_eq!(code, Some(0), "{text}");
+}
