@@ -18,7 +18,7 @@ override NARROW: bool = false;
 
 const WORKGROUP: u32 = 64u;
 
-struct Stretch {
+struct Segment {
     base: vec2<u32>,
     // Large enough that e is at least 63 in every term of the dispatch.
     exponent: vec2<u32>,
@@ -26,11 +26,12 @@ struct Stretch {
     bits_per_term: u32,
     // 1 or 2. Every modulus is below 2^63.
     power: u32,
+    // 0 or 1.
     alternates: u32,
     parity: u32,
     terms: u32,
     terms_per_invocation: u32,
-    // The bit length of `exponent`.
+    // The bit length of `exponent`, and at least 4.
     exponent_bits: u32,
 }
 
@@ -39,17 +40,21 @@ struct Sum {
     limbs: array<vec2<u32>, 4>,
 }
 
-@group(0) @binding(0) var<storage, read> stretch: Stretch;
+@group(0) @binding(0) var<storage, read> segment: Segment;
 // One sum per workgroup.
 @group(0) @binding(1) var<storage, read_write> sums: array<Sum>;
 
-var<workgroup> partial: array<Sum, WORKGROUP>;
+var<workgroup> partial_sums: array<Sum, WORKGROUP>;
 
 struct Fraction {
     limb0: Word,
     limb1: Word,
     limb2: Word,
     limb3: Word,
+}
+
+fn from_pair(pair: vec2<u32>) -> Word {
+    return word(pair.x, pair.y);
 }
 
 fn to_pair(a: Word) -> vec2<u32> {
@@ -81,141 +86,142 @@ fn fraction_add(a: Fraction, b: Fraction) -> Fraction {
     return sum;
 }
 
-// Returns the two's complement of a, modulo 2^(64 * LIMBS).
-fn fraction_negate(a: Fraction) -> Fraction {
-    let ones = word(0xffffffffu, 0xffffffffu);
-    let turned = Fraction(
-        word_subtract(ones, a.limb0),
-        word_subtract(ones, a.limb1),
-        word_subtract(ones, a.limb2),
-        word_subtract(ones, a.limb3),
-    );
-    let zero = word(0u, 0u);
-    return fraction_add(turned, Fraction(word(1u, 0u), zero, zero, zero));
-}
-
-fn bit_of(exponent: Word, place: u32) -> bool {
-    let limb = select(word_low(exponent), word_high(exponent), place >= 32u);
-    return ((limb >> (place & 31u)) & 1u) == 1u;
-}
-
-// Returns 2^(exponent + 32) mod m. The 32-bit counterpart of `power_in_montgomery_form`.
-fn narrow_power(exponent: Word, bits: u32, m: u32, inverse: u32) -> u32 {
-    let head = bits - min(bits, 3u);
-    var power = narrow_power_of_two(32u + word_low(word_shift_right(exponent, head)), m);
-    for (var bit = head; bit > 0u; bit -= 1u) {
-        power = narrow_square(power, m, inverse);
-        power = select(power, narrow_double(power, m), bit_of(exponent, bit - 1u));
-    }
-    return power;
-}
-
-// The counterpart of `fraction_of` for a 32-bit modulus, computed in 32-bit limbs.
-fn narrow_fraction_of(exponent: Word, bits: u32, m: u32) -> Fraction {
-    let inverse = narrow_inverse_of_odd(m);
-    let negated = 0u - inverse;
-    let remainder0 = narrow_power(exponent, bits, m, inverse);
-    let remainder1 = narrow_reduce(remainder0, 0u, m, inverse);
-    let zero = word(0u, 0u);
-    var fraction = Fraction(word(remainder0 * negated, remainder1 * negated), zero, zero, zero);
-    if LIMBS > 1u {
-        let remainder2 = narrow_reduce(remainder1, 0u, m, inverse);
-        let remainder3 = narrow_reduce(remainder2, 0u, m, inverse);
-        fraction.limb1 = word(remainder2 * negated, remainder3 * negated);
-        if LIMBS > 2u {
-            let remainder4 = narrow_reduce(remainder3, 0u, m, inverse);
-            let remainder5 = narrow_reduce(remainder4, 0u, m, inverse);
-            fraction.limb2 = word(remainder4 * negated, remainder5 * negated);
-            if LIMBS > 3u {
-                let remainder6 = narrow_reduce(remainder5, 0u, m, inverse);
-                let remainder7 = narrow_reduce(remainder6, 0u, m, inverse);
-                fraction.limb3 = word(remainder6 * negated, remainder7 * negated);
-            }
-        }
-    }
-    return fraction;
+// Returns bit `position` of the exponent.
+fn bit_of(exponent: Word, position: u32) -> u32 {
+    let limb = select(word_low(exponent), word_high(exponent), position >= 32u);
+    return (limb >> (position & 31u)) & 1u;
 }
 
 // Returns 2^(exponent + 64) mod m, the Montgomery form of the power. All exponents of a dispatch are scanned
 // with the same bit length.
-fn power_in_montgomery_form(exponent: Word, bits: u32, m: Word, inverse: Word) -> Word {
-    let head = bits - min(bits, 3u);
-    var power = power_of_two_modulo(64u + word_low(word_shift_right(exponent, head)), m);
-    for (var bit = head; bit > 0u; bit -= 1u) {
-        power = montgomery_square(power, m, inverse);
-        let doubled = double_modulo(power, m);
-        power = select(power, doubled, bit_of(exponent, bit - 1u));
+fn wide_power(exponent: Word, bits: u32, m: Word, inverse: u32) -> Word {
+    let rest = bits - 3u;
+    var power = power_of_two_modulo(64u + word_low(word_shift_right(exponent, rest)), m);
+    for (var position = rest; position > 0u; position -= 1u) {
+        // m is below 2^63, so twice the power fits in a word, and the product reduces it.
+        let factor = word_shift_left(power, bit_of(exponent, position - 1u));
+        power = montgomery_multiply(power, factor, m, inverse);
     }
     return power;
 }
 
-// Returns floor(2^F * frac(2^(exponent + 64 - F) / m)) for odd m. With r = 2^(exponent + 64) mod m, the
-// result is (2^F * r' - r) / m for the r' that makes the division exact, which is r * (-1/m) modulo 2^F. The
-// lowest limb is therefore r * (-1/m) mod R, and the next limb continues with r / R mod m. This is an exact
-// division from the lowest limb up, with one Montgomery reduction per limb.
-fn fraction_of(exponent: Word, bits: u32, m: Word) -> Fraction {
+// Returns 2^(exponent + 32) mod m. The 32-bit counterpart of `wide_power`.
+//
+// x and m - x have the same square, so the sign of the power is irrelevant until the last squaring. Twice the
+// smaller of the two is below m, so a doubling needs no reduction.
+fn narrow_power(exponent: Word, bits: u32, m: u32, inverse: u32) -> u32 {
+    let rest = bits - 3u;
+    let start = 32u + (word_low(word_shift_right(exponent, rest)) & 6u);
+    var power = 1u << firstLeadingBit(m);
+    for (var reached = firstLeadingBit(m); reached < start; reached += 1u) {
+        power = min(power, m - power) << 1u;
+    }
+    // `power` lacks the doubling for the bit at `position`.
+    for (var position = rest; position > 0u; position -= 1u) {
+        power = narrow_square(min(power, m - power) << bit_of(exponent, position), m, inverse);
+    }
+    return select(power, narrow_double(power, m), bit_of(exponent, 0u) == 1u);
+}
+
+// Returns floor(2^F * frac(2^(exponent + 64 - F) / m)) or its negative, modulo 2^F, for odd m.
+//
+// With r = 2^(exponent + 64) mod m, the floor is (2^F * r' - r) / m for the r' that makes the division exact.
+// That is -r / m modulo 2^F, and its negative is r / m. The division of x runs from the lowest limb up: a limb
+// is q = x / m mod R, and the next x is (x - q m) / R. That is -high(q m) for a positive x, and one less for a
+// negative x. So every x after the first is negative, unless m is 1: then r and every x are zero.
+fn wide_fraction(exponent: Word, bits: u32, m: Word, is_negative: bool) -> Fraction {
     let zero = word(0u, 0u);
-    let inverse = inverse_of_odd(m);
-    let negated = word_subtract(zero, inverse);
-    var remainder = power_in_montgomery_form(exponent, bits, m, inverse);
-    var fraction = Fraction(zero, zero, zero, zero);
-    fraction.limb0 = word_multiply_low(remainder, negated);
+    let inverse = inverse_of_odd(word_low(m));
+    let residue = wide_power(exponent, bits, m, inverse);
+    var division = word_divide_odd(select(word_subtract(zero, residue), residue, is_negative), m, inverse);
+    let has_fraction = !word_equal(m, word(1u, 0u));
+    let sign_mask = select(zero, ~zero, has_fraction);
+    var fraction = Fraction(division.quotient, zero, zero, zero);
     if LIMBS > 1u {
-        remainder = montgomery_reduce(Double(remainder, zero), m, inverse);
-        fraction.limb1 = word_multiply_low(remainder, negated);
+        let carry = word(u32(is_negative && has_fraction), 0u);
+        division = word_divide_odd(word_add(division.high ^ sign_mask, carry), m, inverse);
+        fraction.limb1 = division.quotient;
     }
     if LIMBS > 2u {
-        remainder = montgomery_reduce(Double(remainder, zero), m, inverse);
-        fraction.limb2 = word_multiply_low(remainder, negated);
+        division = word_divide_odd(division.high ^ sign_mask, m, inverse);
+        fraction.limb2 = division.quotient;
     }
     if LIMBS > 3u {
-        remainder = montgomery_reduce(Double(remainder, zero), m, inverse);
-        fraction.limb3 = word_multiply_low(remainder, negated);
+        fraction.limb3 = word_divide_odd(division.high ^ sign_mask, m, inverse).quotient;
     }
     return fraction;
 }
 
-// Returns the magnitude of term `index`. For an even modulus m = 2^z * m', computes 2^(e - z) / m' instead.
-fn term(index: u32) -> Fraction {
-    let advanced = word_multiply_low(word(stretch.step, 0u), word(index, 0u));
-    let root = word_add(word(stretch.base.x, stretch.base.y), advanced);
-    var modulus = root;
-    if stretch.power == 2u {
-        modulus = word_multiply_low(root, root);
+// Returns the 32-bit limb of a quotient that follows `limb`, where x is negative or m is 1.
+fn next_limb(limb: u32, m: u32, inverse: u32) -> u32 {
+    return (limb_multiply_high(limb, m) ^ select(0xffffffffu, 0u, m == 1u)) * inverse;
+}
+
+// Returns the 64 bits of a quotient that follow `previous`.
+fn next_word(previous: Word, m: u32, inverse: u32) -> Word {
+    let low = next_limb(word_high(previous), m, inverse);
+    return word(low, next_limb(low, m, inverse));
+}
+
+// The counterpart of `wide_fraction` for a 32-bit modulus, computed in 32-bit limbs.
+fn narrow_fraction(exponent: Word, bits: u32, m: u32, is_negative: bool) -> Fraction {
+    let zero = word(0u, 0u);
+    let inverse = inverse_of_odd(m);
+    let residue = narrow_power(exponent, bits, m, inverse);
+    let lowest = select(0u - residue, residue, is_negative) * inverse;
+    let second = next_limb(lowest, m, inverse) + select(0u, inverse, is_negative && m != 1u);
+    var fraction = Fraction(word(lowest, second), zero, zero, zero);
+    if LIMBS > 1u {
+        fraction.limb1 = next_word(fraction.limb0, m, inverse);
     }
-    let spent = word_multiply_low(word(stretch.bits_per_term, 0u), word(index, 0u));
-    let exponent = word_subtract(word(stretch.exponent.x, stretch.exponent.y), spent);
-    let even = word_trailing_zeros(modulus);
-    let odd = word_shift_right(modulus, even);
-    let left = word_subtract(exponent, word(even, 0u));
+    if LIMBS > 2u {
+        fraction.limb2 = next_word(fraction.limb1, m, inverse);
+    }
+    if LIMBS > 3u {
+        fraction.limb3 = next_word(fraction.limb2, m, inverse);
+    }
+    return fraction;
+}
+
+// Returns the term with the modulus root^power. For an even modulus m = 2^z * m', computes 2^(e - z) / m' instead.
+fn term(root: Word, exponent: Word, is_negative: bool) -> Fraction {
+    // A squared modulus is below 2^63, so its root has one limb.
+    let modulus = select(root, limb_square(word_low(root)), segment.power == 2u);
     if NARROW {
-        return narrow_fraction_of(left, stretch.exponent_bits, word_low(odd));
+        let zeros = countTrailingZeros(word_low(modulus));
+        let reduced = word_subtract(exponent, word(zeros, 0u));
+        return narrow_fraction(reduced, segment.exponent_bits, word_low(modulus) >> zeros, is_negative);
     }
-    return fraction_of(left, stretch.exponent_bits, odd);
+    let zeros = word_trailing_zeros(modulus);
+    let reduced = word_subtract(exponent, word(zeros, 0u));
+    return wide_fraction(reduced, segment.exponent_bits, word_shift_right(modulus, zeros), is_negative);
 }
 
 fn sum_of_invocation(invocation: u32) -> Fraction {
     let zero = word(0u, 0u);
     var sum = Fraction(zero, zero, zero, zero);
     // Invocations past the end add nothing. The host guarantees that this multiplication fits in 32 bits.
-    let first = min(invocation * stretch.terms_per_invocation, stretch.terms);
-    let end = min(first + stretch.terms_per_invocation, stretch.terms);
+    let first = min(invocation * segment.terms_per_invocation, segment.terms);
+    let end = min(first + segment.terms_per_invocation, segment.terms);
+    let step = word(segment.step, 0u);
+    let bits_per_term = word(segment.bits_per_term, 0u);
+    var root = word_add(from_pair(segment.base), word_multiply_low(step, word(first, 0u)));
+    var exponent = word_subtract(from_pair(segment.exponent), word_multiply_low(bits_per_term, word(first, 0u)));
     for (var index = first; index < end; index += 1u) {
-        var addend = term(index);
-        if stretch.alternates == 1u && ((index + stretch.parity) & 1u) == 1u {
-            addend = fraction_negate(addend);
-        }
-        sum = fraction_add(sum, addend);
+        let is_negative = ((index + segment.parity) & segment.alternates) == 1u;
+        sum = fraction_add(sum, term(root, exponent, is_negative));
+        root = word_add(root, step);
+        exponent = word_subtract(exponent, bits_per_term);
     }
     return sum;
 }
 
-fn stored(a: Fraction) -> Sum {
+fn to_sum(a: Fraction) -> Sum {
     return Sum(array<vec2<u32>, 4>(to_pair(a.limb0), to_pair(a.limb1), to_pair(a.limb2), to_pair(a.limb3)));
 }
 
-fn loaded(place: u32) -> Fraction {
-    let sum = partial[place];
+fn partial_sum_at(index: u32) -> Fraction {
+    let sum = partial_sums[index];
     return Fraction(
         word(sum.limbs[0].x, sum.limbs[0].y),
         word(sum.limbs[1].x, sum.limbs[1].y),
@@ -230,15 +236,15 @@ fn main(
     @builtin(local_invocation_index) local: u32,
     @builtin(workgroup_id) group: vec3<u32>,
 ) {
-    partial[local] = stored(sum_of_invocation(global.x));
+    partial_sums[local] = to_sum(sum_of_invocation(global.x));
     workgroupBarrier();
     for (var half = WORKGROUP / 2u; half > 0u; half /= 2u) {
         if local < half {
-            partial[local] = stored(fraction_add(loaded(local), loaded(local + half)));
+            partial_sums[local] = to_sum(fraction_add(partial_sum_at(local), partial_sum_at(local + half)));
         }
         workgroupBarrier();
     }
     if local == 0u {
-        sums[group.x] = partial[0];
+        sums[group.x] = partial_sums[0];
     }
 }

@@ -6,7 +6,7 @@
 //!include shared/transform.wgsl
 
 // True for the forward transform, false for the inverse.
-override FORTH: bool = true;
+override FORWARD: bool = true;
 
 @group(0) @binding(2) var<storage, read> words: array<u32>;
 @group(0) @binding(4) var<storage, read_write> residues: array<u32>;
@@ -18,24 +18,24 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
     let tiles_log2 = work.stride_log2 - columns_log2;
     let node = number >> tiles_log2;
     let first = (node << (work.stride_log2 + work.levels)) + ((number & ((1u << tiles_log2) - 1u)) << columns_log2);
-    for (var place = invocation; place < TILE; place += INVOCATIONS) {
-        let at = first + ((place >> columns_log2) << work.stride_log2) + (place & ((1u << columns_log2) - 1u));
+    for (var index = invocation; index < TILE; index += INVOCATIONS) {
+        let at = first + ((index >> columns_log2) << work.stride_log2) + (index & ((1u << columns_log2) - 1u));
         if work.words == 0u {
-            tile[place] = residues[at];
+            tile[index] = residues[at];
         } else if at < work.words {
-            tile[place] = field_product(words[at], work.unit);
+            tile[index] = field_product(words[at], work.unit);
         } else {
-            tile[place] = 0u;
+            tile[index] = 0u;
         }
     }
     workgroupBarrier();
-    if FORTH {
+    if FORWARD {
         split_tile(invocation, node, work.levels, columns_log2);
     } else {
         join_tile(invocation, node, work.levels, columns_log2);
     }
-    for (var place = invocation; place < TILE; place += INVOCATIONS) {
-        let at = first + ((place >> columns_log2) << work.stride_log2) + (place & ((1u << columns_log2) - 1u));
-        residues[at] = tile[place];
+    for (var index = invocation; index < TILE; index += INVOCATIONS) {
+        let at = first + ((index >> columns_log2) << work.stride_log2) + (index & ((1u << columns_log2) - 1u));
+        residues[at] = tile[index];
     }
 }

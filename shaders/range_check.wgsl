@@ -15,10 +15,14 @@
 // Whether the program divides by a non-constant or uses gcd, powmod or is_prime. These cost registers and
 // compile time.
 override NUMBER_THEORY: bool = true;
+// The number of stack entries that the program may use, up to STACK_MAX. Unused entries cost no registers.
+override STACK: u32 = 8u;
 
+const STACK_MAX: u32 = 8u;
 const WORKGROUP: u32 = 64u;
-const STACK: u32 = 8u;
 const LISTED: u32 = 10u;
+// A jump target beyond every program, for a value that is deferred to the CPU.
+const DEFERRED: u32 = 0xffffffffu;
 
 const LOAD: u32 = 0u;
 const ADD: u32 = 1u;
@@ -62,46 +66,43 @@ struct Work {
     code: array<u32>,
 }
 
-struct Found {
+struct Output {
     sum: vec4<u32>,
     // The offset in the dispatch of the first false n, or all ones if there is none.
     first_false: u32,
     // The number of values deferred to the CPU.
-    left: u32,
+    deferred: u32,
     // The offsets of the first few deferred values, in arrival order.
     listed: array<u32, LISTED>,
 }
 
 @group(0) @binding(0) var<storage, read> work: Work;
 // One result per workgroup.
-@group(0) @binding(1) var<storage, read_write> found: array<Found>;
+@group(0) @binding(1) var<storage, read_write> outputs: array<Output>;
 
 var<workgroup> sums: array<vec4<u32>, WORKGROUP>;
 // All ones minus the offset of the first false n, so that zero means none.
-var<workgroup> false_from_top: atomic<u32>;
-var<workgroup> left_count: atomic<u32>;
-var<workgroup> left_places: array<u32, LISTED>;
+var<workgroup> first_false_complement: atomic<u32>;
+var<workgroup> deferred_count: atomic<u32>;
+var<workgroup> deferred_offsets: array<u32, LISTED>;
 
-var<private> stack: array<Integer, STACK>;
+// Only constants index the stack, so that it stays in registers. Entry 0 is the top.
+var<private> stack: array<Integer, STACK_MAX>;
 
 // The result for one n.
 struct Answer {
     // The checksum state.
     hash: Word,
     is_true: bool,
-    is_settled: bool,
+    is_evaluated: bool,
 }
 
-fn from_pair(low: u32, high: u32) -> Word {
-    return word(low, high);
-}
-
-fn rotated_by_32(a: Word) -> Word {
+fn swap_halves(a: Word) -> Word {
     return word(word_high(a), word_low(a));
 }
 
 // The finalizer of SplitMix64.
-fn mixed(a: Word) -> Word {
+fn mix64(a: Word) -> Word {
     var state = a ^ word_shift_right(a, 30u);
     state = word_multiply_low(state, word(0x1ce4e5b9u, 0xbf58476du));
     state = state ^ word_shift_right(state, 27u);
@@ -110,71 +111,124 @@ fn mixed(a: Word) -> Word {
 }
 
 // Returns the checksum state after absorbing a 128-bit value.
-fn taken_in(hash: Word, low: Word, high: Word) -> Word {
+fn absorb(hash: Word, low: Word, high: Word) -> Word {
     let golden = word(0x7f4a7c15u, 0x9e3779b9u);
-    return word_add(mixed(hash ^ low ^ rotated_by_32(word_multiply_low(high, golden))), golden);
+    return word_add(mix64(hash ^ low ^ swap_halves(word_multiply_low(high, golden))), golden);
 }
 
 // Absorbs a side modulo 2^128.
-fn side_taken_in(hash: Word, a: Integer) -> Word {
+fn absorb_side(hash: Word, a: Integer) -> Word {
     var high = select(word(0u, 0u), word(0xffffffffu, 0xffffffffu), integer_is_negative(a));
     if WORDS > 1u {
         high = a.w1;
     }
-    return taken_in(hash, a.w0, high);
+    return absorb(hash, a.w0, high);
 }
 
-fn code_word(place: u32) -> Word {
-    return word(work.code[place], work.code[place + 1u]);
+fn code_word(offset: u32) -> Word {
+    return word(work.code[offset], work.code[offset + 1u]);
 }
 
 fn constant_at(index: u32) -> Integer {
-    let place = 2u * work.instructions + 8u * index;
-    var constant = integer_of_word(code_word(place));
+    let offset = 2u * work.instructions + 8u * index;
+    var constant = integer_of_word(code_word(offset));
     if WORDS > 1u {
-        constant.w1 = code_word(place + 2u);
+        constant.w1 = code_word(offset + 2u);
     }
     if WORDS > 2u {
-        constant.w2 = code_word(place + 4u);
-        constant.w3 = code_word(place + 6u);
+        constant.w2 = code_word(offset + 4u);
+        constant.w3 = code_word(offset + 6u);
     }
     return constant;
 }
 
 // A divisor is stored as its normalized value, its reciprocal and its shift.
 fn divisor_at(index: u32) -> Divisor {
-    let place = 2u * work.instructions + 8u * index;
-    return Divisor(code_word(place), code_word(place + 2u), work.code[place + 4u]);
+    let offset = 2u * work.instructions + 8u * index;
+    return Divisor(code_word(offset), code_word(offset + 2u), work.code[offset + 4u]);
 }
 
-// Returns n, sign-extended.
-fn variable_at(place: u32) -> Integer {
-    let low = word_add_carry(word(work.first.x, work.first.y), word(place, 0u), false);
-    let high = word_add_carry(word(work.first.z, work.first.w), word(0u, 0u), low.carry).value;
-    var variable = integer_of_word(low.value);
+fn sign_extend(n: Double) -> Integer {
+    var extended = integer_of_word(n.low);
     if WORDS > 1u {
-        variable.w1 = high;
+        extended.w1 = n.high;
     }
     if WORDS > 2u {
-        let fill = select(word(0u, 0u), word(0xffffffffu, 0xffffffffu), (word_high(high) >> 31u) == 1u);
-        variable.w2 = fill;
-        variable.w3 = fill;
+        let fill = select(word(0u, 0u), word(0xffffffffu, 0xffffffffu), (word_high(n.high) >> 31u) == 1u);
+        extended.w2 = fill;
+        extended.w3 = fill;
     }
-    return variable;
+    return extended;
 }
 
-// Computes an exact quotient, a quotient rounded down, or a remainder with the sign of the divisor.
-fn divided(operation: u32, a: Integer, divisor: Divisor, divisor_is_negative: bool) -> Checked {
-    let parts = integer_floor_divide(a, divisor, divisor_is_negative);
-    if operation == MODULO {
-        return integer_signed(integer_of_word(parts.remainder), divisor_is_negative);
-    }
-    let exact = parts.quotient.exact && (operation == FLOOR_DIVIDE || word_is_zero(parts.remainder));
-    return Checked(parts.quotient.value, exact);
+fn push(a: Integer) {
+    if STACK > 7u { stack[7] = stack[6]; }
+    if STACK > 6u { stack[6] = stack[5]; }
+    if STACK > 5u { stack[5] = stack[4]; }
+    if STACK > 4u { stack[4] = stack[3]; }
+    if STACK > 3u { stack[3] = stack[2]; }
+    if STACK > 2u { stack[2] = stack[1]; }
+    if STACK > 1u { stack[1] = stack[0]; }
+    stack[0] = a;
 }
 
-fn arithmetic(operation: u32, left: Integer, right: Integer) -> Checked {
+fn pop() -> Integer {
+    let top = stack[0];
+    if STACK > 1u { stack[0] = stack[1]; }
+    if STACK > 2u { stack[1] = stack[2]; }
+    if STACK > 3u { stack[2] = stack[3]; }
+    if STACK > 4u { stack[3] = stack[4]; }
+    if STACK > 5u { stack[4] = stack[5]; }
+    if STACK > 6u { stack[5] = stack[6]; }
+    if STACK > 7u { stack[6] = stack[7]; }
+    return top;
+}
+
+// Runs an instruction that divides: a quotient, a remainder with the sign of the divisor, or a modular power.
+// They share one copy of the division. `right` is the divisor, unless `argument` names a constant one.
+fn divide(operation: u32, argument: u32, left: Integer, right: Integer, power: Integer) -> Checked {
+    var divisor: Divisor;
+    var divisor_is_negative = false;
+    var exponent: Word;
+    var exact = true;
+    if !NUMBER_THEORY || (operation >= DIVIDE_BY && operation <= POWER_MODULO_BY) {
+        divisor = divisor_at(argument);
+        exponent = word(work.code[2u * work.instructions + 8u * argument + 5u], 0u);
+    } else {
+        let magnitude = integer_magnitude(right);
+        divisor_is_negative = integer_is_negative(right);
+        exponent = power.w0;
+        exact = integer_is_word(magnitude) && !word_is_zero(magnitude.w0);
+        if operation == POWER_MODULO {
+            // The modulus must be from 1 to 2^63 - 1, and the exponent from 0 to 2^64 - 1.
+            let modulus_fits = !divisor_is_negative && word_high(magnitude.w0) < 0x80000000u;
+            exact = exact && modulus_fits && integer_is_word(power) && !integer_is_negative(power);
+        }
+        divisor = divisor_of(select(word(1u, 0u), magnitude.w0, exact));
+    }
+    let parts = integer_floor_divide(left, divisor, divisor_is_negative);
     switch operation {
+        case POWER_MODULO, POWER_MODULO_BY: {
+            return Checked(integer_of_word(power_modulo(parts.remainder, exponent, divisor)), exact);
+        }
+        case MODULO, MODULO_BY: {
+            let remainder = integer_signed(integer_of_word(parts.remainder), divisor_is_negative);
+            return Checked(remainder.value, exact && remainder.exact);
+        }
+        default: {
+            let rounds = operation == FLOOR_DIVIDE || operation == FLOOR_DIVIDE_BY;
+            exact = exact && parts.quotient.exact && (rounds || word_is_zero(parts.remainder));
+            return Checked(parts.quotient.value, exact);
+        }
+    }
+}
+
+// Runs an instruction that yields an integer. `power` is the exponent of powmod.
+fn arithmetic(operation: u32, argument: u32, left: Integer, right: Integer, power: Integer) -> Checked {
+    switch operation {
+        case LOAD: {
+            return Checked(right, true);
+        }
         case ADD: {
             return integer_add(left, right);
         }
@@ -186,167 +240,108 @@ fn arithmetic(operation: u32, left: Integer, right: Integer) -> Checked {
         }
         case POWER: {
             let is_short = integer_is_word(right) && word_high(right.w0) == 0u;
-            let power = integer_power(left, word_low(right.w0));
-            return Checked(power.value, power.exact && is_short);
+            let raised = integer_power(left, word_low(right.w0));
+            return Checked(raised.value, raised.exact && is_short);
         }
-        case LOAD: {
-            return Checked(right, true);
+        case NEGATE, ABSOLUTE: {
+            let is_negative = integer_is_negative(left);
+            let value = integer_negate_if(left, operation == NEGATE || is_negative);
+            // Only the minimum value stays negative.
+            return Checked(value, !(is_negative && integer_is_negative(value)));
         }
-        default: {
-            break;
-        }
-    }
-    if NUMBER_THEORY {
-        let magnitude = integer_magnitude(right);
-        if operation == GCD {
-            return integer_signed(magnitude_gcd(integer_magnitude(left), magnitude), false);
-        }
-        if !integer_is_word(magnitude) || integer_is_zero(magnitude) {
+        case GCD: {
+            if NUMBER_THEORY {
+                return integer_signed(magnitude_gcd(integer_magnitude(left), integer_magnitude(right)), false);
+            }
             return Checked(left, false);
         }
-        return divided(operation, left, divisor_of(magnitude.w0), integer_is_negative(right));
+        default: {
+            return divide(operation, argument, left, right, power);
+        }
     }
-    return Checked(left, false);
-}
-
-// powmod with a modulus from 1 to 2^63 - 1 and an exponent from 0 to 2^64 - 1.
-fn residue_of_power(base: Integer, exponent: Integer, modulus: Integer) -> Checked {
-    let is_narrow = integer_is_word(modulus) && word_high(modulus.w0) >> 31u == 0u && !integer_is_zero(modulus);
-    if !is_narrow || integer_is_negative(exponent) || !integer_is_word(exponent) {
-        return Checked(base, false);
-    }
-    let divisor = divisor_of(modulus.w0);
-    let residue = integer_floor_divide(base, divisor, false).remainder;
-    return Checked(integer_of_word(power_modulo(residue, exponent.w0, divisor)), true);
 }
 
 // Bits 0, 1 and 2 of `accepted` accept less, equal and greater.
-fn compared(left: Integer, right: Integer, accepted: u32) -> u32 {
+fn compare(left: Integer, right: Integer, accepted: u32) -> u32 {
     let order = select(select(2u, 0u, integer_less(left, right)), 1u, integer_equal(left, right));
     return (accepted >> order) & 1u;
 }
 
-// Runs the program for the n at offset `place`. The host guarantees that no program overflows or underflows
-// the stack, or jumps backwards.
-fn answer_at(place: u32) -> Answer {
-    let variable = variable_at(place);
-    let zero = word(0u, 0u);
-    var variable_high = word(work.first.z, work.first.w);
-    variable_high = word_add_carry(
-        variable_high,
-        zero,
-        word_add_carry(word(work.first.x, work.first.y), word(place, 0u), false).carry,
-    ).value;
-    var hash = taken_in(zero, variable.w0, variable_high);
+// Runs the program for the n at `offset`. The host guarantees that no program overflows or underflows the stack,
+// and that jumps go forwards and leave the stack empty.
+//
+// All invocations step through every instruction together, and one that has jumped idles until its target. The
+// instruction is therefore the same in a whole wave, which decodes it once and takes one branch.
+fn answer_at(offset: u32) -> Answer {
+    let n = sum_of(from_words(work.first), Double(word(offset, 0u), word(0u, 0u)));
+    var hash = absorb(word(0u, 0u), n.low, n.high);
     var accumulator = integer_zero();
-    var top = 0u;
     // A stack of booleans, with the top in bit 0.
     var truths = 0u;
-    var next = 0u;
-    while next < work.instructions {
-        let instruction = work.code[2u * next];
-        let argument = work.code[2u * next + 1u];
+    // The index at which this invocation runs instructions again.
+    var resume = 0u;
+    for (var index = 0u; index < work.instructions; index += 1u) {
+        let instruction = work.code[2u * index];
+        let argument = work.code[2u * index + 1u];
         let operation = instruction & 0xffu;
-        next += 1u;
+        let source = (instruction >> 8u) & 0xffu;
         if ((instruction >> 16u) & 1u) == 1u {
-            stack[min(top, STACK - 1u)] = accumulator;
-            top += 1u;
+            push(accumulator);
         }
-        if operation <= GCD {
-            var left = accumulator;
-            var right = variable;
-            let source = (instruction >> 8u) & 0xffu;
-            if source == FROM_CONSTANTS {
-                right = constant_at(argument);
-            }
-            if source == FROM_STACK {
-                top -= 1u;
-                left = stack[min(top, STACK - 1u)];
-                right = accumulator;
-            }
-            let result = arithmetic(operation, left, right);
-            if !result.exact {
-                return Answer(hash, false, false);
-            }
-            accumulator = result.value;
-            continue;
+        var left = accumulator;
+        var right = accumulator;
+        var power = integer_zero();
+        if NUMBER_THEORY && operation == POWER_MODULO {
+            power = pop();
         }
-        if operation <= MODULO_BY {
-            let result = divided(operation - (DIVIDE_BY - DIVIDE), accumulator, divisor_at(argument), false);
-            if !result.exact {
-                return Answer(hash, false, false);
-            }
-            accumulator = result.value;
-            continue;
+        if source == FROM_CONSTANTS {
+            right = constant_at(argument);
+        } else if source == FROM_VARIABLE {
+            right = sign_extend(n);
+        } else if operation <= GCD || operation == COMPARE || operation == POWER_MODULO {
+            left = pop();
         }
-        switch operation {
-            case POWER_MODULO_BY: {
-                let divisor = divisor_at(argument);
-                let exponent = work.code[2u * work.instructions + 8u * argument + 5u];
-                let residue = integer_floor_divide(accumulator, divisor, false).remainder;
-                accumulator = integer_of_word(power_modulo(residue, word(exponent, 0u), divisor));
-            }
-            case NEGATE: {
-                let opposite = integer_negate(accumulator);
-                if !opposite.exact {
-                    return Answer(hash, false, false);
+        if index >= resume {
+            switch operation {
+                case SIDE: {
+                    hash = absorb_side(hash, left);
                 }
-                accumulator = opposite.value;
-            }
-            case ABSOLUTE: {
-                accumulator = integer_magnitude(accumulator);
-                if integer_is_negative(accumulator) {
-                    return Answer(hash, false, false);
+                case COMPARE: {
+                    truths = (truths << 1u) | compare(left, right, argument);
                 }
-            }
-            case SIDE: {
-                hash = side_taken_in(hash, accumulator);
-            }
-            case COMPARE: {
-                top -= 1u;
-                truths = (truths << 1u) | compared(stack[min(top, STACK - 1u)], accumulator, argument);
-            }
-            case NOT: {
-                truths ^= 1u;
-            }
-            case AND: {
-                truths = (truths >> 1u) & (truths | 0xfffffffeu);
-            }
-            case OR: {
-                truths = (truths >> 1u) | (truths & 1u);
-            }
-            case SKIP_IF_FALSE: {
-                next = select(next, argument, (truths & 1u) == 0u);
-            }
-            case SKIP_IF_TRUE: {
-                next = select(next, argument, (truths & 1u) == 1u);
-            }
-            default: {
-                if NUMBER_THEORY && operation == POWER_MODULO {
-                    top -= 2u;
-                    let base = stack[min(top, STACK - 1u)];
-                    let exponent = stack[min(top + 1u, STACK - 1u)];
-                    let result = residue_of_power(base, exponent, accumulator);
-                    if !result.exact {
-                        return Answer(hash, false, false);
+                case IS_PRIME: {
+                    let is_positive = !integer_is_negative(left);
+                    resume = select(resume, DEFERRED, is_positive && !integer_is_word(left));
+                    if NUMBER_THEORY {
+                        let bit = u32(word_is_prime(select(word(0u, 0u), left.w0, is_positive)));
+                        hash = absorb(hash, word(bit, 0u), word(0u, 0u));
+                        truths = (truths << 1u) | bit;
                     }
+                }
+                case NOT: {
+                    truths ^= 1u;
+                }
+                case AND: {
+                    truths = (truths >> 1u) & (truths | 0xfffffffeu);
+                }
+                case OR: {
+                    truths = (truths >> 1u) | (truths & 1u);
+                }
+                case SKIP_IF_FALSE: {
+                    resume = select(resume, argument, (truths & 1u) == 0u);
+                }
+                case SKIP_IF_TRUE: {
+                    resume = select(resume, argument, (truths & 1u) == 1u);
+                }
+                default: {
+                    let result = arithmetic(operation, argument, left, right, power);
                     accumulator = result.value;
-                } else if NUMBER_THEORY && operation == IS_PRIME {
-                    let is_below = integer_is_negative(accumulator) || integer_is_zero(accumulator);
-                    if !is_below && !integer_is_word(accumulator) {
-                        return Answer(hash, false, false);
-                    }
-                    let is_prime = !is_below && word_is_prime(accumulator.w0);
-                    let bit = select(0u, 1u, is_prime);
-                    hash = taken_in(hash, word(bit, 0u), zero);
-                    truths = (truths << 1u) | bit;
-                } else {
-                    return Answer(hash, false, false);
+                    resume = select(DEFERRED, resume, result.exact);
                 }
             }
         }
     }
-    return Answer(hash, (truths & 1u) == 1u, true);
+    return Answer(hash, (truths & 1u) == 1u, resume != DEFERRED);
 }
 
 // Adds modulo 2^128.
@@ -366,32 +361,32 @@ fn from_words(a: vec4<u32>) -> Double {
 @compute @workgroup_size(WORKGROUP)
 fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) group: vec3<u32>) {
     if local == 0u {
-        atomicStore(&false_from_top, 0u);
-        atomicStore(&left_count, 0u);
+        atomicStore(&first_false_complement, 0u);
+        atomicStore(&deferred_count, 0u);
     }
-    for (var place = local; place < LISTED; place += WORKGROUP) {
-        left_places[place] = 0u;
+    for (var offset = local; offset < LISTED; offset += WORKGROUP) {
+        deferred_offsets[offset] = 0u;
     }
     workgroupBarrier();
     // The host guarantees that the offsets of all invocations fit in 32 bits.
     let first = group.x * WORKGROUP * work.values_per_invocation + local;
     var sum = Double(word(0u, 0u), word(0u, 0u));
-    for (var turn = 0u; turn < work.values_per_invocation; turn += 1u) {
-        let place = first + turn * WORKGROUP;
-        if place >= work.values {
+    for (var iteration = 0u; iteration < work.values_per_invocation; iteration += 1u) {
+        let offset = first + iteration * WORKGROUP;
+        if offset >= work.values {
             break;
         }
-        let answer = answer_at(place);
-        if answer.is_settled {
+        let answer = answer_at(offset);
+        if answer.is_evaluated {
             let other = answer.hash ^ word(0x1ce4e5b9u, 0xbf58476du);
             sum = sum_of(sum, word_multiply_wide(answer.hash, other));
             if !answer.is_true {
-                atomicMax(&false_from_top, 0xffffffffu - place);
+                atomicMax(&first_false_complement, 0xffffffffu - offset);
             }
         } else {
-            let count = atomicAdd(&left_count, 1u);
+            let count = atomicAdd(&deferred_count, 1u);
             if count < LISTED {
-                left_places[count] = place;
+                deferred_offsets[count] = offset;
             }
         }
     }
@@ -404,7 +399,7 @@ fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) grou
         workgroupBarrier();
     }
     if local == 0u {
-        let first_false = 0xffffffffu - atomicLoad(&false_from_top);
-        found[group.x] = Found(sums[0], first_false, atomicLoad(&left_count), left_places);
+        let first_false = 0xffffffffu - atomicLoad(&first_false_complement);
+        outputs[group.x] = Output(sums[0], first_false, atomicLoad(&deferred_count), deferred_offsets);
     }
 }

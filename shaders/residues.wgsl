@@ -8,6 +8,9 @@
 
 // The stack capacity. The host evaluates deeper programs on the CPU.
 const DEPTH_MAX: u32 = 32u;
+const SHALLOW_DEPTH_MAX: u32 = 4u;
+// Whether any program is deeper than SHALLOW_DEPTH_MAX. The full stack takes most of the kernel's registers.
+override DEEP: bool = true;
 
 const CONSTANT: u32 = 0u;
 const ADD: u32 = 1u;
@@ -37,25 +40,44 @@ struct Batch {
 // Indexed by program, then by modulus.
 @group(0) @binding(1) var<storage, read_write> residues: array<vec2<u32>>;
 
+// A pipeline uses only one of them.
+var<private> deep_stack: array<Word, DEPTH_MAX>;
+var<private> shallow_stack: array<Word, SHALLOW_DEPTH_MAX>;
+
+fn store(index: u32, a: Word) {
+    if DEEP {
+        deep_stack[index % DEPTH_MAX] = a;
+    } else {
+        shallow_stack[index % SHALLOW_DEPTH_MAX] = a;
+    }
+}
+
+fn load(index: u32) -> Word {
+    if DEEP {
+        return deep_stack[index % DEPTH_MAX];
+    }
+    return shallow_stack[index % SHALLOW_DEPTH_MAX];
+}
+
 // Horner's rule: v = v * R + word for each word. A Montgomery product with R^2 mod m multiplies by R.
 fn constant(words: vec2<u32>, m: Modulus) -> Word {
     var form = word(0u, 0u);
     for (var index = words.x; index < words.y; index += 1u) {
-        let next = enter(from_pair(batch.pairs[batch.words_at + index]), m);
-        form = add_modulo(enter(form, m), next, m);
+        let next = to_montgomery(from_pair(batch.pairs[batch.words_at + index]), m);
+        form = add_modulo(to_montgomery(form, m), next, m);
     }
     return form;
 }
 
 // Square and multiply, from the highest bit.
 fn power(base: Word, words: vec2<u32>, m: Modulus) -> Word {
-    var result = form_of_one(m);
+    var result = montgomery_one(m);
     for (var index = words.x; index < words.y; index += 1u) {
         let pair = batch.pairs[batch.words_at + index];
         // Leading zero bits only square 1, so they need no special case.
         for (var bit = 64u; bit > 0u; bit -= 1u) {
             let limb = select(pair.x, pair.y, bit > 32u);
-            result = montgomery_square(result, m.value, m.inverse);
+            result = product_modulo(result, result, m);
             if ((limb >> ((bit - 1u) & 31u)) & 1u) == 1u {
                 result = product_modulo(result, base, m);
             }
@@ -69,14 +91,13 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
     if id.x >= arrayLength(&residues) {
         return;
     }
-    let place = (id.x % batch.moduli) * 3u;
+    let offset = (id.x % batch.moduli) * 3u;
     let m = Modulus(
-        from_pair(batch.pairs[place]),
-        from_pair(batch.pairs[place + 1u]),
-        from_pair(batch.pairs[place + 2u]),
+        from_pair(batch.pairs[offset]),
+        batch.pairs[offset + 1u].x,
+        from_pair(batch.pairs[offset + 2u]),
     );
     let steps = batch.pairs[batch.programs_at + id.x / batch.moduli];
-    var stack: array<Word, DEPTH_MAX>;
     // The number of stack values below the top one, which is held in `top`.
     var below = 0u;
     var top = word(0u, 0u);
@@ -85,7 +106,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
         let words = batch.pairs[batch.steps_at + 2u * index + 1u];
         switch step.x {
             case CONSTANT: {
-                stack[min(below, DEPTH_MAX - 1u)] = top;
+                store(below, top);
                 below += 1u;
                 top = constant(words, m);
                 if step.y == 1u {
@@ -101,7 +122,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
             default: {
                 // A validated program never pops an empty stack.
                 below = max(below, 1u) - 1u;
-                let left = stack[min(below, DEPTH_MAX - 1u)];
+                let left = load(below);
                 if step.x == ADD {
                     top = add_modulo(left, top, m);
                 } else if step.x == SUBTRACT {
@@ -112,5 +133,5 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
             }
         }
     }
-    residues[id.x] = to_pair(leave(top, m));
+    residues[id.x] = to_pair(from_montgomery(top, m));
 }

@@ -15,7 +15,7 @@ override B_COEFFICIENTS: u32 = 15u;
 
 const COEFFICIENTS_MAX: u32 = 15u;
 
-struct Stretch {
+struct Segment {
     // The index of the first term.
     first: vec2<u32>,
     // The number of terms per modulus.
@@ -36,111 +36,73 @@ struct Sum {
     t: vec2<u32>,
 }
 
-@group(0) @binding(0) var<storage, read> stretch: Stretch;
+@group(0) @binding(0) var<storage, read> segment: Segment;
 // Indexed by modulus, then by piece.
 @group(0) @binding(1) var<storage, read_write> sums: array<Sum>;
 
-// The value of a polynomial and its forward differences.
-struct Ladder {
-    rung0: Word,
-    rung1: Word,
-    rung2: Word,
-    rung3: Word,
-    rung4: Word,
-    rung5: Word,
-    rung6: Word,
-    rung7: Word,
-    rung8: Word,
-    rung9: Word,
-    rung10: Word,
-    rung11: Word,
-    rung12: Word,
-    rung13: Word,
-    rung14: Word,
-}
+// The value of a polynomial, then its forward difference of each order. Only constants index this
+// array, so that it stays in registers and the unused orders cost nothing.
+alias Differences = array<Word, COEFFICIENTS_MAX>;
 
-// Advances the differences to the next index. `count` is a pipeline constant, so unused differences cost
-// nothing.
-fn climbed(a: Ladder, count: u32, m: Modulus) -> Ladder {
-    var next = a;
-    if count > 1u {
-        next.rung0 = add_modulo(a.rung0, a.rung1, m);
-    }
-    if count > 2u {
-        next.rung1 = add_modulo(a.rung1, a.rung2, m);
-    }
-    if count > 3u {
-        next.rung2 = add_modulo(a.rung2, a.rung3, m);
-    }
-    if count > 4u {
-        next.rung3 = add_modulo(a.rung3, a.rung4, m);
-    }
-    if count > 5u {
-        next.rung4 = add_modulo(a.rung4, a.rung5, m);
-    }
-    if count > 6u {
-        next.rung5 = add_modulo(a.rung5, a.rung6, m);
-    }
-    if count > 7u {
-        next.rung6 = add_modulo(a.rung6, a.rung7, m);
-    }
-    if count > 8u {
-        next.rung7 = add_modulo(a.rung7, a.rung8, m);
-    }
-    if count > 9u {
-        next.rung8 = add_modulo(a.rung8, a.rung9, m);
-    }
-    if count > 10u {
-        next.rung9 = add_modulo(a.rung9, a.rung10, m);
-    }
-    if count > 11u {
-        next.rung10 = add_modulo(a.rung10, a.rung11, m);
-    }
-    if count > 12u {
-        next.rung11 = add_modulo(a.rung11, a.rung12, m);
-    }
-    if count > 13u {
-        next.rung12 = add_modulo(a.rung12, a.rung13, m);
-    }
-    if count > 14u {
-        next.rung13 = add_modulo(a.rung13, a.rung14, m);
-    }
+// Returns the differences at k + 1 from those at k. `count` is a pipeline constant.
+fn step_forward(at: Differences, count: u32, m: Modulus) -> Differences {
+    var next = at;
+    if count > 1u { next[0] = add_modulo(at[0], at[1], m); }
+    if count > 2u { next[1] = add_modulo(at[1], at[2], m); }
+    if count > 3u { next[2] = add_modulo(at[2], at[3], m); }
+    if count > 4u { next[3] = add_modulo(at[3], at[4], m); }
+    if count > 5u { next[4] = add_modulo(at[4], at[5], m); }
+    if count > 6u { next[5] = add_modulo(at[5], at[6], m); }
+    if count > 7u { next[6] = add_modulo(at[6], at[7], m); }
+    if count > 8u { next[7] = add_modulo(at[7], at[8], m); }
+    if count > 9u { next[8] = add_modulo(at[8], at[9], m); }
+    if count > 10u { next[9] = add_modulo(at[9], at[10], m); }
+    if count > 11u { next[10] = add_modulo(at[10], at[11], m); }
+    if count > 12u { next[11] = add_modulo(at[11], at[12], m); }
+    if count > 13u { next[12] = add_modulo(at[12], at[13], m); }
+    if count > 14u { next[13] = add_modulo(at[13], at[14], m); }
     return next;
 }
 
-// Returns the value and differences, at index `first`, of the polynomial whose coefficients start at `place`.
-fn ladder_at(place: u32, count: u32, first: Word, m: Modulus) -> Ladder {
-    var values: array<Word, COEFFICIENTS_MAX>;
+// Returns the differences at k - 1 from the value there and the differences at k. If the first j of those are
+// right, so are the first j + 1 of the result.
+fn step_back(value: Word, at: Differences, count: u32, m: Modulus) -> Differences {
+    var previous = at;
+    previous[0] = value;
+    if count > 1u { previous[1] = subtract_modulo(at[0], previous[0], m); }
+    if count > 2u { previous[2] = subtract_modulo(at[1], previous[1], m); }
+    if count > 3u { previous[3] = subtract_modulo(at[2], previous[2], m); }
+    if count > 4u { previous[4] = subtract_modulo(at[3], previous[3], m); }
+    if count > 5u { previous[5] = subtract_modulo(at[4], previous[4], m); }
+    if count > 6u { previous[6] = subtract_modulo(at[5], previous[5], m); }
+    if count > 7u { previous[7] = subtract_modulo(at[6], previous[6], m); }
+    if count > 8u { previous[8] = subtract_modulo(at[7], previous[7], m); }
+    if count > 9u { previous[9] = subtract_modulo(at[8], previous[8], m); }
+    if count > 10u { previous[10] = subtract_modulo(at[9], previous[9], m); }
+    if count > 11u { previous[11] = subtract_modulo(at[10], previous[10], m); }
+    if count > 12u { previous[12] = subtract_modulo(at[11], previous[11], m); }
+    if count > 13u { previous[13] = subtract_modulo(at[12], previous[12], m); }
+    if count > 14u { previous[14] = subtract_modulo(at[13], previous[13], m); }
+    return previous;
+}
+
+// Returns the differences at `first` of the polynomial whose `count` coefficients start at `offset`. Evaluates it
+// by Horner's rule at `first + count - 1` and down to `first`. `first` and `one` are in Montgomery form.
+fn differences_at(offset: u32, count: u32, first: Word, one: Word, m: Modulus) -> Differences {
+    var differences: Differences;
+    var k = first;
+    for (var index = 1u; index < count; index += 1u) {
+        k = add_modulo(k, one, m);
+    }
     for (var index = 0u; index < count; index += 1u) {
-        let k = enter(word_add(first, word(index, 0u)), m);
-        var value = word(0u, 0u);
-        for (var left = count; left > 0u; left -= 1u) {
-            value = add_modulo(product_modulo(value, k, m), from_pair(stretch.pairs[place + left - 1u]), m);
+        var value = from_pair(segment.pairs[offset + count - 1u]);
+        for (var degree = count - 1u; degree > 0u; degree -= 1u) {
+            value = add_modulo(product_modulo(value, k, m), from_pair(segment.pairs[offset + degree - 1u]), m);
         }
-        values[index] = value;
+        differences = step_back(value, differences, count, m);
+        k = subtract_modulo(k, one, m);
     }
-    for (var level = 1u; level < count; level += 1u) {
-        for (var index = count - 1u; index >= level; index -= 1u) {
-            values[index] = subtract_modulo(values[index], values[index - 1u], m);
-        }
-    }
-    return Ladder(
-        values[0],
-        values[1],
-        values[2],
-        values[3],
-        values[4],
-        values[5],
-        values[6],
-        values[7],
-        values[8],
-        values[9],
-        values[10],
-        values[11],
-        values[12],
-        values[13],
-        values[14],
-    );
+    return differences;
 }
 
 @compute @workgroup_size(64)
@@ -148,53 +110,59 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
     if id.x >= arrayLength(&sums) {
         return;
     }
-    let piece = id.x % stretch.pieces;
+    let piece = id.x % segment.pieces;
     let row = 3u + P_COEFFICIENTS + Q_COEFFICIENTS + A_COEFFICIENTS + B_COEFFICIENTS;
-    let place = (id.x / stretch.pieces) * row;
+    let offset = (id.x / segment.pieces) * row;
     let m = Modulus(
-        from_pair(stretch.pairs[place]),
-        from_pair(stretch.pairs[place + 1u]),
-        from_pair(stretch.pairs[place + 2u]),
+        from_pair(segment.pairs[offset]),
+        segment.pairs[offset + 1u].x,
+        from_pair(segment.pairs[offset + 2u]),
     );
     // The host guarantees that this multiplication fits in 32 bits.
-    let begin = min(piece * stretch.terms_per_invocation, stretch.terms);
-    let end = min(begin + stretch.terms_per_invocation, stretch.terms);
-    let first = word_add(from_pair(stretch.first), word(begin, 0u));
-    let p_place = place + 3u;
-    let q_place = p_place + P_COEFFICIENTS;
-    let a_place = q_place + Q_COEFFICIENTS;
-    let b_place = a_place + A_COEFFICIENTS;
-    var p_ladder = ladder_at(p_place, P_COEFFICIENTS, first, m);
-    var q_ladder = ladder_at(q_place, Q_COEFFICIENTS, first, m);
-    var a_ladder = ladder_at(a_place, A_COEFFICIENTS, first, m);
-    var b_ladder = ladder_at(b_place, B_COEFFICIENTS, first, m);
-    var p = form_of_one(m);
+    let begin = min(piece * segment.terms_per_invocation, segment.terms);
+    let end = min(begin + segment.terms_per_invocation, segment.terms);
+    let first = to_montgomery(word_add(from_pair(segment.first), word(begin, 0u)), m);
+    let one = montgomery_one(m);
+    let p_offset = offset + 3u;
+    let q_offset = p_offset + P_COEFFICIENTS;
+    let a_offset = q_offset + Q_COEFFICIENTS;
+    let b_offset = a_offset + A_COEFFICIENTS;
+    var p_differences = differences_at(p_offset, P_COEFFICIENTS, first, one, m);
+    var q_differences = differences_at(q_offset, Q_COEFFICIENTS, first, one, m);
+    var a_differences = differences_at(a_offset, A_COEFFICIENTS, first, one, m);
+    var b_differences = differences_at(b_offset, B_COEFFICIENTS, first, one, m);
+    var p = one;
     var q = p;
     var b = p;
     var t = word(0u, 0u);
     for (var index = begin; index < end; index += 1u) {
         if P_COEFFICIENTS > 0u {
-            p = product_modulo(p, p_ladder.rung0, m);
-            p_ladder = climbed(p_ladder, P_COEFFICIENTS, m);
+            p = product_modulo(p, p_differences[0], m);
+            p_differences = step_forward(p_differences, P_COEFFICIENTS, m);
         }
         // T <- T q b + a B P, where B covers only the preceding terms.
         var addend = p;
         if B_COEFFICIENTS > 0u {
             addend = product_modulo(addend, b, m);
-            t = product_modulo(t, b_ladder.rung0, m);
-            b = product_modulo(b, b_ladder.rung0, m);
-            b_ladder = climbed(b_ladder, B_COEFFICIENTS, m);
+            t = product_modulo(t, b_differences[0], m);
+            b = product_modulo(b, b_differences[0], m);
+            b_differences = step_forward(b_differences, B_COEFFICIENTS, m);
         }
         if A_COEFFICIENTS > 0u {
-            addend = product_modulo(addend, a_ladder.rung0, m);
-            a_ladder = climbed(a_ladder, A_COEFFICIENTS, m);
+            addend = product_modulo(addend, a_differences[0], m);
+            a_differences = step_forward(a_differences, A_COEFFICIENTS, m);
         }
         if Q_COEFFICIENTS > 0u {
-            t = product_modulo(t, q_ladder.rung0, m);
-            q = product_modulo(q, q_ladder.rung0, m);
-            q_ladder = climbed(q_ladder, Q_COEFFICIENTS, m);
+            t = product_modulo(t, q_differences[0], m);
+            q = product_modulo(q, q_differences[0], m);
+            q_differences = step_forward(q_differences, Q_COEFFICIENTS, m);
         }
         t = add_modulo(t, addend, m);
     }
-    sums[id.x] = Sum(to_pair(leave(p, m)), to_pair(leave(q, m)), to_pair(leave(b, m)), to_pair(leave(t, m)));
+    sums[id.x] = Sum(
+        to_pair(from_montgomery(p, m)),
+        to_pair(from_montgomery(q, m)),
+        to_pair(from_montgomery(b, m)),
+        to_pair(from_montgomery(t, m)),
+    );
 }

@@ -63,7 +63,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
     let shift = item.b.x & 63u;
     let product = word_multiply_wide(a, b);
     let square = word_square_wide(a);
-    let inverse = inverse_of_odd(m);
+    let inverse = inverse_of_odd(word_low(m));
     var result: Results;
     result.sum = to_pair(word_add(a, b));
     result.difference = to_pair(word_subtract(a, b));
@@ -74,7 +74,7 @@ fn main(@builtin(global_invocation_id) id: vec3<u32>) {
     result.multiply_low = to_pair(word_multiply_low(a, b));
     result.shifted_left = to_pair(word_shift_left(a, shift));
     result.shifted_right = to_pair(word_shift_right(a, shift));
-    result.inverse = to_pair(inverse);
+    result.inverse = to_pair(word_divide_odd(word(1u, 0u), m, inverse).quotient);
     result.montgomery_product = to_pair(montgomery_multiply(c, d, m, inverse));
     result.montgomery_square = to_pair(montgomery_square(c, m, inverse));
     result.doubled = to_pair(double_modulo(c, m));

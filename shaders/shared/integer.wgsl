@@ -22,25 +22,8 @@ struct Checked {
     exact: bool,
 }
 
-struct Carried {
-    value: Word,
-    carry: bool,
-}
-
 fn word_is_zero(a: Word) -> bool {
     return (word_low(a) | word_high(a)) == 0u;
-}
-
-fn word_add_carry(a: Word, b: Word, carry: bool) -> Carried {
-    let partial_sum = word_add(a, b);
-    let sum = word_add(partial_sum, word(select(0u, 1u, carry), 0u));
-    return Carried(sum, word_less(partial_sum, a) || (carry && word_is_zero(sum)));
-}
-
-fn word_subtract_borrow(a: Word, b: Word, borrow: bool) -> Carried {
-    let partial_difference = word_subtract(a, b);
-    let difference = word_subtract(partial_difference, word(select(0u, 1u, borrow), 0u));
-    return Carried(difference, word_less(a, b) || (borrow && word_is_zero(partial_difference)));
 }
 
 fn integer_zero() -> Integer {
@@ -169,30 +152,37 @@ fn integer_subtract(a: Integer, b: Integer) -> Checked {
     return Checked(difference, one_sign || is_negative == integer_is_negative(difference));
 }
 
+// Negates a if `is_negated` is set, as the complement plus one. Wraps on overflow.
+fn integer_negate_if(a: Integer, is_negated: bool) -> Integer {
+    let zero = word(0u, 0u);
+    let mask = select(zero, ~zero, is_negated);
+    var result = integer_of_word(word_add(a.w0 ^ mask, word(u32(is_negated), 0u)));
+    if WORDS > 1u {
+        let carry0 = is_negated & word_is_zero(a.w0);
+        result.w1 = word_add(a.w1 ^ mask, word(u32(carry0), 0u));
+        if WORDS > 2u {
+            let carry1 = carry0 & word_is_zero(a.w1);
+            result.w2 = word_add(a.w2 ^ mask, word(u32(carry1), 0u));
+            result.w3 = word_add(a.w3 ^ mask, word(u32(carry1 & word_is_zero(a.w2)), 0u));
+        }
+    }
+    return result;
+}
+
 // The minimum value is its own negation, which is the correct magnitude when read as unsigned.
 fn integer_magnitude(a: Integer) -> Integer {
-    return integer_select(a, integer_wrapping_subtract(integer_zero(), a), integer_is_negative(a));
+    return integer_negate_if(a, integer_is_negative(a));
 }
 
 // Returns the number with this magnitude and sign. A magnitude with its top bit set fits only as the minimum
 // value.
 fn integer_signed(magnitude: Integer, is_negative: bool) -> Checked {
-    let opposite = integer_wrapping_subtract(integer_zero(), magnitude);
-    let value = integer_select(magnitude, opposite, is_negative);
+    let value = integer_negate_if(magnitude, is_negative);
     return Checked(value, integer_is_negative(value) == is_negative || integer_is_zero(magnitude));
 }
 
 fn integer_negate(a: Integer) -> Checked {
     return integer_subtract(integer_zero(), a);
-}
-
-// Returns a * b + c + d, which fits in two words: (2^64 - 1)^2 + 2 (2^64 - 1) = 2^128 - 1.
-fn word_multiply_add(a: Word, b: Word, c: Word, d: Word) -> Double {
-    let product = word_multiply_wide(a, b);
-    let once = word_add_carry(product.low, c, false);
-    let twice = word_add_carry(once.value, d, false);
-    let carries = select(0u, 1u, once.carry) + select(0u, 1u, twice.carry);
-    return Double(twice.value, word_add(product.high, word(carries, 0u)));
 }
 
 fn magnitude_multiply_two_words(a: Integer, b: Integer) -> Checked {
@@ -253,11 +243,11 @@ fn integer_power(a: Integer, exponent: u32) -> Checked {
     }
     let base = integer_magnitude(a);
     var power = base;
-    var place = 31u - countLeadingZeros(exponent);
+    var position = 31u - countLeadingZeros(exponent);
     var by_base = false;
     // At most 64 iterations: one squaring per bit, and one multiplication per set bit.
     loop {
-        if !by_base && place == 0u {
+        if !by_base && position == 0u {
             break;
         }
         var factor = power;
@@ -265,8 +255,8 @@ fn integer_power(a: Integer, exponent: u32) -> Checked {
             factor = base;
             by_base = false;
         } else {
-            place -= 1u;
-            by_base = ((exponent >> place) & 1u) == 1u;
+            position -= 1u;
+            by_base = ((exponent >> position) & 1u) == 1u;
         }
         let product = magnitude_multiply(power, factor);
         power = product.value;

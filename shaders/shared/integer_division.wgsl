@@ -105,11 +105,11 @@ fn power_modulo(base: Word, exponent: Word, divisor: Divisor) -> Word {
     let one = word_shift_left(word(1u, 0u), divisor.shift);
     // 1 mod m in shifted form, which is zero for m = 1.
     var power = select(one, word(0u, 0u), word_equal(one, divisor.normal));
-    var place = word_bits(exponent);
+    var position = word_bits(exponent);
     var by_base = false;
     // At most 128 iterations: one squaring per bit, and one multiplication per set bit.
     loop {
-        if !by_base && place == 0u {
+        if !by_base && position == 0u {
             break;
         }
         var factor = base;
@@ -117,8 +117,8 @@ fn power_modulo(base: Word, exponent: Word, divisor: Divisor) -> Word {
             by_base = false;
         } else {
             factor = word_shift_right(power, divisor.shift);
-            place -= 1u;
-            by_base = (word_low(word_shift_right(exponent, place)) & 1u) == 1u;
+            position -= 1u;
+            by_base = (word_low(word_shift_right(exponent, position)) & 1u) == 1u;
         }
         power = multiply_modulo(power, factor, divisor);
     }
@@ -183,7 +183,7 @@ fn word_is_prime(a: Word) -> bool {
     if word_equal(a, word(1u, 0u)) {
         return false;
     }
-    let inverse = inverse_of_odd(a);
+    let inverse = inverse_of_odd(word_low(a));
     let one = power_of_two_modulo(64u, a);
     let minus_one = word_subtract(a, one);
     var square_of_r = double_modulo(one, a);
@@ -205,16 +205,16 @@ fn word_is_prime(a: Word) -> bool {
         }
         let factor = montgomery_multiply(base, square_of_r, a, inverse);
         var power = one;
-        var place = bits;
+        var position = bits;
         var is_witness = true;
         // Raise the base to the odd part of the exponent, then check each further square.
-        while place > 0u && is_witness {
-            place -= 1u;
+        while position > 0u && is_witness {
+            position -= 1u;
             power = montgomery_square(power, a, inverse);
-            let bit = (word_low(word_shift_right(even, place)) & 1u) == 1u;
+            let bit = (word_low(word_shift_right(even, position)) & 1u) == 1u;
             power = select(power, montgomery_multiply(power, factor, a, inverse), bit);
-            let at_odd_part = place == twos;
-            is_witness = !(place <= twos && place > 0u && word_equal(power, minus_one))
+            let at_odd_part = position == twos;
+            is_witness = !(position <= twos && position > 0u && word_equal(power, minus_one))
                 && !(at_odd_part && word_equal(power, one));
         }
         is_prime = !is_witness;

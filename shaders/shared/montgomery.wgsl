@@ -1,40 +1,39 @@
 // Implements Montgomery arithmetic with R = 2^64, modulo any odd m below 2^64.
 //
-// The reduction subtracts instead of adding. With i = 1/m mod R and t = h R + l, the product (l i mod R) m
-// has the low word l. So (t - (l i mod R) m) / R = h - high((l i mod R) m), which lies in (-m, m) and needs
-// no carry out of 128 bits.
+// The reduction subtracts instead of adding. With t = h R + l and q = l / m mod R, the product q m has the low
+// word l. So (t - q m) / R = h - high(q m), which lies in (-m, m) and needs no carry out of 128 bits.
 
-// Returns 1/m mod 2^64 for odd m. The initial value has 5 correct bits, and each Newton step doubles that.
-fn inverse_of_odd(m: Word) -> Word {
-    let low = word_low(m);
-    var short = (3u * low) ^ 2u;
-    short *= 2u - low * short;
-    short *= 2u - low * short;
-    short *= 2u - low * short;
-    let start = word(short, 0u);
-    return word_multiply_low(start, word_subtract(word(2u, 0u), word_multiply_low(m, start)));
+// Returns 1/m mod 2^32 for odd m. The initial value has 5 correct bits, and each Newton step doubles that.
+fn inverse_of_odd(m: u32) -> u32 {
+    var inverse = (3u * m) ^ 2u;
+    inverse *= 2u - m * inverse;
+    inverse *= 2u - m * inverse;
+    inverse *= 2u - m * inverse;
+    return inverse;
 }
 
-fn montgomery_reduce(t: Double, m: Word, inverse: Word) -> Word {
-    let gone = word_multiply_high(word_multiply_low(t.low, inverse), m);
-    let difference = word_subtract(t.high, gone);
-    return select(difference, word_add(difference, m), word_less(t.high, gone));
+// t / R mod m, for t below m R. `inverse` is 1/m mod 2^32.
+fn montgomery_reduce(t: Double, m: Word, inverse: u32) -> Word {
+    let subtrahend = word_divide_odd(t.low, m, inverse).high;
+    let difference = word_subtract(t.high, subtrahend);
+    return select(difference, word_add(difference, m), word_less(t.high, subtrahend));
 }
 
-// a b / R mod m, for a, b below m.
-fn montgomery_multiply(a: Word, b: Word, m: Word, inverse: Word) -> Word {
+// a b / R mod m, for a or b below m.
+fn montgomery_multiply(a: Word, b: Word, m: Word, inverse: u32) -> Word {
     return montgomery_reduce(word_multiply_wide(a, b), m, inverse);
 }
 
 // a^2 / R mod m, for a below m.
-fn montgomery_square(a: Word, m: Word, inverse: Word) -> Word {
+fn montgomery_square(a: Word, m: Word, inverse: u32) -> Word {
     return montgomery_reduce(word_square_wide(a), m, inverse);
 }
 
 // 2 a mod m, for a below m.
 fn double_modulo(a: Word, m: Word) -> Word {
-    let complement = word_subtract(m, a);
-    return select(word_add(a, a), word_subtract(a, complement), !word_less(a, complement));
+    let twice = word_shift_left(a, 1u);
+    let is_reduced = (word_high(a) < 0x80000000u) & word_less(twice, m);
+    return select(word_subtract(twice, m), twice, is_reduced);
 }
 
 // Returns 2^count mod m by repeated doubling, without division. m must be odd, and `count` at least the bit

@@ -7,12 +7,24 @@ struct Double {
     high: Word,
 }
 
+// A sum with its carry, or a difference with its borrow.
+struct Carried {
+    value: Word,
+    carry: bool,
+}
+
+// The quotient q = a / m mod 2^64, and the high word of q * m. The low word of that product is a.
+struct OddQuotient {
+    quotient: Word,
+    high: Word,
+}
+
 fn word(low: u32, high: u32) -> Word {
     return u64(low) | (u64(high) << 32u);
 }
 
 fn word_low(a: Word) -> u32 {
-    return u32(a & 0xfffffffflu);
+    return u32(a);
 }
 
 fn word_high(a: Word) -> u32 {
@@ -35,6 +47,15 @@ fn word_add(a: Word, b: Word) -> Word {
 // Wraps on underflow.
 fn word_subtract(a: Word, b: Word) -> Word {
     return a - b;
+}
+
+fn word_add_carry(a: Word, b: Word, carry: bool) -> Carried {
+    let sum = a + b + u64(u32(carry));
+    return Carried(sum, (sum < a) | (carry & (sum == a)));
+}
+
+fn word_subtract_borrow(a: Word, b: Word, borrow: bool) -> Carried {
+    return Carried(a - b - u64(u32(borrow)), (a < b) | (borrow & (a == b)));
 }
 
 // `count` must be below 64.
@@ -60,9 +81,33 @@ fn word_bits(a: Word) -> u32 {
     return 64u - select(countLeadingZeros(high), 32u + countLeadingZeros(word_low(a)), high == 0u);
 }
 
+// Both factors are converted from 32 bits, so that a compiler knows their upper halves to be zero. Mesa's does
+// not learn that from a mask, and multiplies by them.
+fn limb_product(a: u32, b: u32) -> Word {
+    return u64(a) * u64(b);
+}
+
 // Returns the high half of a 32 x 32-bit product.
 fn limb_multiply_high(a: u32, b: u32) -> u32 {
-    return u32((u64(a) * u64(b)) >> 32u);
+    return word_high(limb_product(a, b));
+}
+
+fn limb_square(a: u32) -> Word {
+    return limb_product(a, a);
+}
+
+// Returns a * b + c + d, which fits in two words: (2^64 - 1)^2 + 2 (2^64 - 1) = 2^128 - 1. For the same reason
+// no sum of a product of limbs and two limbs overflows.
+fn word_multiply_add(a: Word, b: Word, c: Word, d: Word) -> Double {
+    let bottom = limb_product(word_low(a), word_low(b)) + u64(word_low(c)) + u64(word_low(d));
+    let crossed = limb_product(word_low(a), word_high(b)) + (bottom >> 32u) + (c >> 32u);
+    let other = limb_product(word_high(a), word_low(b)) + u64(word_low(crossed)) + (d >> 32u);
+    let high = limb_product(word_high(a), word_high(b)) + (crossed >> 32u) + (other >> 32u);
+    return Double(word(word_low(bottom), word_low(other)), high);
+}
+
+fn word_multiply_wide(a: Word, b: Word) -> Double {
+    return word_multiply_add(a, b, 0lu, 0lu);
 }
 
 // Wraps on overflow.
@@ -70,31 +115,17 @@ fn word_multiply_low(a: Word, b: Word) -> Word {
     return a * b;
 }
 
-// Multiplies 32-bit halves, because drivers compile each such product to one wide multiplication.
-fn word_multiply_wide(a: Word, b: Word) -> Double {
-    let a_low = a & 0xfffffffflu;
-    let a_high = a >> 32u;
-    let b_low = b & 0xfffffffflu;
-    let b_high = b >> 32u;
-    let bottom = a_low * b_low;
-    // No sum can overflow: (2^32 - 1)^2 + 2^32 - 1 < 2^64.
-    let crossed = a_low * b_high + (bottom >> 32u);
-    let other = a_high * b_low + (crossed & 0xfffffffflu);
-    let high = a_high * b_high + (crossed >> 32u) + (other >> 32u);
-    return Double((other << 32u) | (bottom & 0xfffffffflu), high);
-}
-
+// Compilers compute the two equal cross products once.
 fn word_square_wide(a: Word) -> Double {
-    let low = a & 0xfffffffflu;
-    let high = a >> 32u;
-    let bottom = low * low;
-    let crossed = low * high;
-    let once = crossed + (bottom >> 32u);
-    let twice = crossed + (once & 0xfffffffflu);
-    let top = high * high + (once >> 32u) + (twice >> 32u);
-    return Double((twice << 32u) | (bottom & 0xfffffffflu), top);
+    return word_multiply_wide(a, a);
 }
 
-fn word_multiply_high(a: Word, b: Word) -> Word {
-    return word_multiply_wide(a, b).high;
+// Divides by an odd m modulo 2^64, limb by limb from the lowest. `inverse` is 1/m mod 2^32.
+fn word_divide_odd(a: Word, m: Word, inverse: u32) -> OddQuotient {
+    let limb0 = word_low(a) * inverse;
+    let sum = limb_product(limb0, word_high(m)) + (limb_product(limb0, word_low(m)) >> 32u);
+    let limb1 = (word_high(a) - word_low(sum)) * inverse;
+    let crossed = limb_product(limb1, word_low(m)) + u64(word_low(sum));
+    let high = limb_product(limb1, word_high(m)) + (sum >> 32u) + (crossed >> 32u);
+    return OddQuotient(word(limb0, limb1), high);
 }

@@ -15,7 +15,8 @@ use super::{
     adapter::GpuAdapter,
     deadline::{COMPILE_TIMEOUT, compile_with_timeout},
     fault::GpuError,
-    shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
+    kernel::{KernelKey, ZERO_WORKGROUP_MEMORY},
+    shader::{Variant, WORKGROUP_INVOCATIONS},
 };
 
 /// The value that fills an output buffer before the kernel runs.
@@ -28,69 +29,6 @@ const FREE_BUFFERS_MAX: usize = 16;
 /// The workgroup memory that an adapter must offer to be opened. The long product kernels need more and check
 /// that limit themselves.
 const WORKGROUP_STORAGE_BYTES: u32 = 64 * 32;
-
-/// A shader and its pipeline constants, which together identify a compiled kernel.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct KernelKey {
-    pub(super) shader: Shader,
-    pub(super) constants: Constants,
-}
-
-/// The pipeline constants of the kernels on wide integers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct IntegerConstants {
-    /// `WORDS`: the number of 64-bit words in an integer (1, 2 or 4).
-    pub(super) words: u8,
-    /// `NUMBER_THEORY`, if the kernel declares it.
-    pub(super) number_theory: Option<bool>,
-}
-
-/// The pipeline constants of `digit_extraction`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct DigitConstants {
-    /// `LIMBS`: the number of 64-bit limbs in a fraction (1 to 4).
-    pub(super) limbs: u8,
-    /// `NARROW`: whether every modulus is below 2^32.
-    pub(super) narrow: bool,
-}
-
-/// The pipeline constants of `series_residues`: the number of coefficients of p, q, a and b, or 0 for the
-/// constant polynomial 1.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SeriesConstants(pub(super) [u8; 4]);
-
-/// The pipeline constants of any kernel.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Constants {
-    None,
-    Digits(DigitConstants),
-    Series(SeriesConstants),
-    Integers(IntegerConstants),
-    /// `FORTH`: `true` for the forward transform, `false` for the inverse.
-    Forward(bool),
-}
-
-impl KernelKey {
-    /// Returns the names and values of the shader's `override` constants.
-    fn overrides(self) -> Vec<(&'static str, f64)> {
-        let flag = |is_set: bool| f64::from(u8::from(is_set));
-        match self.constants {
-            Constants::None => Vec::new(),
-            Constants::Forward(is_forward) => vec![("FORTH", flag(is_forward))],
-            Constants::Digits(DigitConstants { limbs, narrow }) => {
-                vec![("LIMBS", f64::from(limbs)), ("NARROW", flag(narrow))]
-            }
-            Constants::Series(SeriesConstants(counts)) => {
-                let names = ["P_COEFFICIENTS", "Q_COEFFICIENTS", "A_COEFFICIENTS", "B_COEFFICIENTS"];
-                names.into_iter().zip(counts.map(f64::from)).collect()
-            }
-            Constants::Integers(IntegerConstants { words, number_theory }) => {
-                let number_theory = number_theory.map(|has| ("NUMBER_THEORY", flag(has)));
-                std::iter::once(("WORDS", f64::from(words))).chain(number_theory).collect()
-            }
-        }
-    }
-}
 
 /// An opened GPU.
 #[derive(Debug)]
@@ -338,9 +276,7 @@ impl Device {
                 entry_point: Some("main"),
                 compilation_options: wgpu::PipelineCompilationOptions {
                     constants: &constants,
-                    // Every kernel writes workgroup memory before reading it. Before Vulkan 1.3, the zeroing
-                    // code is compiled into the kernel, and compiling it can take minutes.
-                    zero_initialize_workgroup_memory: false,
+                    zero_initialize_workgroup_memory: ZERO_WORKGROUP_MEMORY,
                 },
                 cache: None,
             })

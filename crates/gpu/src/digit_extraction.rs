@@ -11,8 +11,9 @@ use job::hex_digits::{DigitSeries, Fraction, HexTerms, SeriesComponent};
 
 use super::{
     GpuEngine,
-    device::{Constants, DigitConstants, KernelKey, PendingDispatch},
+    device::PendingDispatch,
     fault::GpuError,
+    kernel::{Constants, DigitConstants, KernelKey},
     pace::Pace,
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
@@ -82,7 +83,8 @@ impl TermSegment {
     }
 
     fn to_bytes(self) -> Vec<u8> {
-        let exponent_bits = u64::BITS - self.exponent.leading_zeros();
+        // The kernel starts from the first three bits, and must square at least once.
+        let exponent_bits = (u64::BITS - self.exponent.leading_zeros()).max(4);
         let mut bytes = Vec::with_capacity(SEGMENT_WORDS * 4);
         bytes.extend(self.base.to_le_bytes());
         bytes.extend(self.exponent.to_le_bytes());

@@ -11,8 +11,9 @@ use compute::{
 };
 
 use super::{
-    device::{Constants, Device, IntegerConstants, KernelKey},
+    device::Device,
     fault::GpuError,
+    kernel::{Constants, KernelKey},
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
@@ -186,8 +187,7 @@ pub(super) fn on_gpu(
     if operands.is_empty() {
         return Ok(Vec::new());
     }
-    let words = u8::try_from(width.words()).unwrap_or(4);
-    let constants = Constants::Integers(IntegerConstants { words, number_theory: None });
+    let constants = Constants::Integers(width);
     let kernel = KernelKey { shader: Shader::IntegerArithmetic, constants };
     let count = u32::try_from(operands.len()).unwrap_or(u32::MAX);
     let output_bytes = u64::from(count) * INTEGER_RESULTS_WORDS as u64 * 4;

@@ -7,8 +7,8 @@ use compute::{
     control::Control,
     digit_extraction::reference_sum,
     residues::{
-        DensePolynomial, HypergeometricSeries, Modulus, ResidueOp, ResidueProgram, reference_residue,
-        reference_series_residues,
+        COEFFICIENTS_MAX, DensePolynomial, HypergeometricSeries, Modulus, ResidueOp, ResidueProgram,
+        reference_residue, reference_series_residues,
     },
 };
 use job::hex_digits::{HexConstant, HexTerms};
@@ -18,6 +18,7 @@ use super::{
     GpuEngine, GpuError,
     digit_extraction::sum,
     peak,
+    residues::{DEPTH_MAX, SHALLOW_DEPTH_MAX},
     shader::Shader,
     word_arithmetic::{edge_cases, on_gpu, word_arithmetic},
 };
@@ -97,14 +98,17 @@ impl GpuEngine {
 
     fn check_residues(&self) -> Result<(), GpuError> {
         let (moduli, control) = (known_moduli(), Control::default());
-        let programs = known_programs();
-        let rows = self.residues(&programs, &moduli, &control)?;
-        for (program, row) in programs.iter().zip(&rows) {
-            let expected: Vec<u64> =
-                moduli.iter().map(|modulus| reference_residue(program, modulus)).collect();
-            if *row != expected {
-                let difference = format!("{:?} gave {row:?}, and should give {expected:?}", program.steps());
-                return Err(self.wrong_answer(Shader::Residues, difference));
+        // The deepest program of a dispatch selects its kernel.
+        for programs in [SHALLOW_DEPTH_MAX, DEPTH_MAX].map(known_programs) {
+            let rows = self.residues(&programs, &moduli, &control)?;
+            for (program, row) in programs.iter().zip(&rows) {
+                let expected: Vec<u64> =
+                    moduli.iter().map(|modulus| reference_residue(program, modulus)).collect();
+                if *row != expected {
+                    let difference =
+                        format!("{:?} gave {row:?}, and should give {expected:?}", program.steps());
+                    return Err(self.wrong_answer(Shader::Residues, difference));
+                }
             }
         }
         for series in known_series() {
@@ -141,13 +145,15 @@ fn known_moduli() -> Vec<Modulus> {
     values.into_iter().filter_map(|value| Modulus::new(value).ok()).collect()
 }
 
-/// Returns programs that cover every step, long constants and exponents, and the kernel's full stack depth.
-fn known_programs() -> Vec<ResidueProgram> {
+/// Returns programs that cover every step, long constants and exponents, and a stack of `depth` values.
+fn known_programs(depth: usize) -> Vec<ResidueProgram> {
     let tower = |exponent: Integer| vec![ResidueOp::Constant(Integer::from(-7)), ResidueOp::Power(exponent)];
     let long: Integer = (Integer::from(1) << 700) - 12_345_u32;
     let mut deep: Vec<ResidueOp> =
-        (0..32).map(|value| ResidueOp::Constant(Integer::from(value - 16))).collect();
-    deep.extend([ResidueOp::Multiply, ResidueOp::Subtract, ResidueOp::Add].into_iter().cycle().take(31));
+        (0..depth).map(|value| ResidueOp::Constant(Integer::from(2 * value) - 31)).collect();
+    deep.extend(
+        [ResidueOp::Multiply, ResidueOp::Subtract, ResidueOp::Add].into_iter().cycle().take(depth - 1),
+    );
     let all = [
         vec![ResidueOp::Constant(Integer::new())],
         vec![
@@ -164,9 +170,13 @@ fn known_programs() -> Vec<ResidueProgram> {
     all.into_iter().filter_map(|steps| ResidueProgram::new(steps).ok()).collect()
 }
 
-/// Returns the Chudnovsky series and a series whose four polynomials have nine coefficients each.
+/// Returns the Chudnovsky series and a series whose four polynomials have the most coefficients that the kernel takes.
 fn known_series() -> Vec<HypergeometricSeries> {
-    let all = |signs: i64| DensePolynomial::new((1..=9).map(|power| signs * (1_i64 << (6 * power)) - power));
+    let all = |signs: i64| {
+        DensePolynomial::new(
+            (1..=COEFFICIENTS_MAX).map(|power| (Integer::from(signs) << (6 * power)) - power),
+        )
+    };
     let full = match (all(-1), all(1), all(3), all(-5)) {
         (Ok(p), Ok(q), Ok(a), Ok(b)) => Some(HypergeometricSeries { p, q, a, b }),
         _ => None,
@@ -176,4 +186,19 @@ fn known_series() -> Vec<HypergeometricSeries> {
 
 fn mismatch_message() -> String {
     "its results differ from the CPU reference".to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn known_answers_fill_both_stacks_and_use_every_coefficient() {
+        for depth in [SHALLOW_DEPTH_MAX, DEPTH_MAX] {
+            assert_eq!(known_programs(depth).iter().map(ResidueProgram::depth).max(), Some(depth));
+        }
+        let counts =
+            |series: &HypergeometricSeries| series.polynomials().map(|each| each.coefficients().len());
+        assert_eq!(known_series().last().map(counts), Some([COEFFICIENTS_MAX; 4]));
+    }
 }

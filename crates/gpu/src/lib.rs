@@ -25,7 +25,7 @@
 //! | `word_arithmetic`, `integer_arithmetic` | every routine of the shared arithmetic on edge cases, in each width |
 //! | `digit_extraction` | 70 terms from the middle of every series, after 20, 12,345,678 and 10^11 digits |
 //! | `residues`, `series_residues` | programs with every step and two series, modulo primes from 3 to below 2^63 |
-//! | `range_check` | 130 values at three positions, for two bodies that use every instruction, in each width |
+//! | `range_check` | 130 values at three positions, for three bodies that use every instruction, in each width |
 //! | `integer_peak` | chains of `a = a * x + b`, whose rate is the baseline for the other kernels |
 //!
 //! The long product kernels (`product_columns`, `product_rows`, `product_carry`) have no known-answer tests.
@@ -44,6 +44,7 @@ mod digit_extraction;
 mod environment;
 mod fault;
 pub mod integer_arithmetic;
+mod kernel;
 mod known_answers;
 mod long_product;
 mod pace;
@@ -75,6 +76,7 @@ pub use device::SENTINEL;
 pub use digit_extraction::sum_in_one_dispatch;
 pub use environment::quiet_drivers;
 pub use fault::GpuError;
+pub use kernel::KernelKey;
 pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };

@@ -19,8 +19,9 @@ use compute::product;
 
 use super::{
     GpuEngine,
-    device::{Constants, Device, KernelKey},
+    device::Device,
     fault::GpuError,
+    kernel::{Constants, KernelKey},
     shader::Shader,
 };
 

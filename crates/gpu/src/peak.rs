@@ -5,7 +5,8 @@ use std::time::Instant;
 
 use super::{
     GpuEngine, GpuError,
-    device::{Constants, Device, KernelKey},
+    device::Device,
+    kernel::{Constants, KernelKey},
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
 };
 
@@ -38,29 +39,27 @@ impl GpuEngine {
 /// modulus, the bit length of its exponent and the limbs of a fraction. This count converts a rate in terms
 /// per second to a share of the peak. Additions, comparisons and shifts are not counted.
 pub fn multiplications_per_term(variant: Variant, modulus: u64, exponent_bits: u32, limbs: u32) -> u32 {
-    // The high half of a 32-bit product takes four more multiplications in the base variant. With 64-bit
-    // integers, the full product takes one.
-    let (limb_high, low, high, square) = match variant {
-        Variant::Base => (4, 7, 20, 15),
-        Variant::Native => (1, 3, 4, 3),
+    // The base variant multiplies 16-bit digits. With 64-bit integers, a product of limbs is one multiplication.
+    let (limb_high, limb_square, division) = match variant {
+        Variant::Base => (4, 3, 20),
+        Variant::Native => (1, 1, 6),
     };
     let steps = exponent_bits.saturating_sub(3);
-    let progression = 2 * low;
+    // The modulus and its inverse.
+    let setup = limb_square + 7;
     if u32::try_from(modulus).is_ok() {
-        let (inverse, reduce) = (7, 1 + limb_high);
-        return progression + inverse + steps * 2 * reduce + 2 * limbs + (2 * limbs - 1) * reduce;
+        return setup + steps * (limb_square + 1 + limb_high) + 2 * limbs + (2 * limbs - 1) * limb_high;
     }
-    let (inverse, reduce) = (7 + 2 * low, low + high);
-    progression + inverse + steps * (square + reduce) + limbs * low + (limbs - 1) * reduce
+    setup + steps * multiplications_per_product(variant) + limbs * division
 }
 
 /// Returns the number of 32-bit multiplications in the kernels' source for one product modulo a 64-bit
 /// number.
 pub fn multiplications_per_product(variant: Variant) -> u32 {
-    // A full product, a low half and a high half, counted as in `multiplications_per_term`.
+    // A full product and a division by the modulus, counted as in `multiplications_per_term`.
     match variant {
-        Variant::Base => 20 + 7 + 20,
-        Variant::Native => 4 + 3 + 4,
+        Variant::Base => 16 + 20,
+        Variant::Native => 4 + 6,
     }
 }
 

@@ -18,8 +18,9 @@ use job::expressions::{RangeAnswer, RangeTask};
 
 use super::{
     GpuEngine,
-    device::{Constants, IntegerConstants, KernelKey, PendingDispatch},
+    device::PendingDispatch,
     fault::GpuError,
+    kernel::{Constants, KernelKey, RangeConstants},
     pace::Pace,
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
@@ -262,12 +263,8 @@ fn launch(
     width: Width,
     dispatch: Dispatch,
 ) -> Result<PendingDispatch, GpuError> {
-    let words = u8::try_from(width.words()).unwrap_or(4);
-    let number_theory = Some(program.uses_number_theory());
-    let kernel = KernelKey {
-        shader: Shader::RangeCheck,
-        constants: Constants::Integers(IntegerConstants { words, number_theory }),
-    };
+    let constants = Constants::Ranges(width, RangeConstants::of(program));
+    let kernel = KernelKey { shader: Shader::RangeCheck, constants };
     let mut input = Vec::with_capacity(4 * (HEADER_WORDS + code.len()));
     input.extend(dispatch.first.to_le_bytes());
     let head = [dispatch.values, dispatch.values_per_invocation, program.instruction_count(), 0];

@@ -1,5 +1,5 @@
 //! Runs the known-answer tests for range checks. The wide integers are tested on edge cases, and every
-//! `range_check` kernel on two bodies that together use every instruction. Results are compared with the CPU
+//! `range_check` kernel on a body of its own. Together the bodies use every instruction. Results are compared with the CPU
 //! reference.
 
 use compute::range_check::{RangeProgram, Width, range_check};
@@ -12,10 +12,11 @@ use super::{
     shader::Shader,
 };
 
-/// One body for the small kernel and one for the kernel with number theory.
-const BODIES: [&str; 2] = [
+/// One body for each kernel of a width. The second and the third fill their stacks.
+const BODIES: [&str; 3] = [
     "n != 11 and ((n^5 % 30 == n % 30 and n * (n + 1) // 2 - 7 <= n^2 + n^3) or (not abs(-n) + (n - 1) / 1 > 5 and 2^n != 12 * n))",
     "n != 11 and (is_prime(n) or gcd(n^2 + 1, n + 8) + powmod(3, abs(n), 1000003) % (n - 7) // (n - 50) >= n / -1)",
+    "n % 7 < n - (2 - (n - (3 + (n - (5 - (n // 9 - (n^3 + 11)))))))",
 ];
 /// The first value of each test range. In the last range, the bodies overflow even the widest integers.
 const FIRSTS: [i128; 3] = [-60, (1 << 62) - 70, i128::MAX - 129];
@@ -35,7 +36,7 @@ impl GpuEngine {
                 }
             }
             for body in BODIES {
-                // A unit test checks that both bodies compile.
+                // A unit test checks that all bodies compile.
                 let program = parse_body(body, "n").ok().and_then(|body| RangeProgram::compile(&body));
                 let Some(program) = program else { continue };
                 for first in FIRSTS {
@@ -82,13 +83,15 @@ impl GpuEngine {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kernel::RangeConstants;
 
     #[test]
-    fn known_answers_cover_both_kernels_and_true_false_and_deferred_values() {
+    fn known_answers_cover_every_kernel_and_true_false_and_deferred_values() {
         let programs = BODIES.map(|body| {
             RangeProgram::compile(&parse_body(body, "n").expect("a body")).expect("a body that has a kernel")
         });
-        assert_eq!(programs.each_ref().map(RangeProgram::uses_number_theory), [false, true]);
+        assert_eq!(programs.each_ref().map(RangeConstants::of), RangeConstants::ALL);
+        assert_eq!(programs.each_ref().map(RangeProgram::stack_used), [2, 3, 8].map(Some));
         for program in &programs {
             let answers: Vec<_> = FIRSTS
                 .into_iter()

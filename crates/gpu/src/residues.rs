@@ -23,8 +23,9 @@ use rug::{Integer, integer::Order};
 
 use super::{
     GpuEngine,
-    device::{Constants, KernelKey, PendingDispatch, SeriesConstants},
+    device::PendingDispatch,
     fault::GpuError,
+    kernel::{Constants, KernelKey, SeriesConstants},
     pace::Pace,
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
@@ -42,7 +43,9 @@ const RESIDUES_AT_ONCE_MAX: usize = 1 << 20;
 /// The maximum input size of a program dispatch, in pairs of 32-bit words.
 const PAIRS_MAX: usize = 1 << 20;
 /// The capacity of the kernel's stack. Must match the shader.
-const DEPTH_MAX: usize = 32;
+pub(super) const DEPTH_MAX: usize = 32;
+/// The capacity of the smaller stack, which saves most of the registers. Must match the shader.
+pub(super) const SHALLOW_DEPTH_MAX: usize = 4;
 /// The maximum number of multiplications in a program. One invocation runs a whole program, so a longer one
 /// could not be split across dispatches.
 const PRODUCTS_MAX: u64 = 1 << 15;
@@ -207,9 +210,11 @@ impl GpuEngine {
         moduli: &[Modulus],
         block: &ProgramBlock,
     ) -> Result<PendingDispatch, GpuError> {
-        let input = batch_bytes(&programs[block.programs.clone()], &moduli[block.moduli.clone()]);
+        let programs = &programs[block.programs.clone()];
+        let is_deep = programs.iter().any(|program| program.depth() > SHALLOW_DEPTH_MAX);
+        let input = batch_bytes(programs, &moduli[block.moduli.clone()]);
         let count = block.programs.len() * block.moduli.len();
-        let kernel = KernelKey { shader: Shader::Residues, constants: Constants::None };
+        let kernel = KernelKey { shader: Shader::Residues, constants: Constants::Deep(is_deep) };
         self.device.launch(kernel, &input, 8 * count as u64, workgroups(count))
     }
 
@@ -386,22 +391,17 @@ struct SeriesTable {
 impl SeriesTable {
     fn new(series: &HypergeometricSeries, moduli: &[Modulus]) -> Self {
         let polynomials = series.polynomials();
-        // The constant polynomial 1 is encoded with no coefficients, and the zero polynomial with one zero
-        // coefficient.
-        let counts = polynomials.map(|polynomial| {
-            let count = polynomial.coefficients().len().max(1);
-            if polynomial.is_one() { 0 } else { u8::try_from(count).unwrap_or(u8::MAX) }
-        });
+        let constants = SeriesConstants::of(series);
         let mut rows = Vec::new();
         for modulus in moduli {
             rows.extend(modulus_words(modulus).into_iter().flat_map(u64::to_le_bytes));
-            for (polynomial, count) in polynomials.iter().zip(counts) {
+            for (polynomial, count) in polynomials.iter().zip(constants.0) {
                 let forms = polynomial.coefficients().iter().map(|coefficient| modulus.form_of(coefficient));
                 let padded = forms.chain(std::iter::repeat(0)).take(count.into());
                 rows.extend(padded.flat_map(u64::to_le_bytes));
             }
         }
-        Self { constants: SeriesConstants(counts), moduli: moduli.len(), rows }
+        Self { constants, moduli: moduli.len(), rows }
     }
 
     fn bytes_of(&self, dispatch: SeriesDispatch) -> Vec<u8> {

@@ -6,8 +6,9 @@
 //! reference with arbitrary-precision arithmetic.
 
 use super::{
-    device::{Constants, Device, KernelKey},
+    device::Device,
     fault::GpuError,
+    kernel::{Constants, KernelKey},
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 

@@ -143,7 +143,7 @@ impl RangeProgram {
     }
 
     /// Returns the maximum stack depth, or `None` if the program would pop an empty stack.
-    fn stack_used(&self) -> Option<usize> {
+    pub fn stack_used(&self) -> Option<usize> {
         let (mut height, mut max_height) = (0_usize, 0);
         for instruction in &self.instructions {
             let (pushed, popped) = match instruction {

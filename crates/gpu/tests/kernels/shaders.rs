@@ -99,7 +99,7 @@ fn offsets(members: &[(&str, u32)]) -> Vec<(String, u32)> {
 fn struct_layouts_match_the_host() {
     for variant in Variant::ALL {
         let digits = parsed(Shader::DigitExtraction, variant);
-        let stretch = [
+        let segment = [
             ("base", 0),
             ("exponent", 8),
             ("step", 16),
@@ -111,7 +111,7 @@ fn struct_layouts_match_the_host() {
             ("terms_per_invocation", 40),
             ("exponent_bits", 44),
         ];
-        assert_eq!(layout(&digits, "Stretch"), (48, offsets(&stretch)));
+        assert_eq!(layout(&digits, "Segment"), (48, offsets(&segment)));
         assert_eq!(layout(&digits, "Sum"), (32, offsets(&[("limbs", 0)])));
         let words = parsed(Shader::WordArithmetic, variant);
         let operands =
@@ -130,7 +130,7 @@ fn struct_layouts_match_the_host() {
         ];
         assert_eq!(layout(&residues, "Batch").1, offsets(&batch));
         let series = parsed(Shader::SeriesResidues, variant);
-        let stretch = [
+        let segment = [
             ("first", 0),
             ("terms", 8),
             ("terms_per_invocation", 12),
@@ -138,7 +138,7 @@ fn struct_layouts_match_the_host() {
             ("moduli", 20),
             ("pairs", 24),
         ];
-        assert_eq!(layout(&series, "Stretch").1, offsets(&stretch));
+        assert_eq!(layout(&series, "Segment").1, offsets(&segment));
         assert_eq!(layout(&series, "Sum"), (32, offsets(&[("p", 0), ("q", 8), ("b", 16), ("t", 24)])));
         let integers = parsed(Shader::IntegerArithmetic, variant);
         let operands = [
@@ -163,8 +163,8 @@ fn struct_layouts_match_the_host() {
             ("code", 32),
         ];
         assert_eq!(layout(&ranges, "Work").1, offsets(&work));
-        let found = [("sum", 0), ("first_false", 16), ("left", 20), ("listed", 24)];
-        assert_eq!(layout(&ranges, "Found"), (64, offsets(&found)));
+        let output = [("sum", 0), ("first_false", 16), ("deferred", 20), ("listed", 24)];
+        assert_eq!(layout(&ranges, "Output"), (64, offsets(&output)));
         let peak = parsed(Shader::IntegerPeak, variant);
         assert_eq!(layout(&peak, "Work"), (8, offsets(&[("rounds", 0), ("multiplier", 4)])));
     }
