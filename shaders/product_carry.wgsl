@@ -60,7 +60,7 @@ fn less(a: u32, b: u32, modulus: u32) -> u32 {
     return select(a - b, a - b + modulus, a < b);
 }
 
-fn put_coefficient(place: u32, at: u32) {
+fn put_coefficient(index: u32, at: u32) {
     let x = scaled(first[at], carry.primes[0].scale, carry.primes[0]);
     let q = carry.primes[1];
     let u = scaled(less(scaled(second[at], q.scale, q), x, q.modulus), q.by_first, q);
@@ -75,9 +75,9 @@ fn put_coefficient(place: u32, at: u32) {
     // The high half of a 32-bit product is at most 2^32 - 2, so adding a carry cannot overflow.
     let over_0 = limb_multiply_high(p, inner_low) + select(0u, 1u, word_0 < x);
     let word_1 = over_0 + p * inner_high;
-    low[place] = word_0;
-    middle[place] = word_1;
-    high[place] = limb_multiply_high(p, inner_high) + select(0u, 1u, word_1 < over_0);
+    low[index] = word_0;
+    middle[index] = word_1;
+    high[index] = limb_multiply_high(p, inner_high) + select(0u, 1u, word_1 < over_0);
 }
 
 fn over_with(carries_of: u32, comes_in: u32) -> u32 {
@@ -89,8 +89,8 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
     let number = group.y * carry.row + group.x;
     let begin = number * TILE;
     for (var each = 0u; each < EACH; each += 1u) {
-        let place = each * INVOCATIONS + invocation;
-        put_coefficient(place + 2u, begin + place);
+        let index = each * INVOCATIONS + invocation;
+        put_coefficient(index + 2u, begin + index);
     }
     if invocation < 2u {
         if begin == 0u {
@@ -104,10 +104,10 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
     var own: array<u32, EACH>;
     var has_over = 0u;
     for (var each = 0u; each < EACH; each += 1u) {
-        let place = invocation * EACH + each;
-        let one = low[place + 2u] + has_over;
-        let two = one + middle[place + 1u];
-        let three = two + high[place];
+        let index = invocation * EACH + each;
+        let one = low[index + 2u] + has_over;
+        let two = one + middle[index + 1u];
+        let three = two + high[index];
         has_over = select(0u, 1u, one < has_over) + select(0u, 1u, two < one) + select(0u, 1u, three < two);
         own[each] = three;
     }

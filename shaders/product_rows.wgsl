@@ -16,8 +16,8 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
     var values: array<u32, EACH>;
     if work.is_square == 0u {
         for (var each = 0u; each < EACH; each += 1u) {
-            let place = each * INVOCATIONS + invocation;
-            tile[place] = others[first + place];
+            let index = each * INVOCATIONS + invocation;
+            tile[index] = others[first + index];
         }
         workgroupBarrier();
         split_tile(invocation, node, TILE_LOG2, 0u);
@@ -27,20 +27,20 @@ fn main(@builtin(workgroup_id) group: vec3<u32>, @builtin(local_invocation_index
         workgroupBarrier();
     }
     for (var each = 0u; each < EACH; each += 1u) {
-        let place = each * INVOCATIONS + invocation;
-        tile[place] = residues[first + place];
+        let index = each * INVOCATIONS + invocation;
+        tile[index] = residues[first + index];
     }
     workgroupBarrier();
     split_tile(invocation, node, TILE_LOG2, 0u);
     for (var each = 0u; each < EACH; each += 1u) {
-        let place = each * INVOCATIONS + invocation;
-        let value = tile[place];
-        tile[place] = field_product(value, select(values[each], value, work.is_square == 1u));
+        let index = each * INVOCATIONS + invocation;
+        let value = tile[index];
+        tile[index] = field_product(value, select(values[each], value, work.is_square == 1u));
     }
     workgroupBarrier();
     join_tile(invocation, node, TILE_LOG2, 0u);
     for (var each = 0u; each < EACH; each += 1u) {
-        let place = each * INVOCATIONS + invocation;
-        residues[first + place] = tile[place];
+        let index = each * INVOCATIONS + invocation;
+        residues[first + index] = tile[index];
     }
 }

@@ -268,7 +268,7 @@ fn compare(left: Integer, right: Integer, accepted: u32) -> u32 {
 }
 
 // Runs the program for the n at `offset`. The host guarantees that no program overflows or underflows the stack,
-// and that jumps go forwards and leave the stack empty.
+// and that jumps go forwards and skip as many pushes as pops.
 //
 // All invocations step through every instruction together, and one that has jumped idles until its target. The
 // instruction is therefore the same in a whole wave, which decodes it once and takes one branch.
@@ -280,7 +280,7 @@ fn answer_at(offset: u32) -> Answer {
     var truths = 0u;
     // The index at which this invocation runs instructions again.
     var resume = 0u;
-    for (var index = 0u; index < work.instructions; index += 1u) {
+    for (var index = 0u; max(index, resume) < work.instructions; index += 1u) {
         let instruction = work.code[2u * index];
         let argument = work.code[2u * index + 1u];
         let operation = instruction & 0xffu;

@@ -74,8 +74,8 @@ fn power(base: Word, words: vec2<u32>, m: Modulus) -> Word {
     var result = montgomery_one(m);
     for (var index = words.x; index < words.y; index += 1u) {
         let pair = batch.pairs[batch.words_at + index];
-        // Leading zero bits only square 1, so they need no special case.
-        for (var bit = 64u; bit > 0u; bit -= 1u) {
+        // The leading zeros of the first word would only square 1.
+        for (var bit = select(64u, word_bits(from_pair(pair)), index == words.x); bit > 0u; bit -= 1u) {
             let limb = select(pair.x, pair.y, bit > 32u);
             result = product_modulo(result, result, m);
             if ((limb >> ((bit - 1u) & 31u)) & 1u) == 1u {

@@ -65,11 +65,11 @@ fn split_tile(invocation: u32, node: u32, levels: u32, columns_log2: u32) {
         let half_log2 = levels - 1u - level + columns_log2;
         for (var pair = invocation; pair < TILE / 2u; pair += INVOCATIONS) {
             let high = pair >> half_log2;
-            let place = (high << (half_log2 + 1u)) | (pair & ((1u << half_log2) - 1u));
-            let other = place | (1u << half_log2);
-            let a = tile[place];
+            let index = (high << (half_log2 + 1u)) | (pair & ((1u << half_log2) - 1u));
+            let other = index | (1u << half_log2);
+            let a = tile[index];
             let b = field_product(tile[other], root((node << level) + high, 0u));
-            tile[place] = field_sum(a, b);
+            tile[index] = field_sum(a, b);
             tile[other] = field_difference(a, b);
         }
         workgroupBarrier();
@@ -84,11 +84,11 @@ fn join_tile(invocation: u32, node: u32, levels: u32, columns_log2: u32) {
         let half_log2 = done + columns_log2;
         for (var pair = invocation; pair < TILE / 2u; pair += INVOCATIONS) {
             let high = pair >> half_log2;
-            let place = (high << (half_log2 + 1u)) | (pair & ((1u << half_log2) - 1u));
-            let other = place | (1u << half_log2);
-            let a = tile[place];
+            let index = (high << (half_log2 + 1u)) | (pair & ((1u << half_log2) - 1u));
+            let other = index | (1u << half_log2);
+            let a = tile[index];
             let b = tile[other];
-            tile[place] = field_sum(a, b);
+            tile[index] = field_sum(a, b);
             tile[other] = field_product(field_difference(a, b), root((node << level) + high, inverses));
         }
         workgroupBarrier();

@@ -254,3 +254,20 @@ fn an_unsupported_body_returns_no_kernel() {
         assert!(engine.in_service());
     }
 }
+
+#[test]
+fn the_longest_bodies_and_every_stack_depth_match_the_cpu_reference() {
+    let nested = (0..8).map(|depth| format!("n > {}n{}", "n % 5 - (".repeat(depth), ")".repeat(depth)));
+    let long = [
+        format!("n{} > 0", " + n".repeat(126)),
+        format!("n % 3 == 0 or n{} > 0", " + 1 - n % 7".repeat(40)),
+        format!("n % 3 == 0 or is_prime(n{})", " + 2".repeat(124)),
+    ];
+    for body in nested.chain(long) {
+        for engine in engines() {
+            for width in Width::ALL {
+                compare(engine, &body, width, -500, 1100);
+            }
+        }
+    }
+}
