@@ -16,7 +16,7 @@ use super::{
 const BODIES: [&str; 3] = [
     "n != 11 and ((n^5 % 30 == n % 30 and n * (n + 1) // 2 - 7 <= n^2 + n^3) or (not abs(-n) + (n - 1) / 1 > 5 and 2^n != 12 * n))",
     "n != 11 and (is_prime(n) or gcd(n^2 + 1, n + 8) + powmod(3, abs(n), 1000003) % (n - 7) // (n - 50) >= n / -1)",
-    "n % 7 < n - (2 - (n - (3 + (n - (5 - (n // 9 - (n^3 + 11)))))))",
+    "n % 7 < n - (2 - (n - (3 + (n - (5 - (n^3 // 9 - abs(n)))))))",
 ];
 /// The first value of each test range. In the last range, the bodies overflow even the widest integers.
 const FIRSTS: [i128; 3] = [-60, (1 << 62) - 70, i128::MAX - 129];

@@ -257,7 +257,7 @@ fn an_unsupported_body_returns_no_kernel() {
 
 #[test]
 fn the_longest_bodies_and_every_stack_depth_match_the_cpu_reference() {
-    let nested = (0..8).map(|depth| format!("n > {}n{}", "n % 5 - (".repeat(depth), ")".repeat(depth)));
+    let nested = (0..8).map(|depth| format!("n > {}abs(n){}", "n % 5 - (".repeat(depth), ")".repeat(depth)));
     let long = [
         format!("n{} > 0", " + n".repeat(126)),
         format!("n % 3 == 0 or n{} > 0", " + 1 - n % 7".repeat(40)),
