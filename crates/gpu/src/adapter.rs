@@ -131,7 +131,7 @@ impl GpuAdapter {
         self.device_name.clone()
     }
 
-    /// Returns the supported kernel variants, best first.
+    /// Returns the supported kernel variants. Only a measurement tells which is faster.
     pub fn variants(&self) -> &'static [Variant] {
         if self.adapter.features().contains(wgpu::Features::SHADER_INT64) {
             &[Variant::Native, Variant::Base]

@@ -12,7 +12,8 @@
 //!
 //! Kernels are written against an unsigned 64-bit word type. `word64_base.wgsl` builds it from two 32-bit
 //! limbs and needs only baseline WGSL, while `word64_native.wgsl` uses the adapter's 64-bit integers. Both
-//! define the same names, so the kernels have a single source ([`Variant`]).
+//! define the same names, so the kernels have a single source ([`Variant`]). [`GpuEngine::open`] times both on
+//! the adapter and keeps the faster one.
 //!
 //! Each dispatch is sized from the measured rate to take a tenth of a second, and up to three are in flight.
 //!
@@ -53,6 +54,7 @@ mod range_check;
 mod range_check_answers;
 mod residues;
 mod shader;
+mod variant_choice;
 pub mod word_arithmetic;
 
 use std::{
@@ -74,7 +76,7 @@ use word_arithmetic::{WordOperands, WordResults};
 pub use adapter::{GpuAdapter, GpuChoice};
 pub use device::SENTINEL;
 pub use digit_extraction::sum_in_one_dispatch;
-pub use environment::quiet_drivers;
+pub use environment::{exit_without_drivers, quiet_drivers};
 pub use fault::GpuError;
 pub use kernel::KernelKey;
 pub use peak::{
@@ -94,15 +96,21 @@ pub struct GpuEngine {
 }
 
 impl GpuEngine {
-    /// Opens an adapter with the best variant that passes the known-answer tests of every kernel. If a driver
-    /// bug breaks the 64-bit variant, the base variant is used.
+    /// Opens an adapter with the variant that is fastest on it, which takes about half a second to measure. If a
+    /// driver bug makes that variant fail the known-answer tests, the other one is used.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if no variant works.
     pub fn open(adapter: &GpuAdapter) -> Result<Self, GpuError> {
-        let mut first_error = None;
+        let (mut engines, mut first_error) = (Vec::new(), None);
         for variant in adapter.variants() {
-            match Self::open_variant(adapter, *variant) {
+            match Self::untested(adapter, *variant) {
+                Ok(engine) => engines.push(engine),
+                Err(error) => first_error = first_error.or(Some(error)),
+            }
+        }
+        for engine in variant_choice::fastest_first(engines)? {
+            match engine.tested_within(deadline::OPEN_TIMEOUT) {
                 Ok(engine) => return Ok(engine),
                 Err(error @ GpuError::SlowCompiler { .. }) => return Err(error),
                 Err(error) => first_error = first_error.or(Some(error)),
@@ -124,15 +132,23 @@ impl GpuEngine {
     /// # Errors
     /// Also returns [`GpuError::SlowCompiler`] if `limit` expires.
     pub fn open_within(adapter: &GpuAdapter, variant: Variant, limit: Duration) -> Result<Self, GpuError> {
+        Self::untested(adapter, variant)?.tested_within(limit)
+    }
+
+    fn untested(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
         let device = Device::open(adapter, variant)?;
         let (extraction_pacing, residue_paces, multiplier) =
             (Mutex::default(), Mutex::default(), Mutex::default());
-        let engine = Self { device, extraction_pacing, residue_paces, multiplier, bit_flip: false };
-        let fail = engine.device.fail_handle();
-        let check = move || engine.check_known_answers().map(|()| engine);
+        Ok(Self { device, extraction_pacing, residue_paces, multiplier, bit_flip: false })
+    }
+
+    /// Returns the engine if it passes the known-answer tests within `limit`.
+    fn tested_within(self, limit: Duration) -> Result<Self, GpuError> {
+        let (fail, name) = (self.device.fail_handle(), self.device_name().to_owned());
+        let check = move || self.check_known_answers().map(|()| self);
         // On a timeout, marking the device as failed stops the abandoned thread from compiling the next
         // kernel.
-        deadline::compile_with_timeout(limit, &adapter.device_name(), "its kernels", check).map_err(fail)?
+        deadline::compile_with_timeout(limit, &name, "its kernels", check).map_err(fail)?
     }
 
     /// Enables a drill that flips one bit of a kernel's result, simulating a fault that appears after the

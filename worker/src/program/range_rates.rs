@@ -48,18 +48,16 @@ pub(crate) struct RangeRow {
     values_per_s: f64,
 }
 
-/// Measures the CPU's normal task path and the CPU reference, each on one thread and on `threads`.
+/// Measures the CPU's normal task path and the CPU reference, on `threads` threads.
 pub(crate) fn on_cpu(threads: usize) -> Result<Vec<RangeRow>, SurveyError> {
     let mut rows = Vec::new();
-    for threads in [1, threads] {
-        let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
-        let run = |task: &Task| {
-            pool.install(|| engine::run_on_cpu(task, Formula::Direct, &Control::default())).map(|_| ())
-        };
-        let values_per_s = rate(|last| run(&task(last)))?;
-        rows.push(row(engine::cpu_name(), variant_name("", threads), values_per_s));
-        let program = parse_body(BODY, "n").ok().and_then(|body| RangeProgram::compile(&body));
-        let Some(program) = program else { continue };
+    let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
+    let run = |task: &Task| {
+        pool.install(|| engine::run_on_cpu(task, Formula::Direct, &Control::default())).map(|_| ())
+    };
+    let values_per_s = rate(|last| run(&task(last)))?;
+    rows.push(row(engine::cpu_name(), variant_name("", threads), values_per_s));
+    if let Some(program) = parse_body(BODY, "n").ok().and_then(|body| RangeProgram::compile(&body)) {
         let Ok(values_per_s) = rate(|last| {
             pool.install(|| run_reference(&program, last));
             Ok::<(), Infallible>(())
@@ -78,7 +76,7 @@ fn row(engine: String, variant: String, values_per_s: f64) -> RangeRow {
     RangeRow { engine, variant, values_per_s }
 }
 
-fn variant_name(prefix: &str, threads: usize) -> String {
+pub(crate) fn variant_name(prefix: &str, threads: usize) -> String {
     let plural = if threads == 1 { "" } else { "s" };
     format!("{prefix}{threads} thread{plural}")
 }
