@@ -43,6 +43,7 @@ mod deadline;
 mod device;
 mod digit_extraction;
 mod environment;
+pub mod estimates;
 mod fault;
 pub mod integer_arithmetic;
 mod kernel;

@@ -8,6 +8,7 @@ mod adapters;
 mod arithmetic;
 mod audits;
 mod digits;
+mod estimates;
 mod integers;
 mod positions;
 mod products;
