@@ -12,7 +12,8 @@
 //!
 //! Kernels are written against an unsigned 64-bit word type. `word64_base.wgsl` builds it from two 32-bit
 //! limbs and needs only baseline WGSL, while `word64_native.wgsl` uses the adapter's 64-bit integers. Both
-//! define the same names, so the kernels have a single source ([`Variant`]).
+//! define the same names, so the kernels have a single source ([`Variant`]). [`GpuEngine::open`] times both on
+//! the adapter and keeps the faster one.
 //!
 //! Each dispatch is sized from the measured rate to take a tenth of a second, and up to three are in flight.
 //!
@@ -25,7 +26,7 @@
 //! | `word_arithmetic`, `integer_arithmetic` | every routine of the shared arithmetic on edge cases, in each width |
 //! | `digit_extraction` | 70 terms from the middle of every series, after 20, 12,345,678 and 10^11 digits |
 //! | `residues`, `series_residues` | programs with every step and two series, modulo primes from 3 to below 2^63 |
-//! | `range_check` | 130 values at three positions, for two bodies that use every instruction, in each width |
+//! | `range_check` | 130 values at three positions, for three bodies that use every instruction, in each width |
 //! | `integer_peak` | chains of `a = a * x + b`, whose rate is the baseline for the other kernels |
 //!
 //! The long product kernels (`product_columns`, `product_rows`, `product_carry`) have no known-answer tests.
@@ -42,8 +43,10 @@ mod deadline;
 mod device;
 mod digit_extraction;
 mod environment;
+pub mod estimates;
 mod fault;
 pub mod integer_arithmetic;
+mod kernel;
 mod known_answers;
 mod long_product;
 mod pace;
@@ -52,6 +55,7 @@ mod range_check;
 mod range_check_answers;
 mod residues;
 mod shader;
+mod variant_choice;
 pub mod word_arithmetic;
 
 use std::{
@@ -73,8 +77,9 @@ use word_arithmetic::{WordOperands, WordResults};
 pub use adapter::{GpuAdapter, GpuChoice};
 pub use device::SENTINEL;
 pub use digit_extraction::sum_in_one_dispatch;
-pub use environment::quiet_drivers;
+pub use environment::{exit_without_drivers, quiet_drivers};
 pub use fault::GpuError;
+pub use kernel::KernelKey;
 pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };
@@ -92,15 +97,21 @@ pub struct GpuEngine {
 }
 
 impl GpuEngine {
-    /// Opens an adapter with the best variant that passes the known-answer tests of every kernel. If a driver
-    /// bug breaks the 64-bit variant, the base variant is used.
+    /// Opens an adapter with the variant that is fastest on it, which takes about half a second to measure. If a
+    /// driver bug makes that variant fail the known-answer tests, the other one is used.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if no variant works.
     pub fn open(adapter: &GpuAdapter) -> Result<Self, GpuError> {
-        let mut first_error = None;
+        let (mut engines, mut first_error) = (Vec::new(), None);
         for variant in adapter.variants() {
-            match Self::open_variant(adapter, *variant) {
+            match Self::untested(adapter, *variant) {
+                Ok(engine) => engines.push(engine),
+                Err(error) => first_error = first_error.or(Some(error)),
+            }
+        }
+        for engine in variant_choice::fastest_first(engines)? {
+            match engine.tested_within(deadline::OPEN_TIMEOUT) {
                 Ok(engine) => return Ok(engine),
                 Err(error @ GpuError::SlowCompiler { .. }) => return Err(error),
                 Err(error) => first_error = first_error.or(Some(error)),
@@ -122,15 +133,23 @@ impl GpuEngine {
     /// # Errors
     /// Also returns [`GpuError::SlowCompiler`] if `limit` expires.
     pub fn open_within(adapter: &GpuAdapter, variant: Variant, limit: Duration) -> Result<Self, GpuError> {
+        Self::untested(adapter, variant)?.tested_within(limit)
+    }
+
+    fn untested(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
         let device = Device::open(adapter, variant)?;
         let (extraction_pacing, residue_paces, multiplier) =
             (Mutex::default(), Mutex::default(), Mutex::default());
-        let engine = Self { device, extraction_pacing, residue_paces, multiplier, bit_flip: false };
-        let fail = engine.device.fail_handle();
-        let check = move || engine.check_known_answers().map(|()| engine);
+        Ok(Self { device, extraction_pacing, residue_paces, multiplier, bit_flip: false })
+    }
+
+    /// Returns the engine if it passes the known-answer tests within `limit`.
+    fn tested_within(self, limit: Duration) -> Result<Self, GpuError> {
+        let (fail, name) = (self.device.fail_handle(), self.device_name().to_owned());
+        let check = move || self.check_known_answers().map(|()| self);
         // On a timeout, marking the device as failed stops the abandoned thread from compiling the next
         // kernel.
-        deadline::compile_with_timeout(limit, &adapter.device_name(), "its kernels", check).map_err(fail)?
+        deadline::compile_with_timeout(limit, &name, "its kernels", check).map_err(fail)?
     }
 
     /// Enables a drill that flips one bit of a kernel's result, simulating a fault that appears after the
