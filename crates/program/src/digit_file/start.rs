@@ -75,9 +75,15 @@ pub(super) fn find(
         if best.as_ref().is_some_and(|best| best.digits >= CONVINCING_DIGITS && index >= best.end) {
             break;
         }
-        let found =
-            search.in_line(index).filter(|found| best.as_ref().is_none_or(|best| found.replaces(best)));
-        best = found.or(best);
+        let Some(found) = search.in_line(index) else { continue };
+        match &best {
+            Some(earlier) if !found.replaces(earlier) => {
+                if found.digits >= CONVINCING_DIGITS && index >= earlier.end {
+                    break;
+                }
+            }
+            _ => best = Some(found),
+        }
     }
     best
 }
