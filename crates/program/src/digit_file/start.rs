@@ -15,6 +15,8 @@ use super::{
 
 /// A start that is followed by this many digits is not a number in the header.
 const CONVINCING_DIGITS: usize = 64;
+/// The number of lines in which the start is sought, not counting blank lines and comments.
+const HEADER_LINES_MAX: usize = 1000;
 /// The longest text before the digits in their first line.
 const LABEL_BYTES_MAX: usize = 200;
 /// How much of a line is examined.
@@ -68,6 +70,7 @@ pub(super) fn find(
     beginning: &str,
 ) -> Option<DigitStart> {
     let (integer, decimals) = beginning.split_once('.').unwrap_or((beginning, ""));
+    let lines = &lines[..lines.len().min(HEADER_LINES_MAX)];
     let texts = lines.iter().map(|line| text_of(line.text, numbering)).collect();
     let search = StartSearch { texts, integer: integer.as_bytes(), decimals: decimals.as_bytes() };
     let mut best: Option<DigitStart> = None;
