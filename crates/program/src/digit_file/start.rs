@@ -15,6 +15,8 @@ use super::{
 
 /// A start that is followed by this many digits is not a number in the header.
 const CONVINCING_DIGITS: usize = 64;
+/// The number of lines in which the start is sought, not counting blank lines and comments.
+const HEADER_LINES_MAX: usize = 1000;
 /// The longest text before the digits in their first line.
 const LABEL_BYTES_MAX: usize = 200;
 /// How much of a line is examined.
@@ -68,6 +70,7 @@ pub(super) fn find(
     beginning: &str,
 ) -> Option<DigitStart> {
     let (integer, decimals) = beginning.split_once('.').unwrap_or((beginning, ""));
+    let lines = &lines[..lines.len().min(HEADER_LINES_MAX)];
     let texts = lines.iter().map(|line| text_of(line.text, numbering)).collect();
     let search = StartSearch { texts, integer: integer.as_bytes(), decimals: decimals.as_bytes() };
     let mut best: Option<DigitStart> = None;
@@ -75,9 +78,15 @@ pub(super) fn find(
         if best.as_ref().is_some_and(|best| best.digits >= CONVINCING_DIGITS && index >= best.end) {
             break;
         }
-        let found =
-            search.in_line(index).filter(|found| best.as_ref().is_none_or(|best| found.replaces(best)));
-        best = found.or(best);
+        let Some(found) = search.in_line(index) else { continue };
+        match &best {
+            Some(earlier) if !found.replaces(earlier) => {
+                if found.digits >= CONVINCING_DIGITS && index >= earlier.end {
+                    break;
+                }
+            }
+            _ => best = Some(found),
+        }
     }
     best
 }
