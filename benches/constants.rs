@@ -11,7 +11,7 @@
 //!   no digits.
 //!
 //! Options: `--constant NAME` (default pi), `--digits N` (default 10 million), `--rounds R` (default 3),
-//! `--json`.
+//! `--json`, and `--avx2`, with which Quorate multiplies with AVX2 even if the CPU has AVX-512.
 
 use std::{
     env,
@@ -32,7 +32,7 @@ use serde::Serialize;
 
 const PEER_VARIABLE: &str = "QUORATE_PEER_GMP_CHUDNOVSKY";
 const FLINT_VARIABLE: &str = "QUORATE_PEER_FLINT";
-const USAGE: &str = "usage: constants [--constant NAME] [--digits N] [--rounds R] [--json]";
+const USAGE: &str = "usage: constants [--constant NAME] [--digits N] [--rounds R] [--avx2] [--json]";
 
 /// The contenders' names, indexed by the column constants below.
 const NAMES: [&str; 6] = ["quorate-1", "quorate-2", "flint-1", "flint-2", "mpfr", "gmp-chudnovsky"];
@@ -48,14 +48,21 @@ struct ConstantBenchArgs {
     constant: Constant,
     digits: u32,
     rounds: usize,
+    avx2: bool,
     json: bool,
     contender: Option<String>,
 }
 
 impl ConstantBenchArgs {
     fn parse(args: impl Iterator<Item = String>) -> Result<Self, Box<dyn Error>> {
-        let mut parsed =
-            Self { constant: Constant::Pi, digits: 10_000_000, rounds: 3, json: false, contender: None };
+        let mut parsed = Self {
+            constant: Constant::Pi,
+            digits: 10_000_000,
+            rounds: 3,
+            avx2: false,
+            json: false,
+            contender: None,
+        };
         let mut args = args;
         while let Some(arg) = args.next() {
             let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"));
@@ -63,6 +70,7 @@ impl ConstantBenchArgs {
                 "--constant" => parsed.constant = value()?.parse()?,
                 "--digits" => parsed.digits = value()?.replace('_', "").parse()?,
                 "--rounds" => parsed.rounds = value()?.parse::<usize>()?.max(1),
+                "--avx2" => parsed.avx2 = true,
                 "--json" => parsed.json = true,
                 CONTENDER_FLAG => parsed.contender = Some(value()?),
                 // Cargo passes this flag to every benchmark.
@@ -121,6 +129,9 @@ fn run_quorate(
 ) -> Result<String, Box<dyn Error>> {
     let ConstantBenchArgs { constant, digits: decimals, .. } = *arguments;
     let formula = *constant.formulas().first().ok_or("no formula")?;
+    if arguments.avx2 {
+        compute::product::avoid_avx512();
+    }
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
     Ok(pool.install(|| digits(constant, formula, u64::from(decimals), control))?)
 }
@@ -207,8 +218,11 @@ fn compare(arguments: &ConstantBenchArgs) -> Result<(), Box<dyn Error>> {
     let dir = tempfile::tempdir()?;
     let flint = build_flint(dir.path())?;
     let digits = arguments.digits;
-    let child_arguments =
-        ["--digits", &digits.to_string(), "--constant", &arguments.constant.to_string()].map(str::to_owned);
+    let mut child_arguments =
+        ["--digits", &digits.to_string(), "--constant", &arguments.constant.to_string()]
+            .map(str::to_owned)
+            .to_vec();
+    child_arguments.extend(arguments.avx2.then(|| "--avx2".to_owned()));
     let mut rounds = Rounds::default();
     let mut without_string = Rounds::default();
     let mut measured: [Vec<Measurement>; PEER] = Default::default();

@@ -6,6 +6,17 @@ mod plain;
 #[cfg(target_arch = "x86_64")]
 mod x86;
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Whether [`Registers::chosen`] passes over AVX-512.
+static AVOIDS_AVX512: AtomicBool = AtomicBool::new(false);
+
+/// Makes all later products of this process use AVX2 even if the CPU has AVX-512, so that a benchmark can
+/// measure both. The products are the same.
+pub fn avoid_avx512() {
+    AVOIDS_AVX512.store(true, Ordering::Relaxed);
+}
+
 /// Adding `2^52` to an integer below it puts the integer in the low mantissa bits.
 const TWO_TO_52: f64 = 4_503_599_627_370_496.0;
 
@@ -60,6 +71,12 @@ pub(super) enum Registers {
 }
 
 impl Registers {
+    /// The instruction set that products use, or `None` if GMP is faster on this CPU.
+    pub(super) fn chosen() -> Option<Self> {
+        let widest = Self::found().next()?;
+        Some(if AVOIDS_AVX512.load(Ordering::Relaxed) { widest.short() } else { widest })
+    }
+
     /// The instruction sets of this CPU that make the FFT fast, widest first.
     #[cfg(target_arch = "x86_64")]
     pub(super) fn found() -> impl Iterator<Item = Self> {

@@ -24,6 +24,7 @@ use rug::{Integer, integer::Order};
 
 use crate::control::Control;
 
+pub use self::lanes::avoid_avx512;
 pub(crate) use self::quotient::div_rem;
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
@@ -138,7 +139,7 @@ fn wraparound_product(a: &Integer, b: Option<&Integer>, bits: u64) -> Option<(In
     if words.len().min(others.unwrap_or(words).len()) < SQUARE_WORDS_MIN {
         return None;
     }
-    convolution::product_modulo(lanes::Registers::found().next()?, (words, others), bits.try_into().ok()?)
+    convolution::product_modulo(lanes::Registers::chosen()?, (words, others), bits.try_into().ok()?)
 }
 
 /// Frees the cached buffers and the large twiddle tables.
@@ -149,17 +150,17 @@ pub(crate) fn release() {
 
 /// Returns whether this CPU supports the FFT.
 fn is_available() -> bool {
-    lanes::Registers::found().next().is_some()
+    lanes::Registers::chosen().is_some()
 }
 
 /// Computes `a b`, or `a^2` if `b` is `None`.
 fn fft_product(a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
-    convolution::product(lanes::Registers::found().next()?, a, b)
+    convolution::product(lanes::Registers::chosen()?, a, b)
 }
 
 /// Computes the products of `common` with both `factors`.
 fn fft_products(common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
-    convolution::products(lanes::Registers::found().next()?, common, factors)
+    convolution::products(lanes::Registers::chosen()?, common, factors)
 }
 
 #[cfg(test)]
