@@ -73,13 +73,44 @@ impl<L: Lanes> ComplexVector<L> {
         }
     }
 
-    /// `self - other factor`.
+    /// `self` times the complex conjugate of `factor`.
     #[inline(always)]
-    pub(super) fn minus_times(self, other: Self, factor: Self) -> Self {
+    pub(super) fn times_conjugate(self, factor: Self) -> Self {
         Self {
-            re: other.im.times_plus(factor.im, other.re.times_from(factor.re, self.re)),
-            im: other.im.times_from(factor.re, other.re.times_from(factor.im, self.im)),
+            re: self.im.times_plus(factor.im, self.re.times(factor.re)),
+            im: self.re.times_from(factor.im, self.im.times(factor.re)),
         }
+    }
+
+    #[inline(always)]
+    pub(super) fn scaled(self, factor: f64) -> Self {
+        Self { re: self.re.times(L::all(factor)), im: self.im.times(L::all(factor)) }
+    }
+
+    /// `self + other factor`.
+    #[inline(always)]
+    pub(super) fn plus_scaled(self, other: Self, factor: f64) -> Self {
+        let factor = L::all(factor);
+        Self { re: other.re.times_plus(factor, self.re), im: other.im.times_plus(factor, self.im) }
+    }
+
+    /// `self + i other`.
+    #[inline(always)]
+    pub(super) fn plus_i_times(self, other: Self) -> Self {
+        Self { re: self.re.minus(other.im), im: self.im.plus(other.re) }
+    }
+
+    /// `self - i other`.
+    #[inline(always)]
+    pub(super) fn minus_i_times(self, other: Self) -> Self {
+        Self { re: self.re.plus(other.im), im: self.im.minus(other.re) }
+    }
+
+    /// `2 self - other`.
+    #[inline(always)]
+    pub(super) fn twice_minus(self, other: Self) -> Self {
+        let two = L::all(2.0);
+        Self { re: self.re.times_minus(two, other.re), im: self.im.times_minus(two, other.im) }
     }
 
     /// Concatenates `self` and `above`, and extracts one vector starting at lane `from`.

@@ -18,11 +18,15 @@ use super::{
     lanes::{Lanes, Registers, SimdRoutine},
 };
 
-/// Adding and then subtracting this rounds a value below `2^51` to the nearest integer.
-const ROUNDING: f64 = 6_755_399_441_055_744.0;
-/// The number of segments in which carries propagate in parallel. The number of blocks is always a multiple
-/// of half this value.
-const SEGMENTS: usize = 16;
+/// The bits of `1.5 * 2^52`. Adding an integer below `2^51` to that number adds it to these bits.
+const ROUNDING_BITS: u64 = 0x4338 << 48;
+/// A product is rejected if a coefficient reaches this magnitude, which is safely below `2^51`.
+const COEFFICIENT_MAX: f64 = 2e15;
+/// A product is rejected if a coefficient is this far from an integer, because others may then have rounded
+/// to the wrong integer.
+const ERROR_MAX: f64 = 0.3;
+/// The number of blocks that are rounded together. It divides every transform size.
+const ROUNDED_BLOCKS: usize = 8;
 /// Numbers with fewer blocks are processed on one thread.
 const PARALLEL_BLOCKS: usize = 4_096;
 
@@ -53,13 +57,21 @@ pub(super) fn digits(words: usize, bits: u32) -> usize {
     (64 * words).div_ceil(bits as usize) + 1
 }
 
-/// Fills the blocks with the digits of an integer.
-pub(super) fn spread(registers: Registers, words: &[u64], bits: u32, blocks: &mut [FftBlock]) {
-    with_bits!(registers.short(), bits, Spread { words, blocks });
+/// Fills `blocks` with digits of an integer. They are the blocks from `first` on of a polynomial of `count`
+/// blocks.
+pub(super) fn spread(
+    registers: Registers,
+    (words, bits): (&[u64], u32),
+    (first, count): (usize, usize),
+    blocks: &mut [FftBlock],
+) {
+    with_bits!(registers.short(), bits, Spread { words, first, count, blocks });
 }
 
 struct Spread<'d, const BITS: u32> {
     words: &'d [u64],
+    first: usize,
+    count: usize,
     blocks: &'d mut [FftBlock],
 }
 
@@ -70,45 +82,26 @@ impl<const BITS: u32> SimdRoutine for Spread<'_, BITS> {
     fn call<L: Lanes>(self) {
         // SAFETY: any `u64` can be read as bytes. All CPUs that have `Registers` are little-endian.
         let (_, bytes, _) = unsafe { self.words.align_to::<u8>() };
-        let (count, step) = (self.blocks.len(), BITS as usize);
+        let step = BITS as usize;
         // Use index loops here and below, because iterator chains are not always inlined.
-        for index in 0..count {
-            let re = group_of::<BITS>(bytes, index * step);
-            let im = group_of::<BITS>(bytes, (count + index) * step);
+        for index in 0..self.blocks.len() {
+            let re = group_of::<BITS>(bytes, (self.first + index) * step);
+            let im = group_of::<BITS>(bytes, (self.count + self.first + index) * step);
             self.blocks[index] = FftBlock { re, im };
         }
     }
 }
 
-/// Cuts an integer's polynomial into segments as long as `blocks`, and fills `blocks` with their sum,
-/// weighted by `factors`.
+/// Cuts an integer's polynomial into segments of `length` blocks, and sums them, weighted by `factors`. Fills
+/// `blocks` with the blocks of that sum from `first` on.
 pub(super) fn spread_sum(
     registers: Registers,
     (words, bits): (&[u64], u32),
     factors: &[Twiddle],
+    (first, length): (usize, usize),
     blocks: &mut [FftBlock],
 ) {
-    let length = blocks.len();
-    fill(registers, (words, bits), (factors, length), 0, blocks);
-}
-
-/// Fills the part of the output of [`spread_sum`] that starts at block `first`.
-fn fill(
-    registers: Registers,
-    (words, bits): (&[u64], u32),
-    (factors, length): (&[Twiddle], usize),
-    first: usize,
-    blocks: &mut [FftBlock],
-) {
-    if blocks.len() < PARALLEL_BLOCKS {
-        return with_bits!(registers, bits, SpreadSum { words, factors, length, first, blocks });
-    }
-    let middle = blocks.len() / 2;
-    let (low, high) = blocks.split_at_mut(middle);
-    join(
-        || fill(registers, (words, bits), (factors, length), first, low),
-        || fill(registers, (words, bits), (factors, length), first + middle, high),
-    );
+    with_bits!(registers, bits, SpreadSum { words, factors, length, first, blocks });
 }
 
 struct SpreadSum<'d, const BITS: u32> {
@@ -201,15 +194,14 @@ pub(super) fn propagate_carries(
     bits: u32,
     words: usize,
 ) -> Option<(Integer, i64)> {
-    let segment_bytes = 2 * data.len() / SEGMENTS * bits as usize;
-    build_integer(words, (segment_bytes * SEGMENTS).div_ceil(8), |all| {
+    let half_bytes = data.len() * bits as usize;
+    let scale = 1.0 / f64::from(u32::try_from(data.len()).ok()?);
+    build_integer(words, half_bytes / 4, |all| {
         // SAFETY: any `u64` can be accessed as bytes, and every bit pattern is a valid `u64`.
         let (_, bytes, _) = unsafe { all.align_to_mut::<u8>() };
-        let bytes = &mut bytes[..segment_bytes * SEGMENTS];
-        let carries = carry_segments(registers, (data, bits), 0, bytes)?;
-        // Each segment started without a carry in, so add the carry out of the segment below.
-        let over = (1..).zip(carries);
-        Some(over.map(|(segment, carry)| add_carry(&mut bytes[segment * segment_bytes..], carry)).sum())
+        let (low, high) = bytes[..2 * half_bytes].split_at_mut(half_bytes);
+        let [middle, top] = carry_range(registers, (data, scale), bits, [low, high])?;
+        Some(top + add_carry(high, middle))
     })
 }
 
@@ -237,135 +229,116 @@ fn build_integer<T>(
 }
 
 /// Adds a signed carry to a little-endian number, and returns the carry out.
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "carries are integers below 2^40, and each byte takes the low eight bits"
-)]
-fn add_carry(bytes: &mut [u8], carry: f64) -> i64 {
-    let mut carry = carry as i64;
+fn add_carry(bytes: &mut [u8], mut carry: i64) -> i64 {
     for byte in bytes {
         if carry == 0 {
             break;
         }
         carry += i64::from(*byte);
-        *byte = carry.cast_unsigned() as u8;
+        *byte = carry.to_le_bytes()[0];
         carry >>= 8;
     }
     carry
 }
 
-/// Writes the bytes of the segments from `first` on, and returns the carry out of each segment.
-fn carry_segments(
+/// Writes the numbers whose coefficients are the real and the imaginary parts of `data`, times `scale`.
+/// Returns the carry out of each.
+fn carry_range(
     registers: Registers,
-    (data, bits): (&[FftBlock], u32),
-    first: usize,
-    bytes: &mut [u8],
-) -> Option<[f64; SEGMENTS]> {
-    let is_all = bytes.len() == 2 * data.len() * bits as usize;
-    if is_all && data.len() >= PARALLEL_BLOCKS {
-        let (low, high) = bytes.split_at_mut(bytes.len() / 2);
-        let half = SEGMENTS / 2;
-        let (low, high) = join(
-            || carry_segments(registers, (data, bits), 0, low),
-            || carry_segments(registers, (data, bits), half, high),
-        );
-        let (mut all, high) = (low?, high?);
-        all[half..].copy_from_slice(&high[half..]);
-        return Some(all);
+    (data, scale): (&[FftBlock], f64),
+    bits: u32,
+    bytes: [&mut [u8]; 2],
+) -> Option<[i64; 2]> {
+    if data.len() < PARALLEL_BLOCKS {
+        return with_bits!(registers, bits, Carry { data, scale, bytes });
     }
-    with_bits!(registers, bits, Carry { data, first, bytes })
+    let (low, high) = data.split_at(data.len() / 2);
+    let [(re_low, re_high), (im_low, im_high)] = bytes.map(|bytes| bytes.split_at_mut(bytes.len() / 2));
+    let (low, high) = join(
+        || carry_range(registers, (low, scale), bits, [re_low, im_low]),
+        || carry_range(registers, (high, scale), bits, [re_high, im_high]),
+    );
+    // The upper half started without a carry in.
+    let (low, high) = (low?, high?);
+    Some([high[0] + add_carry(re_high, low[0]), high[1] + add_carry(im_high, low[1])])
 }
 
 struct Carry<'d, const BITS: u32> {
     data: &'d [FftBlock],
-    first: usize,
-    bytes: &'d mut [u8],
+    scale: f64,
+    bytes: [&'d mut [u8]; 2],
 }
 
 impl<const BITS: u32> SimdRoutine for Carry<'_, BITS> {
-    type Output = Option<[f64; SEGMENTS]>;
+    type Output = Option<[i64; 2]>;
 
-    /// Each lane processes one segment. A digit is the running sum minus the base times the rounded quotient
-    /// of the sum by the base. Half the base is subtracted before and added afterwards, so that digits are
-    /// non-negative.
+    /// Vectors round each coefficient c by adding a number whose bits are `bias (2^BITS - 1)`, so the sum has
+    /// the bits `c + bias (2^BITS - 1)`. Adding `carry + bias` gives `c + carry + bias 2^BITS`. The low bits
+    /// of that word are the digit, and the others are the next carry plus `bias`.
     #[inline(always)]
     fn call<L: Lanes>(self) -> Self::Output {
-        let Self { data, first, bytes } = self;
-        let length = 2 * data.len() / SEGMENTS;
-        let segment_bytes = length * BITS as usize;
-        let base = f64::from(1_u32 << BITS);
-        let (rounding, scale) = (L::all(ROUNDING), L::all(1.0 / f64::from(u32::try_from(data.len()).ok()?)));
-        let (radix, part, down) = (L::all(base), L::all(1.0 / base), L::all(0.5 - base / 2.0));
-        let mut error = L::all(0.0);
-        let mut carries = [0.0; SEGMENTS];
-        let last = first + bytes.len() / segment_bytes;
-        for group in (first..last).step_by(L::COUNT) {
-            let (mut carry, mut word, mut filled) = (L::all(0.0), L::all(0.0), 0);
-            let mut at = (group - first) * segment_bytes;
-            for index in 0..length {
+        let Self { data, scale, bytes: [re_bytes, im_bytes] } = self;
+        let bias = ROUNDING_BITS / ((1 << BITS) - 1);
+        let (rounding, scale) = (L::all(f64::from_bits((bias << BITS) - bias)), L::all(scale));
+        let (mut errors, mut magnitudes) = ([L::all(0.0); 2], [L::all(0.0); 2]);
+        let (mut re_carry, mut im_carry, mut at) = (bias, bias, 0);
+        let mut rounded = [FftBlock::ZERO; ROUNDED_BLOCKS];
+        for blocks in data.as_chunks::<ROUNDED_BLOCKS>().0 {
+            for index in 0..ROUNDED_BLOCKS {
                 let mut from = 0;
                 while from < WIDTH {
-                    let mut rows = [L::all(0.0); WIDTH];
-                    let mut row = 0;
-                    while row < L::COUNT {
-                        let segment = group + row;
-                        let block = &data[segment % (SEGMENTS / 2) * length + index];
-                        let values = if segment < SEGMENTS / 2 { &block.re } else { &block.im };
-                        rows[row] = L::load(&values[from..]);
-                        row += 1;
-                    }
-                    L::transpose(&mut rows);
-                    let mut pair = 0;
-                    while pair < L::COUNT {
-                        let mut digits = [L::all(0.0); 2];
-                        let mut one = 0;
-                        while one < 2 {
-                            let value = rows[pair + one].times(scale);
-                            let whole = value.plus(rounding).minus(rounding);
-                            error = error.largest(value.minus(whole));
-                            let sum = whole.plus(down).plus(carry);
-                            carry = sum.times_plus(part, rounding).minus(rounding);
-                            digits[one] = carry.times_from(radix, sum).minus(down);
-                            one += 1;
-                        }
-                        pair += 2;
-                        let two = digits[1].times_plus(radix, digits[0]);
-                        let sum = word.filled(two, filled);
-                        if filled + 2 * BITS < 64 {
-                            (word, filled) = (sum, filled + 2 * BITS);
-                            continue;
-                        }
-                        store_lane_bytes(sum, bytes, (at, segment_bytes), 8);
-                        (word, filled) = (two.bits(64 - filled), filled + 2 * BITS - 64);
-                        at += 8;
-                    }
+                    let value = ComplexVector::<L>::load(&blocks[index], from);
+                    let (re, im) =
+                        (value.re.times_plus(scale, rounding), value.im.times_plus(scale, rounding));
+                    ComplexVector { re, im }.store(&mut rounded[index], from);
+                    let (re, im) = (re.minus(rounding), im.minus(rounding));
+                    errors[0] = errors[0].largest(value.re.times_minus(scale, re));
+                    errors[1] = errors[1].largest(value.im.times_minus(scale, im));
+                    magnitudes = [magnitudes[0].largest(re), magnitudes[1].largest(im)];
                     from += L::COUNT;
                 }
             }
-            store_lane_bytes(word, bytes, (at, segment_bytes), filled as usize / 8);
-            carry.store(&mut carries[group..]);
+            for block in &rounded {
+                re_carry = write_digits::<BITS>(&block.re, re_carry, &mut re_bytes[at..]);
+                im_carry = write_digits::<BITS>(&block.im, im_carry, &mut im_bytes[at..]);
+                at += BITS as usize;
+            }
         }
-        let mut errors = [0.0_f64; WIDTH];
-        error.store(&mut errors);
-        // If some errors are this large, other coefficients may have rounded to the wrong integer.
-        errors.iter().all(|error| *error < 0.3).then_some(carries)
+        let is_reliable = is_below(errors, ERROR_MAX) && is_below(magnitudes, COEFFICIENT_MAX);
+        is_reliable
+            .then_some([re_carry.wrapping_sub(bias).cast_signed(), im_carry.wrapping_sub(bias).cast_signed()])
     }
 }
 
-/// Writes the first `count` bytes of each lane to that lane's segment.
 #[inline(always)]
-fn store_lane_bytes<L: Lanes>(word: L, bytes: &mut [u8], (at, segment_bytes): (usize, usize), count: usize) {
+fn is_below<L: Lanes>([first, second]: [L; 2], limit: f64) -> bool {
     let mut lanes = [0.0; WIDTH];
-    word.store(&mut lanes);
-    let mut lane = 0;
-    while lane < L::COUNT {
-        let at = at + lane * segment_bytes;
-        let word = lanes[lane].to_bits().to_le_bytes();
-        if count == 8 {
-            bytes[at..at + 8].copy_from_slice(&word);
-        } else {
-            bytes[at..at + count].copy_from_slice(&word[..count]);
+    first.largest(second).store(&mut lanes);
+    lanes.iter().all(|lane| *lane < limit)
+}
+
+/// Writes the digits of eight rounded coefficients to the first `BITS` bytes, and returns the carry out. May
+/// overwrite the next few bytes.
+#[inline(always)]
+fn write_digits<const BITS: u32>(rounded: &[f64; WIDTH], mut carry: u64, bytes: &mut [u8]) -> u64 {
+    let mut words = [0; 3];
+    let mut index = 0;
+    while index < WIDTH {
+        // The sum wraps only for a coefficient that is rejected.
+        let sum = carry.wrapping_add(rounded[index].to_bits());
+        let digit = sum & ((1 << BITS) - 1);
+        carry = sum >> BITS;
+        let (word, up) = (index * BITS as usize / 64, index * BITS as usize % 64);
+        words[word] |= digit << up;
+        if up + BITS as usize > 64 {
+            words[word + 1] = digit >> (64 - up);
         }
-        lane += 1;
+        index += 1;
     }
+    let words = [words[0].to_le_bytes(), words[1].to_le_bytes(), words[2].to_le_bytes()];
+    match bytes.first_chunk_mut::<24>() {
+        Some(bytes) => bytes.copy_from_slice(words.as_flattened()),
+        None => bytes.copy_from_slice(&words.as_flattened()[..BITS as usize]),
+    }
+    carry
 }

@@ -17,9 +17,6 @@ pub fn avoid_avx512() {
     AVOIDS_AVX512.store(true, Ordering::Relaxed);
 }
 
-/// Adding `2^52` to an integer below it puts the integer in the low mantissa bits.
-const TWO_TO_52: f64 = 4_503_599_627_370_496.0;
-
 /// A SIMD vector of doubles.
 pub(super) trait Lanes: Copy {
     /// The number of lanes.
@@ -34,19 +31,14 @@ pub(super) trait Lanes: Copy {
     fn times(self, other: Self) -> Self;
     /// `self * factor + more`, fused.
     fn times_plus(self, factor: Self, more: Self) -> Self;
+    /// `self * factor - less`, fused.
+    fn times_minus(self, factor: Self, less: Self) -> Self;
     /// `more - self * factor`, fused.
     fn times_from(self, factor: Self, more: Self) -> Self;
     /// `max(self, abs(other))` in each lane.
     fn largest(self, other: Self) -> Self;
     /// Concatenates `self` and `above`, and extracts one vector starting at lane `from`.
     fn across(self, above: Self, from: usize) -> Self;
-    /// Converts `integers`, which lie in `[0, 2^52)`, to raw bits, shifts them left by `up` and ORs them into
-    /// `self`.
-    fn filled(self, integers: Self, up: u32) -> Self;
-    /// Converts integers in `[0, 2^52)` to raw bits and shifts them right by `cut`.
-    fn bits(self, cut: u32) -> Self;
-    /// Transposes a square matrix of `COUNT` vectors.
-    fn transpose(rows: &mut [Self]);
 }
 
 /// A routine that is generic over the vector width.

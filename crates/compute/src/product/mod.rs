@@ -2,7 +2,7 @@
 //! ARM). From a few hundred limbs on, it is three to five times as fast as GMP.
 //!
 //! An integer is treated as a polynomial with small digits as coefficients (`digits.rs`). Polynomials are
-//! multiplied through their remainders modulo many short polynomials (`tree.rs`), in SIMD vectors of complex
+//! multiplied through their remainders modulo many short polynomials (`tree.rs`, `butterflies.rs`), in SIMD vectors of complex
 //! doubles (`lanes.rs`, `block.rs`). The resulting coefficients are integers up to rounding error, and the
 //! digit size leaves enough headroom to keep that error far below 1/2. Division uses a Newton reciprocal and
 //! corrects the quotient by its remainder (`quotient.rs`).
@@ -13,6 +13,7 @@
 
 mod block;
 mod buffer;
+mod butterflies;
 mod convolution;
 mod digits;
 mod lanes;

@@ -3,7 +3,7 @@
 
 #![expect(clippy::inline_always, reason = "must be inlined into the callers to use their target features")]
 
-use super::{Lanes, TWO_TO_52};
+use super::Lanes;
 
 const COUNT: usize = 4;
 
@@ -53,6 +53,11 @@ impl Lanes for [f64; COUNT] {
     }
 
     #[inline(always)]
+    fn times_minus(self, factor: Self, less: Self) -> Self {
+        each(|lane| self[lane].mul_add(factor[lane], -less[lane]))
+    }
+
+    #[inline(always)]
     fn times_from(self, factor: Self, more: Self) -> Self {
         each(|lane| (-self[lane]).mul_add(factor[lane], more[lane]))
     }
@@ -65,26 +70,5 @@ impl Lanes for [f64; COUNT] {
     #[inline(always)]
     fn across(self, above: Self, from: usize) -> Self {
         each(|lane| if from + lane < COUNT { self[from + lane] } else { above[from + lane - COUNT] })
-    }
-
-    #[inline(always)]
-    fn filled(self, integers: Self, up: u32) -> Self {
-        let integers = integers.bits(0);
-        each(|lane| f64::from_bits(self[lane].to_bits() | integers[lane].to_bits() << up))
-    }
-
-    #[inline(always)]
-    fn bits(self, cut: u32) -> Self {
-        each(|lane| f64::from_bits(((self[lane] + TWO_TO_52).to_bits() ^ TWO_TO_52.to_bits()) >> cut))
-    }
-
-    #[inline(always)]
-    fn transpose(rows: &mut [Self]) {
-        if let Some(rows) = rows.first_chunk_mut::<COUNT>() {
-            let [a, b, c, d] = *rows;
-            for (lane, row) in rows.iter_mut().enumerate() {
-                *row = [a[lane], b[lane], c[lane], d[lane]];
-            }
-        }
     }
 }
