@@ -26,11 +26,14 @@
 use std::{cell::Cell, sync::Arc};
 
 use gmp_mpfr_sys::gmp::limb_t;
-use rug::Integer;
+use rug::{Assign, Integer};
 
 use crate::{
     control::{Control, HardwareFault, Interrupted, Site},
-    product::{self, MulBackend},
+    product::{
+        self, MulBackend, TransformedFactor,
+        limbs::{low_bits, shifted_down, shifted_up, with_room},
+    },
     residues::{Modulus, WordReducer},
 };
 
@@ -259,8 +262,18 @@ impl<'c> ResidueChecks<'c> {
         let form =
             if is_minus { self.prime().subtract(shifted, b.form) } else { self.prime().add(shifted, b.form) };
         self.compute_checked(site, form, |_| {
-            let shifted = Integer::from(&a.value << shift(up));
-            if is_minus { shifted - &b.value } else { shifted + &b.value }
+            let (a, b) = (&a.value, &b.value);
+            let mut sum = with_room((a.as_limbs().len() + shift(up) / 64 + 1).max(b.as_limbs().len()) + 1);
+            if up > 0 {
+                sum.assign(a << shift(up));
+                return if is_minus { sum - b } else { sum + b };
+            }
+            if is_minus {
+                sum.assign(a - b)
+            } else {
+                sum.assign(a + b)
+            }
+            sum
         })
     }
 
@@ -276,7 +289,7 @@ impl<'c> ResidueChecks<'c> {
     /// `a 2^up`.
     pub(super) fn shifted(&self, site: Site, a: &CheckedInt, up: u64) -> Result<CheckedInt, Interrupted> {
         let form = self.prime().product(a.form, self.power_of_two(up));
-        self.compute_checked(site, form, |_| Integer::from(&a.value << shift(up)))
+        self.compute_checked(site, form, |_| shifted_up(&a.value, shift(up)))
     }
 
     /// `floor(a / 2^cut)`.
@@ -293,8 +306,8 @@ impl<'c> ResidueChecks<'c> {
     ) -> Result<(CheckedInt, CheckedInt), Interrupted> {
         let up = self.power_of_two(cut);
         let make = |_| {
-            let high = Integer::from(&a.value >> shift(cut));
-            let low = Integer::from(a.value.keep_bits_ref(u32::try_from(cut).unwrap_or(u32::MAX)));
+            let high = shifted_down(&a.value, shift(cut));
+            let low = low_bits(&a.value, u32::try_from(cut).unwrap_or(u32::MAX));
             (high, low)
         };
         let verify = |(high, low): (Integer, Integer)| {
@@ -306,19 +319,21 @@ impl<'c> ResidueChecks<'c> {
     }
 
     /// Computes `a b` for non-negative factors, split at bits `middle` and `high` into three parts, least
-    /// significant first. The check is applied to the parts, not to the unsplit product.
+    /// significant first. The check is applied to the parts, not to the unsplit product. `transform` may hold
+    /// the transform of `b`.
     pub(super) fn product_in_parts(
         &self,
         site: Site,
         (a, b): (&CheckedInt, &CheckedInt),
+        transform: Option<&TransformedFactor>,
         (middle, high): (u64, u64),
     ) -> Result<[CheckedInt; 3], Interrupted> {
         let expected = self.prime().product(a.form, b.form);
         let make = |method| {
-            let mut product = product::product(&a.value, &b.value, method);
-            let above = Integer::from(&product >> shift(high));
+            let mut product = product::product_with_transformed(&a.value, (&b.value, transform), method);
+            let above = shifted_down(&product, shift(high));
             product.keep_bits_mut(u32::try_from(high).unwrap_or(u32::MAX));
-            let between = Integer::from(&product >> shift(middle));
+            let between = shifted_down(&product, shift(middle));
             product.keep_bits_mut(u32::try_from(middle).unwrap_or(u32::MAX));
             [product, between, above]
         };

@@ -15,7 +15,10 @@ use super::{
     margin::margin_bits,
     progress::PhaseProgress,
 };
-use crate::control::{Interrupted, Site};
+use crate::{
+    control::{Interrupted, Site},
+    product::{self, TransformedFactor},
+};
 
 /// An upper bound on `log2(10)` = 3.32192809488736…, in units of `10^-9`.
 const BITS_PER_DIGIT_E9: u64 = 3_321_928_095;
@@ -221,6 +224,10 @@ struct FractionConverter<'l, 'c> {
     bits: Vec<u64>,
     /// `5^h` for each split of a block of `2 h` digits into two of `h` digits.
     powers: Vec<CheckedInt>,
+    /// The transforms of the `powers` that several splits use.
+    transforms: Vec<Option<TransformedFactor>>,
+    /// `10^leaf_digits`.
+    leaf_power: CheckedInt,
     /// `floor(2^bits / 10^h)` for each split: one unit of the last digit, accurate to a factor of
     /// `1 - 2^-60`.
     units: Vec<i128>,
@@ -239,7 +246,16 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
             let next = bits[level] + digit_bits(leaf_digits << level);
             bits.push(next);
         }
-        Self { checks, leaf_digits, bits, powers: Vec::new(), units: Vec::new() }
+        let leaf_power = checks.wrap(Integer::u_pow_u(10, narrow(leaf_digits)));
+        Self {
+            checks,
+            leaf_digits,
+            bits,
+            powers: Vec::new(),
+            transforms: Vec::new(),
+            leaf_power,
+            units: Vec::new(),
+        }
     }
 
     /// The number of fractional bits that the enclosure must have.
@@ -252,7 +268,7 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         self.leaf_digits << (self.bits.len() - 1)
     }
 
-    /// Computes `powers` and `units` from the leaf level up, by repeated squaring.
+    /// Computes `powers`, `transforms` and `units` from the leaf level up, by repeated squaring.
     fn compute_powers(&mut self) -> Result<(), Interrupted> {
         for level in 0..self.bits.len() - 1 {
             self.checks.control().check()?;
@@ -271,6 +287,11 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
             }
             let unit = (Integer::from(1) << shift(point - cut)) / leading;
             self.units.push(unit.to_i128_wrapping());
+            // The two highest levels have one and two splits, which gain too little for the memory.
+            let is_shared = level + 3 < self.bits.len();
+            let words_max = shift((self.bits[level + 1] - (self.leaf_digits << level)).div_ceil(64));
+            let transform = || product::transformed(self.checks.control(), power.value(), words_max);
+            self.transforms.push(is_shared.then(transform).flatten());
             self.powers.push(power);
         }
         Ok(())
@@ -410,7 +431,9 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         let point = whole_bits - half_digits;
         let (_, fraction) = self.checks.split(SITE, fraction, point)?;
         let factors = (&fraction, &self.powers[below]);
-        let [low, lower, _] = self.checks.product_in_parts(SITE, factors, (point - half_bits, point))?;
+        let transform = self.transforms[below].as_ref();
+        let [low, lower, _] =
+            self.checks.product_in_parts(SITE, factors, transform, (point - half_bits, point))?;
         drop(fraction);
 
         let theta = Integer::from(lower.value() >> shift(half_bits - 16));
@@ -423,9 +446,8 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
     /// Writes the digits of a leaf block, `floor(F * 10^m / 2^b)`.
     fn write_leaf(&self, fraction: &CheckedInt, places: &mut [u8]) -> Result<(), Interrupted> {
         const SITE: Site = Site::RadixConversion;
-        let power = self.checks.wrap(Integer::from(Integer::u_pow_u(10, narrow(self.leaf_digits))));
-        let number =
-            self.checks.truncate(SITE, &self.checks.product(SITE, &power, fraction)?, self.bits[0])?;
+        let product = self.checks.product(SITE, &self.leaf_power, fraction)?;
+        let number = self.checks.truncate(SITE, &product, self.bits[0])?;
         let text = self.checks.decimals(&number)?;
         if text.len() > places.len() {
             // A fraction can yield too many digits only after a hardware fault.

@@ -9,20 +9,29 @@ use memmap2::MmapMut;
 
 use super::block::FftBlock;
 
-/// The number of cached buffers, which is what one large product needs.
-const CACHED_BUFFERS_MAX: usize = 2;
-/// The huge page size on most CPUs. Smaller buffers gain nothing from huge pages.
-const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
+/// The number of cached small buffers for each thread, which is what two products with a common factor need.
+const SMALL_BUFFERS_PER_THREAD: usize = 3;
+/// A long product needs two large buffers. The cache holds two for each thread, up to this number, which
+/// bounds its idle memory.
+const LARGE_BUFFERS_MAX: usize = 4;
+/// The huge page size on most CPUs.
+pub(super) const HUGE_PAGE_BYTES: usize = 2 * 1024 * 1024;
+/// From this size on, a whole huge page is cheaper than the ordinary pages of a buffer.
+const LARGE_BLOCKS: usize = HUGE_PAGE_BYTES / 4 / size_of::<FftBlock>();
 
-static IDLE: Mutex<Vec<FftAllocation>> = Mutex::new(Vec::new());
+/// The small and the large buffers. They are kept apart so that the many short products of one thread do not
+/// hold the buffers that another thread needs for a long one.
+static IDLE: [Mutex<Vec<FftAllocation>>; 2] = [const { Mutex::new(Vec::new()) }; 2];
 
 /// Frees the cached buffers.
 pub(super) fn release() {
-    idle().clear();
+    idle(0).clear();
+    idle(LARGE_BLOCKS).clear();
 }
 
-fn idle() -> MutexGuard<'static, Vec<FftAllocation>> {
-    IDLE.lock().unwrap_or_else(PoisonError::into_inner)
+/// The cache for buffers of this size.
+fn idle(blocks: usize) -> MutexGuard<'static, Vec<FftAllocation>> {
+    IDLE[usize::from(blocks >= LARGE_BLOCKS)].lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 enum FftAllocation {
@@ -32,8 +41,8 @@ enum FftAllocation {
 
 impl FftAllocation {
     fn new(blocks: usize) -> Self {
-        let length_bytes = blocks * size_of::<FftBlock>();
-        let mapped = (length_bytes >= HUGE_PAGE_BYTES).then(|| MmapMut::map_anon(length_bytes));
+        let length_bytes = (blocks * size_of::<FftBlock>()).next_multiple_of(HUGE_PAGE_BYTES);
+        let mapped = (blocks >= LARGE_BLOCKS).then(|| MmapMut::map_anon(length_bytes));
         let Some(Ok(mapped)) = mapped else {
             // Fall back to the allocator, which reports the error if memory is exhausted.
             return Self::Heap(vec![FftBlock::ZERO; blocks]);
@@ -72,7 +81,7 @@ pub(super) struct Buffer {
 
 impl Buffer {
     pub(super) fn new(blocks: usize) -> Self {
-        let mut idle = idle();
+        let mut idle = idle(blocks);
         let long_enough = (0..idle.len()).filter(|index| idle[*index].blocks().len() >= blocks);
         let index = long_enough.min_by_key(|index| idle[*index].blocks().len());
         let memory = index.map(|index| idle.swap_remove(index));
@@ -81,6 +90,11 @@ impl Buffer {
         drop(idle);
         drop(short);
         Self { memory: Some(memory.unwrap_or_else(|| FftAllocation::new(blocks))), blocks }
+    }
+
+    /// Allocates a buffer without taking one from the cache, whose buffers may be far larger than needed.
+    pub(super) fn for_keeping(blocks: usize) -> Self {
+        Self { memory: Some(FftAllocation::new(blocks)), blocks }
     }
 
     pub(super) fn blocks(&mut self) -> &mut [FftBlock] {
@@ -94,9 +108,15 @@ impl Buffer {
 
 impl Drop for Buffer {
     fn drop(&mut self) {
-        let mut idle = idle();
+        let threads = rayon::current_num_threads();
+        let count_max = if self.blocks < LARGE_BLOCKS {
+            SMALL_BUFFERS_PER_THREAD * threads
+        } else {
+            (2 * threads).min(LARGE_BUFFERS_MAX)
+        };
+        let mut idle = idle(self.blocks);
         idle.extend(self.memory.take());
-        if idle.len() > CACHED_BUFFERS_MAX {
+        if idle.len() > count_max {
             let shortest = (0..idle.len()).min_by_key(|index| idle[*index].blocks().len()).unwrap_or(0);
             let shortest = idle.swap_remove(shortest);
             drop(idle);

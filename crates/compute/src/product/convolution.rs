@@ -77,7 +77,7 @@ fn convolve(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, b
 }
 
 /// The transform of a factor that several products share.
-pub(super) struct TransformedFactor {
+pub(crate) struct TransformedFactor {
     registers: Registers,
     words: usize,
     bits: u32,
@@ -90,6 +90,14 @@ impl TransformedFactor {
         let source = |first, to: &mut [FftBlock]| spread(registers, (words, bits), (first, blocks), to);
         FftPlan::for_blocks(blocks).root(registers).transform(buffer.blocks(), Some(&source));
         Self { registers, words: words.len(), bits, buffer }
+    }
+
+    /// Transforms `common` for products with factors of at most `words_max` limbs. Returns `None` if the
+    /// transform would need too much memory.
+    pub(super) fn for_keeping(registers: Registers, common: &[u64], words_max: usize) -> Option<Self> {
+        let bits = bits(3 * (common.len() + words_max));
+        let blocks = blocks_for_product([common.len(), words_max], bits);
+        (blocks < IN_PARTS_BLOCKS).then(|| Self::new(registers, (common, bits), Buffer::for_keeping(blocks)))
     }
 
     /// Multiplies by `factor`. Returns `None` if `factor` is too long for this transform, or if rounding errors

@@ -7,15 +7,15 @@
 
 #![expect(clippy::inline_always, reason = "see `lanes.rs`")]
 
-use std::slice;
+use std::mem::MaybeUninit;
 
-use gmp_mpfr_sys::gmp;
 use rayon::join;
 use rug::Integer;
 
 use super::{
     block::{ComplexVector, FftBlock, Twiddle, WIDTH},
     lanes::{Lanes, Registers, SimdRoutine},
+    limbs,
 };
 
 /// The bits of `1.5 * 2^52`. Adding an integer below `2^51` to that number adds it to these bits.
@@ -85,8 +85,8 @@ impl<const BITS: u32> SimdRoutine for Spread<'_, BITS> {
         let step = BITS as usize;
         // Use index loops here and below, because iterator chains are not always inlined.
         for index in 0..self.blocks.len() {
-            let re = group_of::<BITS>(bytes, (self.first + index) * step);
-            let im = group_of::<BITS>(bytes, (self.count + self.first + index) * step);
+            let re = group_of::<L, BITS>(bytes, (self.first + index) * step);
+            let im = group_of::<L, BITS>(bytes, (self.count + self.first + index) * step);
             self.blocks[index] = FftBlock { re, im };
         }
     }
@@ -126,8 +126,8 @@ impl<const BITS: u32> SimdRoutine for SpreadSum<'_, BITS> {
             let mut segment = 0;
             while segment < factors.len() {
                 let at = segment * length + first + index;
-                let re = group_of::<BITS>(bytes, at * step);
-                let im = group_of::<BITS>(bytes, (above + at) * step);
+                let re = group_of::<L, BITS>(bytes, at * step);
+                let im = group_of::<L, BITS>(bytes, (above + at) * step);
                 let (digits, factor) = (FftBlock { re, im }, ComplexVector::all(factors[segment]));
                 let mut part = 0;
                 while part < WIDTH / L::COUNT {
@@ -147,11 +147,11 @@ impl<const BITS: u32> SimdRoutine for SpreadSum<'_, BITS> {
 
 /// Extracts the eight digits that start at byte `from`. The first digit also depends on the preceding bit.
 #[inline(always)]
-fn group_of<const BITS: u32>(bytes: &[u8], from: usize) -> [f64; WIDTH] {
+fn group_of<L: Lanes, const BITS: u32>(bytes: &[u8], from: usize) -> [f64; WIDTH] {
     if from > 0
         && let Some(window) = bytes.get(from - 1..).and_then(<[u8]>::first_chunk)
     {
-        return digits_of::<BITS>(window);
+        return L::digits::<BITS>(window);
     }
     if from > bytes.len() {
         return [0.0; WIDTH];
@@ -160,29 +160,7 @@ fn group_of<const BITS: u32>(bytes: &[u8], from: usize) -> [f64; WIDTH] {
     let (skipped, rest) = if from == 0 { (1, bytes) } else { (0, &bytes[from - 1..]) };
     let length = rest.len().min(window.len() - skipped);
     window[skipped..][..length].copy_from_slice(&rest[..length]);
-    digits_of::<BITS>(&window)
-}
-
-/// Each digit is its bit field read as a signed number, plus one if the top bit of the preceding field is
-/// set.
-#[inline(always)]
-fn digits_of<const BITS: u32>(window: &[u8; 32]) -> [f64; WIDTH] {
-    let mut digits = [0; WIDTH];
-    let mut index = 0;
-    while index < WIDTH {
-        let first = index * BITS as usize + 7;
-        let at = first / 8;
-        let bits = i32::from_le_bytes([window[at], window[at + 1], window[at + 2], window[at + 3]]);
-        digits[index] = ((bits << (31 - BITS as usize - first % 8) >> (31 - BITS)) + 1) >> 1;
-        index += 1;
-    }
-    let mut numbers = [0.0; WIDTH];
-    index = 0;
-    while index < WIDTH {
-        numbers[index] = f64::from(digits[index]);
-        index += 1;
-    }
-    numbers
+    L::digits::<BITS>(&window)
 }
 
 /// Rounds the coefficients, which are scaled by the number of blocks, and propagates carries. Returns an
@@ -196,36 +174,14 @@ pub(super) fn propagate_carries(
 ) -> Option<(Integer, i64)> {
     let half_bytes = data.len() * bits as usize;
     let scale = 1.0 / f64::from(u32::try_from(data.len()).ok()?);
-    build_integer(words, half_bytes / 4, |all| {
-        // SAFETY: any `u64` can be accessed as bytes, and every bit pattern is a valid `u64`.
-        let (_, bytes, _) = unsafe { all.align_to_mut::<u8>() };
-        let (low, high) = bytes[..2 * half_bytes].split_at_mut(half_bytes);
+    let write = |bytes: &mut [MaybeUninit<u8>]| {
+        let (low, high) = bytes.split_at_mut(half_bytes);
         let [middle, top] = carry_range(registers, (data, scale), bits, [low, high])?;
-        Some(top + add_carry(high, middle))
-    })
-}
-
-/// Builds an integer in place, without a copy. `write` fills at least `capacity` zeroed limbs, of which the first
-/// `words` are retained.
-fn build_integer<T>(
-    words: usize,
-    capacity: usize,
-    write: impl FnOnce(&mut [u64]) -> Option<T>,
-) -> Option<(Integer, T)> {
-    let capacity = capacity.max(words);
-    let mut number = Integer::from(1) << (64 * capacity - 1);
-    // SAFETY: the integer has `capacity` initialized limbs, and `mpz_limbs_finish` normalizes it before any other
-    // access.
-    let output = unsafe {
-        let first = gmp::mpz_limbs_modify(number.as_raw_mut(), capacity.try_into().ok()?);
-        let all = slice::from_raw_parts_mut(first, capacity);
-        all[capacity - 1] = 0;
-        let output = write(all);
-        gmp::mpz_limbs_finish(number.as_raw_mut(), words.try_into().ok()?);
-        output
+        // SAFETY: `carry_range` has initialized the bytes.
+        Some(top + add_carry(unsafe { high.assume_init_mut() }, middle))
     };
-    number.shrink_to_fit();
-    Some((number, output?))
+    // SAFETY: the limbs have `2 half_bytes` bytes, and `carry_range` initializes both halves.
+    unsafe { limbs::build((words, half_bytes / 4), write) }
 }
 
 /// Adds a signed carry to a little-endian number, and returns the carry out.
@@ -242,13 +198,17 @@ fn add_carry(bytes: &mut [u8], mut carry: i64) -> i64 {
 }
 
 /// Writes the numbers whose coefficients are the real and the imaginary parts of `data`, times `scale`.
-/// Returns the carry out of each.
+/// Each fills its slice, which has `bits` bytes for each block. Returns the carry out of each.
 fn carry_range(
     registers: Registers,
     (data, scale): (&[FftBlock], f64),
     bits: u32,
-    bytes: [&mut [u8]; 2],
+    bytes: [&mut [MaybeUninit<u8>]; 2],
 ) -> Option<[i64; 2]> {
+    assert!(
+        data.len().is_multiple_of(ROUNDED_BLOCKS)
+            && bytes.iter().all(|bytes| bytes.len() == data.len() * bits as usize)
+    );
     if data.len() < PARALLEL_BLOCKS {
         return with_bits!(registers, bits, Carry { data, scale, bytes });
     }
@@ -260,13 +220,15 @@ fn carry_range(
     );
     // The upper half started without a carry in.
     let (low, high) = (low?, high?);
+    // SAFETY: the call for the upper half has initialized its bytes.
+    let (re_high, im_high) = unsafe { (re_high.assume_init_mut(), im_high.assume_init_mut()) };
     Some([high[0] + add_carry(re_high, low[0]), high[1] + add_carry(im_high, low[1])])
 }
 
 struct Carry<'d, const BITS: u32> {
     data: &'d [FftBlock],
     scale: f64,
-    bytes: [&'d mut [u8]; 2],
+    bytes: [&'d mut [MaybeUninit<u8>]; 2],
 }
 
 impl<const BITS: u32> SimdRoutine for Carry<'_, BITS> {
@@ -320,7 +282,11 @@ fn is_below<L: Lanes>([first, second]: [L; 2], limit: f64) -> bool {
 /// Writes the digits of eight rounded coefficients to the first `BITS` bytes, and returns the carry out. May
 /// overwrite the next few bytes.
 #[inline(always)]
-fn write_digits<const BITS: u32>(rounded: &[f64; WIDTH], mut carry: u64, bytes: &mut [u8]) -> u64 {
+fn write_digits<const BITS: u32>(
+    rounded: &[f64; WIDTH],
+    mut carry: u64,
+    bytes: &mut [MaybeUninit<u8>],
+) -> u64 {
     let mut words = [0; 3];
     let mut index = 0;
     while index < WIDTH {
@@ -337,8 +303,8 @@ fn write_digits<const BITS: u32>(rounded: &[f64; WIDTH], mut carry: u64, bytes: 
     }
     let words = [words[0].to_le_bytes(), words[1].to_le_bytes(), words[2].to_le_bytes()];
     match bytes.first_chunk_mut::<24>() {
-        Some(bytes) => bytes.copy_from_slice(words.as_flattened()),
-        None => bytes.copy_from_slice(&words.as_flattened()[..BITS as usize]),
-    }
+        Some(bytes) => bytes.write_copy_of_slice(words.as_flattened()),
+        None => bytes.write_copy_of_slice(&words.as_flattened()[..BITS as usize]),
+    };
     carry
 }

@@ -39,6 +39,9 @@ pub(super) trait Lanes: Copy {
     fn largest(self, other: Self) -> Self;
     /// Concatenates `self` and `above`, and extracts one vector starting at lane `from`.
     fn across(self, above: Self, from: usize) -> Self;
+    /// Extracts eight fields of `BITS` bits, of which the first begins at byte 1. Each digit is its field read
+    /// as a signed number, plus the bit that precedes the field.
+    fn digits<const BITS: u32>(window: &[u8; 32]) -> [f64; 8];
 }
 
 /// A routine that is generic over the vector width.

@@ -17,6 +17,7 @@ mod butterflies;
 mod convolution;
 mod digits;
 mod lanes;
+pub(crate) mod limbs;
 mod offload;
 mod quotient;
 mod tree;
@@ -26,13 +27,15 @@ use rug::{Integer, integer::Order};
 use crate::control::Control;
 
 pub use self::lanes::avoid_avx512;
-pub(crate) use self::quotient::div_rem;
+pub(crate) use self::{convolution::TransformedFactor, quotient::div_rem};
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
 /// a measurement.
-const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 150 } else { 400 };
+const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 100 } else { 400 };
 /// The same threshold for squaring.
-const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 200 } else { 500 };
+const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 140 } else { 500 };
+/// The same threshold if one factor is transformed already.
+const TRANSFORMED_WORDS_MIN: usize = FACTOR_WORDS_MIN / 2;
 
 /// Selects the multiplication backend.
 #[derive(Debug, Clone, Copy)]
@@ -86,6 +89,34 @@ pub(crate) fn products(control: &Control, common: &Integer, factors: [&Integer; 
     let result = offload::products(control, words, others).or_else(|| fft_products(words, others))?;
     let mut signs = factors.iter().map(|factor| (**factor < 0) != (*common < 0));
     Some(result.map(|magnitude| if signs.next() == Some(true) { -magnitude } else { magnitude }))
+}
+
+/// Transforms `common` once for many products with factors of at most `words_max` limbs. Returns `None` if
+/// these products would not use the transform.
+pub(crate) fn transformed(
+    control: &Control,
+    common: &Integer,
+    words_max: usize,
+) -> Option<TransformedFactor> {
+    let words = common.as_limbs();
+    if words.len().min(words_max) < TRANSFORMED_WORDS_MIN || control.multiplier().is_some() {
+        return None;
+    }
+    TransformedFactor::for_keeping(lanes::Registers::chosen()?, words, words_max)
+}
+
+/// Like [`product`], where `transform` is what [`transformed`] returned for `common`.
+pub(crate) fn product_with_transformed(
+    a: &Integer,
+    (common, transform): (&Integer, Option<&TransformedFactor>),
+    backend: MulBackend<'_>,
+) -> Integer {
+    let transform = transform.filter(|_| matches!(backend, MulBackend::Fast(_)));
+    match transform.and_then(|transform| transform.times(a.as_limbs())) {
+        Some(magnitude) if (*a < 0) == (*common < 0) => magnitude,
+        Some(magnitude) => -magnitude,
+        None => product(a, common, backend),
+    }
 }
 
 pub(crate) fn square(a: &Integer, backend: MulBackend<'_>) -> Integer {

@@ -6,7 +6,11 @@
 
 use rug::Integer;
 
-use super::{MulBackend, is_available, product, product_minus};
+use super::{
+    MulBackend, is_available,
+    limbs::{low_bits, shifted_down, shifted_up},
+    product, product_minus,
+};
 use crate::control::{Cancelled, Control};
 
 /// This method is faster than GMP once both the quotient and the divisor have this many bits.
@@ -55,7 +59,7 @@ fn by_reciprocal(
     let inverse = reciprocal(b, divisor, width, control)?;
     let upper = quotient(a, &inverse, (divisor + low, width), control);
     control.check()?;
-    let (above, below) = (Integer::from(a >> shift(low)), Integer::from(a.keep_bits_ref(narrow(low))));
+    let (above, below) = (shifted_down(a, shift(low)), low_bits(a, narrow(low)));
     let remainder_bits = divisor + REMAINDER_SLACK_BITS;
     let above = product_minus((&upper, Some(b)), &above, remainder_bits, MulBackend::Fast(control));
     let remainder = below - (above << shift(low));
@@ -82,7 +86,7 @@ fn by_reciprocal(
 /// Approximates `a 2^-bit_count` times a reciprocal with `width` fractional bits.
 fn quotient(a: &Integer, inverse: &Integer, (bit_count, width): (u64, u64), control: &Control) -> Integer {
     let cut = bits(a).saturating_sub(width + GUARD_BITS);
-    let top = Integer::from(a >> shift(cut));
+    let top = shifted_down(a, shift(cut));
     product(&top, inverse, MulBackend::Fast(control)) >> shift(width + bit_count - cut)
 }
 
@@ -94,9 +98,9 @@ fn quotient(a: &Integer, inverse: &Integer, (bit_count, width): (u64, u64), cont
 fn reciprocal(b: &Integer, length: u64, width: u64, control: &Control) -> Result<Integer, Cancelled> {
     let top_bits = width + GUARD_BITS;
     let top = if length > top_bits {
-        Integer::from(b >> shift(length - top_bits))
+        shifted_down(b, shift(length - top_bits))
     } else {
-        Integer::from(b << shift(top_bits - length))
+        shifted_up(b, shift(top_bits - length))
     };
     if width <= RECIPROCAL_BITS {
         return Ok((Integer::from(1) << shift(width + top_bits)) / top);

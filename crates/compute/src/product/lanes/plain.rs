@@ -71,4 +71,24 @@ impl Lanes for [f64; COUNT] {
     fn across(self, above: Self, from: usize) -> Self {
         each(|lane| if from + lane < COUNT { self[from + lane] } else { above[from + lane - COUNT] })
     }
+
+    #[inline(always)]
+    fn digits<const BITS: u32>(window: &[u8; 32]) -> [f64; 8] {
+        let mut digits = [0; 8];
+        let mut index = 0;
+        while index < 8 {
+            let first = index * BITS as usize + 7;
+            let at = first / 8;
+            let bits = i32::from_le_bytes([window[at], window[at + 1], window[at + 2], window[at + 3]]);
+            digits[index] = ((bits << (31 - BITS as usize - first % 8) >> (31 - BITS)) + 1) >> 1;
+            index += 1;
+        }
+        let mut numbers = [0.0; 8];
+        index = 0;
+        while index < 8 {
+            numbers[index] = f64::from(digits[index]);
+            index += 1;
+        }
+        numbers
+    }
 }

@@ -1,12 +1,17 @@
 //! Implements vectors of doubles with AVX2 and AVX-512.
 
 use std::arch::x86_64::{
-    __m256d, __m512d, _mm256_add_pd, _mm256_andnot_pd, _mm256_fmadd_pd, _mm256_fmsub_pd, _mm256_fnmadd_pd,
-    _mm256_loadu_pd, _mm256_max_pd, _mm256_mul_pd, _mm256_permute2f128_pd, _mm256_set1_pd, _mm256_shuffle_pd,
-    _mm256_storeu_pd, _mm256_sub_pd, _mm512_add_pd, _mm512_alignr_epi64, _mm512_andnot_pd,
-    _mm512_castpd_si512, _mm512_castsi512_pd, _mm512_fmadd_pd, _mm512_fmsub_pd, _mm512_fnmadd_pd,
-    _mm512_loadu_pd, _mm512_max_pd, _mm512_mul_pd, _mm512_set1_pd, _mm512_storeu_pd, _mm512_sub_pd,
+    __m256d, __m256i, __m512d, _mm256_add_epi32, _mm256_add_pd, _mm256_andnot_pd, _mm256_castsi256_si128,
+    _mm256_cvtepi32_pd, _mm256_extracti128_si256, _mm256_fmadd_pd, _mm256_fmsub_pd, _mm256_fnmadd_pd,
+    _mm256_loadu_pd, _mm256_loadu2_m128i, _mm256_max_pd, _mm256_mul_pd, _mm256_permute2f128_pd,
+    _mm256_set1_epi32, _mm256_set1_pd, _mm256_shuffle_epi8, _mm256_shuffle_pd, _mm256_sllv_epi32,
+    _mm256_srai_epi32, _mm256_srav_epi32, _mm256_storeu_pd, _mm256_sub_pd, _mm512_add_pd,
+    _mm512_alignr_epi64, _mm512_andnot_pd, _mm512_castpd_si512, _mm512_castsi512_pd, _mm512_fmadd_pd,
+    _mm512_fmsub_pd, _mm512_fnmadd_pd, _mm512_loadu_pd, _mm512_max_pd, _mm512_mul_pd, _mm512_set1_pd,
+    _mm512_storeu_pd, _mm512_sub_pd,
 };
+
+use std::mem::transmute;
 
 use super::{Lanes, Registers, SimdRoutine};
 
@@ -109,6 +114,12 @@ macro_rules! lanes {
                 // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
                 unsafe { $across(self, above, from) }
             }
+
+            #[inline(always)]
+            fn digits<const BITS: u32>(window: &[u8; 32]) -> [f64; 8] {
+                // SAFETY: reached only via `Registers::run`, so the CPU has the instructions.
+                unsafe { digits_8::<BITS>(window) }
+            }
         }
     };
 }
@@ -172,4 +183,44 @@ fn across_8(below: __m512d, above: __m512d, from: usize) -> __m512d {
         6 => _mm512_alignr_epi64::<6>(high, low),
         _ => _mm512_alignr_epi64::<7>(high, low),
     })
+}
+
+/// The byte at which the upper four fields of [`digits_8`] are loaded. For 17 to 22 bits, their bytes lie
+/// within the next 16.
+const fn upper_byte(bits: u32) -> u32 {
+    (4 * bits + 7) / 8
+}
+
+/// For each field of [`digits_8`], the indices of four bytes that hold it and the preceding bit, and the shift
+/// that moves it to the top of these.
+const fn field_places(bits: u32) -> ([u32; 8], [u32; 8]) {
+    let (mut bytes, mut shifts) = ([0; 8], [0; 8]);
+    let mut field = 0;
+    while field < 8 {
+        let first = field * bits + 7;
+        let at = first / 8 - if field < 4 { 0 } else { upper_byte(bits) };
+        bytes[field as usize] = at * 0x0101_0101 + 0x0302_0100;
+        shifts[field as usize] = 31 - bits - first % 8;
+        field += 1;
+    }
+    (bytes, shifts)
+}
+
+/// See [`Lanes::digits`].
+#[inline]
+#[target_feature(enable = "avx2")]
+fn digits_8<const BITS: u32>(window: &[u8; 32]) -> [f64; 8] {
+    let (bytes, shifts) = const { field_places(BITS) };
+    let upper = &window[upper_byte(BITS) as usize..][..16];
+    // SAFETY: both loads read 16 bytes of the window, and every bit pattern is a valid vector.
+    let (loaded, [bytes, shifts]) = unsafe {
+        let loaded = _mm256_loadu2_m128i(upper.as_ptr().cast(), window.as_ptr().cast());
+        (loaded, transmute::<[[u32; 8]; 2], [__m256i; 2]>([bytes, shifts]))
+    };
+    let on_top = _mm256_sllv_epi32(_mm256_shuffle_epi8(loaded, bytes), shifts);
+    let doubled = _mm256_srav_epi32(on_top, _mm256_set1_epi32(31 - BITS.cast_signed()));
+    let digits = _mm256_srai_epi32::<1>(_mm256_add_epi32(doubled, _mm256_set1_epi32(1)));
+    let (low, high) = (_mm256_castsi256_si128(digits), _mm256_extracti128_si256::<1>(digits));
+    // SAFETY: two vectors are eight doubles.
+    unsafe { transmute([_mm256_cvtepi32_pd(low), _mm256_cvtepi32_pd(high)]) }
 }
