@@ -26,7 +26,7 @@
 use std::{cell::Cell, sync::Arc};
 
 use gmp_mpfr_sys::gmp::limb_t;
-use rug::{Assign, Integer};
+use rug::{Assign, Integer, integer::Order};
 
 use crate::{
     control::{Control, HardwareFault, Interrupted, Site},
@@ -426,6 +426,36 @@ impl<'c> ResidueChecks<'c> {
         Err(self.fault(Site::RadixConversion).into())
     }
 
+    /// Fills `places` with the first decimals of `a / 2^point`, which lies in `[0, 1)`. With N their value and m
+    /// their count, checks `a 10^m = N 2^point + rest`. Takes quadratic time.
+    pub(super) fn fraction_decimals(
+        &self,
+        a: &CheckedInt,
+        point: u64,
+        places: &mut [u8],
+    ) -> Result<(), Interrupted> {
+        let prime = self.prime();
+        // Move the point to the end of a limb.
+        let whole_point = point.next_multiple_of(64);
+        let power = prime.power(prime.montgomery_form(10), places.len() as u64);
+        let expected = prime.product(self.form_of_shifted(a, whole_point - point), power);
+        let drill_bit = self.control.next_drill_bit(Site::RadixConversion);
+        for is_retry in [false, true] {
+            self.control.check()?;
+            let mut fraction = shifted_up(&a.value, shift(whole_point - point));
+            self.control.inject_fault(drill_bit, is_retry, &mut fraction);
+            let mut rest: Vec<u64> = fraction.to_digits(Order::Lsf);
+            rest.resize(shift(whole_point / 64), 0);
+            take_decimals(&mut rest, places);
+            let taken = prime.product(self.reducer.form_of_decimals(places), self.power_of_two(whole_point));
+            if self.agree(prime.add(taken, self.reducer.form(&rest)), expected) {
+                return Ok(());
+            }
+            self.control.count_failed_check();
+        }
+        Err(self.fault(Site::RadixConversion).into())
+    }
+
     /// The residue of `2^exponent`, in Montgomery form.
     fn power_of_two(&self, exponent: u64) -> u64 {
         self.reducer.power_of_two(exponent)
@@ -435,6 +465,29 @@ impl<'c> ResidueChecks<'c> {
     pub(super) fn form(&self, value: &Integer) -> u64 {
         let form = self.reducer.form(value.as_limbs());
         if *value < 0 { self.prime().subtract(0, form) } else { form }
+    }
+}
+
+/// Multiplies a fraction, whose point is above its last limb, by ten for each place. Writes the integer part to
+/// `places` and leaves the fractional part.
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "a product is cut into its words, and a digit is below ten"
+)]
+fn take_decimals(fraction: &mut [u64], places: &mut [u8]) {
+    /// The number of decimals that fit in a word.
+    const WORD_DECIMALS: usize = 19;
+    for places in places.chunks_mut(WORD_DECIMALS) {
+        let power = u128::from(10_u64.pow(places.len() as u32));
+        let mut carry = 0;
+        for limb in &mut *fraction {
+            let product = u128::from(*limb) * power + u128::from(carry);
+            (*limb, carry) = (product as u64, (product >> 64) as u64);
+        }
+        for place in places.iter_mut().rev() {
+            *place = b'0' + (carry % 10) as u8;
+            carry /= 10;
+        }
     }
 }
 

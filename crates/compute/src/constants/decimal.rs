@@ -26,8 +26,11 @@ const BITS_PER_DIGIT_E9: u64 = 3_321_928_095;
 const GUARD_BITS: u64 = 64;
 /// The initial number of guard digits, which decide whether the requested digits are proven.
 const GUARD_DIGITS: u64 = 16;
-/// The maximum number of digits in a block that is converted directly.
+/// The maximum number of digits in a block of the lowest level. It determines the precision, which is part of
+/// the name of a stored checkpoint.
 const LEAF_DIGITS_MAX: u64 = 384;
+/// Blocks up to this level are converted directly.
+const DIRECT_LEVEL_MAX: usize = 2;
 /// Blocks with fewer digits are converted on one thread.
 const PARALLEL_DIGITS: u64 = 20_000;
 /// The trace for a witness ends at the first block with fewer digits; that block's remainder is computed in
@@ -226,8 +229,6 @@ struct FractionConverter<'l, 'c> {
     powers: Vec<CheckedInt>,
     /// The transforms of the `powers` that several splits use.
     transforms: Vec<Option<TransformedFactor>>,
-    /// `10^leaf_digits`.
-    leaf_power: CheckedInt,
     /// `floor(2^bits / 10^h)` for each split: one unit of the last digit, accurate to a factor of
     /// `1 - 2^-60`.
     units: Vec<i128>,
@@ -246,16 +247,7 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
             let next = bits[level] + digit_bits(leaf_digits << level);
             bits.push(next);
         }
-        let leaf_power = checks.wrap(Integer::u_pow_u(10, narrow(leaf_digits)));
-        Self {
-            checks,
-            leaf_digits,
-            bits,
-            powers: Vec::new(),
-            transforms: Vec::new(),
-            leaf_power,
-            units: Vec::new(),
-        }
+        Self { checks, leaf_digits, bits, powers: Vec::new(), transforms: Vec::new(), units: Vec::new() }
     }
 
     /// The number of fractional bits that the enclosure must have.
@@ -288,7 +280,7 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
             let unit = (Integer::from(1) << shift(point - cut)) / leading;
             self.units.push(unit.to_i128_wrapping());
             // The two highest levels have one and two splits, which gain too little for the memory.
-            let is_shared = level + 3 < self.bits.len();
+            let is_shared = level >= DIRECT_LEVEL_MAX && level + 3 < self.bits.len();
             let words_max = shift((self.bits[level + 1] - (self.leaf_digits << level)).div_ceil(64));
             let transform = || product::transformed(self.checks.control(), power.value(), words_max);
             self.transforms.push(is_shared.then(transform).flatten());
@@ -361,10 +353,11 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         }) {
             trace.last = Some(self.final_remainder(level, &fraction, digits - trace.guard_digits)?);
         }
-        let Some(below) = level.checked_sub(1) else {
-            self.write_leaf(&fraction, places)?;
-            return Ok(progress.merged(1)?);
-        };
+        if level <= DIRECT_LEVEL_MAX {
+            self.checks.fraction_decimals(&fraction, self.bits[level], places)?;
+            return Ok(progress.skipped(1 << level)?);
+        }
+        let below = level - 1;
         let (upper, lower, low) = self.split(below, &fraction)?;
         drop(fraction);
         if let Some(trace) = &mut tracer {
@@ -441,22 +434,6 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         let change = self.checks.wrap(change);
         let upper = self.checks.sum(SITE, (&upper, 0), &change, false)?;
         Ok((upper, lower, low))
-    }
-
-    /// Writes the digits of a leaf block, `floor(F * 10^m / 2^b)`.
-    fn write_leaf(&self, fraction: &CheckedInt, places: &mut [u8]) -> Result<(), Interrupted> {
-        const SITE: Site = Site::RadixConversion;
-        let product = self.checks.product(SITE, &self.leaf_power, fraction)?;
-        let number = self.checks.truncate(SITE, &product, self.bits[0])?;
-        let text = self.checks.decimals(&number)?;
-        if text.len() > places.len() {
-            // A fraction can yield too many digits only after a hardware fault.
-            return Err(self.checks.fault(SITE).into());
-        }
-        let (padding, rest) = places.split_at_mut(places.len() - text.len());
-        padding.fill(b'0');
-        rest.copy_from_slice(text.as_bytes());
-        Ok(())
     }
 }
 

@@ -40,6 +40,8 @@ use crate::{
 
 /// The maximum number of terms in a leaf, where they are summed sequentially.
 const BLOCK_TERMS: u64 = 32;
+/// The same for a series with short terms. Every range that may have a checkpoint remains a node.
+const SHORT_BLOCK_TERMS: u64 = CHECKPOINT_TERMS_MIN - 1;
 /// Nodes with fewer terms are computed on one thread.
 const PARALLEL_TERMS: u64 = 512;
 /// Numbers with at least this many bits are multiplied one product at a time, each on all threads, to limit
@@ -124,7 +126,9 @@ fn splitting_tree(
     let key = series_key(series);
     let checkpointer =
         Checkpointer::new(checks, "series", format_args!("{key}, {count} terms, {precision} bits"));
-    let tree = SplitTree { series, terms, reduced, checks, progress, precision, checkpointer };
+    let leaf_terms_max = if terms.are_short(to) { SHORT_BLOCK_TERMS } else { BLOCK_TERMS };
+    let tree =
+        SplitTree { series, terms, leaf_terms_max, reduced, checks, progress, precision, checkpointer };
     tree.split(Range { from, to, depth: 0 }, false)
 }
 
@@ -184,6 +188,7 @@ struct SplitNode {
 struct SplitTree<'t, 'c> {
     series: &'t Hypergeometric,
     terms: Terms,
+    leaf_terms_max: u64,
     reduced: ReducedSeries<'t>,
     checks: &'t ResidueChecks<'c>,
     progress: PhaseProgress<'t>,
@@ -194,7 +199,7 @@ struct SplitTree<'t, 'c> {
 impl SplitTree<'_, '_> {
     /// Sums a non-empty range, or loads it from a checkpoint. Computes P only if `needs_p` is set.
     fn split(&self, range: Range, needs_p: bool) -> Result<SplitNode, Interrupted> {
-        if range.terms() <= BLOCK_TERMS {
+        if range.terms() <= self.leaf_terms_max {
             return self.leaf(range);
         }
         if range.terms() < CHECKPOINT_TERMS_MIN {

@@ -28,6 +28,30 @@ pub(super) struct LeafValues {
     pub(super) t: Integer,
 }
 
+impl LeafValues {
+    /// Appends the terms of a run, for a series without b. Overwrites `addend`.
+    fn append(&mut self, run: &WordRun, addend: &mut Integer) {
+        addend.assign(&self.p * run.t);
+        *addend <<= shift(self.p_twos);
+        self.t *= run.q;
+        self.t += &*addend;
+        for (number, twos, word) in
+            [(&mut self.p, &mut self.p_twos, run.p), (&mut self.qb, &mut self.qb_twos, run.q)]
+        {
+            *number *= word >> word.trailing_zeros();
+            *twos += u64::from(word.trailing_zeros());
+        }
+    }
+}
+
+/// P, Q and T of consecutive terms that end before `to`. Neither P nor Q is zero.
+struct WordRun {
+    to: u64,
+    p: i64,
+    q: i64,
+    t: i64,
+}
+
 impl Terms {
     pub(super) fn new(series: &Hypergeometric) -> Self {
         let [p, q, a, b] = [&series.p, &series.q, &series.a, &series.b].map(FactoredPolynomial::new);
@@ -42,6 +66,29 @@ impl Terms {
         self.has_b
     }
 
+    /// Returns whether the terms up to `last` are about as short as those of e, so that several fit in a word.
+    pub(super) fn are_short(&self, last: u64) -> bool {
+        !self.has_p && !self.has_b && self.q.word_at(last).is_some_and(|q| i32::try_from(q).is_ok())
+    }
+
+    /// Sums as many terms from `from` on as fit in machine words, but none from `to` on.
+    fn word_run(&self, from: u64, to: u64) -> WordRun {
+        let mut run = WordRun { to: from, p: 1, q: 1, t: 0 };
+        let extended = |run: &WordRun| {
+            let q = self.q.word_at(run.to).filter(|q| *q != 0)?;
+            let p = run.p.checked_mul(self.p.word_at(run.to).filter(|p| *p != 0)?)?;
+            let t = run.t.checked_mul(q)?.checked_add(p.checked_mul(self.a.word_at(run.to)?)?)?;
+            Some(WordRun { to: run.to + 1, p, q: run.q.checked_mul(q)?, t })
+        };
+        while !self.has_b
+            && run.to < to
+            && let Some(longer) = extended(&run)
+        {
+            run = longer;
+        }
+        run
+    }
+
     /// Sums the terms `from..to` sequentially with `T <- T q b + P a B`.
     pub(super) fn leaf(&self, from: u64, to: u64) -> LeafValues {
         // Preallocate, because integers that grow one limb at a time are reallocated repeatedly.
@@ -54,7 +101,14 @@ impl Terms {
         let mut leaf =
             LeafValues { p: number(1), p_twos: 0, qb: number(1), qb_twos: 0, b: number(1), t: number(0) };
         let (mut addend, mut words) = (number(0), FactoredValue::default());
-        for k in from..to {
+        let mut k = from;
+        while k < to {
+            let run = self.word_run(k, to);
+            if run.to > k {
+                leaf.append(&run, &mut addend);
+                k = run.to;
+                continue;
+            }
             let LeafValues { p, p_twos, qb, qb_twos, b, t } = &mut leaf;
             self.q.at(k, &mut words);
             words.multiply(qb);
@@ -80,6 +134,7 @@ impl Terms {
             *t <<= shift(shift_bits);
             addend <<= shift(addend_twos);
             *t += &addend;
+            k += 1;
         }
         leaf
     }
@@ -96,6 +151,15 @@ struct WordFactor {
 }
 
 impl WordFactor {
+    /// Evaluates the factor at `k`. Returns `None` if that takes more than a word.
+    #[inline]
+    fn word_at(&self, k: u64) -> Option<i64> {
+        let k = i64::try_from(k).ok()?;
+        self.coefficients.iter().rev().try_fold(0_i64, |value, coefficient| {
+            value.checked_mul(k)?.checked_add(i64::try_from(*coefficient).ok()?)
+        })
+    }
+
     /// Evaluates the factor at `k`. Returns `None` if the value exceeds 127 bits.
     fn at(&self, k: u64) -> Option<i128> {
         let k = i128::from(k);
@@ -120,12 +184,21 @@ impl FactoredPolynomial {
         Self { constant: polynomial.constant, factors: factors.collect() }
     }
 
+    /// Evaluates the polynomial at `k`. Returns `None` if that takes more than a word.
+    #[inline]
+    fn word_at(&self, k: u64) -> Option<i64> {
+        self.factors.iter().try_fold(i64::try_from(self.constant).ok()?, |product, factor| {
+            let value = factor.word_at(k)?;
+            (0..factor.power).try_fold(product, |product, _| product.checked_mul(value))
+        })
+    }
+
     /// Evaluates the polynomial at `k` into `words`.
     fn at(&self, k: u64, words: &mut FactoredValue) {
         words.clear();
         words.push_factor(self.constant);
         for factor in &self.factors {
-            match factor.at(k) {
+            match factor.word_at(k).map(i128::from).or_else(|| factor.at(k)) {
                 Some(value) => (0..factor.power).for_each(|_| words.push_factor(value)),
                 None => (0..factor.power).for_each(|_| words.wide.push(factor.big_at(k))),
             }
