@@ -6,11 +6,13 @@ use rug::Integer;
 use super::{
     block::{FftBlock, WIDTH},
     buffer::Buffer,
-    digits::{bits, digits, propagate_carries, spread, spread_sum},
+    digits::{digit_bits, digits, propagate_carries, spread, spread_sum},
     lanes::Registers,
     tree::{FftPlan, IN_PARTS_BLOCKS},
 };
 
+/// The transform sizes up to 256 blocks. A size in between would take more steps, and so be no faster than the next.
+const SMALL_SIZES: [usize; 9] = [8, 16, 32, 48, 64, 80, 128, 192, 256];
 /// From this transform size on, two products are computed in parallel.
 const PARALLEL_BLOCKS: usize = 512;
 /// From this transform size on, two products are computed sequentially.
@@ -19,7 +21,7 @@ const SEQUENTIAL_BLOCKS: usize = 1 << 17;
 /// Computes `a b`, or `a^2` if `b` is `None`. Returns `None` if rounding errors may have changed the result.
 pub(super) fn product(registers: Registers, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
     let words = a.len() + b.unwrap_or(a).len();
-    let bits = bits(3 * words);
+    let bits = digit_bits(words, b.is_none());
     let blocks = blocks_for_product([a.len(), b.unwrap_or(a).len()], bits);
     let data = convolve(registers, (a, b), bits, blocks);
     Some(propagate_carries(registers, data.as_slice(), bits, words)?.0)
@@ -33,7 +35,7 @@ pub(super) fn product_modulo(
     least: usize,
 ) -> Option<(Integer, usize)> {
     let factors = [a.len(), b.unwrap_or(a).len()];
-    let bits = bits(3 * (factors[0] + factors[1]));
+    let bits = digit_bits(factors[0] + factors[1], b.is_none());
     let words = least.div_ceil(64).max(factors[0]).max(factors[1]);
     let blocks = blocks(digits(words, bits).div_ceil(2 * WIDTH));
     if blocks >= blocks_for_product(factors, bits) {
@@ -95,7 +97,7 @@ impl TransformedFactor {
     /// Transforms `common` for products with factors of at most `words_max` limbs. Returns `None` if the
     /// transform would need too much memory.
     pub(super) fn for_keeping(registers: Registers, common: &[u64], words_max: usize) -> Option<Self> {
-        let bits = bits(3 * (common.len() + words_max));
+        let bits = digit_bits(common.len() + words_max, false);
         let blocks = blocks_for_product([common.len(), words_max], bits);
         (blocks < IN_PARTS_BLOCKS).then(|| Self::new(registers, (common, bits), Buffer::for_keeping(blocks)))
     }
@@ -121,7 +123,7 @@ impl TransformedFactor {
 /// much memory.
 pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
     let words = factors.map(|factor| common.len() + factor.len());
-    let bits = bits(3 * words[0].max(words[1]));
+    let bits = digit_bits(words[0].max(words[1]), false);
     let needed = factors.map(|factor| blocks_for_product([common.len(), factor.len()], bits));
     let blocks = needed[0].max(needed[1]);
     // Sharing saves one of six transforms, which pays for a quarter more length in one of the products.
@@ -143,9 +145,87 @@ fn blocks_for_product(words: [usize; 2], bits: u32) -> usize {
     blocks((digits(words[0], bits) + digits(words[1], bits)).div_ceil(2 * WIDTH))
 }
 
-/// Rounds up to a supported transform size: a power of two of at least 8 blocks, or from 64 blocks on also
-/// 5/8, 6/8 or 7/8 of one.
+/// Rounds up to a supported transform size: one of [`SMALL_SIZES`], or 5/8, 6/8, 7/8 or all of a power of two.
 fn blocks(least: usize) -> usize {
-    let whole = least.next_power_of_two().max(8);
-    if whole < 64 { whole } else { least.next_multiple_of(whole / 8) }
+    let small = SMALL_SIZES.into_iter().find(|blocks| *blocks >= least);
+    small.unwrap_or_else(|| least.next_multiple_of(least.next_power_of_two() / 8))
+}
+
+#[cfg(test)]
+mod tests {
+    use rug::integer::Order;
+
+    use super::{super::sample, *};
+
+    fn all_registers() -> impl Iterator<Item = Registers> {
+        Registers::found().chain([Registers::Plain])
+    }
+
+    fn integer(words: &[u64]) -> Integer {
+        Integer::from_digits(words, Order::Lsf)
+    }
+
+    /// The other tests of products would pass if GMP had to stand in for a broken transform.
+    #[test]
+    fn every_transform_size_multiplies_with_every_vector_width() {
+        let (mut words, mut sizes) = (8, Vec::new());
+        while words < 40_000 {
+            let (a, b) = (sample(words, 1 << 40), sample(words + words / 3, 1 << 41));
+            sizes.push(blocks_for_product([a.len(), b.len()], digit_bits(a.len() + b.len(), false)));
+            let expected = [integer(&a) * integer(&b), integer(&a).square()].map(Some);
+            for registers in all_registers() {
+                let actual = [product(registers, &a, Some(&b)), product(registers, &a, None)];
+                assert!(actual == expected, "{registers:?}, {words} words");
+            }
+            words += words / 10 + 1;
+        }
+        assert!((1..=16_384).all(|least| sizes.contains(&blocks(least))));
+    }
+
+    #[test]
+    fn the_longest_factors_of_each_digit_size_round_reliably() {
+        let Some(registers) = Registers::found().next() else { return };
+        for is_square in [false, true] {
+            let bits = |words: usize| digit_bits(2 * words, is_square);
+            for words in (100..400_000).filter(|words| bits(*words) > bits(words + 1)) {
+                let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
+                assert!(product(registers, &a, (!is_square).then_some(&b)).is_some(), "{words} words");
+            }
+        }
+    }
+
+    #[test]
+    fn a_transformed_factor_serves_shorter_factors_and_refuses_longer_ones() {
+        let common = sample(900, 1 << 40);
+        for registers in all_registers() {
+            let transform = TransformedFactor::for_keeping(registers, &common, 2_000).unwrap();
+            for words in [0, 1, 700, 2_000] {
+                let factor = sample(words, 1 << 41);
+                assert!(
+                    transform.times(&factor) == Some(integer(&common) * integer(&factor)),
+                    "{words} words"
+                );
+            }
+            assert!(transform.times(&sample(3_000, 1 << 41)).is_none());
+        }
+    }
+
+    #[test]
+    #[ignore = "long: ten seconds"]
+    fn transforms_in_parts_multiply_with_every_radix() {
+        const PRIME: u64 = (1 << 61) - 1;
+        for (words, radix) in [(2_400_000, 4), (3_000_000, 5), (3_600_000, 3), (4_200_000, 7)] {
+            let blocks = blocks_for_product([words; 2], digit_bits(2 * words, false));
+            assert_eq!(FftPlan::for_blocks(blocks).parts(blocks).map(<[_]>::len), Some(radix));
+            let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
+            let expected = (integer(&a) % PRIME) * (integer(&b) % PRIME) % PRIME;
+            for registers in Registers::found() {
+                assert_eq!(
+                    product(registers, &a, Some(&b)).unwrap() % PRIME,
+                    expected,
+                    "{registers:?}, {words} words"
+                );
+            }
+        }
+    }
 }

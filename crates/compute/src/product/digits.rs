@@ -44,11 +44,13 @@ macro_rules! with_bits {
     };
 }
 
-/// The largest digit size, from 17 to 22 bits, for which a transform of `digits` digits rounds reliably.
+/// The largest digit size, from 17 to 22 bits, for which a product of `words` limbs rounds reliably.
 ///
-/// For random digits, the measured error is below `2^(2 bits + log2(digits) / 2 - 53)`. The chosen size keeps
-/// that at most `2^-3`.
-pub(super) fn bits(digits: usize) -> u32 {
+/// For random digits, the largest measured error is about `2^(2 bits + log2(digits) / 2 - 53)`. With the chosen
+/// size it stays within 1/4, below [`ERROR_MAX`]. A square has the error of a product of twice its length,
+/// because the errors of its two factors are the same and add up.
+pub(super) fn digit_bits(words: usize, is_square: bool) -> u32 {
+    let digits = if is_square { 6 * words } else { 3 * words };
     (25 - digits.ilog2().div_ceil(4)).clamp(17, 22)
 }
 

@@ -31,9 +31,9 @@ pub(crate) use self::{convolution::TransformedFactor, quotient::div_rem};
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
 /// a measurement.
-const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 100 } else { 400 };
+const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 120 } else { 400 };
 /// The same threshold for squaring.
-const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 140 } else { 500 };
+const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 170 } else { 500 };
 /// The same threshold if one factor is transformed already.
 const TRANSFORMED_WORDS_MIN: usize = FACTOR_WORDS_MIN / 2;
 
@@ -282,20 +282,6 @@ mod tests {
         let known = Integer::from(&a * &b) - &half;
         let result = product_minus((&a, Some(&b)), &known, 63_998, MulBackend::Fast(&Control::default()));
         assert!(result == half || result == -(half + 1_u32));
-    }
-
-    #[test]
-    fn all_vector_widths_match_gmp() {
-        for registers in lanes::Registers::found().chain([lanes::Registers::Plain]) {
-            for words in [150, 333, 1_000, 4_097, 20_000, 70_001] {
-                let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
-                let [first, second] = [&a, &b].map(|words| Integer::from_digits(words, Order::Lsf));
-                let product = convolution::product(registers, &a, Some(&b)).expect("no rounding error");
-                assert!(product == Integer::from(&first * &second), "{registers:?}, {words} words");
-                let square = convolution::product(registers, &a, None).expect("no rounding error");
-                assert!(square == first.square(), "{registers:?}, {words} words");
-            }
-        }
     }
 
     proptest! {

@@ -15,6 +15,7 @@ use std::{
     array,
     collections::BTreeMap,
     f64::consts::FRAC_PI_2,
+    hint::black_box,
     sync::{Arc, Mutex, PoisonError, RwLock},
 };
 
@@ -412,6 +413,9 @@ impl SimdRoutine for SubtreeProduct<'_> {
 }
 
 /// Computes `a b` modulo `x^8 - value`, as the sum of `a_j x^j b` over the coefficients of a.
+///
+/// Each complex product takes three real ones (Gauss): those of the real parts, of the imaginary parts, and of
+/// the sums of both parts. They are accumulated separately and combined once.
 #[inline(always)]
 fn block_product<L: Lanes>(a: &FftBlock, b: &FftBlock, value: Twiddle) -> FftBlock {
     let mut product = FftBlock::ZERO;
@@ -424,18 +428,34 @@ fn block_product<L: Lanes>(a: &FftBlock, b: &FftBlock, value: Twiddle) -> FftBlo
         wide[parts + part] = ComplexVector::load(b, part * L::COUNT);
         wide[part] = wide[parts + part].times(value);
     }
+    let mut wide_sums = [L::all(0.0); 4];
+    for part in 0..2 * parts {
+        wide_sums[part] = wide[part].re.plus(wide[part].im);
+    }
+    let mut sums = [0.0; WIDTH];
     for part in 0..parts {
-        let mut sum = wide[parts + part].times(ComplexVector::all([a.re[0], a.im[0]]));
+        let own = ComplexVector::<L>::load(a, part * L::COUNT);
+        own.re.plus(own.im).store(&mut sums[part * L::COUNT..]);
+    }
+    // Keep the sums in memory, from which a broadcast needs no arithmetic unit.
+    let sums = black_box(&sums);
+    for part in 0..parts {
+        let mut re = wide[parts + part].re.times(L::all(a.re[0]));
+        let mut im = wide[parts + part].im.times(L::all(a.im[0]));
+        let mut both = wide_sums[parts + part].times(L::all(sums[0]));
         // Unrolled, so that every index is a compile-time constant.
         macro_rules! add {
             ($($up:literal)*) => { $({
                 let (at, from) = ((WIDTH - $up) / L::COUNT + part, (WIDTH - $up) % L::COUNT);
-                let above = if from == 0 { wide[at] } else { wide[at + 1] };
-                sum = sum.plus_times(wide[at].across(above, from), ComplexVector::all([a.re[$up], a.im[$up]]));
+                let above = if from == 0 { at } else { at + 1 };
+                let shifted = wide[at].across(wide[above], from);
+                re = shifted.re.times_plus(L::all(a.re[$up]), re);
+                im = shifted.im.times_plus(L::all(a.im[$up]), im);
+                both = wide_sums[at].across(wide_sums[above], from).times_plus(L::all(sums[$up]), both);
             })* };
         }
         add!(1 2 3 4 5 6 7);
-        sum.store(&mut product, part * L::COUNT);
+        ComplexVector { re: re.minus(im), im: both.minus(re.plus(im)) }.store(&mut product, part * L::COUNT);
     }
     product
 }
