@@ -9,6 +9,7 @@
 //! |---|---|
 //! | leaf of a binary splitting | P, Q, B and T against the term-by-term recurrence modulo the prime |
 //! | merge of two nodes | P, Q, B and T; near the root, each product, sum and truncation |
+//! | division of a node by a common factor | `q d = n` |
 //! | division | `q d + r = n` and `0 <= r < d` |
 //! | root | `s^2 + r = n` and the length of r; in a Newton iteration, each product |
 //! | radix conversion | each product and truncation; the digits of each block against the number that they represent |
@@ -31,7 +32,7 @@ use rug::{Assign, Integer, integer::Order};
 use crate::{
     control::{Control, HardwareFault, Interrupted, Site},
     product::{
-        self, MulBackend, TransformedFactor,
+        self, ExactDivisor, MulBackend, TransformedFactor,
         limbs::{low_bits, shifted_down, shifted_up, with_room},
     },
     residues::{Modulus, WordReducer},
@@ -269,9 +270,9 @@ impl<'c> ResidueChecks<'c> {
                 return if is_minus { sum - b } else { sum + b };
             }
             if is_minus {
-                sum.assign(a - b)
+                sum.assign(a - b);
             } else {
-                sum.assign(a + b)
+                sum.assign(a + b);
             }
             sum
         })
@@ -345,6 +346,24 @@ impl<'c> ResidueChecks<'c> {
             self.agree(form, expected).then_some(parts)
         };
         self.verified(site, make, |[_, between, _]| between, verify)
+    }
+
+    /// `a / b` for a multiple of b, where `divisor` is b prepared for exact divisions.
+    pub(super) fn exact_quotient(
+        &self,
+        site: Site,
+        a: &CheckedInt,
+        (b, divisor): (&CheckedInt, &ExactDivisor),
+    ) -> Result<CheckedInt, Interrupted> {
+        let make = |method| match method {
+            MulBackend::Fast(_) => divisor.quotient(&a.value, method),
+            MulBackend::Gmp => Integer::from(&a.value / &b.value),
+        };
+        let verify = |quotient: Integer| {
+            let quotient = self.wrap(quotient);
+            self.agree(self.prime().product(quotient.form, b.form), a.form).then_some(quotient)
+        };
+        self.verified(site, make, |quotient| quotient, verify)
     }
 
     /// `floor(a / b)` for positive b.
@@ -509,6 +528,32 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::control::FaultDrill;
+
+    fn drilled(site: Site, bit: u64) -> Control {
+        Control::with_drill(FaultDrill { site, result_index: 0, bit, repeats: false, checks_enabled: true })
+    }
+
+    #[test]
+    fn a_flipped_bit_in_an_exact_quotient_is_detected_and_the_retry_succeeds() {
+        let control = drilled(Site::Merge, 5);
+        let checks = ResidueChecks::new(&control);
+        let (multiple, factor) = (checks.wrap(-1_001 * 12_345), checks.wrap(1_001));
+        let divisor = ExactDivisor::new(factor.value(), 64, MulBackend::Fast(&control));
+        let quotient = checks.exact_quotient(Site::Merge, &multiple, (&factor, &divisor)).unwrap();
+        assert_eq!((quotient.into_value(), control.failed_checks()), (Integer::from(-12_345), 1));
+    }
+
+    #[test]
+    fn a_flipped_bit_anywhere_in_a_fraction_is_detected_and_its_decimals_are_right() {
+        for bit in 0..256 {
+            let control = drilled(Site::RadixConversion, bit);
+            let checks = ResidueChecks::new(&control);
+            let mut places = [0; 42];
+            checks.fraction_decimals(&checks.wrap((Integer::from(1) << 200) / 7), 200, &mut places).unwrap();
+            assert_eq!((&places[..], control.failed_checks()), ("142857".repeat(7).as_bytes(), 1));
+        }
+    }
 
     proptest! {
         #[test]

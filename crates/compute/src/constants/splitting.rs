@@ -9,13 +9,14 @@
 //! ```
 //!
 //! (Haible and Papanikolaou, "Fast multiprecision evaluation of series of rational numbers", 1998). Powers of
-//! two are stored separately as exponents. Other common factors of `P1` and `Q2` are not removed, because
-//! finding them costs as much time as the shorter products save.
+//! two are stored separately as exponents. Only the ratios of P, Q and T matter, so a long series divides
+//! them by a common factor (`common_factor.rs`).
 //!
 //! Each leaf is checked against the term-by-term recurrence modulo a prime, and each merge against the
 //! residues of its children. Near the root, numbers are truncated to the working precision ([`ApproxInt`]).
 //! Merged nodes may be saved as checkpoints (`node_checkpoint.rs`).
 
+mod common_factor;
 mod node_checkpoint;
 
 use std::{
@@ -26,6 +27,7 @@ use std::{
 use job::series::{Convergence, Hypergeometric, SeriesFault};
 use rayon::join;
 
+use self::common_factor::CommonFactors;
 use super::{
     approx_int::ApproxInt,
     checked_int::ResidueChecks,
@@ -127,8 +129,18 @@ fn splitting_tree(
     let checkpointer =
         Checkpointer::new(checks, "series", format_args!("{key}, {count} terms, {precision} bits"));
     let leaf_terms_max = if terms.are_short(to) { SHORT_BLOCK_TERMS } else { BLOCK_TERMS };
-    let tree =
-        SplitTree { series, terms, leaf_terms_max, reduced, checks, progress, precision, checkpointer };
+    let common_factors = CommonFactors::new(series, count);
+    let tree = SplitTree {
+        series,
+        terms,
+        common_factors,
+        leaf_terms_max,
+        reduced,
+        checks,
+        progress,
+        precision,
+        checkpointer,
+    };
     tree.split(Range { from, to, depth: 0 }, false)
 }
 
@@ -188,6 +200,7 @@ struct SplitNode {
 struct SplitTree<'t, 'c> {
     series: &'t Hypergeometric,
     terms: Terms,
+    common_factors: Option<CommonFactors<'t>>,
     leaf_terms_max: u64,
     reduced: ReducedSeries<'t>,
     checks: &'t ResidueChecks<'c>,
@@ -202,7 +215,10 @@ impl SplitTree<'_, '_> {
         if range.terms() <= self.leaf_terms_max {
             return self.leaf(range);
         }
-        if range.terms() < CHECKPOINT_TERMS_MIN {
+        // A stored node may have lost factors, so no node that is still to be divided comes from a checkpoint.
+        let is_undivided =
+            self.common_factors.as_ref().is_some_and(|factors| range.terms() <= factors.node_terms_max);
+        if range.terms() < CHECKPOINT_TERMS_MIN || is_undivided {
             return self.compute_node(range, needs_p);
         }
         if let Some(node) = self.load(range, needs_p) {
@@ -217,11 +233,18 @@ impl SplitTree<'_, '_> {
     fn compute_node(&self, range: Range, needs_p: bool) -> Result<SplitNode, Interrupted> {
         let (left, right) = range.halves();
         let parallel = range.terms() >= PARALLEL_TERMS;
-        let (left, right) = if parallel {
-            join(|| self.split(left, true), || self.split(right, needs_p))
-        } else {
-            (self.split(left, true), self.split(right, needs_p))
+        let child = |child: Range, needs_p: bool| {
+            let mut node = self.split(child, needs_p)?;
+            let is_due = |factors: &&CommonFactors<'_>| {
+                (child.terms()..range.terms()).contains(&factors.node_terms_max)
+            };
+            if let Some(factors) = self.common_factors.as_ref().filter(is_due) {
+                factors.divide(&mut node, (child.terms(), needs_p), self.checks)?;
+            }
+            Ok::<_, Interrupted>(node)
         };
+        let (left, right) = (|| child(left, true), || child(right, needs_p));
+        let (left, right) = if parallel { join(left, right) } else { (left(), right()) };
         let (left, right) = (left?, right?);
         let started = Instant::now();
         self.progress.merged(range.terms())?;

@@ -42,6 +42,7 @@ impl<B: Butterfly<RADIX>, const RADIX: usize, const IS_INVERSE: bool> SimdRoutin
             assert!(parts[part].len() == length);
             part += 1;
         }
+        #[expect(clippy::needless_range_loop, reason = "the index selects a block of every part")]
         for index in 0..length {
             let mut from = 0;
             while from < WIDTH {

@@ -67,7 +67,7 @@ fn convolve(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, b
             root.split(data.blocks(), Some(&source));
             for (index, (part, factors)) in data.blocks().chunks_exact_mut(length).zip(parts).enumerate() {
                 let source = |first, to: &mut [FftBlock]| {
-                    spread_sum(registers, (b, bits), factors, (first, length), to)
+                    spread_sum(registers, (b, bits), factors, (first, length), to);
                 };
                 root.child(index).transform(other.blocks(), Some(&source));
                 root.child(index).multiply(part, None, Some(other.as_slice()));

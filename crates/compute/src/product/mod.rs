@@ -16,6 +16,7 @@ mod buffer;
 mod butterflies;
 mod convolution;
 mod digits;
+mod exact_quotient;
 mod lanes;
 pub(crate) mod limbs;
 mod offload;
@@ -27,7 +28,7 @@ use rug::{Integer, integer::Order};
 use crate::control::Control;
 
 pub use self::lanes::avoid_avx512;
-pub(crate) use self::{convolution::TransformedFactor, quotient::div_rem};
+pub(crate) use self::{convolution::TransformedFactor, exact_quotient::ExactDivisor, quotient::div_rem};
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
 /// a measurement.

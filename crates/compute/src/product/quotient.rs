@@ -121,7 +121,7 @@ fn reciprocal(b: &Integer, length: u64, width: u64, control: &Control) -> Result
     Ok((inverse << shift(width - half)) + correction)
 }
 
-fn bits(number: &Integer) -> u64 {
+pub(super) fn bits(number: &Integer) -> u64 {
     match number.as_limbs() {
         [] => 0,
         [below @ .., top] => 64 * below.len() as u64 + u64::from(top.ilog2()) + 1,
@@ -132,7 +132,7 @@ fn shift(bit_count: u64) -> usize {
     usize::try_from(bit_count).unwrap_or(usize::MAX)
 }
 
-fn narrow(bit_count: u64) -> u32 {
+pub(super) fn narrow(bit_count: u64) -> u32 {
     u32::try_from(bit_count).unwrap_or(u32::MAX)
 }
 

@@ -9,11 +9,16 @@ use std::{
 };
 
 use compute::{
+    audit::{AuditFinding, audit},
     checkpoint::{CheckpointEvent, CheckpointStorage, Checkpoints},
     constants::{DigitsError, digits, digits_with_witness},
     control::{Control, FaultDrill, Site},
 };
-use job::digits::Constant;
+use job::{
+    digits::{Constant, Digits},
+    outcome::Outcome,
+    task::Task,
+};
 use proptest::prelude::*;
 use wire::{
     digest::{Digest, Domain},
@@ -261,6 +266,26 @@ fn a_witness_is_the_same_after_an_interruption() {
     let resumed = digits_with_witness(constant, formula, decimals, &second.control(Duration::ZERO));
     assert_eq!(resumed, Ok(whole));
     assert!(second.count_events("resumed") > 0);
+}
+
+/// Only a series of more than 2^18 terms has its common factors removed.
+#[test]
+fn a_series_without_its_common_factors_resumes_with_the_same_witness_and_passes_its_audit() {
+    let (constant, formula, decimals) = (Constant::Pi, Formula::Chudnovsky, 3_800_000);
+    let whole = digits_with_witness(constant, formula, decimals, &Control::default()).unwrap();
+    let first = InMemoryCheckpoints::with(BTreeMap::new(), 100);
+    let interrupted = digits_with_witness(constant, formula, decimals, &first.control(Duration::ZERO));
+    assert!(matches!(interrupted, Err(DigitsError::Cancelled(_))));
+    let second = InMemoryCheckpoints::with(first.entries(), u64::MAX);
+    let resumed =
+        digits_with_witness(constant, formula, decimals, &second.control(Duration::from_secs(3_600)));
+    assert!(resumed.as_ref() == Ok(&whole));
+    assert!(second.count_events("resumed") > 0 && second.count_events("rejected") == 0);
+
+    let task = Task::Digits(Digits { constant, decimals });
+    let (outcome, witness) = (Outcome::Digits(whole.0).to_bytes(), whole.1.unwrap().to_bytes());
+    let finding = audit(&task, formula, &outcome, Some(&witness), &[7; 32], &Control::default());
+    assert!(matches!(finding, Ok(AuditFinding::Passed { .. })), "{finding:?}");
 }
 
 proptest! {

@@ -188,7 +188,7 @@ fn across_8(below: __m512d, above: __m512d, from: usize) -> __m512d {
 /// The byte at which the upper four fields of [`digits_8`] are loaded. For 17 to 22 bits, their bytes lie
 /// within the next 16.
 const fn upper_byte(bits: u32) -> u32 {
-    (4 * bits + 7) / 8
+    (4 * bits).div_ceil(8)
 }
 
 /// For each field of [`digits_8`], the indices of four bytes that hold it and the preceding bit, and the shift
