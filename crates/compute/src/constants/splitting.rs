@@ -42,7 +42,7 @@ use crate::{
 
 /// The maximum number of terms in a leaf, where they are summed sequentially.
 const BLOCK_TERMS: u64 = 32;
-/// The same for a series with short terms. Every range that may have a checkpoint remains a node.
+/// The same for a series with short terms. No range that may have a checkpoint becomes a leaf.
 const SHORT_BLOCK_TERMS: u64 = CHECKPOINT_TERMS_MIN - 1;
 /// Nodes with fewer terms are computed on one thread.
 const PARALLEL_TERMS: u64 = 512;

@@ -11,7 +11,8 @@ use super::{
     tree::{FftPlan, IN_PARTS_BLOCKS},
 };
 
-/// The transform sizes up to 256 blocks. A size in between would take more steps, and so be no faster than the next.
+/// The transform sizes up to 256 blocks. A size in between would take more steps, and so be no faster than
+/// the next.
 const SMALL_SIZES: [usize; 9] = [8, 16, 32, 48, 64, 80, 128, 192, 256];
 /// From this transform size on, two products are computed in parallel.
 const PARALLEL_BLOCKS: usize = 512;

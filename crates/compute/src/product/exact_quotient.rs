@@ -73,7 +73,8 @@ mod tests {
             let quotient = Integer::from_digits(&sample(quotient, !seed), Order::Lsf) >> cut;
             let quotient = if is_negative { -quotient } else { quotient };
             let dividend = Integer::from(&divisor * &quotient);
-            prop_assert_eq!(ExactDivisor::new(&divisor, bits(&dividend), backend).quotient(&dividend, backend), quotient);
+            let divisor = ExactDivisor::new(&divisor, bits(&dividend), backend);
+            prop_assert_eq!(divisor.quotient(&dividend, backend), quotient);
         }
     }
 }

@@ -2,10 +2,11 @@
 //! ARM). From a few hundred limbs on, it is three to five times as fast as GMP.
 //!
 //! An integer is treated as a polynomial with small digits as coefficients (`digits.rs`). Polynomials are
-//! multiplied through their remainders modulo many short polynomials (`tree.rs`, `butterflies.rs`), in SIMD vectors of complex
-//! doubles (`lanes.rs`, `block.rs`). The resulting coefficients are integers up to rounding error, and the
-//! digit size leaves enough headroom to keep that error far below 1/2. Division uses a Newton reciprocal and
-//! corrects the quotient by its remainder (`quotient.rs`).
+//! multiplied through their remainders modulo many short polynomials (`tree.rs`, `butterflies.rs`), in SIMD
+//! vectors of complex doubles (`lanes.rs`, `block.rs`). The resulting coefficients are integers up to rounding
+//! error, and the digit size leaves enough headroom to keep that error far below 1/2. Division uses a Newton
+//! reciprocal and corrects the quotient by its remainder (`quotient.rs`), unless it is known to be exact
+//! (`exact_quotient.rs`).
 //!
 //! If the rounding error approaches 1/2, which takes specially chosen digits, GMP multiplies instead. The
 //! results need not be trusted: long computations check every product and quotient modulo a prime

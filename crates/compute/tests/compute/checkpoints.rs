@@ -277,8 +277,7 @@ fn a_series_without_its_common_factors_resumes_with_the_same_witness_and_passes_
     let interrupted = digits_with_witness(constant, formula, decimals, &first.control(Duration::ZERO));
     assert!(matches!(interrupted, Err(DigitsError::Cancelled(_))));
     let second = InMemoryCheckpoints::with(first.entries(), u64::MAX);
-    let resumed =
-        digits_with_witness(constant, formula, decimals, &second.control(Duration::from_secs(3_600)));
+    let resumed = digits_with_witness(constant, formula, decimals, &second.control(Duration::from_hours(1)));
     assert!(resumed.as_ref() == Ok(&whole));
     assert!(second.count_events("resumed") > 0 && second.count_events("rejected") == 0);
 

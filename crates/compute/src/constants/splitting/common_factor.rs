@@ -159,8 +159,9 @@ mod tests {
 
     #[test]
     fn a_thousand_terms_of_pi_share_more_than_fifteen_bits_each() {
-        let formula = crate::constants::table::chudnovsky().unwrap();
-        assert!(factor(&formula.summands[0].series, 1_000).significant_bits() > 15_000);
+        let [p, q, a, b] = ["-(6*k-5)*(2*k-1)*(6*k-1)", "10939058860032000*k^3", "1", "1"]
+            .map(|text| Polynomial::parse(text).unwrap());
+        assert!(factor(&Hypergeometric { first: 1, plus: 0, p, q, a, b }, 1_000).significant_bits() > 15_000);
     }
 
     proptest! {
