@@ -9,6 +9,7 @@
 //! |---|---|
 //! | leaf of a binary splitting | P, Q, B and T against the term-by-term recurrence modulo the prime |
 //! | merge of two nodes | P, Q, B and T; near the root, each product, sum and truncation |
+//! | division of a node by a common factor | `q d = n` |
 //! | division | `q d + r = n` and `0 <= r < d` |
 //! | root | `s^2 + r = n` and the length of r; in a Newton iteration, each product |
 //! | radix conversion | each product and truncation; the digits of each block against the number that they represent |
@@ -26,11 +27,14 @@
 use std::{cell::Cell, sync::Arc};
 
 use gmp_mpfr_sys::gmp::limb_t;
-use rug::Integer;
+use rug::{Assign, Integer, integer::Order};
 
 use crate::{
     control::{Control, HardwareFault, Interrupted, Site},
-    product::{self, MulBackend},
+    product::{
+        self, ExactDivisor, MulBackend, TransformedFactor,
+        limbs::{low_bits, shifted_down, shifted_up, with_room},
+    },
     residues::{Modulus, WordReducer},
 };
 
@@ -259,8 +263,18 @@ impl<'c> ResidueChecks<'c> {
         let form =
             if is_minus { self.prime().subtract(shifted, b.form) } else { self.prime().add(shifted, b.form) };
         self.compute_checked(site, form, |_| {
-            let shifted = Integer::from(&a.value << shift(up));
-            if is_minus { shifted - &b.value } else { shifted + &b.value }
+            let (a, b) = (&a.value, &b.value);
+            let mut sum = with_room((a.as_limbs().len() + shift(up) / 64 + 1).max(b.as_limbs().len()) + 1);
+            if up > 0 {
+                sum.assign(a << shift(up));
+                return if is_minus { sum - b } else { sum + b };
+            }
+            if is_minus {
+                sum.assign(a - b);
+            } else {
+                sum.assign(a + b);
+            }
+            sum
         })
     }
 
@@ -276,7 +290,7 @@ impl<'c> ResidueChecks<'c> {
     /// `a 2^up`.
     pub(super) fn shifted(&self, site: Site, a: &CheckedInt, up: u64) -> Result<CheckedInt, Interrupted> {
         let form = self.prime().product(a.form, self.power_of_two(up));
-        self.compute_checked(site, form, |_| Integer::from(&a.value << shift(up)))
+        self.compute_checked(site, form, |_| shifted_up(&a.value, shift(up)))
     }
 
     /// `floor(a / 2^cut)`.
@@ -293,8 +307,8 @@ impl<'c> ResidueChecks<'c> {
     ) -> Result<(CheckedInt, CheckedInt), Interrupted> {
         let up = self.power_of_two(cut);
         let make = |_| {
-            let high = Integer::from(&a.value >> shift(cut));
-            let low = Integer::from(a.value.keep_bits_ref(u32::try_from(cut).unwrap_or(u32::MAX)));
+            let high = shifted_down(&a.value, shift(cut));
+            let low = low_bits(&a.value, u32::try_from(cut).unwrap_or(u32::MAX));
             (high, low)
         };
         let verify = |(high, low): (Integer, Integer)| {
@@ -306,19 +320,21 @@ impl<'c> ResidueChecks<'c> {
     }
 
     /// Computes `a b` for non-negative factors, split at bits `middle` and `high` into three parts, least
-    /// significant first. The check is applied to the parts, not to the unsplit product.
+    /// significant first. The check is applied to the parts, not to the unsplit product. `transform` may hold
+    /// the transform of `b`.
     pub(super) fn product_in_parts(
         &self,
         site: Site,
         (a, b): (&CheckedInt, &CheckedInt),
+        transform: Option<&TransformedFactor>,
         (middle, high): (u64, u64),
     ) -> Result<[CheckedInt; 3], Interrupted> {
         let expected = self.prime().product(a.form, b.form);
         let make = |method| {
-            let mut product = product::product(&a.value, &b.value, method);
-            let above = Integer::from(&product >> shift(high));
+            let mut product = product::product_with_transformed(&a.value, (&b.value, transform), method);
+            let above = shifted_down(&product, shift(high));
             product.keep_bits_mut(u32::try_from(high).unwrap_or(u32::MAX));
-            let between = Integer::from(&product >> shift(middle));
+            let between = shifted_down(&product, shift(middle));
             product.keep_bits_mut(u32::try_from(middle).unwrap_or(u32::MAX));
             [product, between, above]
         };
@@ -330,6 +346,24 @@ impl<'c> ResidueChecks<'c> {
             self.agree(form, expected).then_some(parts)
         };
         self.verified(site, make, |[_, between, _]| between, verify)
+    }
+
+    /// `a / b` for a multiple of b, where `divisor` is b prepared for exact divisions.
+    pub(super) fn exact_quotient(
+        &self,
+        site: Site,
+        a: &CheckedInt,
+        (b, divisor): (&CheckedInt, &ExactDivisor),
+    ) -> Result<CheckedInt, Interrupted> {
+        let make = |method| match method {
+            MulBackend::Fast(_) => divisor.quotient(&a.value, method),
+            MulBackend::Gmp => Integer::from(&a.value / &b.value),
+        };
+        let verify = |quotient: Integer| {
+            let quotient = self.wrap(quotient);
+            self.agree(self.prime().product(quotient.form, b.form), a.form).then_some(quotient)
+        };
+        self.verified(site, make, |quotient| quotient, verify)
     }
 
     /// `floor(a / b)` for positive b.
@@ -411,6 +445,36 @@ impl<'c> ResidueChecks<'c> {
         Err(self.fault(Site::RadixConversion).into())
     }
 
+    /// Fills `places` with the first decimals of `a / 2^point`, which lies in `[0, 1)`. With N their value and m
+    /// their count, checks `a 10^m = N 2^point + rest`. Takes quadratic time.
+    pub(super) fn fraction_decimals(
+        &self,
+        a: &CheckedInt,
+        point: u64,
+        places: &mut [u8],
+    ) -> Result<(), Interrupted> {
+        let prime = self.prime();
+        // Move the point to the end of a limb.
+        let whole_point = point.next_multiple_of(64);
+        let power = prime.power(prime.montgomery_form(10), places.len() as u64);
+        let expected = prime.product(self.form_of_shifted(a, whole_point - point), power);
+        let drill_bit = self.control.next_drill_bit(Site::RadixConversion);
+        for is_retry in [false, true] {
+            self.control.check()?;
+            let mut fraction = shifted_up(&a.value, shift(whole_point - point));
+            self.control.inject_fault(drill_bit, is_retry, &mut fraction);
+            let mut rest: Vec<u64> = fraction.to_digits(Order::Lsf);
+            rest.resize(shift(whole_point / 64), 0);
+            take_decimals(&mut rest, places);
+            let taken = prime.product(self.reducer.form_of_decimals(places), self.power_of_two(whole_point));
+            if self.agree(prime.add(taken, self.reducer.form(&rest)), expected) {
+                return Ok(());
+            }
+            self.control.count_failed_check();
+        }
+        Err(self.fault(Site::RadixConversion).into())
+    }
+
     /// The residue of `2^exponent`, in Montgomery form.
     fn power_of_two(&self, exponent: u64) -> u64 {
         self.reducer.power_of_two(exponent)
@@ -420,6 +484,29 @@ impl<'c> ResidueChecks<'c> {
     pub(super) fn form(&self, value: &Integer) -> u64 {
         let form = self.reducer.form(value.as_limbs());
         if *value < 0 { self.prime().subtract(0, form) } else { form }
+    }
+}
+
+/// Multiplies a fraction, whose point is above its last limb, by ten for each place. Writes the integer part to
+/// `places` and leaves the fractional part.
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "a product is cut into its words, and a digit is below ten"
+)]
+fn take_decimals(fraction: &mut [u64], places: &mut [u8]) {
+    /// The number of decimals that fit in a word.
+    const WORD_DECIMALS: usize = 19;
+    for places in places.chunks_mut(WORD_DECIMALS) {
+        let power = u128::from(10_u64.pow(places.len() as u32));
+        let mut carry = 0;
+        for limb in &mut *fraction {
+            let product = u128::from(*limb) * power + u128::from(carry);
+            (*limb, carry) = (product as u64, (product >> 64) as u64);
+        }
+        for place in places.iter_mut().rev() {
+            *place = b'0' + (carry % 10) as u8;
+            carry /= 10;
+        }
     }
 }
 
@@ -441,6 +528,32 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::control::FaultDrill;
+
+    fn drilled(site: Site, bit: u64) -> Control {
+        Control::with_drill(FaultDrill { site, result_index: 0, bit, repeats: false, checks_enabled: true })
+    }
+
+    #[test]
+    fn a_flipped_bit_in_an_exact_quotient_is_detected_and_the_retry_succeeds() {
+        let control = drilled(Site::Merge, 5);
+        let checks = ResidueChecks::new(&control);
+        let (multiple, factor) = (checks.wrap(-1_001 * 12_345), checks.wrap(1_001));
+        let divisor = ExactDivisor::new(factor.value(), 64, MulBackend::Fast(&control));
+        let quotient = checks.exact_quotient(Site::Merge, &multiple, (&factor, &divisor)).unwrap();
+        assert_eq!((quotient.into_value(), control.failed_checks()), (Integer::from(-12_345), 1));
+    }
+
+    #[test]
+    fn a_flipped_bit_anywhere_in_a_fraction_is_detected_and_its_decimals_are_right() {
+        for bit in 0..256 {
+            let control = drilled(Site::RadixConversion, bit);
+            let checks = ResidueChecks::new(&control);
+            let mut places = [0; 42];
+            checks.fraction_decimals(&checks.wrap((Integer::from(1) << 200) / 7), 200, &mut places).unwrap();
+            assert_eq!((&places[..], control.failed_checks()), ("142857".repeat(7).as_bytes(), 1));
+        }
+    }
 
     proptest! {
         #[test]

@@ -6,12 +6,15 @@ use rug::Integer;
 use super::{
     block::{FftBlock, WIDTH},
     buffer::Buffer,
-    digits::{bits, digits, propagate_carries, spread, spread_sum},
+    digits::{digit_bits, digits, propagate_carries, spread, spread_sum},
     lanes::Registers,
     tree::{FftPlan, IN_PARTS_BLOCKS},
 };
 
-/// From this transform size on, the two factors are transformed in parallel.
+/// The transform sizes up to 256 blocks. A size in between would take more steps, and so be no faster than
+/// the next.
+const SMALL_SIZES: [usize; 9] = [8, 16, 32, 48, 64, 80, 128, 192, 256];
+/// From this transform size on, two products are computed in parallel.
 const PARALLEL_BLOCKS: usize = 512;
 /// From this transform size on, two products are computed sequentially.
 const SEQUENTIAL_BLOCKS: usize = 1 << 17;
@@ -19,8 +22,8 @@ const SEQUENTIAL_BLOCKS: usize = 1 << 17;
 /// Computes `a b`, or `a^2` if `b` is `None`. Returns `None` if rounding errors may have changed the result.
 pub(super) fn product(registers: Registers, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
     let words = a.len() + b.unwrap_or(a).len();
-    let bits = bits(3 * words);
-    let blocks = blocks_for_product([a, b.unwrap_or(a)], bits);
+    let bits = digit_bits(words, b.is_none());
+    let blocks = blocks_for_product([a.len(), b.unwrap_or(a).len()], bits);
     let data = convolve(registers, (a, b), bits, blocks);
     Some(propagate_carries(registers, data.as_slice(), bits, words)?.0)
 }
@@ -32,9 +35,9 @@ pub(super) fn product_modulo(
     (a, b): (&[u64], Option<&[u64]>),
     least: usize,
 ) -> Option<(Integer, usize)> {
-    let factors = [a, b.unwrap_or(a)];
-    let bits = bits(3 * (factors[0].len() + factors[1].len()));
-    let words = least.div_ceil(64).max(factors[0].len()).max(factors[1].len());
+    let factors = [a.len(), b.unwrap_or(a).len()];
+    let bits = digit_bits(factors[0] + factors[1], b.is_none());
+    let words = least.div_ceil(64).max(factors[0]).max(factors[1]);
     let blocks = blocks(digits(words, bits).div_ceil(2 * WIDTH));
     if blocks >= blocks_for_product(factors, bits) {
         return None;
@@ -49,89 +52,181 @@ pub(super) fn product_modulo(
 /// Returns the coefficients of the product, scaled by the number of blocks.
 fn convolve(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, blocks: usize) -> Buffer {
     let plan = FftPlan::for_blocks(blocks);
-    if let Some(parts) = plan.parts(blocks) {
-        let mut data = Buffer::new(blocks);
-        let length = blocks / parts.len();
-        let mut other = b.map(|_| Buffer::new(length));
-        for (part, (factors, plan)) in data.blocks().chunks_exact_mut(length).zip(parts) {
-            let transform = |words: &[u64], to: &mut [FftBlock]| {
-                spread_sum(registers, (words, bits), factors, to);
-                plan.forward(registers, to);
-            };
-            transform(a, part);
-            if let (Some(b), Some(other)) = (b, &mut other) {
-                transform(b, other.blocks());
+    let root = plan.root(registers);
+    let mut data = Buffer::new(blocks);
+    let source = |first, to: &mut [FftBlock]| spread(registers, (a, bits), (first, blocks), to);
+    match (b, plan.parts(blocks)) {
+        (None, _) => root.multiply(data.blocks(), Some(&source), None),
+        (Some(b), None) => {
+            let other = TransformedFactor::new(registers, (b, bits), Buffer::new(blocks));
+            root.multiply(data.blocks(), Some(&source), Some(other.buffer.as_slice()));
+        }
+        // Transform `b` part by part, directly from its digits, so that it is never fully in memory.
+        (Some(b), Some(parts)) => {
+            let length = blocks / parts.len();
+            let mut other = Buffer::new(length);
+            root.split(data.blocks(), Some(&source));
+            for (index, (part, factors)) in data.blocks().chunks_exact_mut(length).zip(parts).enumerate() {
+                let source = |first, to: &mut [FftBlock]| {
+                    spread_sum(registers, (b, bits), factors, (first, length), to);
+                };
+                root.child(index).transform(other.blocks(), Some(&source));
+                root.child(index).multiply(part, None, Some(other.as_slice()));
             }
-            plan.multiply(registers, part, other.as_ref().map(Buffer::as_slice));
-            plan.inverse(registers, part);
+            root.combine(data.blocks());
         }
-        drop(other);
-        plan.join_parts(registers, data.blocks());
-        return data;
     }
-    let transformed = |words: &[u64]| {
-        let mut buffer = Buffer::new(blocks);
-        spread(registers, words, bits, buffer.blocks());
-        plan.forward(registers, buffer.blocks());
-        buffer
-    };
-    let (mut data, other) = match b {
-        None => (transformed(a), None),
-        Some(b) if blocks < PARALLEL_BLOCKS => (transformed(a), Some(transformed(b))),
-        Some(b) => {
-            let (a, b) = join(|| transformed(a), || transformed(b));
-            (a, Some(b))
-        }
-    };
-    plan.multiply(registers, data.blocks(), other.as_ref().map(Buffer::as_slice));
-    drop(other);
-    plan.inverse(registers, data.blocks());
     data
 }
 
+/// The transform of a factor that several products share.
+pub(crate) struct TransformedFactor {
+    registers: Registers,
+    words: usize,
+    bits: u32,
+    buffer: Buffer,
+}
+
+impl TransformedFactor {
+    fn new(registers: Registers, (words, bits): (&[u64], u32), mut buffer: Buffer) -> Self {
+        let blocks = buffer.blocks().len();
+        let source = |first, to: &mut [FftBlock]| spread(registers, (words, bits), (first, blocks), to);
+        FftPlan::for_blocks(blocks).root(registers).transform(buffer.blocks(), Some(&source));
+        Self { registers, words: words.len(), bits, buffer }
+    }
+
+    /// Transforms `common` for products with factors of at most `words_max` limbs. Returns `None` if the
+    /// transform would need too much memory.
+    pub(super) fn for_keeping(registers: Registers, common: &[u64], words_max: usize) -> Option<Self> {
+        let bits = digit_bits(common.len() + words_max, false);
+        let blocks = blocks_for_product([common.len(), words_max], bits);
+        (blocks < IN_PARTS_BLOCKS).then(|| Self::new(registers, (common, bits), Buffer::for_keeping(blocks)))
+    }
+
+    /// Multiplies by `factor`. Returns `None` if `factor` is too long for this transform, or if rounding errors
+    /// may have changed the result.
+    pub(super) fn times(&self, factor: &[u64]) -> Option<Integer> {
+        let Self { registers, words, bits, .. } = *self;
+        let other = self.buffer.as_slice();
+        let blocks = other.len();
+        if blocks_for_product([words, factor.len()], bits) > blocks {
+            return None;
+        }
+        let mut data = Buffer::new(blocks);
+        let source = |first, to: &mut [FftBlock]| spread(registers, (factor, bits), (first, blocks), to);
+        FftPlan::for_blocks(blocks).root(registers).multiply(data.blocks(), Some(&source), Some(other));
+        Some(propagate_carries(registers, data.as_slice(), bits, words + factor.len())?.0)
+    }
+}
+
 /// Computes the products of `common` with both `factors`, transforming `common` only once. Returns `None` if
-/// rounding errors may have changed them, if they need different transform sizes, or if they would need too
+/// rounding errors may have changed them, if their lengths differ too much, or if they would need too
 /// much memory.
 pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
     let words = factors.map(|factor| common.len() + factor.len());
-    let bits = bits(3 * words[0].max(words[1]));
-    let needed = factors.map(|factor| blocks_for_product([common, factor], bits));
-    if needed[0] != needed[1] || needed[0] >= IN_PARTS_BLOCKS {
+    let bits = digit_bits(words[0].max(words[1]), false);
+    let needed = factors.map(|factor| blocks_for_product([common.len(), factor.len()], bits));
+    let blocks = needed[0].max(needed[1]);
+    // Sharing saves one of six transforms, which pays for a quarter more length in one of the products.
+    if 4 * blocks > 5 * needed[0].min(needed[1]) || blocks >= IN_PARTS_BLOCKS {
         return None;
     }
-    let (blocks, plan) = (needed[0], FftPlan::for_blocks(needed[0]));
-    let transformed = |words: &[u64]| {
-        let mut buffer = Buffer::new(blocks);
-        spread(registers, words, bits, buffer.blocks());
-        plan.forward(registers, buffer.blocks());
-        buffer
-    };
-    let common = transformed(common);
-    let product = |factor: &[u64], words: usize| {
-        let mut data = transformed(factor);
-        plan.multiply(registers, data.blocks(), Some(common.as_slice()));
-        plan.inverse(registers, data.blocks());
-        propagate_carries(registers, data.as_slice(), bits, words)
-    };
+    let common = TransformedFactor::new(registers, (common, bits), Buffer::new(blocks));
     // Large products each use all threads, and would need too much memory together.
     let (first, second) = if (PARALLEL_BLOCKS..SEQUENTIAL_BLOCKS).contains(&blocks) {
-        join(|| product(factors[0], words[0]), || product(factors[1], words[1]))
+        join(|| common.times(factors[0]), || common.times(factors[1]))
     } else {
-        (product(factors[0], words[0]), product(factors[1], words[1]))
+        (common.times(factors[0]), common.times(factors[1]))
     };
-    Some([first?.0, second?.0])
+    Some([first?, second?])
 }
 
-/// The transform size, in blocks, for the product of two integers.
-fn blocks_for_product(factors: [&[u64]; 2], bits: u32) -> usize {
-    blocks(factors.map(|factor| digits(factor.len(), bits)).iter().sum::<usize>().div_ceil(2 * WIDTH))
+/// The transform size, in blocks, for the product of two integers with these numbers of limbs.
+fn blocks_for_product(words: [usize; 2], bits: u32) -> usize {
+    blocks((digits(words[0], bits) + digits(words[1], bits)).div_ceil(2 * WIDTH))
 }
 
-/// Rounds up to a supported transform size: a power of two of at least 8 blocks, or from 64 blocks on also
-/// 5/8 or 6/8 of one.
+/// Rounds up to a supported transform size: one of [`SMALL_SIZES`], or 5/8, 6/8, 7/8 or all of a power of two.
 fn blocks(least: usize) -> usize {
-    let whole = least.next_power_of_two().max(8);
-    let parts = if whole < 64 { 8..=8 } else { 5..=8 };
-    let mut lengths = parts.filter(|eighths| *eighths != 7).map(|eighths| whole / 8 * eighths);
-    lengths.find(|blocks| *blocks >= least).unwrap_or(whole)
+    let small = SMALL_SIZES.into_iter().find(|blocks| *blocks >= least);
+    small.unwrap_or_else(|| least.next_multiple_of(least.next_power_of_two() / 8))
+}
+
+#[cfg(test)]
+mod tests {
+    use rug::integer::Order;
+
+    use super::{super::sample, *};
+
+    fn all_registers() -> impl Iterator<Item = Registers> {
+        Registers::found().chain([Registers::Plain])
+    }
+
+    fn integer(words: &[u64]) -> Integer {
+        Integer::from_digits(words, Order::Lsf)
+    }
+
+    /// The other tests of products would pass if GMP had to stand in for a broken transform.
+    #[test]
+    fn every_transform_size_multiplies_with_every_vector_width() {
+        let (mut words, mut sizes) = (8, Vec::new());
+        while words < 40_000 {
+            let (a, b) = (sample(words, 1 << 40), sample(words + words / 3, 1 << 41));
+            sizes.push(blocks_for_product([a.len(), b.len()], digit_bits(a.len() + b.len(), false)));
+            let expected = [integer(&a) * integer(&b), integer(&a).square()].map(Some);
+            for registers in all_registers() {
+                let actual = [product(registers, &a, Some(&b)), product(registers, &a, None)];
+                assert!(actual == expected, "{registers:?}, {words} words");
+            }
+            words += words / 10 + 1;
+        }
+        assert!((1..=16_384).all(|least| sizes.contains(&blocks(least))));
+    }
+
+    #[test]
+    fn the_longest_factors_of_each_digit_size_round_reliably() {
+        let Some(registers) = Registers::found().next() else { return };
+        for is_square in [false, true] {
+            let bits = |words: usize| digit_bits(2 * words, is_square);
+            for words in (100..400_000).filter(|words| bits(*words) > bits(words + 1)) {
+                let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
+                assert!(product(registers, &a, (!is_square).then_some(&b)).is_some(), "{words} words");
+            }
+        }
+    }
+
+    #[test]
+    fn a_transformed_factor_serves_shorter_factors_and_refuses_longer_ones() {
+        let common = sample(900, 1 << 40);
+        for registers in all_registers() {
+            let transform = TransformedFactor::for_keeping(registers, &common, 2_000).unwrap();
+            for words in [0, 1, 700, 2_000] {
+                let factor = sample(words, 1 << 41);
+                assert!(
+                    transform.times(&factor) == Some(integer(&common) * integer(&factor)),
+                    "{words} words"
+                );
+            }
+            assert!(transform.times(&sample(3_000, 1 << 41)).is_none());
+        }
+    }
+
+    #[test]
+    #[ignore = "long: ten seconds"]
+    fn transforms_in_parts_multiply_with_every_radix() {
+        const PRIME: u64 = (1 << 61) - 1;
+        for (words, radix) in [(2_400_000, 4), (3_000_000, 5), (3_600_000, 3), (4_200_000, 7)] {
+            let blocks = blocks_for_product([words; 2], digit_bits(2 * words, false));
+            assert_eq!(FftPlan::for_blocks(blocks).parts(blocks).map(<[_]>::len), Some(radix));
+            let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
+            let expected = (integer(&a) % PRIME) * (integer(&b) % PRIME) % PRIME;
+            for registers in Registers::found() {
+                assert_eq!(
+                    product(registers, &a, Some(&b)).unwrap() % PRIME,
+                    expected,
+                    "{registers:?}, {words} words"
+                );
+            }
+        }
+    }
 }

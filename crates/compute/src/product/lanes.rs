@@ -6,8 +6,16 @@ mod plain;
 #[cfg(target_arch = "x86_64")]
 mod x86;
 
-/// Adding `2^52` to an integer below it puts the integer in the low mantissa bits.
-const TWO_TO_52: f64 = 4_503_599_627_370_496.0;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Whether [`Registers::chosen`] passes over AVX-512.
+static AVOIDS_AVX512: AtomicBool = AtomicBool::new(false);
+
+/// Makes all later products of this process use AVX2 even if the CPU has AVX-512, so that a benchmark can
+/// measure both. The products are the same.
+pub fn avoid_avx512() {
+    AVOIDS_AVX512.store(true, Ordering::Relaxed);
+}
 
 /// A SIMD vector of doubles.
 pub(super) trait Lanes: Copy {
@@ -23,19 +31,17 @@ pub(super) trait Lanes: Copy {
     fn times(self, other: Self) -> Self;
     /// `self * factor + more`, fused.
     fn times_plus(self, factor: Self, more: Self) -> Self;
+    /// `self * factor - less`, fused.
+    fn times_minus(self, factor: Self, less: Self) -> Self;
     /// `more - self * factor`, fused.
     fn times_from(self, factor: Self, more: Self) -> Self;
     /// `max(self, abs(other))` in each lane.
     fn largest(self, other: Self) -> Self;
     /// Concatenates `self` and `above`, and extracts one vector starting at lane `from`.
     fn across(self, above: Self, from: usize) -> Self;
-    /// Converts `integers`, which lie in `[0, 2^52)`, to raw bits, shifts them left by `up` and ORs them into
-    /// `self`.
-    fn filled(self, integers: Self, up: u32) -> Self;
-    /// Converts integers in `[0, 2^52)` to raw bits and shifts them right by `cut`.
-    fn bits(self, cut: u32) -> Self;
-    /// Transposes a square matrix of `COUNT` vectors.
-    fn transpose(rows: &mut [Self]);
+    /// Extracts eight fields of `BITS` bits, of which the first begins at byte 1. Each digit is its field read
+    /// as a signed number, plus the bit that precedes the field.
+    fn digits<const BITS: u32>(window: &[u8; 32]) -> [f64; 8];
 }
 
 /// A routine that is generic over the vector width.
@@ -60,6 +66,12 @@ pub(super) enum Registers {
 }
 
 impl Registers {
+    /// The instruction set that products use, or `None` if GMP is faster on this CPU.
+    pub(super) fn chosen() -> Option<Self> {
+        let widest = Self::found().next()?;
+        Some(if AVOIDS_AVX512.load(Ordering::Relaxed) { widest.short() } else { widest })
+    }
+
     /// The instruction sets of this CPU that make the FFT fast, widest first.
     #[cfg(target_arch = "x86_64")]
     pub(super) fn found() -> impl Iterator<Item = Self> {

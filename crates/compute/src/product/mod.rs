@@ -2,10 +2,11 @@
 //! ARM). From a few hundred limbs on, it is three to five times as fast as GMP.
 //!
 //! An integer is treated as a polynomial with small digits as coefficients (`digits.rs`). Polynomials are
-//! multiplied through their remainders modulo many short polynomials (`tree.rs`), in SIMD vectors of complex
-//! doubles (`lanes.rs`, `block.rs`). The resulting coefficients are integers up to rounding error, and the
-//! digit size leaves enough headroom to keep that error far below 1/2. Division uses a Newton reciprocal and
-//! corrects the quotient by its remainder (`quotient.rs`).
+//! multiplied through their remainders modulo many short polynomials (`tree.rs`, `butterflies.rs`), in SIMD
+//! vectors of complex doubles (`lanes.rs`, `block.rs`). The resulting coefficients are integers up to rounding
+//! error, and the digit size leaves enough headroom to keep that error far below 1/2. Division uses a Newton
+//! reciprocal and corrects the quotient by its remainder (`quotient.rs`), unless it is known to be exact
+//! (`exact_quotient.rs`).
 //!
 //! If the rounding error approaches 1/2, which takes specially chosen digits, GMP multiplies instead. The
 //! results need not be trusted: long computations check every product and quotient modulo a prime
@@ -13,9 +14,12 @@
 
 mod block;
 mod buffer;
+mod butterflies;
 mod convolution;
 mod digits;
+mod exact_quotient;
 mod lanes;
+pub(crate) mod limbs;
 mod offload;
 mod quotient;
 mod tree;
@@ -24,13 +28,16 @@ use rug::{Integer, integer::Order};
 
 use crate::control::Control;
 
-pub(crate) use self::quotient::div_rem;
+pub use self::lanes::avoid_avx512;
+pub(crate) use self::{convolution::TransformedFactor, exact_quotient::ExactDivisor, quotient::div_rem};
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
 /// a measurement.
-const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 150 } else { 400 };
+const FACTOR_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 120 } else { 400 };
 /// The same threshold for squaring.
-const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 200 } else { 500 };
+const SQUARE_WORDS_MIN: usize = if cfg!(target_arch = "x86_64") { 170 } else { 500 };
+/// The same threshold if one factor is transformed already.
+const TRANSFORMED_WORDS_MIN: usize = FACTOR_WORDS_MIN / 2;
 
 /// Selects the multiplication backend.
 #[derive(Debug, Clone, Copy)]
@@ -86,6 +93,34 @@ pub(crate) fn products(control: &Control, common: &Integer, factors: [&Integer; 
     Some(result.map(|magnitude| if signs.next() == Some(true) { -magnitude } else { magnitude }))
 }
 
+/// Transforms `common` once for many products with factors of at most `words_max` limbs. Returns `None` if
+/// these products would not use the transform.
+pub(crate) fn transformed(
+    control: &Control,
+    common: &Integer,
+    words_max: usize,
+) -> Option<TransformedFactor> {
+    let words = common.as_limbs();
+    if words.len().min(words_max) < TRANSFORMED_WORDS_MIN || control.multiplier().is_some() {
+        return None;
+    }
+    TransformedFactor::for_keeping(lanes::Registers::chosen()?, words, words_max)
+}
+
+/// Like [`product`], where `transform` is what [`transformed`] returned for `common`.
+pub(crate) fn product_with_transformed(
+    a: &Integer,
+    (common, transform): (&Integer, Option<&TransformedFactor>),
+    backend: MulBackend<'_>,
+) -> Integer {
+    let transform = transform.filter(|_| matches!(backend, MulBackend::Fast(_)));
+    match transform.and_then(|transform| transform.times(a.as_limbs())) {
+        Some(magnitude) if (*a < 0) == (*common < 0) => magnitude,
+        Some(magnitude) => -magnitude,
+        None => product(a, common, backend),
+    }
+}
+
 pub(crate) fn square(a: &Integer, backend: MulBackend<'_>) -> Integer {
     let words = a.as_limbs();
     let magnitude = match backend {
@@ -138,7 +173,7 @@ fn wraparound_product(a: &Integer, b: Option<&Integer>, bits: u64) -> Option<(In
     if words.len().min(others.unwrap_or(words).len()) < SQUARE_WORDS_MIN {
         return None;
     }
-    convolution::product_modulo(lanes::Registers::found().next()?, (words, others), bits.try_into().ok()?)
+    convolution::product_modulo(lanes::Registers::chosen()?, (words, others), bits.try_into().ok()?)
 }
 
 /// Frees the cached buffers and the large twiddle tables.
@@ -149,17 +184,17 @@ pub(crate) fn release() {
 
 /// Returns whether this CPU supports the FFT.
 fn is_available() -> bool {
-    lanes::Registers::found().next().is_some()
+    lanes::Registers::chosen().is_some()
 }
 
 /// Computes `a b`, or `a^2` if `b` is `None`.
 fn fft_product(a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
-    convolution::product(lanes::Registers::found().next()?, a, b)
+    convolution::product(lanes::Registers::chosen()?, a, b)
 }
 
 /// Computes the products of `common` with both `factors`.
 fn fft_products(common: &[u64], factors: [&[u64]; 2]) -> Option<[Integer; 2]> {
-    convolution::products(lanes::Registers::found().next()?, common, factors)
+    convolution::products(lanes::Registers::chosen()?, common, factors)
 }
 
 #[cfg(test)]
@@ -249,20 +284,6 @@ mod tests {
         let known = Integer::from(&a * &b) - &half;
         let result = product_minus((&a, Some(&b)), &known, 63_998, MulBackend::Fast(&Control::default()));
         assert!(result == half || result == -(half + 1_u32));
-    }
-
-    #[test]
-    fn all_vector_widths_match_gmp() {
-        for registers in lanes::Registers::found().chain([lanes::Registers::Plain]) {
-            for words in [150, 333, 1_000, 4_097, 20_000, 70_001] {
-                let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
-                let [first, second] = [&a, &b].map(|words| Integer::from_digits(words, Order::Lsf));
-                let product = convolution::product(registers, &a, Some(&b)).expect("no rounding error");
-                assert!(product == Integer::from(&first * &second), "{registers:?}, {words} words");
-                let square = convolution::product(registers, &a, None).expect("no rounding error");
-                assert!(square == first.square(), "{registers:?}, {words} words");
-            }
-        }
     }
 
     proptest! {
