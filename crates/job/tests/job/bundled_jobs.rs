@@ -68,7 +68,7 @@ fn every_bundled_job_has_an_expected_result() {
                 assert_eq!(Some(expected.lines().count() as u64), plan.expressions(), "{name}");
             }
             Work::Program(_) | Work::Claim(_) => {
-                assert!(expected.ends_with('\n'), "{name} must end with a newline")
+                assert!(expected.ends_with('\n'), "{name} must end with a newline");
             }
         }
     }
