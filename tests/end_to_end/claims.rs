@@ -50,17 +50,17 @@ fn cases(folder: &Path) -> Vec<(&'static str, String, String)> {
     };
     assert_eq!(
         &pi[14_999..15_003],
-        "9395",
+        "5442",
         "the decimals that are swapped and left out differ from their neighbours"
     );
     vec![
         ("3", pi.clone(), "right: the file is pi up to decimal 20,000".to_owned()),
-        wrong([&pi[..15_000], &pi[15_001..]].concat(), "15,001", "a digit is missing there"),
+        wrong([&pi[..14_999], &pi[15_000..]].concat(), "15,000", "a digit is missing there"),
         ("2", e, "wrong: *the file begins like e".to_owned()),
         wrong(changed(&pi, 2), "2", "one digit was changed"),
         wrong(changed(&pi, 12_345), "12,345", "one digit was changed"),
         wrong(changed(&pi, 20_000), "20,000", "one digit was changed"),
-        wrong([&pi[..15_000], "93", &pi[15_002..]].concat(), "15,001", "two digits are swapped"),
+        wrong([&pi[..14_999], "45", &pi[15_001..]].concat(), "15,000", "two digits are swapped"),
         // 2^-20.
         wrong(plus(&pi, 7, "95367431640625"), "6", ""),
         wrong(plus(&pi, 1, "5"), "1", "one digit was changed"),

@@ -3,7 +3,7 @@
 
 use job::{
     JobSpec,
-    claims::{CommonPrefix, Comparison, Conversion, ConvertedDecimals, Excerpts, PackedDecimals},
+    claims::{CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FileComparison, PackedDecimals},
     digits::{Constant, Digits},
     expressions::{Answer, Checksum, RangeAnswer, Refusal, RefusalKind, Words},
     hex_digits::Fraction,
@@ -104,7 +104,7 @@ pub fn tasks() -> Vec<Task> {
     let file = PackedDecimals { count: 20_000, pieces: vec![Digest([6; 32])] };
     let claims = [
         Conversion { file: file.clone(), decimals: 20_000, after: 16_585, stride: 65, windows: 128 }.into(),
-        Comparison { constant: Constant::E, file, decimals: 15_000 }.into(),
+        FileComparison { constant: Constant::E, file, decimals: 15_000 }.into(),
         Excerpts { constant: Constant::Pi, spots: vec![(100, 10), (u64::MAX, 1)] }.into(),
     ];
     bundled.chain(digits).chain([program.into()]).chain(claims).collect()

@@ -94,7 +94,7 @@ registry! {
         /// Windows of hexadecimal digits of the number in a file.
         Conversion(claims::Conversion),
         /// The decimals in a file against those of a constant.
-        Comparison(claims::Comparison),
+        Comparison(claims::FileComparison),
         /// The decimals of a constant at given places.
         Excerpts(claims::Excerpts),
     }

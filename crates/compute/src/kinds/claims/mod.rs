@@ -7,8 +7,8 @@ use std::num::NonZeroUsize;
 
 use job::{
     claims::{
-        CommonPrefix, Comparison, Conversion, ConvertedDecimals, ENDING_DECIMALS, Excerpts,
-        FOLLOWING_DECIMALS, HEAD_DECIMALS,
+        CommonPrefix, Conversion, ConvertedDecimals, ENDING_DECIMALS, Excerpts, FOLLOWING_DECIMALS,
+        FileComparison, HEAD_DECIMALS,
     },
     digits::Digits,
     outcome::Outcome,
@@ -49,7 +49,7 @@ impl ComputeKind for Conversion {
     }
 }
 
-impl ComputeKind for Comparison {
+impl ComputeKind for FileComparison {
     /// The formula `integer-root` squares the file's number, and takes the root only to locate an error.
     fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         let (file, digits) = (DecimalsReader::new(&self.file, self.decimals, control)?, self.digits());

@@ -15,7 +15,7 @@ use super::{
         hex_digits::HexDigits,
     },
     Claim, ClaimFault, ClaimFinding, ClaimManifest, ClaimMethod, ClaimProof, ClaimVerdict, CommonPrefix,
-    Comparison, Conversion, ENDING_DECIMALS, Excerpts, FOLLOWING_DECIMALS, HEAD_DECIMALS, Mistake,
+    Conversion, ENDING_DECIMALS, Excerpts, FOLLOWING_DECIMALS, FileComparison, HEAD_DECIMALS, Mistake,
     resemblance::resembling,
     window::{self, FileWindows, WINDOW_DIGITS},
 };
@@ -67,7 +67,7 @@ impl ClaimTasks {
         let (window, last) = match constant.hexadecimal().filter(|_| claim.method != ClaimMethod::Computation)
         {
             _ if decimals <= HEAD_DECIMALS => (None, None),
-            None => (None, Some(Comparison { constant, file, decimals }.into())),
+            None => (None, Some(FileComparison { constant, file, decimals }.into())),
             Some(constant) => {
                 let after = window::position(decimals);
                 let from = window::position(claim.search_from.unwrap_or(HEAD_DECIMALS));

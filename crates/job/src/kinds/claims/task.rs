@@ -40,13 +40,13 @@ pub struct ConvertedDecimals {
 
 /// Compares the first `decimals` decimals of a file with those of a constant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Comparison {
+pub struct FileComparison {
     pub constant: Constant,
     pub file: PackedDecimals,
     pub decimals: u64,
 }
 
-/// The outcome of a [`Comparison`].
+/// The outcome of a [`FileComparison`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CommonPrefix {
     /// The number of leading decimals that are equal, at most the number compared.
@@ -65,7 +65,7 @@ pub struct Excerpts {
     pub spots: Vec<(u64, u64)>,
 }
 
-impl Comparison {
+impl FileComparison {
     /// The computation that this task needs.
     #[must_use]
     pub fn digits(&self) -> Digits {
@@ -100,7 +100,7 @@ impl TaskKind for Conversion {
     }
 }
 
-impl TaskKind for Comparison {
+impl TaskKind for FileComparison {
     fn formulas(&self) -> &'static [Formula] {
         self.constant.formulas()
     }
