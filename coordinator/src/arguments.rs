@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum};
 use client::reach::COORDINATOR_HEADING;
 pub use client::reach::{Reach, StateDir};
 use job::{
@@ -337,6 +337,8 @@ pub struct ResultArgs {
 }
 
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("cluster").multiple(true).requires("constant")
+    .args(["out", "embedded", "workers", "embedded_liar", "no_gpu"]))]
 pub struct Verify {
     /// The certificate, such as results/NAME/certificate.quorate, or with --constant the file of digits
     pub file: PathBuf,
@@ -363,7 +365,7 @@ pub struct Verify {
     #[arg(long, value_name = "N", requires = "constant", help_heading = CLAIM_HEADING)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=DECIMALS_MAX))]
     pub decimals: Option<u64>,
-    /// `computation` computes every decimal, which also exposes a forgery; `window` never does
+    /// `computation` computes every decimal, which also exposes a forgery; `window` searches by halving alone
     #[arg(long, value_name = "cheapest|window|computation", default_value = "cheapest")]
     #[arg(requires = "constant", help_heading = CLAIM_HEADING)]
     pub method: ClaimMethod,

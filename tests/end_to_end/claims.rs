@@ -108,7 +108,7 @@ fn the_certificate_of_a_claim_holds_offline_and_names_its_file() {
     let coordinator =
         |arguments: &str| run(command("coordinator").args(arguments.split(' ')).current_dir(folder.path()));
     fs::write(folder.path().join("pi.txt"), format!("3.{pi}")).expect("writable");
-    fs::write(folder.path().join("pi.gz"), gzip(format!("3.\n{pi}\n").as_bytes())).expect("writable");
+    fs::write(folder.path().join("pi.gz"), gzip(format!("{pi}\n").as_bytes())).expect("writable");
     fs::write(folder.path().join("other.txt"), format!("3.{}", changed(&pi, 11_000))).expect("writable");
     let job = "name = \"mine\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\nclaim = \"pi.txt\"\n\
                [policy]\ndistinct = [\"formula\"]\n";
@@ -137,6 +137,7 @@ fn the_certificate_of_a_claim_holds_offline_and_names_its_file() {
     for (arguments, code, part) in [
         (format!("{certificate} --data other.txt"), 1, "does not have the digits"),
         (format!("{certificate} --recheck"), 2, "--data"),
+        (format!("{certificate} --embedded"), 2, "--constant"),
         ("verify pi.txt".to_owned(), 1, "--constant pi"),
         ("verify pi.txt --constant e --method window".to_owned(), 2, "e has no formula for a window"),
         ("verify missing.txt --constant pi".to_owned(), 6, "cannot read missing.txt"),

@@ -11,6 +11,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use job::JobSpec;
 use record::{
     ledger::{Decided, Entry, Record, Submitted},
     segment::LedgerSegment,
@@ -45,7 +46,7 @@ pub struct LedgerCopier {
     /// Long outcomes of jobs whose values were removed. Other jobs may share them, so each is deleted only if
     /// the source lacks it too.
     maybe_unused: BTreeSet<Digest>,
-    /// The pieces that were fetched since the start.
+    /// The stored files that no entry names.
     pieces: BTreeSet<Digest>,
     /// The blob being fetched. It survives a broken connection, so the transfer can resume.
     partial: Option<PartialBlob>,
@@ -66,12 +67,13 @@ impl LedgerCopier {
         for digest in outcomes.on_disk() {
             outcomes.adopt_unread(digest);
         }
+        let pieces = &disk.reader().files().store().on_disk() - disk.reader().applied()?.state.files();
         Ok(Self {
             state_dir: state_dir.to_owned(),
             disk,
             outcomes,
             maybe_unused: BTreeSet::new(),
-            pieces: BTreeSet::new(),
+            pieces,
             partial: None,
         })
     }
@@ -219,6 +221,9 @@ impl LedgerCopier {
     /// Fetches the pieces of a job as far as the source still has them, and deletes earlier ones that it has
     /// dropped.
     async fn fetch_pieces(&mut self, submitted: &Submitted, client: &Client) -> Result<(), CommandError> {
+        if !JobSpec::parse_recorded(&submitted.text).is_ok_and(|spec| spec.may_read_pieces()) {
+            return Ok(());
+        }
         let Some(job) = JobDefinition::of(submitted, self.disk.reader())? else { return Ok(()) };
         let wanted: BTreeSet<Digest> = job.plan.pieces().iter().copied().collect();
         if wanted.is_subset(&self.pieces) {

@@ -178,6 +178,10 @@ impl ServerContext {
         let read = task::spawn_blocking(move || files.get(&digest)).await;
         let file = read.map_err(io::Error::other)?.unwrap_or_else(|error| {
             warn!(%error, "the file of a job cannot be read");
+            if self.pieces.has(&digest) {
+                // The next submission that needs this piece sends it again.
+                let _ = self.pieces.store().path(&digest).map(std::fs::remove_file);
+            }
             None
         });
         Ok(file.map(Blob::Memory))

@@ -115,19 +115,19 @@ impl Follower {
     /// # Errors
     /// If no coordinator answers, or the results cannot be written.
     pub async fn finish(&mut self, client: Client) -> Result<ExitCode, CommandError> {
-        let (mut client, (written, after)) =
+        let (client, (written, after)) =
             Box::pin(client.with_retry(async |client| self.write(client).await, || {})).await?;
-        let mut search_report = None;
         if !self.quiet {
             print!("{}", summary::to_text(&written, after));
         }
-        if let (Some(claim), Some(search)) = (&self.job, self.search(&written, after)) {
+        let search_report = if let (Some(claim), Some(search)) = (&self.job, self.search(&written, after)) {
             let (folder, running) = (&written.folder, &mut self.search_job);
             let searcher = Searcher { claim, folder, is_quiet: self.quiet, running };
-            let (working, report) = Box::pin(searcher.run(client, search)).await?;
-            (client, search_report) = (working, Some(report));
-        }
-        client.close().await;
+            Some(Box::pin(searcher.run(client, search)).await)
+        } else {
+            client.close().await;
+            None
+        };
         if self.quiet {
             println!("{}", summary::to_json(&written, after, search_report.as_ref()));
         } else {

@@ -7,11 +7,11 @@ use std::{
 
 use job::{
     Work,
-    claims::{ClaimSearch, ClaimVerdict, SearchStep},
+    claims::{ClaimMethod, ClaimSearch, ClaimVerdict, SearchStep},
 };
 use program::job_file::CheckedJob;
 use record::report::DissenterReport;
-use wire::{ids::JobId, thousands::with_commas};
+use wire::{ids::JobId, message::Request, thousands::with_commas};
 
 use crate::{
     Client,
@@ -26,9 +26,10 @@ const SEARCH_DIR: &str = "search";
 /// What a search has done.
 #[derive(Debug, Default)]
 pub struct SearchReport {
-    /// The verdict that names the first wrong decimal, and the directory with its certificate. `None` if a job
-    /// of the search ended undecided.
+    /// The verdict that names the first wrong decimal, and the directory with its certificate. `None` after an
+    /// error, or if a job of the search ended undecided.
     pub found: Option<(ClaimVerdict, PathBuf)>,
+    pub error: Option<String>,
     pub jobs: u32,
     pub elapsed: Duration,
     /// The dissenters of each job.
@@ -46,13 +47,22 @@ pub(crate) struct Searcher<'s> {
 }
 
 impl Searcher<'_> {
-    /// Returns the working client and the report.
-    pub(crate) async fn run(
-        mut self,
+    /// Runs the search and closes the client. The file is proven wrong already, so an error only ends the search.
+    pub(crate) async fn run(mut self, client: Client, search: ClaimSearch) -> SearchReport {
+        let (mut report, began) = (SearchReport::default(), Instant::now());
+        match self.run_steps(client, search, &mut report).await {
+            Ok(client) => client.close().await,
+            Err(error) => report.error = Some(error.to_string()),
+        }
+        SearchReport { elapsed: began.elapsed(), ..report }
+    }
+
+    async fn run_steps(
+        &mut self,
         mut client: Client,
         mut search: ClaimSearch,
-    ) -> Result<(Client, SearchReport), CommandError> {
-        let (mut report, began) = (SearchReport::default(), Instant::now());
+        report: &mut SearchReport,
+    ) -> Result<Client, CommandError> {
         while let Some(step) = search.next_step() {
             report.jobs += 1;
             let (work, action) = match &step {
@@ -81,7 +91,7 @@ impl Searcher<'_> {
                 _ => break,
             }
         }
-        Ok((client, SearchReport { elapsed: began.elapsed(), ..report }))
+        Ok(client)
     }
 
     async fn run_job(
@@ -90,12 +100,23 @@ impl Searcher<'_> {
         work: Work,
         number: u32,
     ) -> Result<(Client, WrittenResults), CommandError> {
+        let mut may_give_up = matches!(&work, Work::Claim(claim) if claim.method == ClaimMethod::Computation);
         let (client, id) = client.submit_with_retry(&self.claim.follow_up(work, number)?).await?;
         *self.running = Some(id);
         let folder = self.folder.join(SEARCH_DIR).join(number.to_string());
         let mut display = Display::delayed(self.is_quiet);
         let follow = async |client: &Client| {
-            client.watch(id, |progress| display.show(progress)).await?;
+            let mut updates = client.progress(id).await?;
+            let mut progress = updates.next().await?;
+            while !progress.state.is_over() {
+                display.show(&progress);
+                if may_give_up && progress.waits_for_memory() {
+                    // The verdict is then undecided, and the search goes on by halving.
+                    client.request(Request::Abandon(id)).await?;
+                    may_give_up = false;
+                }
+                progress = updates.next().await?;
+            }
             client.results_into(id, &folder).await
         };
         Box::pin(client.with_retry(follow, || {})).await

@@ -59,13 +59,20 @@ pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration, search: Optio
         "no_value": if let ValueSummary::Removed(why) = &written.value { Some(why) } else { None },
     });
     let found = search.and_then(|search| search.found.as_ref());
-    if let Some(verdict) = found.map(|(verdict, _)| verdict).or(written.claim.as_ref()) {
-        summary["claim"] = claim_json(verdict);
+    if let Some(first) = &written.claim {
+        let mut claim = claim_json(found.map_or(first, |(verdict, _)| verdict));
+        // The last job of a search is about only a part of the file.
+        (claim["decimals"], claim["cut_short"]) = (json!(first.decimals), json!(first.is_cut_short));
+        summary["claim"] = claim;
     }
-    if let Some(SearchReport { jobs, elapsed, dissenters, .. }) = search {
-        let (elapsed_s, output) = (elapsed.as_secs_f64(), found.map(|(_, folder)| folder));
-        summary["search"] =
-            json!({ "jobs": jobs, "elapsed_s": elapsed_s, "dissenters": dissenters, "output": output });
+    if let Some(SearchReport { jobs, elapsed, dissenters, error, .. }) = search {
+        summary["search"] = json!({
+            "jobs": jobs,
+            "elapsed_s": elapsed.as_secs_f64(),
+            "dissenters": dissenters,
+            "output": found.map(|(_, folder)| folder),
+            "error": error,
+        });
     }
     summary
 }
@@ -95,7 +102,10 @@ pub(crate) fn claim_text(written: &WrittenResults, search: Option<&SearchReport>
                 "searched for {elapsed_s:.1} s; the certificate of the last step is in {folder}\n{found}"
             )
         }
-        Some(_) => write!(text, "the search has stopped, because one of its jobs is undecided\n{verdict}"),
+        Some(SearchReport { error, .. }) => {
+            let reason = error.as_deref().unwrap_or("one of its jobs is undecided");
+            write!(text, "the search has stopped: {reason}\n{verdict}")
+        }
         None if verdict.finding == ClaimFinding::WrongAfterHead => {
             let constant = verdict.constant;
             writeln!(text, "{verdict}to find the decimal: coordinator verify FILE --constant '{constant}'")

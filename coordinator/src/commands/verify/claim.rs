@@ -10,8 +10,8 @@ use std::{
 };
 
 use job::{
-    Attachment, JobSpec, Work,
-    claims::{Claim, ClaimProof, ClaimVerdict},
+    Attachment, AttachmentData, JobSpec, Work,
+    claims::{Claim, ClaimManifest, ClaimProof, ClaimVerdict},
     digits::Constant,
     plan::ResultAssembler,
     policy::Policy,
@@ -92,8 +92,12 @@ pub(super) fn pieces_of(
     };
     let mut pieces = LocalPieces::default();
     let data = read_attachment(path, Attachment::Digits("", claim.constant), &mut pieces)?;
-    let normalized = spec.normalize(vec![data]).map_err(|errors| CommandError::Input(errors.to_string()))?;
-    if normalized.file.map(|text| Digest::of(Domain::ExpressionFile, text.as_bytes())) != manifest {
+    let AttachmentData::Digits(found) = data else {
+        unreachable!("an attachment of digits yields a manifest")
+    };
+    let digest =
+        |manifest: ClaimManifest| Digest::of(Domain::ExpressionFile, manifest.to_string().as_bytes());
+    if !found.equivalents(claim.constant).into_iter().any(|candidate| Some(digest(candidate)) == manifest) {
         let shown = path.display();
         return Err(CommandError::Unproven(format!(
             "{shown} does not have the digits that the certificate is about"

@@ -1,7 +1,7 @@
 //! Receives the pieces of a job's long files. They are stored and replicated like expression files, and deleted
 //! once no open job reads them and they have left the cache.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use job::plan::Plan;
 use transport::{FrameError, blob::HeldBlobs, task};
@@ -28,14 +28,20 @@ pub(super) async fn receive(
     let (files, cache) = (shared.ledger.files().clone(), Arc::clone(&shared.pieces));
     let stored = task::spawn_blocking(move || {
         files.put(digest, bytes.into()).map(|()| {
-            cache.touch(digest);
+            let held = cache.hold(&[digest]);
             files.store().release(&digest);
+            held
         })
     });
-    if let Err(error) = stored.await.map_err(|_| ClientRequestError::Stopping)? {
-        return Ok(Response::Error(format!("a piece of the job's files cannot be stored: {error}")));
-    }
+    let _held = match stored.await.map_err(|_| ClientRequestError::Stopping)? {
+        Ok(held) => held,
+        Err(error) => {
+            return Ok(Response::Error(format!("a piece of the job's files cannot be stored: {error}")));
+        }
+    };
     shared.outcomes.replicate(BlobName::ExpressionFile(digest)).await;
+    // Only now may a job count on the piece.
+    shared.pieces.touch(digest);
     Ok(Response::Done)
 }
 
@@ -52,15 +58,18 @@ pub(super) async fn hold(
     }
     let (plan, cache) = (Arc::clone(plan), Arc::clone(&shared.pieces));
     let held = task::spawn_blocking(move || {
-        let (present, missing): (Vec<Digest>, _) =
-            plan.pieces().iter().partition(|digest| cache.store().contains(digest));
-        for digest in &present {
+        let present: Vec<Digest> = plan.pieces().iter().copied().filter(|digest| cache.has(digest)).collect();
+        let held = cache.hold(&present);
+        // A piece may have been evicted just before it was held.
+        let missing: BTreeSet<Digest> =
+            plan.pieces().iter().copied().filter(|digest| !cache.has(digest)).collect();
+        for digest in present.iter().filter(|digest| !missing.contains(digest)) {
             cache.touch(*digest);
         }
-        if missing.is_empty() {
-            Ok(Some(cache.hold(&present)))
+        if missing.is_empty() && present.len() == plan.pieces().len() {
+            Ok(Some(held))
         } else {
-            Err(ClientRequestError::MissingPieces(missing))
+            Err(ClientRequestError::MissingPieces(missing.into_iter().collect()))
         }
     });
     held.await.map_err(|_| ClientRequestError::Stopping)?

@@ -80,6 +80,7 @@ pub struct Core {
     outcomes: Arc<AcceptedOutcomes>,
     witnesses: Arc<Witnesses>,
     long_tasks: Arc<LongTasks>,
+    pieces: Arc<transport::blob::BlobCache>,
     connected: BTreeMap<NodeId, ConnectedWorker>,
     /// Client connections by session number.
     clients: BTreeMap<u64, Connection>,
@@ -390,7 +391,9 @@ impl Core {
                 self.deliver_result(job);
                 if let Some(record) = self.jobs.get_mut(&job) {
                     record.inline.clear();
-                    (record.definition, record.pieces) = (None, None);
+                    if let Some(definition) = record.definition.take() {
+                        definition.plan.pieces().iter().for_each(|piece| self.pieces.store().release(piece));
+                    }
                 }
                 self.long_tasks.release_all(job);
                 self.evict_if_full();

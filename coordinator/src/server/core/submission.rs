@@ -6,7 +6,6 @@ use client::report::SHORT_TASKS_MAX;
 use record::ledger::Entry;
 use tokio::sync::{oneshot, watch};
 use tracing::info;
-use transport::blob::HeldBlobs;
 use vote::Input;
 use wire::{
     digest::Digest,
@@ -27,8 +26,6 @@ use super::{
 pub(super) struct JobRecord {
     /// The job's text and plan. `None` once the job is finished.
     pub(super) definition: Option<JobDefinition>,
-    /// The pieces that the job reads, until it is finished.
-    pub(super) pieces: Option<HeldBlobs>,
     pub(super) progress: watch::Sender<JobProgress>,
     /// The last progress that was published or is waiting for its commit.
     pub(super) progress_queued: Option<JobProgress>,
@@ -89,7 +86,7 @@ impl Core {
         let definition = JobDefinition { submitted: submitted.clone(), file, plan, priority: spec.priority };
         let tasks =
             Box::new(PlannedTasks::new(&definition, submitter(self.state(), submitted.submitter, user)));
-        let mut record = JobRecord { pieces, ..JobRecord::new(Some(definition)) };
+        let mut record = JobRecord::new(Some(definition));
         let progress = record.progress.subscribe();
         let (result_sender, result) = oneshot::channel();
         let (durable_sender, is_durable) = oneshot::channel();
@@ -103,6 +100,10 @@ impl Core {
         {
             self.jobs.remove(&job);
             return Err(rejected.to_string());
+        }
+        // The end of the job releases the pieces. The end of this process must not.
+        if let Some(pieces) = pieces {
+            pieces.keep();
         }
         // The submitter may have disconnected.
         self.driver.when_durable_lazily(DeferredAction::Reply(Box::new(move || {
@@ -128,7 +129,6 @@ impl JobRecord {
     pub(super) fn new(definition: Option<JobDefinition>) -> Self {
         Self {
             definition,
-            pieces: None,
             progress: watch::Sender::new(JobProgress::starting()),
             progress_queued: None,
             inline: BTreeMap::new(),

@@ -58,6 +58,7 @@ impl Core {
             outcomes: Arc::clone(&shared.outcomes),
             witnesses: Arc::clone(&shared.witnesses),
             long_tasks: Arc::clone(&shared.long_tasks),
+            pieces: Arc::clone(&shared.pieces),
             connected: BTreeMap::new(),
             clients: BTreeMap::new(),
             jobs: BTreeMap::new(),
@@ -74,9 +75,9 @@ impl Core {
         core.driver.take_over(takeover, core.now_ms());
         core.outcomes.remove_orphans();
         shared.ledger.files().retain(core.state().files());
-        for record in core.jobs.values_mut() {
+        for record in core.jobs.values() {
             let pieces = record.definition.as_ref().map_or(&[][..], |definition| definition.plan.pieces());
-            record.pieces = Some(shared.pieces.hold(pieces));
+            shared.pieces.hold(pieces).keep();
             for digest in pieces {
                 shared.pieces.touch(*digest);
             }

@@ -229,6 +229,9 @@ pub(crate) trait WorkKind {
     fn attachments(&self) -> Vec<Attachment<'_>> {
         Vec::new()
     }
+    fn may_read_pieces(&self) -> bool {
+        false
+    }
     /// Normalizes the attachments and collects warnings for the user.
     fn normalize(&self, _files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
         Ok(NormalizedInput { file: None, notes: Vec::new() })

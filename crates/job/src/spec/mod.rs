@@ -44,6 +44,12 @@ impl JobSpec {
         self.work.kind().normalize(files)
     }
 
+    /// Returns `false` if the job reads no pieces, whatever its files hold.
+    #[must_use]
+    pub fn may_read_pieces(&self) -> bool {
+        self.work.kind().may_read_pieces()
+    }
+
     /// Describes a mistake that leaves the job valid but almost certainly makes it useless.
     #[must_use]
     pub fn flaw(&self) -> Option<String> {

@@ -53,6 +53,12 @@ impl BlobCache {
         }
     }
 
+    /// Returns whether the blob was used recently, and its bytes are still there.
+    pub fn has(&self, digest: &Digest) -> bool {
+        self.recent.lock().unwrap_or_else(PoisonError::into_inner).contains(digest)
+            && self.store.contains(digest)
+    }
+
     /// Protects blobs from eviction.
     #[must_use]
     pub fn hold(&self, digests: &[Digest]) -> HeldBlobs {
@@ -67,6 +73,11 @@ impl HeldBlobs {
     #[must_use]
     pub fn store(&self) -> &BlobStore {
         &self.store
+    }
+
+    /// Leaves the holders in place. The caller releases them through the store.
+    pub fn keep(mut self) {
+        self.digests.clear();
     }
 
     /// Stores the bytes of one of the held blobs.

@@ -25,10 +25,6 @@ use crate::{
     control::Control,
 };
 
-/// An upper bound on the memory of a conversion, for each decimal and in addition.
-const CONVERSION_BYTES_PER_DECIMAL: u64 = 7;
-const CONVERSION_BASE_BYTES: u64 = 64 * 1024 * 1024;
-
 impl ComputeKind for Conversion {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         let file = DecimalsReader::new(&self.file, self.decimals, control)?;
@@ -44,8 +40,11 @@ impl ComputeKind for Conversion {
         Ok(Outcome::Converted(ConvertedDecimals { windows, ending }))
     }
 
+    /// Measured with `worker compute`, in bytes for each decimal: 12.7 at 10^7 and 9.8 at 10^8 on eight threads,
+    /// and 7.3 at 10^9 on two. These include 0.4 for the pieces, which a worker keeps on its disk.
     fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
-        self.decimals.saturating_mul(CONVERSION_BYTES_PER_DECIMAL).saturating_add(CONVERSION_BASE_BYTES)
+        let buffers = 4 * self.decimals.min(100_000_000) + 32 * 1024 * 1024;
+        self.decimals.saturating_mul(7).saturating_add(buffers)
     }
 }
 

@@ -11,7 +11,7 @@ use wire::{
     limits::{CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX, PIECE_BYTES_MAX},
 };
 
-use super::{FOLLOWING_DECIMALS, HEAD_DECIMALS};
+use super::{super::digits::Constant, FOLLOWING_DECIMALS, HEAD_DECIMALS};
 use crate::pieces::digest_of_piece;
 
 /// A piece is an array of little-endian 64-bit words, each the value of this many decimals. Zeros fill up the
@@ -62,6 +62,25 @@ impl PackedDecimals {
 }
 
 impl ClaimManifest {
+    /// Returns the manifests of all files with the same digits. They may have or lack the right integer part of
+    /// `constant`, and their format may or may not show that they are cut short.
+    #[must_use]
+    pub fn equivalents(self, constant: Constant) -> Vec<Self> {
+        let Self::Decimals { integer_part, head, packed, .. } = self else { return vec![self] };
+        let right = Some(constant.approximation().floor().to_string());
+        let is_right = integer_part.is_none() || integer_part == right;
+        let integer_parts = if is_right { vec![None, right] } else { vec![integer_part] };
+        let variants =
+            integer_parts.iter().flat_map(|integer_part| [(integer_part, false), (integer_part, true)]);
+        let manifest = |(integer_part, is_cut_short): (&Option<String>, bool)| Self::Decimals {
+            integer_part: integer_part.clone(),
+            head: head.clone(),
+            packed: packed.clone(),
+            is_cut_short,
+        };
+        variants.map(manifest).collect()
+    }
+
     /// Parses the text that `Display` writes. Returns `None` for any other text, or if a limit is exceeded.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let lines: Vec<_> =

@@ -61,7 +61,7 @@ pub enum ClaimMethod {
     /// A window if the constant has a formula for one. A search takes whichever way is faster.
     #[default]
     Cheapest,
-    /// Only windows, also in a search.
+    /// A window, and a search halves to the end.
     Window,
     /// Every decimal is computed and compared.
     Computation,
@@ -183,6 +183,10 @@ impl WorkKind for Claim {
 
     fn attachments(&self) -> Vec<Attachment<'_>> {
         vec![Attachment::Digits(&self.file, self.constant)]
+    }
+
+    fn may_read_pieces(&self) -> bool {
+        true
     }
 
     fn normalize(&self, mut files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {

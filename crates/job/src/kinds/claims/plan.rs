@@ -2,7 +2,7 @@
 //!
 //! The first task computes the head, or all spot checks of a table. A longer file adds either one comparison,
 //! or the tasks of a window and then one conversion. Only that last task names the file's pieces, and it starts
-//! after the window is decided, so the job reveals neither the file nor the expected digits before that.
+//! after the window is decided, so this job reveals neither the file nor the expected digits before that.
 
 use std::{io, sync::Arc};
 

@@ -107,7 +107,7 @@ impl ClaimSearch {
             (None, Some(after)) if self.is_halving_cheaper() || self.is_one_more_window_cheaper() => {
                 SearchStep::Window(HexDigits::of(self.constant, after, WINDOW_DIGITS))
             }
-            (None, None) if self.is_halving_cheaper() && self.high - self.low > u64::from(WINDOW_DIGITS) => {
+            (None, None) if self.is_halving_cheaper() && self.high - self.low > 1 => {
                 let from = window::decimals_at(self.low - u64::from(WINDOW_DIGITS));
                 claim(ClaimMethod::Window, self.decimals_up_to(self.high + TRUNCATION_DIGITS), Some(from))
             }
@@ -167,7 +167,7 @@ impl ClaimSearch {
             (ClaimFinding::WrongAfterHead, Some(file)) if claim.search_from.is_some() => {
                 self.file = file.clone();
             }
-            // Probably no worker has the memory for the computation.
+            // No worker has the memory for the computation.
             (ClaimFinding::Undecided, _) if claim.method == ClaimMethod::Computation => {
                 self.claim.method = ClaimMethod::Window;
             }

@@ -124,7 +124,8 @@ impl ClaimVerdict {
                     [computed, converted].map(|it| it.as_deref().unwrap_or("nothing"));
                 format!(
                     "the first {} decimals were computed and compared; after {} hexadecimal digits the formula \
-                     {formula} gives {computed}, and the file converts to {converted}",
+                     {formula} gives {computed}, and the file, which ends within the last 8 of these, converts \
+                     to {converted}",
                     with_commas(HEAD_DECIMALS),
                     with_commas(*after)
                 )
