@@ -23,10 +23,7 @@ pub const INTERRUPTED: u8 = 130;
 /// Each code with its meaning.
 pub const TABLE: [(u8, &str); 9] = [
     (DONE, "done; `ask`: true; `verify`: it holds"),
-    (
-        FALSE,
-        "`ask`: false; `verify`, `ledger`: it does not hold; a claim is wrong; `simulate`: an invariant is violated",
-    ),
+    (FALSE, "`ask`, a claim: false; `verify`, `ledger`: it does not hold; `simulate`: an invariant fails"),
     (NEITHER, "wrong usage, token, job file or GPU; `ask`: neither true nor false"),
     (
         INCOMPLETE,

@@ -38,13 +38,13 @@ pub const ALL: &[FuzzTarget] = &[
     texts::EXPRESSIONS,
     texts::RANGE_BODIES,
     texts::EXPRESSION_FILES,
-    texts::CLAIM_MANIFESTS,
     texts::TOKENS,
     texts::TOKEN_CONTENTS,
     texts::NAMES,
     texts::REPORTS,
     texts::PRINTED_HEADS,
     digit_files::DIGIT_FILES,
+    texts::CLAIM_MANIFESTS,
 ];
 
 /// Checks that the error has a message.
