@@ -190,6 +190,9 @@ pub struct Example {
 pub struct Check {
     /// The job file, `-` for standard input, or the name of a ready-made job
     pub job: PathBuf,
+    /// Execute only this run of the job's program, counted from 1, and show its standard error
+    #[arg(long, value_name = "N")]
+    pub run: Option<u64>,
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
@@ -351,9 +354,10 @@ pub struct Verify {
     /// Recompute every accepted task on this machine
     #[arg(long)]
     pub recheck: bool,
-    /// Check that the certificate is about this file of digits, which --recheck needs
+    /// A file that the certificate names only by digests, and that --recheck needs: a file of digits, a data
+    /// file, or long inputs. May be given several times
     #[arg(long, value_name = "FILE")]
-    pub data: Option<PathBuf>,
+    pub data: Vec<PathBuf>,
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,

@@ -248,6 +248,11 @@ fn uploaded_contents(
             AttachmentData::Text(text.map_err(|_| invalid(format!("the file {name} is not valid UTF-8")))?)
         }
         Attachment::Bytes(name) => AttachmentData::Bytes(file(name)?),
+        Attachment::Data(name) => {
+            let (list, cut) = job::pieces::PieceList::cut([file(name)?]);
+            pieces.extend(cut);
+            AttachmentData::Pieces(list)
+        }
         Attachment::Digits(name, constant) => {
             let manifest = claim_file::read_from(&file(name)?[..], constant, pieces);
             AttachmentData::Digits(manifest.map_err(|error| invalid(format!("the file {name} {error}")))?)

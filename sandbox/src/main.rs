@@ -6,8 +6,10 @@
 //! that no program can crash the worker. The worker kills the sandbox when a run is no longer needed.
 #![deny(unsafe_code)]
 
+mod data_files;
 mod nan_canonicalization;
 mod sandbox;
+mod snapshot;
 mod wasi;
 
 use std::{

@@ -4,7 +4,10 @@
 
 use std::{
     collections::BTreeMap,
-    sync::mpsc::{self, RecvTimeoutError},
+    sync::{
+        Arc,
+        mpsc::{self, RecvTimeoutError},
+    },
     thread,
     time::Duration,
 };
@@ -12,11 +15,12 @@ use std::{
 use job::programs::{
     self, Bounds, Run, RunAbort, RunInput, RunReport, SandboxRequest, SandboxResponse, Trap as Trapped,
 };
-use wasmtime::{Config, Engine, InstancePre, Linker, Module, PoolingAllocationConfig, Store, Trap};
+use wasmtime::{Config, Engine, Instance, InstancePre, Linker, Module, PoolingAllocationConfig, Store, Trap};
 use wire::digest::Digest;
 
 use crate::nan_canonicalization::{COSTS, canonicalize_nans};
-use crate::wasi::{self, RunEnd, TABLE_MAX, WasiState};
+use crate::wasi::{self, OpenFiles, RunEnd, TABLE_MAX, WasiState};
+use crate::{data_files::MappedFiles, snapshot::PreparedProgram};
 
 /// The stack size of a program, equal to the default on most systems.
 pub(crate) const STACK_BYTES: usize = 8 * 1024 * 1024;
@@ -45,6 +49,8 @@ pub(crate) struct Sandbox {
     engine: Engine,
     linker: Linker<WasiState>,
     compiled: BTreeMap<Digest, InstancePre<WasiState>>,
+    /// The data files of the last request.
+    data: Arc<MappedFiles>,
     is_poisoned: bool,
 }
 
@@ -66,7 +72,7 @@ impl Sandbox {
         }
         let engine = Engine::new(&config).map_err(|error| format!("cannot start the compiler: {error}"))?;
         let linker = wasi::linker(&engine).map_err(|error| error.to_string())?;
-        Ok(Self { engine, linker, compiled: BTreeMap::new(), is_poisoned: false })
+        Ok(Self { engine, linker, compiled: BTreeMap::new(), data: Arc::default(), is_poisoned: false })
     }
 
     /// Returns whether a compilation has timed out. Its thread cannot be stopped, so the process must exit.
@@ -79,12 +85,16 @@ impl Sandbox {
     /// # Errors
     /// A sentence that explains why the program cannot run on this machine.
     pub(crate) fn execute(&mut self, request: SandboxRequest) -> Result<SandboxResponse, String> {
-        let SandboxRequest { digest, program, bounds, runs } = request;
+        let SandboxRequest { digest, program, bounds, runs, data } = request;
         limit_memory(&bounds);
+        if self.data.request != data {
+            self.data = Arc::new(MappedFiles::map(data)?);
+        }
         if let Some(program) = program {
             let module = match program {
                 programs::ProgramImage::Source(source) => self.compile(source)?,
                 programs::ProgramImage::Compiled(code) => self.load(&code)?,
+                programs::ProgramImage::Unprepared(source) => return self.prepare(&source, &bounds),
             };
             let compiled = self.link(&module)?;
             if self.compiled.len() >= CACHED_PROGRAMS_MAX {
@@ -100,8 +110,28 @@ impl Sandbox {
                 .map(SandboxResponse::Compiled)
                 .map_err(|error| error.to_string());
         }
-        let runs = runs.into_iter().map(|input| run(&self.engine, program, &bounds, input));
+        let runs = runs
+            .into_iter()
+            .map(|input| run(&self.engine, program, (&bounds, &self.data), input, &mut |_, _| {}));
         runs.collect::<Result<_, _>>().map(SandboxResponse::Done)
+    }
+
+    /// Runs the program's `prepare`, and returns the program that starts where it ended.
+    fn prepare(&mut self, source: &[u8], bounds: &Bounds) -> Result<SandboxResponse, String> {
+        let failed = |error: wasmtime::Error| format!("the program cannot be prepared: {error:#}");
+        let binary = wat::parse_bytes(source).map_err(|error| failed(error.into()))?;
+        let Some(prepared) = PreparedProgram::of(&binary).map_err(failed)? else {
+            let run = Run::Ended { code: 0, output: Vec::new() };
+            let report = RunReport { run, instructions: 0, memory_bytes: 0, stderr: Vec::new() };
+            return Ok(SandboxResponse::Prepared { report, program: Some(binary.into_owned()) });
+        };
+        let module = self.compile(prepared.for_preparing().map_err(failed)?)?;
+        let (program, mut snapshot) = (self.link(&module)?, None);
+        let input = RunInput { arguments: Vec::new(), input: Vec::new(), seed: [0; 32] };
+        let mut save =
+            |store: &mut Store<WasiState>, instance| snapshot = Some(prepared.with_state(store, instance));
+        let report = run(&self.engine, &program, (bounds, &self.data), input, &mut save)?;
+        Ok(SandboxResponse::Prepared { report, program: snapshot.transpose().map_err(failed)? })
     }
 
     #[expect(unsafe_code, reason = "wasmtime cannot check machine code")]
@@ -186,27 +216,34 @@ fn limit_memory(bounds: &Bounds) {
 #[cfg(not(target_os = "linux"))]
 fn limit_memory(_: &Bounds) {}
 
+/// Calls `on_return` if the program's `_start` returns.
 fn run(
     engine: &Engine,
     program: &InstancePre<WasiState>,
-    bounds: &Bounds,
+    (bounds, data): (&Bounds, &Arc<MappedFiles>),
     input: RunInput,
+    on_return: &mut dyn FnMut(&mut Store<WasiState>, Instance),
 ) -> Result<RunReport, String> {
     let pages = program.module().resources_required().max_initial_memory_size.unwrap_or(0);
     if pages > u64::from(bounds.memory_mib) * PAGES_PER_MIB {
         // Check before instantiating, because the allocation could fail on some machines only.
-        return Ok(RunReport { run: Run::Stopped(RunAbort::Memory), instructions: 0, stderr: Vec::new() });
+        return Ok(RunReport {
+            run: Run::Stopped(RunAbort::Memory),
+            instructions: 0,
+            memory_bytes: pages << 16,
+            stderr: Vec::new(),
+        });
     }
-    let mut store = Store::new(engine, WasiState::new(input, bounds));
+    let mut store = Store::new(engine, WasiState::new(input, bounds, OpenFiles::of(Arc::clone(data))));
     store.limiter(|state| state);
     let failed = |error: wasmtime::Error| error.to_string();
     store.set_fuel(bounds.instructions).map_err(failed)?;
     let ended = program.instantiate(&mut store).and_then(|instance| {
         let start = instance.get_typed_func::<(), ()>(&mut store, "_start")?;
-        start.call(&mut store, ())
+        start.call(&mut store, ()).map(|()| on_return(&mut store, instance))
     });
     let left = store.get_fuel().map_err(failed)?;
-    let WasiState { end, output, stderr, .. } = store.into_data();
+    let WasiState { end, output, stderr, memory_bytes, .. } = store.into_data();
     let run = match (end, ended) {
         (Some(RunEnd::Exit(code)), _) => Run::Ended { code, output },
         (Some(RunEnd::Stop(stop)), _) => Run::Stopped(stop),
@@ -218,7 +255,12 @@ fn run(
             None => return Err(format!("the program cannot be used: {error:#}")),
         },
     };
-    Ok(RunReport { run, instructions: bounds.instructions - left.min(bounds.instructions), stderr })
+    Ok(RunReport {
+        run,
+        instructions: bounds.instructions - left.min(bounds.instructions),
+        memory_bytes,
+        stderr,
+    })
 }
 
 /// Maps a deterministic trap to its abort reason. Returns `None` for a trap that may not occur on another

@@ -1,9 +1,11 @@
 //! Implements a deterministic subset of WASI preview 1, the interface that `wasm32-wasip1` programs call. A
 //! program gets arguments, standard input, output and error, a clock that advances only while it sleeps, and
-//! seeded random numbers. It has no files, network or threads. Names, numbers and layouts follow WASI's
+//! seeded random numbers. It has no network or threads, and no files but its job's (`files.rs`). Names, numbers and layouts follow WASI's
 //! `witx` files.
 //!
 //! A WASI library is not used because it would expose the host's resources and sleep in real time.
+
+mod files;
 
 use blake3::OutputReader;
 use job::programs::{Bounds, RunAbort, RunInput};
@@ -11,6 +13,8 @@ use wasmtime::{
     Caller, Engine, Extern, ExternType, Linker, Memory, Module, ResourceLimiter, Result, Trap, Val, ValType,
     bail, format_err,
 };
+
+pub(crate) use self::files::OpenFiles;
 
 /// The import module of the WASI functions.
 const WASI: &str = "wasi_snapshot_preview1";
@@ -41,6 +45,9 @@ pub(crate) struct WasiState {
     random: OutputReader,
     now_ns: u64,
     memory_max: usize,
+    /// The largest size of the memory so far.
+    pub(crate) memory_bytes: u64,
+    files: OpenFiles,
     /// Set if a host function or the limiter ended the run.
     pub(crate) end: Option<RunEnd>,
 }
@@ -55,7 +62,7 @@ pub(crate) enum RunEnd {
 }
 
 impl WasiState {
-    pub(crate) fn new(input: RunInput, bounds: &Bounds) -> Self {
+    pub(crate) fn new(input: RunInput, bounds: &Bounds, files: OpenFiles) -> Self {
         let RunInput { arguments, input, seed } = input;
         // `argv[0]` is fixed, so that the file name cannot affect the outcome.
         let arguments = std::iter::once("program".to_owned()).chain(arguments);
@@ -70,6 +77,8 @@ impl WasiState {
             random: blake3::Hasher::new_keyed(&seed).finalize_xof(),
             now_ns: START_TIME_NS,
             memory_max: bounds.memory_mib as usize * 1024 * 1024,
+            memory_bytes: 0,
+            files,
             end: None,
         }
     }
@@ -86,6 +95,7 @@ impl ResourceLimiter for WasiState {
         if maximum.is_some_and(|maximum| desired > maximum) {
             return Ok(false);
         }
+        self.memory_bytes = desired as u64;
         if desired > self.memory_max { Err(self.end(RunEnd::Stop(RunAbort::Memory))) } else { Ok(true) }
     }
 
@@ -108,7 +118,7 @@ impl ResourceLimiter for WasiState {
     }
 }
 
-/// Defines every other WASI import of `module`, such as file and socket functions, as a stub that returns
+/// Defines every other WASI import of `module`, such as those for sockets or for changing files, as a stub that returns
 /// `EBADF`.
 pub(crate) fn stub_remaining_imports(linker: &mut Linker<WasiState>, module: &Module) {
     for import in module.imports().filter(|import| import.module() == WASI) {
@@ -203,35 +213,50 @@ pub(crate) fn linker(engine: &Engine) -> Result<Linker<WasiState>> {
         .func_wrap(WASI, "random_get", random_get)?
         .func_wrap(WASI, "fd_read", fd_read)?
         .func_wrap(WASI, "fd_write", fd_write)?
-        .func_wrap(WASI, "fd_close", |fd: i32| if is_standard(fd) { SUCCESS } else { BAD_FILE })?
+        .func_wrap(
+            WASI,
+            "fd_close",
+            |mut caller: GuestCaller<'_>, fd: i32| {
+                if is_standard(fd) { SUCCESS } else { files::close(&mut caller, fd) }
+            },
+        )?
         .func_wrap(
             WASI,
             "fd_seek",
-            |mut _program: GuestCaller<'_>, fd: i32, _: i64, _: i32, _: i32| {
-                if is_standard(fd) { NOT_SEEKABLE } else { BAD_FILE }
+            |caller: GuestCaller<'_>, fd: i32, distance: i64, whence: i32, at: i32| {
+                if is_standard(fd) {
+                    Ok(NOT_SEEKABLE)
+                } else {
+                    files::seek(caller, fd, (distance, whence), at)
+                }
             },
         )?
         .func_wrap(WASI, "fd_fdstat_get", |mut caller: GuestCaller<'_>, fd: i32, at: i32| {
             // Unknown file type with all rights, so that programs buffer their output.
             let mut state = [0xff; 24];
             state[..8].fill(0);
-            if is_standard(fd) { GuestAddress::of(at).write(&mut caller, &state) } else { Ok(BAD_FILE) }
+            if is_standard(fd) {
+                GuestAddress::of(at).write(&mut caller, &state)
+            } else {
+                files::descriptor_status(caller, fd, at)
+            }
         })?
-        .func_wrap(
-            WASI,
-            "fd_fdstat_set_flags",
-            |fd: i32, _: i32| {
-                if is_standard(fd) { SUCCESS } else { BAD_FILE }
-            },
-        )?
+        .func_wrap(WASI, "fd_fdstat_set_flags", |caller: GuestCaller<'_>, fd: i32, _: i32| {
+            if is_standard(fd) || files::is_open(&caller, fd) { SUCCESS } else { BAD_FILE }
+        })?
         .func_wrap(WASI, "fd_filestat_get", |mut caller: GuestCaller<'_>, fd: i32, at: i32| {
-            if is_standard(fd) { GuestAddress::of(at).write(&mut caller, &[0; 64]) } else { Ok(BAD_FILE) }
+            if is_standard(fd) {
+                GuestAddress::of(at).write(&mut caller, &[0; 64])
+            } else {
+                files::file_status(caller, fd, at)
+            }
         })?
         .func_wrap(WASI, "poll_oneoff", poll_oneoff)?
         .func_wrap(WASI, "sched_yield", || SUCCESS)?
         .func_wrap(WASI, "proc_exit", |mut caller: GuestCaller<'_>, code: i32| -> Result<()> {
             Err(caller.data_mut().end(RunEnd::Exit(code.cast_unsigned())))
         })?;
+    files::define(&mut linker)?;
     Ok(linker)
 }
 
@@ -283,7 +308,7 @@ fn read_iovec(caller: &mut GuestCaller<'_>, iovecs: i32, number: usize) -> Resul
 
 fn fd_read(mut caller: GuestCaller<'_>, fd: i32, iovecs: i32, count: i32, read: i32) -> Result<i32> {
     if fd != 0 {
-        return Ok(BAD_FILE);
+        return files::read(caller, (fd, None), (iovecs, count), read);
     }
     let count = GuestAddress::of(count).0;
     charge(&mut caller, count)?;

@@ -9,7 +9,7 @@ use quorate_tests::{
 };
 
 /// A program that copies its input to its output.
-const ECHO: &str = "(module
+pub(crate) const ECHO: &str = "(module
   (import \"wasi_snapshot_preview1\" \"fd_read\" (func $read (param i32 i32 i32 i32) (result i32)))
   (import \"wasi_snapshot_preview1\" \"fd_write\" (func $write (param i32 i32 i32 i32) (result i32)))
   (memory (export \"memory\") 2)
@@ -39,20 +39,20 @@ fn programs() -> String {
 }
 
 /// Writes a job file and its program to the cluster's directory.
-fn job(cluster: &Cluster, program: &str, keys: &str) -> std::path::PathBuf {
+pub(crate) fn job(cluster: &Cluster, program: &str, keys: &str) -> std::path::PathBuf {
     fs::write(cluster.folder().join("program.wat"), program).expect("writable");
     let text = format!("name = \"own\"\nkind = \"program\"\n[program]\nfile = \"program.wat\"\n{keys}");
     cluster.job_file("own", &text)
 }
 
-fn workers(cluster: &mut Cluster, names: &[&str]) -> Vec<Process> {
+pub(crate) fn workers(cluster: &mut Cluster, names: &[&str]) -> Vec<Process> {
     let specs =
         names.iter().map(|name| WorkerSpec { name, operator: name, programs: true, ..WorkerSpec::default() });
     specs.map(|spec| cluster.worker(&spec)).collect()
 }
 
 /// Starts three honest workers, and mallory, which falsifies every outcome.
-fn three_and_a_liar(cluster: &mut Cluster) -> Vec<Process> {
+pub(crate) fn three_and_a_liar(cluster: &mut Cluster) -> Vec<Process> {
     let mut started = workers(cluster, &["ada", "bea", "cai"]);
     started.push(cluster.worker(&WorkerSpec {
         name: "mallory",
@@ -259,7 +259,7 @@ fn sandboxes_end_with_their_worker() {
 fn inputs_over_the_limit_are_refused_with_their_size() {
     let cluster = Cluster::start();
     fs::create_dir(cluster.folder().join("table")).expect("a folder");
-    for name in 0..4 {
+    for name in 0..90 {
         fs::File::create(cluster.folder().join(format!("table/{name}")))
             .and_then(|file| file.set_len(50_400_000))
             .expect("a sparse file");
@@ -267,7 +267,7 @@ fn inputs_over_the_limit_are_refused_with_their_size() {
     let job = job(&cluster, ECHO, "folder = \"table\"\n");
     for verb in ["check", "submit"] {
         let messages = printed(&run(command("coordinator").arg(verb).arg(&job)));
-        assert!(messages.contains("have 201600000 bytes and the limit is 201326592"), "{messages}");
+        assert!(messages.contains("have 4536000000 bytes and the limit is 4294967296"), "{messages}");
     }
 }
 

@@ -193,7 +193,7 @@ fn compute_all(
     (pool, threads): (&rayon::ThreadPool, NonZeroUsize),
 ) -> Result<ComputeReport, AloneError> {
     let checkpoints = open_checkpoints(arguments)?;
-    let programs = LocalPrograms::of(plan)?;
+    let programs = LocalPrograms::of(plan, pieces)?;
     let failed = |source| AloneError::File {
         action: "write",
         path: arguments.out.clone().unwrap_or_default(),

@@ -41,6 +41,7 @@ use wire::{
     digest::Digest,
     domain::Engine,
     formula::Formula,
+    identity::SecretKey,
     ids::TaskId,
     limits::{INLINE_OUTCOME_BYTES_MAX, TASK_BYTES_MAX},
     memory::TooLarge,
@@ -181,7 +182,7 @@ impl Executor {
     /// # Errors
     /// Fails if the threads cannot be started.
     pub fn new(
-        config: &WorkerConfig,
+        (config, key): (&WorkerConfig, &SecretKey),
         store: Arc<OutcomeStore>,
         completed: mpsc::Sender<Vec<Completed>>,
         runtime: Handle,
@@ -208,7 +209,7 @@ impl Executor {
             checkpoints,
             gpus,
             programs,
-            pieces: Arc::new(PieceCache::open(&config.state_dir)),
+            pieces: Arc::new(PieceCache::open(config, key)),
             behaviour,
             outcomes,
             completed,
@@ -291,7 +292,7 @@ impl Executor {
     /// Computes a task as soon as its pieces, memory and a slot are available.
     async fn execute(&self, task: Task, work: ReplicaWork) -> Result<Computed, NotComputed> {
         if !task.pieces().is_empty() {
-            let pieces = self.pieces.obtain(task.pieces(), &work.control).await;
+            let pieces = self.pieces.obtain(task.pieces(), &|| work.control.check().is_ok()).await;
             work.control.check().map_err(|_| NotComputed::Cancelled)?;
             work.control.set_pieces(pieces.map_err(NotComputed::Failed)?);
         }
@@ -456,6 +457,7 @@ impl Executor {
         let cache = Arc::clone(self.programs.as_ref().filter(|_| task.sandbox_rules() > 0)?);
         let job_programs = Arc::new(programs::JobPrograms {
             cache,
+            pieces: Arc::clone(&self.pieces),
             job: work.replica.job,
             quorum: work.quorum,
             stderr: Mutex::default(),

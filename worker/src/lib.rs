@@ -23,6 +23,7 @@ pub mod gpus;
 mod known_coordinator;
 pub mod link;
 pub mod memory;
+mod peers;
 mod pieces;
 pub mod programs;
 mod quorums;

@@ -1,34 +1,41 @@
 //! Fetches the pieces that tasks read, and caches them on the disk.
 //!
-//! A piece is checked against its digest when it arrives and whenever it is read. A fetch that loses its
-//! connection continues on the next one, and a restarted worker finds the pieces that it had. Beyond
-//! [`PIECES_CACHED_MAX`], the least recently used pieces that no task holds are deleted.
+//! A piece is checked against its digest when it arrives, when it is first needed after a restart, and whenever
+//! this process reads it. A fetch that loses its connection continues on the next one, and a restarted worker
+//! finds the pieces that it had. Beyond [`PIECES_CACHED_MAX`], the least recently used pieces that no task holds
+//! are deleted.
 
 use std::{
     collections::BTreeSet,
     fs, io,
-    path::Path,
+    path::PathBuf,
     sync::{Arc, PoisonError},
     time::Duration,
 };
 
-use compute::control::Control;
+use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use job::pieces::{PieceSource, digest_of_piece};
 use tokio::sync::{Mutex, watch};
+use tracing::{debug, info};
 use transport::{
     Connection,
     blob::{BlobCache, BlobStore, HeldBlobs, PartialBlob},
+    connection::FETCHES_MAX,
     task,
 };
 use wire::{
     digest::Digest,
+    identity::SecretKey,
     limits::{PIECE_BYTES_MAX, PIECES_CACHED_MAX},
     message::BlobName,
 };
 
-/// The number of pieces in transfer at once.
-const FETCHES: usize = 3;
+use crate::{
+    config::WorkerConfig,
+    peers::{PeerExchange, PieceOffer},
+};
+
 /// How long a broken fetch waits for a new connection before it tries the old one again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -38,8 +45,9 @@ pub(crate) struct PieceCache {
     /// The pieces of an earlier run that no task has needed yet. They were not synced, so a crash of the
     /// machine may have damaged them.
     unchecked: std::sync::Mutex<BTreeSet<Digest>>,
-    /// The connection to the coordinator, while there is one.
-    connection: watch::Sender<Option<Connection>>,
+    offer: Arc<PieceOffer>,
+    /// `None` if this worker exchanges no pieces with others.
+    peers: Option<PeerExchange>,
     /// Held during a fetch, so that two tasks do not fetch the same piece.
     fetching: Mutex<()>,
 }
@@ -48,37 +56,74 @@ pub(crate) struct PieceCache {
 #[derive(Debug)]
 pub(crate) struct TaskPieces(HeldBlobs);
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum PieceOrigin {
+    Disk,
+    Peer,
+    Coordinator,
+}
+
+/// Tells peers that a piece is on its way, until this is dropped.
+struct ArrivingPiece<'a>(&'a PieceOffer, Digest);
+
+impl Drop for ArrivingPiece<'_> {
+    fn drop(&mut self) {
+        self.0.arriving.send_if_modified(|arriving| arriving.remove(&self.1));
+    }
+}
+
 impl PieceCache {
-    pub(crate) fn open(state_dir: &Path) -> Self {
-        let store = Arc::new(BlobStore::spilling(state_dir.join("pieces"), 0));
+    pub(crate) fn open(config: &WorkerConfig, key: &SecretKey) -> Self {
+        let store = Arc::new(BlobStore::spilling(config.state_dir.join("pieces"), 0));
         let cache = BlobCache::new(Arc::clone(&store), PIECES_CACHED_MAX);
         let unchecked = store.on_disk();
         for digest in &unchecked {
             cache.touch(*digest);
         }
         store.remove_unheld();
-        Self {
-            cache,
-            unchecked: unchecked.into(),
-            connection: watch::Sender::new(None),
-            fetching: Mutex::default(),
-        }
+        let offer = Arc::new(PieceOffer {
+            store,
+            arriving: watch::Sender::default(),
+            coordinator: watch::Sender::new(None),
+        });
+        let peers = || PeerExchange::new(key.clone(), config.connection.clone(), Arc::clone(&offer));
+        let peers = config.has_peers.then(peers);
+        Self { cache, unchecked: unchecked.into(), offer, peers, fetching: Mutex::default() }
     }
 
     pub(crate) fn connect(&self, connection: Option<&Connection>) {
-        self.connection.send_replace(connection.cloned());
+        self.offer.coordinator.send_replace(connection.cloned());
+    }
+
+    fn is_unchecked(&self, digest: &Digest) -> bool {
+        self.unchecked.lock().unwrap_or_else(PoisonError::into_inner).contains(digest)
     }
 
     /// Returns the pieces, after fetching those that are missing. The error is a sentence.
     pub(crate) async fn obtain(
         &self,
         digests: &[Digest],
-        control: &Control,
+        is_wanted: &(dyn Fn() -> bool + Sync),
     ) -> Result<Arc<TaskPieces>, String> {
         let pieces = Arc::new(TaskPieces(self.cache.hold(digests)));
-        let _turn = self.fetching.lock().await;
-        let fetches = stream::iter(digests.to_vec()).map(|digest| self.obtain_one(digest, &pieces, control));
-        fetches.buffer_unordered(FETCHES).try_collect::<()>().await?;
+        let is_missing = |digest: &Digest| self.is_unchecked(digest) || !self.cache.store().contains(digest);
+        let wanted: BTreeSet<Digest> = digests.iter().copied().filter(is_missing).collect();
+        if !wanted.is_empty() {
+            let _turn = self.fetching.lock().await;
+            let fetches = stream::iter(wanted).map(|digest| self.obtain_one(digest, &pieces, is_wanted));
+            let origins = fetches.buffer_unordered(FETCHES_MAX).try_collect::<Vec<_>>().await;
+            if let Some(peers) = &self.peers {
+                peers.hang_up().await;
+            }
+            let origins = origins?;
+            let [from_disk, from_peers, from_coordinator] =
+                [PieceOrigin::Disk, PieceOrigin::Peer, PieceOrigin::Coordinator]
+                    .map(|origin| origins.iter().filter(|found| **found == origin).count());
+            info!(from_disk, from_peers, from_coordinator, "the pieces of a job's files are here");
+        }
+        for digest in digests {
+            self.cache.touch(*digest);
+        }
         Ok(pieces)
     }
 
@@ -86,38 +131,51 @@ impl PieceCache {
         &self,
         digest: Digest,
         pieces: &Arc<TaskPieces>,
-        control: &Control,
-    ) -> Result<(), String> {
-        let held = Arc::clone(pieces);
-        let is_unchecked = self.unchecked.lock().unwrap_or_else(PoisonError::into_inner).remove(&digest);
-        if is_unchecked {
+        is_wanted: &(dyn Fn() -> bool + Sync),
+    ) -> Result<PieceOrigin, String> {
+        if self.is_unchecked(&digest) {
+            let held = Arc::clone(pieces);
             // Reading deletes a damaged piece.
             let _ = task::spawn_blocking(move || held.piece(&digest).map(drop)).await;
+            self.unchecked.lock().unwrap_or_else(PoisonError::into_inner).remove(&digest);
         }
-        if !self.cache.store().contains(&digest) {
-            let bytes = self.fetch(digest, control).await?;
-            let held = Arc::clone(pieces);
-            let stored = task::spawn_blocking(move || held.0.fill(digest, bytes.into())).await;
-            let stored = stored.map_err(io::Error::other).flatten();
-            stored.map_err(|error| format!("a piece of the job's files cannot be stored: {error}"))?;
+        if self.cache.store().contains(&digest) {
+            return Ok(PieceOrigin::Disk);
         }
+        self.offer.arriving.send_if_modified(|arriving| arriving.insert(digest));
+        let _arriving = ArrivingPiece(&self.offer, digest);
+        let (bytes, origin) = self.fetch(digest, is_wanted).await?;
+        let held = Arc::clone(pieces);
+        let stored = task::spawn_blocking(move || held.0.fill(digest, bytes)).await;
+        let stored = stored.map_err(io::Error::other).flatten();
+        stored.map_err(|error| format!("a piece of the job's files cannot be stored: {error}"))?;
         self.cache.touch(digest);
-        Ok(())
+        debug!(piece = %digest.short(), ?origin, "a piece has arrived");
+        Ok(origin)
     }
 
-    async fn fetch(&self, digest: Digest, control: &Control) -> Result<Vec<u8>, String> {
+    async fn fetch(
+        &self,
+        digest: Digest,
+        is_wanted: &(dyn Fn() -> bool + Sync),
+    ) -> Result<(Bytes, PieceOrigin), String> {
         let mut blob = PartialBlob::new(BlobName::ExpressionFile(digest), PIECE_BYTES_MAX as u64);
-        let mut connections = self.connection.subscribe();
+        let mut connections = self.offer.coordinator.subscribe();
         loop {
-            control.check().map_err(|cancelled| cancelled.to_string())?;
+            if !is_wanted() {
+                return Err("the task was cancelled".to_owned());
+            }
             let connection = connections.borrow_and_update().clone();
             if let Some(connection) = connection {
+                if let Some(peers) = &self.peers
+                    && let Some(bytes) = peers.fetch(digest, &connection).await
+                {
+                    return Ok((bytes, PieceOrigin::Peer));
+                }
                 match blob.resume(&connection).await {
+                    Ok(bytes) => return Ok((bytes.into(), PieceOrigin::Coordinator)),
                     Err(error) if error.is_resumable() => {}
-                    fetched => {
-                        return fetched
-                            .map_err(|error| format!("a piece of the job's files did not arrive: {error}"));
-                    }
+                    Err(error) => return Err(format!("a piece of the job's files did not arrive: {error}")),
                 }
             }
             let _ = tokio::time::timeout(RETRY_INTERVAL, connections.changed()).await;
@@ -138,5 +196,9 @@ impl PieceSource for TaskPieces {
             io::ErrorKind::InvalidData,
             format!("{} was damaged, and is deleted", path.display()),
         ))
+    }
+
+    fn location(&self, digest: &Digest) -> Option<(PathBuf, u64)> {
+        Some((self.0.store().path(digest)?, 0))
     }
 }

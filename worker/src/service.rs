@@ -81,7 +81,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     let store = Arc::new(OutcomeStore::open(&config.state_dir, config.persistent)?);
     let (completed, completions) = mpsc::channel(PEER_QUEUE_MAX);
     let runtime = tokio::runtime::Handle::current();
-    let executor = Executor::new(&config, Arc::clone(&store), completed, runtime)?;
+    let executor = Executor::new((&config, &key), Arc::clone(&store), completed, runtime)?;
     if let Some(kind) = &config.misbehaviour {
         warn!(%kind, "this worker misbehaves on purpose (a drill)");
     }

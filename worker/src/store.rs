@@ -238,7 +238,7 @@ impl BlobSource for OutcomeStore {
         let digest = match name {
             BlobName::Outcome(digest) => digest,
             BlobName::Witness(outcome, _) => return self.witnesses.open(&outcome).await,
-            BlobName::Task(_) | BlobName::Certificate(..) | BlobName::Head | BlobName::ExpressionFile(_) => {
+            _ => {
                 return Ok(None);
             }
         };

@@ -5,13 +5,17 @@ use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use job::programs::{Run, RunReport};
 use serde_json::json;
-use wire::{status::format_estimate, thousands::with_commas};
+use wire::{
+    limits::{PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX},
+    status::format_estimate,
+    thousands::with_commas,
+};
 
 use crate::{
     arguments::Check,
     byte_size::ByteSize,
     client::job_file::{self, CheckedJob},
-    embedded::recheck::{estimate, trial_run},
+    embedded::recheck::{estimate, single_run, trial_run},
     exit::{CommandError, DONE, INCOMPLETE},
 };
 
@@ -20,13 +24,18 @@ const SHOWN_BYTES: usize = 400;
 
 pub(super) fn run(arguments: &Check) -> Result<ExitCode, CommandError> {
     let job = job_file::read(&arguments.job)?;
+    if let Some(number) = arguments.run {
+        let report = single_run(&job, number).map_err(CommandError::Input)?;
+        print_run(arguments, number, &report);
+        return Ok(ExitCode::from(if report.run.result().is_some() { DONE } else { INCOMPLETE }));
+    }
     let disagreement = || {
         Some(format!("the two formulas give different numbers, from {}", estimate::disagreement(&job.plan)?))
     };
     if let Some(flaw) = job.spec.flaw().or_else(disagreement) {
         return Err(CommandError::Input(flaw));
     }
-    let tried = trial_run(&job.plan).map_err(CommandError::Input)?;
+    let tried = trial_run(&job).map_err(CommandError::Input)?;
     let Some(([first, second], elapsed)) = tried else {
         print_report(arguments, &job, None);
         return Ok(ExitCode::from(DONE));
@@ -55,6 +64,33 @@ struct TrialRun {
     is_successful: bool,
 }
 
+impl TrialRun {
+    /// Returns values for `instructions` and `memory_mib` that leave room for heavier runs than the measured ones.
+    /// Returns `None` if a run failed.
+    fn proposal(&self) -> Option<(u64, u64)> {
+        let instructions =
+            self.runs.iter().map(|report| report.instructions).max().filter(|_| self.is_successful)?;
+        let memory_mib = self.runs.iter().map(|report| report.memory_bytes.div_ceil(1 << 20)).max()?;
+        let instructions = instructions.saturating_mul(10).clamp(1_000_000, PROGRAM_INSTRUCTIONS_MAX);
+        let instructions = instructions.next_multiple_of(10_u64.pow(instructions.ilog10()));
+        Some((instructions, (2 * memory_mib).next_multiple_of(16).clamp(16, PROGRAM_MEMORY_MIB_MAX.into())))
+    }
+}
+
+fn print_run(arguments: &Check, number: u64, report: &RunReport) {
+    if arguments.json {
+        return println!("{}", json!({ "run": number, "runs": [to_json(report)] }));
+    }
+    let (instructions, memory) = (with_commas(report.instructions), ByteSize(report.memory_bytes));
+    let end = report.run.refusal().unwrap_or_else(|| "it ended with the code 0".to_owned());
+    let mut text = format!("run {number} took {instructions} instructions and {memory} of memory: {end}\n");
+    if let Run::Ended { output, .. } = &report.run {
+        show(&mut text, "output", output, SHOWN_BYTES);
+    }
+    show(&mut text, "errors", &report.stderr, report.stderr.len());
+    print!("{text}");
+}
+
 fn print_report(arguments: &Check, job: &CheckedJob, trial: Option<&TrialRun>) {
     let (name, tasks) = (&job.spec.name, job.plan.tasks());
     let memory_bytes = estimate::memory_bytes(&job.plan, &job.spec.policy);
@@ -74,6 +110,9 @@ fn print_report(arguments: &Check, job: &CheckedJob, trial: Option<&TrialRun>) {
                 "memory_bytes": memory_bytes,
                 "estimated_s": time.map(|time| time.as_secs_f64()),
                 "runs": runs,
+                "proposed": trial.and_then(TrialRun::proposal).map(
+                    |(instructions, memory_mib)| json!({ "instructions": instructions, "memory_mib": memory_mib })
+                ),
                 "same_twice": trial.map(|trial| trial.is_deterministic),
             })
         );
@@ -94,7 +133,7 @@ fn print_report(arguments: &Check, job: &CheckedJob, trial: Option<&TrialRun>) {
 }
 
 fn to_json(execution: &RunReport) -> serde_json::Value {
-    let RunReport { run, instructions, stderr } = execution;
+    let RunReport { run, instructions, memory_bytes, stderr } = execution;
     let (code, output) = match run {
         Run::Ended { code, output } => (Some(*code), Some(String::from_utf8_lossy(output))),
         Run::Stopped(_) => (None, None),
@@ -104,6 +143,7 @@ fn to_json(execution: &RunReport) -> serde_json::Value {
         "output": output,
         "stopped": if let Run::Stopped(stop) = run { Some(stop) } else { None },
         "instructions": instructions,
+        "memory_bytes": memory_bytes,
         "errors": String::from_utf8_lossy(stderr),
     })
 }
@@ -127,31 +167,38 @@ fn to_text(trial: &TrialRun) -> String {
     let bad = trial.runs.iter().position(|execution| execution.run.result().is_none());
     let shown = &trial.runs[bad.unwrap_or(0)];
     match &shown.run {
-        Run::Ended { code: 0, output } => show(&mut text, "output", output),
+        Run::Ended { code: 0, output } => show(&mut text, "output", output, SHOWN_BYTES),
         Run::Ended { code, output } => {
             let _ = writeln!(
                 text,
                 "run {} ended with the code {code}, so its output does not count",
                 bad.unwrap_or(0) + 1
             );
-            show(&mut text, "output", output);
+            show(&mut text, "output", output, SHOWN_BYTES);
         }
         Run::Stopped(stop) => {
             let _ = writeln!(text, "run {} was stopped: {stop}", bad.unwrap_or(0) + 1);
         }
     }
-    show(&mut text, "errors", &shown.stderr[shown.stderr.len().saturating_sub(SHOWN_BYTES)..]);
+    show(&mut text, "errors", &shown.stderr[shown.stderr.len().saturating_sub(SHOWN_BYTES)..], SHOWN_BYTES);
+    if let Some((instructions, memory_mib)) = trial.proposal() {
+        let instructions = with_commas(instructions).replace(',', "_");
+        let _ = writeln!(
+            text,
+            "for runs with up to ten times the work and twice the memory: instructions = {instructions}, memory_mib = {memory_mib}"
+        );
+    }
     text
 }
 
 /// Appends the beginning of a program's output to `text`, line by line.
-fn show(text: &mut String, name: &str, bytes: &[u8]) {
-    let written = String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN_BYTES)]);
+fn show(text: &mut String, name: &str, bytes: &[u8], shown_bytes: usize) {
+    let written = String::from_utf8_lossy(&bytes[..bytes.len().min(shown_bytes)]);
     for line in written.lines() {
         let plain: String = line.chars().filter(|character| !character.is_control()).collect();
         let _ = writeln!(text, "  {name}: {plain}");
     }
-    if bytes.len() > SHOWN_BYTES {
-        let _ = writeln!(text, "  {name}: … {} bytes more", bytes.len() - SHOWN_BYTES);
+    if bytes.len() > shown_bytes {
+        let _ = writeln!(text, "  {name}: … {} bytes more", bytes.len() - shown_bytes);
     }
 }

@@ -185,6 +185,7 @@ impl EmbeddedCluster {
             name,
             gpus: Arc::new(NoGpus),
             sandboxes: self.sandboxes.clone(),
+            has_peers: false,
             checkpoint_every: CHECKPOINT_EVERY_DEFAULT,
             misbehaviour,
             connection: ConnectionConfig::default(),

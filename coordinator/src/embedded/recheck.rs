@@ -4,7 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use job::{outcome::Outcome, plan::Plan, programs::RunReport, task::Task};
-use program::local_pieces::LocalPieces;
+use program::{job_file::CheckedJob, local_pieces::LocalPieces};
 pub use worker::estimate;
 use worker::programs::LocalPrograms;
 
@@ -23,7 +23,7 @@ impl Recheck {
     /// # Errors
     /// Returns the reason why this machine cannot compute the job.
     pub fn of(plan: &Plan, pieces: Arc<LocalPieces>) -> Result<Self, String> {
-        Ok(Self { programs: LocalPrograms::of(plan).map_err(|error| error.to_string())?, pieces })
+        Ok(Self { programs: LocalPrograms::of(plan, &pieces).map_err(|error| error.to_string())?, pieces })
     }
 
     /// Computes a task and returns the canonical bytes of its outcome. Blocks and uses all CPUs. The caller
@@ -47,9 +47,18 @@ impl Recheck {
 ///
 /// # Errors
 /// Returns the reason why the program cannot be used.
-pub fn trial_run(plan: &Plan) -> Result<Option<TrialRuns>, String> {
-    let programs = LocalPrograms::of(plan).map_err(|error| error.to_string())?;
-    programs.map(|programs| programs.trial_run(plan)).transpose()
+pub fn trial_run(job: &CheckedJob) -> Result<Option<TrialRuns>, String> {
+    let programs = LocalPrograms::of(&job.plan, &job.pieces).map_err(|error| error.to_string())?;
+    programs.map(|programs| programs.trial_run()).transpose()
+}
+
+/// Executes one run of a job's program. Runs count from 1.
+///
+/// # Errors
+/// Returns the reason why there is no such run, or why it cannot start.
+pub fn single_run(job: &CheckedJob, number: u64) -> Result<RunReport, String> {
+    let programs = LocalPrograms::of(&job.plan, &job.pieces).map_err(|error| error.to_string())?;
+    programs.ok_or("--run is for a job with a program")?.single_run(number)
 }
 
 /// Computes the integer part and the first `decimals` decimals of a task's value. Returns `None` if the task

@@ -11,6 +11,7 @@ pub mod local_ledger;
 pub mod long_tasks;
 pub mod outcomes;
 pub mod peer_group;
+mod piece_holders;
 mod proofs;
 mod queries;
 pub mod state;
@@ -51,6 +52,7 @@ use self::{
     long_tasks::LongTasks,
     outcomes::AcceptedOutcomes,
     peer_group::PeerGroup,
+    piece_holders::PieceHolders,
     proofs::Proofs,
     witnesses::Witnesses,
 };
@@ -105,6 +107,7 @@ pub struct ServerContext {
     pub long_tasks: Arc<LongTasks>,
     /// The recently used pieces, which are among the files of `ledger`.
     pub pieces: Arc<BlobCache>,
+    pub piece_holders: Arc<PieceHolders>,
     pub ledger: LedgerReader,
     /// The write progress of the ledger.
     pub progress: watch::Receiver<CommitProgress>,
@@ -145,6 +148,7 @@ impl ServerContext {
             outcomes: Arc::new(outcomes),
             witnesses: Arc::new(Witnesses::open(location.state_dir)),
             long_tasks: Arc::default(),
+            piece_holders: Arc::default(),
             pieces: Arc::new(BlobCache::new(Arc::clone(ledger.reader().files().store()), PIECES_CACHED_MAX)),
             ledger: ledger.reader().clone(),
             progress: ledger.progress(),

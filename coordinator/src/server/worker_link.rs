@@ -1,7 +1,11 @@
 //! Serves a worker's connection. Each connection validates its messages in its own task before it passes them
 //! to the core, which owns the vote.
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
 
 use job::outcome::Outcome;
 use tokio::sync::{mpsc, oneshot};
@@ -14,6 +18,7 @@ use transport::{
 use wire::{
     ballot::AuthenticBallot,
     bundle::{BallotBundle, BundleItem},
+    codec,
     digest::Digest,
     identity::NodeId,
     ids::TaskId,
@@ -95,9 +100,7 @@ impl WorkerLink {
 /// share the key. An unresponsive worker is ignored, because the new connection is probably the same worker
 /// after a crash.
 pub(crate) async fn find_duplicate_worker(worker: NodeId, shared: &ServerContext) -> Option<SocketAddr> {
-    let (reply, connection) = oneshot::channel();
-    shared.events.send(CoreEvent::Request(CoreRequest::Connection { worker, reply })).await.ok()?;
-    let connection = connection.await.ok().flatten()?;
+    let connection = connection_of(worker, shared).await?;
     // A blob request serves as a ping, because workers answer it even if the blob does not exist.
     let probe = BlobRequest { blob: BlobName::Outcome(Digest([0; 32])), offset: 0 };
     let response = async {
@@ -107,6 +110,13 @@ pub(crate) async fn find_duplicate_worker(worker: NodeId, shared: &ServerContext
     };
     tokio::time::timeout(PROBE_TIMEOUT, response).await.ok().flatten()?;
     Some(connection.remote_address())
+}
+
+/// Returns `None` unless the worker is connected.
+async fn connection_of(worker: NodeId, shared: &ServerContext) -> Option<Connection> {
+    let (reply, connection) = oneshot::channel();
+    shared.events.send(CoreEvent::Request(CoreRequest::Connection { worker, reply })).await.ok()?;
+    connection.await.ok().flatten()
 }
 
 /// Returns the rejection message for the second worker with a key.
@@ -218,8 +228,9 @@ async fn serve_blobs(connection: &Connection, shared: &Arc<ServerContext>) -> Di
             Ok(stream) => stream,
             Err(lost) => return DisconnectReason::Gone(lost.to_string()),
         };
-        let source = WorkerBlobs(Arc::clone(shared));
         let worker = connection.peer();
+        let source =
+            WorkerBlobs(Arc::clone(shared), (worker, connection.remote_address().ip().to_canonical()));
         task::spawn(async move {
             let served = match stream.opening().await {
                 Ok(Opening::Blob(request)) => {
@@ -236,14 +247,27 @@ async fn serve_blobs(connection: &Connection, shared: &Arc<ServerContext>) -> Di
 }
 
 /// The blobs that a worker may fetch: long tasks, expression files, accepted or audited outcomes, witnesses,
-/// certificates and the head.
-struct WorkerBlobs(Arc<ServerContext>);
+/// certificates, the head, and what it needs to exchange pieces. Also holds that worker's key and address.
+struct WorkerBlobs(Arc<ServerContext>, (NodeId, IpAddr));
 
 impl BlobSource for WorkerBlobs {
     async fn open(&self, name: BlobName) -> std::io::Result<Option<Blob>> {
         match name {
             BlobName::Task(digest) => Ok(self.0.long_tasks.get(&TaskId(digest)).map(Blob::Memory)),
             BlobName::Outcome(digest) => self.0.outcomes.open_blob(&digest).await,
+            BlobName::Holders { piece, port } => {
+                let (worker, address) = self.1;
+                let holders = || self.0.piece_holders.introduce(piece, worker, (address, port).into());
+                Ok(self
+                    .0
+                    .pieces
+                    .store()
+                    .is_held(&piece)
+                    .then(|| Blob::Memory(codec::encode(&holders()).into())))
+            }
+            BlobName::Worker(worker) => {
+                Ok(connection_of(worker, &self.0).await.map(|_| Blob::Pieces(Vec::new())))
+            }
             BlobName::Head => Ok(Some(self.0.head())),
             BlobName::ExpressionFile(digest) => self.0.file(digest).await,
             BlobName::Witness(outcome, prover) => self.0.witnesses.open_blob(outcome, prover).await,

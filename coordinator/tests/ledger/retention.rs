@@ -87,6 +87,7 @@ impl RestartableCluster {
                 name: name.to_owned(),
                 gpus: Arc::new(NoGpus),
                 sandboxes: None,
+                has_peers: false,
                 checkpoint_every: CHECKPOINT_EVERY_DEFAULT,
                 misbehaviour: None,
                 persistent: false,

@@ -32,6 +32,8 @@ pub const VALUE_FILE: &str = "value.txt";
 
 /// The maximum size of a value that is printed in full: a few terminal lines.
 const VALUE_SHOWN_BYTES_MAX: u64 = 240;
+/// A program's output is printed up to this number of lines, and as many times that size.
+const OUTPUT_SHOWN_LINES_MAX: usize = 10;
 /// A report contains its job's id within this number of bytes from the start.
 const REPORT_HEAD_BYTES: u64 = 256;
 
@@ -68,6 +70,8 @@ pub enum ValueSummary {
     Removed(String),
     /// A single line that is short enough to print.
     Line(String),
+    /// A few lines that a program wrote.
+    Lines(Vec<String>),
     /// A value that is too long to print.
     Long,
 }
@@ -173,7 +177,7 @@ pub async fn collect(
     let path = partial.path().join(VALUE_FILE);
     let first_failing = first_failing(&path, counts.false_count + counts.refused).map_err(failed)?;
     let value = if is_anything_accepted {
-        ValueSummary::read(&path).map_err(failed)?
+        ValueSummary::read(&path, plan.files().is_some()).map_err(failed)?
     } else {
         // An empty file would look like a value.
         fs::remove_file(path).map_err(failed)?;
@@ -263,13 +267,21 @@ fn is_report_of(folder: &Path, report: &JobReport) -> bool {
 }
 
 impl ValueSummary {
-    fn read(path: &Path) -> std::io::Result<Self> {
-        if fs::metadata(path)?.len() > VALUE_SHOWN_BYTES_MAX {
+    fn read(path: &Path, is_output: bool) -> std::io::Result<Self> {
+        let lines_max = if is_output { OUTPUT_SHOWN_LINES_MAX } else { 1 };
+        if fs::metadata(path)?.len() > VALUE_SHOWN_BYTES_MAX * lines_max as u64 {
             return Ok(Self::Long);
         }
         let Ok(text) = String::from_utf8(fs::read(path)?) else { return Ok(Self::Long) };
-        let line = text.trim_end_matches('\n').replace('\t', "  ");
-        Ok(if line.is_empty() || line.contains(char::is_control) { Self::Long } else { Self::Line(line) })
+        let mut lines: Vec<String> =
+            text.trim_end_matches('\n').split('\n').map(|line| line.replace('\t', "  ")).collect();
+        let is_printable =
+            lines.len() <= lines_max && !lines.iter().any(|line| line.contains(char::is_control));
+        Ok(match &lines[..] {
+            [line] if is_printable && !line.is_empty() => Self::Line(lines.remove(0)),
+            [_, _, ..] if is_printable => Self::Lines(lines),
+            _ => Self::Long,
+        })
     }
 }
 

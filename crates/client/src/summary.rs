@@ -202,6 +202,9 @@ pub fn value_text(written: &WrittenResults) -> String {
             format!("no value: {why}\nwritten: {}", folder.join(REPORT_FILE).display())
         }
         ValueSummary::Line(line) => format!("value: {line}\nwritten: {}", path.display()),
+        ValueSummary::Lines(lines) => {
+            format!("value:\n  {}\nwritten: {}", lines.join("\n  "), path.display())
+        }
         ValueSummary::Long => format!("written: {}", path.display()),
     }
 }

@@ -4,9 +4,21 @@ use std::{fmt::Debug, sync::Arc};
 
 use job::{
     outcome::Outcome,
-    programs::{Bounds, Code, ProgramFiles, RunInput, RunReport},
+    pieces::PieceSource,
+    programs::{Bounds, Code, DataFile, ProgramFiles, RunInput, RunReport},
 };
 use wire::digest::Digest;
+
+/// A program with everything that its runs share.
+#[derive(Debug, Clone, Copy)]
+pub struct ProgramLaunch<'l> {
+    pub code: &'l Code,
+    pub bounds: Bounds,
+    pub data: &'l [DataFile],
+    /// Set if the program's `prepare` must run first. Identifies the prepared state: the code, the data and the
+    /// bounds.
+    pub prepared: Option<Digest>,
+}
 
 /// Runs programs for the tasks of one job.
 pub trait ProgramRunner: Debug + Send + Sync {
@@ -15,6 +27,17 @@ pub trait ProgramRunner: Debug + Send + Sync {
     /// # Errors
     /// [`NotRun`] if the files are unavailable.
     fn files(&self, digest: Digest) -> Result<Arc<ProgramFiles>, NotRun>;
+
+    /// Returns pieces of the job's long files, which stay in place while the result is held. Stops fetching
+    /// once `is_wanted` returns false.
+    ///
+    /// # Errors
+    /// [`NotRun`] if a piece is unavailable.
+    fn pieces(
+        &self,
+        digests: &[Digest],
+        is_wanted: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Arc<dyn PieceSource>, NotRun>;
 
     /// Returns the accepted outcome of another task of the same job.
     ///
@@ -28,8 +51,7 @@ pub trait ProgramRunner: Debug + Send + Sync {
     /// [`NotRun`] if the code is not a valid program, this machine cannot run it, or the task is cancelled.
     fn run(
         &self,
-        code: &Code,
-        bounds: Bounds,
+        launch: ProgramLaunch<'_>,
         runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<RunReport>, NotRun>;

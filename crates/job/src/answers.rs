@@ -1,6 +1,6 @@
-//! Versions the rules by which expressions are answered. Any change to an answer needs a new version, and
-//! each task names its version. A task thus stays a pure function of its bytes, and old jobs, ledgers and
-//! certificates stay valid.
+//! Versions the rules by which expressions are answered, and the defaults of programs. Any change to an answer
+//! needs a new version, and each task names its version. A task thus stays a pure function of its bytes, and old
+//! jobs, ledgers and certificates stay valid.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ pub enum Version {
     First,
     /// A provable inequality is decided however close its sides are. A value that must be an integer gets the
     /// precision it needs. More primes are proven, and the others are "probably prime". Refusals are voted on
-    /// as structured data instead of text.
+    /// as structured data instead of text. A program has more instructions by default, and its `prepare` runs.
     Second,
 }
 

@@ -10,7 +10,7 @@ use std::{
 use job::{Attachment, AttachmentData, JobFileErrors, JobSpec, Work, expressions, plan::Plan};
 use wire::{
     domain::Axis,
-    limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, NAME_BYTES_MAX},
+    limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, PROGRAM_DATA_BYTES_MAX},
     v1::RETIRED_KEYS,
 };
 
@@ -103,6 +103,7 @@ impl CheckedJob {
         let files = files.collect::<Result<_, _>>()?;
         let normalized = spec.normalize(files).map_err(invalid)?;
         let plan = Plan::new(&spec, normalized.file.clone()).map_err(invalid)?;
+        pieces.extend(normalized.pieces);
         for note in respelled.into_iter().chain(normalized.notes) {
             crate::eprintln!("note: {note}");
         }
@@ -146,6 +147,14 @@ pub fn read_attachment(
             with_path(path, text_file::read_bytes(path, EXPRESSION_FILE_BYTES_MAX)).map(AttachmentData::Bytes)
         }
         Attachment::Directory(_) => read_directory(path).map(AttachmentData::Directory),
+        Attachment::Data(_) => {
+            let list = text_file::check_size(path, PROGRAM_DATA_BYTES_MAX).and_then(|is_file| {
+                // A pipe or a device cannot be read again.
+                let is_no_file = || io::Error::other("it is not a regular file");
+                Ok(if is_file { pieces.add_file(path)? } else { Err(is_no_file())? })
+            });
+            with_path(path, list).map(AttachmentData::Pieces)
+        }
         Attachment::Digits(_, constant) => match claim_file::read(path, constant, pieces) {
             Ok(manifest) => Ok(AttachmentData::Digits(manifest)),
             Err(DigitFileError::System(source)) => {
@@ -166,15 +175,14 @@ fn read_directory(directory: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
     names.sort();
     let bytes: u64 =
         names.iter().filter_map(|name| directory.join(name).metadata().ok()).map(|file| file.len()).sum();
-    // The files are sent in base64, which adds a third to their size.
-    let limit = EXPRESSION_FILE_BYTES_MAX / 4 * 3;
+    let limit = PROGRAM_DATA_BYTES_MAX;
     if bytes > limit {
         let directory = directory.display();
         return Err(UnusableJob::Invalid(format!(
             "the files in {directory} have {bytes} bytes and the limit is {limit}; split them among several jobs"
         )));
     }
-    let (mut files, mut left) = (Vec::new(), EXPRESSION_FILE_BYTES_MAX);
+    let (mut files, mut left) = (Vec::new(), limit);
     for name in names {
         let path = directory.join(name);
         let bytes = with_path(&path, text_file::read_bytes(&path, left))?;

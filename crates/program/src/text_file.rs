@@ -73,6 +73,12 @@ pub(crate) fn parse_leniently<T, E>(text: &str, parse: impl Fn(&str) -> Result<T
 
 /// Reads a file of at most `limit` bytes.
 pub(crate) fn read_bytes(path: &Path, limit: u64) -> Result<Vec<u8>, ReadError> {
+    check_size(path, limit)?;
+    bytes_from(File::open(path)?, limit)
+}
+
+/// Refuses a directory, and a file that is known to exceed `limit`. Returns whether the file is a regular one.
+pub(crate) fn check_size(path: &Path, limit: u64) -> Result<bool, ReadError> {
     let found = fs::metadata(path)?;
     if found.is_dir() {
         return Err(io::Error::new(io::ErrorKind::IsADirectory, "it is a folder; name the file in it").into());
@@ -80,7 +86,7 @@ pub(crate) fn read_bytes(path: &Path, limit: u64) -> Result<Vec<u8>, ReadError> 
     if found.len() > limit {
         return Err(ReadError::TooLong { bytes: Some(found.len()), limit });
     }
-    bytes_from(File::open(path)?, limit)
+    Ok(found.is_file())
 }
 
 fn bytes_from(input: impl Read, limit: u64) -> Result<Vec<u8>, ReadError> {

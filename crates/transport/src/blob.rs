@@ -35,6 +35,8 @@ pub(crate) fn describe(name: &BlobName) -> String {
             format!("witness of outcome {} from {}", digest.short(), prover.short())
         }
         BlobName::Certificate(_, task) => format!("certificate of task {task}"),
+        BlobName::Holders { piece, .. } => format!("holders of piece {}", piece.short()),
+        BlobName::Worker(worker) => format!("connection of worker {}", worker.short()),
         BlobName::Head => "head of the ledger".to_owned(),
         BlobName::ExpressionFile(digest) => format!("expression file {}", digest.short()),
     }

@@ -31,7 +31,7 @@ pub(crate) enum Unfit {
     OutOfMemory,
     /// The worker does not support the task's answer version.
     TooOld,
-    /// The worker runs no user programs, or runs them under different rules.
+    /// The worker runs no user programs, or runs them under older rules.
     WithoutPrograms,
     /// All of the worker's suitable engines are quarantined.
     Quarantined,
@@ -52,7 +52,7 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     if worker.abilities.answers < tally.terms().answers.number() {
         return Err(Unfit::TooOld);
     }
-    if tally.terms().rules > 0 && worker.abilities.programs != tally.terms().rules {
+    if worker.abilities.programs < tally.terms().rules {
         return Err(Unfit::WithoutPrograms);
     }
     if let Some(trial) = tally.trial().filter(|_| tally.is_open()) {

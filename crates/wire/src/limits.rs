@@ -132,6 +132,17 @@ pub const HEX_TASK_EVALUATIONS_MAX: u64 = 1 << 32;
 
 /// The maximum size of a user's program, in WebAssembly's binary or text format.
 pub const PROGRAM_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// The maximum number of data files of a program.
+pub const PROGRAM_DATA_FILES_MAX: usize = 64;
+/// The maximum total size of a program's data files and of the inputs that travel in pieces.
+pub const PROGRAM_DATA_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
+const _: () = assert!(
+    PROGRAM_DATA_BYTES_MAX / (PIECE_BYTES_MAX as u64) < (PIECES_CACHED_MAX - PROGRAM_DATA_FILES_MAX) as u64
+);
+/// The maximum size of the memory that a program's `prepare` fills, not counting pages of zeros.
+pub const PROGRAM_SNAPSHOT_BYTES_MAX: usize = 448 * 1024 * 1024;
+/// The maximum total size of the inputs of one task.
+pub const PROGRAM_TASK_INPUT_BYTES_MAX: u64 = 256 * 1024 * 1024;
 /// The maximum number of arguments that a job passes to its program.
 pub const PROGRAM_ARGUMENTS_MAX: usize = 64;
 /// The maximum total length of a program's arguments.

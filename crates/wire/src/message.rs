@@ -75,7 +75,7 @@ pub struct WorkerIntroduction {
     /// The newest answer version that the worker supports. It gets no tasks that need a later one.
     #[serde(default = "default_answer_version")]
     pub answers: u32,
-    /// The version of the rules by which the worker runs users' programs, or 0 if it cannot run them.
+    /// The newest version of the rules by which the worker runs users' programs, or 0 if it cannot run them.
     #[serde(default)]
     pub programs: u32,
 }
@@ -227,6 +227,11 @@ pub enum BlobName {
     Head,
     /// A file that was submitted with a job, or a piece of a long one, by its digest.
     ExpressionFile(Digest),
+    /// The keys and addresses of some workers that have a piece or are fetching it. The requesting worker offers
+    /// the piece at `port` from now on, unless that is 0.
+    Holders { piece: Digest, port: u16 },
+    /// An empty blob that exists if this key is a connected worker's.
+    Worker(NodeId),
 }
 
 /// The response to a [`BlobRequest`].

@@ -316,6 +316,8 @@ pub fn blobs() -> (Vec<BlobRequest>, Vec<BlobReply>) {
         BlobName::Certificate(JobId([1; 16]), 7),
         BlobName::Head,
         BlobName::ExpressionFile(digest),
+        BlobName::Holders { piece: digest, port: 7 },
+        BlobName::Worker(NodeId([2; 32])),
     ];
     let requests = names.into_iter().map(|blob| BlobRequest { blob, offset: 1 << 40 }).collect();
     (requests, vec![BlobReply::Found { length_bytes: u64::MAX }, BlobReply::Absent])

@@ -98,7 +98,7 @@ pub fn tasks() -> Vec<Task> {
         numbers: Some(IntegerRange { first: -1, last: i64::MAX, step: 1 << 60 }),
         bounds: Bounds::default(),
         is_checked: true,
-        layout: RunLayout { runs: 9, batch: 2, folds: true },
+        layout: RunLayout { runs: 9, batch: 2, folds: true, is_chain: false },
         index: 5,
     };
     let file = PackedDecimals { count: 20_000, pieces: vec![Digest([6; 32])] };

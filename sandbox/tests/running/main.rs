@@ -1,9 +1,11 @@
 //! Tests the sandbox process through the protocol that a worker uses. Every run must end with its output or
 //! with a reason, whatever the program does.
 
+mod data_files;
 mod environment;
 mod hostile;
 mod nan_canonicalization;
+mod prepared;
 mod samples;
 
 use std::{
@@ -57,7 +59,13 @@ fn input(arguments: &[&str], input: &str) -> RunInput {
 
 fn request(program: &[u8], bounds: Bounds, runs: Vec<RunInput>) -> SandboxRequest {
     let Code { digest, bytes } = Code::new(program.to_vec());
-    SandboxRequest { digest, program: Some(ProgramImage::Source(bytes.to_vec())), bounds, runs }
+    SandboxRequest {
+        digest,
+        program: Some(ProgramImage::Source(bytes.to_vec())),
+        bounds,
+        runs,
+        data: Vec::new(),
+    }
 }
 
 /// Runs a program once in a fresh sandbox.
@@ -65,7 +73,7 @@ fn run(program: &[u8], bounds: Bounds, given: RunInput) -> Result<RunReport, Str
     match SandboxChild::start().send(&request(program, bounds, vec![given])) {
         SandboxResponse::Done(reports) => Ok(reports.into_iter().next().expect("one run")),
         SandboxResponse::Failed(reason) => Err(reason),
-        SandboxResponse::Compiled(_) => panic!("the request had a run"),
+        _ => panic!("the request had a run"),
     }
 }
 

@@ -51,9 +51,12 @@ pub(crate) struct WorkerJoinArguments {
     #[arg(long, hide = true, requires = "gpu")]
     pub gpu_always: bool,
     /// Also run the programs that jobs supply. They run in quorate-sandbox, which must be installed next to
-    /// this program, without file or network access and within the job's memory limit
+    /// this program, without network access or this machine's files, and within the job's memory limit
     #[arg(long, env = "QUORATE_WORKER_PROGRAMS")]
     pub programs: bool,
+    /// With --programs, fetch data files only from the coordinator, and open no port for other workers
+    #[arg(long, env = "QUORATE_WORKER_NO_PEERS")]
+    pub no_peers: bool,
     /// Where the worker stores its key and outcomes [default: quorate/worker in the user's state directory]
     #[arg(long, env = "QUORATE_WORKER_STATE_DIR", value_name = "DIR")]
     pub state_dir: Option<PathBuf>,

@@ -238,6 +238,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         name: arguments.name.unwrap_or_else(config::host_name),
         gpus: Arc::new(gpus),
         sandboxes,
+        has_peers: arguments.programs && !arguments.no_peers,
         checkpoint_every: arguments.checkpoint_every,
         misbehaviour: arguments.misbehave,
         persistent: arguments.embedded.is_none(),

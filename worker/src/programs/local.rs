@@ -2,17 +2,24 @@
 
 use std::{
     collections::BTreeMap,
+    ops::Range,
     sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
-use compute::programs::{NotRun, ProgramRunner};
+use compute::{
+    control::Control,
+    engine,
+    programs::{NotRun, ProgramLaunch, ProgramRunner},
+};
 use job::{
     outcome::Outcome,
+    pieces::PieceSource,
     plan::Plan,
-    programs::{Bounds, Code, ProgramFiles, ProgramStep, RunInput, RunReport},
+    programs::{ProgramFiles, ProgramStep, ProgramTask, RunInput, RunReport},
     task::Task,
 };
+use program::local_pieces::LocalPieces;
 use wire::digest::Digest;
 
 use super::{NoSandbox, Sandboxes};
@@ -22,8 +29,9 @@ use super::{NoSandbox, Sandboxes};
 pub struct LocalPrograms {
     sandboxes: Sandboxes,
     files: Arc<ProgramFiles>,
-    /// Whether some tasks depend on the outcomes of others.
-    folds: bool,
+    pieces: Arc<LocalPieces>,
+    /// The first task.
+    first: ProgramTask,
     outcomes: Mutex<BTreeMap<u64, Outcome>>,
 }
 
@@ -32,15 +40,20 @@ impl LocalPrograms {
     ///
     /// # Errors
     /// Returns [`NoSandbox`] if the sandbox binary is missing.
-    pub fn of(plan: &Plan) -> Result<Option<Arc<Self>>, NoSandbox> {
-        let Some(files) = plan.files().cloned() else { return Ok(None) };
-        let folds = plan.prerequisites(plan.tasks().saturating_sub(1)) > 0;
-        Ok(Some(Arc::new(Self {
-            sandboxes: Sandboxes::next_to_current_exe()?,
-            files,
-            folds,
-            outcomes: Mutex::default(),
-        })))
+    pub fn of(plan: &Plan, pieces: &Arc<LocalPieces>) -> Result<Option<Arc<Self>>, NoSandbox> {
+        let (Some(files), Some(Task::Program(first))) = (plan.files().cloned(), plan.task(0)) else {
+            return Ok(None);
+        };
+        let (sandboxes, pieces) = (Sandboxes::next_to_current_exe()?, Arc::clone(pieces));
+        Ok(Some(Arc::new(Self { sandboxes, files, pieces, first, outcomes: Mutex::default() })))
+    }
+
+    fn reports(self: &Arc<Self>, numbers: Range<u64>) -> Result<Vec<RunReport>, String> {
+        let control = Control::default();
+        control.set_program_runner(Arc::<Self>::clone(self));
+        let task =
+            ProgramTask { index: numbers.start / u64::from(self.first.layout.batch), ..self.first.clone() };
+        engine::run_reports(&task, numbers, &control).map_err(|error| error.to_string())
     }
 
     /// Runs the job's first task twice, to check that the program is usable. Also returns the duration of the
@@ -48,27 +61,41 @@ impl LocalPrograms {
     ///
     /// # Errors
     /// Returns the reason why the program cannot run.
-    pub fn trial_run(&self, plan: &Plan) -> Result<([Vec<RunReport>; 2], Duration), String> {
-        let Some(Task::Program(task)) = plan.task(0) else {
-            return Err("the job brings no program".to_owned());
-        };
-        let Some(ProgramStep::Runs(numbers)) = task.step() else {
+    pub fn trial_run(self: &Arc<Self>) -> Result<([Vec<RunReport>; 2], Duration), String> {
+        let Some(ProgramStep::Runs(numbers)) = self.first.step() else {
             return Err("the job has no runs".to_owned());
         };
-        let inputs =
-            || numbers.clone().map(|number| task.run(number, self.files.input(number).unwrap_or_default()));
-        let run = || {
-            let run = self.run(self.files.program(), task.bounds, inputs().collect(), &|| true);
-            run.map_err(|error| error.to_string())
-        };
-        let (first, began) = (run()?, Instant::now());
-        Ok(([first, run()?], began.elapsed()))
+        let (first, began) = (self.reports(numbers.clone())?, Instant::now());
+        Ok(([first, self.reports(numbers)?], began.elapsed()))
     }
 
-    /// Records a task's outcome for later tasks that fold it.
+    /// Executes run `number`, counted from 1. In a chain, the stages before it run first.
+    ///
+    /// # Errors
+    /// Returns the reason why the run does not exist or cannot start.
+    pub fn single_run(self: &Arc<Self>, number: u64) -> Result<RunReport, String> {
+        let layout = self.first.layout;
+        if !(1..=layout.runs).contains(&number) {
+            return Err(format!("the job has no run {number}; its runs are 1 to {}", layout.runs));
+        }
+        for stage in (0..number - 1).take_while(|_| layout.is_chain) {
+            let runs: Vec<_> = self.reports(stage..stage + 1)?.into_iter().map(|report| report.run).collect();
+            if let Some(reason) = runs.first().and_then(job::programs::Run::refusal) {
+                return Err(format!("the chain stops at run {}: {reason}", stage + 1));
+            }
+            self.record(stage, &Outcome::Runs(runs));
+        }
+        self.reports(number - 1..number)?.pop().ok_or_else(|| "the sandbox returned no run".to_owned())
+    }
+
+    /// Records a task's outcome for later tasks that read it.
     pub fn record(&self, index: u64, outcome: &Outcome) {
-        if self.folds {
-            self.outcomes.lock().unwrap_or_else(PoisonError::into_inner).insert(index, outcome.clone());
+        let mut outcomes = self.outcomes.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.first.layout.is_chain {
+            outcomes.clear();
+        }
+        if self.first.layout.is_chain || self.first.layout.folds {
+            outcomes.insert(index, outcome.clone());
         }
     }
 }
@@ -76,6 +103,10 @@ impl LocalPrograms {
 impl ProgramRunner for LocalPrograms {
     fn files(&self, _digest: Digest) -> Result<Arc<ProgramFiles>, NotRun> {
         Ok(Arc::clone(&self.files))
+    }
+
+    fn pieces(&self, _: &[Digest], _: &(dyn Fn() -> bool + Sync)) -> Result<Arc<dyn PieceSource>, NotRun> {
+        Ok(Arc::<LocalPieces>::clone(&self.pieces))
     }
 
     fn outcome(&self, index: u64) -> Result<Outcome, NotRun> {
@@ -86,11 +117,10 @@ impl ProgramRunner for LocalPrograms {
 
     fn run(
         &self,
-        code: &Code,
-        bounds: Bounds,
+        launch: ProgramLaunch<'_>,
         runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<RunReport>, NotRun> {
-        self.sandboxes.run(code, bounds, runs, is_wanted)
+        self.sandboxes.launch(launch, runs, is_wanted)
     }
 }

@@ -1,6 +1,6 @@
 //! Runs user programs on a worker that allows them, and fetches their inputs.
 //!
-//! A job's files are fetched from the coordinator by digest. A fold task also fetches the outcomes of earlier
+//! A job's files are fetched from the coordinator by digest. A fold or a stage of a chain also fetches the outcomes of earlier
 //! tasks, each with its certificate, so that a coordinator cannot feed it a wrong outcome.
 
 mod local;
@@ -11,10 +11,11 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use compute::programs::{NotRun, ProgramRunner};
+use compute::programs::{NotRun, ProgramLaunch, ProgramRunner};
 use job::{
     outcome::Outcome,
-    programs::{Bounds, Code, ProgramFiles, RunInput, RunReport},
+    pieces::PieceSource,
+    programs::{ProgramFiles, RunInput, RunReport},
 };
 use record::verdict::TaskCertificate;
 use tokio::runtime::Handle;
@@ -28,6 +29,8 @@ use wire::{
     },
     message::BlobName,
 };
+
+use crate::pieces::PieceCache;
 
 pub use local::LocalPrograms;
 pub use sandboxes::{NoSandbox, Sandboxes};
@@ -67,6 +70,7 @@ impl ProgramCache {
 #[derive(Debug)]
 pub(crate) struct JobPrograms {
     pub(crate) cache: Arc<ProgramCache>,
+    pub(crate) pieces: Arc<PieceCache>,
     pub(crate) job: JobId,
     pub(crate) quorum: u32,
     /// The tail of standard error for each of the task's first few failed runs, by run index.
@@ -100,6 +104,18 @@ impl ProgramRunner for JobPrograms {
         Ok(files)
     }
 
+    fn pieces(
+        &self,
+        digests: &[Digest],
+        is_wanted: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Arc<dyn PieceSource>, NotRun> {
+        match self.cache.runtime.block_on(self.pieces.obtain(digests, is_wanted)) {
+            Ok(pieces) => Ok(pieces),
+            Err(_) if !is_wanted() => Err(NotRun::Cancelled),
+            Err(reason) => Err(NotRun::Failed(reason)),
+        }
+    }
+
     fn outcome(&self, index: u64) -> Result<Outcome, NotRun> {
         let failed =
             |reason: String| NotRun::Failed(format!("task {index}, on which this task depends: {reason}"));
@@ -114,12 +130,11 @@ impl ProgramRunner for JobPrograms {
 
     fn run(
         &self,
-        code: &Code,
-        bounds: Bounds,
+        launch: ProgramLaunch<'_>,
         runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<RunReport>, NotRun> {
-        let report = self.cache.sandboxes.run(code, bounds, runs, is_wanted)?;
+        let report = self.cache.sandboxes.launch(launch, runs, is_wanted)?;
         *self.stderr.lock().unwrap_or_else(PoisonError::into_inner) = stderr_of_failed(&report);
         Ok(report)
     }

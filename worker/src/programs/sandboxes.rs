@@ -2,7 +2,7 @@
 //! killed if its task is cancelled.
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, VecDeque},
     io::{self, Read, Write},
     path::{Path, PathBuf},
     process::{Child, ChildStdin, ChildStdout, Command, Stdio},
@@ -11,10 +11,10 @@ use std::{
         mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel},
     },
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
-use compute::programs::NotRun;
+use compute::programs::{NotRun, ProgramLaunch};
 use job::programs::{Bounds, Code, ProgramImage, RunInput, RunReport, SandboxRequest, SandboxResponse};
 use wire::{
     codec,
@@ -30,6 +30,11 @@ const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 const PROGRAMS_MAX: usize = 16;
 /// The maximum number of programs whose machine code is cached.
 const COMPILED_MAX: usize = 8;
+/// A process that has loaded this much is replaced, and the cache drops older programs beyond it. A prepared
+/// program includes its memory.
+const LOADED_BYTES_MAX: usize = 512 * 1024 * 1024;
+/// A program's `prepare` is stopped once no task has waited for it for this long.
+const UNWANTED_TIMEOUT: Duration = Duration::from_mins(1);
 /// The maximum size of a response, which holds a task's outputs plus a small overhead for each.
 const RESPONSE_BYTES_MAX: u64 = 2 * PROGRAM_TASK_OUTPUT_KIB_MAX as u64 * 1024;
 const _: () = assert!(RESPONSE_BYTES_MAX <= OUTCOME_BYTES_MAX);
@@ -52,19 +57,30 @@ pub struct Sandboxes {
 }
 
 /// One program's machine code, shared by all sandboxes of the worker.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Compilation {
-    result: Mutex<Option<Result<Vec<u8>, NotRun>>>,
+    result: Mutex<Option<Result<Arc<CompiledProgram>, NotRun>>>,
     done: Condvar,
+    /// When a task last waited for the result.
+    wanted: Mutex<Instant>,
+}
+
+#[derive(Debug)]
+struct CompiledProgram {
+    /// `None` if `prepare` did not return. Every run then ends as `prepare` did.
+    code: Option<Vec<u8>>,
+    /// The run of `prepare`, if there was one.
+    preparation: Option<RunReport>,
 }
 
 impl Compilation {
-    fn wait(&self, is_wanted: &dyn Fn() -> bool) -> Result<Vec<u8>, NotRun> {
+    fn wait(&self, is_wanted: &dyn Fn() -> bool) -> Result<Arc<CompiledProgram>, NotRun> {
         let mut result = self.result.lock().unwrap_or_else(PoisonError::into_inner);
         while is_wanted() {
             if let Some(result) = &*result {
                 return result.clone();
             }
+            *self.wanted.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
             result = self
                 .done
                 .wait_timeout(result, CANCEL_POLL_INTERVAL)
@@ -74,8 +90,16 @@ impl Compilation {
         Err(NotRun::Cancelled)
     }
 
-    fn has_failed(&self) -> bool {
-        matches!(*self.result.lock().unwrap_or_else(PoisonError::into_inner), Some(Err(_)))
+    fn is_wanted(&self) -> bool {
+        self.wanted.lock().unwrap_or_else(PoisonError::into_inner).elapsed() < UNWANTED_TIMEOUT
+    }
+
+    /// Returns the size of the machine code so far, or `None` if the compilation has failed.
+    fn bytes(&self) -> Option<usize> {
+        match &*self.result.lock().unwrap_or_else(PoisonError::into_inner) {
+            None => Some(0),
+            Some(result) => Some(result.as_ref().ok()?.code.as_ref().map_or(0, Vec::len)),
+        }
     }
 }
 
@@ -102,7 +126,7 @@ impl Sandboxes {
         }
     }
 
-    /// Runs a program on each input.
+    /// Runs a program without data files on each input.
     ///
     /// # Errors
     /// Returns [`NotRun`] if the task is cancelled or the sandbox fails.
@@ -113,34 +137,53 @@ impl Sandboxes {
         runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<RunReport>, NotRun> {
+        self.launch(ProgramLaunch { code, bounds, data: &[], prepared: None }, runs, is_wanted)
+    }
+
+    /// Runs a program on each input. A report counts at least the instructions of `prepare`, which the same bound
+    /// applies to.
+    ///
+    /// # Errors
+    /// As [`Sandboxes::run`].
+    pub fn launch(
+        &self,
+        launch: ProgramLaunch<'_>,
+        runs: Vec<RunInput>,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> Result<Vec<RunReport>, NotRun> {
         if runs.is_empty() {
             return Ok(Vec::new());
         }
-        let has_program = |process: &SandboxProcess| process.programs.contains(&code.digest);
-        let (mut process, program) = if let Some(process) = self.take_idle(has_program) {
-            (process, None)
-        } else {
-            let compiled = self.compilation(code, bounds)?.wait(is_wanted)?;
-            let mut process =
-                self.take_idle(|_| true).map_or_else(|| SandboxProcess::start(&self.program), Ok)?;
-            let program = process.programs.insert(code.digest).then_some(ProgramImage::Compiled(compiled));
-            (process, program)
-        };
-        let count = runs.len();
-        let request = SandboxRequest { digest: code.digest, program, bounds, runs };
-        let response = process.request(&request, is_wanted)?;
-        match response {
-            SandboxResponse::Done(reports) if reports.len() == count => {
-                if process.programs.len() < PROGRAMS_MAX {
+        let (digest, count) = (launch.prepared.unwrap_or(launch.code.digest), runs.len());
+        let (mut process, program) =
+            if let Some(process) = self.take_idle(|process| process.programs.contains_key(&digest)) {
+                (process, None)
+            } else {
+                let compiled = self.compilation(digest, launch)?.wait(is_wanted)?;
+                let Some(code) = &compiled.code else {
+                    return Ok(compiled.preparation.iter().cycle().take(count).cloned().collect());
+                };
+                let mut process =
+                    self.take_idle(|_| true).map_or_else(|| SandboxProcess::start(&self.program), Ok)?;
+                let program = process.record(digest, &compiled).then(|| ProgramImage::Compiled(code.clone()));
+                (process, program)
+            };
+        let request =
+            SandboxRequest { digest, program, bounds: launch.bounds, runs, data: launch.data.to_vec() };
+        match process.request(&request, is_wanted)? {
+            SandboxResponse::Done(mut reports) if reports.len() == count => {
+                let prepared = process.programs.get(&digest).copied().unwrap_or(0);
+                for report in &mut reports {
+                    report.instructions = report.instructions.max(prepared);
+                }
+                if process.programs.len() < PROGRAMS_MAX && process.loaded_bytes < LOADED_BYTES_MAX {
                     self.idle.lock().unwrap_or_else(PoisonError::into_inner).push(process);
                 }
                 Ok(reports)
             }
             // The process is discarded, because it is unknown which programs it has loaded.
-            SandboxResponse::Done(_) | SandboxResponse::Compiled(_) => {
-                Err(NotRun::Failed(format!("{NAME} returned the wrong number of results")))
-            }
             SandboxResponse::Failed(reason) => Err(NotRun::Failed(reason)),
+            _ => Err(NotRun::Failed(format!("{NAME} returned the wrong number of results"))),
         }
     }
 
@@ -151,39 +194,83 @@ impl Sandboxes {
 
     /// Starts compiling a program, unless that is done or in progress. Compilation continues if the task is
     /// cancelled, because otherwise the slowest worker of a cluster would start over with every task.
-    fn compilation(&self, code: &Code, bounds: Bounds) -> Result<Arc<Compilation>, NotRun> {
+    fn compilation(&self, digest: Digest, launch: ProgramLaunch<'_>) -> Result<Arc<Compilation>, NotRun> {
         let mut compilations = self.compilations.lock().unwrap_or_else(PoisonError::into_inner);
-        compilations.retain(|(_, compilation)| !compilation.has_failed());
-        if let Some((_, compilation)) = compilations.iter().find(|(digest, _)| *digest == code.digest) {
+        let mut newer_bytes = 0;
+        compilations.retain(|(known, compilation)| {
+            newer_bytes += compilation.bytes().unwrap_or(0);
+            compilation.bytes().is_some() && (newer_bytes <= LOADED_BYTES_MAX || *known == digest)
+        });
+        if let Some((_, compilation)) = compilations.iter().find(|(known, _)| *known == digest) {
             return Ok(Arc::clone(compilation));
         }
-        // Other sandboxes trust the machine code, so it must come from a process that has never run a
-        // program. The new process replaces an idle one.
+        // The compiling process replaces an idle one.
         drop(self.take_idle(|_| true));
-        let mut process = SandboxProcess::start(&self.program)?;
-        let request = SandboxRequest {
-            digest: code.digest,
-            program: Some(ProgramImage::Source(code.bytes.to_vec())),
-            bounds,
-            runs: Vec::new(),
+        let source = launch.code.bytes.to_vec();
+        let program = if launch.prepared.is_some() {
+            ProgramImage::Unprepared(source)
+        } else {
+            ProgramImage::Source(source)
         };
-        let (compilation, idle) = (Arc::<Compilation>::default(), Arc::clone(&self.idle));
+        let request = SandboxRequest {
+            digest,
+            program: Some(program),
+            bounds: launch.bounds,
+            runs: Vec::new(),
+            data: launch.data.to_vec(),
+        };
+        let compilation = Compilation {
+            result: Mutex::default(),
+            done: Condvar::new(),
+            wanted: Mutex::new(Instant::now()),
+        };
+        let (compilation, idle, sandbox) =
+            (Arc::new(compilation), Arc::clone(&self.idle), self.program.clone());
         let shared = Arc::clone(&compilation);
-        let compile = move || {
-            let result = process.compile(&request);
-            if result.is_ok() {
-                idle.lock().unwrap_or_else(PoisonError::into_inner).push(process);
-            }
+        let work = move || {
+            let result = compile(&sandbox, request, &|| shared.is_wanted()).map(|(compiled, process)| {
+                idle.lock().unwrap_or_else(PoisonError::into_inner).extend(process);
+                Arc::new(compiled)
+            });
             *shared.result.lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
             shared.done.notify_all();
         };
         thread::Builder::new()
-            .spawn(compile)
+            .spawn(work)
             .map_err(|error| NotRun::Failed(format!("cannot start a thread: {error}")))?;
-        compilations.push_front((code.digest, Arc::clone(&compilation)));
+        compilations.push_front((digest, Arc::clone(&compilation)));
         compilations.truncate(COMPILED_MAX);
         Ok(compilation)
     }
+}
+
+/// Prepares a program if `request` asks for that, and compiles it. Also returns the process that has the result.
+fn compile(
+    sandbox: &Path,
+    mut request: SandboxRequest,
+    is_wanted: &dyn Fn() -> bool,
+) -> Result<(CompiledProgram, Option<SandboxProcess>), NotRun> {
+    let unexpected = |response| match response {
+        SandboxResponse::Failed(reason) => NotRun::Failed(reason),
+        _ => NotRun::Failed(format!("{NAME} has an incompatible version")),
+    };
+    let mut preparation = None;
+    if matches!(request.program, Some(ProgramImage::Unprepared(_))) {
+        let response = SandboxProcess::start(sandbox)?.request(&request, is_wanted)?;
+        let SandboxResponse::Prepared { report, program } = response else {
+            return Err(unexpected(response));
+        };
+        preparation = Some(report);
+        let Some(program) = program else { return Ok((CompiledProgram { code: None, preparation }, None)) };
+        request.program = Some(ProgramImage::Source(program));
+    }
+    // Other sandboxes trust the machine code, so it must come from a process that has never run a program.
+    let mut process = SandboxProcess::start(sandbox)?;
+    let response = process.request(&request, &|| true)?;
+    let SandboxResponse::Compiled(code) = response else { return Err(unexpected(response)) };
+    let compiled = CompiledProgram { code: Some(code), preparation };
+    process.record(request.digest, &compiled);
+    Ok((compiled, Some(process)))
 }
 
 /// A sandbox process. It is killed on drop.
@@ -192,8 +279,9 @@ struct SandboxProcess {
     child: Child,
     requests: ChildStdin,
     responses: Receiver<io::Result<Vec<u8>>>,
-    /// The programs that the process has loaded.
-    programs: BTreeSet<Digest>,
+    /// The programs that the process has loaded, each with the instructions that its `prepare` took.
+    programs: BTreeMap<Digest, u64>,
+    loaded_bytes: usize,
 }
 
 impl SandboxProcess {
@@ -202,13 +290,14 @@ impl SandboxProcess {
             .map_err(|error| NotRun::Failed(format!("{} does not start: {error}", program.display())))
     }
 
-    fn compile(&mut self, request: &SandboxRequest) -> Result<Vec<u8>, NotRun> {
-        self.programs.insert(request.digest);
-        match self.request(request, &|| true)? {
-            SandboxResponse::Compiled(code) => Ok(code),
-            SandboxResponse::Done(_) => Err(NotRun::Failed(format!("{NAME} has an incompatible version"))),
-            SandboxResponse::Failed(reason) => Err(NotRun::Failed(reason)),
+    /// Records that the process has a program. Returns `false` if that was known.
+    fn record(&mut self, digest: Digest, compiled: &CompiledProgram) -> bool {
+        let instructions = compiled.preparation.as_ref().map_or(0, |report| report.instructions);
+        let is_new = self.programs.insert(digest, instructions).is_none();
+        if is_new {
+            self.loaded_bytes += compiled.code.as_ref().map_or(0, Vec::len);
         }
+        is_new
     }
 
     fn spawn(program: &Path) -> io::Result<Self> {
@@ -220,7 +309,7 @@ impl SandboxProcess {
         thread::Builder::new()
             .name("sandbox".to_owned())
             .spawn(move || forward_responses(output, &sender))?;
-        Ok(Self { child, requests, responses, programs: BTreeSet::new() })
+        Ok(Self { child, requests, responses, programs: BTreeMap::new(), loaded_bytes: 0 })
     }
 
     fn request(

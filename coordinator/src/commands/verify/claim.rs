@@ -4,14 +4,13 @@
 use std::{
     collections::BTreeSet,
     io::{self, Read},
-    path::{Path, PathBuf},
+    path::PathBuf,
     process::ExitCode,
-    sync::Arc,
 };
 
 use job::{
-    Attachment, AttachmentData, JobSpec, Work,
-    claims::{Claim, ClaimManifest, ClaimProof, ClaimVerdict},
+    Attachment, JobSpec, Work,
+    claims::{Claim, ClaimProof, ClaimVerdict},
     digits::Constant,
     plan::ResultAssembler,
     policy::Policy,
@@ -22,11 +21,7 @@ use program::{
     local_pieces::LocalPieces,
 };
 use record::certificate::{CertificateFault, CertificateReader};
-use wire::{
-    digest::{Digest, Domain},
-    formula::Formula,
-    limits::NAME_BYTES_MAX,
-};
+use wire::{formula::Formula, limits::NAME_BYTES_MAX};
 
 use crate::{arguments::Verify, commands::submit, exit::CommandError};
 
@@ -75,35 +70,6 @@ fn job_name(file: &str) -> String {
     let mut name = ["claim"].into_iter().chain(words).collect::<Vec<_>>().join("-");
     name.truncate(NAME_BYTES_MAX);
     name
-}
-
-/// Reads the file at `path`, and returns its pieces if it has the digits that the job `spec` claimed.
-/// `manifest` is the digest of the job's file.
-pub(super) fn pieces_of(
-    path: &Path,
-    spec: &JobSpec,
-    manifest: Option<Digest>,
-) -> Result<Arc<LocalPieces>, CommandError> {
-    let Work::Claim(claim) = &spec.work else {
-        return Err(CommandError::Input(format!(
-            "job {} has no file that --data could stand for",
-            spec.name
-        )));
-    };
-    let mut pieces = LocalPieces::default();
-    let data = read_attachment(path, Attachment::Digits("", claim.constant), &mut pieces)?;
-    let AttachmentData::Digits(found) = data else {
-        unreachable!("an attachment of digits yields a manifest")
-    };
-    let digest =
-        |manifest: ClaimManifest| Digest::of(Domain::ExpressionFile, manifest.to_string().as_bytes());
-    if !found.equivalents(claim.constant).into_iter().any(|candidate| Some(digest(candidate)) == manifest) {
-        let shown = path.display();
-        return Err(CommandError::Unproven(format!(
-            "{shown} does not have the digits that the certificate is about"
-        )));
-    }
-    Ok(Arc::new(pieces))
 }
 
 /// Reads the outcomes and derives the verdict. Returns `None`, and reads nothing, unless the job is a claim.

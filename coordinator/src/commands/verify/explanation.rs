@@ -120,6 +120,7 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
             found.corrections
         ));
     }
+    sentences.extend(verified.data.iter().cloned());
     match &verified.value {
         Some((path, Compared::Same { bytes, is_exact: true })) => {
             sentences.push(format!("{} is the accepted value, all {bytes} bytes of it", path.display()));

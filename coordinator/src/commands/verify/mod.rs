@@ -3,6 +3,7 @@
 
 mod claim;
 mod comparison;
+mod data;
 mod explanation;
 mod layout;
 mod value;
@@ -16,7 +17,7 @@ use std::{
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
-use job::{outcome::Outcome, plan::Plan};
+use job::{Attachment, outcome::Outcome, plan::Plan};
 use program::local_pieces::LocalPieces;
 use record::certificate::{CertificateFault, CertificateReader, Findings};
 use serde_json::json;
@@ -34,6 +35,8 @@ pub(super) struct CertificateCheck {
     findings: Findings,
     /// Present if the job is a claim.
     claim: Option<ProvenClaim>,
+    /// A sentence on each data file of the job's program.
+    data: Vec<String>,
     /// The file given with `--value` and the result of comparing it.
     value: Option<(PathBuf, Compared)>,
     /// Present with `--recheck`.
@@ -93,13 +96,21 @@ fn verify(arguments: &Verify) -> Result<CertificateCheck, CommandError> {
     };
     let mut reader = CertificateReader::open(input, &arguments.trust).map_err(to_error)?;
     let plan = reader.plan().clone();
-    let pieces = arguments.data.as_ref().map(|path| claim::pieces_of(path, reader.spec(), reader.file()));
-    let pieces = pieces.transpose()?;
-    if arguments.recheck && pieces.is_none() && !plan.pieces().is_empty() {
-        let reason = "the certificate names the job's file only by digests; give that file with --data";
-        return Err(CommandError::Input(reason.to_owned()));
+    let pieces = data::read(&arguments.data, &reader)?;
+    if arguments.recheck && !plan.pieces().iter().all(|piece| pieces.contains(piece)) {
+        let attachments = reader.spec().attachments();
+        let long =
+            attachments.iter().filter(|file| matches!(file, Attachment::Data(_) | Attachment::Digits(..)));
+        let has_long_inputs = plan.files().is_some_and(|files| files.long().inputs.is_some());
+        let names: Vec<&str> =
+            long.chain(attachments.last().filter(|_| has_long_inputs)).map(|file| file.path()).collect();
+        let names = names.join(", ");
+        return Err(CommandError::Input(format!(
+            "the certificate names {names} only by digests; give each with --data"
+        )));
     }
-    let claim = claim::read(&mut reader, arguments.data.clone()).map_err(to_error)?;
+    let data = data::describe(&plan, &pieces);
+    let claim = claim::read(&mut reader, arguments.data.first().cloned()).map_err(to_error)?;
     let compared = match (&arguments.value, &claim) {
         (Some(path), Some(claim)) => {
             let compared = value::compare_text(&claim.verdict.to_string(), path);
@@ -129,12 +140,11 @@ fn verify(arguments: &Verify) -> Result<CertificateCheck, CommandError> {
         let shown = path.display();
         return Err(CommandError::Unproven(format!("{shown} is not the accepted value: {difference}")));
     }
-    let rechecked =
-        arguments.recheck.then(|| recheck((&plan, pieces.unwrap_or_default()), &tasks, arguments.json));
+    let rechecked = arguments.recheck.then(|| recheck((&plan, pieces), &tasks, arguments.json));
     let rechecked = rechecked.transpose()?;
     let uncompared_value =
         sibling_value_file(&arguments.file).filter(|_| compared.is_none() && claim.is_none());
-    Ok(CertificateCheck { findings, claim, value: compared, rechecked, uncompared_value })
+    Ok(CertificateCheck { findings, claim, data, value: compared, rechecked, uncompared_value })
 }
 
 fn open(path: &Path) -> Result<File, CommandError> {

@@ -104,7 +104,7 @@ impl BlobSource for ClientBlobs {
             BlobName::Outcome(digest) => self.0.outcomes.open_blob(&digest).await,
             BlobName::ExpressionFile(digest) => self.0.file(digest).await,
             BlobName::Head => Ok(Some(self.0.head())),
-            BlobName::Task(_) | BlobName::Witness(..) | BlobName::Certificate(..) => Ok(None),
+            _ => Ok(None),
         }
     }
 }

@@ -28,6 +28,7 @@ pub(crate) use challenge::{AuditAbort, Challenge};
 pub use challenge::{CpuSeriesSums, SeriesSums, Strength};
 pub use expressions::EXPRESSION_BYTES;
 pub use fault::AuditFault;
+pub use programs::run_reports;
 
 /// Returns the implementation that computes and audits `task`.
 pub(crate) fn of(task: &Task) -> &dyn ComputeKind {

@@ -23,24 +23,33 @@ pub(crate) type JobFaults = strict_toml::Faults<JobFileFault>;
 pub(crate) type JobKeys = strict_toml::TableKeys<'static>;
 
 impl Section<'_> {
-    /// Reads the path of a file or directory, relative to the job file. Strips any leading `./`.
+    /// Reads the path of a file or directory, relative to the job file.
     pub(crate) fn relative_path(
         &self,
         key: &'static str,
         example: &'static str,
         faults: &mut JobFaults,
     ) -> TomlField<String> {
-        self.string(key, example, faults).and_then(|written, offset| {
-            let value = written.trim_start_matches("./");
-            let is_plain = !value.is_empty()
-                && value.len() <= TEXT_BYTES_MAX
-                && !value.ends_with('/')
-                && !value.chars().any(|character| character.is_control() || matches!(character, '\\' | ':'))
-                && Path::new(value).components().all(|part| matches!(part, Component::Normal(_)));
-            if !is_plain {
-                faults.push(offset, JobFileFault::Path { key, value: quoted(written) });
-            }
-            is_plain.then(|| value.to_owned())
-        })
+        self.string(key, example, faults)
+            .and_then(|written, offset| relative_path(key, written, offset, faults))
     }
+}
+
+/// Checks a path that `key` gives at `offset`, and strips any leading `./`.
+pub(crate) fn relative_path(
+    key: &'static str,
+    written: &str,
+    offset: usize,
+    faults: &mut JobFaults,
+) -> Option<String> {
+    let value = written.trim_start_matches("./");
+    let is_plain = !value.is_empty()
+        && value.len() <= TEXT_BYTES_MAX
+        && !value.ends_with('/')
+        && !value.chars().any(|character| character.is_control() || matches!(character, '\\' | ':'))
+        && Path::new(value).components().all(|part| matches!(part, Component::Normal(_)));
+    if !is_plain {
+        faults.push(offset, JobFileFault::Path { key, value: quoted(written) });
+    }
+    is_plain.then(|| value.to_owned())
 }

@@ -20,6 +20,7 @@ use wire::{digest::Digest, domain::Engine, formula::Formula};
 use crate::{
     answers::Version,
     file::{JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter},
+    pieces::PieceList,
     policy::{AuditMethod, Policy, TaskCapabilities},
     value::ValueWriter,
 };
@@ -178,12 +179,18 @@ pub enum Attachment<'s> {
     Directory(&'s str),
     /// The claimed digits of a constant, in any supported layout.
     Digits(&'s str, digits::Constant),
+    /// A long file that travels in pieces.
+    Data(&'s str),
 }
 
 impl<'s> Attachment<'s> {
     #[must_use]
     pub fn path(self) -> &'s str {
-        let (Self::Text(path) | Self::Bytes(path) | Self::Directory(path) | Self::Digits(path, _)) = self;
+        let (Self::Text(path)
+        | Self::Bytes(path)
+        | Self::Directory(path)
+        | Self::Digits(path, _)
+        | Self::Data(path)) = self;
         path
     }
 }
@@ -195,6 +202,7 @@ pub enum AttachmentData {
     Bytes(Vec<u8>),
     Directory(Vec<Vec<u8>>),
     Digits(claims::ClaimManifest),
+    Pieces(PieceList),
 }
 
 impl AttachmentData {
@@ -208,10 +216,12 @@ impl AttachmentData {
 }
 
 /// A job's attachments after normalization, with warnings for the user.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct NormalizedInput {
     /// The attachments as one string, which is submitted and stored.
     pub file: Option<Arc<str>>,
+    /// Pieces that `file` names, besides those of the attachments.
+    pub pieces: Vec<(Digest, Vec<u8>)>,
     /// Sentences that point out where the job may not mean what its author intended.
     pub notes: Vec<String>,
 }
@@ -234,7 +244,7 @@ pub(crate) trait WorkKind {
     }
     /// Normalizes the attachments and collects warnings for the user.
     fn normalize(&self, _files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
-        Ok(NormalizedInput { file: None, notes: Vec::new() })
+        Ok(NormalizedInput::default())
     }
     /// Describes a mistake that leaves the job valid but almost certainly makes it useless.
     fn flaw(&self) -> Option<String> {

@@ -117,15 +117,25 @@ fn program() -> impl Strategy<Value = Work> {
         path().prop_map(Inputs::Directory)
     ];
     let given = (path(), prop::option::of(path()), prop::collection::vec("[^\0]{0,9}", 0..3), inputs);
-    let bounds = (1..=100_000_000_000_000_u64, 1..=4096_u32, 1..=256_u32);
-    let bounds = bounds.prop_map(|(instructions, memory_mib, output_kib)| Bounds {
-        instructions,
-        memory_mib,
-        output_kib,
-    });
-    (given, prop::option::of(1..=1024_u32), any::<bool>(), bounds).prop_map(
-        |((file, check, arguments, inputs), batch, folds, bounds)| {
-            Work::Program(Program { file, check, arguments, inputs, batch, folds, bounds })
+    let bounds = (prop::option::of(1..=100_000_000_000_000_u64), 1..=4096_u32, 1..=256_u32);
+    let data = prop::collection::vec(path(), 0..2);
+    (given, prop::option::of(1..=1024_u32), any::<[bool; 2]>(), data, bounds).prop_map(
+        |(given, batch, [folds, is_chain], data, (instructions, memory_mib, output_kib))| {
+            let (file, check, arguments, inputs) = given;
+            let is_chain = is_chain && batch.is_none() && !folds && matches!(inputs, Inputs::Numbers { .. });
+            Work::Program(Program {
+                file,
+                check,
+                arguments,
+                inputs,
+                batch,
+                folds,
+                is_chain,
+                data,
+                instructions,
+                memory_mib,
+                output_kib,
+            })
         },
     )
 }

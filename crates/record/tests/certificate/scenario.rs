@@ -59,7 +59,7 @@ impl JobScenario {
     }
 
     /// Returns a job without votes that uses the given answer version.
-    fn with_version(text: &str, file: Option<&str>, answers: Version) -> Self {
+    pub(crate) fn with_version(text: &str, file: Option<&str>, answers: Version) -> Self {
         let spec = JobSpec::parse_recorded(text).expect("a good job");
         let plan = Plan::with_version(&spec, file.map(Into::into), answers).expect("a good file");
         let nonce = [42; 16];

@@ -11,12 +11,14 @@ use std::{
 };
 
 use job::{
+    answers::Version,
     claims::{ClaimManifest, DECIMALS_PER_PIECE, PackedDecimals},
     digits::Constant,
     hex_digits::HexConstant,
     outcome::Outcome,
+    pieces::PieceList,
     policy,
-    programs::ProgramFiles,
+    programs::{LongFiles, ProgramFiles},
 };
 use record::{
     ledger::{Record, RecordedCapabilities},
@@ -95,7 +97,11 @@ fn agreed(text: &str, workers: u8) -> JobScenario {
 
 /// Like `agreed`, for a job with a file.
 fn agreed_with(text: &str, file: Option<&str>, workers: u8) -> JobScenario {
-    let mut scenario = JobScenario::begin(text, file);
+    voted(JobScenario::begin(text, file), workers)
+}
+
+/// Completes a job without votes.
+fn voted(mut scenario: JobScenario, workers: u8) -> JobScenario {
     let outcome = true_answer(1);
     let quorum = match &scenario.records[0] {
         Record::Submitted(submitted) => submitted.policy.quorum,
@@ -245,6 +251,28 @@ fn python_knows_every_kind_of_job() {
         ),
     ] {
         assert_accepted(what, &scenario);
+    }
+}
+
+#[test]
+fn python_knows_the_rules_and_defaults_of_programs() {
+    let (list, _) = PieceList::cut([b"12345".to_vec()]);
+    let data = LongFiles { data: vec![("w".to_owned(), list.clone())], inputs: None };
+    let inputs = LongFiles { inputs: Some((list, vec![1, 1, 5])), ..data.clone() };
+    for (keys, code, long) in [
+        ("", "program", LongFiles::default()),
+        ("", "(export \"prepare\")", LongFiles::default()),
+        ("", "\x07prepare\0", LongFiles::default()),
+        ("chain = true\nfirst = 1\nlast = 3", "program", LongFiles::default()),
+        ("data = [\"w\"]", "program", data),
+        ("data = [\"w\"]\nfolder = \"x\"", "program", inputs),
+    ] {
+        let file = ProgramFiles::pack(code.as_bytes(), None, &[]) + &long.to_string();
+        let text = format!("name = \"own\"\nkind = \"program\"\n[program]\nfile = \"p.wasm\"\n{keys}\n");
+        for version in [Version::First, Version::Second] {
+            let scenario = voted(JobScenario::with_version(&text, Some(&file), version), 2);
+            assert_accepted(&format!("{keys} {code} {version:?}"), &scenario);
+        }
     }
 }
 

@@ -278,6 +278,10 @@ fn hasher_for(name: &BlobName) -> Option<Hasher> {
         BlobName::Task(_) => Some(Hasher::new(Domain::Task)),
         BlobName::Outcome(_) => Some(Hasher::new(Domain::Outcome)),
         BlobName::ExpressionFile(_) => Some(Hasher::new(Domain::ExpressionFile)),
-        BlobName::Certificate(..) | BlobName::Witness(..) | BlobName::Head => None,
+        BlobName::Certificate(..)
+        | BlobName::Witness(..)
+        | BlobName::Head
+        | BlobName::Holders { .. }
+        | BlobName::Worker(_) => None,
     }
 }

@@ -1,6 +1,7 @@
 """From the text of a job file to the job's tasks, and the ways to compute each."""
 
 import re
+from base64 import b64decode
 from typing import Any
 
 from .claims import claim_tasks
@@ -69,7 +70,7 @@ def tasks_of(
                 next(iter(task.values())).extend(answers)
             return tasks
         case "program":
-            return _program_tasks(table, file)
+            return _program_tasks(table, file, is_first_version=not answers)
     raise Fault(f"jobs of the kind {kind} are unknown")
 
 
@@ -92,18 +93,29 @@ def ways_of(task: Task) -> tuple[int, int]:
     return 1, 1
 
 
-def _program_tasks(table: dict[str, Any], file: bytes | None) -> list[Task]:
+def _program_tasks(
+    table: dict[str, Any], file: bytes | None, *, is_first_version: bool
+) -> list[Task]:
     """Cut the runs of a program into tasks, and add those that fold their outputs."""
     demand(file is not None, "the job's file is missing")
     assert file is not None
     lines = file.split(b"\n")
     numbers = None
-    runs = max(1, len(lines) - 3)
+    long = [line for line in lines if line.startswith(b"#")]
+    runs = max(1, len(lines) - len(long) - 3)
+    if long and long[-1].startswith(b"#lengths"):
+        runs = long[-1].count(b" ")
     if "first" in table:
         first, last, step = table["first"], table["last"], table.get("step", 1)
         numbers = [first, last, step]
         runs = -(-(last - first + 1) // step)
-    batch = table.get("batch", min(max(-(-runs // 1000), 1), 1024))
+    chain = [True] if table.get("chain") else []
+    batch = 1 if chain else table.get("batch", min(max(-(-runs // 1000), 1), 1024))
+    prepares = not is_first_version and any(
+        name in b64decode(line)
+        for line in lines[:2]
+        for name in (b"\x07prepare\0", b'"prepare"')
+    )
     folds = table.get("fold", False)
     stage = -(-runs // batch)
     count = stage
@@ -114,17 +126,17 @@ def _program_tasks(table: dict[str, Any], file: bytes | None) -> list[Task]:
             if stage == 1:
                 break
     common = [
-        1,
+        2 if long or chain or prepares else 1,
         derive("expression file", file),
         table.get("arguments", []),
         numbers,
         [
-            table.get("instructions", 10_000_000_000),
+            table.get("instructions", 10**10 if is_first_version else 3 * 10**11),
             table.get("memory_mib", 256),
             table.get("output_kib", 64),
         ],
         "check" in table,
-        [runs, batch, folds],
+        [runs, batch, folds, *chain],
     ]
     return [{"Program": [*common, index]} for index in range(count)]
 

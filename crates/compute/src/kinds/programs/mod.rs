@@ -4,18 +4,27 @@
 //! An audit runs the job's check program on every output. Runs without output and fold tasks cannot be
 //! checked that way, so the audit repeats them.
 
-use std::{num::NonZeroUsize, ops::Range, sync::Arc};
+use std::{cell::RefCell, num::NonZeroUsize, ops::Range, sync::Arc};
 
 use job::{
     outcome::Outcome,
-    programs::{ProgramFiles, ProgramStep, ProgramTask, Run, RunAbort as Stopped, RunInput, SANDBOX_RULES},
+    pieces::{PieceList, PieceSource},
+    programs::{
+        Code, DataFile, FileExtent, ProgramFiles, ProgramStep, ProgramTask, Run, RunAbort as Stopped,
+        RunInput, RunReport, SANDBOX_RULES,
+    },
 };
-use wire::{formula::Formula, limits::PROGRAM_INPUT_BYTES_MAX};
+use wire::{
+    codec,
+    digest::{Digest, Domain},
+    formula::Formula,
+    limits::PROGRAM_INPUT_BYTES_MAX,
+};
 
 use super::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength};
 use crate::{
     control::{Cancelled, Control},
-    programs::{NotRun, ProgramRunner},
+    programs::{NotRun, ProgramLaunch, ProgramRunner},
 };
 
 /// The memory of the sandbox itself and of a compiled program, in addition to the memory of a run.
@@ -76,7 +85,14 @@ impl ComputeKind for ProgramTask {
         }
         let (mut outputs, mut checks) = (Vec::new(), Vec::new());
         for (number, run) in numbers.clone().zip(&claimed) {
-            let input = execution.input(number)?;
+            let Some(input) = execution.input(number)? else {
+                let is_right = *run == Run::Stopped(Stopped::ChainInput);
+                return if is_right {
+                    Ok(sampled(1))
+                } else {
+                    Err(run_fault(number, "has no input, and cannot have run"))
+                };
+            };
             match run.result() {
                 Some(output) => {
                     checks.push(self.check(input, output));
@@ -86,7 +102,7 @@ impl ComputeKind for ProgramTask {
                 None => return Err(run_fault(number, "gives a different result on this machine")),
             }
         }
-        let reports = execution.programs.run(check, self.bounds, checks, &execution.is_wanted())?;
+        let reports = execution.reports(check, checks)?;
         let failed = outputs.iter().zip(&reports).find(|(_, report)| report.run.result().is_none());
         match failed {
             Some((number, _)) => Err(run_fault(*number, "does not pass the job's check")),
@@ -103,11 +119,30 @@ fn sampled(members: u64) -> Strength {
     Strength::Sampled { checked: members, members: members.into() }
 }
 
+/// Executes the runs `numbers` of a task, and returns them with their diagnostics.
+///
+/// # Errors
+/// [`NotRun`] if the program or an input is unavailable.
+pub fn run_reports(
+    task: &ProgramTask,
+    numbers: Range<u64>,
+    control: &Control,
+) -> Result<Vec<RunReport>, NotRun> {
+    let execution = ProgramExecution::open(task, control)?;
+    let inputs = execution.inputs(numbers)?.ok_or_else(|| NotRun::Failed(Stopped::ChainInput.to_string()))?;
+    execution.reports(execution.files.program(), inputs)
+}
+
 /// A program task with its runner and files.
 struct ProgramExecution<'d> {
     task: &'d ProgramTask,
     programs: &'d dyn ProgramRunner,
     files: Arc<ProgramFiles>,
+    /// The pieces of the data files and of this task's inputs.
+    pieces: Arc<dyn PieceSource>,
+    data: Vec<DataFile>,
+    /// The piece of the inputs that was read last.
+    last_piece: RefCell<Option<(Digest, Vec<u8>)>>,
     control: &'d Control,
 }
 
@@ -117,22 +152,40 @@ impl<'d> ProgramExecution<'d> {
         let programs = control.programs().ok_or_else(|| {
             failed("user programs are disabled; start the worker with --programs, next to quorate-sandbox")
         })?;
-        if task.rules != SANDBOX_RULES {
+        if !(1..=SANDBOX_RULES).contains(&task.rules) {
             return Err(failed("the program uses the execution rules of another version of quorate"));
         }
-        Ok(Self { task, programs, files: programs.files(task.files)?, control })
-    }
-
-    fn is_wanted(&self) -> impl Fn() -> bool + use<'d> {
-        let control = self.control;
-        move || control.check().is_ok()
+        let files = programs.files(task.files)?;
+        let mut digests: Vec<Digest> =
+            files.long().data.iter().flat_map(|(_, list)| &list.digests).copied().collect();
+        if let Some(ProgramStep::Runs(numbers)) = task.step()
+            && let Some((list, bytes)) = files.long().input_range(numbers)
+        {
+            digests.extend(list.overlapping(bytes).map(|(digest, _)| digest));
+        }
+        let pieces = programs.pieces(&digests, &|| control.check().is_ok())?;
+        let locate = |(name, list): &(String, PieceList)| {
+            let extent = |(digest, bytes): (Digest, Range<usize>)| {
+                pieces.location(&digest).map(|(path, offset)| FileExtent {
+                    path,
+                    offset,
+                    length_bytes: bytes.len(),
+                })
+            };
+            let extents = list.overlapping(0..list.length_bytes).map(extent).collect::<Option<_>>()?;
+            Some(DataFile { name: name.clone(), extents })
+        };
+        let data = files.long().data.iter().map(locate).collect::<Option<_>>();
+        let data = data.ok_or_else(|| failed("a data file of the job is not on this machine"))?;
+        Ok(Self { task, programs, files, pieces, data, last_piece: RefCell::default(), control })
     }
 
     fn run_all(&self) -> Result<Vec<Run>, NotRun> {
         match self.task.step() {
-            Some(ProgramStep::Runs(numbers)) => {
-                self.run(numbers.map(|number| self.input(number)).collect::<Result<_, _>>()?)
-            }
+            Some(ProgramStep::Runs(numbers)) => match self.inputs(numbers)? {
+                Some(inputs) => self.run(inputs),
+                None => Ok(vec![Run::Stopped(Stopped::ChainInput)]),
+            },
             Some(ProgramStep::Fold(tasks)) => match self.outputs(tasks)? {
                 Some(outputs) => self.run(vec![self.task.fold(outputs)]),
                 None => Ok(vec![Run::Stopped(Stopped::FoldInput)]),
@@ -141,15 +194,53 @@ impl<'d> ProgramExecution<'d> {
         }
     }
 
-    fn input(&self, number: u64) -> Result<RunInput, NotRun> {
-        let input = if number < self.files.inputs() { self.files.input(number) } else { Some(Vec::new()) };
-        let input = input.ok_or_else(|| NotRun::Failed(format!("input {} is not base64", number + 1)))?;
-        Ok(self.task.run(number, input))
+    fn inputs(&self, numbers: Range<u64>) -> Result<Option<Vec<RunInput>>, NotRun> {
+        numbers.map(|number| self.input(number)).collect()
+    }
+
+    /// Returns `None` if the run is a stage of a chain, and the stage before it has no output.
+    fn input(&self, number: u64) -> Result<Option<RunInput>, NotRun> {
+        let input = if self.task.layout.is_chain && number > 0 {
+            self.outputs(number - 1..number)?
+        } else if let Some((list, bytes)) = self.files.long().input_range(number..number + 1) {
+            Some(self.read(list, bytes)?)
+        } else if number < self.files.inputs() {
+            let malformed = || NotRun::Failed(format!("input {} is not base64", number + 1));
+            Some(self.files.input(number).ok_or_else(malformed)?)
+        } else {
+            Some(Vec::new())
+        };
+        Ok(input.map(|input| self.task.run(number, input)))
+    }
+
+    fn read(&self, list: &PieceList, bytes: Range<u64>) -> Result<Vec<u8>, NotRun> {
+        let failed =
+            |reason: String| NotRun::Failed(format!("a piece of the inputs cannot be read: {reason}"));
+        let mut input = Vec::new();
+        for (digest, overlap) in list.overlapping(bytes) {
+            let piece = match self.last_piece.take().filter(|(last, _)| *last == digest) {
+                Some((_, piece)) => piece,
+                None => self.pieces.piece(&digest).map_err(|error| failed(error.to_string()))?,
+            };
+            input.extend_from_slice(piece.get(overlap).ok_or_else(|| failed("it is too short".to_owned()))?);
+            self.last_piece.replace(Some((digest, piece)));
+        }
+        Ok(input)
+    }
+
+    fn reports(&self, code: &Code, runs: Vec<RunInput>) -> Result<Vec<RunReport>, NotRun> {
+        let bounds = self.task.bounds;
+        let prepared = (self.task.rules >= 2 && code.may_prepare()).then(|| {
+            let data: Vec<_> =
+                self.files.long().data.iter().map(|(name, list)| (name, &list.digests)).collect();
+            Digest::of(Domain::Checkpoint, &codec::encode(&(code.digest, data, bounds)))
+        });
+        let launch = ProgramLaunch { code, bounds, data: &self.data, prepared };
+        self.programs.run(launch, runs, &|| self.control.check().is_ok())
     }
 
     fn run(&self, runs: Vec<RunInput>) -> Result<Vec<Run>, NotRun> {
-        let report = self.programs.run(self.files.program(), self.task.bounds, runs, &self.is_wanted())?;
-        Ok(report.into_iter().map(|report| report.run).collect())
+        Ok(self.reports(self.files.program(), runs)?.into_iter().map(|report| report.run).collect())
     }
 
     /// Concatenates the outputs of these tasks. Returns `None` if a run has no output or the result would be

@@ -193,7 +193,7 @@ impl WorkKind for Claim {
         let Some(AttachmentData::Digits(manifest)) = files.pop() else {
             return Err(self.error(ClaimFault::Manifest));
         };
-        Ok(NormalizedInput { file: Some(manifest.to_string().into()), notes: Vec::new() })
+        Ok(NormalizedInput { file: Some(manifest.to_string().into()), ..NormalizedInput::default() })
     }
 
     fn write(&self, table: &mut TableWriter) {

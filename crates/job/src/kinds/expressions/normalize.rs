@@ -32,7 +32,11 @@ pub(super) fn normalize(
                 notes.collect_from(number, text.trim());
             }
         }
-        return Ok(NormalizedInput { file: None, notes: notes.into_messages("expression ") });
+        return Ok(NormalizedInput {
+            pieces: Vec::new(),
+            file: None,
+            notes: notes.into_messages("expression "),
+        });
     };
     let mut respeller = Respeller::default();
     let text = respeller.respell(&typed::normalize(&text)).into_owned();
@@ -52,7 +56,7 @@ pub(super) fn normalize(
     }
     let mut notes = notes.into_messages(&format!("{name}:"));
     notes.extend(respeller.note().map(|note| format!("{name}: {note}")));
-    Ok(NormalizedInput { file: Some(text.into()), notes })
+    Ok(NormalizedInput { pieces: Vec::new(), file: Some(text.into()), notes })
 }
 
 /// Normalizes the symbols in a job file's `check` list. Returns the new job file and a note about the change,

@@ -2,8 +2,9 @@
 //! the remedy.
 
 use wire::limits::{
-    EXPRESSION_FILE_BYTES_MAX, PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BYTES_MAX,
-    PROGRAM_INPUT_BYTES_MAX, PROGRAM_TASK_OUTPUT_KIB_MAX, TASKS_MAX,
+    PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BYTES_MAX, PROGRAM_DATA_BYTES_MAX,
+    PROGRAM_DATA_FILES_MAX, PROGRAM_INPUT_BYTES_MAX, PROGRAM_TASK_INPUT_BYTES_MAX,
+    PROGRAM_TASK_OUTPUT_KIB_MAX, TASKS_MAX,
 };
 
 use super::files::InvalidProgramFiles;
@@ -45,10 +46,29 @@ pub(super) enum ProgramFault {
     #[error("input {number} has {bytes} bytes and the limit is {PROGRAM_INPUT_BYTES_MAX}; split it")]
     InputTooLong { number: usize, bytes: usize },
     #[error(
-        "the program and its inputs have {bytes} bytes, which are {encoded} in base64, and the limit for that is \
-         {EXPRESSION_FILE_BYTES_MAX}; split the inputs among several jobs"
+        "the data files and inputs have {bytes} bytes and the limit is {PROGRAM_DATA_BYTES_MAX}; split them among \
+         several jobs"
     )]
-    FilesTooLong { bytes: u64, encoded: u64 },
+    DataTooLong { bytes: u64 },
+    #[error("the list of the inputs is too long; put several into one line or file")]
+    TooManyInputs,
+    #[error(
+        "the inputs of one task have {bytes} bytes and the limit is {PROGRAM_TASK_INPUT_BYTES_MAX}; lower `batch`"
+    )]
+    TaskInputs { bytes: u64 },
+    #[error(
+        "`data` has {count} files with {names} different names; give at most {PROGRAM_DATA_FILES_MAX}, each with a \
+         name of its own in /data"
+    )]
+    DataFiles { count: usize, names: usize },
+    #[error(
+        "a chain has one run for each stage; count the stages with `first` and `last`, without `batch` or `fold`"
+    )]
+    Chain,
+    #[error(
+        "the file is a component, as the target wasm32-wasip2 builds it; build the program for wasm32-wasip1 instead"
+    )]
+    Component,
 }
 
 impl TableFault for ProgramFault {}

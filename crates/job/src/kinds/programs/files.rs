@@ -1,11 +1,13 @@
 //! Packs the files of a `program` job into one string, which is submitted, stored and certified. Each file is
 //! one line of base64: first the program, then the check program (an empty line if there is none), then the
-//! inputs.
+//! inputs. The lines of the [`LongFiles`] follow.
 
 use std::sync::Arc;
 
 use data_encoding::BASE64;
 use wire::digest::{Digest, Domain};
+
+use super::LongFiles;
 
 /// The number of lines before the first input.
 const PROGRAM_LINES: usize = 2;
@@ -18,6 +20,7 @@ pub struct ProgramFiles {
     starts: Vec<u32>,
     program: Code,
     check: Option<Code>,
+    long: LongFiles,
 }
 
 /// A program and its digest, which identifies it in caches of compiled programs.
@@ -31,6 +34,15 @@ impl Code {
     #[must_use]
     pub fn new(bytes: Vec<u8>) -> Self {
         Self { digest: Digest::of(Domain::ExpressionFile, &bytes), bytes: bytes.into() }
+    }
+
+    /// Returns `false` if the program surely exports no function `prepare`: its bytes have that name neither as
+    /// the binary format nor as the text format writes it.
+    #[must_use]
+    pub fn may_prepare(&self) -> bool {
+        [&b"\x07prepare\0"[..], b"\"prepare\""]
+            .iter()
+            .any(|name| memchr::memmem::find(&self.bytes, name).is_some())
     }
 }
 
@@ -58,25 +70,32 @@ impl ProgramFiles {
     /// [`InvalidProgramFiles`] if `text` has too few lines, an empty program or a character outside base64.
     pub fn open(text: Arc<str>) -> Result<Self, InvalidProgramFiles> {
         let is_known = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b'=' | b'\n');
-        if !text.ends_with('\n') || !text.bytes().all(is_known) {
+        let (packed, long) = text.split_at(text.find('#').unwrap_or(text.len()));
+        if !packed.ends_with('\n') || !packed.bytes().all(is_known) {
             return Err(InvalidProgramFiles);
         }
-        let ends = memchr::memchr_iter(b'\n', text.as_bytes()).map(|end| u32::try_from(end + 1));
+        let long = LongFiles::parse(long).ok_or(InvalidProgramFiles)?;
+        let ends = memchr::memchr_iter(b'\n', packed.as_bytes()).map(|end| u32::try_from(end + 1));
         let starts: Vec<u32> =
             std::iter::once(Ok(0)).chain(ends).collect::<Result<_, _>>().map_err(|_| InvalidProgramFiles)?;
         let code = |number| line(&text, &starts, number).map(Code::new).ok_or(InvalidProgramFiles);
         let (program, check) = (code(0)?, code(1)?);
-        if program.bytes.is_empty() {
+        if program.bytes.is_empty() || long.inputs.is_some() && starts.len() > PROGRAM_LINES + 1 {
             return Err(InvalidProgramFiles);
         }
         let check = Some(check).filter(|check| !check.bytes.is_empty());
-        Ok(Self { text, starts, program, check })
+        Ok(Self { text, starts, program, check, long })
     }
 
     /// The number of inputs.
     #[must_use]
     pub fn inputs(&self) -> u64 {
-        (self.starts.len() - 1 - PROGRAM_LINES) as u64
+        self.long.inputs.as_ref().map_or(self.starts.len() - 1 - PROGRAM_LINES, |(_, ends)| ends.len()) as u64
+    }
+
+    #[must_use]
+    pub fn long(&self) -> &LongFiles {
+        &self.long
     }
 
     #[must_use]
@@ -97,7 +116,7 @@ impl ProgramFiles {
         BASE64.decode(&line[..line.len().min(BASE64.encode_len(bytes))]).ok()
     }
 
-    /// Returns input `number`, counted from 0, or `None` if its line is missing or not base64.
+    /// Returns the packed input `number`, counted from 0, or `None` if its line is missing or not base64.
     #[must_use]
     pub fn input(&self, number: u64) -> Option<Vec<u8>> {
         line(&self.text, &self.starts, PROGRAM_LINES.checked_add(usize::try_from(number).ok()?)?)

@@ -1,7 +1,7 @@
 //! Maps the tasks of a `program` job to runs and fold steps. The mapping depends only on a few numbers that
 //! every task of the job carries.
 
-use std::ops::Range;
+use std::ops::{Not, Range};
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{PROGRAM_BATCH_MAX, PROGRAM_FOLD_TASKS, TASKS_MAX};
@@ -18,6 +18,9 @@ pub struct RunLayout {
     pub batch: u32,
     /// Whether outputs are folded until one remains.
     pub folds: bool,
+    /// Whether each run reads the output of the one before. `batch` is then 1.
+    #[serde(default, rename = "chain", skip_serializing_if = "Not::not")]
+    pub is_chain: bool,
 }
 
 /// The work of one task.
@@ -34,7 +37,7 @@ impl RunLayout {
     pub(super) fn new(runs: u64, batch: Option<u32>, folds: bool) -> Option<Self> {
         let default_batch = || runs.div_ceil(TARGET_TASKS).clamp(1, PROGRAM_BATCH_MAX.into());
         let batch = batch.unwrap_or_else(|| u32::try_from(default_batch()).unwrap_or(PROGRAM_BATCH_MAX));
-        Some(Self { runs, batch, folds }).filter(|layout| layout.tasks() <= TASKS_MAX)
+        Some(Self { runs, batch, folds, is_chain: false }).filter(|layout| layout.tasks() <= TASKS_MAX)
     }
 
     #[must_use]
@@ -68,6 +71,9 @@ impl RunLayout {
     /// The number of leading tasks that must be decided before task `index` can start.
     #[must_use]
     pub fn prerequisites(&self, index: u64) -> u64 {
+        if self.is_chain {
+            return index;
+        }
         self.stages().find(|stage| stage.contains(&index)).map_or(0, |stage| stage.start)
     }
 
@@ -98,7 +104,7 @@ mod tests {
             (runs, batch) in (1..300_000_u64, 1..50_u32),
             folds: bool,
         ) {
-            let cut = RunLayout { runs, batch, folds };
+            let cut = RunLayout { runs, batch, folds, is_chain: false };
             let (mut next_run, mut next_folded) = (0, 0);
             for index in 0..cut.tasks() {
                 match cut.step(index).expect("the index is in range") {

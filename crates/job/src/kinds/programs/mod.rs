@@ -4,34 +4,40 @@
 mod fault;
 mod files;
 mod layout;
+mod long_files;
+mod packing;
 mod plan;
 mod protocol;
 mod run;
 mod task;
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 use wire::{
     domain::Engine,
     formula::Formula,
     limits::{
-        EXPRESSION_FILE_BYTES_MAX, PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BATCH_MAX,
-        PROGRAM_BYTES_MAX, PROGRAM_INPUT_BYTES_MAX, PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX,
-        PROGRAM_OUTPUT_KIB_MAX, PROGRAM_TASK_OUTPUT_KIB_MAX,
+        PROGRAM_ARGUMENT_BYTES_MAX, PROGRAM_ARGUMENTS_MAX, PROGRAM_BATCH_MAX, PROGRAM_DATA_FILES_MAX,
+        PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX, PROGRAM_OUTPUT_KIB_MAX,
+        PROGRAM_TASK_OUTPUT_KIB_MAX,
     },
 };
 
 pub use files::{Code, InvalidProgramFiles, ProgramFiles};
 pub use layout::{ProgramStep, RunLayout};
-pub use protocol::{ProgramImage, RunInput, RunReport, SANDBOX_RULES, SandboxRequest, SandboxResponse};
+pub use long_files::LongFiles;
+pub use packing::inputs_of;
+pub use protocol::{
+    DataFile, FileExtent, ProgramImage, RunInput, RunReport, SANDBOX_RULES, SandboxRequest, SandboxResponse,
+};
 pub use run::{RefusedRun, Run, RunAbort, Trap};
 pub use task::ProgramTask;
 
 use super::{Attachment, AttachmentData, NormalizedInput, Table, TaskList, WorkKind};
 use crate::{
     answers::Version,
-    file::{AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlField},
+    file::{AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlField, relative_path},
     policy::{AuditMethod, TaskCapabilities},
 };
 use fault::ProgramFault;
@@ -50,7 +56,14 @@ pub struct Program {
     pub batch: Option<u32>,
     /// Whether the program reduces its outputs to a single one.
     pub folds: bool,
-    pub bounds: Bounds,
+    /// Whether each run reads the output of the one before.
+    pub is_chain: bool,
+    /// The paths of the read-only files that all runs share.
+    pub data: Vec<String>,
+    /// `None` for the default, which depends on the version of the submission.
+    pub instructions: Option<u64>,
+    pub memory_mib: u32,
+    pub output_kib: u32,
 }
 
 /// The input that varies between runs.
@@ -85,8 +98,9 @@ pub struct Bounds {
 }
 
 impl Default for Bounds {
+    /// The instructions last about a minute.
     fn default() -> Self {
-        Self { instructions: 10_000_000_000, memory_mib: 256, output_kib: 64 }
+        Self { instructions: 300_000_000_000, memory_mib: 256, output_kib: 64 }
     }
 }
 
@@ -122,6 +136,8 @@ impl Table for Program {
             "folder",
             "batch",
             "fold",
+            "chain",
+            "data",
             "instructions",
             "memory_mib",
             "output_kib",
@@ -148,11 +164,8 @@ impl Table for Program {
         );
         let memory = section.number("memory_mib", 1..=PROGRAM_MEMORY_MIB_MAX, "`memory_mib = 256`", faults);
         let output = section.number("output_kib", 1..=PROGRAM_OUTPUT_KIB_MAX, "`output_kib = 64`", faults);
-        let bounds = Bounds {
-            instructions: instructions.or(defaults.instructions)?,
-            memory_mib: memory.or(defaults.memory_mib)?,
-            output_kib: output.or(defaults.output_kib)?,
-        };
+        let is_chain = section.boolean("chain", "`chain = true`", faults).or(false);
+        let data = data(section, faults);
         let program = Self {
             file: file?.value,
             check: check?,
@@ -160,8 +173,18 @@ impl Table for Program {
             inputs: inputs?,
             batch: batch?,
             folds: folds?,
-            bounds,
+            is_chain: is_chain?,
+            data: data?,
+            instructions: instructions.and_then(|count, _| Some(Some(count))).or(None)?,
+            memory_mib: memory.or(defaults.memory_mib)?,
+            output_kib: output.or(defaults.output_kib)?,
         };
+        let are_stages =
+            matches!(program.inputs, Inputs::Numbers(_)) && !program.folds && program.batch.is_none();
+        if program.is_chain && !are_stages {
+            faults.push(section.offset_of("chain"), ProgramFault::Chain);
+            return None;
+        }
         if let Inputs::Numbers(numbers) = &program.inputs
             && let Err(fault) = program.layout(numbers.subranges())
         {
@@ -185,6 +208,20 @@ fn arguments(section: &Section<'_>, faults: &mut JobFaults) -> Option<Vec<String
             faults.push(offset, ProgramFault::Arguments { count, bytes });
         }
         (is_good && texts.all_strings).then_some(arguments)
+    });
+    read.or(Vec::new())
+}
+
+fn data(section: &Section<'_>, faults: &mut JobFaults) -> Option<Vec<String>> {
+    let read = section.strings("data", "`data = [\"weights.bin\"]`", faults).and_then(|texts, offset| {
+        let paths = texts.texts.iter().map(|text| relative_path("data", text.value, offset, faults));
+        let paths: Vec<String> = paths.collect::<Option<_>>()?;
+        let names: BTreeSet<&str> = paths.iter().map(|path| packing::data_name(path)).collect();
+        let is_good = names.len() == paths.len() && paths.len() <= PROGRAM_DATA_FILES_MAX;
+        if !is_good {
+            faults.push(offset, ProgramFault::DataFiles { count: paths.len(), names: names.len() });
+        }
+        (is_good && texts.all_strings).then_some(paths)
     });
     read.or(Vec::new())
 }
@@ -226,12 +263,22 @@ fn numbers(section: &Section<'_>, faults: &mut JobFaults) -> TomlField<IntegerRa
 
 impl Program {
     fn layout(&self, runs: u64) -> Result<RunLayout, ProgramFault> {
-        let layout = RunLayout::new(runs, self.batch, self.folds).ok_or(ProgramFault::TooManyTasks)?;
-        let output_kib = self.bounds.output_kib;
+        let batch = if self.is_chain { Some(1) } else { self.batch };
+        let layout = RunLayout::new(runs, batch, self.folds).ok_or(ProgramFault::TooManyTasks)?;
+        let (layout, output_kib) = (RunLayout { is_chain: self.is_chain, ..layout }, self.output_kib);
         if layout.batch.saturating_mul(output_kib) > PROGRAM_TASK_OUTPUT_KIB_MAX {
             return Err(ProgramFault::TaskTooLong { batch: layout.batch, output_kib });
         }
         Ok(layout)
+    }
+
+    fn bounds(&self, version: Version) -> Bounds {
+        let default = if version.is_first() { 10_000_000_000 } else { Bounds::default().instructions };
+        Bounds {
+            instructions: self.instructions.unwrap_or(default),
+            memory_mib: self.memory_mib,
+            output_kib: self.output_kib,
+        }
     }
 
     /// Treats a `.wat` file as text and any other file as binary.
@@ -246,31 +293,6 @@ impl Program {
     }
 }
 
-/// Returns the bytes of a program after checking its size and that it starts like WebAssembly.
-fn program_bytes(contents: Option<AttachmentData>, key: &'static str) -> Result<Vec<u8>, ProgramFault> {
-    let bytes = match contents {
-        Some(AttachmentData::Text(text)) => text.into_bytes(),
-        Some(AttachmentData::Bytes(bytes)) => bytes,
-        _ => return Err(ProgramFault::FilesNotGiven),
-    };
-    if bytes.len() > PROGRAM_BYTES_MAX {
-        return Err(ProgramFault::ProgramTooLong { bytes: bytes.len() });
-    }
-    let Some(first) = bytes.iter().find(|byte| !byte.is_ascii_whitespace()) else {
-        return Err(ProgramFault::NoProgram { key });
-    };
-    if bytes.starts_with(b"\0asm") || matches!(first, b'(' | b';') {
-        return Ok(bytes);
-    }
-    let hint = match &bytes[..bytes.len().min(4)] {
-        b"\x7fELF" => "this is a program for Linux; build it for wasm32-wasip1",
-        [b'M', b'Z', ..] => "this is a program for Windows; build it for wasm32-wasip1",
-        [0xcf, 0xfa, 0xed, 0xfe] => "this is a program for a Mac; build it for wasm32-wasip1",
-        _ => "build the program for wasm32-wasip1, and name the resulting file",
-    };
-    Err(ProgramFault::ForeignProgram { hint })
-}
-
 impl WorkKind for Program {
     fn name(&self) -> &'static str {
         Self::KEYS.table
@@ -283,6 +305,7 @@ impl WorkKind for Program {
     fn attachments(&self) -> Vec<Attachment<'_>> {
         let mut files = vec![Self::attachment(&self.file)];
         files.extend(self.check.as_deref().map(Self::attachment));
+        files.extend(self.data.iter().map(|path| Attachment::Data(path)));
         match &self.inputs {
             Inputs::None | Inputs::Numbers(_) => {}
             Inputs::Lines(path) => files.push(Attachment::Text(path)),
@@ -292,44 +315,15 @@ impl WorkKind for Program {
     }
 
     fn normalize(&self, files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
-        let mut files = files.into_iter();
-        let error_in = |fault: ProgramFault, path: &str| {
-            let mut faults = JobFaults::default();
-            faults.push(0, fault);
-            faults.into_errors("", Some(path))
-        };
-        let program = program_bytes(files.next(), "file").map_err(|fault| error_in(fault, &self.file))?;
-        let check = match &self.check {
-            Some(path) => Some(program_bytes(files.next(), "check").map_err(|fault| error_in(fault, path))?),
-            None => None,
-        };
-        let inputs: Vec<Vec<u8>> = match files.next() {
-            Some(AttachmentData::Text(text)) => {
-                let lines = text.lines().filter(|line| !line.trim().is_empty());
-                lines.map(|line| format!("{line}\n").into_bytes()).collect()
-            }
-            Some(AttachmentData::Directory(files)) => files,
-            _ => Vec::new(),
-        };
-        if let Inputs::Lines(path) | Inputs::Directory(path) = &self.inputs {
-            if inputs.is_empty() {
-                return Err(error_in(ProgramFault::NoInputs, path));
-            }
-            let mut inputs = (1..).zip(&inputs);
-            if let Some((number, input)) = inputs.find(|(_, input)| input.len() > PROGRAM_INPUT_BYTES_MAX) {
-                return Err(error_in(ProgramFault::InputTooLong { number, bytes: input.len() }, path));
-            }
-        }
-        let programs = [&program].into_iter().chain(&check);
-        let sizes = programs.chain(&inputs).map(|bytes| bytes.len() as u64);
-        // The line of the check program is present, but empty, if there is no such program.
-        let encoded =
-            sizes.clone().map(|bytes| bytes.div_ceil(3) * 4 + 1).sum::<u64>() + u64::from(check.is_none());
-        if encoded > EXPRESSION_FILE_BYTES_MAX {
-            return Err(error_in(ProgramFault::FilesTooLong { bytes: sizes.sum(), encoded }, &self.file));
-        }
-        let text = ProgramFiles::pack(&program, check.as_deref(), &inputs);
-        Ok(NormalizedInput { file: Some(text.into()), notes: Vec::new() })
+        packing::pack(self, files).map_err(|(fault, path)| error_in(fault, path))
+    }
+
+    fn may_read_pieces(&self) -> bool {
+        !self.data.is_empty() || matches!(self.inputs, Inputs::Lines(_) | Inputs::Directory(_))
+    }
+
+    fn answer_version(&self) -> Version {
+        Version::Second
     }
 
     fn write(&self, table: &mut TableWriter) {
@@ -352,18 +346,28 @@ impl WorkKind for Program {
             table.plain("batch", batch);
         }
         table.plain("fold", self.folds);
-        let Bounds { instructions, memory_mib, output_kib } = self.bounds;
-        table.plain("instructions", instructions);
-        table.plain("memory_mib", memory_mib);
-        table.plain("output_kib", output_kib);
+        if self.is_chain {
+            table.plain("chain", true);
+        }
+        if !self.data.is_empty() {
+            table.list("data", &self.data);
+        }
+        if let Some(instructions) = self.instructions {
+            table.plain("instructions", instructions);
+        }
+        table.plain("memory_mib", self.memory_mib);
+        table.plain("output_kib", self.output_kib);
     }
 
-    fn plan(&self, file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
-        let planned = plan::ProgramTasks::new(self, file);
-        Ok(Arc::new(planned.map_err(|fault| {
-            let mut faults = JobFaults::default();
-            faults.push(0, fault);
-            faults.into_errors("", Some(&self.file))
-        })?))
+    fn plan(&self, file: Option<Arc<str>>, version: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
+        Ok(Arc::new(
+            plan::ProgramTasks::new(self, file, version).map_err(|fault| error_in(fault, &self.file))?,
+        ))
     }
+}
+
+fn error_in(fault: ProgramFault, path: &str) -> JobFileErrors {
+    let mut faults = JobFaults::default();
+    faults.push(0, fault);
+    faults.into_errors("", Some(path))
 }

@@ -1,17 +1,23 @@
 //! Builds the tasks of a `program` job and assembles its value: all outputs in order, or only the last output
-//! if they are folded.
+//! if they are folded or chained.
 
 use std::{io, sync::Arc};
 
-use wire::digest::{Digest, Domain};
+use wire::{
+    digest::{Digest, Domain},
+    limits::PROGRAM_TASK_INPUT_BYTES_MAX,
+};
 
 use super::{
     super::{Assembler, Outcome, Task, TaskList},
-    Inputs, Program, ProgramFiles, ProgramStep, ProgramTask, RefusedRun, Run, RunAbort, SANDBOX_RULES,
+    Code, Inputs, LongFiles, Program, ProgramFiles, ProgramStep, ProgramTask, RefusedRun, Run, RunAbort,
+    SANDBOX_RULES,
     fault::ProgramFault,
     files::InvalidProgramFiles,
+    packing::data_name,
 };
 use crate::{
+    answers::Version,
     file::quoted,
     value::{AnswerClass, ValueWriter},
 };
@@ -27,14 +33,23 @@ pub(super) struct ProgramTasks {
     name: String,
     files: Arc<ProgramFiles>,
     inputs: Inputs,
+    pieces: Vec<Digest>,
 }
 
 impl ProgramTasks {
-    pub(super) fn new(program: &Program, file: Option<Arc<str>>) -> Result<Self, ProgramFault> {
+    pub(super) fn new(
+        program: &Program,
+        file: Option<Arc<str>>,
+        version: Version,
+    ) -> Result<Self, ProgramFault> {
         let text = file.ok_or(ProgramFault::FilesNotGiven)?;
         let digest = Digest::of(Domain::ExpressionFile, text.as_bytes());
         let files = ProgramFiles::open(text)?;
-        if files.check().is_some() != program.check.is_some() {
+        let long = files.long();
+        let data_names = program.data.iter().map(|path| data_name(path));
+        if files.check().is_some() != program.check.is_some()
+            || !data_names.eq(long.data.iter().map(|(name, _)| name))
+        {
             return Err(InvalidProgramFiles.into());
         }
         let (runs, numbers) = match program.inputs {
@@ -45,19 +60,32 @@ impl ProgramTasks {
         if runs == 0 {
             return Err(ProgramFault::NoInputs);
         }
+        let layout = program.layout(runs)?;
+        let batches = (0..runs)
+            .step_by(layout.batch as usize)
+            .map(|start| start..runs.min(start + u64::from(layout.batch)));
+        let mut sizes =
+            batches.map_while(|numbers| long.input_range(numbers)).map(|(_, bytes)| bytes.end - bytes.start);
+        if let Some(bytes) = sizes.find(|bytes| *bytes > PROGRAM_TASK_INPUT_BYTES_MAX) {
+            return Err(ProgramFault::TaskInputs { bytes });
+        }
+        let prepares =
+            !version.is_first() && [files.program()].into_iter().chain(files.check()).any(Code::may_prepare);
+        let is_plain = !prepares && !program.is_chain && *long == LongFiles::default();
         let first = ProgramTask {
-            rules: SANDBOX_RULES,
+            rules: if is_plain { 1 } else { SANDBOX_RULES },
             files: digest,
             arguments: program.arguments.clone(),
             numbers,
-            bounds: program.bounds,
+            bounds: program.bounds(version),
             is_checked: program.check.is_some(),
-            layout: program.layout(runs)?,
+            layout,
             index: 0,
         };
         Ok(Self {
             first,
             name: quoted(&program.file),
+            pieces: long.pieces(),
             files: Arc::new(files),
             inputs: program.inputs.clone(),
         })
@@ -69,6 +97,10 @@ impl ProgramTasks {
         let beginning = self.files.input_prefix(number, QUOTED_BYTES).unwrap_or_default();
         let beginning = quoted(String::from_utf8_lossy(&beginning).lines().next().unwrap_or_default());
         match &self.inputs {
+            Inputs::Directory(folder) if self.files.long().inputs.is_some() => {
+                format!("{run} (file {} of {} by name)", number + 1, quoted(folder))
+            }
+            Inputs::Lines(_) if self.files.long().inputs.is_some() => run,
             Inputs::None | Inputs::Numbers(_) => run,
             Inputs::Lines(_) => format!("{run} (`{beginning}`)"),
             Inputs::Directory(folder) => format!(
@@ -93,6 +125,28 @@ fn first_difference(one: &[Run], other: &[Run]) -> usize {
     one.iter().zip(other).take_while(|(one, other)| one == other).count()
 }
 
+/// Names the first word in which two outputs differ, and quotes it from both.
+fn differing_word(accepted: &[u8], other: &[u8]) -> String {
+    let same = accepted.iter().zip(other).take_while(|(one, other)| one == other).count();
+    let start = accepted[..same].iter().rposition(u8::is_ascii_whitespace).map_or(0, |blank| blank + 1);
+    let lines = accepted[..start].split(|byte| *byte == b'\n');
+    let words = lines.clone().next_back().unwrap_or_default().split(u8::is_ascii_whitespace);
+    let (line, word) = (lines.count(), words.filter(|word| !word.is_empty()).count() + 1);
+    // Of a long word, only the part around the difference is quoted.
+    let start = start.max(same.saturating_sub(QUOTED_BYTES / 2));
+    let [accepted, other] = [accepted, other].map(|output| {
+        let word = output[start..].split(u8::is_ascii_whitespace).next().unwrap_or_default();
+        match &word[..word.len().min(QUOTED_BYTES)] {
+            [] => "nothing".to_owned(),
+            word => format!("`{}`", quoted(&String::from_utf8_lossy(word))),
+        }
+    });
+    if accepted == other {
+        return format!("line {line}, the blanks after word {word}");
+    }
+    format!("line {line}, word {word}: {other} instead of {accepted}")
+}
+
 impl TaskList for ProgramTasks {
     fn count(&self) -> u64 {
         self.first.layout.tasks()
@@ -108,6 +162,10 @@ impl TaskList for ProgramTasks {
 
     fn files(&self) -> Option<&Arc<ProgramFiles>> {
         Some(&self.files)
+    }
+
+    fn pieces(&self) -> &[Digest] {
+        &self.pieces
     }
 
     fn summary(&self, index: u64) -> Option<String> {
@@ -130,20 +188,15 @@ impl TaskList for ProgramTasks {
         if same == accepted.len().min(other.len()) {
             return Some(format!("{} runs instead of {}", other.len(), accepted.len()));
         }
-        Some(match self.first.layout.step(index)? {
+        let run = match self.first.layout.step(index)? {
             ProgramStep::Runs(runs) => self.describe_run(runs.start + same as u64),
             ProgramStep::Fold(_) => "the folded output".to_owned(),
-        })
-    }
-
-    fn excerpts(&self, one: &Outcome, other: &Outcome) -> Option<[String; 2]> {
-        let (Outcome::Runs(one), Outcome::Runs(other)) = (one, other) else { return None };
-        let same = first_difference(one, other);
-        let excerpt = |runs: &[Run]| {
-            let Run::Ended { output, .. } = runs.get(same)? else { return None };
-            Some(format!("`{}`", quoted(&String::from_utf8_lossy(&output[..output.len().min(QUOTED_BYTES)]))))
         };
-        Some([excerpt(one)?, excerpt(other)?])
+        let word = accepted[same]
+            .result()
+            .zip(other[same].result())
+            .map(|(accepted, other)| differing_word(accepted, other));
+        Some([run].into_iter().chain(word).collect::<Vec<_>>().join(", "))
     }
 
     fn refused_runs(&self, index: u64, outcome: &Outcome) -> Vec<RefusedRun> {
@@ -158,10 +211,10 @@ impl TaskList for ProgramTasks {
             };
             Some(RefusedRun { task_index: index, position, run, reason, stderr: None })
         };
-        // A fold with a missing input never ran. Report only the failed run that caused it.
+        // A fold or a stage with a missing input never ran. Report only the failed run that caused it.
         (0..)
             .zip(runs)
-            .filter(|(_, run)| **run != Run::Stopped(RunAbort::FoldInput))
+            .filter(|(_, run)| !matches!(run, Run::Stopped(RunAbort::FoldInput | RunAbort::ChainInput)))
             .filter_map(refused)
             .collect()
     }
@@ -176,7 +229,7 @@ impl TaskList for ProgramTasks {
 /// Concatenates the outputs of the runs.
 #[derive(Debug)]
 struct OutputAssembler {
-    /// The number of leading tasks to skip because their outputs were folded into the last one.
+    /// The number of leading tasks to skip because their outputs went into the last one.
     skipped: u64,
 }
 

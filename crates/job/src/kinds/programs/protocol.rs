@@ -1,14 +1,19 @@
 //! Defines the requests that a worker sends to a sandbox, and the responses. A sandbox is a separate process
 //! that reads requests from its standard input.
 
+use std::path::PathBuf;
+
 use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
 use super::{Bounds, Run};
 
-/// The version of the sandbox rules: the environment that a program sees, the cost of each instruction and
+/// The newest version of the sandbox rules: the environment that a program sees, the cost of each instruction and
 /// the points at which a run is stopped. A task names its version and runs only on workers that support it.
-pub const SANDBOX_RULES: u32 = 1;
+///
+/// Version 2 adds data files, inputs in pieces, chains and `prepare`. A task that needs none of them names
+/// version 1, so that older workers can run it.
+pub const SANDBOX_RULES: u32 = 2;
 
 /// A request to execute runs of one program.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,6 +25,22 @@ pub struct SandboxRequest {
     pub bounds: Bounds,
     /// If empty, the response is [`SandboxResponse::Compiled`].
     pub runs: Vec<RunInput>,
+    pub data: Vec<DataFile>,
+}
+
+/// A read-only file in the program's `/data`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataFile {
+    pub name: String,
+    /// Where each of its pieces is on this machine.
+    pub extents: Vec<FileExtent>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileExtent {
+    pub path: PathBuf,
+    pub offset: u64,
+    pub length_bytes: usize,
 }
 
 /// A program as a sandbox receives it.
@@ -30,6 +51,9 @@ pub enum ProgramImage {
     /// The bytes of [`SandboxResponse::Compiled`]. They are machine code and run unchecked, so they must
     /// never come from a job or a peer.
     Compiled(#[serde(with = "serde_bytes")] Vec<u8>),
+    /// WebAssembly whose `prepare` must run first. The request has no runs, and the response is
+    /// [`SandboxResponse::Prepared`].
+    Unprepared(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
 /// The input of one run.
@@ -52,6 +76,13 @@ pub enum SandboxResponse {
     Failed(String),
     /// The compiled program, for the worker's other sandboxes.
     Compiled(#[serde(with = "serde_bytes")] Vec<u8>),
+    Prepared {
+        /// The run of `prepare`.
+        report: RunReport,
+        /// The WebAssembly that starts in the prepared state, or `None` if `prepare` did not return.
+        #[serde(with = "serde_bytes")]
+        program: Option<Vec<u8>>,
+    },
 }
 
 /// The result of a run, with diagnostics that are not voted on.
@@ -60,6 +91,8 @@ pub struct RunReport {
     pub run: Run,
     /// The number of instructions executed.
     pub instructions: u64,
+    /// The largest size of the run's memory.
+    pub memory_bytes: u64,
     /// The tail of the run's standard error.
     #[serde(with = "serde_bytes")]
     #[serde(rename = "errors")]

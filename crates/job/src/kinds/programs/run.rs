@@ -34,6 +34,8 @@ pub enum RunAbort {
     /// A fold could not run: one of its input runs failed, or the inputs are too long in total.
     #[serde(rename = "Unfounded")]
     FoldInput,
+    /// A stage of a chain could not run, because an earlier one failed.
+    ChainInput,
 }
 
 /// A WebAssembly trap.
@@ -103,6 +105,7 @@ impl fmt::Display for RunAbort {
             Self::Trap(Trap::Call) => "it called a function that is not there",
             Self::Trap(Trap::DivisionByZero) => "it divided by zero",
             Self::Trap(Trap::Overflow) => "a number is too large for its place",
+            Self::ChainInput => "an earlier stage of the chain gave no output",
             Self::FoldInput => "a run whose output it was to fold gave none",
         })
     }

@@ -1,0 +1,107 @@
+//! Reads the files given with `--data`, and checks that they are those that a certificate names by digest.
+
+use std::{
+    io::Read,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use job::{
+    Attachment, AttachmentData, Work,
+    claims::ClaimManifest,
+    pieces::PieceList,
+    plan::Plan,
+    programs::{Inputs, LongFiles, Program, inputs_of},
+    strict_toml::quoted,
+};
+use program::{job_file::read_attachment, local_pieces::LocalPieces};
+use record::certificate::CertificateReader;
+use wire::{
+    digest::{Digest, Domain},
+    thousands::with_commas,
+};
+
+use crate::exit::CommandError;
+
+/// Returns the pieces of the files at `paths`.
+pub(super) fn read<R: Read>(
+    paths: &[PathBuf],
+    reader: &CertificateReader<R>,
+) -> Result<Arc<LocalPieces>, CommandError> {
+    let mut pieces = LocalPieces::default();
+    for path in paths {
+        let long =
+            reader.plan().files().map(|files| files.long()).filter(|long| **long != LongFiles::default());
+        let (is_named, content) = match (&reader.spec().work, long) {
+            (Work::Claim(claim), _) => {
+                let AttachmentData::Digits(found) =
+                    read_attachment(path, Attachment::Digits("", claim.constant), &mut pieces)?
+                else {
+                    unreachable!("an attachment of digits yields a manifest")
+                };
+                let digest = |manifest: ClaimManifest| {
+                    Digest::of(Domain::ExpressionFile, manifest.to_string().as_bytes())
+                };
+                (
+                    found
+                        .equivalents(claim.constant)
+                        .into_iter()
+                        .any(|candidate| Some(digest(candidate)) == reader.file()),
+                    "digits",
+                )
+            }
+            (Work::Program(program), Some(long)) => (is_long_file(path, program, long, &mut pieces)?, "data"),
+            _ => {
+                let name = &reader.spec().name;
+                return Err(CommandError::Input(format!(
+                    "job {name} has no file that --data could stand for"
+                )));
+            }
+        };
+        if !is_named {
+            let shown = path.display();
+            return Err(CommandError::Unproven(format!(
+                "{shown} does not have the {content} that the certificate is about"
+            )));
+        }
+    }
+    Ok(Arc::new(pieces))
+}
+
+/// Returns whether `path` has a data file of the job, under any name, or all its inputs.
+fn is_long_file(
+    path: &Path,
+    program: &Program,
+    long: &LongFiles,
+    pieces: &mut LocalPieces,
+) -> Result<bool, CommandError> {
+    if !path.is_dir()
+        && let AttachmentData::Pieces(found) = read_attachment(path, Attachment::Data(""), pieces)?
+        && long.data.iter().any(|(_, list)| *list == found)
+    {
+        return Ok(true);
+    }
+    let (attachment, list) = match (&program.inputs, &long.inputs) {
+        (Inputs::Directory(_), Some((list, _))) if path.is_dir() => (Attachment::Directory(""), list),
+        (Inputs::Lines(_), Some((list, _))) => (Attachment::Text(""), list),
+        _ => return Ok(false),
+    };
+    let (found, cut) = PieceList::cut(inputs_of(read_attachment(path, attachment, pieces)?));
+    pieces.extend(cut);
+    Ok(found == *list)
+}
+
+/// Describes each data file of the job's program, and whether it is among `given`.
+pub(super) fn describe(plan: &Plan, given: &LocalPieces) -> Vec<String> {
+    let describe = |(name, list): &(String, PieceList)| {
+        let is_given = list.digests.iter().all(|piece| given.contains(piece));
+        let state = if is_given {
+            "the file given with --data has them"
+        } else {
+            "--data FILE compares a file with them"
+        };
+        let (name, bytes) = (quoted(name), with_commas(list.length_bytes));
+        format!("the program had /data/{name}, whose {bytes} bytes are named by digests; {state}")
+    };
+    plan.files().into_iter().flat_map(|files| &files.long().data).map(describe).collect()
+}

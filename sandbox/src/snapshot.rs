@@ -1,0 +1,213 @@
+//! Rewrites a program so that it starts in the state that its function `prepare` leaves.
+//!
+//! [`PreparedProgram::for_preparing`] returns a module whose `_start` is `prepare`, and which exports its mutable
+//! globals. After that module has run, [`PreparedProgram::with_state`] writes its memory into the data segments
+//! of the original, and its globals into their initialisers. Wasmtime shares such a memory among runs,
+//! copy-on-write. Tables and dropped segments are not saved, so a program that can change them is refused.
+
+use wasm_encoder::{
+    ConstExpr, DataCountSection, DataSection, ExportKind, ExportSection, GlobalSection, GlobalType,
+    MemorySection, MemoryType, Module, RawSection, ValType,
+};
+use wasmparser::{DataKind, ExternalKind, Global, Operator, Parser, Payload};
+use wasmtime::{Instance, Result, Store, Val, bail, format_err};
+use wire::limits::PROGRAM_SNAPSHOT_BYTES_MAX;
+
+const PAGE_BYTES: usize = 64 * 1024;
+
+/// A program that exports `prepare`.
+pub(crate) struct PreparedProgram<'p> {
+    bytes: &'p [u8],
+    sections: Vec<Payload<'p>>,
+    /// The index of the function `prepare`.
+    prepare: u32,
+    /// The globals, each with its encoding.
+    globals: Vec<(Global<'p>, &'p [u8])>,
+}
+
+fn export_name(global: usize) -> String {
+    format!("\0global {global}")
+}
+
+impl<'p> PreparedProgram<'p> {
+    /// Returns `None` unless the module exports a function `prepare` without arguments and results.
+    pub(crate) fn of(bytes: &'p [u8]) -> Result<Option<Self>> {
+        let types =
+            wasmparser::Validator::new_with_features(wasmparser::WasmFeatures::all()).validate_all(bytes)?;
+        let (mut sections, mut globals, mut prepare, mut changes_tables) =
+            (Vec::new(), Vec::new(), None, false);
+        for payload in Parser::new(0).parse_all(bytes) {
+            match payload? {
+                Payload::CodeSectionEntry(body) => {
+                    for operator in body.get_operators_reader()? {
+                        changes_tables |= is_unsaved(&operator?);
+                    }
+                }
+                section => sections.push(section),
+            }
+        }
+        for section in &sections {
+            match section {
+                Payload::ExportSection(exports) => {
+                    let is_prepare = |export: &wasmparser::Export<'_>| {
+                        export.name == "prepare" && export.kind == ExternalKind::Func
+                    };
+                    prepare =
+                        exports.clone().into_iter().flatten().find(is_prepare).map(|export| export.index);
+                }
+                Payload::GlobalSection(reader) => {
+                    let found = reader.clone().into_iter_with_offsets().collect::<Result<Vec<_>, _>>()?;
+                    let ends = found.iter().skip(1).map(|(start, _)| *start).chain([reader.range().end]);
+                    globals = found
+                        .iter()
+                        .zip(ends)
+                        .map(|((start, global), end)| (global.clone(), &bytes[*start..end]))
+                        .collect();
+                }
+                _ => {}
+            }
+        }
+        let is_plain = |index: &u32| {
+            let function = types[types.as_ref().core_function_at(*index)].unwrap_func();
+            function.params().is_empty() && function.results().is_empty()
+        };
+        let Some(prepare) = prepare.filter(is_plain) else { return Ok(None) };
+        if changes_tables {
+            bail!(
+                "it changes tables or drops segments, which a snapshot does not hold; do not export `prepare`"
+            );
+        }
+        Ok(Some(Self { bytes, sections, prepare, globals }))
+    }
+
+    fn copy(&self, section: &Payload<'_>, module: &mut Module) {
+        if let Some((id, range)) = section.as_section() {
+            module.section(&RawSection { id, data: &self.bytes[range] });
+        }
+    }
+
+    /// Returns the module that runs `prepare`.
+    pub(crate) fn for_preparing(&self) -> Result<Vec<u8>> {
+        let mut module = Module::new();
+        for section in &self.sections {
+            if !matches!(section, Payload::ExportSection(_)) {
+                self.copy(section, &mut module);
+                continue;
+            }
+            let mut exports = ExportSection::new();
+            exports.export("_start", ExportKind::Func, self.prepare).export("memory", ExportKind::Memory, 0);
+            // The sandbox provides no globals, so the index of a global is its position.
+            for (index, _) in self.globals.iter().enumerate().filter(|(_, (global, _))| global.ty.mutable) {
+                exports.export(&export_name(index), ExportKind::Global, u32::try_from(index)?);
+            }
+            module.section(&exports);
+        }
+        Ok(module.finish())
+    }
+
+    /// Returns the original module with the memory and the globals of `instance`, which has run `prepare`.
+    pub(crate) fn with_state<T>(&self, store: &mut Store<T>, instance: Instance) -> Result<Vec<u8>> {
+        let globals = self.globals_of(store, instance)?;
+        let memory =
+            instance.get_memory(&mut *store, "memory").ok_or_else(|| format_err!("it has no memory"))?;
+        let data = self.segments_of(memory.data(&*store))?;
+        let mut module = Module::new();
+        for section in &self.sections {
+            match section {
+                Payload::MemorySection(reader) => {
+                    let maximum =
+                        reader.clone().into_iter().next().transpose()?.and_then(|memory| memory.maximum);
+                    let minimum = memory.size(&*store);
+                    let grown =
+                        MemoryType { minimum, maximum, memory64: false, shared: false, page_size_log2: None };
+                    module.section(MemorySection::new().memory(grown));
+                }
+                Payload::GlobalSection(_) => drop(module.section(&globals)),
+                Payload::DataCountSection { .. } => {
+                    module.section(&DataCountSection { count: data.len() });
+                }
+                // The start function has run. The data section comes last.
+                Payload::StartSection { .. } | Payload::DataSection(_) | Payload::CustomSection(_) => {}
+                section => self.copy(section, &mut module),
+            }
+        }
+        module.section(&data);
+        Ok(module.finish())
+    }
+
+    fn globals_of<T>(&self, store: &mut Store<T>, instance: Instance) -> Result<GlobalSection> {
+        let mut section = GlobalSection::new();
+        for (index, (global, encoded)) in self.globals.iter().enumerate() {
+            let Some(exported) =
+                instance.get_global(&mut *store, &export_name(index)).filter(|_| global.ty.mutable)
+            else {
+                section.raw(encoded);
+                continue;
+            };
+            let (val_type, value) = match exported.get(&mut *store) {
+                Val::I32(value) => (ValType::I32, ConstExpr::i32_const(value)),
+                Val::I64(value) => (ValType::I64, ConstExpr::i64_const(value)),
+                Val::F32(bits) => (ValType::F32, ConstExpr::f32_const(wasm_encoder::Ieee32::new(bits))),
+                Val::F64(bits) => (ValType::F64, ConstExpr::f64_const(wasm_encoder::Ieee64::new(bits))),
+                Val::V128(bits) => (ValType::V128, ConstExpr::v128_const(bits.as_u128().cast_signed())),
+                _ => bail!(
+                    "it has a global reference, which a snapshot does not hold; do not export `prepare`"
+                ),
+            };
+            section.global(GlobalType { val_type, mutable: true, shared: false }, &value);
+        }
+        Ok(section)
+    }
+
+    /// The original segments keep their indices, and an active one is empty once it has been applied. A new
+    /// segment follows for each run of pages that are not all zeros.
+    fn segments_of(&self, memory: &[u8]) -> Result<DataSection> {
+        let mut section = DataSection::new();
+        for payload in &self.sections {
+            let Payload::DataSection(segments) = payload else { continue };
+            for segment in segments.clone() {
+                let segment = segment?;
+                section.passive(
+                    if matches!(segment.kind, DataKind::Passive) { segment.data } else { &[] }.to_vec(),
+                );
+            }
+        }
+        let zeros = vec![0; PAGE_BYTES];
+        let is_used: Vec<bool> = memory.chunks(PAGE_BYTES).map(|page| page != zeros).collect();
+        let used_bytes = is_used.iter().filter(|is_used| **is_used).count() * PAGE_BYTES;
+        if used_bytes > PROGRAM_SNAPSHOT_BYTES_MAX {
+            let (used, limit) = (used_bytes.div_ceil(1 << 20), PROGRAM_SNAPSHOT_BYTES_MAX >> 20);
+            bail!(
+                "`prepare` fills {used} MiB of memory and the limit is {limit} MiB; read the rest in each run"
+            );
+        }
+        let mut start = 0;
+        for pages in is_used.chunk_by(|one, other| one == other) {
+            let end = start + pages.len() * PAGE_BYTES;
+            if pages[0] {
+                let offset = ConstExpr::i32_const(u32::try_from(start)?.cast_signed());
+                // `DataSection::active` would copy byte by byte.
+                let mut segment = vec![0];
+                wasm_encoder::Encode::encode(&offset, &mut segment);
+                wasm_encoder::Encode::encode(&memory[start..end], &mut segment);
+                section.raw(&segment);
+            }
+            start = end;
+        }
+        Ok(section)
+    }
+}
+
+fn is_unsaved(operator: &Operator<'_>) -> bool {
+    use Operator as O;
+    matches!(
+        operator,
+        O::TableSet { .. }
+            | O::TableGrow { .. }
+            | O::TableFill { .. }
+            | O::TableCopy { .. }
+            | O::TableInit { .. }
+            | O::ElemDrop { .. }
+            | O::DataDrop { .. }
+    )
+}
