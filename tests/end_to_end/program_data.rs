@@ -7,7 +7,11 @@ use quorate_tests::{
     process::{Process, TIMEOUT, command, printed, run},
 };
 use transport::blob;
-use wire::{identity::{NodeId, SecretKey}, limits::PIECE_BYTES_MAX, message::BlobName};
+use wire::{
+    identity::{NodeId, SecretKey},
+    limits::PIECE_BYTES_MAX,
+    message::BlobName,
+};
 
 use crate::programs::{job, three_and_a_liar, workers};
 
@@ -99,7 +103,8 @@ async fn a_worker_gives_no_piece_to_a_stranger() {
     write_files(cluster.folder(), 1);
     assert_eq!(cluster.submit(&job(&cluster, TAIL, KEYS)).wait().0, Some(0));
     let line = workers[0].wait_for("offering pieces");
-    let address = line.split_once("address=").and_then(|(_, rest)| rest.split(' ').next()).expect("an address");
+    let address =
+        line.split_once("address=").and_then(|(_, rest)| rest.split(' ').next()).expect("an address");
     let ada: NodeId = serde_json::from_value(cluster.worker_status("ada")["worker"].clone()).expect("a key");
     let stranger = SecretKey::from_seed(&[66; 32]);
     let connection = transport::connect(&stranger, ada, address, TIMEOUT).await.expect("it listens");
@@ -119,8 +124,13 @@ fn inputs_that_do_not_fit_in_a_submission_travel_in_pieces() {
         fs::write(&path, format!("{name}\n")).expect("writable");
         fs::File::options().write(true).open(path).and_then(|file| file.set_len(50_400_000)).expect("sparse");
     }
-    let (code, text) = cluster.submit(&job(&cluster, TAIL, "data = [\"table.bin\"]\nfolder = \"inputs\"\n")).wait();
-    assert_eq!((code, cluster.results().value.as_str()), (Some(0), "tail w\ntail x\ntail y\ntail z\n"), "{text}");
+    let (code, text) =
+        cluster.submit(&job(&cluster, TAIL, "data = [\"table.bin\"]\nfolder = \"inputs\"\n")).wait();
+    assert_eq!(
+        (code, cluster.results().value.as_str()),
+        (Some(0), "tail w\ntail x\ntail y\ntail z\n"),
+        "{text}"
+    );
     let (code, text) = recheck(&cluster, &["inputs", "table.bin"]);
     assert_eq!(code, Some(0), "{text}");
 }
@@ -140,7 +150,7 @@ fn check_proposes_limits_that_fit_and_repeats_one_run() {
     let (code, text) = check(&complaining, KEYS, &["--run", "2"]);
     assert!(code == Some(0) && text.contains("run 2 took") && text.contains("errors: tail b"), "{text}");
     let (code, text) = check(TAIL, KEYS, &["--run", "3"]);
-    assert!(code == Some(2) && text.contains("2 runs"), "{text}");
+    assert!(code == Some(2) && text.contains("its runs are 1 to 2"), "{text}");
 
     for (keys, message) in [
         ("data = [\"missing.bin\"]", "missing.bin"),

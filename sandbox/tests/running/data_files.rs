@@ -2,7 +2,9 @@
 
 use std::{fs, path::PathBuf};
 
-use job::programs::{Bounds, DataFile, FileExtent, Run, RunAbort, RunReport, SandboxRequest, SandboxResponse};
+use job::programs::{
+    Bounds, DataFile, FileExtent, Run, RunAbort, RunReport, SandboxRequest, SandboxResponse,
+};
 use wire::limits::PIECE_BYTES_MAX;
 
 use crate::{SandboxChild, input, request};
@@ -111,7 +113,11 @@ fn only_the_data_files_can_be_opened_and_only_for_reading() {
         (own_path, 0, 2, NO_ENTRY),
     ] {
         let body = format!("(call $say (call $open (i32.const {flags}) (i64.const {rights})))");
-        assert_eq!(data.output(&body, path), [errno], "{path} with the flags {flags} and the rights {rights}");
+        assert_eq!(
+            data.output(&body, path),
+            [errno],
+            "{path} with the flags {flags} and the rights {rights}"
+        );
     }
     let write = "(call $say (call $write (call $file) (i32.const 0) (i32.const 1) (i32.const 8)))";
     assert_eq!(data.output(&format!("{OPEN} {write}"), "big.bin"), [8]);
@@ -119,7 +125,8 @@ fn only_the_data_files_can_be_opened_and_only_for_reading() {
 
 #[test]
 fn the_directory_lists_the_files() {
-    let list = "(drop (call $list (i32.const 3) (i32.const 4096) (i32.const 999) (i64.const 0) (i32.const 8)))";
+    let list =
+        "(drop (call $list (i32.const 3) (i32.const 4096) (i32.const 999) (i64.const 0) (i32.const 8)))";
     let listing = StoredData::new("lists").output(&format!("{list} (call $show)"), "");
     assert_eq!((&listing[24..31], &listing[55..]), (&b"big.bin"[..], &b"empty"[..]));
 }

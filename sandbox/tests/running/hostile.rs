@@ -55,7 +55,7 @@ fn each_exceeded_limit_stops_the_run_with_its_reason() {
     ] {
         let report = match sandbox.send(&request(&program(head, snippet), SMALL_BOUNDS, vec![input(&[], "")])) {
             SandboxResponse::Done(report) => report,
-            SandboxResponse::Compiled(_) => panic!("the request had runs"), SandboxResponse::Failed(reason) => panic!("{head} {snippet}: {reason}"),
+            SandboxResponse::Compiled(_) | SandboxResponse::Prepared { .. } => panic!("the request had runs"), SandboxResponse::Failed(reason) => panic!("{head} {snippet}: {reason}"),
         };
         assert_eq!(report[0].run, Run::Stopped(stop), "{head} {snippet}");
     }

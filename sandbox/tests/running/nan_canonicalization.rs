@@ -222,7 +222,7 @@ fn nan_bits_and_fuel_match_cranelifts_canonicalization() {
         let bounds = Bounds { output_kib: 16, ..Bounds::default() };
         let report = match sandbox.send(&request(program.as_bytes(), bounds, vec![input(&[], "")])) {
             SandboxResponse::Done(report) => report.into_iter().next().expect("one run"),
-            SandboxResponse::Compiled(_) => panic!("the request had runs"),
+            SandboxResponse::Compiled(_) | SandboxResponse::Prepared { .. } => panic!("the request had runs"),
             SandboxResponse::Failed(reason) => panic!("program {seed}: {reason}"),
         };
         let (written, instructions) = run_reference(&program);

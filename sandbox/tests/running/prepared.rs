@@ -74,7 +74,9 @@ fn prepare_has_the_limits_of_a_run() {
         (Bounds { memory_mib: 1, ..bounds() }, RunAbort::Memory),
     ] {
         let greedy = SQUARES.replace("memory.grow (i32.const 9)", "memory.grow (i32.const 99)");
-        let SandboxResponse::Prepared { report, program } = prepare(&greedy, bounds) else { panic!("a report") };
+        let SandboxResponse::Prepared { report, program } = prepare(&greedy, bounds) else {
+            panic!("a report")
+        };
         assert_eq!((report.run, program), (Run::Stopped(stop), None));
     }
 }
@@ -83,5 +85,8 @@ fn prepare_has_the_limits_of_a_run() {
 fn a_program_whose_state_a_snapshot_cannot_hold_is_refused() {
     let program = SQUARES.replace("(global.set $is_ready", "(data.drop $passive) (global.set $is_ready");
     let response = prepare(&program, bounds());
-    assert!(matches!(&response, SandboxResponse::Failed(why) if why.contains("drops segments")), "{response:?}");
+    assert!(
+        matches!(&response, SandboxResponse::Failed(why) if why.contains("drops segments")),
+        "{response:?}"
+    );
 }

@@ -8,7 +8,7 @@ use job::{
     hex_digits::{HexConstant, HexDigits},
     plan::Plan,
     policy::{Electorate, Mode, PolicyDraft},
-    programs::{Bounds, Inputs, IntegerRange, Program},
+    programs::{Inputs, IntegerRange, Program},
 };
 use proptest::prelude::*;
 use wire::{
