@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -20,7 +21,7 @@ EXAMPLES = Path(__file__).resolve().parent.parent
 PROGRAMS = Path(os.environ.get("QUORATE_PROGRAMS", EXAMPLES.parent / "target" / "debug")).resolve()
 LONG_TESTS = os.environ.get("QUORATE_LONG_TESTS") == "1"
 # A command that runs longer is taken to hang, and killed.
-COMMAND_TIMEOUT_S = 30 * 60 if LONG_TESTS else 5 * 60
+COMMAND_TIMEOUT_S = 15 * 60 if LONG_TESTS else 5 * 60
 LIAR = "embedded-liar"
 
 
@@ -88,6 +89,10 @@ class ExampleTest(unittest.TestCase):
         self.assertEqual(process.returncode, 0, f"`{line}` failed:\n{output}{errors}")
         return output
 
+    def run_readme(self, folder: Path) -> str:
+        """Runs the first block of commands in the folder's README.md, and returns their standard output."""
+        return self.run_command(folder, (folder / "README.md").read_text(encoding="utf-8").split("```\n")[1])
+
     def submit_with_liar(self, folder: Path, job: str) -> tuple[str, str]:
         """Submits `job` to three workers of which one lies. Returns the value, and where the liar first differs."""
         line = f"coordinator submit {shlex.quote(job)} --workers 2 --embedded-liar --no-gpu --json"
@@ -95,3 +100,13 @@ class ExampleTest(unittest.TestCase):
         self.assertEqual([dissenter["name"] for dissenter in summary["dissenters"]], [LIAR], summary)
         value = (folder / summary["output"] / "value.txt").read_text(encoding="utf-8")
         return value, summary["dissenters"][0]["where_first"][0]["place"]
+
+    def assert_names_last_word(self, place: str, runs: list[list[str]]) -> None:
+        """Asserts that `place` names the last word of a run, which the liar changes. `runs` has the true lines."""
+        named = re.fullmatch(r"\w+ (\d+) \(.*\), line (\d+), word (\d+): `(.+)` instead of `(.+)`", place)
+        if not named:
+            self.fail(f"the place names no word: {place}")
+        lines = runs[int(named[1]) - 1]
+        words = lines[-1].split()
+        self.assertEqual((int(named[2]), int(named[3]), named[5]), (len(lines), len(words), words[-1]), place)
+        self.assertNotEqual(named[4], named[5], place)
