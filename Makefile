@@ -53,9 +53,9 @@ test-packages: packages ## install the Debian package in a bare Debian, compute 
 	packages/test
 
 WITH_LINTS := RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/scripts/rustc-with-lints"
-RUN_TESTS := QUORATE_PROGRAMS="$(abspath $(TARGET))/debug" PYTHONPYCACHEPREFIX="$(abspath $(TARGET))/tmp/pycache" \
-	PYTHONPATH="$(CURDIR)/tests/browser:$(CURDIR)/clients/python/src" \
-	python3 scripts/run_tests.py --python tests/browser clients/python/tests
+TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/debug" PYTHONPYCACHEPREFIX="$(abspath $(TARGET))/tmp/pycache" \
+	PYTHONPATH="$(CURDIR)/tests/browser:$(CURDIR)/clients/python/src:$(CURDIR)/examples/tests"
+RUN_TESTS := $(TEST_ENVIRONMENT) python3 scripts/run_tests.py --python tests/browser clients/python/tests examples/*/tests
 
 # Examples in the documentation run beside the other tests.
 test: ## what CI runs: the checks, then every test
@@ -73,14 +73,14 @@ test-programs:
 		--message-format=json-render-diagnostics >$(TARGET)/test-programs.json
 
 # They start the programs that `make test` has built.
-browser: ## of these tests, those in Python: the page in headless Chromium, the dashboard, and the client
+browser: ## of these tests, those in Python: the page in headless Chromium, the dashboard, the client, and the examples
 	$(RUN_TESTS)
 
-# Those marked #[ignore = "long: …"], with a line for each as it begins and ends, and a summary.
+# Those marked #[ignore = "long: …"] and those of the examples with real weights, with a line for each, and a summary.
 test-long: ## the tests that take minutes, with a summary: a thousand million digits skipped, and the like
 	@scripts/setup test
 	$(CARGO) build --workspace --bins --tests --locked
-	@CARGO="$(CARGO)" scripts/test-long
+	@CARGO="$(CARGO)" $(TEST_ENVIRONMENT) scripts/test-long
 
 check: format-check clippy doc deny python ## formatting, lints, documentation, licences and advisories
 
@@ -93,12 +93,12 @@ clippy:
 doc:
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --locked $(GMP)
 
-# ruff reads all Python except the peers of the benchmarks; mypy reads the sources among it.
+# ruff reads all Python except the peers of the benchmarks; mypy reads the sources among it, and all of examples/.
 python:
 	@scripts/setup lints
 	$(TARGET)/python-lints/bin/ruff check --no-cache --extend-exclude benches/peers,$(TARGET) .
 	$(TARGET)/python-lints/bin/mypy --strict --cache-dir=$(TARGET)/python-lints/cache --exclude-gitignore \
-		--exclude '(^|/)tests/|^benches/peers/' .
+		--exclude '^(tests|clients/python/tests|benches/peers)/' .
 
 deny:
 	@if ! $(CARGO) deny --version >/dev/null 2>&1; then \

@@ -31,7 +31,7 @@ impl StubMachine {
         }
         machine.stub("uname", "echo Linux");
         machine.stub("id", &format!("echo {user}"));
-        for tool in ["cc", "make", "m4", "diff", "ip", "python3", "chromium", "chromedriver"] {
+        for tool in ["cc", "clang", "make", "m4", "diff", "ip", "python3", "chromium", "chromedriver"] {
             machine.stub(tool, "exit 0");
         }
         machine.stub("cargo", "echo 'cargo 1.999.0 (0000000 2030-01-01)'");
@@ -324,6 +324,26 @@ fn a_browser_is_installed_for_tests_if_that_needs_no_prompt() {
     }
     let unknown = StubMachine::new(0).lacks("chromium").has("apt-get", "exit 100");
     assert!(unknown.setup("test").succeeded, "its tests are skipped");
+}
+
+#[test]
+fn clang_for_webassembly_is_installed_for_tests_if_that_needs_no_prompt() {
+    let installed = "apt-get install -y --no-install-recommends clang lld wasi-libc libclang-rt-dev-wasm32\n";
+    for (user, manager, purpose, log) in [
+        (0, "apt-get", "test", installed),
+        (0, "apt-get", "build", ""),
+        (1000, "apt-get", "test", ""),
+        (0, "dnf", "test", ""),
+    ] {
+        let machine = StubMachine::new(user).has(manager, "exit 0");
+        // This clang builds programs for its own machine only.
+        machine.stub("clang", "case $* in *wasm32*) exit 1 ;; esac");
+        let result = machine.setup(purpose);
+        assert!(result.succeeded && result.suggested_command.is_empty(), "{result:?}");
+        assert_eq!(machine.log(), log, "user {user}, {manager}, {purpose}");
+    }
+    let unknown = StubMachine::new(0).lacks("clang").has("apt-get", "exit 100");
+    assert!(unknown.setup("test").succeeded, "the tests of the examples are skipped");
 }
 
 #[test]
