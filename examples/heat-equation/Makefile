@@ -1,0 +1,5 @@
+# The folder of wasi-libc; docs/languages.md says what to install.
+WASI_SYSROOT ?= /usr
+
+heat.wasm: heat.c
+	clang --target=wasm32-wasi --sysroot=$(WASI_SYSROOT) -O2 -Wall -Wextra $< -o $@
