@@ -8,7 +8,7 @@ use crate::{
 
 /// The pages that name tests as `path/of/file.rs::the_function`.
 const NAMING_TESTS: &[&str] = &["docs/trust.md"];
-/// The pages outside `docs/`.
+/// The pages outside `docs/` and `examples/`.
 const PAGES: &[&str] = &["README.md", "CONTRIBUTING.md", "ARCHITECTURE.md"];
 
 fn pages() -> Vec<String> {
@@ -94,7 +94,7 @@ fn commands_on_the_pages_exist() {
 
 #[test]
 fn links_on_the_pages_lead_somewhere() {
-    let found = pages().into_iter().flat_map(|page| {
+    let found = pages().into_iter().chain(repository::files_under("examples/", ".md")).flat_map(|page| {
         // Links are relative to the page's directory.
         let path = repository::root().join(&page);
         broken_links(&page, &repository::page(&page), |target| path.with_file_name(target).exists())
