@@ -27,14 +27,10 @@ def output_of_run(first: int, last: int, found: list[tuple[int, ...]]) -> list[s
 class Counterexamples(ExampleTest):
     def test_the_search_finds_every_counterexample_and_names_the_liar(self) -> None:
         folder = self.copy("counterexamples")
-        self.run_command(folder, "make")
+        self.assertIn("27^5 + 84^5 + 110^5 + 133^5 = 144^5", self.run_readme(folder))
         value, place = self.submit_with_liar(folder, "euler.toml")
 
         found = solutions(300)
-        self.assertIn((27, 84, 110, 133, 144), found)
         runs = [output_of_run(first, first + 49, found) for first in range(1, 300, 50)]
         self.assertEqual(value.splitlines(), [line for run in runs for line in run])
         self.assert_names_last_word(place, runs)
-
-    def test_the_commands_of_the_readme_print_the_first_counterexample(self) -> None:
-        self.assertIn("27^5 + 84^5 + 110^5 + 133^5 = 144^5", self.run_readme(self.copy("counterexamples")))
