@@ -6,6 +6,9 @@
 //! that no program can crash the worker. The worker kills the sandbox when a run is no longer needed.
 #![deny(unsafe_code)]
 
+mod counter_insertion;
+mod machine_code;
+mod meter;
 mod nan_canonicalization;
 mod sandbox;
 mod wasi;
@@ -20,6 +23,7 @@ use std::{
 use job::programs::{SandboxRequest, SandboxResponse};
 use wire::codec;
 
+use machine_code::CountingMode;
 use sandbox::{CodegenTarget, Sandbox};
 
 /// The program's stack limit, plus room for the sandbox's own frames.
@@ -28,16 +32,18 @@ const STACK_BYTES: usize = sandbox::STACK_BYTES + 8 * 1024 * 1024;
 const REQUEST_BYTES_MAX: u32 = 1 << 30;
 
 fn main() -> ExitCode {
-    let target = match std::env::args().nth(1).as_deref() {
-        None => CodegenTarget::Native,
-        Some("--plain") => CodegenTarget::Baseline,
+    let (target, counting) = match std::env::args().nth(1).as_deref() {
+        None => (CodegenTarget::Native, CountingMode::Fastest),
+        Some("--plain") => (CodegenTarget::Baseline, CountingMode::Fastest),
+        Some("--fuel") => (CodegenTarget::Native, CountingMode::Fuel),
+        Some("--uncounted") => (CodegenTarget::Native, CountingMode::Uncounted),
         Some("--version" | "-V") => {
             println!("quorate-sandbox {}", env!("CARGO_PKG_VERSION"));
             return ExitCode::SUCCESS;
         }
         Some(_) => {
             eprintln!(
-                "error: `worker --programs` starts quorate-sandbox, which takes only --version and --plain"
+                "error: `worker --programs` starts quorate-sandbox, which takes only --version, --plain, --fuel or --uncounted"
             );
             return ExitCode::from(2);
         }
@@ -45,7 +51,7 @@ fn main() -> ExitCode {
     let (requests, received) = mpsc::sync_channel(1);
     let runner = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
         // The panic hook has already printed any panic.
-        let served = std::panic::catch_unwind(|| serve(target, &received));
+        let served = std::panic::catch_unwind(|| serve(target, counting, &received));
         std::process::exit(served.map_or(101, exit_code).into())
     });
     // Standard input closes when the worker exits for any reason. Returning from `main` then stops any
@@ -68,9 +74,13 @@ fn exit_code(result: io::Result<()>) -> u8 {
 }
 
 /// Serves requests until the sandbox is poisoned.
-fn serve(target: CodegenTarget, requests: &Receiver<SandboxRequest>) -> io::Result<()> {
+fn serve(
+    target: CodegenTarget,
+    counting: CountingMode,
+    requests: &Receiver<SandboxRequest>,
+) -> io::Result<()> {
     let mut responses = io::stdout().lock();
-    let mut sandbox = Sandbox::new(target).map_err(io::Error::other)?;
+    let mut sandbox = Sandbox::new(target, counting).map_err(io::Error::other)?;
     for request in requests {
         let response = codec::encode(&sandbox.execute(request).unwrap_or_else(SandboxResponse::Failed));
         let length = u32::try_from(response.len()).map_err(io::Error::other)?;

@@ -12,10 +12,12 @@ use std::{
 use job::programs::{
     self, Bounds, Run, RunAbort, RunInput, RunReport, SandboxRequest, SandboxResponse, Trap as Trapped,
 };
-use wasmtime::{Config, Engine, InstancePre, Linker, Module, PoolingAllocationConfig, Store, Trap};
+use wasmtime::{Config, Engine, InstancePre, Module, PoolingAllocationConfig, Store, Trap};
 use wire::digest::Digest;
 
-use crate::nan_canonicalization::{COSTS, canonicalize_nans};
+use crate::machine_code::{CountingMode, EnginePair, MachineCode};
+use crate::meter::Meter;
+use crate::nan_canonicalization::COSTS;
 use crate::wasi::{self, RunEnd, TABLE_MAX, WasiState};
 
 /// The stack size of a program, equal to the default on most systems.
@@ -27,9 +29,10 @@ const PAGES_PER_MIB: u64 = 16;
 /// The maximum number of tables in a program. Compilers emit one.
 const TABLES_MAX: u32 = 8;
 const COMPILE_TIMEOUT: Duration = Duration::from_mins(2);
-/// The memory allowed for compilation and outputs, in addition to a run's own limit.
+/// The memory allowed for compilation and outputs, in addition to a run's own limit. The second engine's
+/// pool of tables counts too, although it is only reserved.
 #[cfg(target_os = "linux")]
-const OVERHEAD_BYTES: u64 = 4 * 1024 * 1024 * 1024;
+const OVERHEAD_BYTES: u64 = 4 * 1024 * 1024 * 1024 + TABLES_MAX as u64 * TABLE_MAX as u64 * 8;
 
 /// The CPU features that the generated code may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,19 +43,26 @@ pub(crate) enum CodegenTarget {
     Baseline,
 }
 
-/// A wasmtime engine with a cache of compiled programs.
+/// A program that is ready to run.
+struct LinkedProgram {
+    code: MachineCode,
+    linked: InstancePre<WasiState>,
+    /// The same program with fuel, once a run had to be repeated.
+    with_fuel: Option<InstancePre<WasiState>>,
+}
+
+/// Wasmtime's engines with a cache of compiled programs.
 pub(crate) struct Sandbox {
-    engine: Engine,
-    linker: Linker<WasiState>,
-    compiled: BTreeMap<Digest, InstancePre<WasiState>>,
+    engines: EnginePair,
+    counting: CountingMode,
+    compiled: BTreeMap<Digest, LinkedProgram>,
     is_poisoned: bool,
 }
 
 impl Sandbox {
-    pub(crate) fn new(target: CodegenTarget) -> Result<Self, String> {
+    pub(crate) fn new(target: CodegenTarget, counting: CountingMode) -> Result<Self, String> {
         let mut config = Config::new();
         config
-            .consume_fuel(true)
             .operator_cost(COSTS.clone())
             .allocation_strategy(instance_pool())
             .relaxed_simd_deterministic(true)
@@ -64,9 +74,12 @@ impl Sandbox {
             // An explicit target disables CPU feature detection.
             config.target(&target_lexicon::HOST.to_string()).map_err(|error| error.to_string())?;
         }
-        let engine = Engine::new(&config).map_err(|error| format!("cannot start the compiler: {error}"))?;
-        let linker = wasi::linker(&engine).map_err(|error| error.to_string())?;
-        Ok(Self { engine, linker, compiled: BTreeMap::new(), is_poisoned: false })
+        let mut engine = |has_fuel| {
+            Engine::new(config.consume_fuel(has_fuel))
+                .map_err(|error| format!("cannot start the compiler: {error}"))
+        };
+        let engines = EnginePair { with_fuel: engine(true)?, without_fuel: engine(false)? };
+        Ok(Self { engines, counting, compiled: BTreeMap::new(), is_poisoned: false })
     }
 
     /// Returns whether a compilation has timed out. Its thread cannot be stopped, so the process must exit.
@@ -82,71 +95,111 @@ impl Sandbox {
         let SandboxRequest { digest, program, bounds, runs } = request;
         limit_memory(&bounds);
         if let Some(program) = program {
-            let module = match program {
-                programs::ProgramImage::Source(source) => self.compile(source)?,
+            let code = match program {
+                programs::ProgramImage::Source(source) => {
+                    let (engines, counting) = (self.engines.clone(), self.counting);
+                    compile_in_time(&mut self.is_poisoned, move || {
+                        MachineCode::compile(&engines, counting, source)
+                    })?
+                }
                 programs::ProgramImage::Compiled(code) => self.load(&code)?,
             };
-            let compiled = self.link(&module)?;
+            let compiled = LinkedProgram { linked: link(&code.module)?, code, with_fuel: None };
             if self.compiled.len() >= CACHED_PROGRAMS_MAX {
                 self.compiled.clear();
             }
             self.compiled.insert(digest, compiled);
         }
-        let program = self.compiled.get(&digest).ok_or("the sandbox does not have this program")?;
+        let program = self.compiled.get_mut(&digest).ok_or("the sandbox does not have this program")?;
         if runs.is_empty() {
             return program
-                .module()
+                .code
                 .serialize()
                 .map(SandboxResponse::Compiled)
                 .map_err(|error| error.to_string());
         }
-        let runs = runs.into_iter().map(|input| run(&self.engine, program, &bounds, input));
+        let runs =
+            runs.into_iter().map(|input| program.run(&self.engines, &mut self.is_poisoned, &bounds, input));
         runs.collect::<Result<_, _>>().map(SandboxResponse::Done)
     }
 
     #[expect(unsafe_code, reason = "wasmtime cannot check machine code")]
-    fn load(&self, code: &[u8]) -> Result<Module, String> {
+    fn load(&self, code: &[u8]) -> Result<MachineCode, String> {
         // SAFETY: the worker sends only the unchanged output of `Module::serialize`, from a sandbox that had
         // not yet run a program. The bytes pass only through pipes and the worker's memory. Wasmtime rejects
         // the output of another version or configuration.
-        let module = unsafe { Module::deserialize(&self.engine, code) };
-        module.map_err(|error| format!("the compiled program cannot be loaded: {error:#}"))
+        let load = |engine: &Engine, code: &[u8]| unsafe { Module::deserialize(engine, code) };
+        let code = MachineCode::deserialize(&self.engines, code, load);
+        code.map_err(|error| format!("the compiled program cannot be loaded: {error:#}"))
     }
+}
 
-    fn compile(&mut self, program: Vec<u8>) -> Result<Module, String> {
-        let (done, compiled) = mpsc::sync_channel(1);
-        let engine = self.engine.clone();
-        thread::spawn(move || {
-            // The receiver is gone after a timeout.
-            let _ = done.send(compile(&engine, &program));
-        });
-        match compiled.recv_timeout(COMPILE_TIMEOUT) {
-            Ok(module) => module.map_err(|error| format!("the program cannot be compiled: {error:#}")),
-            Err(RecvTimeoutError::Timeout) => {
-                self.is_poisoned = true;
-                Err(format!("the program was not compiled within {} s", COMPILE_TIMEOUT.as_secs()))
-            }
-            Err(RecvTimeoutError::Disconnected) => {
-                Err("the compiler failed; please report this program".to_owned())
-            }
+impl LinkedProgram {
+    /// Runs the program, and repeats the run with fuel if its own counter does not settle it.
+    fn run(
+        &mut self,
+        engines: &EnginePair,
+        is_poisoned: &mut bool,
+        bounds: &Bounds,
+        input: RunInput,
+    ) -> Result<RunReport, String> {
+        if let Some(report) = run(&self.linked, self.code.meter(), bounds, input.clone())? {
+            return Ok(report);
         }
+        let with_fuel = if let Some(linked) = &self.with_fuel {
+            linked
+        } else {
+            let source = self
+                .code
+                .without_counter()
+                .map_err(|error| format!("the run cannot be repeated: {error:#}"))?;
+            let engine = engines.with_fuel.clone();
+            let module = compile_in_time(is_poisoned, move || Module::from_binary(&engine, &source))?;
+            self.with_fuel.insert(link(&module)?)
+        };
+        run(with_fuel, Meter::Fuel, bounds, input)?.ok_or_else(|| "fuel did not settle the run".to_owned())
     }
+}
 
-    fn link(&mut self, module: &Module) -> Result<InstancePre<WasiState>, String> {
-        if module.get_export("_start").is_none() {
-            return Err("the program has no function `_start`; build it as a command for wasm32-wasip1, not as a library"
-                .to_owned());
+/// Calls `compile` on a thread of its own, and sets `is_poisoned` if that takes too long.
+fn compile_in_time<T: Send + 'static>(
+    is_poisoned: &mut bool,
+    compile: impl FnOnce() -> wasmtime::Result<T> + Send + 'static,
+) -> Result<T, String> {
+    let (done, compiled) = mpsc::sync_channel(1);
+    thread::spawn(move || {
+        // The receiver is gone after a timeout.
+        let _ = done.send(compile());
+    });
+    match compiled.recv_timeout(COMPILE_TIMEOUT) {
+        Ok(module) => module.map_err(|error| format!("the program cannot be compiled: {error:#}")),
+        Err(RecvTimeoutError::Timeout) => {
+            *is_poisoned = true;
+            Err(format!("the program was not compiled within {} s", COMPILE_TIMEOUT.as_secs()))
         }
-        let missing = wasi::unsupported_imports(module);
-        if !missing.is_empty() {
-            return Err(format!(
-                "the sandbox does not provide the program's imports {}; build it for wasm32-wasip1",
-                missing.join(", ")
-            ));
+        Err(RecvTimeoutError::Disconnected) => {
+            Err("the compiler failed; please report this program".to_owned())
         }
-        wasi::stub_remaining_imports(&mut self.linker, module);
-        self.linker.instantiate_pre(module).map_err(|error| format!("the program cannot be used: {error:#}"))
     }
+}
+
+fn link(module: &Module) -> Result<InstancePre<WasiState>, String> {
+    if module.get_export("_start").is_none() {
+        return Err(
+            "the program has no function `_start`; build it as a command for wasm32-wasip1, not as a library"
+                .to_owned(),
+        );
+    }
+    let missing = wasi::unsupported_imports(module);
+    if !missing.is_empty() {
+        return Err(format!(
+            "the sandbox does not provide the program's imports {}; build it for wasm32-wasip1",
+            missing.join(", ")
+        ));
+    }
+    let mut linker = wasi::linker(module.engine()).map_err(|error| error.to_string())?;
+    wasi::stub_remaining_imports(&mut linker, module);
+    linker.instantiate_pre(module).map_err(|error| format!("the program cannot be used: {error:#}"))
 }
 
 /// Configures a pool with one instance slot, which is reset between runs. Mapping fresh memory for each run
@@ -166,12 +219,6 @@ fn instance_pool() -> PoolingAllocationConfig {
     pool
 }
 
-/// Compiles a program in text or binary format.
-fn compile(engine: &Engine, program: &[u8]) -> wasmtime::Result<Module> {
-    let program = wat::parse_bytes(program)?;
-    Module::from_binary(engine, &canonicalize_nans(&program)?)
-}
-
 /// Sets the process's data limit to the run's memory limit plus the overhead.
 #[cfg(target_os = "linux")]
 fn limit_memory(bounds: &Bounds) {
@@ -186,26 +233,29 @@ fn limit_memory(bounds: &Bounds) {
 #[cfg(not(target_os = "linux"))]
 fn limit_memory(_: &Bounds) {}
 
+/// Runs a program once. Returns `None` if `meter` does not settle the run.
 fn run(
-    engine: &Engine,
     program: &InstancePre<WasiState>,
+    meter: Meter,
     bounds: &Bounds,
     input: RunInput,
-) -> Result<RunReport, String> {
+) -> Result<Option<RunReport>, String> {
     let pages = program.module().resources_required().max_initial_memory_size.unwrap_or(0);
     if pages > u64::from(bounds.memory_mib) * PAGES_PER_MIB {
         // Check before instantiating, because the allocation could fail on some machines only.
-        return Ok(RunReport { run: Run::Stopped(RunAbort::Memory), instructions: 0, stderr: Vec::new() });
+        return Ok(Some(RunReport {
+            run: Run::Stopped(RunAbort::Memory),
+            instructions: 0,
+            stderr: Vec::new(),
+        }));
     }
-    let mut store = Store::new(engine, WasiState::new(input, bounds));
+    let mut store = Store::new(program.module().engine(), WasiState::new(input, bounds));
     store.limiter(|state| state);
-    let failed = |error: wasmtime::Error| error.to_string();
-    store.set_fuel(bounds.instructions).map_err(failed)?;
-    let ended = program.instantiate(&mut store).and_then(|instance| {
+    let mut ended = meter.instantiate(program, &mut store, bounds.instructions).and_then(|instance| {
         let start = instance.get_typed_func::<(), ()>(&mut store, "_start")?;
         start.call(&mut store, ())
     });
-    let left = store.get_fuel().map_err(failed)?;
+    let Some(left) = meter.settle(&mut store, &mut ended) else { return Ok(None) };
     let WasiState { end, output, stderr, .. } = store.into_data();
     let run = match (end, ended) {
         (Some(RunEnd::Exit(code)), _) => Run::Ended { code, output },
@@ -218,7 +268,7 @@ fn run(
             None => return Err(format!("the program cannot be used: {error:#}")),
         },
     };
-    Ok(RunReport { run, instructions: bounds.instructions - left.min(bounds.instructions), stderr })
+    Ok(Some(RunReport { run, instructions: bounds.instructions - left.min(bounds.instructions), stderr }))
 }
 
 /// Maps a deterministic trap to its abort reason. Returns `None` for a trap that may not occur on another

@@ -8,9 +8,11 @@
 use blake3::OutputReader;
 use job::programs::{Bounds, RunAbort, RunInput};
 use wasmtime::{
-    Caller, Engine, Extern, ExternType, Linker, Memory, Module, ResourceLimiter, Result, Trap, Val, ValType,
-    bail, format_err,
+    Caller, Engine, Extern, ExternType, Linker, Memory, Module, ResourceLimiter, Result, Val, ValType, bail,
+    format_err,
 };
+
+use crate::meter::{self, CounterGlobals};
 
 /// The import module of the WASI functions.
 const WASI: &str = "wasi_snapshot_preview1";
@@ -43,6 +45,8 @@ pub(crate) struct WasiState {
     memory_max: usize,
     /// Set if a host function or the limiter ended the run.
     pub(crate) end: Option<RunEnd>,
+    /// Set if the program counts its own instructions.
+    pub(crate) counter: Option<CounterGlobals>,
 }
 
 /// The reason why the host ended a run.
@@ -71,6 +75,7 @@ impl WasiState {
             now_ns: START_TIME_NS,
             memory_max: bounds.memory_mib as usize * 1024 * 1024,
             end: None,
+            counter: None,
         }
     }
 
@@ -143,9 +148,7 @@ fn memory(caller: &mut GuestCaller<'_>) -> Result<Memory> {
 
 /// Charges the program fuel for work that a host function does.
 fn charge(caller: &mut GuestCaller<'_>, work: usize) -> Result<()> {
-    let left = caller.get_fuel()?.checked_sub(work as u64);
-    caller.set_fuel(left.unwrap_or(0))?;
-    if left.is_some() { Ok(()) } else { Err(Trap::OutOfFuel.into()) }
+    meter::subtract(caller, work as u64)
 }
 
 /// An address in the program's linear memory.

@@ -1,6 +1,7 @@
 //! Tests the sandbox process through the protocol that a worker uses. Every run must end with its output or
 //! with a reason, whatever the program does.
 
+mod counting;
 mod environment;
 mod hostile;
 mod nan_canonicalization;
