@@ -4,7 +4,8 @@
 //! result with the canonical NaN, but only where the program could observe the bits: where the value is
 //! stored, passed on or taken apart. Arithmetic and comparisons treat all NaNs alike, so only the last result
 //! in a chain of arithmetic is replaced. The compiler's built-in canonicalization replaces every result,
-//! which takes several times as long as the arithmetic itself.
+//! which takes several times as long as the arithmetic itself. An instruction that reads a vector with another
+//! lane width than it was computed with observes its bits.
 //!
 //! The inserted instructions must not consume fuel, so their opcodes are free. Where the program itself uses
 //! one of these opcodes, a `nop` is inserted before it. That `nop` costs one unit of fuel and generates no
@@ -35,11 +36,12 @@ enum NanEffect {
     Arithmetic(Float),
     /// Treats all NaN operands alike, and produces no float.
     Insensitive,
-    /// Passes its operand through, changing at most the sign.
+    /// Passes its operand or one lane of it through, changing at most the sign.
     PassThrough,
     Set(u32),
     Tee(u32),
     Get(u32),
+    /// Chooses among its operands, or among their lanes.
     Select,
     /// Ends a block, so the values on the stack escape the analysis.
     BlockEnd,
@@ -124,10 +126,10 @@ fn rewrite(
         flow.track(&operator, pops as usize, pushes as usize);
         flow.sync_height(validator.operand_stack_height() as usize);
     }
-    let is_observable = flow.observable();
+    let is_observable = flow.observable_results();
     let mut floats: Vec<Float> = Vec::new();
-    for (node, float) in &flow.results {
-        if is_observable[*node] && !floats.contains(float) {
+    for ((_, float), is_observable) in flow.results.iter().zip(&is_observable) {
+        if *is_observable && !floats.contains(float) {
             floats.push(*float);
         }
     }
@@ -151,7 +153,7 @@ fn rewrite(
         float.value_type().encode(&mut code);
     }
     let mut reader = body.get_operators_reader()?;
-    let mut results = flow.results.iter();
+    let mut results = is_observable.iter();
     while !reader.eof() {
         let (operator, at) = reader.read_with_offset()?;
         if matches!(operator, Operator::Nop) {
@@ -162,7 +164,7 @@ fn rewrite(
         }
         code.extend_from_slice(&program[at..reader.original_position()]);
         if let NanEffect::Arithmetic(float) = nan_effect(&operator)
-            && results.next().is_some_and(|(node, _)| is_observable[*node])
+            && results.next() == Some(&true)
         {
             float.emit_canonicalization(variable(float), &mut code);
         }
@@ -177,6 +179,8 @@ struct DataFlow {
     sources: Vec<Vec<FlowNode>>,
     /// The nodes whose bits are directly observable.
     observed: Vec<FlowNode>,
+    /// The vectors that are read as floats, with the type that they are read as.
+    read_as: Vec<(FlowNode, Float)>,
     /// The arithmetic results, in instruction order.
     results: Vec<(FlowNode, Float)>,
     /// The node of each value on the operand stack, or `None` for an untracked value.
@@ -188,6 +192,7 @@ impl DataFlow {
         Self {
             sources: vec![Vec::new(); variables],
             observed: Vec::new(),
+            read_as: Vec::new(),
             results: Vec::new(),
             stack: Vec::new(),
         }
@@ -197,18 +202,15 @@ impl DataFlow {
     fn track(&mut self, operator: &Operator<'_>, pops: usize, pushes: usize) {
         let rest = self.stack.len().saturating_sub(pops);
         let operands: Vec<FlowNode> = self.stack.drain(rest..).flatten().collect();
+        if let Some(lanes) = lanes_read(operator) {
+            self.read_as.extend(operands.iter().map(|node| (*node, lanes)));
+        }
         let mut result = None;
         match nan_effect(operator) {
             NanEffect::Arithmetic(float) => {
                 let node = self.add_node(Vec::new());
                 self.results.push((node, float));
-                if float.is_vector() {
-                    // The next instruction may reinterpret the vector with another lane width.
-                    self.observed.push(node);
-                    self.observed.extend(operands);
-                } else {
-                    result = Some(node);
-                }
+                result = Some(node);
             }
             NanEffect::Insensitive => {}
             NanEffect::PassThrough => result = operands.first().copied(),
@@ -242,13 +244,25 @@ impl DataFlow {
         }
     }
 
-    /// Returns, for each node, whether its value can reach an observable node.
-    fn observable(&mut self) -> Vec<bool> {
+    /// Returns, for each arithmetic result, whether its bits can be observed.
+    fn observable_results(&self) -> Vec<bool> {
+        let [singles, doubles] = [Float::F32x4, Float::F64x2].map(|lanes| self.observable(lanes));
+        // A scalar is observed before it enters a vector, so either list serves for it.
+        self.results
+            .iter()
+            .map(|(node, float)| if *float == Float::F64x2 { doubles[*node] } else { singles[*node] })
+            .collect()
+    }
+
+    /// Returns, for each node, whether its value can reach an observable node or be read as a vector of
+    /// another type than `lanes`.
+    fn observable(&self, lanes: Float) -> Vec<bool> {
         let mut is_observable = vec![false; self.sources.len()];
-        let mut next = std::mem::take(&mut self.observed);
+        let mut next = self.observed.clone();
+        next.extend(self.read_as.iter().filter(|(_, read)| *read != lanes).map(|(node, _)| *node));
         while let Some(node) = next.pop() {
             if !std::mem::replace(&mut is_observable[node], true) {
-                next.append(&mut self.sources[node]);
+                next.extend(&self.sources[node]);
             }
         }
         is_observable
@@ -256,10 +270,6 @@ impl DataFlow {
 }
 
 impl Float {
-    fn is_vector(self) -> bool {
-        matches!(self, Self::F32x4 | Self::F64x2)
-    }
-
     fn value_type(self) -> ValType {
         match self {
             Self::F32 => ValType::F32,
@@ -289,6 +299,37 @@ impl Float {
         for instruction in [Instruction::LocalTee(variable), constant, again, once_more, equal, choose] {
             instruction.encode(code);
         }
+    }
+}
+
+/// Returns whether a shuffle of bytes keeps together each lane of `width` bytes.
+fn moves_whole_lanes(bytes: &[u8; 16], width: u8) -> bool {
+    bytes
+        .chunks(width.into())
+        .all(|lane| lane[0] % width == 0 && lane.windows(2).all(|pair| pair[1] == pair[0] + 1))
+}
+
+/// Returns the only type of vector whose NaNs an instruction does not observe, if there is just one.
+fn lanes_read(operator: &Operator<'_>) -> Option<Float> {
+    use Operator as O;
+    match operator {
+        O::F64x2PromoteLowF32x4
+        | O::F32x4Neg
+        | O::F32x4Abs
+        | O::F32x4PMin
+        | O::F32x4PMax
+        | O::F32x4ExtractLane { .. } => Some(Float::F32x4),
+        O::F32x4DemoteF64x2Zero
+        | O::F64x2Neg
+        | O::F64x2Abs
+        | O::F64x2PMin
+        | O::F64x2PMax
+        | O::F64x2ExtractLane { .. } => Some(Float::F64x2),
+        O::I8x16Shuffle { lanes } if !moves_whole_lanes(lanes, 8) => Some(Float::F32x4),
+        _ => match nan_effect(operator) {
+            NanEffect::Arithmetic(lanes @ (Float::F32x4 | Float::F64x2)) => Some(lanes),
+            _ => None,
+        },
     }
 }
 
@@ -380,11 +421,23 @@ fn nan_effect(operator: &Operator<'_>) -> NanEffect {
         | O::I64TruncSatF64S
         | O::I64TruncSatF64U
         | O::Drop => NanEffect::Insensitive,
-        O::F32Neg | O::F32Abs | O::F64Neg | O::F64Abs => NanEffect::PassThrough,
+        O::F32Neg
+        | O::F32Abs
+        | O::F64Neg
+        | O::F64Abs
+        | O::F32x4Neg
+        | O::F32x4Abs
+        | O::F64x2Neg
+        | O::F64x2Abs
+        | O::F32x4ExtractLane { .. }
+        | O::F64x2ExtractLane { .. } => NanEffect::PassThrough,
         O::LocalGet { local_index } => NanEffect::Get(*local_index),
         O::LocalSet { local_index } => NanEffect::Set(*local_index),
         O::LocalTee { local_index } => NanEffect::Tee(*local_index),
-        O::Select | O::TypedSelect { .. } => NanEffect::Select,
+        O::Select | O::TypedSelect { .. } | O::F32x4PMin | O::F32x4PMax | O::F64x2PMin | O::F64x2PMax => {
+            NanEffect::Select
+        }
+        O::I8x16Shuffle { lanes } if moves_whole_lanes(lanes, 4) => NanEffect::Select,
         O::Else | O::End => NanEffect::BlockEnd,
         _ => NanEffect::Observes,
     }

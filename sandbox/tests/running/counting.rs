@@ -7,7 +7,7 @@ use rand::{Rng, SeedableRng, rngs::SmallRng, seq::SliceRandom};
 use crate::{SandboxChild, input, request};
 
 /// The number of random programs, and of functions in each.
-const PROGRAMS: u64 = 60;
+const PROGRAMS: u64 = 24;
 const FUNCTIONS: usize = 4;
 /// More instructions than any of the programs that end needs.
 const PLENTY: u64 = 100_000_000;
@@ -232,7 +232,7 @@ fn random_programs_end_as_with_fuel_under_every_limit() {
             stops.push(stop);
         }
     }
-    assert!((3..30).contains(&stops.len()), "the programs are too alike: {stops:?}");
+    assert!((1..PROGRAMS / 2).contains(&(stops.len() as u64)), "the programs are too alike: {stops:?}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use job::programs::{Bounds, Run, RunReport, SandboxResponse};
 use rand::{Rng, SeedableRng, rngs::SmallRng, seq::SliceRandom};
 use wasmtime::{Caller, Config, Engine, Extern, Linker, Memory, Module, Store};
 
-use crate::{SandboxChild, input, request};
+use crate::{SandboxChild, input, request, run};
 
 /// The number of random programs, and of functions in each.
 const PROGRAMS: u64 = 5;
@@ -18,6 +18,12 @@ const SLOTS: u32 = 16;
 const DOUBLES: [&str; 10] =
     ["0", "-0", "1.5", "-3", "1e300", "inf", "-inf", "nan", "-nan", "nan:0x8000000000abc"];
 const SINGLES: [&str; 9] = ["0", "-0", "2.5", "-7", "3e38", "inf", "-inf", "-nan", "nan:0x400abc"];
+/// Shuffles that keep lanes of 8 bytes whole, lanes of 4 bytes, and none.
+const SHUFFLES: [&str; 3] = [
+    "8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23",
+    "4 5 6 7 0 1 2 3 28 29 30 31 16 17 18 19",
+    "1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16",
+];
 
 /// Generates WebAssembly text for random floating-point functions that store all their results.
 struct WatGenerator {
@@ -103,18 +109,35 @@ impl WatGenerator {
 
     fn vector(&mut self, depth: u32) -> String {
         if depth == 0 {
-            return format!("(v128.load (i32.const {}))", self.slot());
+            return match self.random.gen_range(0..4) {
+                0 => format!("(v128.load (i32.const {}))", self.slot()),
+                1 => format!("(v128.const f64x2 {} {})", self.one_of(&DOUBLES), self.one_of(&DOUBLES)),
+                2 => format!("(v128.const f32x4 {})", [(); 4].map(|()| self.one_of(&SINGLES)).join(" ")),
+                _ => "(local.get $v)".to_owned(),
+            };
         }
         let next = depth - 1;
-        match self.random.gen_range(0..7) {
+        let shape = self.one_of(&["f64x2", "f32x4"]);
+        match self.random.gen_range(0..12) {
             0..=3 => {
-                let shape = self.one_of(&["f64x2", "f32x4"]);
-                let operator = self.one_of(&["add", "sub", "mul", "div", "min", "max"]);
+                let operator = self.one_of(&["add", "sub", "mul", "div", "min", "max", "pmin", "pmax"]);
                 format!("({shape}.{operator} {} {})", self.vector(next), self.vector(next))
             }
             4 => format!("(f64x2.splat {})", self.double(next)),
             5 => format!("(f32x4.splat {})", self.single(next)),
-            _ => format!("(f64x2.sqrt {})", self.vector(next)),
+            6 => format!(
+                "(i8x16.shuffle {} {} {})",
+                self.one_of(&SHUFFLES),
+                self.vector(next),
+                self.vector(next)
+            ),
+            7 => format!(
+                "({} {})",
+                self.one_of(&["f32x4.demote_f64x2_zero", "f64x2.promote_low_f32x4"]),
+                self.vector(next)
+            ),
+            8 => format!("(local.tee $v {})", self.vector(next)),
+            _ => format!("({shape}.{} {})", self.one_of(&["sqrt", "neg", "abs"]), self.vector(next)),
         }
     }
 
@@ -153,7 +176,7 @@ impl WatGenerator {
         let (number, result) = (self.function, self.double(3));
         format!(
             "(func $f{number} (param $d0 f64) (param $s0 f32) (result f64)
-               (local $d1 f64) (local $d2 f64) (local $s1 f32) (local $turn i32)
+               (local $d1 f64) (local $d2 f64) (local $s1 f32) (local $v v128) (local $turn i32)
                {before}
                (loop $again {within}
                  (br_if $again (i32.lt_u (local.tee $turn (i32.add (local.get $turn) (i32.const 1))) (i32.const 3))))
@@ -175,6 +198,11 @@ fn program(seed: u64) -> String {
             (64 + 8 * function, format!("(call $f{function} (f64.const {double}) (f32.const {single}))"));
         calls.extend(["(f64.store (i32.const ", &offset.to_string(), ") ", &call, ")\n"]);
     }
+    program_of(&functions, &calls)
+}
+
+/// Returns a program that runs `calls`, and then writes its memory to standard output.
+fn program_of(functions: &str, calls: &str) -> String {
     format!(
         "(module
            (import \"wasi_snapshot_preview1\" \"fd_write\" (func $write (param i32 i32 i32 i32) (result i32)))
@@ -211,6 +239,34 @@ fn run_reference(program: &str) -> (Vec<u8>, u64) {
     start.call(&mut store, ()).expect("it ends");
     let left = store.get_fuel().expect("it is counted");
     (store.into_data(), u64::MAX / 4 - left)
+}
+
+#[test]
+fn a_vector_of_nans_has_canonical_bits_after_any_two_instructions() {
+    let shapes = ["f32x4", "f64x2"];
+    let mut steps = vec!["f32x4.demote_f64x2_zero".to_owned(), "f64x2.promote_low_f32x4".to_owned()];
+    steps.extend(SHUFFLES.map(|lanes| format!("(v128.const f64x2 1 2) i8x16.shuffle {lanes}")));
+    for shape in shapes {
+        steps.extend(["neg", "abs"].map(|name| format!("{shape}.{name}")));
+        steps.extend(["add", "pmin", "pmax"].map(|name| format!("(v128.const f64x2 1 2) {shape}.{name}")));
+        steps.push(format!("{shape}.extract_lane 1 {}.sqrt {shape}.splat", &shape[..3]));
+    }
+    let (mut stores, mut address) = (String::new(), 2048);
+    for shape in shapes {
+        for (first, second) in steps.iter().flat_map(|first| steps.iter().map(move |second| (first, second)))
+        {
+            // The root of a negative number is a NaN whose sign depends on the CPU.
+            let root = format!("(i32.const {address}) ({shape}.sqrt (v128.load (i32.const 64)))");
+            stores.extend([&root, " ", first, " ", second, " v128.store\n"]);
+            address += 16;
+        }
+    }
+    let program = program_of(
+        "(data (i32.const 64) \"\\01\\02\\03\\c4\\05\\06\\07\\c8\\09\\0a\\0b\\cc\\0d\\0e\\0f\\c0\")",
+        &stores,
+    );
+    let report = run(program.as_bytes(), Bounds::default(), input(&[], "")).expect("it runs");
+    assert!(report.run == Run::Ended { code: 0, output: run_reference(&program).0 }, "the bits differ");
 }
 
 #[test]
