@@ -230,14 +230,15 @@ fn read_short_loop<'p>(
     while body.len() <= SHORT_LOOP_INSTRUCTIONS_MAX {
         let (operator, at) = ahead.read_with_offset().ok()?;
         match operator {
-            O::Loop { .. } | O::BrTable { .. } | O::Call { .. } | O::CallIndirect { .. } => return None,
             O::Block { .. } | O::If { .. } => nesting += 1,
             O::End if nesting > 0 => nesting -= 1,
             O::End if matches!(body.last(), Some((O::BrIf { relative_depth: 0 }, _))) => {
                 *reader = ahead;
                 return Some(body);
             }
-            O::End => return None,
+            O::End | O::Loop { .. } | O::BrTable { .. } | O::Call { .. } | O::CallIndirect { .. } => {
+                return None;
+            }
             _ => {}
         }
         body.push((operator, &program[at..ahead.original_position()]));

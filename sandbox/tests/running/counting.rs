@@ -67,8 +67,8 @@ impl FlowGenerator {
     fn nested(&mut self, is_loop: bool) -> String {
         self.labels.push(is_loop);
         let count = self.random.gen_range(0..if self.labels.len() < 3 { 6 } else { 3 });
-        let mut text: String = (0..count).map(|_| self.statement() + "\n").collect();
-        text += &match self.random.gen_range(0..14) {
+        let text: String = (0..count).map(|_| self.statement() + "\n").collect();
+        let last = match self.random.gen_range(0..14) {
             0 => format!("(br {}) (drop (i32.const 0))", self.forward_label()),
             1 | 2 => {
                 let (first, second, default) = (self.any_label(), self.any_label(), self.forward_label());
@@ -81,7 +81,7 @@ impl FlowGenerator {
             _ => String::new(),
         };
         self.labels.pop();
-        text
+        text + &last
     }
 
     fn statement(&mut self) -> String {
@@ -213,9 +213,9 @@ impl ComparedSandboxes {
         let around =
             (0..12).chain([20, 40, 80, 130, 300]).flat_map(|by| [exact.saturating_sub(by), exact + by]);
         for limit in around.chain((1..12).map(|part| exact * part / 12)).chain([1, 2, 3]) {
-            let [own, fuel] =
+            let [own, reference] =
                 [&mut self.own, &mut self.fuel].map(|sandbox| run_until(sandbox, program, None, limit));
-            assert_eq!(own, fuel, "at a limit of {limit}: {program}");
+            assert_eq!(own, reference, "at a limit of {limit}: {program}");
         }
         (full.run, has_counter)
     }
@@ -239,9 +239,11 @@ fn random_programs_end_as_with_fuel_under_every_limit() {
 fn every_ending_is_reported_as_with_fuel() {
     let mut sandboxes = ComparedSandboxes::start();
     for ending in ENDINGS {
+        // Wasmtime checks its fuel before the first `memory.fill`, but not before the second.
         let start = format!(
             "(call $print (i32.const 2)) (loop (br_if 0 (i32.ne (local.tee 0 (i32.add (local.get 0) (i32.const 1))) (i32.const 9))))
-             (memory.fill (i32.const 90) (i32.const 1) (local.get 0)) {ending}"
+             (memory.fill (i32.const 90) (i32.const 1) (local.get 0))
+             (local.set 0 (i32.const 128)) (memory.fill (i32.const 90) (i32.const 1) (local.get 0)) {ending}"
         );
         let (run, has_counter) = sandboxes.compare(&program("", &start));
         assert!(has_counter && !matches!(run, Run::Ended { code: 0, .. }), "{ending}: {run:?}");
