@@ -10,11 +10,12 @@ mod files;
 use blake3::OutputReader;
 use job::programs::{Bounds, RunAbort, RunInput};
 use wasmtime::{
-    Caller, Engine, Extern, ExternType, Linker, Memory, Module, ResourceLimiter, Result, Trap, Val, ValType,
-    bail, format_err,
+    Caller, Engine, Extern, ExternType, Linker, Memory, Module, ResourceLimiter, Result, Val, ValType, bail,
+    format_err,
 };
 
 pub(crate) use self::files::OpenFiles;
+use crate::meter::{self, CounterGlobals};
 
 /// The import module of the WASI functions.
 const WASI: &str = "wasi_snapshot_preview1";
@@ -50,6 +51,8 @@ pub(crate) struct WasiState {
     files: OpenFiles,
     /// Set if a host function or the limiter ended the run.
     pub(crate) end: Option<RunEnd>,
+    /// Set if the program counts its own instructions.
+    pub(crate) counter: Option<CounterGlobals>,
 }
 
 /// The reason why the host ended a run.
@@ -80,6 +83,7 @@ impl WasiState {
             memory_bytes: 0,
             files,
             end: None,
+            counter: None,
         }
     }
 
@@ -153,9 +157,7 @@ fn memory(caller: &mut GuestCaller<'_>) -> Result<Memory> {
 
 /// Charges the program fuel for work that a host function does.
 fn charge(caller: &mut GuestCaller<'_>, work: usize) -> Result<()> {
-    let left = caller.get_fuel()?.checked_sub(work as u64);
-    caller.set_fuel(left.unwrap_or(0))?;
-    if left.is_some() { Ok(()) } else { Err(Trap::OutOfFuel.into()) }
+    meter::subtract(caller, work as u64)
 }
 
 /// An address in the program's linear memory.

@@ -189,7 +189,13 @@ fn a_program_is_tried_before_it_is_submitted() {
     let (code, messages) =
         check("(module (memory (export \"memory\") 1) (func (export \"_start\") unreachable))");
     assert!(code == Some(3) && messages.contains("run 1 was stopped: it gave up"), "{messages}");
+    let (_, messages) = check(
+        "(module (memory (export \"memory\") 1) (func (export \"_start\") (drop (i32.load (i32.const -4)))))",
+    );
+    assert!(messages.contains("-Wl,-z,stack-size="), "{messages}");
     let (code, messages) = check("(module (import \"env\" \"gpu\" (func)))");
+    assert!(code == Some(2) && messages.contains("imports `env::gpu`"), "{messages}");
+    let (code, messages) = check("(module)");
     assert!(code == Some(2) && messages.contains("no function `_start`"), "{messages}");
     let (code, messages) = check("#!/bin/sh\n");
     assert!(code == Some(2) && messages.contains("own.wat:1:1: the file is not WebAssembly"), "{messages}");

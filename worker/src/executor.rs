@@ -209,7 +209,10 @@ impl Executor {
             checkpoints,
             gpus,
             programs,
-            pieces: Arc::new(PieceCache::open(config, key)),
+            pieces: Arc::new(PieceCache::open(
+                config.state_dir.join("pieces"),
+                config.has_peers.then_some((key, &config.connection)),
+            )),
             behaviour,
             outcomes,
             completed,

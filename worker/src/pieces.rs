@@ -19,7 +19,7 @@ use job::pieces::{PieceSource, digest_of_piece};
 use tokio::sync::{Mutex, watch};
 use tracing::{debug, info};
 use transport::{
-    Connection,
+    Connection, ConnectionConfig,
     blob::{BlobCache, BlobStore, HeldBlobs, PartialBlob},
     connection::FETCHES_MAX,
     task,
@@ -31,10 +31,7 @@ use wire::{
     message::BlobName,
 };
 
-use crate::{
-    config::WorkerConfig,
-    peers::{PeerExchange, PieceOffer},
-};
+use crate::peers::{PeerExchange, PieceOffer};
 
 /// How long a broken fetch waits for a new connection before it tries the old one again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -73,8 +70,9 @@ impl Drop for ArrivingPiece<'_> {
 }
 
 impl PieceCache {
-    pub(crate) fn open(config: &WorkerConfig, key: &SecretKey) -> Self {
-        let store = Arc::new(BlobStore::spilling(config.state_dir.join("pieces"), 0));
+    /// `peers` is `None` if this worker exchanges no pieces with others.
+    pub(crate) fn open(directory: PathBuf, peers: Option<(&SecretKey, &ConnectionConfig)>) -> Self {
+        let store = Arc::new(BlobStore::spilling(directory, 0));
         let cache = BlobCache::new(Arc::clone(&store), PIECES_CACHED_MAX);
         let unchecked = store.on_disk();
         for digest in &unchecked {
@@ -86,8 +84,8 @@ impl PieceCache {
             arriving: watch::Sender::default(),
             coordinator: watch::Sender::new(None),
         });
-        let peers = || PeerExchange::new(key.clone(), config.connection.clone(), Arc::clone(&offer));
-        let peers = config.has_peers.then(peers);
+        let peers =
+            peers.map(|(key, config)| PeerExchange::new(key.clone(), config.clone(), Arc::clone(&offer)));
         Self { cache, unchecked: unchecked.into(), offer, peers, fetching: Mutex::default() }
     }
 

@@ -3,7 +3,7 @@
 
 use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
-use job::programs::{Run, RunReport};
+use job::programs::{Run, RunAbort, RunReport, Trap};
 use serde_json::json;
 use wire::{
     limits::{PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX},
@@ -87,6 +87,7 @@ fn print_run(arguments: &Check, number: u64, report: &RunReport) {
     if let Run::Ended { output, .. } = &report.run {
         show(&mut text, "output", output, SHOWN_BYTES);
     }
+    text.push_str(hint(&report.run));
     show(&mut text, "errors", &report.stderr, report.stderr.len());
     print!("{text}");
 }
@@ -180,6 +181,7 @@ fn to_text(trial: &TrialRun) -> String {
             let _ = writeln!(text, "run {} was stopped: {stop}", bad.unwrap_or(0) + 1);
         }
     }
+    text.push_str(hint(&shown.run));
     show(&mut text, "errors", &shown.stderr[shown.stderr.len().saturating_sub(SHOWN_BYTES)..], SHOWN_BYTES);
     if let Some((instructions, memory_mib)) = trial.proposal() {
         let instructions = with_commas(instructions).replace(',', "_");
@@ -189,6 +191,14 @@ fn to_text(trial: &TrialRun) -> String {
         );
     }
     text
+}
+
+/// Returns a line with the usual cause of a run's failure, or nothing.
+fn hint(run: &Run) -> &'static str {
+    if *run == Run::Stopped(RunAbort::Trap(Trap::OutOfBounds)) {
+        return "  in C and C++ the stack has 64 KB; for more, link with -Wl,-z,stack-size=8388608,--stack-first\n";
+    }
+    ""
 }
 
 /// Appends the beginning of a program's output to `text`, line by line.

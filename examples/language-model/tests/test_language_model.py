@@ -205,5 +205,5 @@ class LanguageModelTest(ExampleTest):
         value, place = self.submit_with_liar(folder, "ask-the-model.toml")
         # Computed with numpy from the model's 32-bit floats.
         self.assertEqual(value, f"{PROMPT} lot of talk about the future of the game. I think that's a good thing. I think\n")
-        # The answer has no digit to change, so the liar adds one.
-        self.assertEqual(place, "run 1, line 2, word 1: `0` instead of nothing")
+        # The answer has no digit to change, so the liar adds one to the last word.
+        self.assertEqual(place, "run 1, line 1, word 25: `think0` instead of `think`")

@@ -108,7 +108,11 @@ fn invalid_programs_are_refused_with_a_reason() {
         (b"(module (func (export \"_start\") (local.set 7 (f64.const 0))))", "unknown local"),
         (library, "no function `_start`"),
         (wide, "exceeds the limit of 10000001"),
-        (foreign, "`env::launch`"),
+        (foreign, "`env::launch`; build it for wasm32-wasip1"),
+        (b"(module (import \"gojs\" \"runtime.wasmExit\" (func)))", "GOOS=wasip1"),
+        (b"(module (import \"env\" \"abort\" (func)))", "wasi-shim"),
+        (b"(module (import \"env\" \"__cxa_throw\" (func)))", "-fno-exceptions"),
+        (b"(module (import \"env\" \"emscripten_resize_heap\" (func)))", "not Emscripten"),
     ] {
         let reason = run(program, SMALL_BOUNDS, input(&[], "")).expect_err("it is no program");
         assert!(reason.contains(mentions), "{reason}");

@@ -116,7 +116,7 @@ impl OutcomeKind for Vec<Run> {
         "runs of a program where none were asked for"
     }
 
-    /// Changes the last digit of the first run's output, or adds a digit if there is none.
+    /// Changes the last digit of the first run's output, or adds one to its last word if there is none.
     fn falsified(&self) -> Outcome {
         let mut runs = self.clone();
         match runs.first_mut() {
@@ -124,7 +124,7 @@ impl OutcomeKind for Vec<Run> {
                 let last = output.iter_mut().rfind(|byte| byte.is_ascii_digit());
                 match last {
                     Some(digit) => *digit = b'0' + (*digit - b'0' + 1) % 10,
-                    None => output.push(b'0'),
+                    None => output.insert(output.trim_ascii_end().len(), b'0'),
                 }
             }
             Some(run) => *run = Run::Ended { code: 0, output: b"0".to_vec() },
