@@ -206,4 +206,4 @@ class LanguageModelTest(ExampleTest):
         # Computed with numpy from the model's 32-bit floats.
         self.assertEqual(value, f"{PROMPT} lot of talk about the future of the game. I think that's a good thing. I think\n")
         # The answer has no digit to change, so the liar adds one to the last word.
-        self.assertEqual(place, "run 1, line 1, word 25: `think0` instead of `think`")
+        self.assertEqual(place, "run 1, line 1, word 24: `think0` instead of `think`")

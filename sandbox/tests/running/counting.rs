@@ -182,7 +182,7 @@ fn run_until(
     match sandbox.send(&SandboxRequest { program: code.map(ProgramImage::Compiled), ..order }) {
         SandboxResponse::Done(mut reports) => Ok(reports.remove(0)),
         SandboxResponse::Failed(reason) => Err(reason),
-        SandboxResponse::Compiled(_) => panic!("the request had a run"),
+        SandboxResponse::Compiled(_) | SandboxResponse::Prepared { .. } => panic!("the request had a run"),
     }
 }
 
