@@ -2,9 +2,9 @@
 //! `cargo bench -p quorate-benches --bench programs`.
 //!
 //! The same C source is compiled natively with `cc -O2` and to WebAssembly with `clang -O2`, which needs
-//! clang, lld and wasi-libc. The two builds run alternately. `collatz.c` uses integers, and `planets.c` uses
-//! floating point. An empty program then measures the fixed cost of a run, both as a task of its own and as
-//! one of many runs in a task. Options: `--rounds N` (default 5).
+//! clang, lld and wasi-libc. The native build, the sandbox, and a sandbox that counts no instructions run in
+//! turns. An empty program then measures the fixed cost of a run, both as a task of its own and as one of
+//! many runs in a task. Options: `--rounds N` (default 5).
 
 use std::{
     error::Error,
@@ -22,8 +22,14 @@ use quorate_benches::{
 };
 use worker::programs::Sandboxes;
 
-/// Each program's name and argument.
-const PROGRAMS: [(&str, &str); 2] = [("collatz", "3000000"), ("planets", "5000000")];
+/// Each program's folder, name and argument.
+const PROGRAMS: [(&str, &str, &str); 5] = [
+    ("peers", "collatz", "3000000"),
+    ("peers", "planets", "5000000"),
+    ("programs", "short_loops", "5000"),
+    ("programs", "string_maps", "500"),
+    ("programs", "functions", "10000000"),
+];
 /// A WebAssembly module that does nothing.
 const IDLE: &[u8] = b"(module (memory (export \"memory\") 1) (func (export \"_start\")))";
 const BOUNDS: Bounds = Bounds { instructions: 1_000_000_000_000, memory_mib: 64, output_kib: 64 };
@@ -36,26 +42,33 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     build_with(&["quorate-sandbox"])?;
     let sandboxes = Sandboxes::of(command("quorate-sandbox")?.get_program().into())?;
     let dir = tempfile::tempdir()?;
+    let uncounted = without_counting(dir.path())?;
     println!("programs in the sandbox, medians of {rounds}");
-    for (name, argument) in PROGRAMS {
-        let code = compile(name, dir.path())?;
+    println!("  speed relative to  cc -O2  no counting");
+    for (folder, name, argument) in PROGRAMS {
+        let code = compile(folder, name, dir.path())?;
         let native_path = dir.path().join(name);
         // The first run compiles the module, so it is not measured.
         in_sandbox(&sandboxes, &code, &[name, "1"], 1)?;
+        in_sandbox(&uncounted, &code, &[name, "1"], 1)?;
         let mut times = Rounds::default();
         for _ in 0..rounds {
             let started = Instant::now();
             let expected = run(Command::new(&native_path).arg(argument))?;
-            let native = started.elapsed().as_secs_f64();
-            let started = Instant::now();
-            let runs = in_sandbox(&sandboxes, &code, &[argument], 1)?;
-            times.push(vec![Some(native), Some(started.elapsed().as_secs_f64())]);
-            if runs.first() != Some(&Run::Ended { code: 0, output: expected }) {
-                return Err(format!("{name} gives a different output in the sandbox: {runs:?}").into());
+            let mut seconds = vec![Some(started.elapsed().as_secs_f64())];
+            let expected = [Run::Ended { code: 0, output: expected }];
+            for sandboxes in [&sandboxes, &uncounted] {
+                let started = Instant::now();
+                let runs = in_sandbox(sandboxes, &code, &[argument], 1)?;
+                seconds.push(Some(started.elapsed().as_secs_f64()));
+                if runs != expected {
+                    return Err(format!("{name} gives a different output in the sandbox: {runs:?}").into());
+                }
             }
+            times.push(seconds);
         }
-        let speed = times.ratio(0, 1).unwrap_or(f64::NAN);
-        println!("  {name:8} {speed:.2} of the speed of the same C compiled by cc -O2");
+        let [of_native, of_uncounted] = [0, 2].map(|other| times.ratio(other, 1).unwrap_or(f64::NAN));
+        println!("  {name:17} {of_native:7.2} {of_uncounted:12.2}");
     }
     let idle = Code::new(IDLE.to_vec());
     in_sandbox(&sandboxes, &idle, &[], 1)?;
@@ -77,9 +90,18 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
+/// Returns sandboxes that count no instructions. A worker cannot pass that flag, so a script in `dir` does.
+fn without_counting(dir: &Path) -> Result<Sandboxes, Box<dyn Error>> {
+    fs::copy(command("quorate-sandbox")?.get_program(), dir.join("sandbox"))?;
+    let script = dir.join("sandbox.sh");
+    fs::write(&script, "#!/bin/sh\nexec \"${0%.sh}\" --uncounted\n")?;
+    run(Command::new("chmod").arg("+x").arg(&script))?;
+    Ok(Sandboxes::of(script)?)
+}
+
 /// Compiles a program natively into `dir`, and returns its WebAssembly build.
-fn compile(name: &str, dir: &Path) -> Result<Code, Box<dyn Error>> {
-    let source = format!("{}/peers/{name}.c", env!("CARGO_MANIFEST_DIR"));
+fn compile(folder: &str, name: &str, dir: &Path) -> Result<Code, Box<dyn Error>> {
+    let source = format!("{}/{folder}/{name}.c", env!("CARGO_MANIFEST_DIR"));
     let (native_path, wasm_path) = (dir.join(name), dir.join("program.wasm"));
     run(Command::new("cc").args(["-O2", "-o"]).arg(native_path).args([&source, "-lm"]))?;
     let target = ["--target=wasm32-wasi", "--sysroot=/usr", "-O2", "-o"];
