@@ -6,6 +6,7 @@
 //! that no program can crash the worker. The worker kills the sandbox when a run is no longer needed.
 #![deny(unsafe_code)]
 
+mod counter_globals;
 mod counter_insertion;
 mod machine_code;
 mod meter;

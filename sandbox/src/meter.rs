@@ -9,10 +9,9 @@
 //! `unreachable`, or for lack of memory or stack.
 
 use job::programs::RunAbort;
-use wasmtime::{
-    AsContextMut, Caller, Global, Instance, InstancePre, Result, Store, Trap, Val, ensure, format_err,
-};
+use wasmtime::{Instance, InstancePre, Result, Store, Trap, ensure, format_err};
 
+use crate::counter_globals::CounterGlobals;
 use crate::counter_insertion::{ABORTED_EXPORT, LEFT_EXPORT, LEFT_MAX};
 use crate::wasi::{RunEnd, WasiState};
 
@@ -26,23 +25,6 @@ pub(crate) enum Meter {
     },
     /// No count and no limit, for measuring what counting costs.
     Off,
-}
-
-/// The inserted globals of a running instance.
-#[derive(Clone, Copy)]
-pub(crate) struct CounterGlobals {
-    left: Global,
-    aborted: Global,
-}
-
-impl CounterGlobals {
-    fn left(self, store: impl AsContextMut) -> u64 {
-        self.left.get(store).i64().and_then(|left| u64::try_from(left).ok()).unwrap_or(0)
-    }
-
-    fn set_left(self, store: impl AsContextMut, left: u64) -> Result<()> {
-        self.left.set(store, Val::I64(i64::try_from(left)?))
-    }
 }
 
 impl Meter {
@@ -86,22 +68,4 @@ impl Meter {
         let is_exact = ended.is_ok() || has_aborted || is_in_host;
         Some(counter.left(store)).filter(|left| is_exact && *left > 0)
     }
-}
-
-/// Subtracts `work` from the instructions left.
-///
-/// # Errors
-/// [`Trap::OutOfFuel`] if too few are left.
-pub(crate) fn subtract(caller: &mut Caller<'_, WasiState>, work: u64) -> Result<()> {
-    let left;
-    if let Some(counter) = caller.data().counter {
-        left = counter.left(&mut *caller).checked_sub(work);
-        counter.set_left(caller, left.unwrap_or(0))?;
-    } else if caller.engine().get_consume_fuel() {
-        left = caller.get_fuel()?.checked_sub(work);
-        caller.set_fuel(left.unwrap_or(0))?;
-    } else {
-        return Ok(());
-    }
-    if left.is_some() { Ok(()) } else { Err(Trap::OutOfFuel.into()) }
 }

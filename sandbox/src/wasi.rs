@@ -12,7 +12,7 @@ use wasmtime::{
     format_err,
 };
 
-use crate::meter::{self, CounterGlobals};
+use crate::counter_globals::{self, CounterGlobals};
 
 /// The import module of the WASI functions.
 const WASI: &str = "wasi_snapshot_preview1";
@@ -148,7 +148,7 @@ fn memory(caller: &mut GuestCaller<'_>) -> Result<Memory> {
 
 /// Charges the program fuel for work that a host function does.
 fn charge(caller: &mut GuestCaller<'_>, work: usize) -> Result<()> {
-    meter::subtract(caller, work as u64)
+    counter_globals::subtract(caller, caller.data().counter, work as u64)
 }
 
 /// An address in the program's linear memory.

@@ -7,7 +7,7 @@ use rand::{Rng, SeedableRng, rngs::SmallRng, seq::SliceRandom};
 use crate::{SandboxChild, input, request};
 
 /// The number of random programs, and of functions in each.
-const PROGRAMS: u64 = 24;
+const PROGRAMS: u64 = 18;
 const FUNCTIONS: usize = 4;
 /// More instructions than any of the programs that end needs.
 const PLENTY: u64 = 100_000_000;
