@@ -10,14 +10,11 @@ use std::{
 
 use axum::{
     Extension, Json, Router,
-    body::Bytes,
-    extract::{DefaultBodyLimit, Path, Query, Request, State},
+    body::Body,
+    extract::{FromRef, Path, Query, Request, State},
     http::{HeaderMap, StatusCode, header},
-    middleware::from_fn_with_state,
-    response::{
-        IntoResponse, Response,
-        sse::{Event, KeepAlive, Sse},
-    },
+    middleware::{from_fn, from_fn_with_state},
+    response::{IntoResponse, Response, sse::Event},
     routing::{get, post},
 };
 use client::{exit::CommandError, nonce::nonce, question, ready_made};
@@ -38,20 +35,24 @@ use tower::ServiceExt;
 use tower_http::services::ServeFile;
 use wire::{
     head::ProvenEntry,
-    limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX},
+    limits::JOB_FILE_BYTES_MAX,
     message::Request as Asked,
-    status::JobStatus,
+    status::{JobState, JobStatus},
 };
 
 use crate::{
     auth::{GatewayAuth, User, check_origin, require_key},
+    body,
     cluster::ClusterHandle,
     counts::{ActivityHistory, ActivitySample},
-    error::ApiError,
+    error::{self, ApiError},
+    events::event_stream,
     metrics::{self, ExtraMetrics},
     page,
     questions::QuestionLimiter,
     results::{FILES, ResultCache},
+    submit_body::SubmitBody,
+    values,
     votes::{RecentVote, RecentVotes},
 };
 
@@ -59,8 +60,6 @@ use crate::{
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a followed job is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// The maximum size of a request body: twice the limits on the files, to leave space for JSON escapes.
-const BODY_BYTES_MAX: u64 = 2 * (EXPRESSION_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);
 
 /// The state that all handlers share.
 #[derive(Clone)]
@@ -71,6 +70,12 @@ pub(crate) struct ApiState {
     pub(crate) votes: Arc<RecentVotes>,
     pub(crate) questions: Arc<QuestionLimiter>,
     pub(crate) auth: GatewayAuth,
+}
+
+impl FromRef<ApiState> for Arc<ClusterHandle> {
+    fn from_ref(shared: &ApiState) -> Self {
+        Arc::clone(&shared.cluster)
+    }
 }
 
 type ApiResult<T> = Result<T, ApiError>;
@@ -88,12 +93,13 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/api/v1/ready-made", get(ready_made_jobs))
         .route("/api/v1/ask", post(ask))
         .route("/api/v1/ledger/{position}", get(ledger_entry))
+        .route("/api/v1/values", get(values::list))
+        .route("/api/v1/values/{*key}", get(values::get).put(values::put))
         .route("/api/v1/counts", get(counts))
         .route("/api/v1/votes", get(votes))
         .route("/api/v1/workers", get(workers))
         .route("/api/v1/members", get(members))
         .route("/api/v1/openapi.json", get(openapi))
-        .layer(DefaultBodyLimit::max(usize::try_from(BODY_BYTES_MAX).unwrap_or(usize::MAX)))
         .layer(from_fn_with_state(auth.clone(), require_key));
     Router::new()
         .route("/", get(page::html))
@@ -103,6 +109,7 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/readyz", get(ready))
         .merge(with_key)
         .fallback(async || ApiError::new(StatusCode::NOT_FOUND, "there is no such route"))
+        .layer(from_fn(error::as_objects))
         .layer(from_fn_with_state(auth, check_origin))
         .with_state(shared)
 }
@@ -151,7 +158,7 @@ async fn all_metrics(shared: &ApiState) -> ApiResult<String> {
 #[serde(deny_unknown_fields)]
 struct Filter {
     name: Option<String>,
-    state: Option<String>,
+    state: Option<JobState>,
     /// The maximum number of jobs to list, newest first.
     limit: Option<usize>,
 }
@@ -162,9 +169,8 @@ async fn jobs(
 ) -> ApiResult<Json<Vec<JobStatus>>> {
     let view = shared.cluster.view().await?;
     let matches_filter = |job: &&JobStatus| {
-        let state = serde_json::to_value(job.progress.state).ok();
         filter.name.as_ref().is_none_or(|name| *name == job.name)
-            && filter.state.as_ref().is_none_or(|asked| state.as_ref().and_then(Value::as_str) == Some(asked))
+            && filter.state.is_none_or(|state| state == job.progress.state)
     };
     let mut jobs: Vec<&JobStatus> = view.jobs.iter().filter(matches_filter).collect();
     if let Some(limit) = filter.limit {
@@ -174,39 +180,19 @@ async fn jobs(
     Ok(Json(jobs.into_iter().cloned().collect()))
 }
 
-/// The JSON body of a submission. It holds either the name of a ready-made job, or the text of a job file
-/// with the files that it references: the expression file as text, and other files in base64, keyed by path.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, untagged)]
-enum SubmitBody {
-    ReadyMade {
-        name: String,
-    },
-    Custom {
-        job: String,
-        expressions: Option<String>,
-        #[serde(default)]
-        files: BTreeMap<String, String>,
-    },
-}
-
 async fn submit(
     State(shared): State<ApiState>,
     Extension(user): Extension<User>,
     headers: HeaderMap,
-    body: Bytes,
+    body: Body,
 ) -> ApiResult<Response> {
-    let invalid = |error: String| ApiError::new(StatusCode::BAD_REQUEST, error);
     let is_json = headers
         .get(header::CONTENT_TYPE)
         .is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"));
     let submitted = if is_json {
-        let expected = "the body is neither {\"name\": \"pi-digits\"} nor {\"job\": \"the text of a job file\", \
-                        \"expressions\": \"that of its expression file\"}";
-        serde_json::from_slice(&body).map_err(|error| invalid(format!("{expected}: {error}")))?
+        body::parse(body, SubmitBody::parse).await?
     } else {
-        let job = String::from_utf8(body.into())
-            .map_err(|_| invalid("the job file is not valid UTF-8".to_owned()))?;
+        let job = body::text(body, "the job file", JOB_FILE_BYTES_MAX).await?;
         SubmitBody::Custom { job, expressions: None, files: BTreeMap::new() }
     };
     let checked = match submitted {
@@ -273,9 +259,7 @@ async fn job(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResu
 async fn events(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<impl IntoResponse> {
     let status = shared.cluster.job(&job).await?;
     let followed = JobEventStream { cluster: shared.cluster, status, is_sent: false };
-    let events = Sse::new(stream::unfold(followed, next_event)).keep_alive(KeepAlive::default());
-    // Without this header, nginx holds events back until its buffer is full.
-    Ok(([("x-accel-buffering", "no")], events))
+    Ok(event_stream(stream::unfold(followed, next_event)))
 }
 
 /// The state of one progress stream.
@@ -347,7 +331,7 @@ struct AskBody {
 async fn ask(
     State(shared): State<ApiState>,
     Extension(user): Extension<User>,
-    body: Bytes,
+    body: Body,
 ) -> ApiResult<Json<Value>> {
     let invalid = |error| {
         ApiError::new(
@@ -355,7 +339,8 @@ async fn ask(
             format!("the body is not {{\"expression\": \"2 + 2 == 4\"}}: {error}"),
         )
     };
-    let AskBody { expression } = serde_json::from_slice(&body).map_err(invalid)?;
+    let body = body::text(body, "the body", JOB_FILE_BYTES_MAX).await?;
+    let AskBody { expression } = serde_json::from_str(&body).map_err(invalid)?;
     let (expression, notes) = question::read(&expression)?;
     let _permit = shared.questions.admit(user)?;
     let (client, began) = (shared.cluster.client_for_questions().await?, Instant::now());

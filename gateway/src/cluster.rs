@@ -34,6 +34,7 @@ pub(crate) struct ClusterHandle {
     target: Target,
     client: Mutex<Option<Arc<Client>>>,
     questions: Mutex<Option<Arc<Client>>>,
+    changes: Mutex<Option<Arc<Client>>>,
     cache: RwLock<ViewCache>,
     /// Allows only one refresh at a time.
     refresh_lock: Mutex<()>,
@@ -60,6 +61,7 @@ impl ClusterHandle {
             target,
             client: Mutex::default(),
             questions: Mutex::default(),
+            changes: Mutex::default(),
             cache: RwLock::default(),
             refresh_lock: Mutex::default(),
         }
@@ -84,6 +86,11 @@ impl ClusterHandle {
     /// not use up the streams that other requests need.
     pub(crate) async fn client_for_questions(&self) -> Result<Arc<Client>, CommandError> {
         self.connected(&self.questions).await
+    }
+
+    /// Returns the connection for streams of agreed values, which stay open.
+    pub(crate) async fn client_for_changes(&self) -> Result<Arc<Client>, CommandError> {
+        self.connected(&self.changes).await
     }
 
     /// Returns a coordinator's health if its group has lost the majority, and `None` otherwise. Waits one

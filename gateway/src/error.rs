@@ -5,14 +5,21 @@ use std::fmt;
 
 use axum::{
     Json,
-    http::StatusCode,
+    body::to_bytes,
+    extract::Request,
+    http::{StatusCode, header},
+    middleware::Next,
     response::{IntoResponse, Response},
 };
 use client::exit::CommandError;
-use serde_json::json;
+use serde::Serialize;
 
-#[derive(Debug, Clone)]
+/// The longest message of a library that is passed on.
+const MESSAGE_BYTES_MAX: usize = 4096;
+
+#[derive(Debug, Clone, Serialize)]
 pub(crate) struct ApiError {
+    #[serde(skip)]
     status: StatusCode,
     error: String,
 }
@@ -45,6 +52,35 @@ impl From<CommandError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        (self.status, Json(json!({ "error": self.error }))).into_response()
+        (self.status, Json(self)).into_response()
     }
+}
+
+/// Middleware that turns the refusals of the HTTP libraries into objects like our own.
+pub(crate) async fn as_objects(request: Request, next: Next) -> Response {
+    let method = request.method().clone();
+    let response = next.run(request).await;
+    let is_object =
+        response.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
+    // A range of report.json is refused with the type of that file.
+    if response.status().as_u16() < 400 || is_object && response.status() != StatusCode::RANGE_NOT_SATISFIABLE
+    {
+        return response;
+    }
+    let (mut parts, body) = response.into_parts();
+    let text = |name| parts.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let error = match parts.status {
+        StatusCode::METHOD_NOT_ALLOWED => format!("this route does not take {method}"),
+        StatusCode::RANGE_NOT_SATISFIABLE => {
+            let length = text(header::CONTENT_RANGE).trim_start_matches("bytes */");
+            format!("the header Range must name one range within the file's {length} bytes")
+        }
+        status => match to_bytes(body, MESSAGE_BYTES_MAX).await {
+            Ok(message) if !message.is_empty() => String::from_utf8_lossy(&message).into_owned(),
+            _ => status.canonical_reason().unwrap_or_default().to_lowercase(),
+        },
+    };
+    parts.headers.remove(header::CONTENT_LENGTH);
+    parts.headers.remove(header::CONTENT_TYPE);
+    (parts.headers, ApiError::new(parts.status, error)).into_response()
 }

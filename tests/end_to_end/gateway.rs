@@ -20,26 +20,26 @@ use wire::{
     merkle::AuditPath,
 };
 
-struct Gateway {
+pub(crate) struct Gateway {
     process: Process,
     address: String,
     key: String,
 }
 
-struct GatewayResponse {
-    status: u16,
-    headers: String,
-    body: String,
+pub(crate) struct GatewayResponse {
+    pub(crate) status: u16,
+    pub(crate) headers: String,
+    pub(crate) body: String,
 }
 
 impl GatewayResponse {
-    fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {}", self.body))
     }
 }
 
 impl Gateway {
-    fn start(cluster: &Cluster) -> Self {
+    pub(crate) fn start(cluster: &Cluster) -> Self {
         Self::start_with(cluster, &[], &[])
     }
 
@@ -51,11 +51,16 @@ impl Gateway {
         Self::of(Process::start(&mut gateway))
     }
 
-    fn of(mut process: Process) -> Self {
+    pub(crate) fn of(mut process: Process) -> Self {
         let line = process.wait_for("the cluster at http://");
         let (_, url) = line.split_once("http://").expect("it is in the line");
         let (address, key) = url.split_once("/#").expect("the key follows the address");
         Self { address: address.to_owned(), key: key.trim().to_owned(), process }
+    }
+
+    /// The address for the Python client, with the key.
+    pub(crate) fn url(&self) -> String {
+        format!("{}/#{}", self.address, self.key)
     }
 
     /// Sends one request on a new connection, which closes after the response.
@@ -80,7 +85,7 @@ impl Gateway {
         GatewayResponse { status, headers: headers.to_lowercase(), body: body.to_owned() }
     }
 
-    fn with_key(&self, request: &str, headers: &[&str], body: &str) -> GatewayResponse {
+    pub(crate) fn with_key(&self, request: &str, headers: &[&str], body: &str) -> GatewayResponse {
         let key = format!("Authorization: Bearer {}", self.key);
         self.send(request, &[&[&*key], headers].concat(), body)
     }
@@ -99,11 +104,15 @@ fn a_request_needs_the_key_and_an_allowed_host() {
     let paths = described["paths"].as_object().expect("paths");
     assert!(paths.len() > 8);
     for (path, methods) in paths {
-        for method in methods.as_object().expect("methods").keys() {
+        for (method, operation) in methods.as_object().expect("methods") {
+            assert!(operation["operationId"].is_string(), "{method} {path}");
             let request = format!(
                 "{} {}",
                 method.to_uppercase(),
-                path.replace("{job}", "none").replace("{file}", "value.txt").replace("{position}", "last")
+                path.replace("{job}", "none")
+                    .replace("{file}", "value.txt")
+                    .replace("{position}", "last")
+                    .replace("{key}", "a/b")
             );
             let refused = gateway.send(&request, &[], "");
             assert!(refused.status == 401 && refused.json()["error"].is_string(), "{request}");
@@ -165,6 +174,47 @@ fn a_job_is_submitted_followed_and_read_in_parts() {
         "{metrics}"
     );
     assert!(metrics.contains("name=\"bea \\\"<script>\\\"\""), "{metrics}");
+}
+
+#[test]
+fn every_refusal_is_an_object_with_a_sentence() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea"]);
+    succeeds(&cluster.run_client(&["submit", "arithmetic"]));
+    let gateway = Gateway::start(&cluster);
+    for (request, headers, status, words) in [
+        ("GET /api/v1/jobs?limit=many", &[][..], 400, "limit"),
+        ("GET /api/v1/jobs?colour=red", &[], 400, "colour"),
+        ("GET /api/v1/jobs?state=done", &[], 400, "reconciled"),
+        ("GET /api/v1/jobs/%ff", &[], 400, "UTF-8"),
+        ("DELETE /api/v1/jobs", &[], 405, "DELETE"),
+        ("POST /healthz", &[], 405, "POST"),
+        ("GET /api/v1/jobs/arithmetic/files/value.txt", &["Range: bytes=99999999-"], 416, "Range"),
+        ("GET /api/v1/jobs/arithmetic/files/report.json", &["Range: lines=1"], 416, "Range"),
+    ] {
+        let refused = gateway.with_key(request, headers, "");
+        let is_told = refused.json()["error"].as_str().is_some_and(|error| error.contains(words));
+        assert!(refused.status == status && is_told, "{request}: {} {}", refused.status, refused.body);
+    }
+    assert!(gateway.with_key("DELETE /api/v1/jobs", &[], "").headers.contains("allow: get"));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_long_body_is_refused_without_being_held() {
+    let cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let (blanks, json) = (" ".repeat(200 << 20), ["Content-Type: application/json"]);
+    for (request, headers, start) in [
+        ("POST /api/v1/jobs", &[][..], ""),
+        ("POST /api/v1/jobs", &json, "{\"job\": \""),
+        ("POST /api/v1/ask", &json, ""),
+        ("PUT /api/v1/values/key", &[], ""),
+    ] {
+        let refused = gateway.with_key(request, headers, &[start, &blanks].concat());
+        assert!(refused.status == 400 && refused.body.contains("limit"), "{request}: {}", refused.body);
+    }
+    assert!(gateway.process.peak_resident_kib() < 100 << 10, "{} KiB", gateway.process.peak_resident_kib());
 }
 
 #[test]

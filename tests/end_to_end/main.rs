@@ -37,4 +37,5 @@ mod settings;
 mod terminal;
 mod tokens;
 mod undecided;
+mod values;
 mod votes;

@@ -158,9 +158,22 @@ impl Process {
     /// If the system does not report it.
     #[must_use]
     pub fn resident_kib(&self) -> u64 {
+        self.status_kib("VmRSS:")
+    }
+
+    /// Returns the largest resident memory so far in KiB.
+    ///
+    /// # Panics
+    /// If the system does not report it.
+    #[must_use]
+    pub fn peak_resident_kib(&self) -> u64 {
+        self.status_kib("VmHWM:")
+    }
+
+    fn status_kib(&self, field: &str) -> u64 {
         let path = format!("/proc/{}/status", self.child.id());
         let status = std::fs::read_to_string(path).expect("a running process has a status");
-        let line = status.lines().find(|line| line.starts_with("VmRSS:")).expect("a `VmRSS` line");
+        let line = status.lines().find(|line| line.starts_with(field)).expect("a line for the field");
         line.split_whitespace().nth(1).and_then(|kib| kib.parse().ok()).expect("a number of KiB")
     }
 

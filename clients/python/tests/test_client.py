@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import tempfile
 import unittest
 from pathlib import Path
@@ -43,6 +44,12 @@ class Client(unittest.TestCase):
         self.assertEqual(client.check(EXPRESSIONS), ANSWERS)
         self.assertIn("ln2-digits", [job["name"] for job in client.jobs()])
         self.assertEqual(len(client.workers()), 3)
+        earlier = Cluster(self.real.page.removeprefix("http://")).job("ln2-digits")
+        self.assertEqual(earlier.id, job.id)
+        self.assertRegex(repr(result), rf"^<ln2-digits: accepted, 1 of 1 tasks: {LN2}\d+… \(.*agree.*\)>$")
+        table = client.submit(expressions=["1 < 2"]).result()._repr_html_()
+        self.assertIn("true 1 &lt; 2</td>", table)
+        self.assertEqual(client.ask("2^61 - 1 > 10^18")["answer"], "true")
 
     def test_many_at_once(self) -> None:
         self.with_workers()
@@ -107,3 +114,35 @@ class Client(unittest.TestCase):
         job.stop()
         with self.assertRaisesRegex(QuorateError, "is abandoned"):
             job.result()
+
+    def test_values_are_proposed_read_and_watched(self) -> None:
+        client = Cluster(self.real.page)
+        key = "team/a%b?c#../d"
+        self.assertIsNone(client.get(key))
+        first = client.propose(key, "12 €", if_version=0)
+        with self.assertRaisesRegex(QuorateError, "has version 1") as refused:
+            client.propose(key, "13", if_version=0)
+        self.assertEqual((refused.exception.status, client.get(key), client.values("team/")), (412, first, [first]))
+        changes = client.watch("team/")
+        self.assertEqual(next(changes), first)
+        self.real.stop()
+        self.real.start()
+
+        async def change() -> None:
+            other = AsyncCluster(self.real.page)
+            second = await other.propose(key, "")
+            self.assertEqual((next(changes), await other.get(key)), (second, second))
+            seen: list[str] = []
+            snapshot = await other.replicate("team/", lambda change: seen.append(change.value) or len(seen), until=second.__eq__)
+            self.assertEqual((seen, snapshot.state, snapshot.position), (["12 €", ""], 2, second.position))
+
+        asyncio.run(change())
+
+    def test_the_error_of_an_undecided_job_has_its_reason(self) -> None:
+        self.real.worker("ada")
+        self.real.worker("mallory", "--misbehave", "wrong-always")
+        job = 'name = "tie"\nkind = "expressions"\n[expressions]\ncheck = ["1 == 1"]\n[policy]\nelectorate = "all"\n'
+        submitted = Cluster(self.real.page).submit(job=job)
+        with self.assertRaisesRegex(QuorateError, "is incomplete") as refused:
+            submitted.result()
+        self.assertIn(json.loads(submitted.file("report.json"))["verdicts"][0]["reason"], str(refused.exception))

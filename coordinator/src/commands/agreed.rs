@@ -3,7 +3,6 @@
 
 use std::process::ExitCode;
 
-use data_encoding::HEXLOWER;
 use program::{interrupted, output};
 use serde_json::json;
 use wire::agreed::AgreedValue;
@@ -37,13 +36,7 @@ pub(super) async fn get(arguments: Get) -> Result<ExitCode, CommandError> {
     session::note_if_stale(&client).await;
     client.close().await;
     if arguments.json {
-        let mut object = json!(agreed);
-        object["proof"] = json!({
-            "head": proof.head,
-            "siblings": proof.path.siblings,
-            "entry": HEXLOWER.encode(&proof.entry),
-        });
-        println!("{object}");
+        println!("{}", client::agreed::proven_json(&agreed, &proof));
     } else {
         println!("{}", agreed.value);
     }

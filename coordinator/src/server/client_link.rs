@@ -286,7 +286,11 @@ async fn handle_request(
             Err(error) => Response::Error(error.to_string()),
         },
         Request::Agreed(key) => agreed::get_with_proof(key, shared).await?,
-        Request::FollowAgreed(prefix) => return agreed::follow(stream, prefix, connection, shared).await,
+        Request::ListAgreed(prefix) => agreed::list(stream, &prefix, shared).await?,
+        Request::FollowAgreed(prefix) => return agreed::follow(stream, &prefix, None, shared).await,
+        Request::AgreedHistory { prefix, from } => {
+            return agreed::follow(stream, &prefix, Some(from), shared).await;
+        }
         Request::Revoke(node) if node == client => Response::Error(
             "this is the key of the coordinator and of its operator, which cannot be revoked".to_owned(),
         ),

@@ -5,12 +5,14 @@ use std::{
     time::{Duration, Instant},
 };
 
+use data_encoding::HEXLOWER;
 use record::{
     agreed::{Agreed, check_text},
     ledger::{Entry, Record},
     setting::ClusterSetting,
 };
-use transport::Backoff;
+use serde_json::{Value, json};
+use transport::{Backoff, Stream};
 use wire::{
     agreed::AgreedValue,
     head::ProvenEntry,
@@ -18,7 +20,7 @@ use wire::{
     message::{Request, Response},
 };
 
-use super::{Client, accepted, unexpected};
+use super::{Client, RESPONSE_TIMEOUT, accepted, unexpected};
 use crate::exit::CommandError;
 
 /// The backoff is reset after a connection has lasted this long.
@@ -70,6 +72,44 @@ impl Client {
         }
     }
 
+    /// Returns the current values under `prefix`, in the order of their last changes.
+    ///
+    /// # Errors
+    /// As [`Client::request`].
+    pub async fn list_agreed(&self, prefix: &str) -> Result<Vec<AgreedValue>, CommandError> {
+        let mut stream = self.open(Request::ListAgreed(prefix.to_owned())).await?;
+        // A key that changes during the listing arrives again.
+        let mut values = BTreeMap::new();
+        loop {
+            match accepted(stream.reader.require_within(RESPONSE_TIMEOUT).await?)? {
+                Response::Agreed { value, .. } => values.insert(value.key.clone(), value),
+                Response::Done => break,
+                other => return Err(unexpected(&other)),
+            };
+        }
+        let mut values: Vec<AgreedValue> = values.into_values().collect();
+        values.sort_by_key(|value| value.position);
+        Ok(values)
+    }
+
+    /// Opens a stream of every change under `prefix` from ledger position `from` on. Without `from`, it has the
+    /// current values and then their changes, and may skip a value that is replaced at once.
+    ///
+    /// # Errors
+    /// As [`Client::request`].
+    pub async fn agreed_changes(
+        &self,
+        prefix: &str,
+        from: Option<u64>,
+    ) -> Result<AgreedChanges, CommandError> {
+        let prefix = prefix.to_owned();
+        let request = match from {
+            Some(from) => Request::AgreedHistory { prefix, from },
+            None => Request::FollowAgreed(prefix),
+        };
+        self.open(request).await.map(AgreedChanges)
+    }
+
     /// Passes the current values under `prefix` to the callback, then every change, until the callback
     /// returns `false`. Reconnects if the connection breaks. If a key changes again before its last change
     /// was sent, only the newest value is delivered.
@@ -103,21 +143,40 @@ impl Client {
         delivered: &mut BTreeMap<String, AgreedValue>,
         on_value: &mut impl FnMut(AgreedValue) -> bool,
     ) -> Result<(), CommandError> {
-        let mut stream = self.open(Request::FollowAgreed(prefix.to_owned())).await?;
+        let mut changes = self.agreed_changes(prefix, None).await?;
         loop {
-            match accepted(stream.reader.require().await?)? {
-                Response::Agreed { value, .. } => {
-                    // A new connection starts with the current values, so skip the ones already delivered.
-                    let is_known =
-                        delivered.insert(value.key.clone(), value.clone()).as_ref() == Some(&value);
-                    if !is_known && !on_value(value) {
-                        return Ok(());
-                    }
-                }
-                other => return Err(unexpected(&other)),
+            let value = changes.next().await?;
+            // A new connection starts with the current values, so skip the ones already delivered.
+            let is_known = delivered.insert(value.key.clone(), value.clone()).as_ref() == Some(&value);
+            if !is_known && !on_value(value) {
+                return Ok(());
             }
         }
     }
+}
+
+/// A stream of agreed values, in ledger order.
+pub struct AgreedChanges(Stream);
+
+impl AgreedChanges {
+    /// Waits for the next value.
+    ///
+    /// # Errors
+    /// If the connection breaks or the coordinator refuses the request.
+    pub async fn next(&mut self) -> Result<AgreedValue, CommandError> {
+        match accepted(self.0.reader.require().await?)? {
+            Response::Agreed { value, .. } => Ok(value),
+            other => Err(unexpected(&other)),
+        }
+    }
+}
+
+/// Returns a value with its inclusion proof as JSON.
+#[must_use]
+pub fn proven_json(value: &AgreedValue, proof: &ProvenEntry) -> Value {
+    let mut object = json!(value);
+    object["proof"] = json!({ "head": proof.head, "siblings": proof.path.siblings, "entry": HEXLOWER.encode(&proof.entry) });
+    object
 }
 
 /// Returns whether `proof` shows the value at its stated position in this coordinator's ledger. A later entry

@@ -5,7 +5,7 @@
 #[macro_use]
 extern crate program as _;
 
-mod agreed;
+pub mod agreed;
 mod certificate;
 mod certified;
 pub mod display;

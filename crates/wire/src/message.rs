@@ -367,6 +367,12 @@ pub enum Request {
     /// Stores a piece that [`Response::MissingPieces`] asked for. Its bytes follow, and the response is
     /// [`Response::Done`].
     Piece { digest: Digest, length_bytes: u64 },
+    /// Lists the agreed values whose keys have this prefix, each as a [`Response::Agreed`]. [`Response::Done`]
+    /// follows the last.
+    ListAgreed(String),
+    /// Streams every change under `prefix` from ledger position `from` on, each as a [`Response::Agreed`]. Unlike
+    /// [`Request::FollowAgreed`], it includes values that were replaced.
+    AgreedHistory { prefix: String, from: u64 },
 }
 
 /// Counts the data that a [`Request::Archive`] has moved.

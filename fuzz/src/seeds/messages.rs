@@ -161,6 +161,8 @@ pub fn requests() -> Vec<Request> {
         Request::FindJob("pi".to_owned()),
         Request::List(EntrySelection { job: None, from: 1, last: Some(2) }),
         Request::Entry(Some(7)),
+        Request::ListAgreed("team/".to_owned()),
+        Request::AgreedHistory { prefix: "team/".to_owned(), from: 7 },
     ]
 }
 

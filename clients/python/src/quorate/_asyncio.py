@@ -3,7 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Iterable, Mapping
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Iterable,
+    Mapping,
+)
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPResponse
@@ -13,7 +20,7 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 from urllib.request import Request
 
-from ._rules import SILENCE_S, Answer, Gateway, Outcome
+from ._rules import SILENCE_S, Answer, Gateway, Outcome, Snapshot, Value
 
 T = TypeVar("T")
 PIECE_BYTES = 1 << 16
@@ -88,7 +95,7 @@ async def _pieces(reader: asyncio.StreamReader, head: HTTPResponse) -> AsyncIter
         yield piece
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)
 class AsyncResult(Outcome):
     """What came out of a job."""
 
@@ -159,3 +166,43 @@ class AsyncCluster:
     async def workers(self) -> list[dict[str, Any]]:
         """Every worker that the cluster knows."""
         return await self._gateway.list("workers")
+
+    async def job(self, name: str) -> AsyncJob:
+        """Finds an earlier job by its id, or the newest with this name."""
+        return AsyncJob(self._gateway, (await self._gateway.status(name))["job"])
+
+    async def ask(self, expression: str) -> dict[str, Any]:
+        """Answers an expression at once: a dictionary with `answer`, `ballots` and `worth`."""
+        return await self._gateway.ask(expression)
+
+    async def propose(self, key: str, value: str, if_version: int | None = None) -> Value:
+        """Writes an agreed value. With `if_version` the key must have that version, where 0 means no value.
+
+        If it has another, the `QuorateError` has the status 412.
+        """
+        return await self._gateway.propose(key, value, if_version)
+
+    async def get(self, key: str) -> Value | None:
+        """The value of a key with its proof, or None."""
+        return await self._gateway.get(key)
+
+    async def values(self, prefix: str = "") -> list[Value]:
+        """The values of all keys that begin with `prefix`."""
+        return await self._gateway.values(prefix)
+
+    def watch(self, prefix: str) -> AsyncGenerator[Value, None]:
+        """The values under `prefix`, and then their changes, without end. A value that is replaced at once may be skipped."""
+        return self._gateway.changes(prefix, None)
+
+    async def replicate(
+        self,
+        prefix: str,
+        apply: Callable[[Value], Any],
+        snapshot: Snapshot | None = None,
+        until: Callable[[Value], bool] | None = None,
+    ) -> Snapshot:
+        """Calls `apply` for every change under `prefix`, in the same order on every machine, and skips none.
+
+        It begins with the first change ever, or after `snapshot`. It returns once `until` is true of a change that it has applied.
+        """
+        return await self._gateway.replicate(prefix, apply, snapshot, until)

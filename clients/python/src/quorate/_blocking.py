@@ -3,7 +3,15 @@
 from __future__ import annotations
 
 import time
-from collections.abc import AsyncIterator, Coroutine, Iterable, Iterator, Mapping
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterator,
+    Callable,
+    Coroutine,
+    Iterable,
+    Iterator,
+    Mapping,
+)
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from http.client import HTTPException
@@ -14,7 +22,7 @@ from urllib.error import HTTPError
 from urllib.parse import urlsplit
 from urllib.request import ProxyHandler, Request, build_opener, urlopen
 
-from ._rules import SILENCE_S, Answer, Gateway, Outcome
+from ._rules import SILENCE_S, Answer, Gateway, Outcome, Snapshot, Value
 
 T = TypeVar("T")
 PIECE_BYTES = 1 << 16
@@ -66,7 +74,17 @@ def _run(rule: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("a rule waits for something else than its connection")
 
 
-@dataclass(frozen=True)
+def _iterate(items: AsyncGenerator[T, None]) -> Iterator[T]:
+    try:
+        while True:
+            yield _run(items.__anext__())
+    except StopAsyncIteration:
+        return
+    finally:
+        _run(items.aclose())
+
+
+@dataclass(frozen=True, repr=False)
 class Result(Outcome):
     """What came out of a job."""
 
@@ -90,14 +108,7 @@ class Job:
 
     def events(self) -> Iterator[dict[str, Any]]:
         """Its progress as it changes, until it is over."""
-        events = self.gateway.events(self.id)
-        try:
-            while True:
-                yield _run(events.__anext__())
-        except StopAsyncIteration:
-            return
-        finally:
-            _run(events.aclose())
+        return _iterate(self.gateway.events(self.id))
 
     def result(self) -> Result:
         """Waits until it is over, and returns what came out."""
@@ -144,3 +155,43 @@ class Cluster:
     def workers(self) -> list[dict[str, Any]]:
         """Every worker that the cluster knows."""
         return _run(self._gateway.list("workers"))
+
+    def job(self, name: str) -> Job:
+        """Finds an earlier job by its id, or the newest with this name."""
+        return Job(self._gateway, _run(self._gateway.status(name))["job"])
+
+    def ask(self, expression: str) -> dict[str, Any]:
+        """Answers an expression at once: a dictionary with `answer`, `ballots` and `worth`."""
+        return _run(self._gateway.ask(expression))
+
+    def propose(self, key: str, value: str, if_version: int | None = None) -> Value:
+        """Writes an agreed value. With `if_version` the key must have that version, where 0 means no value.
+
+        If it has another, the `QuorateError` has the status 412.
+        """
+        return _run(self._gateway.propose(key, value, if_version))
+
+    def get(self, key: str) -> Value | None:
+        """The value of a key with its proof, or None."""
+        return _run(self._gateway.get(key))
+
+    def values(self, prefix: str = "") -> list[Value]:
+        """The values of all keys that begin with `prefix`."""
+        return _run(self._gateway.values(prefix))
+
+    def watch(self, prefix: str) -> Iterator[Value]:
+        """The values under `prefix`, and then their changes, without end. A value that is replaced at once may be skipped."""
+        return _iterate(self._gateway.changes(prefix, None))
+
+    def replicate(
+        self,
+        prefix: str,
+        apply: Callable[[Value], Any],
+        snapshot: Snapshot | None = None,
+        until: Callable[[Value], bool] | None = None,
+    ) -> Snapshot:
+        """Calls `apply` for every change under `prefix`, in the same order on every machine, and skips none.
+
+        It begins with the first change ever, or after `snapshot`. It returns once `until` is true of a change that it has applied.
+        """
+        return _run(self._gateway.replicate(prefix, apply, snapshot, until))

@@ -7,13 +7,16 @@ there at once, and the rules run without any loop.
 from __future__ import annotations
 
 import base64
+import builtins
+import html
+import inspect
 import json
 import secrets
 import time
 import warnings
-from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field, fields
 from pathlib import Path
 from typing import Any, Protocol
 from urllib.parse import quote, urldefrag
@@ -23,6 +26,8 @@ from urllib.request import Request
 SILENCE_S = 600.0
 #: Seconds until a connection that broke is tried again.
 PAUSE_S = 0.5
+#: The length of the beginning of a value that a result shows.
+SHOWN_CHARACTERS = 40
 OVER = ("reconciled", "incomplete", "abandoned")
 FILES = ("value.txt", "report.json", "ballots.json", "certificate.quorate")
 #: The job that has expressions checked.
@@ -58,6 +63,38 @@ class Connection(Protocol):
 
 
 @dataclass(frozen=True)
+class Value:
+    """An agreed value."""
+
+    key: str
+    value: str
+    #: 1 for the key's first value.
+    version: int
+    #: The key of the client that proposed it.
+    by: str
+    #: When it was agreed, in milliseconds since 1970.
+    at_ms: int
+    #: The position of its entry in the ledger. Changes are ordered by it.
+    position: int
+    #: From `get`: the proof that the ledger has it.
+    proof: dict[str, Any] | None = field(default=None, compare=False, repr=False)
+
+    @classmethod
+    def of(cls, answer: Mapping[str, Any]) -> Value:
+        return cls(**{known.name: answer[known.name] for known in fields(cls) if known.name in answer})
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """How far a replicated state machine is."""
+
+    #: The position of the last change that was applied.
+    position: int
+    #: What `apply` returned for that change.
+    state: Any = None
+
+
+@dataclass(frozen=True, repr=False)
 class Outcome:
     """What came out of a job."""
 
@@ -77,6 +114,23 @@ class Outcome:
         lines = (line.split("\t", 1) for line in self.value.splitlines())
         return [{"expression": expression, "answer": answer} for answer, expression in lines]
 
+    def _rows(self) -> dict[str, str]:
+        first = self.value[: SHOWN_CHARACTERS + 2].rstrip()
+        shown = " ".join(first[:SHOWN_CHARACTERS].split()) + ("…" if len(first) > SHOWN_CHARACTERS else "")
+        verdict = f"accepted, {self.report['accepted']:,} of {self.report['tasks']:,} tasks"
+        return {"job": self.report["job"], "verdict": verdict, "value": shown, "worth": self.worth}
+
+    def __repr__(self) -> str:
+        return "<{job}: {verdict}: {value} ({worth})>".format_map(self._rows())
+
+    def _repr_html_(self) -> str:
+        """A table for notebooks."""
+        rows = self._rows()
+        if outvoted := [dissenter["name"] for dissenter in self.report["dissenters"]]:
+            rows["outvoted"] = ", ".join(outvoted)
+        cells = (f'<tr><th>{name}</th><td style="text-align: left">{html.escape(text)}</td></tr>' for name, text in rows.items())
+        return f"<table>{''.join(cells)}</table>"
+
 
 class Gateway:
     """The rules, by the address that quorate-gateway printed."""
@@ -84,17 +138,23 @@ class Gateway:
     def __init__(self, connection: Connection, address: str, key: str | None) -> None:
         base, fragment = urldefrag(address)
         self._connection = connection
-        self._address = base.rstrip("/")
+        self._address = (base if "://" in base else f"http://{base}").rstrip("/")
         self._key = key or fragment
         # The users of one gateway take turns.
         self._user = secrets.token_hex(8)
 
     @asynccontextmanager
-    async def open(self, path: str, body: object | None = None) -> AsyncIterator[AsyncIterator[bytes]]:
-        """The body of an answer; with one of its own the request is a POST."""
-        data = None if body is None else json.dumps(body).encode()
+    async def open(
+        self, path: str, body: object | None = None, more_headers: Mapping[str, str] | None = None
+    ) -> AsyncIterator[AsyncIterator[bytes]]:
+        """Yields the body of the answer. The request is a PUT if `body` is bytes, and a POST of JSON for any other body."""
         headers = {"Authorization": f"Bearer {self._key}", "Content-Type": "application/json", "Quorate-User": self._user}
-        async with self._connection.open(Request(self._address + path, data, headers)) as answer:
+        headers.update(more_headers or {})
+        if isinstance(body, bytes):
+            request = Request(self._address + path, body, headers, method="PUT")
+        else:
+            request = Request(self._address + path, None if body is None else json.dumps(body).encode(), headers)
+        async with self._connection.open(request) as answer:
             if answer.status >= 300:
                 content = b"".join([piece async for piece in answer.body])
                 try:
@@ -104,9 +164,9 @@ class Gateway:
                 raise QuorateError(reason, answer.status)
             yield answer.body
 
-    async def read(self, path: str, body: object | None = None) -> bytes:
+    async def read(self, path: str, body: object | None = None, more_headers: Mapping[str, str] | None = None) -> bytes:
         """A whole answer."""
-        async with self.open(path, body) as pieces:
+        async with self.open(path, body, more_headers) as pieces:
             return b"".join([piece async for piece in pieces])
 
     async def list(self, what: str) -> list[dict[str, Any]]:
@@ -133,9 +193,13 @@ class Gateway:
     async def status(self, job: str) -> dict[str, Any]:
         return dict(json.loads(await self.read(path_of(job))))
 
-    async def events(self, job: str) -> AsyncGenerator[dict[str, Any], None]:
+    def events(self, job: str) -> AsyncGenerator[dict[str, Any], None]:
         """A job's progress as it changes, until it is over or the connection ends."""
-        async with self.open(f"{path_of(job)}/events") as pieces:
+        return self._events(f"{path_of(job)}/events")
+
+    async def _events(self, path: str, on_open: Callable[[], None] = lambda: None) -> AsyncGenerator[dict[str, Any], None]:
+        async with self.open(path, None, {"Accept": "text/event-stream"}) as pieces:
+            on_open()
             begun = b""
             async for piece in pieces:
                 *lines, begun = (begun + piece).split(b"\n")
@@ -151,15 +215,15 @@ class Gateway:
                 async for progress in self.events(job):
                     state, heard = progress["state"], time.monotonic()
             except (OSError, QuorateError) as error:
-                is_away = isinstance(error, OSError) or error.status == 503
-                if not is_away or time.monotonic() - heard > SILENCE_S:
+                if not is_away(error) or time.monotonic() - heard > SILENCE_S:
                     raise
             if state in OVER:
                 break
             await self._connection.pause(PAUSE_S)
         report = json.loads(await self.file(job, "report.json"))
         if state != "reconciled":
-            raise QuorateError(f"the job {job} is {state}: {report.get('worth', 'nothing was accepted')}")
+            reasons = (f"{task['summary']}: {task['reason']}" for task in report.get("verdicts", []) if task.get("reason"))
+            raise QuorateError(f"the job {job} is {state}: {next(reasons, report.get('worth', 'nothing was accepted'))}")
         if refused := report.get("first_refused"):
             first = f"{refused[0]['run']}: {refused[0]['reason']}"
             warnings.warn(f"refused runs in job {job}: {report['refused_runs']}; {first}", RuntimeWarning, stacklevel=4)
@@ -190,6 +254,79 @@ class Gateway:
 
     async def stop(self, job: str) -> None:
         await self.read(f"{path_of(job)}/stop", {})
+
+    async def ask(self, expression: str) -> dict[str, Any]:
+        return dict(json.loads(await self.read("/api/v1/ask", {"expression": expression})))
+
+    async def propose(self, key: str, value: str, if_version: int | None) -> Value:
+        headers = {"Content-Type": "text/plain; charset=utf-8"}
+        if if_version is not None:
+            headers["If-Match"] = f'"{if_version}"'
+        return Value.of(json.loads(await self.read(path_of_value(key), value.encode(), headers)))
+
+    async def get(self, key: str) -> Value | None:
+        try:
+            return Value.of(json.loads(await self.read(path_of_value(key))))
+        except QuorateError as error:
+            # A gateway without this route answers 404 too.
+            if error.status != 404 or f"`{key}`" not in str(error):
+                raise
+            return None
+
+    async def values(self, prefix: str) -> builtins.list[Value]:
+        return [Value.of(value) for value in await self.list(f"values?prefix={quote(prefix, safe='')}")]
+
+    async def changes(self, prefix: str, start: int | None) -> AsyncGenerator[Value, None]:
+        """Every change from position `start` on; without one, the current values and their changes. Survives broken connections."""
+        last = -1 if start is None else start - 1
+        failed: float | None = None
+
+        def on_open() -> None:
+            nonlocal failed
+            failed = None
+
+        while True:
+            query = f"prefix={quote(prefix, safe='')}" + ("" if start is None else f"&from={last + 1}")
+            events = self._events(f"/api/v1/values?{query}", on_open)
+            try:
+                async for event in events:
+                    if "error" in event:
+                        raise QuorateError(event["error"])
+                    # A new connection begins with the current values, of which some are known.
+                    if event["position"] > last:
+                        last = event["position"]
+                        yield Value.of(event)
+            except (OSError, QuorateError) as error:
+                failed = failed or time.monotonic()
+                if not is_away(error) or time.monotonic() - failed > SILENCE_S:
+                    raise
+            finally:
+                await events.aclose()
+            await self._connection.pause(PAUSE_S)
+
+    async def replicate(
+        self, prefix: str, apply: Callable[[Value], Any], snapshot: Snapshot | None, until: Callable[[Value], bool] | None
+    ) -> Snapshot:
+        changes = self.changes(prefix, 0 if snapshot is None else snapshot.position + 1)
+        try:
+            while True:
+                change = await changes.__anext__()
+                state = apply(change)
+                if inspect.isawaitable(state):
+                    state = await state
+                if until and until(change):
+                    return Snapshot(change.position, state)
+        finally:
+            await changes.aclose()
+
+
+def is_away(error: OSError | QuorateError) -> bool:
+    """Whether the gateway or the coordinator may be back later."""
+    return isinstance(error, OSError) or error.status == 503
+
+
+def path_of_value(key: str) -> str:
+    return f"/api/v1/values/{quote(key, safe='')}"
 
 
 def path_of(job: str) -> str:

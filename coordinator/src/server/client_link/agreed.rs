@@ -1,9 +1,19 @@
-//! Serves agreed values to clients: a single value with its proof, or a stream of changes.
+//! Serves agreed values to clients: a single value with its proof, a list, or a stream of changes.
 
-use transport::{Connection, Stream};
-use wire::message::Response;
+use std::{ops::Range, pin::pin};
+
+use record::{
+    agreed::Agreed,
+    ledger::{Entry, Record},
+};
+use transport::{Stream, task};
+use wire::{agreed::AgreedValue, message::Response};
 
 use super::{ClientRequestError, CoreRequest, ServerContext, call_core, prove};
+use crate::ledger::LedgerReader;
+
+/// The number of entries that are read in one transaction. Their values take at most 16 MiB.
+const SCANNED_ENTRIES_MAX: u64 = 1024;
 
 /// Returns the value of `key` with the inclusion proof of its ledger entry.
 pub(super) async fn get_with_proof(
@@ -20,31 +30,104 @@ pub(super) async fn get_with_proof(
     })
 }
 
-/// Streams the values of all keys with `prefix`, and then their changes, until the client disconnects.
+/// Sends the current values of all keys with `prefix`, and returns the response that ends the list.
+pub(super) async fn list(
+    stream: &mut Stream,
+    prefix: &str,
+    shared: &ServerContext,
+) -> Result<Response, ClientRequestError> {
+    send_current(stream, prefix, 0, shared).await.map(|_| Response::Done)
+}
+
+/// Streams changes under `prefix` until the client leaves: every one from position `from` on, or else the
+/// current values and their later changes.
 pub(super) async fn follow(
     stream: &mut Stream,
-    prefix: String,
-    connection: &Connection,
+    prefix: &str,
+    from: Option<u64>,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
-    let (mut changes, mut position) = (shared.agreed.subscribe(), 0);
+    let (mut changes, mut position) = (shared.agreed.subscribe(), from.unwrap_or(0));
+    let mut left = pin!(stream.writer.stopped());
     loop {
         changes.borrow_and_update();
-        loop {
-            let requested = prefix.clone();
-            let values =
-                call_core(shared, |reply| CoreRequest::AgreedFrom { prefix: requested, position, reply })
-                    .await?;
-            let Some(last) = values.last() else { break };
-            position = last.position + 1;
-            for value in values {
-                stream.writer.feed(&Response::Agreed { value, proof: None }).await?;
-            }
-        }
+        position = match from {
+            Some(_) => send_history(stream, prefix, position, shared).await?,
+            None => send_current(stream, prefix, position, shared).await?,
+        };
         stream.writer.flush().await?;
         tokio::select! {
             update = changes.changed() => update.map_err(|_| ClientRequestError::Stopping)?,
-            _ = connection.closed() => return Ok(()),
+            () = &mut left => return Ok(()),
         }
     }
+}
+
+/// Returns the first current values that were recorded at `position` or later. They are committed.
+async fn current_page(
+    prefix: &str,
+    position: u64,
+    shared: &ServerContext,
+) -> Result<Vec<AgreedValue>, ClientRequestError> {
+    call_core(shared, |reply| CoreRequest::AgreedFrom { prefix: prefix.to_owned(), position, reply }).await
+}
+
+/// Sends the current values that were recorded at `position` or later. Returns the position to continue at.
+async fn send_current(
+    stream: &mut Stream,
+    prefix: &str,
+    mut position: u64,
+    shared: &ServerContext,
+) -> Result<u64, ClientRequestError> {
+    loop {
+        let values = current_page(prefix, position, shared).await?;
+        let Some(last) = values.last() else { return Ok(position) };
+        position = last.position + 1;
+        for value in values {
+            stream.writer.feed(&Response::Agreed { value, proof: None }).await?;
+        }
+    }
+}
+
+/// Sends all changes at `position` or later. Returns the position to continue at.
+async fn send_history(
+    stream: &mut Stream,
+    prefix: &str,
+    mut position: u64,
+    shared: &ServerContext,
+) -> Result<u64, ClientRequestError> {
+    // The last change of a key is its current value, so the ledger is read only as far as one of those.
+    while let Some(last) = current_page(prefix, position, shared).await?.pop() {
+        while position <= last.position {
+            let positions = position..(position + SCANNED_ENTRIES_MAX).min(last.position + 1);
+            position = positions.end;
+            let (ledger, prefix) = (shared.ledger.clone(), prefix.to_owned());
+            let found = task::spawn_blocking(move || changes_in(&ledger, &prefix, positions)).await;
+            let found = found.map_err(|_| ClientRequestError::Stopping)?;
+            for value in found.map_err(ClientRequestError::Refused)? {
+                stream.writer.feed(&Response::Agreed { value, proof: None }).await?;
+            }
+            stream.writer.flush().await?;
+        }
+    }
+    Ok(position)
+}
+
+/// The error is a sentence.
+fn changes_in(
+    ledger: &LedgerReader,
+    prefix: &str,
+    positions: Range<u64>,
+) -> Result<Vec<AgreedValue>, String> {
+    let (mut changes, mut next) = (Vec::new(), positions.start);
+    for found in ledger.entries(positions.clone()).map_err(|error| error.to_string())? {
+        let (position, Entry { at_ms, record }) = found.map_err(|error| error.to_string())?;
+        next = position + 1;
+        if let Record::Agreed(Agreed { key, value, version, by }) = record
+            && key.starts_with(prefix)
+        {
+            changes.push(AgreedValue { key, value, version, by, at_ms, position });
+        }
+    }
+    if next == positions.end { Ok(changes) } else { Err(format!("the ledger has no entry {next}")) }
 }

@@ -1,0 +1,103 @@
+//! Tests agreed values over HTTP, and the replicated state machine of the Python client.
+
+use std::{path::Path, process::Command};
+
+use quorate_tests::{
+    cluster::Cluster,
+    group::CoordinatorGroup,
+    process::{Process, command, run, succeeds},
+};
+
+use crate::gateway::Gateway;
+
+fn python(folder: &Path) -> Command {
+    let mut python = Command::new("python3");
+    python.env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/../clients/python/src"));
+    python.env("PYTHONDONTWRITEBYTECODE", "1").current_dir(folder);
+    python
+}
+
+#[test]
+fn a_value_is_written_on_a_condition_and_read_with_its_proof() {
+    let cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let put = |key: &str, headers: &[&str], value: &str| {
+        gateway.with_key(&format!("PUT /api/v1/values/{key}"), headers, value)
+    };
+    assert_eq!(gateway.with_key("GET /api/v1/values/team/budget", &[], "").status, 404);
+    for (headers, value, status) in [
+        (&["If-Match: \"1\""][..], "11", 412),
+        (&["If-None-Match: *"], "12", 200),
+        (&["If-None-Match: *"], "13", 412),
+        (&["If-Match: newest"], "13", 400),
+        (&["If-Match: \"1\""], "14 \u{20ac}", 200),
+        (&["If-Match: \"1\""], "15", 412),
+        (&[], &"x".repeat(20_000), 400),
+    ] {
+        let answer = put("team/budget", headers, value);
+        assert_eq!(answer.status, status, "{headers:?}: {}", answer.body);
+    }
+    let got = gateway.with_key("GET /api/v1/values/team/budget", &[], "");
+    assert!(got.headers.contains("etag: \"2\"") && got.json()["value"] == "14 \u{20ac}", "{}", got.body);
+    let printed = succeeds(&cluster.run_client(&["get", "team/budget", "--json"]));
+    assert_eq!(
+        got.json()["proof"]["entry"],
+        serde_json::from_str::<serde_json::Value>(&printed).expect("JSON")["proof"]["entry"]
+    );
+    assert_eq!(put("other", &[], "").status, 200);
+    let listed = gateway.with_key("GET /api/v1/values?prefix=team/", &[], "").json();
+    assert_eq!((listed.as_array().map(Vec::len), &listed[0]["version"]), (Some(1), &2.into()));
+    assert_eq!(put("cluster/keep", &[], "1GB").status, 403, "the gateway's users are not the operator");
+}
+
+#[test]
+fn the_history_includes_replaced_and_archived_values() {
+    let cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let script = |body: &str| {
+        let script = format!("import sys, quorate\ncluster = quorate.Cluster(sys.argv[1])\n{body}");
+        succeeds(&run(python(cluster.folder()).args(["-c", &script, &gateway.url()])))
+    };
+    script("for n in range(300): cluster.propose('a/n' if n % 3 else 'b', str(n))");
+    let archived = {
+        let mut archive = command("coordinator");
+        archive.args(["ledger", "archive", "old", "--before", "0s", "--state-dir"]).arg(cluster.state_dir());
+        succeeds(&run(archive.current_dir(cluster.folder())))
+    };
+    assert!(archived.contains("archived 256 entries"), "{archived}");
+    // More streams are opened and left than a connection has at a time.
+    let printed = script(
+        "seen, snapshot = [], None
+for version in range(4, 201, 4):
+    snapshot = cluster.replicate('a/', lambda change: seen.append(int(change.value)), snapshot, lambda change: change.version == version)
+    cluster.propose('wake', '')
+print(seen == [n for n in range(300) if n % 3], next(cluster.watch('a/')).value)",
+    );
+    assert_eq!(printed, "True 299");
+}
+
+#[test]
+fn the_example_counts_right_after_a_killed_leader_and_a_killed_client() {
+    let mut group = CoordinatorGroup::start(3);
+    let mut gateway = command("quorate-gateway");
+    let addresses = [0, 1, 2].map(|number| group.address(number)).join(",");
+    gateway
+        .args(["--listen", "127.0.0.1:0", "--coordinator", &addresses, "--state-dir"])
+        .arg(group.state_dir(0));
+    let gateway = Gateway::of(Process::start(gateway.env("XDG_STATE_HOME", group.folder().join("gateway"))));
+    let folder = group.folder().to_owned();
+    let replica = |name: &str| {
+        let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/shared-state/replica.py");
+        Process::start(python(&folder).args([example, &gateway.url(), name, "100"]))
+    };
+    let mut replicas = ["ada", "bea", "cai"].map(replica);
+    replicas[0].wait_for("counter 20,");
+    replicas[0].kill();
+    group.kill(group.leader());
+    replicas[0] = replica("ada");
+    replicas[0].wait_for("counter 300,");
+    succeeds(&group.run_client(&["propose", "demo/switch", "on"]));
+    for replica in &mut replicas {
+        assert_eq!(replica.wait_for("switch on"), "counter 300, switch on");
+    }
+}
