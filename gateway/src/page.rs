@@ -1,15 +1,38 @@
-//! Serves the dashboard: three embedded files with no external dependencies.
+//! Serves the page: embedded files with no external dependencies. They hold no data, and so need no key.
 
-use axum::{http::header, response::IntoResponse};
+use axum::{Router, http::header, routing::get};
 
-pub(crate) async fn html() -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, "text/html; charset=utf-8")], include_str!("page/index.html"))
-}
+const HTML: &str = "text/html; charset=utf-8";
+const STYLE: &str = "text/css; charset=utf-8";
+const SCRIPT: &str = "text/javascript; charset=utf-8";
 
-pub(crate) async fn style() -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, "text/css; charset=utf-8")], include_str!("page/page.css"))
-}
+/// Every view has the same document. Its script chooses the view by the address.
+const DOCUMENT: &str = include_str!("page/index.html");
 
-pub(crate) async fn script() -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, "text/javascript; charset=utf-8")], include_str!("page/page.js"))
+/// The route, media type and content of each file.
+const PAGE_FILES: &[(&str, &str, &str)] = &[
+    ("/", HTML, DOCUMENT),
+    ("/jobs/{job}", HTML, DOCUMENT),
+    ("/page.css", STYLE, include_str!("page/page.css")),
+    ("/page.js", SCRIPT, include_str!("page/page.js")),
+    ("/page/api.js", SCRIPT, include_str!("page/api.js")),
+    ("/page/attention.js", SCRIPT, include_str!("page/attention.js")),
+    ("/page/box.js", SCRIPT, include_str!("page/box.js")),
+    ("/page/circle.js", SCRIPT, include_str!("page/circle.js")),
+    ("/page/elements.js", SCRIPT, include_str!("page/elements.js")),
+    ("/page/job.js", SCRIPT, include_str!("page/job.js")),
+    ("/page/list.js", SCRIPT, include_str!("page/list.js")),
+    ("/page/overview.js", SCRIPT, include_str!("page/overview.js")),
+    ("/page/rates.js", SCRIPT, include_str!("page/rates.js")),
+    ("/page/router.js", SCRIPT, include_str!("page/router.js")),
+    ("/page/value.js", SCRIPT, include_str!("page/value.js")),
+    ("/page/words.js", SCRIPT, include_str!("page/words.js")),
+];
+
+pub(crate) fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
+    PAGE_FILES.iter().fold(Router::new(), |router, &(route, media_type, content)| {
+        // A browser must not mix cached modules with those of another version.
+        let headers = [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, "no-cache")];
+        router.route(route, get(move || std::future::ready((headers, content))))
+    })
 }

@@ -7,6 +7,7 @@ import json
 import os
 import shutil
 import tempfile
+from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
 from urllib.error import HTTPError
@@ -74,6 +75,12 @@ class Browser:
     def open(self, address: str) -> None:
         self._send("POST", "/url", {"url": address})
 
+    def reload(self) -> None:
+        self._send("POST", "/refresh", {})
+
+    def back(self) -> None:
+        self._send("POST", "/back", {})
+
     def run(self, script: str, *arguments: object) -> Any:
         """What a script in the page returns."""
         return self._send("POST", "/execute/sync", {"script": script, "args": arguments})
@@ -107,6 +114,22 @@ class Browser:
         """Presses keys one after the other, wherever the focus is."""
         strokes = [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")]
         self._send("POST", "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": strokes}]})
+
+    def paste(self, text: str) -> None:
+        """Inserts text all at once, wherever the focus is."""
+        self._command("Input.insertText", text=text)
+
+    def drop(self, selector: str, *files: Path) -> None:
+        """Drags files onto the middle of an element."""
+        script = """
+            const target = document.querySelector(arguments[0]);
+            target.scrollIntoView({ block: "center" });
+            const { x, y, width, height } = target.getBoundingClientRect();
+            return [x + width / 2, y + height / 2];"""
+        x, y = self.run(script, selector)
+        data = {"items": [], "files": [str(file) for file in files], "dragOperationsMask": 1}
+        for kind in ("dragEnter", "dragOver", "drop"):
+            self._command("Input.dispatchDragEvent", type=kind, x=x, y=y, data=data)
 
     def size(self, width: int, height: int) -> None:
         """Shows the page as a screen of this size does, in pixels of CSS."""

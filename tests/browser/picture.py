@@ -1,4 +1,4 @@
-"""Takes the picture of the page for the README, docs/figures/page.png.
+"""Takes the picture of a job's page for the README, docs/figures/page.png.
 
     QUORATE_PROGRAMS=target/release python3 tests/browser/picture.py
 
@@ -10,32 +10,21 @@ from __future__ import annotations
 from browser import Browser
 from cluster import ROOT, Cluster
 
-JOBS = ("range-conjectures", "e-digits", "range-conjectures", "identities")
-
-
-def follow(browser: Browser, job: str) -> None:
-    """Submits a ready-made job on the page, and waits for its result."""
-    browser.run("document.querySelector('#ready-made').value = arguments[0]", job)
-    browser.click("#submit button")
-    browser.wait(f"document.querySelector('#job-title').textContent === '{job}' && !document.querySelector('#job-result').hidden")
-
 
 def main() -> None:
     with Cluster() as cluster, Browser() as browser:
-        for name in ("ada", "bea", "cai"):
-            cluster.worker(name)
+        cluster.worker("mallory", "--misbehave", "wrong-always")
+        cluster.worker("ada")
         browser.size(960, 960)
         browser.prefer("light")
         browser.open(cluster.page)
-        browser.wait("document.querySelector('#ready-made').length > 0")
-        for job in JOBS:
-            follow(browser, job)
-        cluster.worker("mallory", "--misbehave", "wrong-always")
-        # It is drawn who gets a task.
-        while "dissents" not in browser.text("#ballots"):
-            follow(browser, "pi-digits")
-        browser.wait("document.querySelector('#jobs').textContent.match(/running|finishing/) === null")
-        browser.run("document.activeElement.blur(); scrollTo(0, 0)")
+        browser.wait("document.querySelector('#ready-made')?.length > 0")
+        browser.click("#submit button")
+        # The third worker joins after the first two have disagreed.
+        browser.wait("document.querySelector('#job-state')?.textContent.includes('no answer has a majority')")
+        cluster.worker("bea")
+        browser.wait("!document.querySelector('#job-result').hidden")
+        browser.wait("document.querySelector('#summary').textContent === '0 running, 3 of 3 workers here'")
         (ROOT / "docs" / "figures" / "page.png").write_bytes(browser.picture())
 
 

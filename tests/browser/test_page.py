@@ -6,10 +6,12 @@ import json
 import unittest
 
 from browser import MISSING, Browser, is_installed
-from cluster import Cluster
+from cluster import ROOT, Cluster
 
 PI_BEGINS = "3.14159265358979323846264338327950288419716939937510"
-OVER = "!document.querySelector('#job-result').hidden"
+OVER = "document.querySelector('#job-result')?.hidden === false"
+READY = "document.querySelector('#ready-made')?.length > 0"
+TAB, ENTER = "\ue004", "\ue007"
 
 
 def setUpModule() -> None:
@@ -20,7 +22,7 @@ def setUpModule() -> None:
 
 def says(selector: str, text: str) -> str:
     """A condition for `Browser.wait`."""
-    return f"document.querySelector({json.dumps(selector)}).textContent.includes({json.dumps(text)})"
+    return f"document.querySelector({json.dumps(selector)})?.textContent.includes({json.dumps(text)})"
 
 
 class Page(unittest.TestCase):
@@ -32,28 +34,47 @@ class Page(unittest.TestCase):
 
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster())
+        self.browser.size(1000, 800)
+
+    def open_with_workers(self) -> None:
+        for name in ("ada", "bea", "cai"):
+            self.cluster.worker(name)
+        self.browser.open(self.cluster.page)
+        self.browser.wait(says("#summary", "3 of 3 workers"))
+
+    def paste_and_run(self, text: str) -> None:
+        self.browser.wait(READY)
+        self.browser.click("#question")
+        self.browser.paste(text)
+        self.browser.click("#run")
+
+    def column(self, table: str, number: int) -> list[str]:
+        cells = f"#{table} td:nth-child({number})"
+        return list(self.browser.run("return [...document.querySelectorAll(arguments[0])].map((cell) => cell.textContent)", cells))
 
     def submit(self, name: str) -> None:
         """Chooses a ready-made job on the page, and submits it."""
-        self.browser.wait("document.querySelector('#ready-made').length > 0")
+        self.browser.wait(READY)
         self.browser.run("document.querySelector('#ready-made').value = arguments[0]", name)
         self.browser.click("#submit button")
         self.browser.wait(says("#job-title", name))
 
     def test_a_job_is_submitted_followed_and_searched(self) -> None:
-        for name in ("ada", "bea", "cai"):
-            self.cluster.worker(name)
-        self.browser.open(self.cluster.page)
-        self.browser.wait(says("#summary", "3 of 3 workers"))
+        self.open_with_workers()
         self.assertNotIn("#", self.browser.run("return location.href"), "the key is not to stay in the history")
         self.submit("pi-digits")
         self.browser.wait(OVER)
         self.assertIn("1 of 1 tasks accepted", self.browser.text("#job-state"))
         self.assertTrue(self.browser.text("#value").startswith(PI_BEGINS))
         self.browser.run("document.querySelector('#digits').focus()")
-        self.browser.press("999999\ue007")
+        self.browser.press("999999" + ENTER)
         # Six nines in a row begin at the 762nd decimal.
-        self.browser.wait(says("#found", "at character 764"))
+        self.browser.wait(says("#found", "at decimal 762"))
+        self.browser.run("document.querySelector('#digits').select()")
+        self.browser.press("decimal 5" + ENTER)
+        self.browser.wait(says("#found", "at decimal 5"))
+        self.assertEqual(self.browser.text("#value mark"), "9")
+        self.assertIn('constant = "pi"', self.browser.text("#job-file"))
 
     def test_a_dispute_shows_with_the_worker_that_was_outvoted(self) -> None:
         self.cluster.worker("mallory", "--misbehave", "wrong-always")
@@ -67,19 +88,27 @@ class Page(unittest.TestCase):
         self.assertIn("1 disputed, 1 corrected", self.browser.text("#job-state"))
         self.assertRegex(self.browser.text("#ballots"), r"mallory\s.*\sdissents")
         self.assertTrue(self.browser.text("#value").startswith(PI_BEGINS))
+        drawn = self.browser.run("return document.querySelector('#circle svg').ariaLabel")
+        self.assertEqual(drawn, "2 of 3 workers agree; mallory: dissents")
+        self.assertRegex(self.browser.text("#trouble"), r"mallory was outvoted, first at ")
+        self.browser.click("#home")
+        self.browser.wait(says("#attention", "pi-digits was disputed; outvoted: mallory"))
 
     def test_the_keyboard_and_a_phone_are_enough(self) -> None:
         for name in ("ada", "bea", "cai"):
             self.cluster.worker(name)
         self.browser.size(360, 740)
         self.browser.open(self.cluster.page)
-        self.browser.wait("document.querySelector('#ready-made').length > 0")
-        tab, enter = "\ue004", "\ue007"
-        self.browser.press(tab + tab + enter)
+        self.browser.wait(READY)
+        self.browser.wait(says("#attention", "All is well"))
+        # The link to the overview, the box, its button, its files, the ready-made jobs, and their button.
+        self.browser.press(6 * TAB + ENTER)
         self.browser.wait(OVER)
         self.assertEqual(self.browser.run("return document.activeElement.id"), "job-title", "the keyboard goes on at the job")
         self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), 360)
+        self.browser.back()
         self.browser.wait(says("#votes", "votes a second, at most"))
+        self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), 360)
         self.assertRegex(self.browser.run("return document.querySelector('#votes-curve').getAttribute('points')"), r"^0,[\d.]+ ")
 
     def test_what_people_wrote_stays_text(self) -> None:
@@ -90,11 +119,14 @@ class Page(unittest.TestCase):
         self.browser.open(self.cluster.page)
         self.submit("ln2-digits")
         self.browser.wait(OVER)
+        harm = "return [document.title, document.querySelectorAll('body script, img').length]"
+        self.assertIn(self.browser.run("return document.querySelector('#ballots td').textContent"), names)
+        self.assertEqual(self.browser.run(harm), ["ln2-digits · Quorate", 0])
+        self.browser.click("#home")
         self.browser.wait(says("#summary", "3 of 3 workers"))
         for name in names:
             self.assertIn(name, self.browser.text("#workers"))
-        self.assertIn(self.browser.run("return document.querySelector('#ballots td').textContent"), names)
-        self.assertEqual(self.browser.run("return [document.title, document.querySelectorAll('body script, img').length]"), ["Quorate", 0])
+        self.assertEqual(self.browser.run(harm), ["Quorate", 0])
 
     def test_a_lost_coordinator_comes_back_and_the_job_goes_on(self) -> None:
         gateway, page = self.cluster.gateway()
@@ -110,3 +142,82 @@ class Page(unittest.TestCase):
         self.browser.wait(OVER)
         self.assertTrue(self.browser.text("#value").startswith("0.69314718055994530941"))
         self.browser.wait(says("#summary", "3 of 3 workers"))
+
+    def test_an_empty_cluster_says_how_a_worker_joins_and_what_waits(self) -> None:
+        self.browser.open(self.cluster.page)
+        self.browser.wait(says("#attention", "No worker is here"))
+        self.assertRegex(self.browser.text("#first-worker"), r"(?s)coordinator token .*worker --join ")
+        self.browser.click("#first-worker button")
+        self.browser.wait("document.querySelector('#copied').textContent")
+        self.assertRegex(self.browser.run("return getSelection().toString()"), "^coordinator token ")
+        self.submit("ln2-digits")
+        self.browser.click("#home")
+        self.browser.wait(says("#attention", "ln2-digits is waiting: "))
+        self.browser.click("#attention a")
+        self.browser.wait(says("#verdict", "running"))
+        self.browser.click("#stop")
+        self.browser.wait(says("#verdict", "abandoned"))
+        self.cluster.worker("ada")
+        self.browser.click("#home")
+        self.browser.wait(says("#attention", "All is well"))
+        self.assertTrue(self.browser.run("return document.querySelector('#first-worker').hidden"))
+
+    def test_the_box_takes_an_expression_a_list_and_a_program(self) -> None:
+        self.open_with_workers()
+        self.browser.click("#question")
+        self.browser.press("2^61 -" + ENTER)
+        self.browser.wait(says("#refusal", "2^61 -"))
+        self.browser.press(" 1" + ENTER)
+        self.browser.wait(says("#answer", "2305843009213693951"))
+        self.assertRegex(self.browser.text("#answer"), r"Voted: (ada|bea|cai), (ada|bea|cai)")
+        self.browser.reload()
+        self.paste_and_run("6 * 7\n1 > 2\n")
+        self.browser.wait(OVER)
+        self.assertRegex(self.browser.text("#value"), r"^42\b.*\nfalse\b")
+        self.browser.back()
+        self.paste_and_run((ROOT / "jobs" / "collatz.toml").read_text().replace("last = 999_999", "last = 999"))
+        self.browser.wait(says("#refusal", "programs.wat"))
+        self.browser.drop("#question", ROOT / "jobs" / "programs.wat")
+        self.browser.wait(says("#attached", "programs.wat"))
+        self.browser.click("#run")
+        self.browser.wait(OVER)
+        # Below a thousand, 871 has the longest way.
+        self.assertIn("871", self.browser.text("#value"))
+
+    def test_the_address_holds_the_job_and_the_state_of_lists(self) -> None:
+        self.open_with_workers()
+        self.browser.click("#workers-section th button")
+        self.browser.click("#workers-section th button")
+        self.browser.click("#workers-search")
+        self.browser.press("da")
+        self.assertEqual(self.column("workers", 1), ["ada"])
+        self.browser.reload()
+        self.browser.wait(says("#workers", "ada"))
+        self.assertEqual(self.column("workers", 1), ["ada"])
+        self.browser.click("#workers-search")
+        self.browser.press(2 * "\ue003")
+        self.assertEqual(self.column("workers", 1), ["cai", "bea", "ada"])
+
+        self.paste_and_run("6 * 7\n1 > 2\n")
+        self.browser.wait(OVER)
+        self.browser.reload()
+        self.browser.wait(OVER)
+        self.browser.back()
+        self.browser.wait(says("#workers", "ada"))
+        self.assertEqual(self.column("workers", 1), ["cai", "bea", "ada"])
+
+        # Another gateway has another cookie, as if the address had been sent to somebody else.
+        gateway, page = self.cluster.gateway()
+        self.addCleanup(gateway.end)
+        address, key = page.split("#")
+        self.browser.open(f"{address}jobs/expressions")
+        self.browser.wait(says("#job-state", "the key is missing"))
+        self.browser.open("about:blank")
+        self.browser.open(f"{address}jobs/expressions?tasks-show=disputed#{key}")
+        self.browser.wait(OVER)
+        self.assertEqual(self.browser.run("return location.href"), f"{address}jobs/expressions?tasks-show=disputed")
+        self.assertEqual((self.browser.text("#verdict"), self.column("tasks", 1)), ("accepted", []))
+        self.browser.click("#tasks-show option[value='']")
+        self.assertEqual(self.column("tasks", 1)[0], "1")
+        self.browser.open(f"{address}jobs/nothing")
+        self.browser.wait(says("#job-state", "there is no job `nothing`"))

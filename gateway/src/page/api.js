@@ -1,0 +1,40 @@
+// Requests to the gateway. A refusal is thrown as an error with the gateway's sentence and the HTTP status.
+
+// The report of a job with more tasks is too long for a page, and is read without its list of verdicts.
+export const TASKS_LISTED_MAX = 10_000;
+const REPORT_HEAD_BYTES = 1 << 20;
+
+export async function request(path, options = {}) {
+  const response = await fetch(path, options).catch(() => { throw new Error("the gateway does not answer"); });
+  if (!response.ok) {
+    const answer = await response.json().catch(() => ({}));
+    throw Object.assign(new Error(answer.error ?? `${response.status} ${response.statusText}`), { status: response.status });
+  }
+  return response;
+}
+
+export const json = async (path) => (await request(`/api/v1/${path}`)).json();
+
+export async function post(path, body) {
+  const options = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+  return (await request(`/api/v1/${path}`, options)).json();
+}
+
+export const filePath = (job, file) => `/api/v1/jobs/${job}/files/${file}`;
+
+// Reads a part of a job's file. The part is empty if it begins after the file's end.
+export async function readPart(job, file, from, length) {
+  try {
+    return await (await request(filePath(job, file), { headers: { Range: `bytes=${from}-${from + length - 1}` } })).text();
+  } catch (error) {
+    if (error.status === 416) return "";
+    throw error;
+  }
+}
+
+export async function readReport(job, tasks) {
+  if (tasks <= TASKS_LISTED_MAX) return (await request(filePath(job, "report.json"))).json();
+  // The verdicts are the report's last field.
+  const [head] = (await readPart(job, "report.json", 0, REPORT_HEAD_BYTES)).split('"verdicts":');
+  return JSON.parse(`${head}"verdicts":[]}`);
+}

@@ -1,0 +1,46 @@
+// Builds and updates elements. Strings always enter the page as text, never as markup.
+
+function filled(node, attributes, children) {
+  for (const [name, value] of Object.entries(attributes)) if (value !== undefined) node.setAttribute(name, value);
+  node.append(...children);
+  return node;
+}
+
+export const element = (tag, attributes = {}, ...children) => filled(document.createElement(tag), attributes, children);
+
+export const shape = (tag, attributes = {}, ...children) =>
+  filled(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
+
+export const coloured = (text, kind) => element("span", { class: kind }, text);
+
+export const jobLink = (job, name) => element("a", { href: `/jobs/${job}` }, name);
+
+// Replaces the view by a copy of a template, and returns a function that finds the copy's elements by id. An answer
+// that arrives after its view was left therefore changes nothing on the screen.
+export function mount(template) {
+  const view = element("div", {}, document.getElementById(template).content.cloneNode(true));
+  document.querySelector("main").replaceChildren(view);
+  return (id) => view.querySelector(`#${id}`);
+}
+
+// Sets an element's text and class. Equal text is left alone, because a screen reader would repeat it.
+export function say(node, text, kind) {
+  if (node.textContent !== text) node.textContent = text;
+  if (kind !== undefined) node.className = kind;
+}
+
+// Replaces only the children, or the cells of rows, that differ. The others keep their selection and focus.
+export function patch(parent, children) {
+  // A click that has begun would be lost with its link.
+  if (parent.querySelector("a:active")) return;
+  const focused = parent.contains(document.activeElement) && document.activeElement.href;
+  children.forEach((child, index) => {
+    const shown = parent.children[index];
+    if (!shown) parent.append(child);
+    else if (shown.isEqualNode(child)) return;
+    else if (child.tagName === "TR") patch(shown, [...child.children]);
+    else shown.replaceWith(child);
+  });
+  while (parent.children.length > children.length) parent.lastElementChild.remove();
+  if (focused) [...parent.querySelectorAll("a")].find((link) => link.href === focused)?.focus({ preventScroll: true });
+}

@@ -1,0 +1,144 @@
+// The view at `/jobs/NAME-OR-ID`: a job's progress and votes, and then its verdict, answer and files.
+
+import { TASKS_LISTED_MAX, filePath, json, readReport, request } from "/page/api.js";
+import { drawCircle } from "/page/circle.js";
+import { coloured, element, mount, patch, say } from "/page/elements.js";
+import { addList } from "/page/list.js";
+import { showValue } from "/page/value.js";
+import { agrees, ballotColour, ballotOf, counted, dissents, duration, isOver, pace, stateColour, stateWord } from "/page/words.js";
+
+const FILES = ["value.txt", "report.json", "ballots.json", "certificate.quorate", "job.toml"];
+const RETRY_MS = 3_000;
+
+const seconds = (value) => `${value.toLocaleString(undefined, { maximumSignificantDigits: 3 })} s`;
+const voter = (ballot) => agrees(ballot) ? ballot.name : `${ballot.name} (${ballot.standing})`;
+const verdictOf = ({ verdict, reason, disputed }) => `${verdict}${disputed ? ", disputed" : ""}${reason ? `: ${reason}` : ""}`;
+
+const TASKS = {
+  name: "tasks",
+  columns: {
+    task: { value: ({ index }) => index + 1 },
+    computes: { value: ({ summary }) => summary },
+    verdict: { value: verdictOf, show: (task) => coloured(verdictOf(task), task.verdict === "accepted" ? "good" : "bad") },
+    votes: {
+      value: ({ ballots }) => ballots.map(voter).join(", "),
+      show: ({ ballots }) => element("span", {}, ...ballots.flatMap((ballot) => [", ", coloured(voter(ballot), ballotColour(ballot))]).slice(1)),
+    },
+    took: { value: ({ elapsed_s }) => elapsed_s, show: ({ elapsed_s }) => seconds(elapsed_s) },
+  },
+  filters: {
+    disputed: ({ disputed, ballots }) => disputed || ballots.some(dissents),
+    "not accepted": ({ verdict }) => verdict !== "accepted",
+  },
+};
+
+const BALLOTS = {
+  name: "ballots",
+  pageRows: 10,
+  columns: {
+    worker: { value: ({ name }) => name },
+    operator: { value: ({ domain }) => domain.operator },
+    engine: { value: ({ domain }) => domain.engine },
+    formula: { value: ({ domain }) => domain.formula },
+    task: { value: ({ task }) => task + 1 },
+    says: { value: ({ standing }) => standing, show: (ballot) => coloured(ballot.standing, ballotColour(ballot)) },
+  },
+};
+
+function showProgress(at, progress) {
+  const { accepted, tasks, disputes, corrections, waiting } = progress;
+  const words = [stateWord(progress), `${accepted.toLocaleString()} of ${tasks.toLocaleString()} tasks accepted`];
+  if (disputes) words.push(`${disputes} disputed, ${corrections} corrected`);
+  if (waiting) words.push(waiting);
+  say(at("verdict"), stateWord(progress), stateColour(progress));
+  say(at("job-state"), words.join("; "));
+  at("job-progress").value = progress.permille;
+  at("job-actions").hidden = isOver(progress);
+}
+
+async function showResult(at, { job, age_ms }, tasks) {
+  at("files").replaceChildren(...FILES.map((file) => element("a", { href: filePath(job, file), download: file }, file)));
+  const jobFile = request(filePath(job, "job.toml")).then((response) => response.text()).catch((error) => error.message);
+  const report = await readReport(job, tasks);
+  const ballots = report.verdicts.flatMap(({ index, ballots }) => ballots.map((ballot) => ({ ...ballot, task: index })));
+  const outvoted = report.dissenters.map(({ name, where_first: [first] }) => `${name} was outvoted${first?.place ? `, first at ${first.place}` : ""}.`);
+  const refused = (report.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);
+  const failed = report.verdicts.filter(({ reason }) => reason).slice(0, 3).map(({ index, reason }) => `Task ${index + 1}: ${reason}`);
+  const submitted = new Date(Date.now() - age_ms).toLocaleString();
+  say(at("worth"), report.worth);
+  say(at("job-times"), `Submitted ${submitted}; took ${seconds(report.elapsed_s)}, with ${seconds(report.compute_s)} of computing.`);
+  at("trouble").replaceChildren(...[...outvoted, ...refused, ...failed].map((line) => element("li", {}, line)));
+  // A long report lists only the ballots of disputed tasks, which would misrepresent the job.
+  const hasAllBallots = report.verdicts.every((task) => task.ballots.length > 0 || task.verdict !== "accepted");
+  patch(at("circle"), hasAllBallots ? drawCircle(ballots) : []);
+  if (tasks > TASKS_LISTED_MAX) {
+    at("tasks-section").append(element("p", {}, `The votes on ${counted(tasks, "task")} are too many for this page; report.json has them.`));
+  } else {
+    addList(at("tasks-section"), TASKS)(report.verdicts);
+  }
+  at("ballots-section").hidden = ballots.length === 0;
+  addList(at("ballots-section"), BALLOTS)(ballots.sort((one, other) => agrees(one) - agrees(other)));
+  say(at("job-file"), await jobFile);
+  await showValue(at, job, report.dissenters);
+  at("job-result").hidden = false;
+}
+
+// Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its requests.
+export function openJob(nameOrId, closed) {
+  const at = mount("job-view");
+  let status = null;
+  let events = null;
+  say(at("job-title"), nameOrId);
+  closed.addEventListener("abort", () => events?.close());
+  const retry = (action) => setTimeout(() => closed.aborted || action(), RETRY_MS);
+
+  function advance(progress) {
+    status.progress = progress;
+    showProgress(at, progress);
+    if (!isOver(progress)) return;
+    events?.close();
+    const current = { job: status.job, age_ms: Date.now() - status.submitted_ms };
+    showResult(at, current, progress.tasks).catch((error) => at("job-state").append(`: ${error.message}`));
+  }
+
+  function follow() {
+    events = new EventSource(`/api/v1/jobs/${status.job}/events`);
+    events.onmessage = ({ data }) => advance(JSON.parse(data));
+    // A browser tries again by itself only if the connection broke.
+    events.onerror = ({ target }) => target.readyState === EventSource.CLOSED && retry(follow);
+  }
+
+  async function load() {
+    try {
+      status = await json(`jobs/${encodeURIComponent(nameOrId)}`);
+    } catch (error) {
+      say(at("job-state"), error.message, "bad");
+      if (!(error.status < 500)) retry(load);
+      return;
+    }
+    if (closed.aborted) return;
+    status.submitted_ms = Date.now() - status.age_ms;
+    document.title = `${status.name} · Quorate`;
+    say(at("job-title"), status.name);
+    at("job-state").className = "";
+    advance(status.progress);
+    if (!isOver(status.progress)) follow();
+  }
+
+  at("stop").addEventListener("click", () => {
+    request(`/api/v1/jobs/${status.job}/stop`, { method: "POST" }).catch((error) => say(at("job-state"), error.message));
+  });
+  load();
+
+  // The latest ballot of each worker that was seen while the job runs. A dissent is never replaced.
+  const seen = new Map();
+  return ({ votes }) => {
+    if (!votes || !status || isOver(status.progress)) return;
+    const age_ms = Date.now() - status.submitted_ms;
+    say(at("job-times"), `Submitted ${duration(age_ms)} ago; ${pace(status.progress, age_ms)}`);
+    for (const vote of votes.filter(({ job }) => job === status.job).reverse()) {
+      if (seen.get(vote.worker)?.standing !== "dissents") seen.set(vote.worker, ballotOf(vote));
+    }
+    patch(at("circle"), drawCircle([...seen.values()]));
+  };
+}

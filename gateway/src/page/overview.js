@@ -1,0 +1,160 @@
+// The view at `/`: what needs attention, the box, and the lists of jobs, workers, votes and coordinators.
+
+import { json } from "/page/api.js";
+import { isDisputed, isMissing, isWaiting, openAttention, quarantineOf } from "/page/attention.js";
+import { openBox } from "/page/box.js";
+import { coloured, element, jobLink, mount } from "/page/elements.js";
+import { addList, isNarrowed } from "/page/list.js";
+import { showRates } from "/page/rates.js";
+import { ballotColour, ballotOf, duration, isOver, pace, stateColour, stateWord } from "/page/words.js";
+
+// How often all jobs are read while the list is searched, filtered, sorted or paged.
+const ALL_JOBS_INTERVAL_MS = 5_000;
+
+const JOBS = {
+  name: "jobs",
+  pageRows: 15,
+  columns: {
+    name: { value: ({ job, name }) => `${name} ${job}`, show: ({ job, name }) => jobLink(job, name) },
+    state: {
+      value: ({ progress }) => stateWord(progress),
+      show: ({ progress, age_ms }) => coloured(stateWord(progress) + (progress.state === "running" ? ` ${pace(progress, age_ms)}` : ""), stateColour(progress)),
+    },
+    accepted: {
+      value: ({ progress }) => progress.accepted,
+      show: ({ progress }) => `${progress.accepted.toLocaleString()} of ${progress.tasks.toLocaleString()}`,
+    },
+    disputes: {
+      value: ({ progress }) => progress.disputes,
+      show: (job) => coloured(job.progress.disputes + (job.outvoted.length ? `; outvoted: ${job.outvoted.join(", ")}` : ""), isDisputed(job) ? "bad" : ""),
+    },
+    age: { value: ({ age_ms }) => age_ms, show: ({ age_ms }) => duration(age_ms) },
+  },
+  filters: {
+    running: ({ progress }) => !isOver(progress),
+    waiting: isWaiting,
+    disputed: isDisputed,
+    accepted: ({ progress }) => progress.state === "reconciled",
+    incomplete: ({ progress }) => progress.state === "incomplete",
+    abandoned: ({ progress }) => progress.state === "abandoned",
+  },
+};
+
+function workerState(worker) {
+  if (!worker.connected) return "gone";
+  if (quarantineOf(worker)) return "in quarantine";
+  return worker.draining ? "draining" : worker.liveness;
+}
+
+const WORKERS = {
+  name: "workers",
+  pageRows: 15,
+  columns: {
+    name: { value: ({ name }) => name },
+    operator: { value: ({ operator }) => operator },
+    is: { value: workerState, show: (worker) => coloured(workerState(worker), isMissing(worker) || quarantineOf(worker) ? "bad" : "good") },
+    "computes on": { value: ({ engines }) => engines.join(", ") },
+    ballots: { value: ({ ballots }) => ballots, show: ({ ballots }) => ballots.toLocaleString() },
+    against: { value: ({ dissents }) => dissents, show: ({ dissents }) => coloured(dissents.toLocaleString(), dissents ? "bad" : "") },
+  },
+  filters: { here: (worker) => !isMissing(worker), missing: isMissing, quarantined: quarantineOf, outvoted: ({ dissents }) => dissents > 0 },
+};
+
+const says = (vote) => vote.agrees === null ? "nothing was accepted" : ballotOf(vote).standing;
+
+const VOTES = {
+  name: "last-votes",
+  columns: {
+    worker: { value: ({ worker }) => worker },
+    operator: { value: ({ operator }) => operator },
+    engine: { value: ({ engine }) => engine },
+    formula: { value: ({ formula }) => formula },
+    job: {
+      value: ({ name }) => name,
+      show: ({ job, name, task, isListed }) => element("span", {}, isListed ? jobLink(job, name) : name, `, task ${task + 1}`),
+    },
+    says: { value: says, show: (vote) => coloured(says(vote), ballotColour(ballotOf(vote))) },
+  },
+};
+
+function memberState({ leads, reached, votes, behind }) {
+  if (leads) return "leads";
+  if (!reached) return "away";
+  if (votes) return "follows";
+  return behind ? "catches up" : "stands by";
+}
+
+const MEMBERS = {
+  name: "members",
+  columns: {
+    address: { value: ({ address }) => address },
+    is: { value: memberState, show: (member) => coloured(memberState(member), member.reached ? "" : "bad") },
+    behind: { value: ({ behind }) => behind },
+    term: { value: ({ term }) => term },
+  },
+};
+
+// The newest votes, and some older dissents.
+function lastVotes({ votes, jobs }) {
+  const names = new Map(jobs.map(({ job, name }) => [job, name]));
+  return votes.filter((vote, place) => place < 12 || vote.agrees === false).slice(0, 18)
+    .map((vote) => ({ ...vote, name: names.get(vote.job) ?? vote.job.slice(0, 12), isListed: names.has(vote.job) }));
+}
+
+// A question is listed only while it is slow.
+const isListed = (job) => job.name !== "ask" || (!isOver(job.progress) && job.age_ms > 1000);
+
+// Opens the view, and returns the function that shows each poll of the cluster.
+export function openOverview() {
+  const at = mount("overview-view");
+  document.title = "Quorate";
+  const showAttention = openAttention(at);
+  const loadReadyMade = openBox(at);
+  const setJobs = addList(at("jobs-section"), { ...JOBS, onChange: () => showJobs() });
+  const setWorkers = addList(at("workers-section"), WORKERS);
+  const setVotes = addList(at("votes-section"), VOTES);
+  const setMembers = addList(at("members-section"), MEMBERS);
+  const all = { readAt: -Infinity, jobs: [] };
+  let latest = null;
+
+  // Returns the polled jobs, followed by the older ones if the list or a running job among them needs them.
+  function knownJobs() {
+    const { jobs, counts, hasOlderJobs } = latest;
+    const lacksRunning = counts.at(-1).running > jobs.filter((job) => !isOver(job.progress)).length;
+    if (!hasOlderJobs || !(isNarrowed(JOBS.name) || lacksRunning)) return jobs;
+    if (performance.now() - all.readAt > ALL_JOBS_INTERVAL_MS) {
+      all.readAt = performance.now();
+      json("jobs").then((read) => {
+        all.jobs = read.sort((one, other) => one.age_ms - other.age_ms);
+        showJobs();
+      }, () => { all.readAt = -Infinity; });
+    }
+    const polled = new Set(jobs.map(({ job }) => job));
+    return jobs.concat(all.jobs.filter(({ job }) => !polled.has(job)));
+  }
+
+  function showJobs() {
+    if (!latest) return;
+    const jobs = knownJobs().filter(isListed);
+    setJobs(jobs);
+    showAttention({ ...latest, jobs });
+  }
+
+  loadReadyMade();
+  return (cluster) => {
+    if (cluster.error) {
+      latest = null;
+      showAttention(cluster);
+      return;
+    }
+    latest = cluster;
+    loadReadyMade();
+    showJobs();
+    setWorkers(cluster.workers);
+    setVotes(lastVotes(cluster));
+    setMembers(cluster.members);
+    at("votes-section").hidden = cluster.votes.length === 0;
+    at("members-section").hidden = cluster.members.length === 0;
+    showRates(at, cluster.counts);
+  };
+}

@@ -1,0 +1,74 @@
+// Shows and searches a job's value. It is read in pieces, because it may have a thousand million digits.
+
+import { readPart } from "/page/api.js";
+import { element, say } from "/page/elements.js";
+
+const SHOWN_BYTES = 2_000;
+const PIECE_BYTES = 4 << 20;
+// The number of characters shown on each side of a match.
+const AROUND = 30;
+const DIFFERENCES_MAX = 3;
+
+const decimalIn = (text) => Number(text?.match(/^decimal (\d[\d,]*)$/i)?.[1].replaceAll(",", ""));
+
+// Marks `length` characters of `text` at `index`, and cuts the rest short.
+function excerpt(text, index, length) {
+  const end = index + length;
+  return [`…${text.slice(Math.max(0, index - AROUND), index)}`, element("mark", {}, text.slice(index, end)), `${text.slice(end, end + AROUND)}…`];
+}
+
+async function find(job, wanted) {
+  let before = "";
+  for (let from = 0; ; from += PIECE_BYTES) {
+    const piece = await readPart(job, "value.txt", from, PIECE_BYTES);
+    if (!piece) return null;
+    const text = before + piece;
+    const index = text.indexOf(wanted);
+    if (index >= 0) return { offset: from - before.length + index, shown: excerpt(text, index, wanted.length) };
+    before = text.slice(-(wanted.length + AROUND));
+  }
+}
+
+async function digitAt(job, offset) {
+  const from = Math.max(0, offset - AROUND);
+  const text = await readPart(job, "value.txt", from, 2 * AROUND + 1);
+  return /\d/.test(text[offset - from] ?? "") ? { offset, shown: excerpt(text, offset - from, 1) } : null;
+}
+
+// Shows the beginning of the value, and its digits where each of `dissenters` first differs.
+export async function showValue(at, job, dissenters) {
+  let head;
+  try {
+    head = await readPart(job, "value.txt", 0, SHOWN_BYTES);
+  } catch (error) {
+    at("search").hidden = true;
+    say(at("value"), error.message, "quiet");
+    return;
+  }
+  say(at("value"), head + (head.length === SHOWN_BYTES ? "…" : ""));
+  // Only a value that is one number has decimals.
+  const point = /^-?\d+\.\d+\s*$/.test(head) ? head.indexOf(".") : Infinity;
+  const atDecimal = (decimal) => Number.isSafeInteger(point + decimal) ? digitAt(job, point + decimal) : null;
+
+  at("search").addEventListener("submit", async (event) => {
+    event.preventDefault();
+    const wanted = at("digits").value.trim();
+    if (!wanted) return;
+    say(at("found"), "looking");
+    try {
+      const found = await (decimalIn(wanted) ? atDecimal(decimalIn(wanted)) : find(job, wanted));
+      if (!found) return say(at("found"), "not in it");
+      const { offset, shown } = found;
+      say(at("found"), offset > point ? `at decimal ${(offset - point).toLocaleString()}` : `at character ${(offset + 1).toLocaleString()}`);
+      at("value").replaceChildren(...shown);
+    } catch (error) {
+      say(at("found"), error.message);
+    }
+  });
+
+  const differences = await Promise.all(dissenters.slice(0, DIFFERENCES_MAX).map(async ({ name, where_first: [first] }) => {
+    const found = await atDecimal(decimalIn(first?.place));
+    return found ? [element("p", {}, `The accepted digits around ${first.place}, where ${name} first differs:`), element("pre", {}, ...found.shown)] : [];
+  }));
+  at("differences").replaceChildren(...differences.flat());
+}
