@@ -31,7 +31,7 @@ demo: ## a million digits of pi, agreed on by an embedded cluster of three worke
 	$(CARGO) build --profile demo --locked --package quorate-coordinator $(GMP)
 	$(DEMO)/coordinator submit --embedded jobs/pi-digits.toml
 
-page: ## a cluster of three workers on this machine, and its page
+page: ## a cluster of three workers and a liar on this machine, and its page
 	@scripts/setup build
 	$(CARGO) build --profile demo --locked --bin coordinator --bin worker --bin quorate-gateway $(GMP)
 	@scripts/page $(DEMO) $(DEMO)/page
