@@ -36,9 +36,9 @@ class Page(unittest.TestCase):
         self.cluster = self.enterContext(Cluster())
         self.browser.size(1000, 800)
 
-    def open_with_workers(self) -> None:
+    def open_with_workers(self, *arguments: str) -> None:
         for name in ("ada", "bea", "cai"):
-            self.cluster.worker(name)
+            self.cluster.worker(name, *arguments)
         self.browser.open(self.cluster.page)
         self.browser.wait(says("#summary", "3 of 3 workers"))
 
@@ -163,7 +163,7 @@ class Page(unittest.TestCase):
         self.assertTrue(self.browser.run("return document.querySelector('#first-worker').hidden"))
 
     def test_the_box_takes_an_expression_a_list_and_a_program(self) -> None:
-        self.open_with_workers()
+        self.open_with_workers("--programs")
         self.browser.click("#question")
         self.browser.press("2^61 -" + ENTER)
         self.browser.wait(says("#refusal", "2^61 -"))
@@ -221,3 +221,20 @@ class Page(unittest.TestCase):
         self.assertEqual(self.column("tasks", 1)[0], "1")
         self.browser.open(f"{address}jobs/nothing")
         self.browser.wait(says("#job-state", "there is no job `nothing`"))
+
+    def test_a_disputed_task_is_found_among_ten_thousand(self) -> None:
+        # It is put in quarantine after its first few answers.
+        self.cluster.worker("mallory", "--misbehave", "wrong-always")
+        for name in ("ada", "bea"):
+            self.cluster.worker(name)
+        self.browser.open(self.cluster.page)
+        sums = ", ".join(f'"{number} + 1"' for number in range(10_000))
+        self.paste_and_run(f'name = "sums"\nkind = "expressions"\n[expressions]\nbatch = 1\ncheck = [{sums}]')
+        self.browser.wait(OVER)
+        self.assertEqual(self.browser.text("#tasks-count"), "1 to 25 of 10,000")
+        self.browser.click("#tasks-next")
+        self.assertEqual(self.column("tasks", 1), [str(number) for number in range(26, 51)])
+        self.browser.click("#tasks-show option[value='disputed']")
+        self.assertNotIn("10,000", self.browser.text("#tasks-count"))
+        votes = self.column("tasks", 4)
+        self.assertTrue(votes and all("mallory (dissents)" in vote for vote in votes), votes)

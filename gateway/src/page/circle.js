@@ -30,7 +30,7 @@ function seat(ballot, x, y, dx, dy) {
   const anchor = Math.abs(dx) < 0.1 ? "middle" : dx > 0 ? "start" : "end";
   const label = lines.map((line, index) => shape("text", {
     x: x + 22 * dx,
-    y: y + 36 * dy + 4 + (index - 1) * LINE_HEIGHT,
+    y: y + 38 * dy + 4 + (index - 1) * LINE_HEIGHT,
     class: index ? "quiet" : "name",
     "text-anchor": anchor,
   }, shortened(line)));
@@ -41,21 +41,23 @@ function seat(ballot, x, y, dx, dy) {
     ...label);
 }
 
-// Returns the drawing in an array, which is empty if there are no ballots.
-export function drawCircle(ballots) {
+// Returns the drawing in an array, which is empty if there are no ballots. Of several `tasks`, each worker may have
+// voted on only some, so the drawing claims no more than that it never dissented.
+export function drawCircle(ballots, tasks = 1) {
   const voters = votersOf(ballots);
   if (!voters.length) return [];
   const [agreeing, others] = [voters.filter(agrees), voters.filter((ballot) => !agrees(ballot))];
   const [seated, apart] = [agreeing.slice(0, SEATS_MAX), others.slice(0, APART_MAX)];
   // Two workers sit left and right, and need no room for labels above and below.
-  const margin = seated.length > 2 ? 64 : 12;
+  const margin = seated.length > 2 ? 68 : 12;
   const [x, y] = [WIDTH / 2, RADIUS + margin];
   const floor = 2 * y;
+  const claim = tasks > 1 ? "never dissented" : "agree";
   const colour = agreeing.length ? "good" : "quiet";
   const parts = [
     shape("circle", { class: `ring ${colour}`, cx: x, cy: y, r: RADIUS }),
     centred(x, y + 4, `count ${colour}`, `${agreeing.length} of ${voters.length}`),
-    centred(x, y + 24, "quiet", "workers agree"),
+    centred(x, y + 24, "quiet", claim),
     ...seated.map((ballot, index) => {
       const angle = Math.PI * (2 * index / seated.length + (seated.length > 2 ? 1.5 : 1));
       const [dx, dy] = [Math.cos(angle), Math.sin(angle)];
@@ -64,7 +66,7 @@ export function drawCircle(ballots) {
     ...apart.length ? [shape("line", { x1: 40, x2: WIDTH - 40, y1: floor + 4, y2: floor + 4 })] : [],
     ...apart.map((ballot, index) => seat(ballot, WIDTH * (index + 0.5) / apart.length, floor + 30, 0, 1)),
   ];
-  const label = `${agreeing.length} of ${counted(voters.length, "worker")} agree${apart.map(({ name, standing }) => `; ${name}: ${standing}`).join("")}`;
-  const viewBox = `0 0 ${WIDTH} ${floor + (apart.length ? 92 : 0)}`;
+  const label = `${agreeing.length} of ${counted(voters.length, "worker")} ${claim}${apart.map(({ name, standing }) => `; ${name}: ${standing}`).join("")}`;
+  const viewBox = `0 0 ${WIDTH} ${floor + (apart.length ? 94 : 0)}`;
   return [shape("svg", { class: "circle", viewBox, role: "img", "aria-label": label }, ...parts)];
 }

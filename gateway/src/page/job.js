@@ -70,7 +70,7 @@ async function showResult(at, { job, age_ms }, tasks) {
   at("trouble").replaceChildren(...[...outvoted, ...refused, ...failed].map((line) => element("li", {}, line)));
   // A long report lists only the ballots of disputed tasks, which would misrepresent the job.
   const hasAllBallots = report.verdicts.every((task) => task.ballots.length > 0 || task.verdict !== "accepted");
-  patch(at("circle"), hasAllBallots ? drawCircle(ballots) : []);
+  patch(at("circle"), hasAllBallots ? drawCircle(ballots, tasks) : []);
   if (tasks > TASKS_LISTED_MAX) {
     at("tasks-section").append(element("p", {}, `The votes on ${counted(tasks, "task")} are too many for this page; report.json has them.`));
   } else {
@@ -139,6 +139,6 @@ export function openJob(nameOrId, closed) {
     for (const vote of votes.filter(({ job }) => job === status.job).reverse()) {
       if (seen.get(vote.worker)?.standing !== "dissents") seen.set(vote.worker, ballotOf(vote));
     }
-    patch(at("circle"), drawCircle([...seen.values()]));
+    patch(at("circle"), drawCircle([...seen.values()], status.progress.tasks));
   };
 }
