@@ -102,9 +102,7 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/api/v1/openapi.json", get(openapi))
         .layer(from_fn_with_state(auth.clone(), require_key));
     Router::new()
-        .route("/", get(page::html))
-        .route("/page.css", get(page::style))
-        .route("/page.js", get(page::script))
+        .merge(page::routes())
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(ready))
         .merge(with_key)
