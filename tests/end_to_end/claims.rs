@@ -119,13 +119,20 @@ fn the_certificate_of_a_claim_holds_offline_and_names_its_file() {
     let text = succeeds(&coordinator(certificate));
     for part in [
         "right: the file is pi up to decimal 12,000",
-        "decimals of pi: by chudnovsky on the cpu and by ",
         "the window: by bellard on the cpu",
         "to binary: on the cpu",
         "the window finds accidents",
     ] {
         assert!(text.contains(part), "`{part}` is missing in:\n{text}");
     }
+    // The first two ballots decide, and may be by any two formulas.
+    let line =
+        text.lines().find(|line| line.contains("decimals of pi: by ")).expect("a line with the formulas");
+    let is_named = |formula: &&str| line.contains(&format!("by {formula} on the cpu"));
+    assert!(
+        ["chudnovsky", "ramanujan", "gauss-legendre"].into_iter().filter(is_named).count() >= 2,
+        "{line}"
+    );
     let text = succeeds(&coordinator(&format!(
         "{certificate} --data pi.gz --recheck --value results/mine/value.txt"
     )));

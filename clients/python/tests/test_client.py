@@ -141,7 +141,8 @@ class Client(unittest.TestCase):
     def test_the_error_of_an_undecided_job_has_its_reason(self) -> None:
         self.real.worker("ada")
         self.real.worker("mallory", "--misbehave", "wrong-always")
-        job = 'name = "tie"\nkind = "expressions"\n[expressions]\ncheck = ["1 == 1"]\n[policy]\nelectorate = "all"\n'
+        job = 'name = "tie"\nkind = "expressions"\n[expressions]\ncheck = ["1 == 1"]\n[policy]\n'
+        job += "tolerate = 0\nquorum = 2\nreplicas = 2\nmax_replicas = 2\n"
         submitted = Cluster(self.real.page).submit(job=job)
         with self.assertRaisesRegex(QuorateError, "is incomplete") as refused:
             submitted.result()
