@@ -97,7 +97,7 @@ impl PieceCache {
         self.unchecked.lock().unwrap_or_else(PoisonError::into_inner).contains(digest)
     }
 
-    /// Returns the pieces, after fetching those that are missing. The error is a sentence.
+    /// Fetches the missing pieces, and returns all. The error is a sentence.
     pub(crate) async fn obtain(
         &self,
         digests: &[Digest],

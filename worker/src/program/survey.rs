@@ -5,7 +5,7 @@
 //! adapter's peak integer rate, to show how well a kernel uses it.
 //!
 //! A call into a driver cannot be interrupted, so `worker bench` measures on a second thread. The first thread
-//! collects the results until a deadline, and then prints those that it has and names the others.
+//! collects the results until a deadline, prints them, and lists the unfinished measurements.
 
 use std::{
     collections::VecDeque,

@@ -1,4 +1,4 @@
-//! Reads the files given with `--data`, and checks that they are those that a certificate names by digest.
+//! Reads the files given with `--data`, and compares them with the digests in a certificate.
 
 use std::{
     io::Read,

@@ -48,7 +48,7 @@ pub(super) async fn receive(
 /// Holds the pieces of a job that is being submitted.
 ///
 /// # Errors
-/// [`ClientRequestError::MissingPieces`] lists those that the client must send first.
+/// [`ClientRequestError::MissingPieces`] lists the pieces that the client must send first.
 pub(super) async fn hold(
     plan: &Arc<Plan>,
     shared: &ServerContext,

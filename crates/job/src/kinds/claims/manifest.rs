@@ -53,7 +53,7 @@ impl PackedDecimals {
             && self.pieces.len() as u64 == self.count.div_ceil(DECIMALS_PER_PIECE)
     }
 
-    /// Returns the pieces that hold the first `decimals` decimals and those that an outcome quotes after them.
+    /// Returns the pieces that hold the first `decimals` decimals, and the next few, which an outcome quotes.
     #[must_use]
     pub fn pieces_for(&self, decimals: u64) -> &[Digest] {
         let count = decimals.saturating_add(FOLLOWING_DECIMALS).div_ceil(DECIMALS_PER_PIECE);
