@@ -21,7 +21,7 @@ export CARGO_INCREMENTAL ?= 0
 .DEFAULT_GOAL := help
 
 .PHONY: help demo page test test-long check build packages test-packages bench bench-peers clean format-check clippy doc deny python \
-	browser test-programs
+	javascript browser test-programs
 
 help: ## list these commands
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1	\2/p' Makefile | expand -t 16
@@ -31,9 +31,9 @@ demo: ## a million digits of pi, agreed on by an embedded cluster of three worke
 	$(CARGO) build --profile demo --locked --package quorate-coordinator $(GMP)
 	$(DEMO)/coordinator submit --embedded jobs/pi-digits.toml
 
-page: ## a cluster of three workers and a liar on this machine, and its page
+page: ## a cluster of three workers and a liar on this machine, and the page of their vote
 	@scripts/setup build
-	$(CARGO) build --profile demo --locked --bin coordinator --bin worker --bin quorate-gateway $(GMP)
+	$(CARGO) build --profile demo --locked $(PROGRAMS) $(GMP)
 	@scripts/page $(DEMO) $(DEMO)/page
 
 build: ## the programs, optimised: coordinator, worker, quorate-gateway and quorate-sandbox in target/release
@@ -60,7 +60,7 @@ RUN_TESTS := $(TEST_ENVIRONMENT) python3 scripts/run_tests.py --python tests/bro
 # Examples in the documentation run beside the other tests.
 test: ## what CI runs: the checks, then every test
 	@scripts/setup test
-	@$(MAKE) --no-print-directory format-check deny python test-programs
+	@$(MAKE) --no-print-directory format-check deny python javascript test-programs
 	@$(WITH_LINTS) $(CARGO) test --workspace --doc --locked $(GMP) >$(TARGET)/doc-tests.log 2>&1 & examples=$$!; \
 		$(RUN_TESTS) --rust $(TARGET)/test-programs.json; status=$$?; \
 		wait $$examples || { cat $(TARGET)/doc-tests.log; status=1; }; \
@@ -82,7 +82,7 @@ test-long: ## the tests that take minutes, with a summary: a thousand million di
 	$(CARGO) build --workspace --bins --tests --locked
 	@CARGO="$(CARGO)" $(TEST_ENVIRONMENT) scripts/test-long
 
-check: format-check clippy doc deny python ## formatting, lints, documentation, licences and advisories
+check: format-check clippy doc deny python javascript ## formatting, lints, documentation, licences and advisories
 
 format-check:
 	$(CARGO) fmt --all --check
@@ -96,9 +96,13 @@ doc:
 # ruff reads all Python except the peers of the benchmarks; mypy reads the sources among it, and all of examples/.
 python:
 	@scripts/setup lints
-	$(TARGET)/python-lints/bin/ruff check --no-cache --extend-exclude benches/peers,$(TARGET) .
-	$(TARGET)/python-lints/bin/mypy --strict --cache-dir=$(TARGET)/python-lints/cache --exclude-gitignore \
+	$(TARGET)/python-tools/bin/ruff check --no-cache --extend-exclude benches/peers,$(TARGET) .
+	$(TARGET)/python-tools/bin/mypy --strict --cache-dir=$(TARGET)/python-tools/cache --exclude-gitignore \
 		--exclude '^(tests|clients/python/tests|benches/peers)/' .
+
+javascript:
+	@scripts/setup lints
+	cd gateway && $(abspath $(TARGET))/node-tools/node_modules/.bin/biome lint --error-on-warnings
 
 deny:
 	@if ! $(CARGO) deny --version >/dev/null 2>&1; then \

@@ -3,10 +3,12 @@
 //!
 //! It first times the concurrent requests that the page sends every second. It then decides checks
 //! alternately with the page closed and open, and compares the CPU time of the coordinator and the gateway.
+//! Last it reads the whole list of jobs, and reports the gateway's peak memory.
 //! Options: `--rounds N` (default 5), `--items N` (default 50000).
 
 use std::{
     error::Error,
+    fs,
     io::{Read, Write},
     net::TcpStream,
     process::ExitCode,
@@ -29,7 +31,8 @@ const JOBS: usize = 10_000;
 /// The number of concurrent job submissions.
 const CONCURRENT_SUBMITS: usize = 16;
 /// The routes that the page requests every second.
-const PAGE_ROUTES: [&str; 5] = ["jobs?limit=200", "workers", "members", "counts", "votes"];
+const PAGE_ROUTES: [&str; 6] = ["jobs?limit=200", "workers", "members", "counts", "votes", "warnings"];
+const VIEWERS: usize = 4;
 const REFRESHES: usize = 20;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -168,5 +171,19 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
         cpu.push(times);
     }
     println!("  CPU time per verdict, page open / page closed: {:.2}", cpu.ratio(1, 0).unwrap_or(f64::NAN));
+    // A page whose list is searched also reads all jobs.
+    let started = Instant::now();
+    let viewers = thread::scope(|scope| {
+        [(); VIEWERS]
+            .map(|()| scope.spawn(|| gateway.get("jobs").is_ok()))
+            .map(|viewer| viewer.join().unwrap_or(false))
+    });
+    if viewers.contains(&false) {
+        return Err("the list of all jobs did not arrive".into());
+    }
+    println!("  all jobs for {VIEWERS} viewers at once: {:.0} ms", 1e3 * started.elapsed().as_secs_f64());
+    let status = fs::read_to_string(format!("/proc/{}/status", gateway.process.id()))?;
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or("unknown");
+    println!("  peak memory of the gateway: {}", peak.trim());
     Ok(())
 }

@@ -16,10 +16,8 @@ use job::{
     claims::ClaimMethod,
     digits::{Constant, ConstantError},
 };
-use program::{Address, parse_address, parse_name};
+use program::{Address, byte_size::ByteSize, parse_address, parse_name};
 use wire::limits::{DECIMALS_MAX, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SHARE_MAX, SUSPICION_THRESHOLD_MAX};
-
-use crate::byte_size::ByteSize;
 
 /// Runs each computation on several workers and accepts the result that a majority signed
 #[derive(Debug, Parser)]
@@ -88,7 +86,10 @@ pub enum CoordinatorCommand {
     /// Simulate the vote with lying workers and a bad network: show rounds, or run a campaign
     Simulate(Simulate),
     /// Open the cluster's web page, served by `coordinator serve --http`, in the browser
-    Open,
+    Open {
+        /// Open the page of this job, given by its name or id
+        job: Option<String>,
+    },
     /// Show a live view of jobs, workers and coordinators in this terminal
     Top(Reach),
     /// Print a completion script for a shell

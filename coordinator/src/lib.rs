@@ -12,7 +12,6 @@
 extern crate program as _;
 
 pub mod arguments;
-pub mod byte_size;
 pub mod commands;
 pub mod embedded;
 pub mod group;

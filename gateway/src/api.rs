@@ -2,7 +2,6 @@
 //! `openapi.json` next to this file describes them.
 
 use std::{
-    collections::BTreeMap,
     pin::pin,
     sync::Arc,
     time::{Duration, Instant},
@@ -18,16 +17,10 @@ use axum::{
     routing::{get, post},
 };
 use client::{exit::CommandError, nonce::nonce, question, ready_made};
-use data_encoding::{BASE64, HEXLOWER};
+use data_encoding::HEXLOWER;
 use futures_util::{
     future::{Either, select},
     stream,
-};
-use job::{Attachment, AttachmentData};
-use program::{
-    claim_file,
-    job_file::{CheckedJob, UnusableJob},
-    local_pieces::LocalPieces,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -37,6 +30,7 @@ use wire::{
     head::ProvenEntry,
     limits::JOB_FILE_BYTES_MAX,
     message::Request as Asked,
+    open_vote::OpenVote,
     status::{JobState, JobStatus},
 };
 
@@ -47,11 +41,12 @@ use crate::{
     counts::{ActivityHistory, ActivitySample},
     error::{self, ApiError},
     events::event_stream,
+    inspection::{self, Inspector},
     metrics::{self, ExtraMetrics},
     page,
     questions::QuestionLimiter,
     results::{FILES, ResultCache},
-    submit_body::SubmitBody,
+    sent_job::SentJob,
     values,
     votes::{RecentVote, RecentVotes},
 };
@@ -60,6 +55,8 @@ use crate::{
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a followed job is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
+/// The name under which the text of a job's file is served.
+const JOB_FILE: &str = "job.toml";
 
 /// The state that all handlers share.
 #[derive(Clone)]
@@ -69,12 +66,19 @@ pub(crate) struct ApiState {
     pub(crate) counts: Arc<ActivityHistory>,
     pub(crate) votes: Arc<RecentVotes>,
     pub(crate) questions: Arc<QuestionLimiter>,
+    pub(crate) inspector: Arc<Inspector>,
     pub(crate) auth: GatewayAuth,
 }
 
 impl FromRef<ApiState> for Arc<ClusterHandle> {
     fn from_ref(shared: &ApiState) -> Self {
         Arc::clone(&shared.cluster)
+    }
+}
+
+impl FromRef<ApiState> for Arc<Inspector> {
+    fn from_ref(shared: &ApiState) -> Self {
+        Arc::clone(&shared.inspector)
     }
 }
 
@@ -88,9 +92,12 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/api/v1/jobs", get(jobs).post(submit))
         .route("/api/v1/jobs/{job}", get(job))
         .route("/api/v1/jobs/{job}/events", get(events))
+        .route("/api/v1/jobs/{job}/open-votes", get(open_votes))
         .route("/api/v1/jobs/{job}/stop", post(stop))
         .route("/api/v1/jobs/{job}/files/{file}", get(file))
         .route("/api/v1/ready-made", get(ready_made_jobs))
+        .route("/api/v1/check", post(inspection::check))
+        .route("/api/v1/verify", post(inspection::verify))
         .route("/api/v1/ask", post(ask))
         .route("/api/v1/ledger/{position}", get(ledger_entry))
         .route("/api/v1/values", get(values::list))
@@ -99,6 +106,7 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/api/v1/votes", get(votes))
         .route("/api/v1/workers", get(workers))
         .route("/api/v1/members", get(members))
+        .route("/api/v1/warnings", get(warnings))
         .route("/api/v1/openapi.json", get(openapi))
         .layer(from_fn_with_state(auth.clone(), require_key));
     Router::new()
@@ -184,69 +192,12 @@ async fn submit(
     headers: HeaderMap,
     body: Body,
 ) -> ApiResult<Response> {
-    let is_json = headers
-        .get(header::CONTENT_TYPE)
-        .is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"));
-    let submitted = if is_json {
-        body::parse(body, SubmitBody::parse).await?
-    } else {
-        let job = body::text(body, "the job file", JOB_FILE_BYTES_MAX).await?;
-        SubmitBody::Custom { job, expressions: None, files: BTreeMap::new() }
-    };
-    let checked = match submitted {
-        SubmitBody::ReadyMade { name } => ready_made::checked(&name)
-            .unwrap_or_else(|| Err(CommandError::Input(format!("no ready-made job is named `{name}`"))))?,
-        SubmitBody::Custom { job, mut expressions, files } => {
-            let read = |wanted: Attachment<'_>, pieces: &mut LocalPieces| match (wanted, expressions.take()) {
-                (Attachment::Text(_), Some(text)) => Ok(AttachmentData::Text(text)),
-                _ => uploaded_contents(&files, wanted, pieces),
-            };
-            CheckedJob::check(&job, "the job", read).map_err(CommandError::from)?
-        }
-    };
+    let (sent, _upload) = SentJob::receive(&headers, body).await?;
+    let checked = tokio::task::block_in_place(|| sent.plan())?;
     let nonce = nonce().map_err(CommandError::Runtime)?;
     let id = shared.cluster.client().await?.submit_job(user.0, &checked, nonce).await?;
     shared.cluster.invalidate();
     Ok((StatusCode::CREATED, Json(json!({ "job": id }))).into_response())
-}
-
-/// Looks up a file or directory that the job references among the uploaded `files`.
-fn uploaded_contents(
-    files: &BTreeMap<String, String>,
-    wanted: Attachment<'_>,
-    pieces: &mut LocalPieces,
-) -> Result<AttachmentData, UnusableJob> {
-    let invalid = UnusableJob::Invalid;
-    let decode = |(name, text): (&String, &String)| {
-        BASE64
-            .decode(text.as_bytes())
-            .map_err(|error| invalid(format!("the file {name} is not valid base64: {error}")))
-    };
-    let file = |name: &str| {
-        let missing = || invalid(format!("the job names the file {name}, which is missing from `files`"));
-        files.get_key_value(name).ok_or_else(missing).and_then(decode)
-    };
-    Ok(match wanted {
-        Attachment::Text(name) => {
-            let text = String::from_utf8(file(name)?);
-            AttachmentData::Text(text.map_err(|_| invalid(format!("the file {name} is not valid UTF-8")))?)
-        }
-        Attachment::Bytes(name) => AttachmentData::Bytes(file(name)?),
-        Attachment::Data(name) => {
-            let (list, cut) = job::pieces::PieceList::cut([file(name)?]);
-            pieces.extend(cut);
-            AttachmentData::Pieces(list)
-        }
-        Attachment::Digits(name, constant) => {
-            let manifest = claim_file::read_from(&file(name)?[..], constant, pieces);
-            AttachmentData::Digits(manifest.map_err(|error| invalid(format!("the file {name} {error}")))?)
-        }
-        Attachment::Directory(name) => {
-            let is_within = |path: &str| path.strip_prefix(name).is_some_and(|rest| rest.starts_with('/'));
-            let within = files.iter().filter(|(path, _)| is_within(path));
-            AttachmentData::Directory(within.map(decode).collect::<Result<_, _>>()?)
-        }
-    })
 }
 
 async fn job(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<Json<JobStatus>> {
@@ -285,6 +236,14 @@ async fn next_event(mut followed: JobEventStream) -> Option<(Result<Event, axum:
     Some((Event::default().json_data(&followed.status.progress), followed))
 }
 
+async fn open_votes(
+    State(shared): State<ApiState>,
+    Path(job): Path<String>,
+) -> ApiResult<Json<Vec<OpenVote>>> {
+    let job = shared.cluster.job_id(&job).await?;
+    Ok(Json(shared.cluster.client().await?.open_votes(job).await?))
+}
+
 async fn stop(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<StatusCode> {
     let JobStatus { job, .. } = shared.cluster.job_to_stop(&job).await?;
     shared.cluster.client().await?.request(Asked::Abandon(job)).await?;
@@ -292,14 +251,18 @@ async fn stop(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiRes
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Serves a result file of a finished job, or a byte range of it.
+/// Serves a job's file, or a result file of a finished job or a byte range of it.
 async fn file(
     State(shared): State<ApiState>,
     Path((job, file)): Path<(String, String)>,
     request: Request,
 ) -> ApiResult<Response> {
+    if file == JOB_FILE {
+        let job = shared.cluster.job_id(&job).await?;
+        return Ok(shared.cluster.client().await?.job_text(job).await?.into_response());
+    }
     if !FILES.contains(&&*file) {
-        let error = format!("there is no file `{file}`; there are {}", FILES.join(", "));
+        let error = format!("there is no file `{file}`; there are {}, {JOB_FILE}", FILES.join(", "));
         return Err(ApiError::new(StatusCode::NOT_FOUND, error));
     }
     let status = shared.cluster.job(&job).await?;
@@ -395,6 +358,11 @@ async fn workers(State(shared): State<ApiState>) -> ApiResult<Response> {
 
 async fn members(State(shared): State<ApiState>) -> ApiResult<Response> {
     Ok(Json(&shared.cluster.view().await?.members).into_response())
+}
+
+async fn warnings(State(shared): State<ApiState>) -> ApiResult<Json<Vec<Value>>> {
+    let warnings = shared.cluster.view().await?.health.warnings().into_iter();
+    Ok(Json(warnings.map(|(title, details)| json!({ "title": title, "details": details })).collect()))
 }
 
 async fn openapi() -> impl IntoResponse {

@@ -19,7 +19,7 @@ use crate::error::ApiError;
 /// The maximum size of a body: twice the limits on the files, to leave space for JSON escapes.
 pub(crate) const BODY_BYTES_MAX: u64 = 2 * (EXPRESSION_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);
 /// The longest pause within a body.
-const SILENCE_MAX: Duration = Duration::from_mins(1);
+pub(crate) const SILENCE_MAX: Duration = Duration::from_mins(1);
 
 /// A body for a blocking thread.
 struct BodyReader {
@@ -57,8 +57,7 @@ pub(crate) async fn parse<T: Send + 'static>(
         // A client that is still sending would get a reset instead of the answer.
         let _ = io::copy(&mut reader, &mut io::sink());
         if reader.received_bytes > BODY_BYTES_MAX {
-            let error = format!("the body has more than {BODY_BYTES_MAX} bytes, which is the limit");
-            return Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, error));
+            return Err(ApiError::too_long(BODY_BYTES_MAX));
         }
         parsed.map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error))
     });

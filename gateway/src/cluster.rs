@@ -10,6 +10,7 @@ use client::{Client, Target, exit::CommandError};
 use tokio::sync::Mutex;
 use wire::{
     health::Health,
+    ids::JobId,
     status::{JobStatus, MemberStatus, WorkerStatus},
 };
 
@@ -22,11 +23,12 @@ const FRESH_FOR: Duration = Duration::from_millis(400);
 const STALE_AGE_MAX: Duration = Duration::from_millis(1500);
 
 /// The cluster's status at one moment.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct ClusterView {
     pub(crate) jobs: Vec<JobStatus>,
     pub(crate) workers: Vec<WorkerStatus>,
     pub(crate) members: Vec<MemberStatus>,
+    pub(crate) health: Health,
 }
 
 /// A handle to the cluster that connects on demand.
@@ -146,20 +148,39 @@ impl ClusterHandle {
     async fn fetch_view(&self) -> Result<ClusterView, CommandError> {
         let client = self.client().await?;
         let members = async { Ok(client.members().await.unwrap_or_default()) };
-        let (jobs, workers, members) = tokio::try_join!(client.jobs(), client.workers(), members)?;
-        Ok(ClusterView { jobs, workers, members })
+        let health = async { Ok(client.health().await.unwrap_or_default()) };
+        let (jobs, workers, members, health) =
+            tokio::try_join!(client.jobs(), client.workers(), members, health)?;
+        Ok(ClusterView { jobs, workers, members, health })
     }
 
     /// Finds a job by its name, its id or a prefix of its id. Of several jobs with the same name, returns the
     /// newest.
     pub(crate) async fn job(&self, text: &str) -> Result<JobStatus, ApiError> {
-        // Bypass the cache, which may lack a job that was just submitted.
+        if let Some(finished) = self.cached_job(text).filter(|job| job.progress.state.is_over()) {
+            return Ok(finished);
+        }
+        // Otherwise bypass the cache, which may lack a job that was just submitted.
         let jobs = self.client().await?.jobs().await?;
         let named = jobs.iter().filter(|job| job.name == text).min_by_key(|job| job.age_ms);
         match named {
             Some(job) => Ok(job.clone()),
             None => unique_match(text, jobs.iter().filter(|job| job.job.to_string().starts_with(text))),
         }
+    }
+
+    /// Like `job`, for a caller that needs only the id.
+    pub(crate) async fn job_id(&self, text: &str) -> Result<JobId, ApiError> {
+        match self.cached_job(text) {
+            Some(job) => Ok(job.job),
+            None => Ok(self.job(text).await?.job),
+        }
+    }
+
+    /// Finds a job in the cached view by its whole id. Listing 10,000 jobs anew takes about 100 ms.
+    fn cached_job(&self, text: &str) -> Option<JobStatus> {
+        let (id, view) = (JobId::from_hex(text)?, self.cached(STALE_AGE_MAX)?.view.ok()?);
+        view.jobs.iter().find(|job| job.job == id).cloned()
     }
 
     /// Finds the job to stop. Unlike `job`, it fails if the name matches several running jobs.

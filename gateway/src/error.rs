@@ -1,8 +1,6 @@
 //! Turns errors into HTTP responses, with the message that a command would print and a status code that
 //! scripts can act on.
 
-use std::fmt;
-
 use axum::{
     Json,
     body::to_bytes,
@@ -17,7 +15,8 @@ use serde::Serialize;
 /// The longest message of a library that is passed on.
 const MESSAGE_BYTES_MAX: usize = 4096;
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, thiserror::Error)]
+#[error("{error}")]
 pub(crate) struct ApiError {
     #[serde(skip)]
     status: StatusCode,
@@ -28,11 +27,10 @@ impl ApiError {
     pub(crate) fn new(status: StatusCode, error: impl Into<String>) -> Self {
         Self { status, error: error.into() }
     }
-}
 
-impl fmt::Display for ApiError {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.error)
+    pub(crate) fn too_long(bytes_max: u64) -> Self {
+        let error = format!("the body has more than {bytes_max} bytes, which is the limit");
+        Self::new(StatusCode::PAYLOAD_TOO_LARGE, error)
     }
 }
 

@@ -1,8 +1,8 @@
 //! The `quorate-gateway` binary: a client of the cluster that serves HTTP.
 //!
 //! The gateway holds no cluster state, so it can be restarted at any time. [`auth`] checks the access key,
-//! [`api`] defines the routes, [`cluster`] holds the connection to the coordinator, and [`results`] caches
-//! the files of finished jobs.
+//! [`api`] defines the routes, [`cluster`] holds the connection to the coordinator, [`results`] caches the
+//! files of finished jobs, and [`inspection`] checks jobs and certificates.
 #![forbid(unsafe_code)]
 
 #[macro_use]
@@ -16,14 +16,17 @@ mod cluster;
 mod counts;
 mod error;
 mod events;
+mod inspection;
 mod metrics;
 mod notifications;
 mod page;
 mod questions;
 mod results;
+mod sent_job;
 mod submit_body;
 mod top;
 mod traces;
+mod upload;
 mod values;
 mod votes;
 
@@ -43,6 +46,7 @@ use api::ApiState;
 use auth::GatewayAuth;
 use cluster::ClusterHandle;
 use counts::ActivityHistory;
+use inspection::Inspector;
 use notifications::EventSinks;
 use results::ResultCache;
 use traces::Traces;
@@ -69,6 +73,9 @@ struct GatewayArguments {
     /// describe the event
     #[arg(long, env = "QUORATE_NOTIFY", value_name = "PROGRAM")]
     notify: Option<PathBuf>,
+    /// Never run a user's program on this machine. The check of a job with a program then gives no time
+    #[arg(long, env = "QUORATE_NO_TRIAL_RUNS", value_parser = clap::builder::FalseyValueParser::new())]
+    no_trial_runs: bool,
     /// Exit when standard input closes, which means that the parent process is gone
     #[arg(long, hide = true)]
     attached: bool,
@@ -85,14 +92,20 @@ enum GatewayCommand {
         #[command(flatten)]
         reach: Reach,
     },
+    /// Check a job or a certificate for the gateway that started this process
+    #[command(name = inspection::CHILD_COMMAND, hide = true)]
+    Inspect,
 }
 
 fn main() -> ExitCode {
     let arguments = GatewayArguments::parse();
     paths::keep_temporary_files_on_disk();
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let served =
-        runtime.map_err(CommandError::Runtime).and_then(|runtime| runtime.block_on(serve(arguments)));
+    let served = if let Some(GatewayCommand::Inspect) = arguments.command {
+        inspection::run_as_child()
+    } else {
+        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+        runtime.map_err(CommandError::Runtime).and_then(|runtime| runtime.block_on(serve(arguments)))
+    };
     match served {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -103,7 +116,7 @@ fn main() -> ExitCode {
 }
 
 async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
-    let GatewayArguments { command, listen, host, notify, attached, reach } = arguments;
+    let GatewayArguments { command, listen, host, notify, no_trial_runs, attached, reach } = arguments;
     if let Some(GatewayCommand::Top { reach }) = command {
         return top::run(Arc::new(ClusterHandle::new(reach::target(&reach)?)));
     }
@@ -150,6 +163,7 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
         counts,
         votes: Arc::default(),
         questions: Arc::default(),
+        inspector: Arc::new(Inspector::new(!no_trial_runs)),
         auth,
     });
     let shutdown = shutdown_requested(attached).boxed().shared();

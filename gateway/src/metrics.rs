@@ -31,7 +31,7 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
             write_metric(&mut text, name, kind, help, &values);
         }
     };
-    let ClusterView { jobs, workers, members } = view;
+    let ClusterView { jobs, workers, members, .. } = view;
     let states = [
         JobState::Running,
         JobState::Correcting,

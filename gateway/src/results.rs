@@ -8,12 +8,7 @@ use std::{
 };
 
 use axum::http::StatusCode;
-use client::{
-    Client, ResultTiming,
-    exit::CommandError,
-    job_file,
-    results_folder::{self, JobPhase},
-};
+use client::{Client, exit::CommandError};
 use futures_util::{
     FutureExt,
     future::{BoxFuture, Shared},
@@ -27,11 +22,8 @@ use crate::error::ApiError;
 const JOBS_MAX: usize = 256;
 /// The maximum total size of the cache. The most recently used job is retained even if it is larger.
 const BYTES_MAX: u64 = 4 << 30;
-/// The text of the job file, as it was submitted.
-const JOB_FILE: &str = "job.toml";
 /// The files that clients may request.
-pub(crate) const FILES: [&str; 5] =
-    ["value.txt", "report.json", "ballots.json", "certificate.quorate", JOB_FILE];
+pub(crate) const FILES: [&str; 4] = ["value.txt", "report.json", "ballots.json", "certificate.quorate"];
 
 /// A fetch, in progress or complete, that all requests for the job share. It continues even if they all
 /// disconnect.
@@ -85,7 +77,7 @@ impl ResultCache {
     fn fetch(&self, client: &Arc<Client>, job: JobId) -> SharedFetch {
         let (client, folder) = (Arc::clone(client), self.folder.path().join(job.to_string()));
         let fetching = tokio::spawn(async move {
-            write_files(&client, job, &folder).await?;
+            client.results_into(job, &folder).await?;
             Ok(folder)
         });
         let fetched = async move {
@@ -118,20 +110,6 @@ impl ResultCache {
             }
         }
     }
-}
-
-/// Writes a finished job's results and its job file to `folder`.
-async fn write_files(client: &Client, job: JobId, folder: &Path) -> Result<(), CommandError> {
-    let (mut stream, certificate) = client.result_and_certificate(job, None, ResultTiming::Now).await?;
-    let known = job_file::of_result(&mut stream)?;
-    let planned = (&known.plan, known.file.as_deref());
-    results_folder::collect((client, job), (stream, certificate), planned, (folder, JobPhase::Over)).await?;
-    let path = folder.join(JOB_FILE);
-    tokio::fs::write(&path, &known.text).await.map_err(|source| CommandError::File {
-        action: "write",
-        path,
-        source,
-    })
 }
 
 fn length_bytes(folder: &Path) -> u64 {

@@ -3,7 +3,7 @@
 use std::{cell::Cell, collections::BTreeMap, fmt, io::Read};
 
 use serde::{
-    Deserializer as _,
+    Deserialize, Deserializer as _, Serialize,
     de::{Error, MapAccess, Visitor},
 };
 use wire::limits::JOB_FILE_BYTES_MAX;
@@ -13,6 +13,7 @@ use crate::body::{BODY_BYTES_MAX, json_parser};
 /// The room for everything but the files: a job file in which every byte is escaped, and some blanks.
 const SHORT_FIELD_BYTES_MAX: u64 = 7 * JOB_FILE_BYTES_MAX as u64;
 
+#[derive(Serialize, Deserialize)]
 pub(crate) enum SubmitBody {
     ReadyMade {
         name: String,

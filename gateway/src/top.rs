@@ -87,7 +87,7 @@ fn draw(frame: &mut Frame<'_>, view: Result<&ClusterView, &ApiError>, selected: 
         Ok(view) => view,
         Err(fault) => return frame.render_widget(Line::from(fault.to_string()).red(), frame.area()),
     };
-    let ClusterView { jobs, workers, members } = view;
+    let ClusterView { jobs, workers, members, .. } = view;
     let rows = |count: usize| Constraint::Max(u16::try_from(count).unwrap_or(u16::MAX).saturating_add(3));
     let [above, middle, below, keys] = Layout::vertical([
         Constraint::Fill(1),
@@ -201,7 +201,7 @@ mod tests {
             age_ms: 5,
             outvoted: vec!["liar".to_owned()],
         };
-        let view = ClusterView { jobs: vec![job], workers: Vec::new(), members: Vec::new() };
+        let view = ClusterView { jobs: vec![job], ..ClusterView::default() };
         let mut terminal = Terminal::new(TestBackend::new(80, 24)).expect("a terminal");
         terminal.draw(|frame| draw(frame, Ok(&view), &mut TableState::default())).expect("a frame");
         let screen = terminal.backend().to_string();

@@ -13,11 +13,12 @@ from typing import Any, Self
 from urllib.error import HTTPError
 from urllib.request import ProxyHandler, Request, build_opener
 
-from cluster import PATIENCE_S, Process
+from cluster import PATIENCE_S, TARGET, Process
 
 MISSING = "SKIPPED: the page in a browser: Chromium or its driver is not installed (apt-get install chromium chromium-driver)."
 # Where a browser is asked for an element, it answers with a reference under this name.
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
+AXE = TARGET / "node-tools" / "node_modules" / "axe-core" / "axe.min.js"
 FLAGS = (
     "--headless",
     "--disable-gpu",
@@ -34,6 +35,11 @@ FLAGS = (
 
 def is_installed() -> bool:
     return bool(shutil.which("chromium") and shutil.which("chromedriver"))
+
+
+def says(selector: str, text: str) -> str:
+    """A condition for `Browser.wait`."""
+    return f"document.querySelector({json.dumps(selector)})?.textContent.includes({json.dumps(text)})"
 
 
 class Browser:
@@ -116,8 +122,13 @@ class Browser:
         self._send("POST", "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": strokes}]})
 
     def paste(self, text: str) -> None:
-        """Inserts text all at once, wherever the focus is."""
-        self._command("Input.insertText", text=text)
+        """Puts text on the clipboard, and pastes it wherever the focus is."""
+        script = """
+            const give = (event) => { event.clipboardData.setData("text/plain", arguments[0]); event.preventDefault(); };
+            addEventListener("copy", give, { once: true });"""
+        self.run(script, text)
+        for command in ("copy", "paste"):
+            self._command("Input.dispatchKeyEvent", type="keyDown", commands=[command])
 
     def drop(self, selector: str, *files: Path) -> None:
         """Drags files onto the middle of an element."""
@@ -138,6 +149,16 @@ class Browser:
     def prefer(self, scheme: str) -> None:
         """Shows the page as for people who prefer `light` or `dark`."""
         self._command("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+
+    def barriers(self) -> list[str]:
+        """What axe-core finds wrong with the page, in light and in dark."""
+        script = "return axe.run().then(({ violations }) => violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`))"
+        self.run(AXE.read_text(encoding="utf-8"))
+        found = []
+        for scheme in ("dark", "light"):
+            self.prefer(scheme)
+            found += [f"{scheme}: {barrier}" for barrier in self.run(script)]
+        return found
 
     def _command(self, command: str, **parameters: object) -> None:
         self._send("POST", "/goog/cdp/execute", {"cmd": command, "params": parameters})

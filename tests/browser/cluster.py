@@ -18,6 +18,8 @@ from typing import Self
 PATIENCE_S = 120.0
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("QUORATE_PROGRAMS") or ROOT / "target" / "debug").resolve()
+# `scripts/setup` installs the tools from PyPI and npm below it.
+TARGET = Path(os.environ.get("CARGO_TARGET_DIR") or ROOT / "target").resolve()
 
 
 class Process:
@@ -80,7 +82,7 @@ class Cluster:
         if not (PROGRAMS / "coordinator").exists():
             raise FileNotFoundError(f"{PROGRAMS} has no programs; `cargo build --workspace --bins` makes them")
         self._folder = tempfile.TemporaryDirectory(prefix="quorate-test-")
-        self._workers: list[Process] = []
+        self._others: list[Process] = []
         self._listen = self._http = "127.0.0.1:0"
         self.start()
 
@@ -88,7 +90,7 @@ class Cluster:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        for process in (*self._workers, self._coordinator):
+        for process in (*self._others, self._coordinator):
             process.end()
         self._folder.cleanup()
 
@@ -120,12 +122,22 @@ class Cluster:
         gateway = Process(*self._command("quorate-gateway", *where))
         return gateway, gateway.wait_for(r"the cluster at (http://\S+)")
 
+    def member(self) -> tuple[Process, str]:
+        """Starts another coordinator that shares the ledger, and returns it with its address."""
+        where = ("--listen", "127.0.0.1:0", "--state-dir", self._state(f"member-{len(self._others)}"))
+        member = Process(*self._command("coordinator", "serve", *where, "--join", self.client("token", "--coordinator")))
+        self._others.append(member)
+        return member, member.wait_for(r"listening on (127\.0\.0\.1:\d+)")
+
+    def client(self, *arguments: str) -> str:
+        """Runs a command as the coordinator's operator, and returns what it prints."""
+        command, environment = self._command("coordinator", *arguments, "--state-dir", self._state("coordinator"))
+        return subprocess.run(command, env=environment, check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout.strip()
+
     def worker(self, name: str, *arguments: str) -> None:
         """Starts a worker, and waits until it has joined."""
-        token = ("token", "--operator", name, "--state-dir", self._state("coordinator"))
-        command, environment = self._command("coordinator", *token)
-        joined = subprocess.run(command, env=environment, check=True, capture_output=True, text=True).stdout.strip()
-        own = ("--join", joined, "--name", name, "--threads", "1", "--state-dir", self._state(f"worker-{len(self._workers)}"))
+        joined = self.client("token", "--operator", name)
+        own = ("--join", joined, "--name", name, "--threads", "1", "--state-dir", self._state(f"worker-{len(self._others)}"))
         worker = Process(*self._command("worker", *own, *arguments))
-        self._workers.append(worker)
+        self._others.append(worker)
         worker.wait_for("(joined)")

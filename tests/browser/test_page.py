@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-import json
+import shutil
+import tempfile
 import unittest
+from pathlib import Path
 
-from browser import MISSING, Browser, is_installed
+from browser import MISSING, Browser, is_installed, says
 from cluster import ROOT, Cluster
 
 PI_BEGINS = "3.14159265358979323846264338327950288419716939937510"
 OVER = "document.querySelector('#job-result')?.hidden === false"
 READY = "document.querySelector('#ready-made')?.length > 0"
+LONG_JOB = 'name = "long"\nkind = "digits"\n[digits]\nconstant = "catalan"\ndecimals = 500_000_000\n'
 TAB, ENTER = "\ue004", "\ue007"
 
 
@@ -18,11 +21,6 @@ def setUpModule() -> None:
     if not is_installed():
         print(MISSING)
         raise unittest.SkipTest(MISSING)
-
-
-def says(selector: str, text: str) -> str:
-    """A condition for `Browser.wait`."""
-    return f"document.querySelector({json.dumps(selector)})?.textContent.includes({json.dumps(text)})"
 
 
 class Page(unittest.TestCase):
@@ -34,6 +32,7 @@ class Page(unittest.TestCase):
 
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster())
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.browser.size(1000, 800)
 
     def open_with_workers(self, *arguments: str) -> None:
@@ -46,7 +45,23 @@ class Page(unittest.TestCase):
         self.browser.wait(READY)
         self.browser.click("#question")
         self.browser.paste(text)
+        self.browser.wait(says("#answer", "Run starts it"))
         self.browser.click("#run")
+
+    def write(self, name: str, content: bytes) -> Path:
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(content)
+        return path
+
+    def assert_accessible(self) -> None:
+        self.assertEqual(self.browser.barriers(), [])
+
+    def sides(self) -> list[list[str]]:
+        """The places of each answer in the vote up to the bar, with the names of those who have voted."""
+        script = """return [...document.querySelectorAll('.side')].map((side) =>
+            [...side.querySelectorAll('li')].map((place) => place.querySelector('b')?.textContent ?? ''))"""
+        return list(self.browser.run(script))
 
     def column(self, table: str, number: int) -> list[str]:
         cells = f"#{table} td:nth-child({number})"
@@ -76,23 +91,73 @@ class Page(unittest.TestCase):
         self.assertEqual(self.browser.text("#value mark"), "9")
         self.assertIn('constant = "pi"', self.browser.text("#job-file"))
 
-    def test_a_dispute_shows_with_the_worker_that_was_outvoted(self) -> None:
-        self.cluster.worker("mallory", "--misbehave", "wrong-always")
-        self.cluster.worker("ada")
+    def test_a_vote_with_a_liar_is_followed_ballot_by_ballot(self) -> None:
         self.browser.open(self.cluster.page)
         self.submit("pi-digits")
-        # One says this, the other that, and a third decides.
+        self.browser.wait(says("#job-file", 'constant = "pi"'))
+        self.cluster.worker("mallory", "--misbehave", "wrong-always")
+        self.browser.wait(says("#vote-spoken", "Answer A: 1 of 2 ballots."))
+        self.assertEqual(self.sides(), [["mallory", ""]])
+        self.cluster.worker("ada")
+        self.browser.wait(says("#vote-spoken", "Answer B: 1 of 2 ballots."))
+        self.assertEqual(self.sides(), [["mallory", ""], ["ada", ""]])
         self.browser.wait(says("#job-state", "no answer has a majority"))
+        self.assert_accessible()
         self.cluster.worker("bea")
         self.browser.wait(OVER)
+        self.assertEqual(self.sides(), [["ada", "bea"], ["mallory", ""]])
+        self.assertIn("Answer A: accepted, with 2 ballots", self.browser.text("#open-votes"))
         self.assertIn("1 disputed, 1 corrected", self.browser.text("#job-state"))
         self.assertRegex(self.browser.text("#ballots"), r"mallory\s.*\sdissents")
         self.assertTrue(self.browser.text("#value").startswith(PI_BEGINS))
         drawn = self.browser.run("return document.querySelector('#circle svg').ariaLabel")
         self.assertEqual(drawn, "2 of 3 workers agree; mallory: dissents")
-        self.assertRegex(self.browser.text("#trouble"), r"mallory was outvoted, first at ")
+        self.assert_accessible()
+
+        place = self.browser.text("#differences caption").removeprefix("mallory first differs at ")
+        self.assertIn(f"mallory was outvoted, first at {place}.", self.browser.text("#trouble"))
+        self.browser.click("#digits")
+        self.browser.press(place + ENTER)
+        self.browser.wait(says("#found", "at decimal"))
+        accepted, outvoted = self.browser.text("#differences mark.good"), self.browser.text("#differences mark.bad")
+        self.assertEqual(accepted, self.browser.text("#value mark"))
+        self.assertRegex(outvoted, rf"^(?!{accepted})\d$")
         self.browser.click("#home")
         self.browser.wait(says("#attention", "pi-digits was disputed; outvoted: mallory"))
+        self.assert_accessible()
+
+    def test_a_good_and_a_changed_certificate_are_told_apart(self) -> None:
+        self.open_with_workers()
+        self.cluster.client("submit", "ln2-digits", "--out", str(self.folder / "results"))
+        certificate, value = self.folder / "results" / "certificate.quorate", self.folder / "results" / "value.txt"
+        self.browser.drop("#jobs-title", certificate)
+        self.browser.wait(says("#answer", "The certificate holds"))
+        self.assertRegex(self.browser.text("#answer"), r"(?s)No value was compared.*accepted: 1 of 1 task.*Not proven")
+        self.browser.drop("#question", self.write("my ln2.txt", value.read_bytes().replace(b"0.693", b"0.694")))
+        self.browser.wait(says("#answer", "my ln2.txt is not the accepted value: decimal 3 is 4 in it"))
+        self.assertRegex(self.browser.text("#who-checked"), r"gateway has checked it.* --value 'my ln2.txt' --recheck")
+
+        # A folder of results, on the page of a job.
+        self.browser.wait(says("#jobs", "accepted"))
+        self.browser.click("#jobs a")
+        self.browser.wait(OVER)
+        self.browser.drop("#value", self.folder / "results")
+        self.browser.wait(says("#answer", "value.txt is the accepted value, all 250002 bytes of it"))
+        self.assert_accessible()
+
+        changed = bytearray(certificate.read_bytes())
+        changed[len(changed) // 2] ^= 1
+        self.browser.drop("#question", self.write("changed (1)", changed))
+        self.browser.wait(says("#answer", "changed (1): "))
+        self.assertEqual(self.browser.text("#answer .answer"), "Not proven")
+
+    def test_the_coordinators_warnings_need_attention(self) -> None:
+        self.browser.open(self.cluster.page)
+        for count in (1, 2):
+            member, address = self.cluster.member()
+            self.browser.wait(f"document.querySelector('#members')?.textContent.match(/follows/g)?.length === {count}")
+        member.end()
+        self.browser.wait(says("#attention", f"member away at {address}"))
 
     def test_the_keyboard_and_a_phone_are_enough(self) -> None:
         for name in ("ada", "bea", "cai"):
@@ -101,10 +166,16 @@ class Page(unittest.TestCase):
         self.browser.open(self.cluster.page)
         self.browser.wait(READY)
         self.browser.wait(says("#attention", "All is well"))
-        # The link to the overview, the box, its button, its files, the ready-made jobs, and their button.
-        self.browser.press(6 * TAB + ENTER)
+        # The link to the overview, and the box.
+        self.browser.press(2 * TAB + "6 * 7" + ENTER)
+        self.browser.wait(says("#answer .answer", "42"))
+        self.assert_accessible()
+        # The box's three buttons, the ready-made jobs, and their button.
+        self.browser.press(5 * TAB + ENTER)
         self.browser.wait(OVER)
         self.assertEqual(self.browser.run("return document.activeElement.id"), "job-title", "the keyboard goes on at the job")
+        self.browser.press(TAB + "999999" + ENTER)
+        self.browser.wait(says("#found", "at decimal 762"))
         self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), 360)
         self.browser.back()
         self.browser.wait(says("#votes", "votes a second, at most"))
@@ -147,6 +218,7 @@ class Page(unittest.TestCase):
         self.browser.open(self.cluster.page)
         self.browser.wait(says("#attention", "No worker is here"))
         self.assertRegex(self.browser.text("#first-worker"), r"(?s)coordinator token .*worker --join ")
+        self.assert_accessible()
         self.browser.click("#first-worker button")
         self.browser.wait("document.querySelector('#copied').textContent")
         self.assertRegex(self.browser.run("return getSelection().toString()"), "^coordinator token ")
@@ -175,14 +247,40 @@ class Page(unittest.TestCase):
         self.browser.wait(OVER)
         self.assertRegex(self.browser.text("#value"), r"^42\b.*\nfalse\b")
         self.browser.back()
-        self.paste_and_run((ROOT / "jobs" / "collatz.toml").read_text().replace("last = 999_999", "last = 999"))
-        self.browser.wait(says("#refusal", "programs.wat"))
+        self.browser.wait(READY)
+        collatz = (ROOT / "jobs" / "collatz.toml").read_text().replace("last = 999_999", "last = 999")
+        self.browser.drop("#question", self.write("collatz.toml", collatz.replace("\n", "\r\n").encode("utf-16")))
+        self.browser.wait(says("#refusal", "the job names the file programs.wat"))
         self.browser.drop("#question", ROOT / "jobs" / "programs.wat")
-        self.browser.wait(says("#attached", "programs.wat"))
+        self.browser.wait(says("#check", "ran it twice"))
+        self.assertRegex(self.browser.text("#check"), r"\nmemory: up to \d.*\ntime: .* for each replica")
+        self.assert_accessible()
         self.browser.click("#run")
         self.browser.wait(OVER)
         # Below a thousand, 871 has the longest way.
         self.assertIn("871", self.browser.text("#value"))
+
+    def test_a_folder_is_dropped_and_a_long_job_waits_for_a_second_look(self) -> None:
+        self.open_with_workers("--programs")
+        job = 'name = "ways"\nkind = "program"\n[program]\nfile = "build/programs.wat"\narguments = ["collatz"]\nfolder = "in"\n'
+        self.write("work/ways.toml", job.encode())
+        self.write("work/Cargo.toml", b'[package]\nname = "ways"\n')
+        # Of numbers with the lengths of their ways, the program writes the best.
+        self.write("work/in/b.txt", b"703 170\n871 178\n")
+        self.write("work/in/a.txt", b"9 19\n3 7\n")
+        shutil.copy(ROOT / "jobs" / "programs.wat", self.write("work/build/programs.wat", b""))
+        self.browser.drop("#question", self.folder / "work")
+        self.browser.wait(says("#answer", "Run starts it"))
+        self.browser.click("#run")
+        self.browser.wait(OVER)
+        self.assertEqual(self.browser.text("#value"), "9 19\n871 178\n")
+
+        self.browser.back()
+        self.browser.wait(READY)
+        self.browser.run("document.querySelector('#question').value = arguments[0]", LONG_JOB)
+        self.browser.click("#run")
+        self.browser.wait(says("#check", "time: "))
+        self.assertNotIn("long", self.browser.text("#jobs"))
 
     def test_the_address_holds_the_job_and_the_state_of_lists(self) -> None:
         self.open_with_workers()

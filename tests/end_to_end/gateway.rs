@@ -43,7 +43,7 @@ impl Gateway {
         Self::start_with(cluster, &[], &[])
     }
 
-    fn start_with(cluster: &Cluster, more: &[&str], variables: &[(&str, &str)]) -> Self {
+    pub(crate) fn start_with(cluster: &Cluster, more: &[&str], variables: &[(&str, &str)]) -> Self {
         let mut gateway = command("quorate-gateway");
         gateway.args(more).envs(variables.iter().copied());
         gateway.args(["--listen", "127.0.0.1:0", "--coordinator", cluster.address(), "--state-dir"]);
@@ -64,7 +64,7 @@ impl Gateway {
     }
 
     /// Sends one request on a new connection, which closes after the response.
-    fn send(&self, request: &str, headers: &[&str], body: &str) -> GatewayResponse {
+    fn send(&self, request: &str, headers: &[&str], body: impl AsRef<[u8]>) -> GatewayResponse {
         let mut stream = TcpStream::connect(&self.address).expect("it listens");
         stream.set_read_timeout(Some(TIMEOUT)).expect("a valid timeout");
         let host_header = if headers.iter().any(|header| header.starts_with("Host:")) {
@@ -73,11 +73,13 @@ impl Gateway {
             format!("Host: {}\r\n", self.address)
         };
         let headers: String = headers.iter().flat_map(|header| [*header, "\r\n"]).collect();
-        let length = body.len();
-        let text = format!(
-            "{request} HTTP/1.1\r\n{host_header}{headers}Connection: close\r\nContent-Length: {length}\r\n\r\n{body}"
-        );
-        stream.write_all(text.as_bytes()).expect("it reads");
+        let length = if headers.contains("chunked") {
+            String::new()
+        } else {
+            format!("Content-Length: {}\r\n", body.as_ref().len())
+        };
+        let text = format!("{request} HTTP/1.1\r\n{host_header}{headers}Connection: close\r\n{length}\r\n");
+        stream.write_all(&[text.as_bytes(), body.as_ref()].concat()).expect("it reads");
         let mut answer = String::new();
         stream.read_to_string(&mut answer).expect("it answers in time");
         let (headers, body) = answer.split_once("\r\n\r\n").expect("headers end");
@@ -85,7 +87,12 @@ impl Gateway {
         GatewayResponse { status, headers: headers.to_lowercase(), body: body.to_owned() }
     }
 
-    pub(crate) fn with_key(&self, request: &str, headers: &[&str], body: &str) -> GatewayResponse {
+    pub(crate) fn with_key(
+        &self,
+        request: &str,
+        headers: &[&str],
+        body: impl AsRef<[u8]>,
+    ) -> GatewayResponse {
         let key = format!("Authorization: Bearer {}", self.key);
         self.send(request, &[&[&*key], headers].concat(), body)
     }
@@ -205,13 +212,21 @@ fn a_long_body_is_refused_without_being_held() {
     let cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);
     let (blanks, json) = (" ".repeat(200 << 20), ["Content-Type: application/json"]);
+    let form = ["Content-Type: multipart/form-data; boundary=b"];
     for (request, headers, start) in [
         ("POST /api/v1/jobs", &[][..], ""),
         ("POST /api/v1/jobs", &json, "{\"job\": \""),
         ("POST /api/v1/ask", &json, ""),
         ("PUT /api/v1/values/key", &[], ""),
+        ("POST /api/v1/verify", &form, ""),
+        ("POST /api/v1/check", &form, "--b\r\nContent-Disposition:"),
+        (
+            "POST /api/v1/jobs",
+            &form,
+            "--b\r\nContent-Disposition: form-data; name=job; filename=a.toml\r\n\r\n",
+        ),
     ] {
-        let refused = gateway.with_key(request, headers, &[start, &blanks].concat());
+        let refused = gateway.with_key(request, headers, [start, &blanks, "\r\n--b--\r\n"].concat());
         assert!(refused.status == 400 && refused.body.contains("limit"), "{request}: {}", refused.body);
     }
     assert!(gateway.process.peak_resident_kib() < 100 << 10, "{} KiB", gateway.process.peak_resident_kib());
@@ -417,6 +432,7 @@ fn a_coordinator_starts_the_page_and_opens_it() {
     let mut open = command("coordinator");
     let opened = succeeds(&run(open.arg("open").env("XDG_STATE_HOME", folder.path()).env("BROWSER", "true")));
     assert!(line.ends_with(&opened) && opened.contains("/#"), "{line} and {opened}");
+    assert_eq!(succeeds(&run(open.arg("pi-digits"))), opened.replace("/#", "/jobs/pi-digits#"));
 }
 
 #[test]
@@ -504,6 +520,21 @@ fn a_dissent_stays_among_the_votes_and_questions_use_bounded_memory() {
     );
     ask(350);
     assert!(gateway.process.resident_kib() < 64 * 1024);
+}
+
+#[test]
+fn a_member_that_is_away_is_among_the_warnings() {
+    let mut group = CoordinatorGroup::start(3);
+    let leader = group.leader();
+    let mut gateway = command("quorate-gateway");
+    gateway.args(["--listen", "127.0.0.1:0", "--state-dir"]).arg(group.state_dir(leader));
+    let gateway = Gateway::of(Process::start(gateway.env("XDG_STATE_HOME", group.folder().join("gateway"))));
+    let follower = (leader + 1) % 3;
+    let title = format!("\"title\":\"member away at {}\"", group.address(follower));
+    let warnings = || gateway.with_key("GET /api/v1/warnings", &[], "").body;
+    until(warnings, |text| text.starts_with('[') && !text.contains(&title));
+    group.kill(follower);
+    until(warnings, |text| text.contains(&title));
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod gpu;
 mod groups;
 mod hostile;
 mod hosts;
+mod inspection;
 mod jobs;
 mod maintenance;
 mod members;

@@ -29,20 +29,21 @@ const ARROWS: &[(&str, Uses)] = &[
         Uses::Below(&["quorate-gpu", "quorate-transport", "quorate-record", "quorate-program"]),
     ),
     ("quorate-client", Uses::Below(&["quorate-transport", "quorate-record", "quorate-program"])),
+    ("quorate-offline", Uses::Below(&["quorate-client"])),
     ("quorate-agreement", Uses::Below(&["quorate-vote"])),
     (
         "quorate-coordinator",
-        Uses::Below(&["quorate-group", "quorate-simulator", "quorate-client", "quorate-agreement"]),
+        Uses::Below(&["quorate-group", "quorate-simulator", "quorate-offline", "quorate-agreement"]),
     ),
-    ("quorate-gateway", Uses::Below(&["quorate-client"])),
+    ("quorate-gateway", Uses::Below(&["quorate-offline"])),
     ("quorate-sandbox", Uses::Below(&["quorate-job"])),
     ("quorate-tests", Uses::Anything),
     ("quorate-benches", Uses::Anything),
     ("quorate-fuzz", Uses::Anything),
 ];
-/// The one extra dependency: the coordinator uses the worker for the embedded cluster. It is not transitive.
-/// See [`worker_outside_embedded`].
-const EMBEDDED_WORKER: (&str, &str) = ("quorate-coordinator", "quorate-worker");
+/// The packages that compute with the worker's library. They may not use what is below it, and their users may not
+/// use it. See also [`worker_outside_embedded`].
+const USE_THE_WORKER: [&str; 2] = ["quorate-coordinator", "quorate-offline"];
 /// The dev-dependencies that any package may have: pure crates without compute engines or networking.
 const TESTS_MAY_USE: &[&str] =
     &["quorate-wire", "quorate-expression", "quorate-job", "quorate-record", "quorate-vote"];
@@ -68,11 +69,13 @@ enum Uses {
 
 /// Returns whether package `from` may depend on package `to`.
 fn may_depend_on(from: &str, to: &str) -> bool {
+    to == "quorate-worker" && USE_THE_WORKER.contains(&from) || has_arrows(from, to)
+}
+
+fn has_arrows(from: &str, to: &str) -> bool {
     let uses = ARROWS.iter().find(|(name, _)| *name == from).map(|(_, uses)| uses);
     match uses {
-        Some(Uses::Below(drawn)) => {
-            (from, to) == EMBEDDED_WORKER || drawn.iter().any(|next| *next == to || may_depend_on(next, to))
-        }
+        Some(Uses::Below(drawn)) => drawn.iter().any(|next| *next == to || has_arrows(next, to)),
         Some(Uses::Anything) => true,
         None => false,
     }

@@ -31,21 +31,32 @@ impl StubMachine {
         }
         machine.stub("uname", "echo Linux");
         machine.stub("id", &format!("echo {user}"));
-        for tool in ["cc", "clang", "make", "m4", "diff", "ip", "python3", "chromium", "chromedriver"] {
+        for tool in ["cc", "clang", "make", "m4", "diff", "ip", "python3", "npm", "chromium", "chromedriver"]
+        {
             machine.stub(tool, "exit 0");
         }
         machine.stub("cargo", "echo 'cargo 1.999.0 (0000000 2030-01-01)'");
         fs::write(machine.drivers().join("lvp_icd.x86_64.json"), "{}").unwrap();
-        fs::create_dir_all(machine.lints().join("bin")).unwrap();
-        symlink(machine.bin().join("true"), machine.lints().join("bin/mypy")).unwrap();
-        symlink(machine.bin().join("venv-python"), machine.lints().join("bin/python")).unwrap();
-        fs::copy(repository::root().join("scripts/python-lints.txt"), machine.lints().join("installed"))
+        fs::create_dir_all(machine.python_tools().join("bin")).unwrap();
+        symlink(machine.bin().join("true"), machine.python_tools().join("bin/mypy")).unwrap();
+        symlink(machine.bin().join("venv-python"), machine.python_tools().join("bin/python")).unwrap();
+        fs::copy(
+            repository::root().join("scripts/python-tools.txt"),
+            machine.python_tools().join("installed"),
+        )
+        .unwrap();
+        fs::create_dir(machine.node_tools()).unwrap();
+        fs::copy(repository::root().join("scripts/node-tools.txt"), machine.node_tools().join("installed"))
             .unwrap();
         machine
     }
 
-    fn lints(&self) -> PathBuf {
-        self.folder.path().join("python-lints")
+    fn node_tools(&self) -> PathBuf {
+        self.folder.path().join("node-tools")
+    }
+
+    fn python_tools(&self) -> PathBuf {
+        self.folder.path().join("python-tools")
     }
 
     fn bin(&self) -> PathBuf {
@@ -269,7 +280,7 @@ fn a_python_that_is_too_old_or_has_no_venv_counts_as_missing() {
 #[test]
 fn ruff_and_mypy_are_installed_once_and_a_failure_stops_the_tests() {
     let machine = StubMachine::new(1000).has("venv-python", "exit 1");
-    fs::write(machine.lints().join("installed"), "ruff==0.1.0").unwrap();
+    fs::write(machine.python_tools().join("installed"), "ruff==0.1.0").unwrap();
     assert!(machine.setup("build").succeeded, "a build needs neither");
     let result = machine.setup("test");
     assert!(!result.succeeded && result.stderr.contains("could not be installed"), "{result:?}");
@@ -277,6 +288,24 @@ fn ruff_and_mypy_are_installed_once_and_a_failure_stops_the_tests() {
     let machine = machine.has("venv-python", "exit 0");
     assert!(machine.setup("test").succeeded && machine.setup("lints").succeeded);
     assert_eq!(machine.log().matches("-m pip install").count(), 2, "one failure and one success");
+}
+
+#[test]
+fn npm_and_its_tools_are_installed_once_and_a_failure_stops_the_tests() {
+    let machine = StubMachine::new(0).lacks("npm");
+    let install = machine.install_command("npm");
+    let machine = machine.has("apt-get", &install);
+    assert!(machine.setup("build").succeeded && machine.log().is_empty(), "a build needs neither");
+    assert!(machine.setup("lints").succeeded);
+    assert_eq!(machine.log(), "apt-get install -y --no-install-recommends npm\n");
+
+    fs::write(machine.node_tools().join("installed"), "axe-core@1.0.0").unwrap();
+    let machine = machine.has("npm", "exit 1");
+    let result = machine.setup("test");
+    assert!(!result.succeeded && result.stderr.contains("npm reaches its registry"), "{result:?}");
+    let machine = machine.has("npm", "exit 0");
+    assert!(machine.setup("test").succeeded && machine.setup("lints").succeeded);
+    assert_eq!(machine.log().matches("npm install --prefix").count(), 2, "one failure and one success");
 }
 
 #[test]

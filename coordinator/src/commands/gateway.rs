@@ -78,14 +78,23 @@ fn certificates(state: &StateDir) -> impl Iterator<Item = &OsStr> {
         .flat_map(|(flag, file)| file.iter().flat_map(move |file| [flag.as_ref(), file.as_os_str()]))
 }
 
-/// Opens the page of the most recently started gateway on this machine.
-pub(super) async fn open() -> Result<ExitCode, CommandError> {
+/// Opens the overview, or the page of `job`, at the most recently started gateway on this machine.
+pub(super) async fn open(job: Option<&str>) -> Result<ExitCode, CommandError> {
     let path = paths::state("gateway").join(client::reach::GATEWAY_ADDRESS_FILE);
     let Ok(address) = fs::read_to_string(&path) else {
         let reason = "no gateway was started here; `coordinator serve --http 127.0.0.1:7680` starts one";
         return Err(CommandError::Input(reason.to_owned()));
     };
-    let address = address.trim();
+    let is_in_name = |sign: char| sign.is_ascii_alphanumeric() || sign == '-';
+    let address = match job {
+        None => address.trim().to_owned(),
+        Some(job) if job.chars().all(is_in_name) => {
+            address.trim().replacen("/#", &format!("/jobs/{job}#"), 1)
+        }
+        Some(job) => {
+            return Err(CommandError::Input(format!("`{job}` is neither the name nor the id of a job")));
+        }
+    };
     println!("{address}");
     // The URL contains a key. To keep it out of the process list, the browser opens a file that redirects to
     // the URL.

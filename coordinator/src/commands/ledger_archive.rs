@@ -6,12 +6,12 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
+use program::byte_size::ByteSize;
 use transport::identity;
 
 use super::ledger_view;
 use crate::{
     arguments::LedgerArchive,
-    byte_size::ByteSize,
     exit::{CommandError, DONE},
     ledger::{DATABASE_FILE, Durability, Ledger, LedgerError, shrink, time},
     server::state,

@@ -85,7 +85,7 @@ fn runtime(command: &CoordinatorCommand) -> io::Result<Runtime> {
         | CoordinatorCommand::Simulate(_)
         | CoordinatorCommand::Example(_)
         | CoordinatorCommand::Check(_)
-        | CoordinatorCommand::Open
+        | CoordinatorCommand::Open { .. }
         | CoordinatorCommand::Top(_)
         | CoordinatorCommand::Completions { .. } => false,
         CoordinatorCommand::Serve(_)
@@ -132,7 +132,7 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         },
         CoordinatorCommand::Simulate(arguments) if arguments.policies => policies::run(&arguments),
         CoordinatorCommand::Simulate(arguments) => simulate::run(&arguments),
-        CoordinatorCommand::Open => gateway::open().await,
+        CoordinatorCommand::Open { job } => gateway::open(job.as_deref()).await,
         CoordinatorCommand::Top(reach) => gateway::top(&reach).await,
         CoordinatorCommand::Completions { shell } => {
             print!("{}", PROGRAM.completions::<CoordinatorArgs>(shell));

@@ -6,6 +6,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use program::byte_size::ByteSize;
 use record::setting::{ClusterSetting, ON, account_name};
 use serde::Serialize;
 use wire::{
@@ -17,7 +18,6 @@ use wire::{
 use super::session;
 use crate::{
     arguments::{OneWorker, Query, Remove, Revoke, Share},
-    byte_size::ByteSize,
     client::Client,
     exit::{CommandError, DONE},
     server::admission::OWNER,

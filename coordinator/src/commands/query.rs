@@ -3,12 +3,12 @@
 
 use std::process::ExitCode;
 
+use program::byte_size::ByteSize;
 use wire::status::ResultsUsage;
 
 use super::{members, session};
 use crate::{
     arguments::Status,
-    byte_size::ByteSize,
     client::job_table::jobs_text,
     exit::{CommandError, DONE},
 };

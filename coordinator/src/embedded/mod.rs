@@ -4,8 +4,6 @@
 //! machine and one operator. This executable links no GPU drivers, so a GPU worker runs as a child process of
 //! the `worker` executable in the same directory.
 
-pub mod recheck;
-
 use std::{net::Ipv4Addr, num::NonZeroUsize, path::Path, process::Stdio, sync::Arc, time::Duration};
 
 use job::drill::Misbehaviour;

@@ -8,6 +8,7 @@ use std::{
 use record::{
     agreed::Agreed,
     ledger::{Decided, Enrolment, NoteTopic, Record},
+    report::AnswerExcerpts,
     standing::Quarantined,
     verdict::Verdict,
 };
@@ -60,12 +61,15 @@ pub fn describe(record: &Record) -> String {
             format!("quarantined {engine} of worker {}: {reason}", worker.short())
         }
         Record::Noted { job, index, worker, topic, text } => {
-            let topic = match topic {
-                NoteTopic::Difference => "differs at",
-                NoteTopic::Failure => "reports:",
-                NoteTopic::Stderr(_) => "saw on standard error:",
+            let note = match (topic, AnswerExcerpts::from_note(text)) {
+                (NoteTopic::Difference, Some((place, AnswerExcerpts { accepted, outvoted }))) => {
+                    format!("differs at {place}: {outvoted} instead of {accepted}")
+                }
+                (NoteTopic::Difference, None) => format!("differs at {text}"),
+                (NoteTopic::Failure, _) => format!("reports: {text}"),
+                (NoteTopic::Stderr(_), _) => format!("saw on standard error: {text}"),
             };
-            format!("noted       job {job} task {index}: worker {} {topic} {text}", worker.short())
+            format!("noted       job {job} task {index}: worker {} {note}", worker.short())
         }
         Record::Tested(tested) => tested.to_string(),
         Record::Readmitted { worker, engine } => {

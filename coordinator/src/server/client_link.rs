@@ -44,6 +44,7 @@ use wire::{
 use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Submission, SubmitResult},
+    queries::unknown_job,
 };
 use crate::ledger::{
     LedgerError, LedgerReader,
@@ -195,6 +196,11 @@ async fn handle_request(
             }
             let extent = if abridged { Extent::Abridged } else { Extent::Whole };
             return results::send_certificate(stream, job, extent, shared).await;
+        }
+        Request::Submission(job) => return results::send_submission(stream, job, shared).await,
+        Request::OpenVotes(job) => {
+            let votes = call_core(shared, |reply| CoreRequest::OpenVotes { job, reply }).await?;
+            return send_list(stream, votes, Response::OpenVotes).await;
         }
         Request::Abandon(job) => {
             let by = (!is_owner).then_some(client);
@@ -348,10 +354,6 @@ async fn prove(
         Ok(ProvenEntry { head, path, entry })
     });
     proven.await.map_err(|_| ClientRequestError::Stopping)
-}
-
-fn unknown_job(job: JobId) -> Response {
-    Response::Error(format!("job {job} is not known here; `coordinator status` lists the known jobs"))
 }
 
 /// Sends a list in one or more frames. The end of the stream marks the end of the list.
@@ -551,7 +553,7 @@ async fn watch_job(
 ) -> Result<(), ClientRequestError> {
     match call_core(shared, |reply| CoreRequest::Watch { job, reply }).await? {
         Some(progress) => send_progress(stream, progress).await,
-        None => Ok(stream.writer.send(&unknown_job(job)).await?),
+        None => Ok(stream.writer.send(&Response::Error(unknown_job(job))).await?),
     }
 }
 

@@ -3,8 +3,9 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use program::byte_size::ByteSize;
 use record::{
-    report::{OutcomeFindings, ReportContext},
+    report::{AnswerExcerpts, OutcomeFindings, ReportContext},
     setting::{ClusterSetting, ON, account_name},
     state::{JobFacts, Removal, State, standings::EngineRecord},
 };
@@ -18,7 +19,7 @@ use wire::{
     },
 };
 
-use crate::{byte_size::ByteSize, ledger::time};
+use crate::ledger::time;
 
 /// `status` lists at most this many old finished jobs, in addition to the open and recent ones.
 const OLD_JOBS_MAX: usize = 10_000;
@@ -134,15 +135,23 @@ pub(super) fn report_context(
     is_missing: bool,
 ) -> Option<ReportContext> {
     let job = state.job(id)?;
+    let (mut notes, mut outcomes) = (job.notes.clone(), OutcomeFindings::default());
+    // The excerpts travel in a field of their own, because older clients print the whole note as the place.
+    for (dissent, note) in &mut notes.differences {
+        if let Some((place, excerpts)) = AnswerExcerpts::from_note(note) {
+            *note = place;
+            outcomes.excerpts.insert(*dissent, excerpts);
+        }
+    }
     Some(ReportContext {
         job: id,
         name: job.name.clone(),
         state: status,
         submitted_ms: job.submitted_ms,
         over_ms: job.end.map_or(job.last_entry_ms, |end| end.at_ms),
-        outcomes: OutcomeFindings::default(),
+        outcomes,
         members: Arc::clone(state.members()),
-        notes: job.notes.clone(),
+        notes,
         removed: removal_reason(job, is_missing),
     })
 }

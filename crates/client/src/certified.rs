@@ -27,7 +27,10 @@ async fn bytes(stream: &mut Stream, length_bytes: u64) -> Result<Vec<u8>, FrameE
     stream.reader.exact_bytes(length_bytes, EXPRESSION_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await
 }
 
-async fn value<T: DeserializeOwned>(stream: &mut Stream, length_bytes: u64) -> Result<T, FrameError> {
+pub(super) async fn value<T: DeserializeOwned>(
+    stream: &mut Stream,
+    length_bytes: u64,
+) -> Result<T, FrameError> {
     let bytes = bytes(stream, length_bytes).await?;
     Ok(codec::decode("part of a result", &bytes, bytes.len())?)
 }

@@ -37,7 +37,7 @@ use std::{
 
 use bytes::Bytes;
 use program::{TlsArgs, known_coordinators::KnownCoordinators, parse_address, paths, secret};
-use record::ledger::Entry;
+use record::ledger::{Entry, Submitted};
 use tokio::sync::Mutex;
 use transport::{Backoff, CertificateFiles, Connection, ConnectionConfig, Stream, identity, leader_watch};
 use wire::{
@@ -46,6 +46,7 @@ use wire::{
     identity::{NodeId, SecretKey},
     ids::JobId,
     message::{Request, Response},
+    open_vote::OpenVote,
     status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
     token::{Credential, Role, Token, TokenError},
 };
@@ -418,6 +419,33 @@ impl Client {
         }
     }
 
+    /// Returns the text of a job's file, also while the job runs.
+    ///
+    /// # Errors
+    /// As [`Client::request`]. Older coordinators do not answer this request.
+    pub async fn job_text(&self, job: JobId) -> Result<String, CommandError> {
+        let mut stream = self.open(Request::Submission(job)).await?;
+        match next_response(&mut stream).await?.map(accepted).transpose()? {
+            Some(Response::Job { submitted_bytes, .. }) => {
+                Ok(certified::value::<Submitted>(&mut stream, submitted_bytes).await?.text)
+            }
+            Some(other) => Err(unexpected(&other)),
+            None => Err(CommandError::Refused(OLDER_VERSION_MESSAGE.to_owned())),
+        }
+    }
+
+    /// Lists the ballots of a few of a job's undecided tasks.
+    ///
+    /// # Errors
+    /// As [`Client::request`]. Older coordinators do not answer this request.
+    pub async fn open_votes(&self, job: JobId) -> Result<Vec<OpenVote>, CommandError> {
+        self.list(Request::OpenVotes(job), |response| match response {
+            Response::OpenVotes(votes) => Ok(votes),
+            other => Err(other),
+        })
+        .await
+    }
+
     /// Lists the clients that the coordinator admits.
     ///
     /// # Errors
@@ -761,6 +789,7 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Context { .. } => "context",
         Response::MissingPieces(_) => "a list of missing pieces",
         Response::Archived(_) => "archived",
+        Response::OpenVotes(_) => "open votes",
     };
     CommandError::Broken(format!("it sent an unexpected `{kind}` response"))
 }

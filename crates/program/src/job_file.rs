@@ -49,6 +49,19 @@ impl CheckedJob {
     /// [`UnusableJob`] if a file cannot be read or the job is invalid.
     pub fn read(path: &Path) -> Result<Self, UnusableJob> {
         let directory = path.parent().unwrap_or(Path::new(""));
+        Self::read_with(path, |attachment, pieces| {
+            read_attachment(&directory.join(attachment.path()), attachment, pieces)
+        })
+    }
+
+    /// Like [`CheckedJob::read`], but `read` loads the attachments.
+    ///
+    /// # Errors
+    /// As [`CheckedJob::read`].
+    pub fn read_with(
+        path: &Path,
+        read: impl FnMut(Attachment<'_>, &mut LocalPieces) -> Result<AttachmentData, UnusableJob>,
+    ) -> Result<Self, UnusableJob> {
         let may_be_list = path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case("toml"))
             && path.is_file();
         let limit_bytes = if may_be_list { EXPRESSION_FILE_BYTES_MAX } else { JOB_FILE_BYTES_MAX as u64 };
@@ -56,9 +69,7 @@ impl CheckedJob {
         if may_be_list && expressions::is_list(&text) {
             return Self::from_list(text, &path.file_name().unwrap_or_default().to_string_lossy());
         }
-        Self::check(&text, &path.display().to_string(), |attachment, pieces| {
-            read_attachment(&directory.join(attachment.path()), attachment, pieces)
-        })
+        Self::check(&text, &path.display().to_string(), read)
     }
 
     /// Builds a job that checks a bare list of expressions with the default policy.

@@ -10,6 +10,7 @@
 #![forbid(unsafe_code)]
 
 mod address;
+pub mod byte_size;
 mod certificates;
 pub mod claim_file;
 mod config_file;

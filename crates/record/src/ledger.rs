@@ -134,7 +134,8 @@ pub enum Record {
 /// The subject of a [`Record::Noted`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NoteTopic {
-    /// Where the worker's outcome differs from the accepted one.
+    /// Where the worker's outcome differs from the accepted one, and perhaps [excerpts](crate::report::AnswerExcerpts)
+    /// of both.
     Difference,
     /// Why the worker could not compute the task.
     Failure,

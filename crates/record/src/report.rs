@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use job::{policy::Policy, programs::RefusedRun};
 use serde::{Deserialize, Serialize};
-use wire::{audited::Audited, domain::FailureDomain, ids::JobId, status::JobState};
+use wire::{audited::Audited, domain::FailureDomain, identity::NodeId, ids::JobId, status::JobState};
 
 use crate::state::{JobNotes, Members, TaskSet};
 
@@ -86,8 +86,35 @@ pub struct Dissent {
     pub domain: Option<FailureDomain>,
     /// Where the outcome differs from the accepted one, such as "decimal 317" or "expression 4: …".
     pub place: Option<String>,
+    /// Both answers around that place, if they are digits or answers to expressions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub excerpts: Option<AnswerExcerpts>,
     /// The time from the job's submission until the correction was acknowledged.
     pub corrected_after_s: Option<f64>,
+}
+
+/// The accepted answer and an outvoted one, around their first difference.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AnswerExcerpts {
+    pub accepted: String,
+    pub outvoted: String,
+}
+
+impl AnswerExcerpts {
+    /// Returns the text of a note on a difference: its place and both excerpts, separated by tabs. None of the
+    /// three contains a control character.
+    #[must_use]
+    pub fn to_note(&self, place: &str) -> String {
+        format!("{place}\t{}\t{}", self.accepted, self.outvoted)
+    }
+
+    /// Splits a note on a difference into its place and its excerpts. Returns `None` if it has only a place.
+    #[must_use]
+    pub fn from_note(note: &str) -> Option<(String, Self)> {
+        let (place, excerpts) = note.split_once('\t')?;
+        let (accepted, outvoted) = excerpts.split_once('\t')?;
+        Some((place.to_owned(), Self { accepted: accepted.to_owned(), outvoted: outvoted.to_owned() }))
+    }
 }
 
 /// One task's verdict.
@@ -157,4 +184,7 @@ pub struct OutcomeFindings {
     pub differences: BTreeMap<u64, String>,
     pub refused_runs: u64,
     pub first_refused: Vec<RefusedRun>,
+    /// For some of the differences in the job's notes, both answers.
+    #[serde(default)]
+    pub excerpts: BTreeMap<(NodeId, u64), AnswerExcerpts>,
 }

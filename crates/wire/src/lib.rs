@@ -24,6 +24,7 @@ pub mod limits;
 pub mod memory;
 pub mod merkle;
 pub mod message;
+pub mod open_vote;
 pub mod status;
 pub mod thousands;
 pub mod token;

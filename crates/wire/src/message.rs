@@ -24,6 +24,7 @@ use crate::{
     identity::NodeId,
     ids::JobId,
     merkle::TreeRoot,
+    open_vote::OpenVote,
     status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
     token::Credential,
 };
@@ -373,6 +374,10 @@ pub enum Request {
     /// Streams every change under `prefix` from ledger position `from` on, each as a [`Response::Agreed`]. Unlike
     /// [`Request::FollowAgreed`], it includes values that were replaced.
     AgreedHistory { prefix: String, from: u64 },
+    /// Fetches a job's submission, also while the job runs. The response is [`Response::Job`].
+    Submission(JobId),
+    /// Lists the ballots of a few of a job's undecided tasks. The response is [`Response::OpenVotes`].
+    OpenVotes(JobId),
 }
 
 /// Counts the data that a [`Request::Archive`] has moved.
@@ -483,6 +488,7 @@ pub enum Response {
     /// The submitted job reads these pieces, which the coordinator lacks. The client sends them and submits the
     /// job again.
     MissingPieces(Vec<Digest>),
+    OpenVotes(Vec<OpenVote>),
 }
 
 /// In a result, this length means that the task has no accepted outcome.

@@ -21,6 +21,7 @@ use wire::{
         Introduction, Lease, Request, Response, Welcome, WorkerIntroduction, WorkerMessage,
     },
     message::{EntrySelection, JobMatch},
+    open_vote::{AnswerSupport, NamedVoter, OpenAnswer, OpenVote},
     status::{
         ClientStatus, EngineStanding, JobProgress, JobStatus, Liveness, MemberStatus, QuarantineStatus,
         ResultsUsage, WorkerStatus,
@@ -163,6 +164,8 @@ pub fn requests() -> Vec<Request> {
         Request::Entry(Some(7)),
         Request::ListAgreed("team/".to_owned()),
         Request::AgreedHistory { prefix: "team/".to_owned(), from: 7 },
+        Request::Submission(JobId([3; 16])),
+        Request::OpenVotes(JobId([3; 16])),
     ]
 }
 
@@ -276,6 +279,7 @@ pub fn responses() -> Vec<Response> {
         Response::Job { submitted_bytes: 9, file_bytes: Some(7) },
         Response::Context { length_bytes: 9 },
         Response::MissingPieces(vec![Digest([6; 32])]),
+        Response::OpenVotes(vec![open_vote()]),
         Response::Result {
             job_bytes: 3,
             file_bytes: None,
@@ -306,6 +310,14 @@ pub fn responses() -> Vec<Response> {
         Response::Error("no such job".to_owned()),
         Response::Clients(vec![client.clone(), client]),
     ]
+}
+
+fn open_vote() -> OpenVote {
+    let (name, operator) = ("ada".to_owned(), "alice".to_owned());
+    let voter = NamedVoter { name, operator, engine: Engine::Cpu, formula: Formula::Direct };
+    let support = AnswerSupport { ballots: 1, ballots_needed: 2, audits: 0, audits_needed: 1 };
+    let answers = vec![OpenAnswer { support, voters: vec![voter.clone()] }];
+    OpenVote { task: 3, summary: "expression 4".to_owned(), answers, computing: vec![voter] }
 }
 
 /// Requests for several kinds of blob, and both possible replies.

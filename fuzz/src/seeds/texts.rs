@@ -1,7 +1,7 @@
 //! Provides text seeds: job files, expressions, expression files, names and a job report.
 
 use job::policy::Policy;
-use record::report::{BallotReport, Dissent, DissenterReport, JobReport, TaskReport};
+use record::report::{AnswerExcerpts, BallotReport, Dissent, DissenterReport, JobReport, TaskReport};
 use wire::{
     domain::{Engine, FailureDomain},
     formula::Formula,
@@ -91,7 +91,9 @@ pub fn report() -> JobReport {
         late: false,
     };
     let place = Some("decimal 317".to_owned());
-    let dissent = Dissent { task_index: 0, domain: Some(domain), place, corrected_after_s: Some(0.25) };
+    let excerpts = Some(AnswerExcerpts { accepted: "3.141".to_owned(), outvoted: "3.142".to_owned() });
+    let dissent =
+        Dissent { task_index: 0, domain: Some(domain), place, excerpts, corrected_after_s: Some(0.25) };
     let dissenter = DissenterReport {
         name: "w2".to_owned(),
         worker: "ef".repeat(32),

@@ -5,7 +5,11 @@ export const TASKS_LISTED_MAX = 10_000;
 const REPORT_HEAD_BYTES = 1 << 20;
 
 export async function request(path, options = {}) {
-  const response = await fetch(path, options).catch(() => { throw new Error("the gateway does not answer"); });
+  const response = await fetch(path, options).catch(() => {
+    // A browser does not send a file that was saved again after it was chosen.
+    const hint = options.body instanceof FormData ? ", or a file has changed since it was added; add it again" : "";
+    throw new Error(`the gateway does not answer${hint}`);
+  });
   if (!response.ok) {
     const answer = await response.json().catch(() => ({}));
     throw Object.assign(new Error(answer.error ?? `${response.status} ${response.statusText}`), { status: response.status });
@@ -15,9 +19,10 @@ export async function request(path, options = {}) {
 
 export const json = async (path) => (await request(`/api/v1/${path}`)).json();
 
+// Sends a form as it is, and anything else as JSON.
 export async function post(path, body) {
-  const options = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
-  return (await request(`/api/v1/${path}`, options)).json();
+  const content = body instanceof FormData ? { body } : { headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+  return (await request(`/api/v1/${path}`, { method: "POST", ...content })).json();
 }
 
 export const filePath = (job, file) => `/api/v1/jobs/${job}/files/${file}`;

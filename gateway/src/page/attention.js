@@ -1,20 +1,16 @@
 // Lists what needs somebody's attention, or says that nothing does.
 
-import { readReport, request } from "/page/api.js";
-import { element, jobLink, patch, say } from "/page/elements.js";
-import { counted, isOver } from "/page/words.js";
+import { readReport } from "./api.js";
+import { element, jobLink, patch, say } from "./elements.js";
+import { counted, isOver } from "./words.js";
 
 // Each kind of trouble gets this many lines, and a link to the rest.
 const LINES_MAX = 3;
 // A finished job needs attention for this long after its submission.
 const RECENT_MS = 24 * 3_600_000;
-// The coordinator warns below the same number.
-const FREE_DISK_BYTES_MIN = 1e9;
-const DISK_INTERVAL_MS = 60_000;
 
 // Why jobs are incomplete, by job id.
 const reasons = new Map();
-const disk = { readAt: -Infinity, freeBytes: Infinity };
 
 export const quarantineOf = (worker) => worker.standing.find(({ quarantine }) => quarantine)?.quarantine;
 export const isMissing = (worker) => !worker.connected || worker.liveness !== "alive";
@@ -33,34 +29,20 @@ function reasonOf({ job, progress }) {
   return reasons.get(job) ?? `${counted(progress.unaccepted, "task")} without a verdict`;
 }
 
-// Returns the coordinator's free disk space at the last reading.
-function freeDiskBytes() {
-  if (performance.now() - disk.readAt > DISK_INTERVAL_MS) {
-    disk.readAt = performance.now();
-    request("/metrics").then((response) => response.text()).then(
-      (metrics) => { disk.freeBytes = Number(metrics.match(/^quorate_disk_free_bytes (\d+)$/m)?.[1] ?? Infinity); },
-      () => { disk.freeBytes = Infinity; },
-    );
-  }
-  return disk.freeBytes;
-}
-
 function lines(items, describe, address, rest) {
   const more = items.length - LINES_MAX;
   const link = more > 0 ? [[element("a", { href: address }, `${more.toLocaleString()} more ${rest}`)]] : [];
   return [...items.slice(0, LINES_MAX).map(describe), ...link];
 }
 
-function troubles({ jobs, workers, members }) {
+function troubles({ jobs, workers, warnings }) {
   const recent = jobs.filter((job) => !isOver(job.progress) || job.age_ms < RECENT_MS);
   const failed = recent.filter((job) => job.progress.state === "incomplete");
   const about = (job, text) => [jobLink(job.job, job.name), ` ${text}`];
   const dispute = (job) => about(job, job.outvoted.length ? `was disputed; outvoted: ${job.outvoted.join(", ")}` : "has a dispute");
   const quarantine = (worker) => [`Worker ${worker.name} is in quarantine: ${quarantineOf(worker).reason}`];
-  const freeBytes = freeDiskBytes();
   return [
-    ...members.filter(({ reached, leads }) => !reached && !leads).map(({ address }) => [`The coordinator at ${address} is away`]),
-    ...freeBytes < FREE_DISK_BYTES_MIN ? [[`The coordinator's disk is nearly full: ${Math.round(freeBytes / 1e6)} MB are free`]] : [],
+    ...warnings.map(({ title, details }) => [`Coordinator: ${title}: ${details}`]),
     ...workers.every(isMissing) ? [["No worker is here, so nothing can be computed"]] : [],
     ...lines(recent.filter(isDisputed), dispute, "/?jobs-show=disputed", "disputed"),
     ...lines(recent.filter(isWaiting), (job) => about(job, `is waiting: ${job.progress.waiting}`), "/?jobs-show=waiting", "waiting"),

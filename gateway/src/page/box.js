@@ -1,136 +1,132 @@
-// The box that takes an expression, a list of expressions, or a job file with the files that it names.
+// The box that takes an expression, a list of expressions, a job file with the files that it names, or a certificate.
 
-import { json, post } from "/page/api.js";
-import { drawCircle } from "/page/circle.js";
-import { element, say } from "/page/elements.js";
-import { go } from "/page/router.js";
-import { agrees } from "/page/words.js";
+import { json, post } from "./api.js";
+import { checkCertificate } from "./certificate.js";
+import { drawCircle } from "./circle.js";
+import { Draft, isQuestion } from "./draft.js";
+import { element, say } from "./elements.js";
+import { chosenFiles } from "./files.js";
+import { go } from "./router.js";
+import { voter } from "./words.js";
 
-const LIST_JOB = 'name = "expressions"\nkind = "expressions"\n[expressions]\nfile = "expressions.txt"\n';
-
-const isJobFile = (text) => /^\s*(name|kind)\s*=\s*["']/m.test(text);
-const isOneLine = (text) => !text.trim().includes("\n");
-
-function base64(file) {
-  return new Promise((resolve, reject) => {
-    const reader = new FileReader();
-    reader.onload = () => resolve(reader.result.split(",")[1] ?? "");
-    reader.onerror = () => reject(new Error(`${file.name} cannot be read`));
-    reader.readAsDataURL(file);
-  });
-}
-
-// A browser reveals only a file's name, so each file gets the path in the job file that ends in that name.
-async function filesOf(job, files) {
-  const quoted = [...job.matchAll(/"([^"\n]*)"|'([^'\n]*)'/g)].map(([, double, single]) => double ?? single);
-  const pathOf = ({ name }) => quoted.find((path) => path.split("/").at(-1) === name) ?? name;
-  return Object.fromEntries(await Promise.all(files.map(async (file) => [pathOf(file), await base64(file)])));
-}
+// A job whose check finds nothing wrong and less work than this starts without a second look.
+const SHORT_JOB_S = 10;
+const NAMES_SHOWN_MAX = 12;
 
 // Returns the function that loads the names of the ready-made jobs, unless they are loaded.
 export function openBox(at) {
   const question = at("question");
-  const attached = new Map();
+  const draft = new Draft(question);
   let latest = null;
+  // The check of what is in the box now: `{ form, result, isShown }`.
+  let check = null;
 
-  // Shows the outcome of `action`, which resolves to a function, unless another action has begun since.
-  async function attempt(action) {
-    const token = latest = Symbol();
+  // Shows `waiting`, and then the elements to which `action` resolves, unless another action has begun since.
+  async function attempt(waiting, action) {
+    const token = Symbol();
+    latest = token;
+    const isCurrent = () => token === latest && question.isConnected;
     say(at("refusal"), "");
-    at("answer").replaceChildren(element("p", { class: "quiet" }, "Asking the cluster…"));
-    at("answer-circle").replaceChildren();
-    const show = await action().catch((error) => () => say(at("refusal"), error.message));
-    if (token !== latest || !question.isConnected) return;
-    at("answer").replaceChildren();
-    show();
+    at("answer").replaceChildren(...waiting ? [element("p", { class: "quiet" }, waiting)] : []);
+    const [shown, refusal] = await action(isCurrent).then((made) => [made ?? [], ""], (error) => [[], error.message]);
+    if (!isCurrent()) return;
+    say(at("refusal"), refusal);
+    at("answer").replaceChildren(...shown);
   }
 
-  async function submit(body) {
+  async function submit(body, isCurrent, checked) {
     const { job } = await post("jobs", body);
-    return () => go(`/jobs/${job}`);
+    if (isCurrent()) go(`/jobs/${job}`, { checked });
   }
 
-  async function ask(expression) {
-    const { answer, worth, ballots, notes, elapsed_ms } = await post("ask", { expression });
-    const voters = ballots.map((ballot) => agrees(ballot) ? ballot.name : `${ballot.name} (${ballot.standing})`);
-    return () => {
-      at("answer").append(
-        element("p", { class: "answer" }, answer),
-        ...[worth, ...notes].map((text) => element("p", {}, text)),
-        element("p", { class: "quiet" }, `Voted: ${voters.join(", ") || "nobody"}, in ${Math.ceil(elapsed_ms)} ms`),
-      );
-      at("answer-circle").append(...drawCircle(ballots));
-    };
+  async function ask() {
+    const { answer, worth, ballots, notes, elapsed_ms } = await post("ask", { expression: question.value.trim() });
+    const words = element("div", {},
+      element("p", { class: "answer" }, answer),
+      ...[worth, ...notes].map((text) => element("p", {}, text)),
+      element("p", { class: "quiet" }, `Voted: ${ballots.map(voter).join(", ") || "nobody"}, in ${Math.ceil(elapsed_ms)} ms`));
+    return [element("div", { class: "beside" }, words, element("div", {}, ...drawCircle(ballots)))];
   }
 
-  async function run() {
-    const text = question.value;
-    const files = [...attached.values()];
-    if (isJobFile(text)) return submit({ job: text, files: await filesOf(text, files) });
-    if (text.trim()) return isOneLine(text) ? ask(text.trim()) : submit({ job: LIST_JOB, expressions: text });
-    if (files.length === 1 && !/\.(wasm|wat)$/.test(files[0].name)) return submit({ job: LIST_JOB, expressions: await files[0].text() });
-    throw new Error(files.length ? "Add the job file that names these files." : "Type an expression, or add a job file.");
+  // Checks the job, and submits it if `isRun` and its check is harmless or has been seen.
+  async function checkJob(isCurrent, isRun) {
+    if (!check) {
+      const form = draft.jobForm();
+      check = { form, result: post("check", form), isShown: false };
+    }
+    const own = check;
+    const { sound, estimated_s, notes, text } = await own.result.catch((error) => {
+      if (check === own) check = null;
+      throw error;
+    });
+    if (!isCurrent()) return [];
+    const isShort = sound && estimated_s !== null && estimated_s < SHORT_JOB_S;
+    if (isRun && (own.isShown || isShort)) return submit(own.form, isCurrent, notes + text);
+    own.isShown = true;
+    const advice = sound ? "The job is checked. Run starts it." : "A trial run of the program failed. Run starts the job anyway.";
+    return [element("p", { class: sound ? "good" : "bad" }, advice), element("pre", { id: "check", tabindex: 0 }, notes + text)];
   }
 
-  function showAttached() {
-    at("attached").replaceChildren(...[...attached.keys()].flatMap((name) => {
+  function examine(isRun) {
+    if (draft.certificate) attempt("Checking the certificate…", () => checkCertificate(draft.certificate, draft.valueFile()));
+    else if (!isQuestion(question.value)) attempt("Checking the job…", (isCurrent) => checkJob(isCurrent, isRun));
+    else if (isRun) attempt("Asking the cluster…", ask);
+  }
+
+  // Withdraws what was said about the box's earlier content.
+  function changed() {
+    check = null;
+    attempt("", async () => []);
+    const names = draft.names();
+    at("attached").replaceChildren(...names.slice(0, NAMES_SHOWN_MAX).flatMap((name) => {
       const remove = element("button", { type: "button", "aria-label": `Remove ${name}` }, `${name} ×`);
       remove.addEventListener("click", () => {
-        attached.delete(name);
-        showAttached();
+        draft.remove(name);
+        changed();
         question.focus();
       });
       return [remove, " "];
-    }));
+    }), names.length > NAMES_SHOWN_MAX ? `and ${names.length - NAMES_SHOWN_MAX} more` : "");
   }
 
-  // Puts a job file into the box, and attaches any other file.
-  async function take(files) {
-    try {
-      for (const file of files) {
-        if (file.name.endsWith(".toml")) question.value = await file.text();
-        else attached.set(file.name, file);
-      }
-    } catch (error) {
-      say(at("refusal"), error.message);
-    }
-    showAttached();
+  function take(files) {
+    attempt("Reading the files…", async () => {
+      await draft.add(await files);
+      changed();
+      examine(false);
+    });
   }
 
+  at("box").addEventListener("files", ({ detail }) => take(detail));
+  for (const input of [at("chosen-files"), at("chosen-folder")]) {
+    input.previousElementSibling.addEventListener("click", () => input.click());
+    input.addEventListener("change", () => {
+      take(chosenFiles(input));
+      input.value = "";
+    });
+  }
   at("ask").addEventListener("submit", (event) => {
     event.preventDefault();
-    attempt(run);
+    examine(true);
   });
   at("submit").addEventListener("submit", (event) => {
     event.preventDefault();
-    attempt(() => submit({ name: at("ready-made").value }));
+    attempt("Submitting…", (isCurrent) => submit({ name: at("ready-made").value }, isCurrent));
+  });
+  question.addEventListener("input", ({ inputType }) => {
+    const wasAboutFiles = check || draft.certificate;
+    draft.forgetCertificate();
+    // An error stays while it is being corrected.
+    if (wasAboutFiles) changed();
+    if (inputType === "insertFromPaste") examine(false);
   });
   question.addEventListener("keydown", (event) => {
     if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
-    if (event.ctrlKey || event.metaKey || (isOneLine(question.value) && !isJobFile(question.value))) {
+    if (event.ctrlKey || event.metaKey || isQuestion(question.value)) {
       event.preventDefault();
-      attempt(run);
+      examine(true);
     }
   });
-  at("chosen-files").addEventListener("change", async ({ target }) => {
-    await take([...target.files]);
-    target.value = "";
-  });
-  at("box").addEventListener("dragover", (event) => {
-    if (!event.dataTransfer.types.includes("Files")) return;
-    event.preventDefault();
-    at("box").classList.add("target");
-  });
-  at("box").addEventListener("dragleave", () => at("box").classList.remove("target"));
-  for (const kind of ["drop", "paste"]) {
-    at("box").addEventListener(kind, (event) => {
-      at("box").classList.remove("target");
-      const files = [...(event.dataTransfer ?? event.clipboardData).files];
-      if (!files.length) return;
-      event.preventDefault();
-      take(files);
-    });
-  }
 
   return async () => {
     if (at("ready-made").length) return;

@@ -1,7 +1,7 @@
 // Draws a vote: the workers that agree sit on a circle, and the others stand apart below it.
 
-import { shape } from "/page/elements.js";
-import { agrees, ballotColour, counted, dissents } from "/page/words.js";
+import { shape } from "./elements.js";
+import { agrees, ballotColour, counted, dissents } from "./words.js";
 
 const WIDTH = 440;
 const RADIUS = 70;

@@ -29,7 +29,8 @@ export function say(node, text, kind) {
   if (kind !== undefined) node.className = kind;
 }
 
-// Replaces only the children, or the cells of rows, that differ. The others keep their selection and focus.
+// Replaces only the children that differ, so that the others keep their selection and focus. Rows, and elements with
+// an equal `data-key`, are patched in turn.
 export function patch(parent, children) {
   // A click that has begun would be lost with its link.
   if (parent.querySelector("a:active")) return;
@@ -38,7 +39,7 @@ export function patch(parent, children) {
     const shown = parent.children[index];
     if (!shown) parent.append(child);
     else if (shown.isEqualNode(child)) return;
-    else if (child.tagName === "TR") patch(shown, [...child.children]);
+    else if (child.tagName === "TR" || child.dataset.key && child.dataset.key === shown.dataset.key) patch(shown, [...child.children]);
     else shown.replaceWith(child);
   });
   while (parent.children.length > children.length) parent.lastElementChild.remove();

@@ -1,17 +1,17 @@
 // The view at `/jobs/NAME-OR-ID`: a job's progress and votes, and then its verdict, answer and files.
 
-import { TASKS_LISTED_MAX, filePath, json, readReport, request } from "/page/api.js";
-import { drawCircle } from "/page/circle.js";
-import { coloured, element, mount, patch, say } from "/page/elements.js";
-import { addList } from "/page/list.js";
-import { showValue } from "/page/value.js";
-import { agrees, ballotColour, ballotOf, counted, dissents, duration, isOver, pace, stateColour, stateWord } from "/page/words.js";
+import { TASKS_LISTED_MAX, filePath, json, readReport, request } from "./api.js";
+import { drawCircle } from "./circle.js";
+import { coloured, element, mount, patch, say } from "./elements.js";
+import { addList } from "./list.js";
+import { showDifferences, showValue } from "./value.js";
+import { followVotes } from "./vote.js";
+import { agrees, ballotColour, ballotOf, counted, dissents, duration, isOver, pace, stateColour, stateWord, voter } from "./words.js";
 
 const FILES = ["value.txt", "report.json", "ballots.json", "certificate.quorate", "job.toml"];
 const RETRY_MS = 3_000;
 
 const seconds = (value) => `${value.toLocaleString(undefined, { maximumSignificantDigits: 3 })} s`;
-const voter = (ballot) => agrees(ballot) ? ballot.name : `${ballot.name} (${ballot.standing})`;
 const verdictOf = ({ verdict, reason, disputed }) => `${verdict}${disputed ? ", disputed" : ""}${reason ? `: ${reason}` : ""}`;
 
 const TASKS = {
@@ -56,15 +56,23 @@ function showProgress(at, progress) {
   at("job-actions").hidden = isOver(progress);
 }
 
-async function showResult(at, { job, age_ms }, tasks) {
-  at("files").replaceChildren(...FILES.map((file) => element("a", { href: filePath(job, file), download: file }, file)));
-  const jobFile = request(filePath(job, "job.toml")).then((response) => response.text()).catch((error) => error.message);
+async function showQuestion(at, job) {
+  say(at("job-check"), history.state?.checked ?? "");
+  say(at("job-file"), await request(filePath(job, "job.toml")).then((response) => response.text()).catch((error) => error.message));
+  at("question-section").hidden = false;
+}
+
+async function showResult(at, { job, submitted_ms, progress: { tasks } }, showVerdicts) {
+  // A long job has its ballots only in the certificate.
+  const files = FILES.filter((file) => file !== "ballots.json" || tasks <= TASKS_LISTED_MAX);
+  at("files").replaceChildren(...files.map((file) => element("a", { href: filePath(job, file), download: file }, file)));
   const report = await readReport(job, tasks);
+  showVerdicts?.(report.verdicts);
   const ballots = report.verdicts.flatMap(({ index, ballots }) => ballots.map((ballot) => ({ ...ballot, task: index })));
   const outvoted = report.dissenters.map(({ name, where_first: [first] }) => `${name} was outvoted${first?.place ? `, first at ${first.place}` : ""}.`);
   const refused = (report.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);
   const failed = report.verdicts.filter(({ reason }) => reason).slice(0, 3).map(({ index, reason }) => `Task ${index + 1}: ${reason}`);
-  const submitted = new Date(Date.now() - age_ms).toLocaleString();
+  const submitted = new Date(submitted_ms).toLocaleString();
   say(at("worth"), report.worth);
   say(at("job-times"), `Submitted ${submitted}; took ${seconds(report.elapsed_s)}, with ${seconds(report.compute_s)} of computing.`);
   at("trouble").replaceChildren(...[...outvoted, ...refused, ...failed].map((line) => element("li", {}, line)));
@@ -78,8 +86,8 @@ async function showResult(at, { job, age_ms }, tasks) {
   }
   at("ballots-section").hidden = ballots.length === 0;
   addList(at("ballots-section"), BALLOTS)(ballots.sort((one, other) => agrees(one) - agrees(other)));
-  say(at("job-file"), await jobFile);
-  await showValue(at, job, report.dissenters);
+  showDifferences(at, report.dissenters);
+  await showValue(at, job);
   at("job-result").hidden = false;
 }
 
@@ -88,6 +96,8 @@ export function openJob(nameOrId, closed) {
   const at = mount("job-view");
   let status = null;
   let events = null;
+  let showVerdicts = null;
+  const over = new AbortController();
   say(at("job-title"), nameOrId);
   closed.addEventListener("abort", () => events?.close());
   const retry = (action) => setTimeout(() => closed.aborted || action(), RETRY_MS);
@@ -97,8 +107,8 @@ export function openJob(nameOrId, closed) {
     showProgress(at, progress);
     if (!isOver(progress)) return;
     events?.close();
-    const current = { job: status.job, age_ms: Date.now() - status.submitted_ms };
-    showResult(at, current, progress.tasks).catch((error) => at("job-state").append(`: ${error.message}`));
+    over.abort();
+    showResult(at, status, showVerdicts).catch((error) => at("job-state").append(`: ${error.message}`));
   }
 
   function follow() {
@@ -122,7 +132,10 @@ export function openJob(nameOrId, closed) {
     say(at("job-title"), status.name);
     at("job-state").className = "";
     advance(status.progress);
-    if (!isOver(status.progress)) follow();
+    showQuestion(at, status.job);
+    if (isOver(status.progress)) return;
+    follow();
+    showVerdicts = followVotes(at, status, AbortSignal.any([closed, over.signal]));
   }
 
   at("stop").addEventListener("click", () => {

@@ -1,7 +1,7 @@
 // A table that sorts, filters, searches and turns pages, with its state in the address.
 
-import { element, patch, say } from "/page/elements.js";
-import { parameter, setParameter } from "/page/router.js";
+import { element, patch, say } from "./elements.js";
+import { parameter, setParameter } from "./router.js";
 
 const collator = new Intl.Collator(undefined, { numeric: true });
 const compare = (one, other) => typeof one === "number" ? one - other : collator.compare(one, other);

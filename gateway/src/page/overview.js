@@ -1,15 +1,17 @@
 // The view at `/`: what needs attention, the box, and the lists of jobs, workers, votes and coordinators.
 
-import { json } from "/page/api.js";
-import { isDisputed, isMissing, isWaiting, openAttention, quarantineOf } from "/page/attention.js";
-import { openBox } from "/page/box.js";
-import { coloured, element, jobLink, mount } from "/page/elements.js";
-import { addList, isNarrowed } from "/page/list.js";
-import { showRates } from "/page/rates.js";
-import { ballotColour, ballotOf, duration, isOver, pace, stateColour, stateWord } from "/page/words.js";
+import { json } from "./api.js";
+import { isDisputed, isMissing, isWaiting, openAttention, quarantineOf } from "./attention.js";
+import { openBox } from "./box.js";
+import { coloured, element, jobLink, mount } from "./elements.js";
+import { addList, isNarrowed } from "./list.js";
+import { showRates } from "./rates.js";
+import { ballotColour, ballotOf, duration, isOver, pace, stateColour, stateWord } from "./words.js";
 
 // How often all jobs are read while the list is searched, filtered, sorted or paged.
 const ALL_JOBS_INTERVAL_MS = 5_000;
+// How often they are read otherwise, for the older jobs that need attention.
+const ALL_JOBS_IDLE_INTERVAL_MS = 60_000;
 
 const JOBS = {
   name: "jobs",
@@ -117,12 +119,13 @@ export function openOverview() {
   const all = { readAt: -Infinity, jobs: [] };
   let latest = null;
 
-  // Returns the polled jobs, followed by the older ones if the list or a running job among them needs them.
+  // Returns the polled jobs, followed by the older ones.
   function knownJobs() {
     const { jobs, counts, hasOlderJobs } = latest;
     const lacksRunning = counts.at(-1).running > jobs.filter((job) => !isOver(job.progress)).length;
-    if (!hasOlderJobs || !(isNarrowed(JOBS.name) || lacksRunning)) return jobs;
-    if (performance.now() - all.readAt > ALL_JOBS_INTERVAL_MS) {
+    if (!hasOlderJobs) return jobs;
+    const interval = isNarrowed(JOBS.name) || lacksRunning ? ALL_JOBS_INTERVAL_MS : ALL_JOBS_IDLE_INTERVAL_MS;
+    if (performance.now() - all.readAt > interval) {
       all.readAt = performance.now();
       json("jobs").then((read) => {
         all.jobs = read.sort((one, other) => one.age_ms - other.age_ms);
@@ -130,7 +133,9 @@ export function openOverview() {
       }, () => { all.readAt = -Infinity; });
     }
     const polled = new Set(jobs.map(({ job }) => job));
-    return jobs.concat(all.jobs.filter(({ job }) => !polled.has(job)));
+    // A job that leaves the polled ones stays as it was last seen.
+    all.jobs = jobs.concat(all.jobs.filter(({ job }) => !polled.has(job)));
+    return all.jobs;
   }
 
   function showJobs() {

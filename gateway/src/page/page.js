@@ -1,10 +1,11 @@
 // Signs in, opens the view that the address names, and polls the cluster for it.
 
-import { json, request } from "/page/api.js";
-import { say } from "/page/elements.js";
-import { openJob } from "/page/job.js";
-import { openOverview } from "/page/overview.js";
-import { route } from "/page/router.js";
+import { json, request } from "./api.js";
+import { say } from "./elements.js";
+import { watchForFiles } from "./files.js";
+import { openJob } from "./job.js";
+import { openOverview } from "./overview.js";
+import { go, route } from "./router.js";
 
 // The number of newest jobs that are polled.
 const JOBS_POLLED = 200;
@@ -14,9 +15,9 @@ let update = null;
 let cluster = null;
 
 async function readCluster() {
-  const paths = [`jobs?limit=${JOBS_POLLED}`, "workers", "members", "counts", "votes"];
-  const [jobs, workers, members, counts, votes] = await Promise.all(paths.map(json));
-  return { jobs, workers, members, counts, votes, hasOlderJobs: jobs.length === JOBS_POLLED };
+  const paths = [`jobs?limit=${JOBS_POLLED}`, "workers", "members", "counts", "votes", "warnings"];
+  const [jobs, workers, members, counts, votes, warnings] = await Promise.all(paths.map(json));
+  return { jobs, workers, members, counts, votes, warnings, hasOlderJobs: jobs.length === JOBS_POLLED };
 }
 
 async function poll() {
@@ -43,6 +44,10 @@ async function begin() {
     const job = path.match(/^\/jobs\/([^/]+)$/)?.[1];
     update = job ? openJob(decodeURIComponent(job), closed) : openOverview();
     if (cluster) update(cluster);
+  });
+  watchForFiles((files) => {
+    if (!document.getElementById("box")) go("/");
+    document.getElementById("box").dispatchEvent(new CustomEvent("files", { detail: files }));
   });
   poll();
 }

@@ -1,6 +1,6 @@
 // Draws the rates of votes and verdicts.
 
-import { duration } from "/page/words.js";
+import { duration } from "./words.js";
 
 // `counts` are of moments in the last hour, the oldest first.
 export function showRates(at, counts) {

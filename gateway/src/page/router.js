@@ -22,8 +22,9 @@ export function route(open) {
   show();
 }
 
-export function go(address) {
-  history.pushState(null, "", address);
+// The new view finds `state` in `history.state`.
+export function go(address, state = null) {
+  history.pushState(state, "", address);
   show();
   scrollTo(0, 0);
   // The keyboard and screen readers continue at the new view.
@@ -36,5 +37,5 @@ export function setParameter(name, value) {
   const address = new URL(location);
   if (value) address.searchParams.set(name, value);
   else address.searchParams.delete(name);
-  history.replaceState(null, "", address);
+  history.replaceState(history.state, "", address);
 }

@@ -1,7 +1,7 @@
 // Shows and searches a job's value. It is read in pieces, because it may have a thousand million digits.
 
-import { readPart } from "/page/api.js";
-import { element, say } from "/page/elements.js";
+import { readPart } from "./api.js";
+import { element, say } from "./elements.js";
 
 const SHOWN_BYTES = 2_000;
 const PIECE_BYTES = 4 << 20;
@@ -35,8 +35,8 @@ async function digitAt(job, offset) {
   return /\d/.test(text[offset - from] ?? "") ? { offset, shown: excerpt(text, offset - from, 1) } : null;
 }
 
-// Shows the beginning of the value, and its digits where each of `dissenters` first differs.
-export async function showValue(at, job, dissenters) {
+// Shows the beginning of the value, and lets it be searched.
+export async function showValue(at, job) {
   let head;
   try {
     head = await readPart(job, "value.txt", 0, SHOWN_BYTES);
@@ -65,10 +65,18 @@ export async function showValue(at, job, dissenters) {
       say(at("found"), error.message);
     }
   });
+}
 
-  const differences = await Promise.all(dissenters.slice(0, DIFFERENCES_MAX).map(async ({ name, where_first: [first] }) => {
-    const found = await atDecimal(decimalIn(first?.place));
-    return found ? [element("p", {}, `The accepted digits around ${first.place}, where ${name} first differs:`), element("pre", {}, ...found.shown)] : [];
+// Shows both answers where each of `dissenters` first differs from the accepted one.
+export function showDifferences(at, dissenters) {
+  const quoted = dissenters.map(({ name, where_first }) => ({ name, ...where_first.find(({ excerpts }) => excerpts) })).filter(({ excerpts }) => excerpts);
+  at("differences").replaceChildren(...quoted.slice(0, DIFFERENCES_MAX).map(({ name, place, excerpts: { accepted, outvoted } }) => {
+    const same = [...accepted, ""].findIndex((sign, index) => sign !== outvoted[index]);
+    const row = (who, text, kind) => element("tr", {},
+      element("th", { scope: "row", class: kind }, who),
+      element("td", {}, element("code", {}, text.slice(0, same), element("mark", { class: kind }, text.slice(same, same + 1)), text.slice(same + 1))));
+    return element("table", { class: "difference" },
+      element("caption", {}, `${name} first differs at ${place}`),
+      element("tbody", {}, row("accepted", accepted, "good"), row(name, outvoted, "bad")));
   }));
-  at("differences").replaceChildren(...differences.flat());
 }

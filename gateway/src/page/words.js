@@ -8,6 +8,7 @@ export const stateColour = ({ state }) => ({ reconciled: "good", incomplete: "ba
 
 export const agrees = ({ standing }) => standing === "agrees" || standing === "passes";
 export const dissents = (ballot) => !agrees(ballot) && ballot.standing !== "open";
+export const voter = (ballot) => agrees(ballot) ? ballot.name : `${ballot.name} (${ballot.standing})`;
 export const ballotColour = (ballot) => agrees(ballot) ? "good" : dissents(ballot) ? "bad" : "quiet";
 
 // Gives one of the last votes the fields of a report's ballot.

@@ -5,7 +5,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use record::{report::ReportContext, state::Members};
+use record::{ledger::Submitted, report::ReportContext, state::Members};
 use tokio::{
     runtime::Handle,
     sync::watch,
@@ -24,7 +24,8 @@ use crate::{
     ledger::certificate::{CertificateError, Draft, Extent, Signers, Verdicts},
     server::{
         ServerContext,
-        core::{CoreRequest, JobDefinition, JobResult},
+        core::{CoreRequest, JobDefinition, JobResult, submission_of},
+        queries::unknown_job,
     },
 };
 
@@ -219,12 +220,32 @@ async fn send_framed(
     Ok(stream.writer.send_bytes(bytes.into()).await?)
 }
 
+/// Serves a request for a job's submission alone.
+pub(super) async fn send_submission(
+    stream: &mut Stream,
+    job: JobId,
+    shared: &ServerContext,
+) -> Result<(), ClientRequestError> {
+    let submitted = blocking(shared, move |shared| Ok(submission_of(job, &shared.ledger)?)).await?;
+    let submitted = submitted.ok_or_else(|| ClientRequestError::Refused(unknown_job(job)))?;
+    send_submitted(stream, &submitted, None).await?;
+    Ok(stream.writer.finish().await?)
+}
+
 async fn send_job(
     stream: &mut Stream,
     work: &JobDefinition,
     with_file: bool,
 ) -> Result<(), ClientRequestError> {
-    let (submitted, file) = (codec::encode(&work.submitted), work.file.clone().filter(|_| with_file));
+    send_submitted(stream, &work.submitted, work.file.clone().filter(|_| with_file)).await
+}
+
+async fn send_submitted(
+    stream: &mut Stream,
+    submitted: &Submitted,
+    file: Option<Arc<str>>,
+) -> Result<(), ClientRequestError> {
+    let submitted = codec::encode(submitted);
     let file_bytes = file.as_ref().map(|file| file.len() as u64);
     stream.writer.feed(&Response::Job { submitted_bytes: submitted.len() as u64, file_bytes }).await?;
     stream.writer.feed_bytes(&submitted).await?;

@@ -1,6 +1,7 @@
 //! Handles proposals for agreed values, the cluster's small replicated key-value store, which also holds the
 //! cluster's settings.
 
+use program::byte_size::ByteSize;
 use record::{
     agreed::SETTINGS_PREFIX,
     ledger::Record,
@@ -9,7 +10,6 @@ use record::{
 use wire::{agreed::AgreedValue, identity::NodeId, limits::SHARE_MAX};
 
 use super::{Core, DeferredAction};
-use crate::byte_size::ByteSize;
 
 impl Core {
     /// Validates and records a proposal. Returns the new value, or the reason for rejecting it.

@@ -15,6 +15,7 @@ use wire::{
     identity::NodeId,
     ids::JobId,
     message::{CoordinatorMessage, RunStderr, WorkerIntroduction},
+    open_vote::OpenVote,
     status::{ClientStatus, JobProgress, JobStatus, ResultsUsage, WorkerStatus},
 };
 
@@ -172,6 +173,10 @@ pub enum CoreRequest {
     Running {
         job: JobId,
         reply: oneshot::Sender<Option<Box<JobResult>>>,
+    },
+    OpenVotes {
+        job: JobId,
+        reply: oneshot::Sender<Vec<OpenVote>>,
     },
     /// Returns the report context of a decided job.
     Result {

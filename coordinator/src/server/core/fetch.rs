@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use driver::Order;
 use job::{outcome::Outcome, plan::Plan};
-use record::state::NOTES_MAX;
+use record::{report::AnswerExcerpts, state::NOTES_MAX};
 use transport::{Connection, blob, task};
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, ids::JobId, message::BlobName};
 
@@ -108,8 +108,11 @@ pub(super) async fn fetch_and_store(
 
 fn describe_difference(plan: &Plan, index: u64, accepted: &[u8], other: &[u8]) -> Option<String> {
     let decode = |bytes: &[u8]| Outcome::from_bytes(bytes, bytes.len()).ok();
-    match decode(other) {
-        Some(other) => plan.describe_difference(index, &decode(accepted)?, &other),
-        None => Some("it is not a well-formed outcome".to_owned()),
-    }
+    let Some(other) = decode(other) else { return Some("it is not a well-formed outcome".to_owned()) };
+    let accepted = decode(accepted)?;
+    let place = plan.describe_difference(index, &accepted, &other)?;
+    Some(match plan.excerpts(&accepted, &other) {
+        Some([accepted, outvoted]) => AnswerExcerpts { accepted, outvoted }.to_note(&place),
+        None => place,
+    })
 }

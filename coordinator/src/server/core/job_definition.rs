@@ -45,14 +45,16 @@ impl JobDefinition {
     /// # Errors
     /// Fails if the ledger cannot be read.
     pub fn load(job: JobId, ledger: &LedgerReader) -> Result<Option<Self>, LedgerError> {
-        match ledger.job_entries(job)?.next().transpose()? {
-            Some((_, entry)) => match &entry.record {
-                Record::Submitted(submitted) => Self::of(submitted, ledger),
-                _ => Ok(None),
-            },
-            None => Ok(None),
-        }
+        submission_of(job, ledger)?.map_or(Ok(None), |submitted| Self::of(&submitted, ledger))
     }
+}
+
+/// Reads a job's submission from the ledger. Returns `None` if the job is unknown.
+pub(crate) fn submission_of(job: JobId, ledger: &LedgerReader) -> Result<Option<Submitted>, LedgerError> {
+    Ok(match ledger.job_entries(job)?.next().transpose()?.map(|(_, entry)| entry.record) {
+        Some(Record::Submitted(submitted)) => Some(submitted),
+        _ => None,
+    })
 }
 
 /// Adapts a job's plan to the vote's `Tasks` trait.

@@ -14,6 +14,7 @@ mod fetch;
 mod job_definition;
 mod members;
 mod notes;
+mod open_votes;
 mod orders;
 mod requests;
 mod retention;
@@ -55,6 +56,7 @@ pub use event::{
     ValidatedMessage,
 };
 pub use job_definition::JobDefinition;
+pub(crate) use job_definition::submission_of;
 pub use takeover::RestoreError;
 
 use crate::{

@@ -73,6 +73,8 @@ impl Core {
                 // committed.
                 drop(reply.send(running));
             }
+            // Open ballots are never committed, so there is nothing to wait for.
+            CoreRequest::OpenVotes { job, reply } => drop(reply.send(self.open_votes(job))),
             CoreRequest::Result { job, reply } => {
                 let result = self.result(job);
                 if self.is_end_published(job) {

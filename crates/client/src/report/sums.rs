@@ -100,6 +100,7 @@ impl ReportSums {
                 task_index: index,
                 domain: Some(cast.ballot.ballot.domain.clone()),
                 place: None,
+                excerpts: None,
                 corrected_after_s: acknowledged_ms
                     .map(|at_ms| seconds(at_ms.saturating_sub(job.context.submitted_ms))),
             });
@@ -130,7 +131,9 @@ impl ReportSums {
     pub(super) fn into_report(mut self, job: &Reporter, tasks: u64) -> JobReport {
         for (worker, report) in &mut self.dissenters {
             for dissent in &mut report.where_first {
-                dissent.place = job.context.notes.differences.get(&(*worker, dissent.task_index)).cloned();
+                let key = (*worker, dissent.task_index);
+                dissent.place = job.context.notes.differences.get(&key).cloned();
+                dissent.excerpts = job.context.outcomes.excerpts.get(&key).cloned();
             }
         }
         for (worker, reason) in &job.context.notes.quarantines {

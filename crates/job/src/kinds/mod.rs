@@ -7,6 +7,7 @@
 
 pub mod claims;
 pub mod digits;
+mod excerpts;
 pub mod expressions;
 pub mod hex_digits;
 pub mod programs;

@@ -144,13 +144,19 @@ impl Plan {
         Some(location.unwrap_or_else(|| other.kind().mismatch_message().to_owned()))
     }
 
+    /// Quotes two different outcomes of a task around their first difference, if they are digits or answers.
+    #[must_use]
+    pub fn excerpts(&self, one: &Outcome, other: &Outcome) -> Option<[String; 2]> {
+        self.tasks.excerpts(one, other)
+    }
+
     /// Describes where two disputed outcomes first differ and quotes both, such as "decimal 3: 1.414… and
     /// 1.415…". Returns `None` if the outcomes are equal or the task does not exist.
     #[must_use]
     pub fn describe_dispute(&self, index: u64, answers: [&Outcome; 2]) -> Option<String> {
         let [one, other] = answers;
         let location = self.describe_difference(index, one, other)?;
-        Some(match self.tasks.excerpts(one, other) {
+        Some(match self.excerpts(one, other) {
             Some([one, other]) => format!("{location}: {one} and {other}"),
             None => location,
         })

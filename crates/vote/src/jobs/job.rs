@@ -156,6 +156,11 @@ impl Job {
         self.tallies.get(&index).map(|tally| &**tally)
     }
 
+    /// The tallies of the tasks that are opened and have no verdict, in task order.
+    pub fn open_tallies(&self) -> impl Iterator<Item = (u64, &Tally)> {
+        self.tallies.iter().filter(|(_, tally)| tally.is_open()).map(|(index, tally)| (*index, &**tally))
+    }
+
     /// Returns whether a task is accepted but its outcome was lost with the workers that held it.
     pub fn is_lost(&self, index: u64) -> bool {
         self.lost.contains(&index)

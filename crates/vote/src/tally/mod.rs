@@ -7,6 +7,7 @@
 mod count;
 mod entry;
 mod leases;
+mod support;
 mod trials;
 
 use std::{

@@ -8,11 +8,11 @@ use wire::{
     limits::{OUTCOME_OVERHEAD_BYTES_MAX, WITNESS_BYTES_PER_DIGIT_MAX, WITNESS_OVERHEAD_BYTES_MAX},
 };
 
-use super::super::{Assembler, Outcome, Task, TaskList};
-use crate::{
-    file::quoted,
-    value::{AnswerClass, ValueWriter},
+use super::super::{
+    Assembler, Outcome, Task, TaskList,
+    excerpts::{around_first_difference, common_prefix_len},
 };
+use crate::value::{AnswerClass, ValueWriter};
 
 /// A task that yields decimals and is the only task of its job.
 pub(crate) trait Decimals: Clone + Into<Task> + fmt::Debug + Send + Sync {
@@ -59,8 +59,7 @@ impl<D: Decimals> TaskList for OneTask<D> {
 
     fn excerpts(&self, one: &Outcome, other: &Outcome) -> Option<[String; 2]> {
         let (Outcome::Digits(one), Outcome::Digits(other)) = (one, other) else { return None };
-        let same = common_prefix_len(one, other);
-        Some([excerpt(one, same), excerpt(other, same)])
+        Some(around_first_difference(one, other))
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
@@ -83,20 +82,6 @@ impl Assembler for Verbatim {
     fn push_digits(&mut self, digits: &str, value: &mut ValueWriter<'_>) -> io::Result<()> {
         value.bytes(AnswerClass::Value, digits.as_bytes())
     }
-}
-
-/// The number of characters quoted on each side of a position.
-const EXCERPT_RADIUS: usize = 10;
-
-fn excerpt(text: &str, position: usize) -> String {
-    let start = position.saturating_sub(EXCERPT_RADIUS);
-    let end = text.len().min(position + EXCERPT_RADIUS);
-    let [before, after] = [start > 0, end < text.len()].map(|is_cut| if is_cut { "…" } else { "" });
-    format!("{before}{}{after}", quoted(&String::from_utf8_lossy(&text.as_bytes()[start..end])))
-}
-
-fn common_prefix_len(one: &str, other: &str) -> usize {
-    one.bytes().zip(other.bytes()).take_while(|(one, other)| one == other).count()
 }
 
 fn describe_first_difference(accepted: &str, other: &str) -> String {

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, io, sync::Arc};
 use wire::limits::EXPRESSION_FILE_BYTES_MAX;
 
 use super::{
-    super::{Assembler, Outcome, Task, TaskList},
+    super::{Assembler, Outcome, Task, TaskList, excerpts::around_first_difference},
     Answer, Batch, ExpressionSource, Expressions, RangeAnswer, RangeTask,
     batch::{answers_bytes_max, batch_bytes},
     classify::{ExpressionClass, ParsedRange},
@@ -163,6 +163,14 @@ impl TaskList for ExpressionPlan {
             }
             _ => None,
         }
+    }
+
+    fn excerpts(&self, one: &Outcome, other: &Outcome) -> Option<[String; 2]> {
+        let (Outcome::Answers(one), Outcome::Answers(other)) = (one, other) else { return None };
+        let (one, other) = one.iter().zip(other).find(|(one, other)| one != other)?;
+        let (one, other) = (one.to_string(), other.to_string());
+        // Answers may differ in a detail that is not printed.
+        (one != other).then(|| around_first_difference(&one, &other))
     }
 
     fn expressions(&self) -> Option<u64> {

@@ -13,7 +13,7 @@ use record::certificate::DigitsHasher;
 use wire::digest::Digest;
 
 use super::comparison::{Compared, Difference};
-use crate::embedded::recheck::first_decimals;
+use crate::recheck::first_decimals;
 
 /// The number of leading decimals used to find where the value starts after a header.
 const PREFIX_DECIMALS: u64 = 20;

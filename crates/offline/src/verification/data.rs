@@ -6,6 +6,7 @@ use std::{
     sync::Arc,
 };
 
+use client::exit::CommandError;
 use job::{
     Attachment, AttachmentData, Work,
     claims::ClaimManifest,
@@ -20,8 +21,6 @@ use wire::{
     digest::{Digest, Domain},
     thousands::with_commas,
 };
-
-use crate::exit::CommandError;
 
 /// Returns the pieces of the files at `paths`.
 pub(super) fn read<R: Read>(

@@ -1,29 +1,19 @@
-//! Verifies a file of digits on a cluster (`--constant`), and reads the verdict on such a file from a
-//! certificate.
+//! Reads the verdict on a file of digits from a certificate.
 
 use std::{
     collections::BTreeSet,
     io::{self, Read},
     path::PathBuf,
-    process::ExitCode,
 };
 
 use job::{
-    Attachment, JobSpec, Work,
+    Work,
     claims::{Claim, ClaimProof, ClaimVerdict},
-    digits::Constant,
     plan::ResultAssembler,
-    policy::Policy,
     task::Task,
 };
-use program::{
-    job_file::{CheckedJob, read_attachment},
-    local_pieces::LocalPieces,
-};
 use record::certificate::{CertificateFault, CertificateReader};
-use wire::{formula::Formula, limits::NAME_BYTES_MAX};
-
-use crate::{arguments::Verify, commands::submit, exit::CommandError};
+use wire::formula::Formula;
 
 /// What a certificate proves about a file of digits.
 pub(super) struct ProvenClaim {
@@ -34,42 +24,6 @@ pub(super) struct ProvenClaim {
     pub(super) data: Option<PathBuf>,
     /// A sentence on each part of the verification, with the formulas and engines of its winning ballots.
     pub(super) parts: Vec<String>,
-}
-
-/// Submits the claim that the file holds `constant`.
-pub(super) async fn run(arguments: Verify, constant: Constant) -> Result<ExitCode, CommandError> {
-    let path = &arguments.file;
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let file = name.replace(|sign: char| sign.is_control() || matches!(sign, '\\' | ':'), "_");
-    let file = if file.is_empty() { "digits".to_owned() } else { file };
-    let spec = JobSpec {
-        name: job_name(&file),
-        description: String::new(),
-        priority: job::Priority::Normal,
-        work: Claim {
-            constant,
-            file,
-            decimals: arguments.decimals,
-            method: arguments.method,
-            search_from: None,
-        }
-        .into(),
-        policy: Policy::default(),
-    };
-    let read = |_: Attachment<'_>, pieces: &mut LocalPieces| {
-        read_attachment(path, Attachment::Digits("", constant), pieces)
-    };
-    let job = CheckedJob::check(&spec.to_toml(), &path.display().to_string(), read)?;
-    submit::run_job(job, &arguments.run, submit::Awaiting { is_detached: false, json: arguments.json }).await
-}
-
-/// Derives a job's name from its file's: `claim-pi-1m` from `Pi 1M.txt.gz`.
-fn job_name(file: &str) -> String {
-    let stem = file.split('.').next().unwrap_or_default().to_ascii_lowercase();
-    let words = stem.split(|sign: char| !sign.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    let mut name = ["claim"].into_iter().chain(words).collect::<Vec<_>>().join("-");
-    name.truncate(NAME_BYTES_MAX);
-    name
 }
 
 /// Reads the outcomes and derives the verdict. Returns `None`, and reads nothing, unless the job is a claim.

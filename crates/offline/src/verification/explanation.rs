@@ -1,37 +1,86 @@
-//! Formats the output of `coordinator verify` as text or JSON: what the certificate proves, who signed it,
-//! under which assumptions, and what it does not prove.
+//! Explains a certificate as text or JSON: what it proves, who signed it, under which assumptions, and what it
+//! does not prove.
 
-use std::{fmt::Write as _, path::Path, time::Duration};
+use std::{fmt::Write as _, time::Duration};
 
+use client::summary;
 use job::{answers::Version, policy::Mode};
 use record::certificate::{Cosigners, Findings, WorkerFindings};
+use serde::Serialize;
 use serde_json::json;
 use wire::identity::NodeId;
 
 use super::{CertificateCheck, Compared, ProvenClaim, VersionChanges};
-use crate::client::summary;
 
 /// The maximum number of workers listed individually.
 const WORKERS_SHOWN_MAX: usize = 50;
 
-pub(super) fn to_json(verified: &CertificateCheck) -> serde_json::Value {
-    let value = verified.value.as_ref().map(|(path, compared)| {
-        let (bytes, is_exact) = match compared {
-            Compared::Same { bytes, is_exact } => (Some(*bytes), *is_exact),
-            Compared::Differs(_) => (None, false),
-        };
-        json!({ "file": path, "bytes": bytes, "exact": is_exact })
-    });
-    json!({
-        "holds": true,
-        "findings": verified.findings,
-        "value": value,
-        "claim": verified.claim.as_ref().map(claim_to_json),
-        "rechecked_tasks": verified.rechecked.as_ref().map(|rechecked| rechecked.tasks),
-        "newer_answers": verified.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(versions_to_json),
-        "assumes": assumptions(&verified.findings),
-        "does_not_prove": LIMITS,
-    })
+/// A titled list of sentences about a certificate.
+#[derive(Debug, Serialize)]
+pub struct ExplanationSection {
+    pub title: String,
+    pub sentences: Vec<String>,
+}
+
+impl CertificateCheck {
+    /// Returns the object that `coordinator verify --json` prints.
+    pub fn to_json(&self) -> serde_json::Value {
+        let value = self.value.as_ref().map(|(path, compared)| {
+            let (bytes, is_exact) = match compared {
+                Compared::Same { bytes, is_exact } => (Some(*bytes), *is_exact),
+                Compared::Differs(_) => (None, false),
+            };
+            json!({ "file": path, "bytes": bytes, "exact": is_exact })
+        });
+        json!({
+            "holds": true,
+            "findings": self.findings,
+            "value": value,
+            "claim": self.claim.as_ref().map(claim_to_json),
+            "rechecked_tasks": self.rechecked.as_ref().map(|rechecked| rechecked.tasks),
+            "newer_answers": self.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(versions_to_json),
+            "assumes": assumptions(&self.findings),
+            "does_not_prove": LIMITS,
+        })
+    }
+
+    pub fn headline(&self) -> String {
+        format!("{} holds: job {} ({})", self.file.display(), self.findings.name, self.findings.job)
+    }
+
+    pub fn sections(&self) -> Vec<ExplanationSection> {
+        let section = |title: &str, sentences| ExplanationSection { title: title.to_owned(), sentences };
+        let verdict =
+            |claim: &ProvenClaim| section(&format!("the verdict on {}", claim.file), claim_sentences(claim));
+        let others = [
+            section("proven", proven(self)),
+            section("by", signers(&self.findings)),
+            section("if", assumptions(&self.findings)),
+            section("not proven", LIMITS.map(str::to_owned).into()),
+        ];
+        self.claim.iter().map(verdict).chain(others).collect()
+    }
+
+    pub fn to_text(&self) -> String {
+        let mut text = self.headline() + "\n";
+        // Writing to a string cannot fail.
+        for ExplanationSection { title, sentences } in self.sections() {
+            let _ = writeln!(text, "{title}:");
+            for sentence in sentences {
+                let _ = writeln!(text, "  - {sentence}");
+            }
+        }
+        if let Some(value) = &self.uncompared_value {
+            let (file, value) = (self.file.display(), value.display());
+            let _ = writeln!(text, "to compare the value: coordinator verify {file} --value {value}");
+        }
+        text
+    }
+}
+
+/// Returns the object that `coordinator verify --json` prints if the certificate does not hold.
+pub fn unproven_to_json(reason: &str) -> serde_json::Value {
+    json!({ "holds": false, "reason": reason })
 }
 
 fn claim_to_json(claim: &ProvenClaim) -> serde_json::Value {
@@ -53,37 +102,6 @@ fn claim_sentences(claim: &ProvenClaim) -> Vec<String> {
         .chain(claim.parts.clone())
         .chain([verdict.worth(), identity])
         .collect()
-}
-
-pub(super) fn to_text(verified: &CertificateCheck, file: &Path) -> String {
-    let found = &verified.findings;
-    let mut text = String::new();
-    // Writing to a string cannot fail.
-    let _ = writeln!(text, "{} holds: job {} ({})", file.display(), found.name, found.job);
-    let mut section = |title: &str, sentences: &[String]| {
-        if !sentences.is_empty() {
-            let _ = writeln!(text, "{title}:");
-        }
-        for sentence in sentences {
-            let _ = writeln!(text, "  - {sentence}");
-        }
-    };
-    if let Some(claim) = &verified.claim {
-        section(&format!("the verdict on {}", claim.file), &claim_sentences(claim));
-    }
-    section("proven", &proven(verified));
-    section("by", &signers(found));
-    section("if", &assumptions(found));
-    section("not proven", &LIMITS.map(str::to_owned));
-    if let Some(value) = &verified.uncompared_value {
-        let _ = writeln!(
-            text,
-            "to compare the value: coordinator verify {} --value {}",
-            file.display(),
-            value.display()
-        );
-    }
-    text
 }
 
 fn proven(verified: &CertificateCheck) -> Vec<String> {

@@ -1,0 +1,70 @@
+//! Implements `coordinator verify`, which checks a job's certificate, or has a cluster verify a file of digits.
+
+use std::process::ExitCode;
+
+use job::{Attachment, JobSpec, claims::Claim, digits::Constant, policy::Policy};
+use offline::verification::{self, CertificateCheck, VerifyOptions};
+use program::{
+    job_file::{CheckedJob, read_attachment},
+    local_pieces::LocalPieces,
+};
+use wire::limits::NAME_BYTES_MAX;
+
+use crate::{
+    arguments::Verify,
+    commands::submit,
+    exit::{CommandError, DONE},
+};
+
+pub(super) async fn run(arguments: Verify) -> Result<ExitCode, CommandError> {
+    if let Some(constant) = arguments.constant {
+        return Box::pin(submit_claim(arguments, constant)).await;
+    }
+    let Verify { file, value, trust, recheck, data, json, .. } = arguments;
+    match CertificateCheck::of(&VerifyOptions { file, value, trust, data, recheck, is_quiet: json }) {
+        Ok(check) if json => println!("{}", check.to_json()),
+        Ok(check) => print!("{}", check.to_text()),
+        Err(CommandError::Unproven(reason)) if json => {
+            println!("{}", verification::unproven_to_json(&reason));
+            return Err(CommandError::Unproven(reason));
+        }
+        Err(error) => return Err(error),
+    }
+    Ok(ExitCode::from(DONE))
+}
+
+/// Submits the claim that the file holds `constant`.
+async fn submit_claim(arguments: Verify, constant: Constant) -> Result<ExitCode, CommandError> {
+    let path = &arguments.file;
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let file = name.replace(|sign: char| sign.is_control() || matches!(sign, '\\' | ':'), "_");
+    let file = if file.is_empty() { "digits".to_owned() } else { file };
+    let spec = JobSpec {
+        name: job_name(&file),
+        description: String::new(),
+        priority: job::Priority::Normal,
+        work: Claim {
+            constant,
+            file,
+            decimals: arguments.decimals,
+            method: arguments.method,
+            search_from: None,
+        }
+        .into(),
+        policy: Policy::default(),
+    };
+    let read = |_: Attachment<'_>, pieces: &mut LocalPieces| {
+        read_attachment(path, Attachment::Digits("", constant), pieces)
+    };
+    let job = CheckedJob::check(&spec.to_toml(), &path.display().to_string(), read)?;
+    submit::run_job(job, &arguments.run, submit::Awaiting { is_detached: false, json: arguments.json }).await
+}
+
+/// Derives a job's name from its file's: `claim-pi-1m` from `Pi 1M.txt.gz`.
+fn job_name(file: &str) -> String {
+    let stem = file.split('.').next().unwrap_or_default().to_ascii_lowercase();
+    let words = stem.split(|sign: char| !sign.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let mut name = ["claim"].into_iter().chain(words).collect::<Vec<_>>().join("-");
+    name.truncate(NAME_BYTES_MAX);
+    name
+}

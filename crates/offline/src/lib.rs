@@ -1,0 +1,7 @@
+//! Checks a job before it runs ([`job_check`]) and a certificate afterwards ([`verification`]), on this machine
+//! and without a cluster. The coordinator's commands and the gateway show the same sentences, which are here.
+#![forbid(unsafe_code)]
+
+pub mod job_check;
+mod recheck;
+pub mod verification;

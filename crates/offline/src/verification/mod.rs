@@ -1,0 +1,213 @@
+//! Checks a job's certificate, and explains what it does and does not prove.
+
+mod claim;
+mod comparison;
+mod data;
+mod explanation;
+mod layout;
+mod value;
+
+use std::{
+    fs::File,
+    io::BufReader,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use client::exit::CommandError;
+use indicatif::{ProgressBar, ProgressStyle};
+use job::{Attachment, outcome::Outcome, plan::Plan};
+use program::local_pieces::LocalPieces;
+use record::certificate::{CertificateFault, CertificateReader, Findings};
+use wire::{digest::Digest, identity::NodeId};
+
+use self::{claim::ProvenClaim, comparison::Compared};
+use crate::recheck::Recheck;
+
+pub use explanation::{ExplanationSection, unproven_to_json};
+
+/// A certificate, and what to check beside it.
+#[derive(Debug, Default)]
+pub struct VerifyOptions {
+    pub file: PathBuf,
+    /// A file to compare with the accepted value.
+    pub value: Option<PathBuf>,
+    /// The trusted keys of workers or of the coordinator.
+    pub trust: Vec<NodeId>,
+    /// Files that the certificate names only by digests.
+    pub data: Vec<PathBuf>,
+    /// Whether to recompute every accepted task.
+    pub recheck: bool,
+    /// Whether to recompute without a progress bar.
+    pub is_quiet: bool,
+}
+
+/// The result of a successful verification.
+pub struct CertificateCheck {
+    file: PathBuf,
+    findings: Findings,
+    /// Present if the job is a claim.
+    claim: Option<ProvenClaim>,
+    /// A sentence on each data file of the job's program.
+    data: Vec<String>,
+    /// The file given with `--value` and the result of comparing it.
+    value: Option<(PathBuf, Compared)>,
+    /// Present with `--recheck`.
+    rechecked: Option<Rechecked>,
+    /// A value file next to the certificate that was not compared.
+    uncompared_value: Option<PathBuf>,
+}
+
+/// The result of recomputing the accepted tasks.
+struct Rechecked {
+    tasks: u64,
+    /// Present if the tasks use an older version of answers.
+    version_changes: Option<VersionChanges>,
+}
+
+/// The differences between the certificate's version of answers and the newest one.
+#[derive(Default)]
+struct VersionChanges {
+    /// The number of tasks whose outcome differs.
+    changed: u64,
+    /// The location of the first difference.
+    first_change: Option<String>,
+}
+
+impl CertificateCheck {
+    /// # Errors
+    /// [`CommandError::Unproven`] if the certificate does not hold, or if a file is not the one that it is about.
+    /// Other errors mean that the check could not be made.
+    pub fn of(options: &VerifyOptions) -> Result<Self, CommandError> {
+        let input = BufReader::with_capacity(1 << 16, open(&options.file)?);
+        let to_error = |fault: CertificateFault| match fault {
+            CertificateFault::Read(source) => {
+                CommandError::File { action: "read", path: options.file.clone(), source }
+            }
+            fault @ CertificateFault::NotACertificate => CommandError::Unproven(format!(
+                "{}: {fault}; for a file of digits, name its constant, as in --constant pi",
+                options.file.display()
+            )),
+            fault => CommandError::Unproven(format!("{}: {fault}", options.file.display())),
+        };
+        let mut reader = CertificateReader::open(input, &options.trust).map_err(to_error)?;
+        let plan = reader.plan().clone();
+        let pieces = data::read(&options.data, &reader)?;
+        if options.recheck && !plan.pieces().iter().all(|piece| pieces.contains(piece)) {
+            let attachments = reader.spec().attachments();
+            let long = attachments
+                .iter()
+                .filter(|file| matches!(file, Attachment::Data(_) | Attachment::Digits(..)));
+            let has_long_inputs = plan.files().is_some_and(|files| files.long().inputs.is_some());
+            let names: Vec<&str> =
+                long.chain(attachments.last().filter(|_| has_long_inputs)).map(|file| file.path()).collect();
+            let names = names.join(", ");
+            return Err(CommandError::Input(format!(
+                "the certificate names {names} only by digests; give each with --data"
+            )));
+        }
+        let data = data::describe(&plan, &pieces);
+        let claim = claim::read(&mut reader, options.data.first().cloned()).map_err(to_error)?;
+        let compared = match (&options.value, &claim) {
+            (Some(path), Some(claim)) => {
+                let compared = value::compare_text(&claim.verdict.to_string(), path);
+                let unreadable = |source| CommandError::File { action: "read", path: path.clone(), source };
+                Some((path.clone(), compared.map_err(unreadable)?))
+            }
+            (Some(path), None) => {
+                let compared = value::compare(&mut reader, path, &plan).map_err(|error| match error {
+                    value::CompareError::Certificate(fault) => to_error(fault),
+                    value::CompareError::File(source) => {
+                        CommandError::File { action: "read", path: path.clone(), source }
+                    }
+                })?;
+                Some((path.clone(), compared))
+            }
+            (None, _) => None,
+        };
+        let accepted = |index: u64| reader.accepted(index);
+        let tasks: Vec<(u64, Digest)> = if options.recheck {
+            (0..plan.tasks()).filter_map(|index| Some((index, accepted(index)?))).collect()
+        } else {
+            Vec::new()
+        };
+        // Only `finish` proves that the coordinator signed everything that was read.
+        let findings = reader.finish().map_err(to_error)?;
+        if let Some((path, Compared::Differs(difference))) = &compared {
+            let shown = path.display();
+            return Err(CommandError::Unproven(format!("{shown} is not the accepted value: {difference}")));
+        }
+        let rechecked = options.recheck.then(|| recheck((&plan, pieces), &tasks, options.is_quiet));
+        let rechecked = rechecked.transpose()?;
+        let uncompared_value =
+            sibling_value_file(&options.file).filter(|_| compared.is_none() && claim.is_none());
+        let file = options.file.clone();
+        Ok(Self { file, findings, claim, data, value: compared, rechecked, uncompared_value })
+    }
+}
+
+fn open(path: &Path) -> Result<File, CommandError> {
+    value::open_file(path).map_err(|source| CommandError::File {
+        action: "read",
+        path: path.to_owned(),
+        source,
+    })
+}
+
+/// Returns the path of `value.txt` in the certificate's directory, if that file exists.
+fn sibling_value_file(certificate: &Path) -> Option<PathBuf> {
+    let value = certificate.with_file_name("value.txt");
+    value.is_file().then_some(value)
+}
+
+/// Recomputes every accepted task locally and compares the digests. A task with an older version of answers
+/// is also computed with the newest version.
+fn recheck(
+    (plan, pieces): (&Plan, Arc<LocalPieces>),
+    tasks: &[(u64, Digest)],
+    quiet: bool,
+) -> Result<Rechecked, CommandError> {
+    let mut rechecked = Rechecked { tasks: tasks.len() as u64, version_changes: None };
+    let bar = if quiet { ProgressBar::hidden() } else { ProgressBar::new(tasks.len() as u64) };
+    if let Ok(style) =
+        ProgressStyle::with_template("{bar:30} {pos} of {len} tasks computed again, {eta} left")
+    {
+        bar.set_style(style.progress_chars("=> "));
+    }
+    let recomputer = Recheck::of(plan, pieces).map_err(CommandError::Unproven)?;
+    for (index, accepted) in tasks {
+        let Some(task) = plan.task(*index) else { continue };
+        let outcome_of = |task| {
+            recomputer.compute(*index, task).map_err(|reason| {
+                CommandError::Unproven(format!("task {index} cannot be computed here: {reason}"))
+            })
+        };
+        let outcome = outcome_of(&task)?;
+        let found = Outcome::digest_of_bytes(&outcome);
+        if found != *accepted {
+            bar.abandon();
+            return Err(CommandError::Unproven(format!(
+                "task {index} ({}), computed here, has the digest {found}, and {accepted} was accepted: the workers \
+                 that agreed are wrong, or this machine is",
+                plan.summary(*index)
+            )));
+        }
+        if let Some(newest) = task.upgraded() {
+            let read = |bytes: &[u8]| {
+                Outcome::decode_for_display(bytes, bytes.len()).ok().map(Outcome::without_refusal_messages)
+            };
+            let newer = outcome_of(&newest)?;
+            let newest = rechecked.version_changes.get_or_insert_default();
+            if let (Some(outcome), Some(newer)) = (read(&outcome), read(&newer))
+                && outcome != newer
+            {
+                newest.changed += 1;
+                let location = || plan.describe_difference(*index, &outcome, &newer);
+                newest.first_change = newest.first_change.take().or_else(location);
+            }
+        }
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    Ok(rechecked)
+}

@@ -1,0 +1,201 @@
+//! Checks jobs and certificates for `/api/v1/check` and `/api/v1/verify`.
+//!
+//! Each check runs in a child process of this program. It may compute for a while and take much memory, and it is
+//! killed when its client leaves.
+
+use std::{
+    io,
+    process::Stdio,
+    sync::{Arc, mpsc},
+    thread,
+    time::Duration,
+};
+
+use axum::{
+    Json,
+    body::Body,
+    extract::State,
+    http::{HeaderMap, StatusCode},
+};
+use client::exit::CommandError;
+use offline::{
+    job_check::{self, JobCheck},
+    verification::{self, CertificateCheck, VerifyOptions},
+};
+use program::{job_file::with_path, text_file};
+use record::certificate::CERTIFICATE_FILE;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::{io::AsyncWriteExt as _, process::Command, sync::Semaphore, time::timeout};
+use wire::identity::NodeId;
+
+use crate::{
+    error::ApiError,
+    sent_job::SentJob,
+    upload::{Upload, UploadedFiles, form_boundary},
+};
+
+/// The hidden subcommand that calls [`run_as_child`].
+pub(crate) const CHILD_COMMAND: &str = "inspect";
+/// The maximum number of children. Further requests wait.
+const CHILDREN_MAX: usize = 2;
+const CHILD_TIMEOUT: Duration = Duration::from_mins(10);
+/// A job that cannot be timed within this time is reported without its time.
+const TIMING_MAX: Duration = Duration::from_secs(10);
+const TRUSTED_KEYS_BYTES_MAX: u64 = 1 << 20;
+
+/// Starts the child processes.
+pub(crate) struct Inspector {
+    permits: Semaphore,
+    /// Whether a check may run the first task of a user's program.
+    runs_programs: bool,
+}
+
+/// The input of a child.
+#[derive(Serialize, Deserialize)]
+enum Inspection {
+    Job { sent: SentJob, runs_programs: bool },
+    Certificate(UploadedFiles),
+}
+
+/// The output of a child: the answer, or the sentence with which the request is refused.
+type InspectionResult = Result<Value, String>;
+
+pub(crate) async fn check(
+    State(inspector): State<Arc<Inspector>>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Json<Value>, ApiError> {
+    let (sent, upload) = SentJob::receive(&headers, body).await?;
+    let (mut answer, notes) =
+        inspector.run(Inspection::Job { sent, runs_programs: inspector.runs_programs }).await?;
+    answer["notes"] = upload.map_or_else(|| notes.clone(), |upload| upload.files.with_names(&notes)).into();
+    Ok(Json(answer))
+}
+
+pub(crate) async fn verify(
+    State(inspector): State<Arc<Inspector>>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Json<Value>, ApiError> {
+    let upload = match form_boundary(&headers) {
+        Some(boundary) => Upload::of_form(body, boundary, &["certificate", "value", "data", "trust"]).await?,
+        None => Upload::of_file(body, "certificate", CERTIFICATE_FILE).await?,
+    };
+    Ok(Json(inspector.run(Inspection::Certificate(upload.files.clone())).await?.0))
+}
+
+impl Inspector {
+    pub(crate) fn new(runs_programs: bool) -> Self {
+        Self { permits: Semaphore::new(CHILDREN_MAX), runs_programs }
+    }
+
+    /// Returns the child's answer, and the notes and warnings that it printed.
+    async fn run(&self, inspection: Inspection) -> Result<(Value, String), ApiError> {
+        let failed = |cause: &dyn std::fmt::Display| {
+            ApiError::new(
+                StatusCode::INTERNAL_SERVER_ERROR,
+                format!("the gateway could not finish the check: {cause}"),
+            )
+        };
+        let _permit = self.permits.acquire().await;
+        let output = timeout(CHILD_TIMEOUT, output_of_child(inspection)).await;
+        let output =
+            output.map_err(|_| failed(&"it takes more than ten minutes"))?.map_err(|error| failed(&error))?;
+        let result: InspectionResult =
+            serde_json::from_slice(&output.stdout).map_err(|_| failed(&output.status))?;
+        let answer = result.map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error))?;
+        Ok((answer, String::from_utf8_lossy(&output.stderr).into_owned()))
+    }
+}
+
+async fn output_of_child(inspection: Inspection) -> io::Result<std::process::Output> {
+    // On Linux this link still works after an upgrade has replaced the program's file.
+    let program = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { std::env::current_exe()? };
+    let mut command = Command::new(program);
+    command.arg(CHILD_COMMAND).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.kill_on_drop(true).spawn()?;
+    if let Some(mut input) = child.stdin.take() {
+        input.write_all(&serde_json::to_vec(&inspection)?).await?;
+    }
+    child.wait_with_output().await
+}
+
+/// Reads an inspection from standard input, and prints its result.
+pub(crate) fn run_as_child() -> Result<(), CommandError> {
+    let inspection = serde_json::from_reader(io::stdin().lock());
+    let result: InspectionResult = match inspection.map_err(|error| CommandError::Input(error.to_string()))? {
+        Inspection::Job { sent, runs_programs } => {
+            check_job(sent, runs_programs).map_err(|error| error.to_string())
+        }
+        Inspection::Certificate(files) => match check_certificate(&files) {
+            Ok(answer) => Ok(with_names(answer, &files)),
+            Err(error) => Err(files.with_names(&error.to_string())),
+        },
+    };
+    println!("{}", json!(result));
+    Ok(())
+}
+
+fn check_job(sent: SentJob, runs_programs: bool) -> Result<Value, CommandError> {
+    let job = Arc::new(sent.plan()?);
+    let check = if job.plan.files().is_some() && !runs_programs {
+        JobCheck::untimed(&job, "this gateway runs no programs")
+    } else if job_check::lacks_sandbox(&job) {
+        JobCheck::untimed(&job, "quorate-sandbox is not installed beside this gateway")
+    } else {
+        // If the measurement takes too long, it ends with this process.
+        let ((done, checked), timed_job) = (mpsc::sync_channel(1), Arc::clone(&job));
+        thread::spawn(move || drop(done.send(JobCheck::of(&timed_job))));
+        let too_slow = format!("measuring it takes more than {} s", TIMING_MAX.as_secs());
+        checked.recv_timeout(TIMING_MAX).unwrap_or_else(|_| Ok(JobCheck::untimed(&job, &too_slow)))?
+    };
+    let mut answer = check.to_json();
+    (answer["sound"], answer["text"]) = (check.is_sound().into(), check.to_text().into());
+    Ok(answer)
+}
+
+fn check_certificate(files: &UploadedFiles) -> Result<Value, CommandError> {
+    let single = |field| files.single(field).map_err(CommandError::Input);
+    let no_certificate = || CommandError::Input("the form has no `certificate`".to_owned());
+    let options = VerifyOptions {
+        file: single("certificate")?.ok_or_else(no_certificate)?,
+        value: single("value")?,
+        data: files.names("data").map(|name| files.path("data", name)).collect(),
+        trust: single("trust")?.map_or(Ok(Vec::new()), |path| trusted_keys(&path))?,
+        ..VerifyOptions::default()
+    };
+    match CertificateCheck::of(&options) {
+        Ok(check) => {
+            let mut answer = check.to_json();
+            (answer["headline"], answer["sections"]) = (check.headline().into(), json!(check.sections()));
+            Ok(answer)
+        }
+        Err(CommandError::Unproven(reason)) => Ok(verification::unproven_to_json(&reason)),
+        Err(error) => Err(error),
+    }
+}
+
+fn trusted_keys(path: &std::path::Path) -> Result<Vec<NodeId>, CommandError> {
+    let text = with_path(path, text_file::read(path, TRUSTED_KEYS_BYTES_MAX))?;
+    let key = |word: &str| {
+        NodeId::from_hex(&word.to_ascii_lowercase()).ok_or_else(|| {
+            CommandError::Input(
+                "`trust` must have keys of 64 hexadecimal digits, separated by blanks".to_owned(),
+            )
+        })
+    };
+    text.split_whitespace().map(key).collect()
+}
+
+/// Applies [`UploadedFiles::with_names`] to every string of `value`.
+fn with_names(value: Value, files: &UploadedFiles) -> Value {
+    match value {
+        Value::String(text) => files.with_names(&text).into(),
+        Value::Array(items) => items.into_iter().map(|item| with_names(item, files)).collect(),
+        Value::Object(fields) => {
+            fields.into_iter().map(|(name, item)| (name, with_names(item, files))).collect()
+        }
+        other => other,
+    }
+}

@@ -1,0 +1,40 @@
+"""The script behind `make page`, with a browser that opens what it is given."""
+
+from __future__ import annotations
+
+import os
+import socket
+import tempfile
+import unittest
+
+from browser import MISSING, Browser, is_installed, says
+from cluster import PROGRAMS, ROOT, Process
+
+
+def free_address(kind: socket.SocketKind) -> str:
+    with socket.socket(type=kind) as probe:
+        probe.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{probe.getsockname()[1]}"
+
+
+class Demonstration(unittest.TestCase):
+    def test_every_start_opens_a_vote_in_which_the_liar_is_outvoted(self) -> None:
+        if not is_installed():
+            print(MISSING)
+            self.skipTest(MISSING)
+        browser = self.enterContext(Browser())
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("QUORATE_")}
+        environment |= {"QUORATE_CONFIG": "", "XDG_STATE_HOME": folder, "HOME": folder, "BROWSER": "true"}
+        jobs = set()
+        for _ in range(2):
+            addresses = [free_address(socket.SOCK_DGRAM), free_address(socket.SOCK_STREAM)]
+            script = Process([str(ROOT / "scripts" / "page"), str(PROGRAMS), f"{folder}/page", *addresses], environment)
+            try:
+                browser.open(script.wait_for(r"^(http://\S+/jobs/live-vote#\S+)"))
+                browser.wait(says("#trouble", "liar was outvoted"))
+                self.assertEqual(browser.run("return document.querySelector('#circle svg').ariaLabel"), "3 of 4 workers agree; liar: dissents")
+                jobs.add(browser.run("return document.querySelector('#files a').pathname"))
+            finally:
+                script.end()
+        self.assertEqual(len(jobs), 2, "the second start has a vote of its own")
