@@ -15,13 +15,13 @@ def main() -> None:
     with Cluster() as cluster, Browser() as browser:
         cluster.worker("mallory", "--misbehave", "wrong-always")
         cluster.worker("ada")
-        browser.size(960, 960)
+        browser.size(960, 1200)
         browser.prefer("light")
         browser.open(cluster.page)
         browser.wait("document.querySelector('#ready-made')?.length > 0")
         browser.click("#submit button")
         # The third worker joins after the first two have disagreed.
-        browser.wait("document.querySelector('#job-state')?.textContent.includes('no answer has a majority')")
+        browser.wait("document.querySelector('#open-votes')?.textContent.includes('disputed')")
         cluster.worker("bea")
         browser.wait("!document.querySelector('#job-result').hidden")
         browser.wait("document.querySelector('#summary').textContent === '0 running, 3 of 3 workers here'")

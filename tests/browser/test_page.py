@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -101,6 +102,7 @@ class Page(unittest.TestCase):
         self.cluster.worker("ada")
         self.browser.wait(says("#vote-spoken", "Answer B: 1 of 2 ballots."))
         self.assertEqual(self.sides(), [["mallory", ""], ["ada", ""]])
+        self.assertIn("(disputed)", self.browser.text("#open-votes h3"))
         self.browser.wait(says("#job-state", "no answer has a majority"))
         self.assert_accessible()
         self.cluster.worker("bea")
@@ -150,6 +152,17 @@ class Page(unittest.TestCase):
         self.browser.drop("#question", self.write("changed (1)", changed))
         self.browser.wait(says("#answer", "changed (1): "))
         self.assertEqual(self.browser.text("#answer .answer"), "Not proven")
+
+    def test_the_certificate_of_a_wrong_file_of_digits_says_so_first(self) -> None:
+        self.open_with_workers()
+        digits = self.write("pi.txt", PI_BEGINS.replace("8979", "8879").encode())
+        with self.assertRaises(subprocess.CalledProcessError):
+            self.cluster.client("verify", str(digits), "--constant", "pi", "--out", str(self.folder / "results"))
+        self.browser.drop("#question", self.folder / "results" / "certificate.quorate", digits)
+        self.browser.wait(says("#answer", "pi.txt has the digits that were verified"))
+        self.assertIn("wrong: the first wrong decimal is 12:", self.browser.text("#answer b"))
+        self.assertEqual(self.browser.run("return document.querySelectorAll('#answer .good').length"), 0)
+        self.assertIn("--data pi.txt --recheck", self.browser.text("#who-checked"))
 
     def test_the_coordinators_warnings_need_attention(self) -> None:
         self.browser.open(self.cluster.page)
@@ -262,7 +275,7 @@ class Page(unittest.TestCase):
 
     def test_a_folder_is_dropped_and_a_long_job_waits_for_a_second_look(self) -> None:
         self.open_with_workers("--programs")
-        job = 'name = "ways"\nkind = "program"\n[program]\nfile = "build/programs.wat"\narguments = ["collatz"]\nfolder = "in"\n'
+        job = 'name = "ways"\nkind = "program"\n[program]\nfile = "build/programs.wat"\narguments = ["collatz", "fold"]\nfolder = "in"\n'
         self.write("work/ways.toml", job.encode())
         self.write("work/Cargo.toml", b'[package]\nname = "ways"\n')
         # Of numbers with the lengths of their ways, the program writes the best.
@@ -316,7 +329,7 @@ class Page(unittest.TestCase):
         self.assertEqual(self.browser.run("return location.href"), f"{address}jobs/expressions?tasks-show=disputed")
         self.assertEqual((self.browser.text("#verdict"), self.column("tasks", 1)), ("accepted", []))
         self.browser.click("#tasks-show option[value='']")
-        self.assertEqual(self.column("tasks", 1)[0], "1")
+        self.assertEqual(self.column("tasks", 1)[0], "0")
         self.browser.open(f"{address}jobs/nothing")
         self.browser.wait(says("#job-state", "there is no job `nothing`"))
 
@@ -331,7 +344,7 @@ class Page(unittest.TestCase):
         self.browser.wait(OVER)
         self.assertEqual(self.browser.text("#tasks-count"), "1 to 25 of 10,000")
         self.browser.click("#tasks-next")
-        self.assertEqual(self.column("tasks", 1), [str(number) for number in range(26, 51)])
+        self.assertEqual(self.column("tasks", 1), [str(number) for number in range(25, 50)])
         self.browser.click("#tasks-show option[value='disputed']")
         self.assertNotIn("10,000", self.browser.text("#tasks-count"))
         votes = self.column("tasks", 4)

@@ -90,6 +90,7 @@ export function openBox(at) {
   }
 
   function take(files) {
+    at("box").scrollIntoView({ block: "nearest" });
     attempt("Reading the files…", async () => {
       await draft.add(await files);
       changed();

@@ -21,11 +21,15 @@ export async function checkCertificate(certificate, beside) {
     // This is refused unless the job has read a file that its certificate names only by digests.
     const asData = await verify({ certificate, data: beside }).catch(() => null);
     if (asData?.holds) [field, found] = ["data", asData];
+    else if (asData && asData.reason !== found.reason) found.reason += `. And ${asData.reason}.`;
   }
   const command = `coordinator verify ${forShell(certificate)}${beside ? ` --${field} ${forShell(beside)}` : ""}`;
   const verdict = found.holds ? "The certificate holds" : "Not proven";
+  // A certificate also holds if it proves that a file's digits are wrong, or that tasks were not accepted.
+  const isPlain = found.holds && !found.claim && found.findings.accepted === found.findings.tasks;
   return [
-    element("p", { class: `answer ${found.holds ? "good" : "bad"}` }, verdict),
+    element("p", { class: `answer ${isPlain ? "good" : found.holds ? "" : "bad"}` }, verdict),
+    ...found.holds && !isPlain ? [element("p", {}, element("b", {}, found.sections[0].sentences[0]))] : [],
     element("p", {}, found.headline ?? found.reason),
     ...found.holds && !beside ? [element("p", {}, "No value was compared. Drop the value file to compare it.")] : [],
     element("p", { id: "who-checked", class: "quiet" },

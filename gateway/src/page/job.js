@@ -17,7 +17,7 @@ const verdictOf = ({ verdict, reason, disputed }) => `${verdict}${disputed ? ", 
 const TASKS = {
   name: "tasks",
   columns: {
-    task: { value: ({ index }) => index + 1 },
+    task: { value: ({ index }) => index },
     computes: { value: ({ summary }) => summary },
     verdict: { value: verdictOf, show: (task) => coloured(verdictOf(task), task.verdict === "accepted" ? "good" : "bad") },
     votes: {
@@ -40,7 +40,7 @@ const BALLOTS = {
     operator: { value: ({ domain }) => domain.operator },
     engine: { value: ({ domain }) => domain.engine },
     formula: { value: ({ domain }) => domain.formula },
-    task: { value: ({ task }) => task + 1 },
+    task: { value: ({ task }) => task },
     says: { value: ({ standing }) => standing, show: (ballot) => coloured(ballot.standing, ballotColour(ballot)) },
   },
 };
@@ -71,7 +71,7 @@ async function showResult(at, { job, submitted_ms, progress: { tasks } }, showVe
   const ballots = report.verdicts.flatMap(({ index, ballots }) => ballots.map((ballot) => ({ ...ballot, task: index })));
   const outvoted = report.dissenters.map(({ name, where_first: [first] }) => `${name} was outvoted${first?.place ? `, first at ${first.place}` : ""}.`);
   const refused = (report.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);
-  const failed = report.verdicts.filter(({ reason }) => reason).slice(0, 3).map(({ index, reason }) => `Task ${index + 1}: ${reason}`);
+  const failed = report.verdicts.filter(({ reason }) => reason).slice(0, 3).map(({ index, reason }) => `Task ${index}: ${reason}`);
   const submitted = new Date(submitted_ms).toLocaleString();
   say(at("worth"), report.worth);
   say(at("job-times"), `Submitted ${submitted}; took ${seconds(report.elapsed_s)}, with ${seconds(report.compute_s)} of computing.`);

@@ -73,7 +73,7 @@ const VOTES = {
     formula: { value: ({ formula }) => formula },
     job: {
       value: ({ name }) => name,
-      show: ({ job, name, task, isListed }) => element("span", {}, isListed ? jobLink(job, name) : name, `, task ${task + 1}`),
+      show: ({ job, name, task, isListed }) => element("span", {}, isListed ? jobLink(job, name) : name, `, task ${task}`),
     },
     says: { value: says, show: (vote) => coloured(says(vote), ballotColour(ballotOf(vote))) },
   },

@@ -1,7 +1,7 @@
 // Shows the votes on a job's undecided tasks as they go: a row for each answer, which its ballots fill up to the bar.
 
 import { json } from "./api.js";
-import { element, patch, say } from "./elements.js";
+import { coloured, element, patch, say } from "./elements.js";
 import { counted } from "./words.js";
 
 const POLL_MS = 250;
@@ -32,7 +32,7 @@ function row(answer, index) {
 function draw({ task, summary, answers, computing }) {
   const waiting = computing.length ? `Computing: ${computing.map(({ name }) => name).join(", ")}` : "Waiting for a worker";
   return element("div", { class: "vote", "data-key": task },
-    element("h3", {}, `Task ${task + 1}: ${summary}`),
+    element("h3", {}, `Task ${task}: ${summary}`, ...answers.length > 1 ? [" ", coloured("(disputed)", "bad")] : []),
     ...answers.map(row),
     ...answers.some(({ standing }) => standing) ? [] : [element("p", { class: "quiet" }, waiting)]);
 }
