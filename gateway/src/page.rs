@@ -13,6 +13,7 @@ const DOCUMENT: &str = include_str!("page/index.html");
 const PAGE_FILES: &[(&str, &str, &str)] = &[
     ("/", HTML, DOCUMENT),
     ("/jobs/{job}", HTML, DOCUMENT),
+    ("/jobs/{job}/", HTML, DOCUMENT),
     ("/page.css", STYLE, include_str!("page/page.css")),
     // The address under which commit `d1e4bad` serves the script.
     ("/page.js", SCRIPT, "import \"/page/page.js\";\n"),

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    io::Read,
     path::{Path, PathBuf},
 };
 
@@ -11,11 +12,12 @@ use axum::{
 };
 use client::{exit::CommandError, ready_made};
 use data_encoding::BASE64;
-use job::{Attachment, AttachmentData};
+use job::{Attachment, AttachmentData, expressions};
 use program::{
     claim_file,
     job_file::{CheckedJob, UnusableJob, read_attachment},
     local_pieces::LocalPieces,
+    text_file,
 };
 use serde::{Deserialize, Serialize};
 use wire::limits::JOB_FILE_BYTES_MAX;
@@ -40,7 +42,7 @@ pub(crate) enum SentJob {
 }
 
 impl SentJob {
-    /// Receives a form, JSON, or the text of a job file. The files of a form exist until the upload is dropped.
+    /// Receives a form, JSON, or a job file or list alone. The files of a form exist until the upload is dropped.
     pub(crate) async fn receive(headers: &HeaderMap, body: Body) -> Result<(Self, Option<Upload>), ApiError> {
         if let Some(boundary) = form_boundary(headers) {
             let upload = Upload::of_form(body, boundary, &[JOB, FILES]).await?;
@@ -50,7 +52,22 @@ impl SentJob {
         let sent = if kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/json")) {
             body::parse(body, SubmitBody::parse).await?
         } else {
-            let job = body::text(body, "the job file", JOB_FILE_BYTES_MAX).await?;
+            let decode = |reader: &mut dyn Read| {
+                text_file::read_from(reader, JOB_FILE_BYTES_MAX as u64)
+                    .map_err(|error| format!("the job file {error}"))
+            };
+            let job = body::parse(body, decode).await?;
+            if expressions::is_list(&job) {
+                let (list, job) = (job, expressions::job_for_list("expressions.txt"));
+                return Ok((
+                    Self::InMemory(SubmitBody::Custom {
+                        job,
+                        expressions: Some(list),
+                        files: BTreeMap::new(),
+                    }),
+                    None,
+                ));
+            }
             SubmitBody::Custom { job, expressions: None, files: BTreeMap::new() }
         };
         Ok((Self::InMemory(sent), None))

@@ -123,7 +123,8 @@ impl Upload {
                     "the form has more than {UPLOAD_FILES_MAX} files, which is the limit"
                 )));
             }
-            let name = part.file_name().unwrap_or_default().to_owned();
+            // Browsers and curl write a quotation mark in a file name like this.
+            let name = part.file_name().unwrap_or_default().replace("%22", "\"");
             let content = part.inspect(|_| unparsed_bytes.store(0, Relaxed)).map_err(form_error);
             upload.store(&field, &name, content).await?;
             unparsed_bytes.store(0, Relaxed);

@@ -38,7 +38,7 @@ pub(crate) struct RecentVote {
     operator: String,
     engine: String,
     formula: String,
-    /// Whether the ballot matches the accepted outcome. `None` if no outcome was accepted.
+    /// Whether the ballot is for the accepted outcome, or is an audit against another one. `None` if no outcome was accepted.
     agrees: Option<bool>,
     /// When the ballot was recorded, in milliseconds since the Unix epoch.
     at_ms: u64,
@@ -136,11 +136,12 @@ impl RecentVotesState {
             operator: ballot.domain.operator.to_string(),
             engine: ballot.domain.engine.to_string(),
             formula: ballot.domain.formula.to_string(),
-            agrees: self
-                .accepted
-                .iter()
-                .rfind(|(decided, _)| *decided == (job, task))
-                .map(|(_, accepted)| *accepted == ballot.digest),
+            agrees: self.accepted.iter().rfind(|(decided, _)| *decided == (job, task)).map(
+                |(_, accepted)| match ballot.audit {
+                    Some(audited) => (audited.outcome == *accepted) == ballot.supports_outcome(),
+                    None => *accepted == ballot.digest,
+                },
+            ),
             at_ms,
         });
     }

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 import tempfile
 import unittest
@@ -14,6 +13,8 @@ from cluster import ROOT, Cluster
 PI_BEGINS = "3.14159265358979323846264338327950288419716939937510"
 OVER = "document.querySelector('#job-result')?.hidden === false"
 READY = "document.querySelector('#ready-made')?.length > 0"
+SHORT_PI = 'name = "pi"\nkind = "digits"\n[digits]\nconstant = "pi"\ndecimals = 5_000\n'
+PROGRAMS_WAT = (ROOT / "jobs" / "programs.wat").read_bytes()
 LONG_JOB = 'name = "long"\nkind = "digits"\n[digits]\nconstant = "catalan"\ndecimals = 500_000_000\n'
 TAB, ENTER = "\ue004", "\ue007"
 
@@ -97,10 +98,10 @@ class Page(unittest.TestCase):
         self.submit("pi-digits")
         self.browser.wait(says("#job-file", 'constant = "pi"'))
         self.cluster.worker("mallory", "--misbehave", "wrong-always")
-        self.browser.wait(says("#vote-spoken", "Answer A: 1 of 2 ballots."))
+        self.browser.wait(says("#vote-spoken", "The answer of mallory: 1 of 2 ballots."))
         self.assertEqual(self.sides(), [["mallory", ""]])
         self.cluster.worker("ada")
-        self.browser.wait(says("#vote-spoken", "Answer B: 1 of 2 ballots."))
+        self.browser.wait(says("#vote-spoken", "The answer of ada: 1 of 2 ballots."))
         self.assertEqual(self.sides(), [["mallory", ""], ["ada", ""]])
         self.assertIn("(disputed)", self.browser.text("#open-votes h3"))
         self.browser.wait(says("#job-state", "no answer has a majority"))
@@ -108,7 +109,7 @@ class Page(unittest.TestCase):
         self.cluster.worker("bea")
         self.browser.wait(OVER)
         self.assertEqual(self.sides(), [["ada", "bea"], ["mallory", ""]])
-        self.assertIn("Answer A: accepted, with 2 ballots", self.browser.text("#open-votes"))
+        self.assertIn("The answer of ada: accepted, with 2 ballots", self.browser.text("#open-votes"))
         self.assertIn("1 disputed, 1 corrected", self.browser.text("#job-state"))
         self.assertRegex(self.browser.text("#ballots"), r"mallory\s.*\sdissents")
         self.assertTrue(self.browser.text("#value").startswith(PI_BEGINS))
@@ -128,6 +129,55 @@ class Page(unittest.TestCase):
         self.browser.wait(says("#attention", "pi-digits was disputed; outvoted: mallory"))
         self.assert_accessible()
 
+    def test_auditors_who_catch_a_liar_are_not_dissenters(self) -> None:
+        self.cluster.worker("mallory", "--misbehave", "wrong-always")
+        self.browser.open(self.cluster.page)
+        self.paste_and_run(f'{SHORT_PI}[policy]\nmode = "audited"\n')
+        self.browser.wait(says("#vote-spoken", "The answer of mallory: 1 of 1 ballot, 0 of 1 audit."))
+        self.cluster.worker("ada")
+        self.browser.wait(says("#vote-spoken", "rejected by 1 audit"))
+        self.cluster.worker("bea")
+        self.browser.wait(OVER)
+        self.assertRegex(self.browser.run("return document.querySelector('#circle svg').ariaLabel"), r"^2 of 3 workers agree; mallory: \w+$")
+        accepted, outvoted = self.sides()
+        self.assertEqual((accepted[1], outvoted[:2]), ("audit passed", ["mallory", ""]))
+
+    def test_a_vote_that_accepts_nothing_shows_its_sides_and_offers_no_value(self) -> None:
+        self.cluster.worker("mallory", "--misbehave", "wrong-always")
+        self.cluster.worker("ada")
+        self.browser.open(self.cluster.page)
+        self.paste_and_run(f"{SHORT_PI}[policy]\nquorum = 2\nreplicas = 2\nmax_replicas = 2\n")
+        self.browser.wait(OVER)
+        self.browser.reload()
+        self.browser.wait(OVER)
+        self.assertEqual(sorted(self.sides()), [["ada", ""], ["mallory", ""]])
+        self.assertEqual(self.browser.text("#circle"), "")
+        self.assertNotIn("value.txt", self.browser.text("main"))
+
+    def test_the_box_runs_what_was_dropped_last_and_only_once(self) -> None:
+        self.browser.open(self.cluster.page)
+        self.browser.wait(READY)
+        job = b'name = "ways"\nkind = "program"\n[program]\nfile = "p.wat"\narguments = ["collatz", "fold"]\nfolder = "in"\n'
+        for folder, inputs, checked in [("one", "abc", "ways: 3 tasks"), ("two", "z", "ways: 1 task")]:
+            for name, content in [("ways.toml", job), ("p.wat", PROGRAMS_WAT), *((f"in/{name}", b"1 1") for name in inputs)]:
+                self.write(f"{folder}/{name}", content)
+            self.browser.drop("#question", self.folder / folder)
+            self.browser.wait(says("#check", checked))
+        self.browser.drop("#question", self.folder / "one" / "in")
+        self.browser.wait(says("#check", "ways: 3 tasks"))
+        self.browser.drop("#question", self.write("a list.txt", b"1 + 1\n"))
+        self.browser.wait(says("#refusal", "does not name a list.txt"))
+
+        sums = 'name = "sums"\nkind = "expressions"\n[expressions]\nfile = "m\\u00e4.txt"\n'
+        self.browser.drop("#question", self.write("sums.toml.txt", sums.encode()), self.write("mä.txt", b"1 + 1\n"))
+        self.browser.wait(says("#check", "sums: 1 task"))
+        self.browser.drop("#question", self.write("other.toml", sums.replace("sums", "other").encode()))
+        self.browser.wait(says("#refusal", "which was not sent with it"))
+
+        self.browser.run("const button = document.querySelector('#submit button'); button.click(); button.click();")
+        self.browser.wait(says("#job-title", "pi-digits"))
+        self.assertEqual(self.cluster.client("status").count("pi-digits"), 1)
+
     def test_a_good_and_a_changed_certificate_are_told_apart(self) -> None:
         self.open_with_workers()
         self.cluster.client("submit", "ln2-digits", "--out", str(self.folder / "results"))
@@ -146,6 +196,10 @@ class Page(unittest.TestCase):
         self.browser.drop("#value", self.folder / "results")
         self.browser.wait(says("#answer", "value.txt is the accepted value, all 250002 bytes of it"))
         self.assert_accessible()
+        self.browser.drop("#question", self.folder / "my ln2.txt")
+        self.browser.wait(says("#answer", "my ln2.txt is not the accepted value"))
+        self.browser.drop("#question", value, self.folder / "my ln2.txt")
+        self.browser.wait(says("#refusal", "one value file at a time"))
 
         changed = bytearray(certificate.read_bytes())
         changed[len(changed) // 2] ^= 1
@@ -187,7 +241,7 @@ class Page(unittest.TestCase):
         self.browser.press(5 * TAB + ENTER)
         self.browser.wait(OVER)
         self.assertEqual(self.browser.run("return document.activeElement.id"), "job-title", "the keyboard goes on at the job")
-        self.browser.press(TAB + "999999" + ENTER)
+        self.browser.press(TAB + "999 999" + ENTER)
         self.browser.wait(says("#found", "at decimal 762"))
         self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), 360)
         self.browser.back()
@@ -281,7 +335,7 @@ class Page(unittest.TestCase):
         # Of numbers with the lengths of their ways, the program writes the best.
         self.write("work/in/b.txt", b"703 170\n871 178\n")
         self.write("work/in/a.txt", b"9 19\n3 7\n")
-        shutil.copy(ROOT / "jobs" / "programs.wat", self.write("work/build/programs.wat", b""))
+        self.write("work/build/programs.wat", PROGRAMS_WAT)
         self.browser.drop("#question", self.folder / "work")
         self.browser.wait(says("#answer", "Run starts it"))
         self.browser.click("#run")

@@ -121,9 +121,11 @@ fn a_job_is_checked_with_the_messages_of_the_command() {
     assert!(printed(&by_command(&misspelt)).contains(refused.json()["error"].as_str().expect("a sentence")));
 
     let utf16: Vec<u8> = "\u{feff}2 × 3\r\n1 > 2\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let list = post(&gateway, "check", &[("job", "My sums.txt", &utf16)]).json();
+    let list = post(&gateway, "check", &[("job", "My %22sums%22.txt", &utf16)]).json();
     assert_eq!(list["job"], "my-sums", "{list}");
     assert!(list["notes"].as_str().is_some_and(|notes| notes.contains("a list of expressions")), "{list}");
+
+    assert_eq!(gateway.with_key("POST /api/v1/check", &[], &utf16).json()["job"], "expressions");
 
     let json = ["Content-Type: application/json"];
     assert_eq!(

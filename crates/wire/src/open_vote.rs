@@ -42,6 +42,8 @@ pub struct AnswerSupport {
     /// The number of audits that it has passed.
     pub audits: u32,
     pub audits_needed: u32,
+    /// The number of audits that have rejected it.
+    pub audits_failed: u32,
 }
 
 /// A worker and the way in which it computes a task.

@@ -315,7 +315,8 @@ pub fn responses() -> Vec<Response> {
 fn open_vote() -> OpenVote {
     let (name, operator) = ("ada".to_owned(), "alice".to_owned());
     let voter = NamedVoter { name, operator, engine: Engine::Cpu, formula: Formula::Direct };
-    let support = AnswerSupport { ballots: 1, ballots_needed: 2, audits: 0, audits_needed: 1 };
+    let support =
+        AnswerSupport { ballots: 1, ballots_needed: 2, audits: 0, audits_needed: 1, audits_failed: 0 };
     let answers = vec![OpenAnswer { support, voters: vec![voter.clone()] }];
     OpenVote { task: 3, summary: "expression 4".to_owned(), answers, computing: vec![voter] }
 }

@@ -20,9 +20,9 @@ export async function request(path, options = {}) {
 export const json = async (path) => (await request(`/api/v1/${path}`)).json();
 
 // Sends a form as it is, and anything else as JSON.
-export async function post(path, body) {
+export async function post(path, body, signal) {
   const content = body instanceof FormData ? { body } : { headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
-  return (await request(`/api/v1/${path}`, { method: "POST", ...content })).json();
+  return (await request(`/api/v1/${path}`, { method: "POST", signal, ...content })).json();
 }
 
 export const filePath = (job, file) => `/api/v1/jobs/${job}/files/${file}`;

@@ -7,19 +7,23 @@ import { Draft, isQuestion } from "./draft.js";
 import { element, say } from "./elements.js";
 import { chosenFiles } from "./files.js";
 import { go } from "./router.js";
-import { voter } from "./words.js";
+import { judged, voter } from "./words.js";
 
 // A job whose check finds nothing wrong and less work than this starts without a second look.
 const SHORT_JOB_S = 10;
 const NAMES_SHOWN_MAX = 12;
 
 // Returns the function that loads the names of the ready-made jobs, unless they are loaded.
-export function openBox(at) {
+export function openBox(at, closed) {
   const question = at("question");
   const draft = new Draft(question);
   let latest = null;
   // The check of what is in the box now: `{ form, result, isShown }`.
   let check = null;
+  // Ends the checks of what is in the box now, because the gateway makes only two at a time.
+  let outdated = new AbortController();
+  let isSubmitting = false;
+  closed.addEventListener("abort", () => outdated.abort());
 
   // Shows `waiting`, and then the elements to which `action` resolves, unless another action has begun since.
   async function attempt(waiting, action) {
@@ -35,7 +39,8 @@ export function openBox(at) {
   }
 
   async function submit(body, isCurrent, checked) {
-    const { job } = await post("jobs", body);
+    isSubmitting = true;
+    const { job } = await post("jobs", body).finally(() => { isSubmitting = false; });
     if (isCurrent()) go(`/jobs/${job}`, { checked });
   }
 
@@ -45,14 +50,14 @@ export function openBox(at) {
       element("p", { class: "answer" }, answer),
       ...[worth, ...notes].map((text) => element("p", {}, text)),
       element("p", { class: "quiet" }, `Voted: ${ballots.map(voter).join(", ") || "nobody"}, in ${Math.ceil(elapsed_ms)} ms`));
-    return [element("div", { class: "beside" }, words, element("div", {}, ...drawCircle(ballots)))];
+    return [element("div", { class: "beside" }, words, element("div", {}, ...drawCircle(judged({ digest: ballots.find(({ standing }) => standing === "agrees")?.digest, ballots }))))];
   }
 
   // Checks the job, and submits it if `isRun` and its check is harmless or has been seen.
   async function checkJob(isCurrent, isRun) {
     if (!check) {
       const form = draft.jobForm();
-      check = { form, result: post("check", form), isShown: false };
+      check = { form, result: post("check", form, outdated.signal), isShown: false };
     }
     const own = check;
     const { sound, estimated_s, notes, text } = await own.result.catch((error) => {
@@ -68,7 +73,8 @@ export function openBox(at) {
   }
 
   function examine(isRun) {
-    if (draft.certificate) attempt("Checking the certificate…", () => checkCertificate(draft.certificate, draft.valueFile()));
+    if (isSubmitting) return;
+    if (draft.certificate) attempt("Checking the certificate…", () => checkCertificate(draft.certificate, draft.valueFile(), outdated.signal));
     else if (!isQuestion(question.value)) attempt("Checking the job…", (isCurrent) => checkJob(isCurrent, isRun));
     else if (isRun) attempt("Asking the cluster…", ask);
   }
@@ -76,6 +82,8 @@ export function openBox(at) {
   // Withdraws what was said about the box's earlier content.
   function changed() {
     check = null;
+    outdated.abort();
+    outdated = new AbortController();
     attempt("", async () => []);
     const names = draft.names();
     at("attached").replaceChildren(...names.slice(0, NAMES_SHOWN_MAX).flatMap((name) => {
@@ -112,13 +120,13 @@ export function openBox(at) {
   });
   at("submit").addEventListener("submit", (event) => {
     event.preventDefault();
-    attempt("Submitting…", (isCurrent) => submit({ name: at("ready-made").value }, isCurrent));
+    if (!isSubmitting) attempt("Submitting…", (isCurrent) => submit({ name: at("ready-made").value }, isCurrent));
   });
   question.addEventListener("input", ({ inputType }) => {
-    const wasAboutFiles = check || draft.certificate;
+    const isCorrection = !draft.certificate && at("refusal").textContent && !check;
     draft.forgetCertificate();
     // An error stays while it is being corrected.
-    if (wasAboutFiles) changed();
+    if (!isCorrection) changed();
     if (inputType === "insertFromPaste") examine(false);
   });
   question.addEventListener("keydown", (event) => {

@@ -4,22 +4,22 @@ import { post } from "./api.js";
 import { element } from "./elements.js";
 
 // `files` maps the fields of the form to files.
-function verify(files) {
+function verify(files, signal) {
   const form = new FormData();
   for (const [field, file] of Object.entries(files)) if (file) form.append(field, file);
-  return post("verify", form);
+  return post("verify", form, signal);
 }
 
 const forShell = ({ name }) => /^\w[\w.-]*$/.test(name) ? name : `'${name.replace(/^-/, "./-").replaceAll("'", "'\\''")}'`;
 const capitalised = (text) => text[0].toUpperCase() + text.slice(1);
 
 // Returns the elements that show the result. `beside` is the value, or a file that the job has read.
-export async function checkCertificate(certificate, beside) {
+export async function checkCertificate(certificate, beside, signal) {
   let field = "value";
-  let found = await verify({ certificate, value: beside });
+  let found = await verify({ certificate, value: beside }, signal);
   if (beside && !found.holds && beside.name !== "value.txt") {
     // This is refused unless the job has read a file that its certificate names only by digests.
-    const asData = await verify({ certificate, data: beside }).catch(() => null);
+    const asData = await verify({ certificate, data: beside }, signal).catch(() => null);
     if (asData?.holds) [field, found] = ["data", asData];
     else if (asData && asData.reason !== found.reason) found.reason += `. And ${asData.reason}.`;
   }

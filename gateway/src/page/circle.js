@@ -15,10 +15,9 @@ const centred = (x, y, kind, text) => shape("text", { x, y, class: kind, "text-a
 
 // Returns one ballot for each worker, ordered by operator. A worker that ever dissented is shown with its dissent.
 function votersOf(ballots) {
-  const rank = (ballot) => dissents(ballot) ? 2 : Number(agrees(ballot));
   const voters = new Map();
   for (const ballot of ballots) {
-    if (!voters.has(ballot.worker) || rank(ballot) > rank(voters.get(ballot.worker))) voters.set(ballot.worker, ballot);
+    if (dissents(ballot) || agrees(ballot) && !voters.has(ballot.worker)) voters.set(ballot.worker, ballot);
   }
   return [...voters.values()].sort((one, other) => one.domain.operator.localeCompare(other.domain.operator));
 }
@@ -37,11 +36,11 @@ function seat(ballot, x, y, dx, dy) {
   return shape("g", { class: ballotColour(ballot) },
     shape("title", {}, lines.join(", ")),
     shape("circle", { cx: x, cy: y, r: 13 }),
-    centred(x, y + 5, "sign", agrees(ballot) ? "✓" : dissents(ballot) ? "×" : "?"),
+    centred(x, y + 5, "sign", agrees(ballot) ? "✓" : "×"),
     ...label);
 }
 
-// Returns the drawing in an array, which is empty if there are no ballots. Of several `tasks`, each worker may have
+// Returns the drawing in an array, which is empty if nothing was accepted. Of several `tasks`, each worker may have
 // voted on only some, so the drawing claims no more than that it never dissented.
 export function drawCircle(ballots, tasks = 1) {
   const voters = votersOf(ballots);
@@ -53,10 +52,9 @@ export function drawCircle(ballots, tasks = 1) {
   const [x, y] = [WIDTH / 2, RADIUS + margin];
   const floor = 2 * y;
   const claim = tasks > 1 ? "never dissented" : "agree";
-  const colour = agreeing.length ? "good" : "quiet";
   const parts = [
-    shape("circle", { class: `ring ${colour}`, cx: x, cy: y, r: RADIUS }),
-    centred(x, y + 4, `count ${colour}`, `${agreeing.length} of ${voters.length}`),
+    shape("circle", { class: "ring good", cx: x, cy: y, r: RADIUS }),
+    centred(x, y + 4, "count good", `${agreeing.length} of ${voters.length}`),
     centred(x, y + 24, "quiet", claim),
     ...seated.map((ballot, index) => {
       const angle = Math.PI * (2 * index / seated.length + (seated.length > 2 ? 1.5 : 1));

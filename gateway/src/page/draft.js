@@ -2,12 +2,17 @@
 
 import { baseName, folderOf, textOf } from "./files.js";
 
-// The other files of a results folder, which are not the value.
+// The files of a results folder that are not the value.
 const BESIDE_A_CERTIFICATE = ["report.json", "ballots.json", "job.toml"];
 const CERTIFICATE_MAGIC = "QUORCERT";
+// The number of bytes in which a job file under another name is recognised.
+const HEAD_BYTES = 4096;
 
 const isJobFile = (text) => /^\s*(name|kind)\s*=\s*["'“”‘’„]/m.test(text);
 const isOtherToml = ({ path }) => ["Cargo.toml", "pyproject.toml"].includes(baseName(path));
+const isProgram = (path) => /\.(wasm|wat)$/.test(path);
+const nameOfJob = (text) => text.match(/^\s*name\s*=.*/m)?.[0].trim();
+const topOf = (path) => path.replace(/\/.*/, "/");
 const depth = ({ path }) => path.split("/").length;
 
 export const isQuestion = (text) => Boolean(text.trim()) && !text.trim().includes("\n") && !isJobFile(text);
@@ -23,6 +28,10 @@ async function mainFile(files) {
   for (const each of files) {
     if (await isCertificate(each)) found.push({ ...each, isCertificate: true });
     else if (/\.toml$/i.test(each.path) && !isOtherToml(each)) found.push(each);
+  }
+  // An editor may add `.txt` to a name.
+  for (const each of found.length ? [] : files.filter(({ path }) => !folderOf(path) && !isProgram(path))) {
+    if (/^\s*kind\s*=\s*["'“”]/m.test(await textOf(each.file.slice(0, HEAD_BYTES)))) found.push(each);
   }
   const top = found.reduce((least, each) => Math.min(least, depth(each)), Infinity);
   const nearest = found.filter((each) => depth(each) === top);
@@ -42,29 +51,50 @@ export class Draft {
     this.box = box;
   }
 
-  // Puts a job file into the box, and keeps any other file.
-  async add(files) {
-    const main = await mainFile(files);
+  // Puts a job file into the box, and keeps any other file. If it throws, nothing has changed.
+  async add(dropped) {
+    const main = await mainFile(dropped);
     const folder = main ? folderOf(main.path) : "";
-    if (main?.isCertificate) {
-      if (this.certificate || isJobFile(this.box.value)) this.files.clear();
-      this.box.value = "";
-      this.certificate = main.file;
-    } else if (main) {
-      this.forgetCertificate();
-      this.box.value = await textOf(main.file);
-    } else if (!this.certificate && !isJobFile(this.box.value)) {
+    const files = dropped.filter(({ file }) => file !== main?.file)
+      .map(({ path, file }) => ({ path: path.startsWith(folder) ? path.slice(folder.length) : path, file }));
+    if (main?.isCertificate || !main && this.certificate) this.addToCertificate(main?.file, files, Boolean(folder));
+    else this.addToJob(main && await textOf(main.file), files);
+  }
+
+  // A certificate is compared with one file, the newest.
+  addToCertificate(certificate, files, isResultsFolder) {
+    const values = files.filter(({ path }) => isResultsFolder ? path === "value.txt" : !BESIDE_A_CERTIFICATE.includes(baseName(path)));
+    if (values.length > 1) throw new Error(`Give one value file at a time, not both ${values[0].path} and ${values[1].path}.`);
+    const isValueWaiting = !this.certificate && !this.box.value.trim() && this.files.size === 1 && !isResultsFolder;
+    if (values.length || certificate && !isValueWaiting) this.files = new Map(values.map(({ path, file }) => [baseName(path), file]));
+    this.box.value = "";
+    this.certificate = certificate ?? this.certificate;
+  }
+
+  addToJob(text, files) {
+    const before = this.box.value;
+    const [{ path: only } = {}, second] = files;
+    const isLoneFile = text === undefined && only && !second && !folderOf(only) && !isProgram(only);
+    if (text !== undefined) {
+      // Earlier files stay only for the same job, or if they have come before their job file.
+      const isSameJob = !before.trim() || nameOfJob(before) === nameOfJob(text);
+      if (this.certificate || files.length || !isSameJob) this.files.clear();
+      [this.certificate, this.box.value] = [null, text];
+    } else if (isQuestion(before) || !before.trim()) {
       this.box.value = "";
       // One list replaces another. A program waits for its job file.
-      for (const path of this.files.keys()) if (files.length === 1 && !/\.(wasm|wat)$|\//.test(path)) this.files.delete(path);
+      for (const path of this.files.keys()) if (isLoneFile && !folderOf(path) && !isProgram(path)) this.files.delete(path);
+    } else if (isLoneFile && !this.isNamed(only)) {
+      throw new Error(`The text in the box does not name ${only}. To run that file as a list, empty the box first.`);
     }
-    for (const { path, file } of files) {
-      if (file === main?.file || this.certificate && BESIDE_A_CERTIFICATE.includes(baseName(path))) continue;
-      const relative = path.startsWith(folder) ? path.slice(folder.length) : path;
-      // The last file that was added comes last.
-      this.files.delete(relative);
-      this.files.set(relative, file);
-    }
+    for (const top of new Set(files.map(({ path }) => topOf(path)))) this.remove(top);
+    for (const { path, file } of files) this.files.set(path, file);
+  }
+
+  // Whether the box's text may name this file, or a folder that it is in.
+  isNamed(path) {
+    const text = this.box.value.replace(/\\u([\da-f]{4})|\\(")/gi, (_, code, quote) => quote ?? String.fromCharCode(parseInt(code, 16)));
+    return path.split("/").some((name) => text.includes(name));
   }
 
   forgetCertificate() {
@@ -74,19 +104,19 @@ export class Draft {
 
   // The names of the files and folders.
   names() {
-    const names = new Set([...this.files.keys()].map((path) => path.replace(/\/.*/, "/")));
+    const names = new Set([...this.files.keys()].map(topOf));
     return this.certificate ? [this.certificate.name, ...names] : [...names];
   }
 
   remove(name) {
     if (name === this.certificate?.name) this.forgetCertificate();
-    for (const path of this.files.keys()) if (path === name || name.endsWith("/") && path.startsWith(name)) this.files.delete(path);
+    else if (name.endsWith("/")) for (const path of this.files.keys()) path.startsWith(name) && this.files.delete(path);
+    else this.files.delete(name);
   }
 
   // The file to compare with the certificate, if there is one.
   valueFile() {
-    const beside = [...this.files].filter(([path]) => !folderOf(path)).map(([, file]) => file);
-    return beside.at(-1) && (this.files.get("value.txt") ?? beside.at(-1));
+    return [...this.files.values()][0];
   }
 
   // Returns the form for `/api/v1/check` and `/api/v1/jobs`.
@@ -95,12 +125,13 @@ export class Draft {
     if (text.trim()) {
       form.append("job", new Blob([text]), isJobFile(text) ? "job.toml" : "expressions.txt");
       // A dropped folder may hold much that the job does not name.
-      const isNamed = (path) => path.split("/").slice(-2).some((name) => text.includes(name));
-      for (const [path, file] of files) if (isNamed(path)) form.append("files", file, path);
-    } else if (files.length === 1 && !/\.(wasm|wat)$/.test(files[0][0])) {
-      form.append("job", files[0][1]);
+      for (const [path, file] of files) if (this.isNamed(path)) form.append("files", file, path);
+    } else if (files.length === 1 && !isProgram(files[0][0])) {
+      const [[path, list]] = files;
+      if (!list.size) throw new Error(`${path} is empty.`);
+      form.append("job", list);
     } else {
-      throw new Error(files.length ? "Add the job file that names these files." : "Type an expression, or add a job file.");
+      throw new Error(files.length ? "Add the job file that names these files, or give one list alone." : "Type an expression, or add a job file.");
     }
     return form;
   }

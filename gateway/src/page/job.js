@@ -5,8 +5,8 @@ import { drawCircle } from "./circle.js";
 import { coloured, element, mount, patch, say } from "./elements.js";
 import { addList } from "./list.js";
 import { showDifferences, showValue } from "./value.js";
-import { followVotes } from "./vote.js";
-import { agrees, ballotColour, ballotOf, counted, dissents, duration, isOver, pace, stateColour, stateWord, voter } from "./words.js";
+import { followVotes, showEndedVotes } from "./vote.js";
+import { agrees, ballotColour, counted, dissents, duration, isOver, judged, pace, stateColour, stateWord, voter } from "./words.js";
 
 const FILES = ["value.txt", "report.json", "ballots.json", "certificate.quorate", "job.toml"];
 const RETRY_MS = 3_000;
@@ -62,12 +62,10 @@ async function showQuestion(at, job) {
   at("question-section").hidden = false;
 }
 
-async function showResult(at, { job, submitted_ms, progress: { tasks } }, showVerdicts) {
-  // A long job has its ballots only in the certificate.
-  const files = FILES.filter((file) => file !== "ballots.json" || tasks <= TASKS_LISTED_MAX);
-  at("files").replaceChildren(...files.map((file) => element("a", { href: filePath(job, file), download: file }, file)));
+async function showResult(at, { job, submitted_ms, progress: { tasks } }, followed) {
   const report = await readReport(job, tasks);
-  showVerdicts?.(report.verdicts);
+  for (const task of report.verdicts) task.ballots = judged(task);
+  showEndedVotes(at, report, followed);
   const ballots = report.verdicts.flatMap(({ index, ballots }) => ballots.map((ballot) => ({ ...ballot, task: index })));
   const outvoted = report.dissenters.map(({ name, where_first: [first] }) => `${name} was outvoted${first?.place ? `, first at ${first.place}` : ""}.`);
   const refused = (report.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);
@@ -87,7 +85,11 @@ async function showResult(at, { job, submitted_ms, progress: { tasks } }, showVe
   at("ballots-section").hidden = ballots.length === 0;
   addList(at("ballots-section"), BALLOTS)(ballots.sort((one, other) => agrees(one) - agrees(other)));
   showDifferences(at, report.dissenters);
-  await showValue(at, job);
+  const hasValue = await showValue(at, job);
+  // A long job has its ballots only in the certificate.
+  const files = FILES.filter((file) => ({ "ballots.json": tasks <= TASKS_LISTED_MAX, "value.txt": hasValue })[file] ?? true);
+  at("files").replaceChildren(...files.map((file) => element("a", { href: filePath(job, file), download: file }, file)));
+  at("value-option").hidden = !hasValue;
   at("job-result").hidden = false;
 }
 
@@ -96,7 +98,8 @@ export function openJob(nameOrId, closed) {
   const at = mount("job-view");
   let status = null;
   let events = null;
-  let showVerdicts = null;
+  // The tasks whose open votes were shown last.
+  let followed = [];
   const over = new AbortController();
   say(at("job-title"), nameOrId);
   closed.addEventListener("abort", () => events?.close());
@@ -108,7 +111,7 @@ export function openJob(nameOrId, closed) {
     if (!isOver(progress)) return;
     events?.close();
     over.abort();
-    showResult(at, status, showVerdicts).catch((error) => at("job-state").append(`: ${error.message}`));
+    showResult(at, status, followed).catch((error) => at("job-state").append(`: ${error.message}`));
   }
 
   function follow() {
@@ -135,7 +138,7 @@ export function openJob(nameOrId, closed) {
     showQuestion(at, status.job);
     if (isOver(status.progress)) return;
     follow();
-    showVerdicts = followVotes(at, status, AbortSignal.any([closed, over.signal]));
+    followVotes(at, status, AbortSignal.any([closed, over.signal]), (tasks) => { followed = tasks; });
   }
 
   at("stop").addEventListener("click", () => {
@@ -143,15 +146,9 @@ export function openJob(nameOrId, closed) {
   });
   load();
 
-  // The latest ballot of each worker that was seen while the job runs. A dissent is never replaced.
-  const seen = new Map();
-  return ({ votes }) => {
-    if (!votes || !status || isOver(status.progress)) return;
+  return () => {
+    if (!status || isOver(status.progress)) return;
     const age_ms = Date.now() - status.submitted_ms;
     say(at("job-times"), `Submitted ${duration(age_ms)} ago; ${pace(status.progress, age_ms)}`);
-    for (const vote of votes.filter(({ job }) => job === status.job).reverse()) {
-      if (seen.get(vote.worker)?.standing !== "dissents") seen.set(vote.worker, ballotOf(vote));
-    }
-    patch(at("circle"), drawCircle([...seen.values()], status.progress.tasks));
   };
 }

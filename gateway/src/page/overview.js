@@ -6,7 +6,7 @@ import { openBox } from "./box.js";
 import { coloured, element, jobLink, mount } from "./elements.js";
 import { addList, isNarrowed } from "./list.js";
 import { showRates } from "./rates.js";
-import { ballotColour, ballotOf, duration, isOver, pace, stateColour, stateWord } from "./words.js";
+import { ballotColour, duration, isOver, pace, stateColour, stateWord } from "./words.js";
 
 // How often all jobs are read while the list is searched, filtered, sorted or paged.
 const ALL_JOBS_INTERVAL_MS = 5_000;
@@ -62,7 +62,7 @@ const WORKERS = {
   filters: { here: (worker) => !isMissing(worker), missing: isMissing, quarantined: quarantineOf, outvoted: ({ dissents }) => dissents > 0 },
 };
 
-const says = (vote) => vote.agrees === null ? "nothing was accepted" : ballotOf(vote).standing;
+const says = (vote) => vote.agrees === null ? "nothing was accepted" : vote.agrees ? "agrees" : "dissents";
 
 const VOTES = {
   name: "last-votes",
@@ -75,7 +75,7 @@ const VOTES = {
       value: ({ name }) => name,
       show: ({ job, name, task, isListed }) => element("span", {}, isListed ? jobLink(job, name) : name, `, task ${task}`),
     },
-    says: { value: says, show: (vote) => coloured(says(vote), ballotColour(ballotOf(vote))) },
+    says: { value: says, show: (vote) => coloured(says(vote), ballotColour({ right: vote.agrees })) },
   },
 };
 
@@ -106,12 +106,12 @@ function lastVotes({ votes, jobs }) {
 // A question is listed only while it is slow.
 const isListed = (job) => job.name !== "ask" || (!isOver(job.progress) && job.age_ms > 1000);
 
-// Opens the view, and returns the function that shows each poll of the cluster.
-export function openOverview() {
+// Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its checks.
+export function openOverview(closed) {
   const at = mount("overview-view");
   document.title = "Quorate";
   const showAttention = openAttention(at);
-  const loadReadyMade = openBox(at);
+  const loadReadyMade = openBox(at, closed);
   const setJobs = addList(at("jobs-section"), { ...JOBS, onChange: () => showJobs() });
   const setWorkers = addList(at("workers-section"), WORKERS);
   const setVotes = addList(at("votes-section"), VOTES);
@@ -122,8 +122,11 @@ export function openOverview() {
   // Returns the polled jobs, followed by the older ones.
   function knownJobs() {
     const { jobs, counts, hasOlderJobs } = latest;
-    const lacksRunning = counts.at(-1).running > jobs.filter((job) => !isOver(job.progress)).length;
     if (!hasOlderJobs) return jobs;
+    const polled = new Set(jobs.map(({ job }) => job));
+    const older = all.jobs.filter(({ job }) => !polled.has(job));
+    const running = (some) => some.filter((job) => !isOver(job.progress)).length;
+    const lacksRunning = counts.at(-1).running > running(jobs) || running(older) > 0;
     const interval = isNarrowed(JOBS.name) || lacksRunning ? ALL_JOBS_INTERVAL_MS : ALL_JOBS_IDLE_INTERVAL_MS;
     if (performance.now() - all.readAt > interval) {
       all.readAt = performance.now();
@@ -132,9 +135,8 @@ export function openOverview() {
         showJobs();
       }, () => { all.readAt = -Infinity; });
     }
-    const polled = new Set(jobs.map(({ job }) => job));
     // A job that leaves the polled ones stays as it was last seen.
-    all.jobs = jobs.concat(all.jobs.filter(({ job }) => !polled.has(job)));
+    all.jobs = jobs.concat(older);
     return all.jobs;
   }
 

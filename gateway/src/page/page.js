@@ -41,8 +41,8 @@ async function begin() {
     await request("/session", { method: "POST", headers: { Authorization: `Bearer ${key}` } });
   }
   route((path, closed) => {
-    const job = path.match(/^\/jobs\/([^/]+)$/)?.[1];
-    update = job ? openJob(decodeURIComponent(job), closed) : openOverview();
+    const job = path.match(/^\/jobs\/([^/]+)\/?$/)?.[1];
+    update = job ? openJob(decodeURIComponent(job), closed) : openOverview(closed);
     if (cluster) update(cluster);
   });
   watchForFiles((files) => {

@@ -9,7 +9,7 @@ const PIECE_BYTES = 4 << 20;
 const AROUND = 30;
 const DIFFERENCES_MAX = 3;
 
-const decimalIn = (text) => Number(text?.match(/^decimal (\d[\d,]*)$/i)?.[1].replaceAll(",", ""));
+const decimalIn = (text) => Number(text?.match(/^decimal (\d[\d,_ ]*)$/i)?.[1].replace(/\D/g, ""));
 
 // Marks `length` characters of `text` at `index`, and cuts the rest short.
 function excerpt(text, index, length) {
@@ -35,15 +35,15 @@ async function digitAt(job, offset) {
   return /\d/.test(text[offset - from] ?? "") ? { offset, shown: excerpt(text, offset - from, 1) } : null;
 }
 
-// Shows the beginning of the value, and lets it be searched.
+// Shows the beginning of the value, and lets it be searched. Returns whether there is a value.
 export async function showValue(at, job) {
   let head;
   try {
     head = await readPart(job, "value.txt", 0, SHOWN_BYTES);
   } catch (error) {
     at("search").hidden = true;
-    say(at("value"), error.message, "quiet");
-    return;
+    say(at("value"), error.status === 404 ? "This job has no value." : error.message, "quiet");
+    return false;
   }
   say(at("value"), head + (head.length === SHOWN_BYTES ? "…" : ""));
   // Only a value that is one number has decimals.
@@ -52,7 +52,9 @@ export async function showValue(at, job) {
 
   at("search").addEventListener("submit", async (event) => {
     event.preventDefault();
-    const wanted = at("digits").value.trim();
+    const typed = at("digits").value.trim();
+    // Tables print decimals in groups.
+    const wanted = point < Infinity && /^[\d\s.]+$/.test(typed) ? typed.replace(/\s/g, "") : typed;
     if (!wanted) return;
     say(at("found"), "looking");
     try {
@@ -65,6 +67,7 @@ export async function showValue(at, job) {
       say(at("found"), error.message);
     }
   });
+  return true;
 }
 
 // Shows both answers where each of `dissenters` first differs from the accepted one.

@@ -5,65 +5,84 @@ import { coloured, element, patch, say } from "./elements.js";
 import { counted } from "./words.js";
 
 const POLL_MS = 250;
-// The maximum number of empty places that are drawn in a row.
-const VACANCIES_MAX = 12;
+// The maximum number of ballots, of audits and of empty places that are drawn in a row.
+const PLACES_MAX = 12;
 // The votes of a longer job change too quickly to be read aloud.
 const TASKS_SPOKEN_MAX = 16;
+const UNACCEPTED_SHOWN_MAX = 4;
 
-const label = (index) => `Answer ${String.fromCharCode(65 + index)}`;
+// An answer keeps this name when another one overtakes it.
+const label = ({ voters }) => `The answer of ${voters[0].name}`;
 
-function count({ ballots, ballots_needed, audits, audits_needed, standing }) {
-  if (standing) return `${standing}, with ${counted(ballots, "ballot")}`;
-  return `${ballots} of ${counted(ballots_needed, "ballot")}${audits_needed ? `, ${audits} of ${counted(audits_needed, "audit")}` : ""}`;
+function count({ ballots, ballots_needed, audits, audits_needed, audits_failed, standing }) {
+  const words = standing
+    ? [standing, `with ${counted(ballots, "ballot")}${audits ? ` and ${counted(audits, "audit")}` : ""}`]
+    : [`${ballots} of ${counted(ballots_needed, "ballot")}`, ...audits_needed ? [`${audits} of ${counted(audits_needed, "audit")}`] : []];
+  return [...words, ...audits_failed ? [`rejected by ${counted(audits_failed, "audit")}`] : []].join(", ");
 }
 
-function row(answer, index) {
-  const { voters, ballots, ballots_needed, standing } = answer;
-  const ballot = ({ name, operator, engine, formula }) =>
-    element("li", { class: "cast" }, element("b", {}, name), element("small", {}, `${operator}, ${engine}, ${formula}`));
-  const more = ballots > voters.length ? [element("li", { class: "cast" }, `${ballots - voters.length} more`)] : [];
-  const vacant = Array.from({ length: Math.min(VACANCIES_MAX, ballots_needed - ballots) }, () => element("li", { "aria-hidden": true }));
+function row(answer) {
+  const { voters, ballots, ballots_needed, audits, audits_needed, standing } = answer;
+  const cast = (...content) => element("li", { class: "cast" }, ...content);
+  const places = (length, make) => Array.from({ length: Math.min(PLACES_MAX, length) }, make);
   const colour = { accepted: "good", outvoted: "bad" }[standing] ?? "votes";
-  return element("div", { class: `side ${colour}`, "data-key": `${index} ${colour}` },
-    element("p", {}, element("b", {}, label(index)), `: ${count(answer)}`),
-    element("ul", { "data-key": "ballots" }, ...voters.map(ballot), ...more, ...vacant));
+  return element("div", { class: `side ${colour}`, "data-key": `${label(answer)} ${colour}` },
+    element("p", {}, element("b", {}, label(answer)), `: ${count(answer)}`),
+    element("ul", { "data-key": "ballots" },
+      ...voters.slice(0, PLACES_MAX).map(({ name, operator, engine, formula }) =>
+        cast(element("b", {}, name), element("small", {}, `${operator}, ${engine}, ${formula}`))),
+      ...ballots > PLACES_MAX ? [cast(`${ballots - PLACES_MAX} more`)] : [],
+      ...places(audits, () => cast(element("b", {}, "audit passed"))),
+      ...places(ballots_needed - ballots + Math.max(0, audits_needed - audits), () => element("li", { "aria-hidden": true }))));
 }
 
 function draw({ task, summary, answers, computing }) {
-  const waiting = computing.length ? `Computing: ${computing.map(({ name }) => name).join(", ")}` : "Waiting for a worker";
+  const waiting = computing?.length ? `Computing: ${computing.map(({ name }) => name).join(", ")}` : "Waiting for a worker";
   return element("div", { class: "vote", "data-key": task },
     element("h3", {}, `Task ${task}: ${summary}`, ...answers.length > 1 ? [" ", coloured("(disputed)", "bad")] : []),
     ...answers.map(row),
-    ...answers.some(({ standing }) => standing) ? [] : [element("p", { class: "quiet" }, waiting)]);
+    ...computing ? [element("p", { class: "quiet" }, waiting)] : []);
 }
 
-// Gives an accepted task of a report the form of an open vote.
-function decided({ index, summary, digest, ballots }) {
-  const cast = ballots.filter(({ audit, late }) => !audit && !late).sort((one, other) => one.replica - other.replica);
-  const votersFor = (wanted) => cast.filter((ballot) => ballot.digest === wanted).map(({ name, domain }) => ({ name, ...domain }));
-  const answers = [...new Set([digest, ...cast.map((ballot) => ballot.digest)])].map(votersFor).map((voters, place, [winners]) =>
-    ({ voters, ballots: voters.length, ballots_needed: winners.length, standing: place ? "outvoted" : "accepted" }));
-  return { task: index, summary, answers, computing: [] };
+function show(at, votes, tasks) {
+  at("vote-section").hidden = !votes.length;
+  patch(at("open-votes"), votes.map(draw));
+  const spoken = tasks <= TASKS_SPOKEN_MAX ? votes[0]?.answers ?? [] : [];
+  say(at("vote-spoken"), spoken.map((answer) => `${label(answer)}: ${count(answer)}.`).join(" "));
 }
 
-// Polls the open votes of a job until the signal `ended` fires. Returns the function that shows, from the job's
-// verdicts, how the last of these votes ended.
-export function followVotes(at, { job, progress }, ended) {
-  let shown = [];
-  function show(votes) {
-    shown = votes;
-    at("vote-section").hidden = !votes.length;
-    patch(at("open-votes"), votes.map(draw));
-    const spoken = progress.tasks <= TASKS_SPOKEN_MAX ? votes[0]?.answers ?? [] : [];
-    say(at("vote-spoken"), spoken.map((answer, index) => `${label(index)}: ${count(answer)}.`).join(" "));
+// Gives a task of a report the form of an open vote. The bar stands where the accepted answer has reached it.
+function ended({ index, summary, digest, ballots }, quorum) {
+  const timely = ballots.filter(({ late }) => !late).sort((one, other) => one.replica - other.replica);
+  const cast = timely.filter(({ audit }) => !audit);
+  const answers = [...new Set(cast.map((ballot) => ballot.digest))].map((own) => {
+    const voters = cast.filter((ballot) => ballot.digest === own).map(({ name, domain }) => ({ name, ...domain }));
+    const audited = (result) => timely.filter(({ audit, standing }) => audit?.outcome === own && standing === result).length;
+    const standing = own === digest ? "accepted" : digest ? "outvoted" : "not accepted";
+    return { voters, ballots: voters.length, audits: audited("passes"), audits_failed: audited("rejects"), standing };
+  }).sort((one, other) => (other.standing === "accepted") - (one.standing === "accepted") || other.ballots - one.ballots);
+  const [first] = answers;
+  const bar = digest ? first.ballots + first.audits : Math.max(quorum, first.ballots + first.audits + 1);
+  const upToBar = (answer) => ({ ...answer, ballots_needed: bar - answer.audits, audits_needed: 0 });
+  return { task: index, summary, answers: answers.map(upToBar) };
+}
+
+// Shows how the votes on the `followed` tasks of a report have ended, and the first few that accepted nothing.
+export function showEndedVotes(at, { verdicts, tasks, policy }, followed) {
+  const voted = verdicts.filter(({ ballots }) => ballots.some(({ audit, late }) => !audit && !late));
+  const unaccepted = voted.filter(({ digest }) => !digest).slice(0, UNACCEPTED_SHOWN_MAX);
+  const shown = voted.filter((task) => followed.includes(task.index) || unaccepted.includes(task));
+  show(at, shown.map((task) => ended(task, policy.quorum)), tasks);
+}
+
+// Polls the open votes of a job until the signal `over` fires, and calls `onShown` with their tasks.
+export async function followVotes(at, status, over, onShown) {
+  // A failure is reported by the poll of the cluster.
+  const votes = await json(`jobs/${status.job}/open-votes`).catch(() => []);
+  if (over.aborted) return;
+  if (votes.length) {
+    show(at, votes, status.progress.tasks);
+    onShown(votes.map(({ task }) => task));
   }
-  async function poll() {
-    // A failure is reported by the poll of the cluster.
-    const votes = await json(`jobs/${job}/open-votes`).catch(() => []);
-    if (ended.aborted) return;
-    if (votes.length) show(votes);
-    setTimeout(poll, document.hidden ? 10 * POLL_MS : POLL_MS);
-  }
-  poll();
-  return (verdicts) => show(verdicts.filter(({ index, digest }) => digest && shown.some(({ task }) => task === index)).map(decided));
+  setTimeout(followVotes, document.hidden ? 10 * POLL_MS : POLL_MS, at, status, over, onShown);
 }

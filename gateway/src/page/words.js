@@ -6,15 +6,17 @@ export const isOver = ({ state }) => state !== "running" && state !== "correctin
 export const stateWord = (progress) => progress.paused && !isOver(progress) ? "paused" : STATES[progress.state];
 export const stateColour = ({ state }) => ({ reconciled: "good", incomplete: "bad" })[state] ?? "";
 
-export const agrees = ({ standing }) => standing === "agrees" || standing === "passes";
-export const dissents = (ballot) => !agrees(ballot) && ballot.standing !== "open";
-export const voter = (ballot) => agrees(ballot) ? ballot.name : `${ballot.name} (${ballot.standing})`;
-export const ballotColour = (ballot) => agrees(ballot) ? "good" : dissents(ballot) ? "bad" : "quiet";
-
-// Gives one of the last votes the fields of a report's ballot.
-export function ballotOf({ worker, operator, engine, formula, agrees }) {
-  return { name: worker, worker, domain: { operator, engine, formula }, standing: agrees === null ? "open" : agrees ? "agrees" : "dissents" };
+// Adds to each ballot of a report's task whether it is `right`: for the accepted answer, or an audit against another
+// one. That is undefined if nothing was accepted.
+export function judged({ digest, ballots }) {
+  const isRight = ({ standing, audit }) => audit ? (standing === "passes") === (audit.outcome === digest) : standing === "agrees";
+  return ballots.map((ballot) => ({ ...ballot, right: digest ? isRight(ballot) : undefined }));
 }
+
+export const agrees = ({ right }) => right === true;
+export const dissents = ({ right }) => right === false;
+export const voter = (ballot) => ballot.standing === "agrees" ? ballot.name : `${ballot.name} (${ballot.standing})`;
+export const ballotColour = (ballot) => agrees(ballot) ? "good" : dissents(ballot) ? "bad" : "quiet";
 
 export const counted = (count, noun) => `${count.toLocaleString()} ${noun}${count === 1 ? "" : "s"}`;
 

@@ -22,13 +22,18 @@ impl Tally {
     }
 
     fn support(&self, digest: Digest, agreeing: u32) -> AnswerSupport {
-        let audits = self.audits().iter().map(|cast| cast.ballot.ballot());
-        let passed = audits.filter(|audit| audit.digest == digest && audit.supports_outcome());
+        let audits = |supports: bool| {
+            let all = self.audits().iter().map(|cast| cast.ballot.ballot());
+            let own = all.filter(|ballot| ballot.audit.is_some_and(|audited| audited.outcome == digest));
+            u32::try_from(own.filter(|ballot| ballot.supports_outcome() == supports).count())
+                .unwrap_or(u32::MAX)
+        };
         let needs_majority = self.audit_tally().is_none_or(|audits| audits.needs_majority());
         AnswerSupport {
             ballots: agreeing,
             ballots_needed: if needs_majority { self.ballots_needed(digest, agreeing) } else { agreeing },
-            audits: u32::try_from(passed.count()).unwrap_or(u32::MAX),
+            audits: audits(true),
+            audits_failed: audits(false),
             audits_needed: self.rules.acceptance.audit.map_or(0, |rule| rule.passes),
         }
     }
