@@ -87,7 +87,9 @@ export class Draft {
     } else if (isLoneFile && !this.isNamed(only)) {
       throw new Error(`The text in the box does not name ${only}. To run that file as a list, empty the box first.`);
     }
-    for (const top of new Set(files.map(({ path }) => topOf(path)))) this.remove(top);
+    // A folder replaces an earlier one of its name.
+    const replaced = new Set(files.map(({ path }) => topOf(path)));
+    this.files = new Map([...this.files].filter(([path]) => !replaced.has(topOf(path))));
     for (const { path, file } of files) this.files.set(path, file);
   }
 
@@ -110,8 +112,7 @@ export class Draft {
 
   remove(name) {
     if (name === this.certificate?.name) this.forgetCertificate();
-    else if (name.endsWith("/")) for (const path of this.files.keys()) path.startsWith(name) && this.files.delete(path);
-    else this.files.delete(name);
+    else this.files = new Map([...this.files].filter(([path]) => topOf(path) !== name));
   }
 
   // The file to compare with the certificate, if there is one.
