@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import tempfile
 import unittest
@@ -49,10 +50,13 @@ print(isinstance(refusal, Refusal), refusal.error)
 class GeneratedClient(unittest.TestCase):
     def test_it_has_every_operation_and_works(self) -> None:
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        generate = [TOOLS / "openapi-python-client", "generate", "--path", DOCUMENT, "--meta", "none", "--fail-on-warning"]
+        generate = [TOOLS / "openapi-python-client", "generate", "--path", DOCUMENT, "--meta", "none"]
         # It formats what it writes with ruff.
         environment = {**os.environ, "PATH": f"{TOOLS}{os.pathsep}{os.environ['PATH']}"}
-        self.output_of([*generate, "--output-path", folder / "generated"], cwd=folder, env=environment)
+        printed = self.output_of([*generate, "--output-path", folder / "generated"], cwd=folder, env=environment)
+        # The generator leaves out bodies of plain text. That route takes the same bytes under another media type.
+        self.assertEqual(re.findall("WARNING .*", printed), ["WARNING parsing POST /api/v1/jobs within default."], printed)
+        self.assertIn("text/plain", printed)
         operations = sum(len(methods) for methods in json.loads(DOCUMENT.read_text())["paths"].values())
         self.assertEqual(len(list((folder / "generated" / "api" / "default").glob("[a-z]*.py"))), operations)
 
@@ -75,4 +79,4 @@ class GeneratedClient(unittest.TestCase):
     def output_of(self, command: list[str | Path], **options) -> str:
         ended = subprocess.run(command, capture_output=True, text=True, timeout=cluster.PATIENCE_S, check=False, **options)
         self.assertEqual(ended.returncode, 0, ended.stdout + ended.stderr)
-        return ended.stdout
+        return ended.stdout + ended.stderr
