@@ -77,6 +77,8 @@ pub enum CoordinatorCommand {
     Propose(Propose),
     /// Print the value that the cluster agreed on for a key
     Get(Get),
+    /// Delete a key and its agreed value
+    Delete(Delete),
     /// Verify, show or export a coordinator's ledger
     Ledger(LedgerArgs),
     /// Copy a coordinator's state to a new directory, even while it runs
@@ -285,6 +287,20 @@ pub struct Propose {
     #[arg(allow_hyphen_values = true)]
     pub value: String,
     /// Set the value only if the key currently has this version; 0 means that it has no value
+    #[arg(long, value_name = "N")]
+    pub if_version: Option<u64>,
+    /// Print one JSON object
+    #[arg(long)]
+    pub json: bool,
+    #[command(flatten)]
+    pub reach: Reach,
+}
+
+#[derive(Debug, Args)]
+pub struct Delete {
+    /// A key that has a value
+    pub key: String,
+    /// Delete the key only if it currently has this version
     #[arg(long, value_name = "N")]
     pub if_version: Option<u64>,
     /// Print one JSON object

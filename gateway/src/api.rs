@@ -106,7 +106,7 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/api/v1/ask", post(ask))
         .route("/api/v1/ledger/{position}", get(ledger_entry))
         .route("/api/v1/values", get(values::list))
-        .route("/api/v1/values/{*key}", get(values::get).put(values::put))
+        .route("/api/v1/values/{*key}", get(values::get).put(values::put).delete(values::delete))
         .route("/api/v1/counts", get(counts))
         .route("/api/v1/votes", get(votes))
         .route("/api/v1/workers", get(workers))

@@ -9,12 +9,19 @@ use axum::{
     http::{HeaderMap, HeaderName, StatusCode, header},
     response::{IntoResponse, Response, sse::Event},
 };
-use client::{Client, agreed::proven_json, exit::CommandError};
+use client::{
+    Client,
+    agreed::{change_json, lacks_value, proven_json},
+    exit::CommandError,
+};
 use futures_util::stream;
-use record::agreed::SETTINGS_PREFIX;
+use record::agreed::{Proposal, ProposalError, SETTINGS_PREFIX};
 use serde::Deserialize;
 use tokio::sync::Semaphore;
-use wire::{agreed::AgreedValue, limits::AGREED_VALUE_BYTES_MAX};
+use wire::{
+    agreed::{AgreedChange, AgreedValue, ChangeScope},
+    limits::AGREED_VALUE_BYTES_MAX,
+};
 
 use crate::{
     body,
@@ -34,17 +41,23 @@ fn entity_tag(value: &AgreedValue) -> [(HeaderName, String); 1] {
     [(header::ETAG, format!("\"{}\"", value.version))]
 }
 
+fn no_value(key: &str) -> ApiError {
+    ApiError::new(StatusCode::NOT_FOUND, ProposalError::NoValue { key: key.to_owned() }.to_string())
+}
+
 pub(crate) async fn get(
     State(cluster): State<Arc<ClusterHandle>>,
     Path(key): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    match cluster.client().await?.agreed(key).await {
+    match cluster.client().await?.agreed(key.clone()).await {
         Ok((value, _)) if conditions::is_unmodified(&headers, value.version) => {
             Ok((StatusCode::NOT_MODIFIED, entity_tag(&value)).into_response())
         }
         Ok((value, proof)) => Ok((entity_tag(&value), Json(proven_json(&value, &proof))).into_response()),
-        Err(CommandError::Refused(reason)) => Err(ApiError::new(StatusCode::NOT_FOUND, reason)),
+        Err(error) if lacks_value(&error, &key) => Err(no_value(&key)),
+        // The key has a value, but the coordinator cannot prove it now.
+        Err(CommandError::Refused(reason)) => Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, reason)),
         Err(error) => Err(error.into()),
     }
 }
@@ -52,39 +65,45 @@ pub(crate) async fn get(
 /// Returns a key's version, which is 0 if it has no value.
 async fn version_of(client: &Client, key: &str) -> Result<u64, CommandError> {
     match client.agreed(key.to_owned()).await {
-        Err(CommandError::Refused(_)) => Ok(0),
+        Err(error) if lacks_value(&error, key) => Ok(0),
         found => Ok(found?.0.version),
     }
 }
 
-/// Writes a value by compare-and-set, on a version that the condition allows.
+/// Makes a change by compare-and-set, on a version that the condition allows.
 async fn propose_if(
     client: &Client,
-    key: &str,
-    value: &str,
+    proposal: Proposal,
     condition: &WriteCondition,
-) -> Result<AgreedValue, ApiError> {
+) -> Result<AgreedChange, ApiError> {
+    let key = &proposal.key;
     let mut expected = match condition.only_version() {
         Some(version) => version,
         None => version_of(client, key).await?,
     };
+    let mut last_refusal = None;
     for _ in 0..WRITE_ATTEMPTS_MAX {
         if !condition.allows(expected) {
-            let error = format!("`{key}` has version {expected}, which the request's condition excludes");
+            if expected == 0 && proposal.value.is_none() {
+                return Err(no_value(key));
+            }
+            let error = last_refusal.unwrap_or_else(|| {
+                format!("`{key}` has version {expected}, which the request's condition excludes")
+            });
             return Err(ApiError::new(StatusCode::PRECONDITION_FAILED, error));
         }
-        let reason = match client.propose((key.to_owned(), value.to_owned()), Some(expected)).await {
+        let reason = match client.propose(Proposal { if_version: Some(expected), ..proposal.clone() }).await {
+            Err(error) if lacks_value(&error, key) => return Err(no_value(key)),
             Err(CommandError::Refused(reason)) => reason,
             agreed => return Ok(agreed?),
         };
-        // The refusal is only a sentence, so the current version tells whether the condition caused it.
+        // The refusal is only a sentence, so the current version tells whether the condition caused it. A key
+        // that was written and deleted meanwhile has version 0 again, but then the refusal does not repeat.
         let version = version_of(client, key).await?;
-        if version == expected {
+        if version == expected && last_refusal.as_ref() == Some(&reason) {
             return Err(ApiError::new(StatusCode::CONFLICT, reason));
         }
-        if !condition.allows(version) {
-            return Err(ApiError::new(StatusCode::PRECONDITION_FAILED, reason));
-        }
+        last_refusal = Some(reason);
         expected = version;
     }
     let error =
@@ -99,7 +118,25 @@ pub(crate) async fn put(
     body: Body,
 ) -> Result<Response, ApiError> {
     let value = body::text(body, "the value", AGREED_VALUE_BYTES_MAX).await?;
-    let condition = WriteCondition::of(&headers)?;
+    change(&cluster, key, Some(value), &headers).await
+}
+
+pub(crate) async fn delete(
+    State(cluster): State<Arc<ClusterHandle>>,
+    Path(key): Path<String>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    change(&cluster, key, None, &headers).await
+}
+
+/// Sets a key's value, or deletes the key, on the condition in `headers`.
+async fn change(
+    cluster: &Arc<ClusterHandle>,
+    key: String,
+    value: Option<String>,
+    headers: &HeaderMap,
+) -> Result<Response, ApiError> {
+    let condition = WriteCondition::of(headers)?;
     // A gateway beside the coordinator connects with the operator's key, but its users are clients.
     if key.starts_with(SETTINGS_PREFIX) {
         let error =
@@ -107,11 +144,27 @@ pub(crate) async fn put(
         return Err(ApiError::new(StatusCode::FORBIDDEN, error));
     }
     let client = cluster.client().await?;
-    let agreed = match condition {
-        Some(condition) => propose_if(&client, &key, &value, &condition).await?,
-        None => client.propose((key, value), None).await?,
+    let proposal = Proposal { key: key.clone(), value, if_version: None };
+    let change = match condition {
+        Some(condition) => propose_if(&client, proposal, &condition).await?,
+        None => match client.propose(proposal).await {
+            Err(error) if lacks_value(&error, &key) => return Err(no_value(&key)),
+            change => change?,
+        },
     };
-    Ok((entity_tag(&agreed), Json(agreed)).into_response())
+    Ok(match change {
+        AgreedChange::Value(agreed) => (entity_tag(&agreed), Json(agreed)).into_response(),
+        AgreedChange::Deletion(_) => Json(change_json(&change)).into_response(),
+    })
+}
+
+/// A deletion has its own type of event, so that a browser's handler for values does not get it.
+fn event_of(change: &AgreedChange) -> Result<Event, axum::Error> {
+    let event = Event::default().id(change.position().to_string());
+    match change {
+        AgreedChange::Value(value) => event.json_data(value),
+        AgreedChange::Deletion(_) => event.event("deleted").json_data(change_json(change)),
+    }
 }
 
 #[derive(Deserialize)]
@@ -138,16 +191,17 @@ pub(crate) async fn list(
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, error)
     })?;
     // A browser that reconnects names the last event that it got.
-    let next = text("last-event-id").parse().map_or(0, |last: u64| last.saturating_add(1));
+    let next = text("last-event-id").parse().ok().map(|last: u64| last.saturating_add(1));
+    let scope = match from {
+        Some(from) => ChangeScope::History { from: from.max(next.unwrap_or(0)) },
+        None => ChangeScope::Watch { deletions_from: next },
+    };
     let client = cluster.client_for_changes().await?;
-    let changes = client.agreed_changes(&prefix, from.map(|from| from.max(next))).await?;
+    let changes = client.agreed_changes(&prefix, scope).await?;
     let events = stream::unfold(Some((changes, permit)), async |open| {
         let (mut changes, permit) = open?;
         match changes.next().await {
-            Ok(value) => Some((
-                Event::default().id(value.position.to_string()).json_data(value),
-                Some((changes, permit)),
-            )),
+            Ok(change) => Some((event_of(&change), Some((changes, permit)))),
             // The reader connects again, and reaches the new leader.
             Err(error) if error.is_broken() => None,
             Err(error) => Some((Event::default().event("refused").json_data(ApiError::from(error)), None)),

@@ -65,4 +65,62 @@ fn only_the_operator_changes_the_storage_limit_for_results() {
     carol.env("HOME", &home).env("XDG_STATE_HOME", home.join("state"));
     let denied = run(carol.args(["propose", "cluster/keep", "6GB", "--coordinator", &token]));
     assert!(refused(&denied).contains("only its operator changes"));
+    succeeds(&cluster.run_client(&["delete", "cluster/keep"]));
+    assert!(status(&cluster).contains("of 20.0 GB"));
+}
+
+#[test]
+fn a_key_is_deleted_and_its_version_never_returns() {
+    let mut cluster = Cluster::start();
+    let mut watcher = Process::start(&mut cluster.client(&["watch", "team/"]));
+    for value in ["ada", ""] {
+        succeeds(&cluster.run_client(&["propose", "team/lock", value]));
+    }
+    watcher.wait_for("team/lock (version 2)");
+    assert_eq!(succeeds(&cluster.run_client(&["get", "team/lock"])), "", "an empty value is a value");
+    assert!(
+        refused(&cluster.run_client(&["delete", "team/lock", "--if-version", "1"])).contains("has version 2")
+    );
+    // The watcher is away during the deletion.
+    watcher.suspend();
+    cluster.crash_coordinator();
+    let printed = succeeds(&cluster.run_client(&["delete", "team/lock", "--if-version", "2", "--json"]));
+    let deletion: Value = serde_json::from_str(&printed).expect("JSON");
+    assert!(deletion["deleted"] == true && deletion["version"] == 2 && deletion.get("value").is_none());
+    watcher.resume();
+    watcher.wait_for("team/lock is deleted; it had version 2");
+    cluster.crash_coordinator();
+    for command in ["get", "delete"] {
+        assert!(refused(&cluster.run_client(&[command, "team/lock"])).contains("nothing was agreed"));
+    }
+    let again = cluster.run_client(&["propose", "team/lock", "bea", "--if-version", "0"]);
+    assert_eq!(succeeds(&again), "team/lock has version 3");
+    let mut verify = command("coordinator");
+    assert!(
+        succeeds(&run(verify.args(["ledger", "verify", "--state-dir"]).arg(cluster.state_dir())))
+            .contains("sound")
+    );
+}
+
+#[test]
+fn a_watcher_ends_when_the_coordinator_is_restored_from_an_older_backup() {
+    let mut cluster = Cluster::start();
+    let mut backup = command("coordinator");
+    succeeds(&run(backup.args(["backup", "copy", "--state-dir", STATE]).current_dir(cluster.folder())));
+    succeeds(&cluster.run_client(&["propose", "team/lock", "ada"]));
+    let [mut early, mut late] = [(); 2].map(|()| Process::start(&mut cluster.client(&["watch", "team/"])));
+    early.wait_for("ada");
+    late.wait_for("ada");
+    late.suspend();
+    cluster.replace_coordinator("copy");
+    early.wait_for("restored from an older backup");
+    assert_eq!(early.wait().0, Some(5));
+    // The other watcher returns when the ledger has grown past the entry that it has seen.
+    let mut propose = command("coordinator");
+    propose.args(["propose", "team/lock", "bea", "--state-dir", "copy", "--coordinator", cluster.address()]);
+    for _ in 0..2 {
+        succeeds(&run(propose.current_dir(cluster.folder())));
+    }
+    late.resume();
+    late.wait_for("restored from an older backup");
 }

@@ -7,6 +7,7 @@ use quorate_tests::{
     group::CoordinatorGroup,
     process::{Process, command, run, succeeds, until},
 };
+use wire::limits::DELETIONS_HELD_MAX;
 
 use crate::gateway::Gateway;
 
@@ -67,6 +68,19 @@ fn a_value_is_written_on_a_condition_and_read_with_its_proof() {
     }
     let listed = gateway.with_key("GET /api/v1/values?prefix=team/", &[], "").json();
     assert_eq!((listed.as_array().map(Vec::len), &listed[0]["version"]), (Some(1), &2.into()));
+    for (key, headers, status) in [
+        ("other", &["If-Match: \"3\""][..], 412),
+        ("other", &["If-None-Match: *"], 412),
+        ("other", &["If-Match: \"7\", \"4\""], 200),
+        ("other", &["If-Match: \"4\""], 404),
+        ("other", &["If-Match: *"], 404),
+        ("other", &[], 404),
+        ("cluster/keep", &[], 403),
+    ] {
+        let answer = gateway.with_key(&format!("DELETE /api/v1/values/{key}"), headers, "");
+        assert_eq!(answer.status, status, "{headers:?}: {}", answer.body);
+    }
+    assert_eq!(put("other", &["If-None-Match: *"], "").json()["version"], 5);
     assert_eq!(put("cluster/keep", &[], "1GB").status, 403, "the gateway's users are not the operator");
 }
 
@@ -94,6 +108,39 @@ print(seen == [n for n in range(300) if n % 3], next(cluster.watch('a/')).value)
     assert_eq!(printed, "True 299");
 }
 
+#[test]
+fn no_deletion_is_skipped_however_far_a_reader_is_behind() {
+    let cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let script = format!(
+        "import asyncio, itertools, json, sys, urllib.request, quorate
+from concurrent.futures import ThreadPoolExecutor
+cluster = quorate.Cluster(sys.argv[1])
+kept = cluster.propose('a/kept', '')
+gone = cluster.propose('a/gone', '')
+watch = cluster.watch('a/')
+assert [next(watch), next(watch)] == [kept, gone]
+deletion = asyncio.run(quorate.AsyncCluster(sys.argv[1]).delete('a/gone', gone.version))
+assert next(watch) == deletion and not hasattr(deletion, 'value')
+with ThreadPoolExecutor(32) as pool:
+    list(pool.map(lambda n: cluster.delete(cluster.propose(f'b/{{n}}', '').key), range({DELETIONS_HELD_MAX})))
+last = cluster.propose('a/last', '')
+assert cluster.values('') == [kept, last]
+assert list(itertools.islice(cluster.watch('a/'), 2)) == [kept, last]
+history = []
+cluster.replicate('a/', history.append, until=lambda change: change == last)
+assert history == [kept, gone, deletion, last], history
+address, key = sys.argv[1].split('/#')
+headers = {{'Authorization': f'Bearer {{key}}', 'Accept': 'text/event-stream', 'Last-Event-ID': str(gone.position)}}
+request = urllib.request.Request(f'http://{{address}}/api/v1/values?prefix=a/', headers=headers)
+lines = urllib.request.build_opener(urllib.request.ProxyHandler({{}})).open(request, timeout=60)
+events = (json.loads(line[5:]) for line in lines if line.startswith(b'data:'))
+print(*((event['key'], 'value' in event) for event in itertools.islice(events, 3)))"
+    );
+    let printed = succeeds(&run(python(cluster.folder()).args(["-c", &script, &gateway.url()])));
+    assert_eq!(printed, "('a/kept', True) ('a/gone', False) ('a/last', True)");
+}
+
 fn gateway_of(group: &CoordinatorGroup) -> Gateway {
     let mut gateway = command("quorate-gateway");
     let addresses = [0, 1, 2].map(|number| group.address(number)).join(",");
@@ -113,6 +160,8 @@ fn a_leader_without_a_majority_tells_no_value_and_refuses_no_condition() {
         ("GET /api/v1/values/other", None),
         ("GET /api/v1/values?prefix=lock", None),
         ("PUT /api/v1/values/lock", Some("If-Match: \"2\"")),
+        ("DELETE /api/v1/values/lock", Some("If-Match: \"2\"")),
+        ("DELETE /api/v1/values/other", None),
     ];
     let mut gateways = requests.map(|_| gateway_of(&group));
     let read = |gateway: &Gateway| gateway.with_key("GET /api/v1/values/lock", &[], "").status;

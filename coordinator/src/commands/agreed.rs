@@ -1,29 +1,43 @@
-//! Implements `coordinator propose`, `get` and `watch --keys`, which write, read and follow the small values
-//! that the cluster agrees on.
+//! Implements `coordinator propose`, `delete`, `get` and `watch --keys`, which write, read and follow the small
+//! values that the cluster agrees on.
 
 use std::process::ExitCode;
 
+use client::agreed::change_json;
 use program::{interrupted, output};
-use serde_json::json;
-use wire::agreed::AgreedValue;
+use record::agreed::Proposal;
+use wire::agreed::{AgreedChange, Deletion};
 
 use super::session;
 use crate::{
-    arguments::{Get, Propose, Reach},
+    arguments::{Delete, Get, Propose, Reach},
     exit::{CommandError, DONE, INTERRUPTED},
 };
 
 pub(super) async fn propose(arguments: Propose) -> Result<ExitCode, CommandError> {
-    let client = session::client(&arguments.reach).await?;
-    let proposed = (arguments.key, arguments.value);
-    let agreed = client.propose(proposed, arguments.if_version).await?;
+    let Propose { key, value, if_version, json, reach } = arguments;
+    change(Proposal { key, value: Some(value), if_version }, json, &reach).await
+}
+
+pub(super) async fn delete(arguments: Delete) -> Result<ExitCode, CommandError> {
+    let Delete { key, if_version, json, reach } = arguments;
+    change(Proposal { key, value: None, if_version }, json, &reach).await
+}
+
+async fn change(proposal: Proposal, json: bool, reach: &Reach) -> Result<ExitCode, CommandError> {
+    let client = session::client(reach).await?;
+    let change = client.propose(proposal).await?;
     client.close().await;
-    if arguments.json {
-        println!("{}", json!(agreed));
-    } else {
-        println!("{} has version {}", agreed.key, agreed.version);
+    match &change {
+        _ if json => println!("{}", change_json(&change)),
+        AgreedChange::Value(agreed) => println!("{} has version {}", agreed.key, agreed.version),
+        AgreedChange::Deletion(deletion) => print_deletion(deletion),
     }
     Ok(ExitCode::from(DONE))
+}
+
+fn print_deletion(deletion: &Deletion) {
+    println!("{} is deleted; it had version {}", deletion.key, deletion.version);
 }
 
 pub(super) async fn get(arguments: Get) -> Result<ExitCode, CommandError> {
@@ -46,13 +60,15 @@ pub(super) async fn get(arguments: Get) -> Result<ExitCode, CommandError> {
 /// Prints the current values under a key prefix, then every change, until Ctrl-C.
 pub(super) async fn follow(prefix: &str, json: bool, reach: &Reach) -> Result<ExitCode, CommandError> {
     let client = session::client(reach).await?;
-    let print = |agreed: AgreedValue| {
-        if json {
-            println!("{}", json!(agreed));
-        } else {
-            // Replace control characters so that each value takes one line.
-            let value: String = agreed.value.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-            println!("{} (version {}): {value}", agreed.key, agreed.version);
+    let print = |change: AgreedChange| {
+        match &change {
+            _ if json => println!("{}", change_json(&change)),
+            AgreedChange::Value(agreed) => {
+                // Replace control characters so that each value takes one line.
+                let value = agreed.value.replace(char::is_control, " ");
+                println!("{} (version {}): {value}", agreed.key, agreed.version);
+            }
+            AgreedChange::Deletion(deletion) => print_deletion(deletion),
         }
         output::is_open()
     };

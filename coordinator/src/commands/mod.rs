@@ -70,6 +70,7 @@ fn runtime(command: &CoordinatorCommand) -> io::Result<Runtime> {
         | CoordinatorCommand::Members(_)
         | CoordinatorCommand::Propose(_)
         | CoordinatorCommand::Get(_)
+        | CoordinatorCommand::Delete(_)
         | CoordinatorCommand::Remove(_)
         | CoordinatorCommand::Abandon(_)
         | CoordinatorCommand::Forget(_)
@@ -106,6 +107,7 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Watch(arguments) => watch::run(arguments).await,
         CoordinatorCommand::Propose(arguments) => agreed::propose(arguments).await,
         CoordinatorCommand::Get(arguments) => agreed::get(arguments).await,
+        CoordinatorCommand::Delete(arguments) => agreed::delete(arguments).await,
         CoordinatorCommand::Example(arguments) => example::run(&arguments),
         CoordinatorCommand::Check(arguments) => check::run(&arguments),
         CoordinatorCommand::Ask(arguments) => Ok(ask::run(arguments).await),

@@ -77,7 +77,10 @@ pub fn describe(record: &Record) -> String {
         }
         Record::Located(fault) => fault.to_string(),
         Record::SealBroken(broken) => broken.to_string(),
-        Record::Agreed(Agreed { key, value, version, by }) => {
+        Record::Agreed(Agreed { key, value: None, version, by }) => {
+            format!("deleted     {key} at version {version} by {}", by.short())
+        }
+        Record::Agreed(Agreed { key, value: Some(value), version, by }) => {
             let (by, bytes) = (by.short(), value.len());
             format!("agreed      {key} has version {version} by {by}, {bytes} bytes")
         }

@@ -17,7 +17,7 @@ use std::{
 
 use bytes::Bytes;
 use job::{JobSpec, is_question, plan::Plan};
-use record::ledger::Submitted;
+use record::{agreed::Proposal, ledger::Submitted};
 use serde::Serialize;
 use tokio::{
     io::AsyncReadExt,
@@ -31,6 +31,7 @@ use transport::{
     task,
 };
 use wire::{
+    agreed::ChangeScope,
     codec,
     digest::{Digest, Domain},
     head::ProvenEntry,
@@ -292,17 +293,24 @@ async fn handle_request(
             return followed;
         }
         Request::Propose { key, value, if_version } => {
-            agreed::propose((key, value), if_version, (client, is_owner), shared).await?
+            agreed::propose(Proposal { key, value: Some(value), if_version }, (client, is_owner), shared)
+                .await?
+        }
+        Request::Delete { key, if_version } => {
+            agreed::propose(Proposal { key, value: None, if_version }, (client, is_owner), shared).await?
         }
         Request::Entry(position) => match prove(shared, position).await? {
             Ok(proven) => Response::Entry(Box::new(proven)),
             Err(error) => Response::Error(error.to_string()),
         },
         Request::Agreed(key) => agreed::get_with_proof(key, shared).await?,
-        Request::ListAgreed(prefix) => agreed::list(stream, &prefix, shared).await?,
-        Request::FollowAgreed(prefix) => return agreed::follow(stream, &prefix, None, shared).await,
+        Request::Changes { prefix, scope } => agreed::send_changes(stream, prefix, scope, shared).await?,
+        Request::ListAgreed(prefix) => agreed::send_values(stream, prefix, ChangeScope::List, shared).await?,
+        Request::FollowAgreed(prefix) => {
+            agreed::send_values(stream, prefix, ChangeScope::Watch { deletions_from: None }, shared).await?
+        }
         Request::AgreedHistory { prefix, from } => {
-            return agreed::follow(stream, &prefix, Some(from), shared).await;
+            agreed::send_values(stream, prefix, ChangeScope::History { from }, shared).await?
         }
         Request::Revoke(node) if node == client => Response::Error(
             "this is the key of the coordinator and of its operator, which cannot be revoked".to_owned(),

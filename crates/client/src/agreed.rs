@@ -1,4 +1,4 @@
-//! Proposes agreed values, reads them with their proofs, and follows their changes.
+//! Sets and deletes agreed values, reads them with their proofs, and follows their changes.
 
 use std::{
     collections::BTreeMap,
@@ -7,20 +7,20 @@ use std::{
 
 use data_encoding::HEXLOWER;
 use record::{
-    agreed::{Agreed, check_text},
+    agreed::{Proposal, ProposalError, check_text},
     ledger::{Entry, Record},
     setting::ClusterSetting,
 };
 use serde_json::{Value, json};
 use transport::{Backoff, Stream};
 use wire::{
-    agreed::AgreedValue,
+    agreed::{AgreedChange, AgreedValue, ChangeScope},
     head::ProvenEntry,
     identity::NodeId,
     message::{Request, Response},
 };
 
-use super::{Client, RESPONSE_TIMEOUT, accepted, unexpected};
+use super::{Client, RESPONSE_TIMEOUT, accepted, next_response, unexpected};
 use crate::exit::CommandError;
 
 /// The backoff is reset after a connection has lasted this long.
@@ -37,20 +37,26 @@ impl Client {
             .map(drop)
     }
 
-    /// Proposes a value and returns the agreed result. With `if_version`, the key must currently have that
-    /// version, where 0 means that it has no value.
+    /// Sets or deletes a value, and returns the agreed change.
     ///
     /// # Errors
-    /// As [`Client::request`].
-    pub async fn propose(
-        &self,
-        (key, value): (String, String),
-        if_version: Option<u64>,
-    ) -> Result<AgreedValue, CommandError> {
-        check_text(&key, &value).map_err(|error| CommandError::Input(error.to_string()))?;
-        match self.request(Request::Propose { key: key.clone(), value, if_version }).await {
-            Ok(Response::Agreed { value, .. }) => Ok(value),
-            Ok(other) => Err(unexpected(&other)),
+    /// As [`Client::request`]. A key without a value cannot be deleted: see [`lacks_value`].
+    pub async fn propose(&self, proposal: Proposal) -> Result<AgreedChange, CommandError> {
+        let Proposal { key, value, if_version } = proposal;
+        check_text(&key, value.as_deref().unwrap_or_default())
+            .map_err(|error| CommandError::Input(error.to_string()))?;
+        let request = match value {
+            Some(value) => Request::Propose { key: key.clone(), value, if_version },
+            None => Request::Delete { key: key.clone(), if_version },
+        };
+        let response = async { next_response(&mut self.open(request).await?).await };
+        match response.await {
+            Ok(Some(response)) => change_in(response),
+            Ok(None) => {
+                let reason =
+                    "it sent no response, as a version does that is too old for the request".to_owned();
+                Err(CommandError::ProposalUnanswered { key, reason })
+            }
             Err(CommandError::Broken(reason)) => Err(CommandError::ProposalUnanswered { key, reason }),
             Err(error) => Err(error),
         }
@@ -79,14 +85,17 @@ impl Client {
     /// # Errors
     /// As [`Client::request`].
     pub async fn list_agreed(&self, prefix: &str) -> Result<Vec<AgreedValue>, CommandError> {
-        let mut stream = self.open(Request::ListAgreed(prefix.to_owned())).await?;
+        let mut changes = self.agreed_changes(prefix, ChangeScope::List).await?;
         // A key that changes during the listing arrives again.
         let mut values = BTreeMap::new();
         loop {
-            match accepted(stream.reader.require_within(RESPONSE_TIMEOUT).await?)? {
-                Response::Agreed { value, .. } => values.insert(value.key.clone(), value),
-                Response::Done => break,
-                other => return Err(unexpected(&other)),
+            let response = changes.0.reader.require_within(RESPONSE_TIMEOUT).await?;
+            if matches!(response, Response::Done) {
+                break;
+            }
+            match change_in(response)? {
+                AgreedChange::Value(value) => values.insert(value.key.clone(), value),
+                AgreedChange::Deletion(deletion) => values.remove(&deletion.key),
             };
         }
         let mut values: Vec<AgreedValue> = values.into_values().collect();
@@ -94,39 +103,49 @@ impl Client {
         Ok(values)
     }
 
-    /// Opens a stream of every change under `prefix` from ledger position `from` on. Without `from`, it has the
-    /// current values and then their changes, and may skip a value that is replaced at once.
+    /// Opens a stream of changes under `prefix`.
     ///
     /// # Errors
     /// As [`Client::request`].
     pub async fn agreed_changes(
         &self,
         prefix: &str,
-        from: Option<u64>,
+        scope: ChangeScope,
     ) -> Result<AgreedChanges, CommandError> {
         let prefix = prefix.to_owned();
-        let request = match from {
-            Some(from) => Request::AgreedHistory { prefix, from },
-            None => Request::FollowAgreed(prefix),
-        };
-        self.open(request).await.map(AgreedChanges)
+        let mut stream = self.open(Request::Changes { prefix: prefix.clone(), scope }).await?;
+        match next_response(&mut stream).await?.map(accepted).transpose()? {
+            Some(Response::Subscribed) => Ok(AgreedChanges(stream)),
+            Some(other) => Err(unexpected(&other)),
+            // A coordinator that does not know the request has no deletions either.
+            None => {
+                let request = match scope {
+                    ChangeScope::List => Request::ListAgreed(prefix),
+                    ChangeScope::Watch { .. } => Request::FollowAgreed(prefix),
+                    ChangeScope::History { from } => Request::AgreedHistory { prefix, from },
+                };
+                self.open(request).await.map(AgreedChanges)
+            }
+        }
     }
 
     /// Passes the current values under `prefix` to the callback, then every change, until the callback
-    /// returns `false`. Reconnects if the connection breaks. If a key changes again before its last change
-    /// was sent, only the newest value is delivered.
+    /// returns `false`. Reconnects if the connection breaks. A value that changes again before it was sent
+    /// may be skipped.
     ///
     /// # Errors
-    /// As [`Client::request`] and [`Client::reconnect`].
+    /// As [`Client::request`] and [`Client::reconnect`], or if the ledger was rolled back.
     pub async fn follow_agreed(
         self,
         prefix: &str,
-        mut on_value: impl FnMut(AgreedValue) -> bool,
+        mut on_change: impl FnMut(AgreedChange) -> bool,
     ) -> Result<(), CommandError> {
-        let (mut client, mut backoff, mut delivered) = (self, Backoff::new(), BTreeMap::new());
+        let mut client = self;
+        let mut backoff = Backoff::new();
+        let mut progress = WatchProgress::default();
         loop {
             let began = Instant::now();
-            let broken = match client.follow_agreed_once(prefix, &mut delivered, &mut on_value).await {
+            let broken = match client.follow_agreed_once(prefix, &mut progress, &mut on_change).await {
                 Err(error) if error.is_broken() => error,
                 ended => return ended,
             };
@@ -142,33 +161,108 @@ impl Client {
     async fn follow_agreed_once(
         &self,
         prefix: &str,
-        delivered: &mut BTreeMap<String, AgreedValue>,
-        on_value: &mut impl FnMut(AgreedValue) -> bool,
+        progress: &mut WatchProgress,
+        on_change: &mut impl FnMut(AgreedChange) -> bool,
     ) -> Result<(), CommandError> {
-        let mut changes = self.agreed_changes(prefix, None).await?;
+        let mut seen = match progress.seen {
+            Some(seen) => seen,
+            None => self.entry_stamp(None).await?,
+        };
+        let scope = ChangeScope::Watch { deletions_from: Some(seen.position + 1) };
+        let mut changes = self.agreed_changes(prefix, scope).await?;
+        // A majority has just confirmed this leader, so its ledger is not merely behind.
+        if progress.seen.replace(seen).is_some() && !self.has_entry(seen).await? {
+            return Err(CommandError::Refused(format!(
+                "the ledger lacks the entry at position {} that this client has seen: the coordinator was restored \
+                 from an older backup; discard the values that were printed, and begin again",
+                seen.position
+            )));
+        }
         loop {
-            let value = changes.next().await?;
+            let change = changes.next().await?;
             // A new connection starts with the current values, so skip the ones already delivered.
-            let is_known = delivered.insert(value.key.clone(), value.clone()).as_ref() == Some(&value);
-            if !is_known && !on_value(value) {
+            if change.position() < progress.next_position {
+                continue;
+            }
+            progress.next_position = change.position() + 1;
+            if change.position() > seen.position {
+                seen = EntryStamp { position: change.position(), at_ms: change.at_ms() };
+                progress.seen = Some(seen);
+            }
+            if !on_change(change) {
                 return Ok(());
             }
         }
     }
+
+    /// Identifies the entry at `position`, or the last one.
+    async fn entry_stamp(&self, position: Option<u64>) -> Result<EntryStamp, CommandError> {
+        let (entry, proven) = self.ledger_entry(position).await?;
+        Ok(EntryStamp { position: proven.path.position, at_ms: entry.at_ms })
+    }
+
+    /// Returns whether the ledger still has an entry. One that is in a missing archive counts as there.
+    async fn has_entry(&self, seen: EntryStamp) -> Result<bool, CommandError> {
+        match self.entry_stamp(Some(seen.position)).await {
+            Err(CommandError::Refused(_)) => Ok(self.entry_stamp(None).await?.position > seen.position),
+            found => Ok(found? == seen),
+        }
+    }
 }
 
-/// A stream of agreed values, in ledger order.
+/// Tells an entry from another one at the same position of a restored ledger.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct EntryStamp {
+    position: u64,
+    at_ms: u64,
+}
+
+/// What a watcher remembers across connections.
+#[derive(Debug, Default)]
+struct WatchProgress {
+    /// The changes before this position were delivered.
+    next_position: u64,
+    /// The last entry when the watch began, or a later change. `None` before the first connection.
+    seen: Option<EntryStamp>,
+}
+
+/// A stream of changes to agreed values, in ledger order.
 pub struct AgreedChanges(Stream);
 
 impl AgreedChanges {
-    /// Waits for the next value.
+    /// Waits for the next change.
     ///
     /// # Errors
     /// If the connection breaks or the coordinator refuses the request.
-    pub async fn next(&mut self) -> Result<AgreedValue, CommandError> {
-        match accepted(self.0.reader.require().await?)? {
-            Response::Agreed { value, .. } => Ok(value),
-            other => Err(unexpected(&other)),
+    pub async fn next(&mut self) -> Result<AgreedChange, CommandError> {
+        change_in(self.0.reader.require().await?)
+    }
+}
+
+fn change_in(response: Response) -> Result<AgreedChange, CommandError> {
+    match accepted(response)? {
+        Response::Agreed { value, .. } => Ok(AgreedChange::Value(value)),
+        Response::Deleted(deletion) => Ok(AgreedChange::Deletion(deletion)),
+        other => Err(unexpected(&other)),
+    }
+}
+
+/// Returns whether a read or a deletion was refused because the key has no value.
+#[must_use]
+pub fn lacks_value(error: &CommandError, key: &str) -> bool {
+    let no_value = ProposalError::NoValue { key: key.to_owned() };
+    matches!(error, CommandError::Refused(reason) if *reason == no_value.to_string())
+}
+
+/// Returns a change as JSON. A deletion has `"deleted": true`, and no `value`.
+#[must_use]
+pub fn change_json(change: &AgreedChange) -> Value {
+    match change {
+        AgreedChange::Value(value) => json!(value),
+        AgreedChange::Deletion(deletion) => {
+            let mut object = json!(deletion);
+            object["deleted"] = true.into();
+            object
         }
     }
 }
@@ -184,7 +278,6 @@ pub fn proven_json(value: &AgreedValue, proof: &ProvenEntry) -> Value {
 /// Returns whether `proof` shows the value at its stated position in this coordinator's ledger. A later entry
 /// may have replaced the value.
 fn is_proven(value: &AgreedValue, proof: &ProvenEntry, coordinator: NodeId) -> bool {
-    let AgreedValue { key, value, version, by, at_ms, position } = value.clone();
-    let agreed = Entry { at_ms, record: Record::Agreed(Agreed { key, value, version, by }) };
-    agreed.to_bytes() == proof.entry && proof.path.position == position && proof.is_valid(coordinator)
+    let agreed = Entry { at_ms: value.at_ms, record: Record::Agreed(value.clone().into()) };
+    agreed.to_bytes() == proof.entry && proof.path.position == value.position && proof.is_valid(coordinator)
 }

@@ -782,6 +782,8 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Error(_) => "error",
         Response::Room(_) => "room",
         Response::Agreed { .. } => "agreed",
+        Response::Deleted(_) => "deleted",
+        Response::Subscribed => "subscribed",
         Response::Stretch { .. } => "stretch",
         Response::Members(_) => "members",
         Response::Entry(_) => "entry",

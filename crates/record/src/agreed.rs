@@ -1,12 +1,15 @@
 //! Validates proposals for agreed values and stores the current value of each key.
+//!
+//! A version never returns, so a compare-and-set cannot mistake a new value for one that was deleted. A deleted key
+//! leaves nothing behind, so a key without a value begins above the highest version that any deleted key had.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
 use wire::{
-    agreed::AgreedValue,
+    agreed::{AgreedChange, AgreedValue, Deletion},
     identity::NodeId,
-    limits::{AGREED_BYTES_MAX, AGREED_KEY_BYTES_MAX, AGREED_VALUE_BYTES_MAX},
+    limits::{AGREED_BYTES_MAX, AGREED_KEY_BYTES_MAX, AGREED_VALUE_BYTES_MAX, DELETIONS_HELD_MAX},
 };
 
 /// The prefix of the keys that hold cluster settings. There are few of them, and the total size limit never
@@ -18,15 +21,44 @@ const OVERHEAD_BYTES: usize = 256;
 /// The approximate size of one page of values.
 const PAGE_BYTES: usize = 64 * 1024;
 
-/// The ledger record of an agreed value.
+/// A request to change a key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Proposal {
+    pub key: String,
+    /// `None` deletes the key.
+    pub value: Option<String>,
+    /// If set, the key must have this version, where 0 means no value.
+    pub if_version: Option<u64>,
+}
+
+/// The ledger record of a change to a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agreed {
     pub key: String,
-    pub value: String,
-    /// 1 for the key's first value, incremented with each later one.
+    /// `None` deletes the key. A value is encoded as a plain string, and a deletion as nil.
+    pub value: Option<String>,
+    /// The version of the new value, or of the deleted one.
     pub version: u64,
-    /// The node that proposed the value.
+    /// The node that proposed the change.
     pub by: NodeId,
+}
+
+impl Agreed {
+    /// Returns the change that this record makes as the entry at `position`.
+    #[must_use]
+    pub fn into_change(self, position: u64, at_ms: u64) -> AgreedChange {
+        let Self { key, value, version, by } = self;
+        match value {
+            Some(value) => AgreedChange::Value(AgreedValue { key, value, version, by, at_ms, position }),
+            None => AgreedChange::Deletion(Deletion { key, version, by, at_ms, position }),
+        }
+    }
+}
+
+impl From<AgreedValue> for Agreed {
+    fn from(AgreedValue { key, value, version, by, .. }: AgreedValue) -> Self {
+        Self { key, value: Some(value), version, by }
+    }
 }
 
 /// Why a proposal is rejected.
@@ -38,14 +70,20 @@ pub enum ProposalError {
         "a value has at most {AGREED_VALUE_BYTES_MAX} bytes, and no control character but line ends and tabs"
     )]
     Value,
+    /// A key without a value cannot be read or deleted. Clients recognise this sentence.
+    #[error("nothing was agreed on for `{key}`")]
+    NoValue { key: String },
     /// The key's current version is not the expected one.
     #[error("`{key}` has {}, and not version {expected}; read its current value and propose again", describe_version(*.version))]
     Version { key: String, version: u64, expected: u64 },
     #[error(
         "the agreed values would exceed their total limit of {AGREED_BYTES_MAX} bytes, which includes \
-         {OVERHEAD_BYTES} bytes of overhead per value; propose shorter ones"
+         {OVERHEAD_BYTES} bytes of overhead per value; delete keys, or propose shorter values"
     )]
     Full,
+    /// A ledger entry breaks the sequence of its key's versions.
+    #[error("the entry for `{key}` has version {version}, and not version {due}")]
+    Recorded { key: String, version: u64, due: u64 },
 }
 
 fn describe_version(version: u64) -> String {
@@ -58,25 +96,71 @@ pub struct AgreedValues {
     values: BTreeMap<String, AgreedValue>,
     /// The total size, including `OVERHEAD_BYTES` per value.
     bytes: usize,
+    /// A snapshot omits this field until the first deletion.
+    #[serde(default, skip_serializing_if = "DeletedKeys::is_empty")]
+    deleted: DeletedKeys,
+}
+
+/// All that remains of deleted keys. Its size is bounded.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct DeletedKeys {
+    /// The highest version that a deleted key had.
+    version_max: u64,
+    /// Every deletion at `recent_from` or later, the oldest first.
+    recent: VecDeque<Deletion>,
+    recent_from: u64,
+}
+
+impl DeletedKeys {
+    fn is_empty(&self) -> bool {
+        self.recent.is_empty()
+    }
+
+    fn push(&mut self, deletion: Deletion) {
+        self.version_max = self.version_max.max(deletion.version);
+        self.recent.push_back(deletion);
+        if self.recent.len() > DELETIONS_HELD_MAX
+            && let Some(oldest) = self.recent.pop_front()
+        {
+            self.recent_from = oldest.position + 1;
+        }
+    }
+}
+
+/// Selects the current values and recent deletions under a prefix.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChangeCursor {
+    pub prefix: String,
+    /// The position of the first change.
+    pub position: u64,
+    /// Deletions before this position are omitted. `None` omits all.
+    pub deletions_from: Option<u64>,
+}
+
+/// The next few changes that a [`ChangeCursor`] selects.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChangePage {
+    /// In ledger order. An empty page marks the end.
+    pub changes: Vec<AgreedChange>,
+    /// Only the ledger has the deletions before this position.
+    pub deletions_held_from: u64,
+    /// The size of the ledger when the page was read.
+    pub ledger_size: u64,
 }
 
 impl AgreedValues {
-    /// Validates a proposal and returns the record to append. If `if_version` is set, the key must have that
-    /// version, where 0 means no value.
+    /// Validates a proposal and returns the record to append.
     ///
     /// # Errors
     /// [`ProposalError`] if the key, the value or the version is invalid, or the store is full.
-    pub fn propose(
-        &self,
-        (key, value): (String, String),
-        if_version: Option<u64>,
-        by: NodeId,
-    ) -> Result<Agreed, ProposalError> {
+    pub fn propose(&self, proposal: Proposal, by: NodeId) -> Result<Agreed, ProposalError> {
+        let Proposal { key, value, if_version } = proposal;
+        let recorded_version = self.version_of_record(&key, value.is_some())?;
         let version = self.version(&key);
         if let Some(expected) = if_version.filter(|expected| *expected != version) {
             return Err(ProposalError::Version { key, version, expected });
         }
-        let agreed = Agreed { key, value, version: version + 1, by };
+        let agreed = Agreed { key, value, version: recorded_version, by };
         self.check(&agreed)?;
         Ok(agreed)
     }
@@ -87,8 +171,13 @@ impl AgreedValues {
     /// [`ProposalError`] if the record is invalid. The store is then unchanged.
     pub fn apply(&mut self, agreed: &Agreed, position: u64, at_ms: u64) -> Result<(), ProposalError> {
         self.bytes = self.check(agreed)?;
-        let Agreed { key, value, version, by } = agreed.clone();
-        self.values.insert(key.clone(), AgreedValue { key, value, version, by, at_ms, position });
+        match agreed.clone().into_change(position, at_ms) {
+            AgreedChange::Value(value) => drop(self.values.insert(value.key.clone(), value)),
+            AgreedChange::Deletion(deletion) => {
+                self.values.remove(&deletion.key);
+                self.deleted.push(deletion);
+            }
+        }
         Ok(())
     }
 
@@ -96,20 +185,46 @@ impl AgreedValues {
         self.values.get(key)
     }
 
-    /// Returns one page of the values whose keys start with `prefix` and that were recorded at `position` or
-    /// later, in ledger order. An empty page marks the end.
-    pub fn page(&self, prefix: &str, position: u64) -> Vec<AgreedValue> {
-        let values = self.values.range(prefix.to_owned()..).map(|(_, value)| value);
+    /// Returns what the last entry about a key did, unless that is an old deletion.
+    pub fn last_change(&self, key: &str) -> Option<AgreedChange> {
+        let deletion = || self.deleted.recent.iter().rfind(|deletion| deletion.key == key).cloned();
+        self.get(key).cloned().map(AgreedChange::Value).or_else(|| deletion().map(AgreedChange::Deletion))
+    }
+
+    /// Returns the ledger positions of the current values.
+    pub fn positions(&self) -> impl Iterator<Item = u64> {
+        self.values.values().map(|value| value.position)
+    }
+
+    /// Returns one page of changes. `ledger_size` is the number of entries that were applied.
+    pub fn page(&self, cursor: &ChangeCursor, ledger_size: u64) -> ChangePage {
+        let ChangeCursor { prefix, position, deletions_from } = cursor;
+        let values = self.values.range(prefix.clone()..).map(|(_, value)| value);
         let matching = values.take_while(|value| value.key.starts_with(prefix));
-        let mut found: Vec<&AgreedValue> = matching.filter(|value| value.position >= position).collect();
-        found.sort_by_key(|value| value.position);
-        let mut remaining_bytes = PAGE_BYTES;
-        let fits = |value: &&AgreedValue| {
-            let fitted = remaining_bytes > 0;
-            remaining_bytes = remaining_bytes.saturating_sub(size_of(&value.key, &value.value));
-            fitted
-        };
-        found.into_iter().take_while(fits).cloned().collect()
+        let mut values: Vec<&AgreedValue> = matching.filter(|value| value.position >= *position).collect();
+        values.sort_by_key(|value| value.position);
+        let mut values = values.into_iter().peekable();
+
+        let first_deletion = deletions_from.map_or(u64::MAX, |from| from.max(*position));
+        let recent = &self.deleted.recent;
+        let deletions = recent.range(recent.partition_point(|deletion| deletion.position < first_deletion)..);
+        let mut deletions = deletions.filter(|deletion| deletion.key.starts_with(prefix)).peekable();
+
+        let mut changes = Vec::new();
+        let mut bytes = 0;
+        while bytes < PAGE_BYTES {
+            let next_value = values.peek().map_or(u64::MAX, |value| value.position);
+            if let Some(deletion) = deletions.next_if(|deletion| deletion.position < next_value) {
+                bytes += size_of(&deletion.key, "");
+                changes.push(AgreedChange::Deletion(deletion.clone()));
+            } else if let Some(value) = values.next() {
+                bytes += size_of(&value.key, &value.value);
+                changes.push(AgreedChange::Value(value.clone()));
+            } else {
+                break;
+            }
+        }
+        ChangePage { changes, deletions_held_from: self.deleted.recent_from, ledger_size }
     }
 
     /// Returns the keys of the settings that have a non-empty value.
@@ -125,20 +240,27 @@ impl AgreedValues {
         self.get(key).map_or(0, |value| value.version)
     }
 
-    /// Checks that the record is a valid next value for its key, and returns the total size after applying
+    /// Returns the version that the key's next record must have.
+    fn version_of_record(&self, key: &str, has_value: bool) -> Result<u64, ProposalError> {
+        match (self.get(key), has_value) {
+            (Some(current), true) => Ok(current.version + 1),
+            (Some(current), false) => Ok(current.version),
+            (None, true) => Ok(self.deleted.version_max + 1),
+            (None, false) => Err(ProposalError::NoValue { key: key.to_owned() }),
+        }
+    }
+
+    /// Checks that the record is a valid next change of its key, and returns the total size after applying
     /// it.
     fn check(&self, Agreed { key, value, version, .. }: &Agreed) -> Result<usize, ProposalError> {
-        check_text(key, value)?;
-        let current = self.version(key);
-        if *version != current + 1 {
-            return Err(ProposalError::Version {
-                key: key.clone(),
-                version: current,
-                expected: version.saturating_sub(1),
-            });
+        check_text(key, value.as_deref().unwrap_or_default())?;
+        let due = self.version_of_record(key, value.is_some())?;
+        if *version != due {
+            return Err(ProposalError::Recorded { key: key.clone(), version: *version, due });
         }
-        let before = self.get(key).map_or(0, |value| size_of(&value.key, &value.value));
-        let bytes = self.bytes - before + size_of(key, value);
+        let others = self.bytes - self.get(key).map_or(0, |value| size_of(&value.key, &value.value));
+        let Some(value) = value else { return Ok(others) };
+        let bytes = others + size_of(key, value);
         let fits = bytes <= AGREED_BYTES_MAX || key.starts_with(SETTINGS_PREFIX);
         if fits { Ok(bytes) } else { Err(ProposalError::Full) }
     }
@@ -171,16 +293,77 @@ mod tests {
 
     const BY: NodeId = NodeId([1; 32]);
 
+    /// The position of the next entry.
+    fn ledger_size(values: &AgreedValues) -> u64 {
+        let deletions = values.deleted.recent.back().map(|deletion| deletion.position);
+        values.positions().chain(deletions).max().map_or(1, |last| last + 1)
+    }
+
+    fn change(
+        values: &mut AgreedValues,
+        key: &str,
+        value: Option<&str>,
+        if_version: Option<u64>,
+    ) -> Result<u64, ProposalError> {
+        let proposal = Proposal { key: key.to_owned(), value: value.map(str::to_owned), if_version };
+        let agreed = values.propose(proposal, BY)?;
+        values.apply(&agreed, ledger_size(values), 7)?;
+        Ok(agreed.version)
+    }
+
     fn propose(
         values: &mut AgreedValues,
         key: &str,
         value: &str,
         if_version: Option<u64>,
     ) -> Result<u64, ProposalError> {
-        let agreed = values.propose((key.to_owned(), value.to_owned()), if_version, BY)?;
-        let position = values.values.values().map(|value| value.position + 1).max().unwrap_or(1);
-        values.apply(&agreed, position, 7)?;
-        Ok(agreed.version)
+        change(values, key, Some(value), if_version)
+    }
+
+    fn page(values: &AgreedValues, prefix: &str, position: u64) -> Vec<AgreedChange> {
+        let cursor = ChangeCursor { prefix: prefix.to_owned(), position, deletions_from: Some(0) };
+        values.page(&cursor, ledger_size(values)).changes
+    }
+
+    #[test]
+    fn a_version_does_not_return_after_a_deletion_and_deleted_keys_take_no_room() {
+        let mut values = AgreedValues::default();
+        let no_value = Err(ProposalError::NoValue { key: "a".to_owned() });
+        assert_eq!(change(&mut values, "a", None, Some(0)), no_value);
+        for key in ["a", "a", "b"] {
+            propose(&mut values, key, "", None).expect("within the limit");
+        }
+        assert!(matches!(change(&mut values, "a", None, Some(1)), Err(ProposalError::Version { .. })));
+        assert_eq!(change(&mut values, "a", None, Some(2)), Ok(2));
+        assert_eq!(change(&mut values, "a", None, None), no_value);
+        assert_eq!(change(&mut values, "b", None, None), Ok(1));
+        let mut sizes = Vec::new();
+        for number in 0..3 * DELETIONS_HELD_MAX {
+            let key = format!("lock/{number:05}");
+            propose(&mut values, &key, "held", Some(0)).expect("a new key");
+            change(&mut values, &key, None, None).expect("it has a value");
+            sizes.push(wire::codec::encode(&values).len());
+        }
+        assert_eq!(values.bytes, 0);
+        assert_eq!(sizes.get(2 * DELETIONS_HELD_MAX), sizes.last(), "the snapshot stops growing");
+        let bytes = wire::codec::encode(&values);
+        let mut values: AgreedValues = wire::codec::decode("values", &bytes, bytes.len()).expect("valid");
+        assert!(propose(&mut values, "a", "x", Some(2)).is_err());
+        assert_eq!(propose(&mut values, "a", "x", Some(0)), Ok(3 + 3 * DELETIONS_HELD_MAX as u64));
+    }
+
+    #[test]
+    fn values_are_encoded_as_by_programs_that_know_no_deletions_and_these_cannot_read_a_deletion() {
+        use wire::codec::{decode, encode};
+        let record = |value: Option<&str>| {
+            encode(&Agreed { key: "a".to_owned(), value: value.map(str::to_owned), version: 1, by: BY })
+        };
+        assert_eq!(record(Some("")), encode(&("a", "", 1, BY)));
+        assert!(decode::<(String, String, u64, NodeId)>("record", &record(None), 100).is_err());
+        let mut values = AgreedValues::default();
+        propose(&mut values, "a", "x", None).expect("within the limit");
+        let snapshot = encode(&(&values.values, values.bytes));
+        assert_eq!(decode("values", &snapshot, snapshot.len()), Ok(values));
     }
 
     #[test]
@@ -194,8 +377,8 @@ mod tests {
         let absent = propose(&mut values, "c", "z", Some(1)).expect_err("the key has no value");
         assert!(absent.to_string().contains("`c` has no value"), "{absent}");
         assert_eq!(values.get("a").map(|value| (value.value.as_str(), value.version)), Some(("y", 2)));
-        let again = Agreed { key: "a".to_owned(), value: "z".to_owned(), version: 2, by: BY };
-        assert!(matches!(values.apply(&again, 9, 7), Err(ProposalError::Version { .. })));
+        let again = Agreed { key: "a".to_owned(), value: Some("z".to_owned()), version: 2, by: BY };
+        assert!(matches!(values.apply(&again, 9, 7), Err(ProposalError::Recorded { .. })));
     }
 
     #[test]
@@ -205,7 +388,7 @@ mod tests {
             propose(&mut values, key, "x", None).expect("within the limit");
         }
         let found = |prefix: &str, position| -> Vec<String> {
-            values.page(prefix, position).into_iter().map(|value| value.key).collect()
+            page(&values, prefix, position).iter().map(|change| change.key().to_owned()).collect()
         };
         assert_eq!(found("ab/", 0), ["ab/2", "ab/1"]);
         assert_eq!(found("", 0), ["a", "ab/2", "b", "ab/1"]);
@@ -240,9 +423,9 @@ mod tests {
             assert_eq!(propose(&mut values, shorter, "short", None), Ok(2), "a shorter value fits");
         }
         assert_eq!(propose(&mut values, &number.to_string(), &long, None), Ok(1));
-        let mut pages = vec![values.page("", 0)];
+        let mut pages = vec![page(&values, "", 0)];
         while let Some(last) = pages.last().and_then(|page| page.last()) {
-            pages.push(values.page("", last.position + 1));
+            pages.push(page(&values, "", last.position() + 1));
         }
         assert!(pages.len() > 200 && pages.iter().all(|page| page.len() < 10), "pages are small");
         assert_eq!(pages.iter().map(Vec::len).sum::<usize>(), values.values.len());

@@ -43,6 +43,8 @@ pub const AGREED_KEY_BYTES_MAX: usize = 256;
 pub const AGREED_VALUE_BYTES_MAX: usize = 16 * 1024;
 /// The maximum total size of all agreed values and their keys, which are held in memory.
 pub const AGREED_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// The number of recent deletions that are held in memory. A watcher that is further behind reads the ledger.
+pub const DELETIONS_HELD_MAX: usize = 1024;
 /// The maximum size of a ledger entry, which may hold a job file or all ballots of one task.
 pub const LEDGER_ENTRY_BYTES_MAX: usize = 8 * 1024 * 1024;
 pub const LEDGER_HEAD_BYTES_MAX: usize = 512;

@@ -13,7 +13,7 @@ use std::ops::Not;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    agreed::AgreedValue,
+    agreed::{AgreedChange, AgreedValue, ChangeScope, Deletion},
     ballot::ReplicaId,
     bundle::BallotBundle,
     digest::Digest,
@@ -329,8 +329,7 @@ pub enum Request {
     },
     /// Fetches a key's agreed value with its proof. The response is [`Response::Agreed`].
     Agreed(String),
-    /// Streams the agreed values whose keys have this prefix, and then every change to them, each as a
-    /// [`Response::Agreed`].
+    /// [`ChangeScope::Watch`] for a client that knows no deletions. A deletion ends the stream with an error.
     FollowAgreed(String),
     /// Operator only: streams the entries that a copy of the ledger lacks, and then every new entry. After
     /// the request, the client sends the names of the accepted outcomes that its copy still lacks for
@@ -368,16 +367,23 @@ pub enum Request {
     /// Stores a piece that [`Response::MissingPieces`] asked for. Its bytes follow, and the response is
     /// [`Response::Done`].
     Piece { digest: Digest, length_bytes: u64 },
-    /// Lists the agreed values whose keys have this prefix, each as a [`Response::Agreed`]. [`Response::Done`]
-    /// follows the last.
+    /// [`ChangeScope::List`] for a client that knows no deletions.
     ListAgreed(String),
-    /// Streams every change under `prefix` from ledger position `from` on, each as a [`Response::Agreed`]. Unlike
-    /// [`Request::FollowAgreed`], it includes values that were replaced.
+    /// [`ChangeScope::History`] for a client that knows no deletions. A deletion ends the stream with an error.
     AgreedHistory { prefix: String, from: u64 },
     /// Fetches a job's submission, also while the job runs. The response is [`Response::Job`].
     Submission(JobId),
     /// Lists the ballots of a few of a job's undecided tasks. The response is [`Response::OpenVotes`].
     OpenVotes(JobId),
+    /// Deletes a key that has a value. The response is [`Response::Deleted`].
+    Delete {
+        key: String,
+        /// If set, the key must have this version.
+        if_version: Option<u64>,
+    },
+    /// Streams changes to the keys with this prefix. The response is [`Response::Subscribed`], and then a
+    /// [`Response::Agreed`] or [`Response::Deleted`] for each change. [`Response::Done`] ends a list.
+    Changes { prefix: String, scope: ChangeScope },
 }
 
 /// Counts the data that a [`Request::Archive`] has moved.
@@ -489,6 +495,18 @@ pub enum Response {
     /// job again.
     MissingPieces(Vec<Digest>),
     OpenVotes(Vec<OpenVote>),
+    Deleted(Deletion),
+    /// A majority has confirmed the leader, and the changes follow.
+    Subscribed,
+}
+
+impl From<AgreedChange> for Response {
+    fn from(change: AgreedChange) -> Self {
+        match change {
+            AgreedChange::Value(value) => Self::Agreed { value, proof: None },
+            AgreedChange::Deletion(deletion) => Self::Deleted(deletion),
+        }
+    }
 }
 
 /// In a result, this length means that the task has no accepted outcome.

@@ -2,7 +2,7 @@
 
 use transport::Opening;
 use wire::{
-    agreed::AgreedValue,
+    agreed::{AgreedValue, ChangeScope, Deletion},
     ballot::Ballot,
     bundle::{BallotBundle, BundleItem},
     cosigned::Cosignature,
@@ -164,6 +164,11 @@ pub fn requests() -> Vec<Request> {
         Request::Entry(Some(7)),
         Request::ListAgreed("team/".to_owned()),
         Request::AgreedHistory { prefix: "team/".to_owned(), from: 7 },
+        Request::Delete { key: "team/budget".to_owned(), if_version: Some(3) },
+        Request::Changes {
+            prefix: "team/".to_owned(),
+            scope: ChangeScope::Watch { deletions_from: Some(7) },
+        },
         Request::Submission(JobId([3; 16])),
         Request::OpenVotes(JobId([3; 16])),
     ]
@@ -293,6 +298,8 @@ pub fn responses() -> Vec<Response> {
         Response::Entry(Box::new(proof.clone())),
         Response::Ledger { length_bytes: 10 },
         Response::Stretch { length_bytes: 11 },
+        Response::Subscribed,
+        Response::Deleted(Deletion { key: "a".to_owned(), version: 4, by: agreed.by, at_ms: 5, position: 7 }),
         Response::Agreed { value: agreed.clone(), proof: None },
         Response::Agreed { value: agreed, proof: Some(Box::new(proof)) },
         Response::Done,

@@ -332,8 +332,9 @@ pub fn entries() -> Vec<Entry> {
     }));
     records.push(Record::Readmitted { worker, engine: Engine::Gpu });
     records.extend(retired());
-    let (key, value) = ("team/budget".to_owned(), "12".to_owned());
-    records.push(Record::Agreed(Agreed { key, value, version: 1, by: worker }));
+    for value in [Some("12".to_owned()), None] {
+        records.push(Record::Agreed(Agreed { key: "team/budget".to_owned(), value, version: 1, by: worker }));
+    }
     entries_of(records)
 }
 

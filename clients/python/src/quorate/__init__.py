@@ -6,6 +6,19 @@ Where the gateway cannot be reached, there is an `OSError`.
 
 from ._asyncio import AsyncCluster, AsyncJob, AsyncResult
 from ._blocking import Cluster, Job, Result
-from ._rules import Conclusion, QuorateError, Snapshot, Value
+from ._rules import Change, Conclusion, Deletion, QuorateError, Snapshot, Value
 
-__all__ = ["AsyncCluster", "AsyncJob", "AsyncResult", "Cluster", "Conclusion", "Job", "QuorateError", "Result", "Snapshot", "Value"]
+__all__ = [
+    "AsyncCluster",
+    "AsyncJob",
+    "AsyncResult",
+    "Change",
+    "Cluster",
+    "Conclusion",
+    "Deletion",
+    "Job",
+    "QuorateError",
+    "Result",
+    "Snapshot",
+    "Value",
+]

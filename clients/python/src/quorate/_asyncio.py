@@ -20,7 +20,7 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 from urllib.request import Request
 
-from ._rules import SILENCE_S, Answer, Gateway, Outcome, Snapshot, Value
+from ._rules import SILENCE_S, Answer, Change, Deletion, Gateway, Outcome, Snapshot, Value
 
 T = TypeVar("T")
 PIECE_BYTES = 1 << 16
@@ -182,6 +182,13 @@ class AsyncCluster:
         """
         return await self._gateway.propose(key, value, if_version)
 
+    async def delete(self, key: str, if_version: int | None = None) -> Deletion:
+        """Deletes a key. With `if_version` the key must have that version.
+
+        The `QuorateError` has the status 404 if the key has no value, and 412 if it has another version.
+        """
+        return await self._gateway.delete(key, if_version)
+
     async def get(self, key: str) -> Value | None:
         """The value of a key with its proof, or None."""
         return await self._gateway.get(key)
@@ -190,16 +197,16 @@ class AsyncCluster:
         """The values of all keys that begin with `prefix`."""
         return await self._gateway.values(prefix)
 
-    def watch(self, prefix: str) -> AsyncGenerator[Value, None]:
+    def watch(self, prefix: str) -> AsyncGenerator[Change, None]:
         """The values under `prefix`, and then their changes, without end. A value that is replaced at once may be skipped."""
         return self._gateway.changes(prefix, None)
 
     async def replicate(
         self,
         prefix: str,
-        apply: Callable[[Value], Any],
+        apply: Callable[[Change], Any],
         snapshot: Snapshot | None = None,
-        until: Callable[[Value], bool] | None = None,
+        until: Callable[[Change], bool] | None = None,
     ) -> Snapshot:
         """Calls `apply` for every change under `prefix`, in the same order on every machine, and skips none.
 

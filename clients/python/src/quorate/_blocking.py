@@ -22,7 +22,7 @@ from urllib.error import HTTPError
 from urllib.parse import urlsplit
 from urllib.request import ProxyHandler, Request, build_opener, urlopen
 
-from ._rules import SILENCE_S, Answer, Gateway, Outcome, Snapshot, Value
+from ._rules import SILENCE_S, Answer, Change, Deletion, Gateway, Outcome, Snapshot, Value
 
 T = TypeVar("T")
 PIECE_BYTES = 1 << 16
@@ -171,6 +171,13 @@ class Cluster:
         """
         return _run(self._gateway.propose(key, value, if_version))
 
+    def delete(self, key: str, if_version: int | None = None) -> Deletion:
+        """Deletes a key. With `if_version` the key must have that version.
+
+        The `QuorateError` has the status 404 if the key has no value, and 412 if it has another version.
+        """
+        return _run(self._gateway.delete(key, if_version))
+
     def get(self, key: str) -> Value | None:
         """The value of a key with its proof, or None."""
         return _run(self._gateway.get(key))
@@ -179,16 +186,16 @@ class Cluster:
         """The values of all keys that begin with `prefix`."""
         return _run(self._gateway.values(prefix))
 
-    def watch(self, prefix: str) -> Iterator[Value]:
+    def watch(self, prefix: str) -> Iterator[Change]:
         """The values under `prefix`, and then their changes, without end. A value that is replaced at once may be skipped."""
         return _iterate(self._gateway.changes(prefix, None))
 
     def replicate(
         self,
         prefix: str,
-        apply: Callable[[Value], Any],
+        apply: Callable[[Change], Any],
         snapshot: Snapshot | None = None,
-        until: Callable[[Value], bool] | None = None,
+        until: Callable[[Change], bool] | None = None,
     ) -> Snapshot:
         """Calls `apply` for every change under `prefix`, in the same order on every machine, and skips none.
 

@@ -18,7 +18,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, M
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from dataclasses import dataclass, field, fields
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any, Protocol, Union
 from urllib.parse import quote, urldefrag
 from urllib.request import Request
 
@@ -72,7 +72,7 @@ class Value:
 
     key: str
     value: str
-    #: 1 for the key's first value.
+    #: Higher than every version that the key has had, also before a deletion.
     version: int
     #: The key of the client that proposed it.
     by: str
@@ -86,6 +86,29 @@ class Value:
     @classmethod
     def of(cls, answer: Mapping[str, Any]) -> Value:
         return cls(**{known.name: answer[known.name] for known in fields(cls) if known.name in answer})
+
+
+@dataclass(frozen=True)
+class Deletion:
+    """The removal of a key. It has no `value`, so that it cannot be taken for one."""
+
+    key: str
+    #: The version of the value that was deleted.
+    version: int
+    #: The key of the client that deleted it.
+    by: str
+    #: When it was agreed, in milliseconds since 1970.
+    at_ms: int
+    #: The position of its entry in the ledger.
+    position: int
+
+    @classmethod
+    def of(cls, answer: Mapping[str, Any]) -> Deletion:
+        return cls(**{known.name: answer[known.name] for known in fields(cls)})
+
+
+#: What `watch` and `replicate` deliver.
+Change = Union[Value, Deletion]
 
 
 @dataclass(frozen=True)
@@ -181,16 +204,13 @@ class Gateway:
 
     @asynccontextmanager
     async def open(
-        self, path: str, body: object | None = None, more_headers: Mapping[str, str] | None = None
+        self, path: str, body: object | None = None, more_headers: Mapping[str, str] | None = None, method: str | None = None
     ) -> AsyncIterator[AsyncIterator[bytes]]:
-        """Yields the body of the answer. The request is a PUT if `body` is bytes, and a POST of JSON for any other body."""
+        """Yields the body of the answer. A body is sent as JSON unless it is bytes. The default method is POST with a body, else GET."""
         headers = {"Authorization": f"Bearer {self._key}", "Content-Type": "application/json", "Quorate-User": self._user}
         headers.update(more_headers or {})
-        if isinstance(body, bytes):
-            request = Request(self._address + path, body, headers, method="PUT")
-        else:
-            request = Request(self._address + path, None if body is None else json.dumps(body).encode(), headers)
-        async with self._connection.open(request) as answer:
+        data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
+        async with self._connection.open(Request(self._address + path, data, headers, method=method)) as answer:
             if answer.status >= 300:
                 content = b"".join([piece async for piece in answer.body])
                 try:
@@ -200,9 +220,11 @@ class Gateway:
                 raise QuorateError(reason, answer.status)
             yield answer.body
 
-    async def read(self, path: str, body: object | None = None, more_headers: Mapping[str, str] | None = None) -> bytes:
+    async def read(
+        self, path: str, body: object | None = None, more_headers: Mapping[str, str] | None = None, method: str | None = None
+    ) -> bytes:
         """A whole answer."""
-        async with self.open(path, body, more_headers) as pieces:
+        async with self.open(path, body, more_headers, method) as pieces:
             return b"".join([piece async for piece in pieces])
 
     async def list(self, what: str) -> list[dict[str, Any]]:
@@ -233,8 +255,13 @@ class Gateway:
         """A job's progress as it changes, until it is over or the connection ends."""
         return self._events(f"{path_of(job)}/events")
 
-    async def _events(self, path: str, on_open: Callable[[], None] = lambda: None) -> AsyncGenerator[dict[str, Any], None]:
-        async with self.open(path, None, {"Accept": "text/event-stream"}) as pieces:
+    async def _events(
+        self, path: str, on_open: Callable[[], None] = lambda: None, last_id: int | None = None
+    ) -> AsyncGenerator[dict[str, Any], None]:
+        headers = {"Accept": "text/event-stream"}
+        if last_id is not None:
+            headers["Last-Event-ID"] = str(last_id)
+        async with self.open(path, None, headers) as pieces:
             on_open()
             begun = b""
             async for piece in pieces:
@@ -296,10 +323,11 @@ class Gateway:
         return dict(json.loads(await self.read("/api/v1/ask", {"expression": expression})))
 
     async def propose(self, key: str, value: str, if_version: int | None) -> Value:
-        headers = {"Content-Type": "text/plain; charset=utf-8"}
-        if if_version is not None:
-            headers["If-Match"] = f'"{if_version}"'
-        return Value.of(json.loads(await self.read(path_of_value(key), value.encode(), headers)))
+        headers = {"Content-Type": "text/plain; charset=utf-8", **condition_on(if_version)}
+        return Value.of(json.loads(await self.read(path_of_value(key), value.encode(), headers, "PUT")))
+
+    async def delete(self, key: str, if_version: int | None) -> Deletion:
+        return Deletion.of(json.loads(await self.read(path_of_value(key), None, condition_on(if_version), "DELETE")))
 
     async def get(self, key: str) -> Value | None:
         try:
@@ -313,9 +341,13 @@ class Gateway:
     async def values(self, prefix: str) -> builtins.list[Value]:
         return [Value.of(value) for value in await self.list(f"values?prefix={quote(prefix, safe='')}")]
 
+    async def _last_entry(self) -> Snapshot:
+        found = json.loads(await self.read("/api/v1/ledger/last"))
+        return Snapshot(found["position"], at_ms=found["entry"]["at_ms"])
+
     async def _has_change(self, change: Snapshot) -> bool:
         """Whether the ledger still has a change. An entry that is in a missing archive counts as there."""
-        if json.loads(await self.read("/api/v1/ledger/last"))["position"] < change.position:
+        if (await self._last_entry()).position < change.position:
             return False
         try:
             found = json.loads(await self.read(f"/api/v1/ledger/{change.position}"))
@@ -337,10 +369,11 @@ class Gateway:
                 "restored from an older backup; discard the state that follows from the changes, and begin again"
             )
 
-    async def changes(self, prefix: str, start: int | None, seen: Snapshot | None = None) -> AsyncGenerator[Value, None]:
+    async def changes(self, prefix: str, start: int | None, seen: Snapshot | None = None) -> AsyncGenerator[Change, None]:
         """Every change from position `start` on; without one, the current values and their changes. Survives broken connections.
 
         `seen` is the change before `start`. Before each connection, the last change that was seen must still be in the ledger.
+        The current values also tell which keys have none, so they count as seeing the ledger's last entry.
         """
         last = -1 if start is None else start - 1
         failed: float | None = None
@@ -353,18 +386,22 @@ class Gateway:
 
         while True:
             query = f"prefix={quote(prefix, safe='')}" + ("" if start is None else f"&from={last + 1}")
-            events = self._events(f"/api/v1/values?{query}", on_open)
+            events = None
             try:
                 if seen is not None:
                     await self._check_history(prefix, seen)
+                elif start is None:
+                    seen = await self._last_entry()
+                events = self._events(f"/api/v1/values?{query}", on_open, seen.position if seen else None)
                 async for event in events:
                     if "error" in event:
                         raise QuorateError(event["error"])
                     # A new connection begins with the current values, of which some are known.
                     if event["position"] > last:
                         last = event["position"]
-                        seen = Snapshot(last, at_ms=event["at_ms"])
-                        yield Value.of(event)
+                        if seen is None or last > seen.position:
+                            seen = Snapshot(last, at_ms=event["at_ms"])
+                        yield Deletion.of(event) if event.get("deleted") else Value.of(event)
             except (OSError, QuorateError) as error:
                 failed = failed or time.monotonic()
                 if not is_away(error) or time.monotonic() - failed > SILENCE_S:
@@ -373,11 +410,12 @@ class Gateway:
                     has_warned = True
                     warnings.warn(f"waiting for the changes under `{prefix}`: {error}", RuntimeWarning, stacklevel=1)
             finally:
-                await events.aclose()
+                if events is not None:
+                    await events.aclose()
             await self._connection.pause(PAUSE_S)
 
     async def replicate(
-        self, prefix: str, apply: Callable[[Value], Any], snapshot: Snapshot | None, until: Callable[[Value], bool] | None
+        self, prefix: str, apply: Callable[[Change], Any], snapshot: Snapshot | None, until: Callable[[Change], bool] | None
     ) -> Snapshot:
         changes = self.changes(prefix, 0 if snapshot is None else snapshot.position + 1, snapshot)
         try:
@@ -395,6 +433,11 @@ class Gateway:
 def is_away(error: OSError | QuorateError) -> bool:
     """Whether the gateway or the coordinator may be back later."""
     return isinstance(error, OSError) or error.status == 503
+
+
+def condition_on(version: int | None) -> dict[str, str]:
+    """The header that demands a version of a key."""
+    return {} if version is None else {"If-Match": f'"{version}"'}
 
 
 def path_of_value(key: str) -> str:

@@ -6,11 +6,15 @@
 use std::{ops::Range, pin::pin};
 
 use record::{
-    agreed::Agreed,
+    agreed::{ChangeCursor, ChangePage, Proposal, ProposalError},
     ledger::{Entry, Record},
 };
 use transport::{Stream, task};
-use wire::{agreed::AgreedValue, identity::NodeId, message::Response};
+use wire::{
+    agreed::{AgreedChange, ChangeScope},
+    identity::NodeId,
+    message::Response,
+};
 
 use super::{ClientRequestError, CoreRequest, ServerContext, call_core, prove};
 use crate::ledger::LedgerReader;
@@ -28,16 +32,15 @@ async fn confirm_current(shared: &ServerContext) -> Result<(), ClientRequestErro
     }
 }
 
-/// Proposes a value. `by` is the client, and whether it is the operator.
+/// Sets or deletes a value. `by` is the client, and whether it is the operator.
 pub(super) async fn propose(
-    proposed: (String, String),
-    if_version: Option<u64>,
+    proposal: Proposal,
     by: (NodeId, bool),
     shared: &ServerContext,
 ) -> Result<Response, ClientRequestError> {
     let attempt = || {
-        let proposed = proposed.clone();
-        call_core(shared, move |reply| CoreRequest::Propose { proposed, if_version, by, reply })
+        let proposal = proposal.clone();
+        call_core(shared, move |reply| CoreRequest::Propose { proposal, by, reply })
     };
     let mut agreed = attempt().await?;
     if agreed.is_err() {
@@ -45,7 +48,7 @@ pub(super) async fn propose(
         confirm_current(shared).await?;
         agreed = attempt().await?;
     }
-    Ok(agreed.map_or_else(Response::Error, |value| Response::Agreed { value, proof: None }))
+    Ok(agreed.map_or_else(Response::Error, Response::from))
 }
 
 /// Returns the value of `key` with the inclusion proof of its ledger entry.
@@ -56,7 +59,7 @@ pub(super) async fn get_with_proof(
     confirm_current(shared).await?;
     let requested = key.clone();
     let Some(value) = call_core(shared, |reply| CoreRequest::Agreed { key: requested, reply }).await? else {
-        return Ok(Response::Error(format!("nothing was agreed on for `{key}`")));
+        return Ok(Response::Error(ProposalError::NoValue { key }.to_string()));
     };
     Ok(match prove(shared, Some(value.position)).await? {
         Ok(proof) => Response::Agreed { value, proof: Some(Box::new(proof)) },
@@ -64,89 +67,127 @@ pub(super) async fn get_with_proof(
     })
 }
 
-/// Sends the current values of all keys with `prefix`, and returns the response that ends the list.
-pub(super) async fn list(
+/// Sends the changes under `prefix`. Returns the last response when a list is complete, or the client has left.
+pub(super) async fn send_changes(
     stream: &mut Stream,
-    prefix: &str,
+    prefix: String,
+    scope: ChangeScope,
     shared: &ServerContext,
 ) -> Result<Response, ClientRequestError> {
     confirm_current(shared).await?;
-    send_current(stream, prefix, 0, shared).await.map(|_| Response::Done)
+    stream.writer.feed(&Response::Subscribed).await?;
+    ChangeSender::new(stream, prefix, scope, shared).run().await
 }
 
-/// Streams changes under `prefix` until the client leaves: every one from position `from` on, or else the
-/// current values and their later changes.
-pub(super) async fn follow(
+/// Like [`send_changes`], for a client that knows no deletions.
+pub(super) async fn send_values(
     stream: &mut Stream,
-    prefix: &str,
-    from: Option<u64>,
+    prefix: String,
+    scope: ChangeScope,
     shared: &ServerContext,
-) -> Result<(), ClientRequestError> {
+) -> Result<Response, ClientRequestError> {
     confirm_current(shared).await?;
-    let (mut changes, mut position) = (shared.agreed.subscribe(), from.unwrap_or(0));
-    let mut left = pin!(stream.writer.stopped());
-    loop {
-        changes.borrow_and_update();
-        position = match from {
-            Some(_) => send_history(stream, prefix, position, shared).await?,
-            None => send_current(stream, prefix, position, shared).await?,
-        };
-        stream.writer.flush().await?;
-        tokio::select! {
-            update = changes.changed() => update.map_err(|_| ClientRequestError::Stopping)?,
-            () = &mut left => return Ok(()),
-        }
-    }
+    ChangeSender { knows_deletions: false, ..ChangeSender::new(stream, prefix, scope, shared) }.run().await
 }
 
-/// Returns the first current values that were recorded at `position` or later. They are committed.
-async fn current_page(
-    prefix: &str,
-    position: u64,
-    shared: &ServerContext,
-) -> Result<Vec<AgreedValue>, ClientRequestError> {
-    call_core(shared, |reply| CoreRequest::AgreedFrom { prefix: prefix.to_owned(), position, reply }).await
+/// Sends committed changes to one client, in ledger order.
+struct ChangeSender<'s> {
+    stream: &'s mut Stream,
+    shared: &'s ServerContext,
+    scope: ChangeScope,
+    cursor: ChangeCursor,
+    knows_deletions: bool,
 }
 
-/// Sends the current values that were recorded at `position` or later. Returns the position to continue at.
-async fn send_current(
-    stream: &mut Stream,
-    prefix: &str,
-    mut position: u64,
-    shared: &ServerContext,
-) -> Result<u64, ClientRequestError> {
-    loop {
-        let values = current_page(prefix, position, shared).await?;
-        let Some(last) = values.last() else { return Ok(position) };
-        position = last.position + 1;
-        for value in values {
-            stream.writer.feed(&Response::Agreed { value, proof: None }).await?;
-        }
-    }
-}
-
-/// Sends all changes at `position` or later. Returns the position to continue at.
-async fn send_history(
-    stream: &mut Stream,
-    prefix: &str,
-    mut position: u64,
-    shared: &ServerContext,
-) -> Result<u64, ClientRequestError> {
-    // The last change of a key is its current value, so the ledger is read only as far as one of those.
-    while let Some(last) = current_page(prefix, position, shared).await?.pop() {
-        while position <= last.position {
-            let positions = position..(position + SCANNED_ENTRIES_MAX).min(last.position + 1);
-            position = positions.end;
-            let (ledger, prefix) = (shared.ledger.clone(), prefix.to_owned());
-            let found = task::spawn_blocking(move || changes_in(&ledger, &prefix, positions)).await;
-            let found = found.map_err(|_| ClientRequestError::Stopping)?;
-            for value in found.map_err(ClientRequestError::Refused)? {
-                stream.writer.feed(&Response::Agreed { value, proof: None }).await?;
+impl<'s> ChangeSender<'s> {
+    fn new(stream: &'s mut Stream, prefix: String, scope: ChangeScope, shared: &'s ServerContext) -> Self {
+        let cursor = match scope {
+            ChangeScope::List => ChangeCursor { prefix, position: 0, deletions_from: None },
+            ChangeScope::Watch { deletions_from } => ChangeCursor { prefix, position: 0, deletions_from },
+            ChangeScope::History { from } => {
+                ChangeCursor { prefix, position: from, deletions_from: Some(from) }
             }
-            stream.writer.flush().await?;
+        };
+        Self { stream, shared, scope, cursor, knows_deletions: true }
+    }
+
+    async fn run(mut self) -> Result<Response, ClientRequestError> {
+        let mut commits = self.shared.agreed.subscribe();
+        let mut left = pin!(self.stream.writer.stopped());
+        loop {
+            commits.borrow_and_update();
+            while self.send_page().await? {}
+            if self.scope == ChangeScope::List {
+                return Ok(Response::Done);
+            }
+            self.stream.writer.flush().await?;
+            tokio::select! {
+                update = commits.changed() => update.map_err(|_| ClientRequestError::Stopping)?,
+                () = &mut left => return Err(ClientRequestError::Gone),
+            }
         }
     }
-    Ok(position)
+
+    /// Sends the next few changes. Returns whether there may be more.
+    async fn send_page(&mut self) -> Result<bool, ClientRequestError> {
+        let cursor = self.cursor.clone();
+        let ChangePage { mut changes, deletions_held_from, ledger_size } =
+            call_core(self.shared, |reply| CoreRequest::Changes { cursor, reply }).await?;
+        let deletions_from = self.cursor.deletions_from.unwrap_or(u64::MAX).min(ledger_size);
+        self.cursor.deletions_from = Some(deletions_from);
+
+        // The positions at which the ledger may have a wanted change that the page lacks.
+        let mut unlisted = self.cursor.position.max(deletions_from)..deletions_held_from;
+        if let (ChangeScope::History { .. }, Some(last)) = (self.scope, changes.last()) {
+            // A key's last change is its value or a deletion, so no replaced value is later than these.
+            unlisted.end = unlisted.end.max(last.position() + 1);
+        }
+        if !unlisted.is_empty() {
+            changes.retain(|change| change.position() < unlisted.start);
+        }
+
+        if let Some(last) = changes.last() {
+            self.cursor.position = last.position() + 1;
+            self.send(changes).await?;
+        } else if unlisted.is_empty() {
+            self.cursor.position = self.cursor.position.max(ledger_size);
+            return Ok(false);
+        } else {
+            self.send_from_ledger(unlisted).await?;
+        }
+        Ok(true)
+    }
+
+    async fn send_from_ledger(&mut self, mut positions: Range<u64>) -> Result<(), ClientRequestError> {
+        self.cursor.position = positions.end;
+        while !positions.is_empty() {
+            let scanned = positions.start..positions.end.min(positions.start + SCANNED_ENTRIES_MAX);
+            positions.start = scanned.end;
+            let ledger = self.shared.ledger.clone();
+            let prefix = self.cursor.prefix.clone();
+            let found = task::spawn_blocking(move || changes_in(&ledger, &prefix, scanned)).await;
+            let found = found.map_err(|_| ClientRequestError::Stopping)?;
+            self.send(found.map_err(ClientRequestError::Refused)?).await?;
+            self.stream.writer.flush().await?;
+        }
+        Ok(())
+    }
+
+    async fn send(&mut self, changes: Vec<AgreedChange>) -> Result<(), ClientRequestError> {
+        for change in changes {
+            if self.knows_deletions || matches!(change, AgreedChange::Value(_)) {
+                self.stream.writer.feed(&Response::from(change)).await?;
+            } else if self.scope != ChangeScope::List {
+                // To go on would leave the client with a value that the key no longer has.
+                return Err(ClientRequestError::Refused(format!(
+                    "`{}` was deleted at position {}, and this client knows no deletions; upgrade it",
+                    change.key(),
+                    change.position()
+                )));
+            }
+        }
+        Ok(())
+    }
 }
 
 /// The error is a sentence.
@@ -154,15 +195,16 @@ fn changes_in(
     ledger: &LedgerReader,
     prefix: &str,
     positions: Range<u64>,
-) -> Result<Vec<AgreedValue>, String> {
-    let (mut changes, mut next) = (Vec::new(), positions.start);
+) -> Result<Vec<AgreedChange>, String> {
+    let mut changes = Vec::new();
+    let mut next = positions.start;
     for found in ledger.entries(positions.clone()).map_err(|error| error.to_string())? {
         let (position, Entry { at_ms, record }) = found.map_err(|error| error.to_string())?;
         next = position + 1;
-        if let Record::Agreed(Agreed { key, value, version, by }) = record
-            && key.starts_with(prefix)
+        if let Record::Agreed(agreed) = record
+            && agreed.key.starts_with(prefix)
         {
-            changes.push(AgreedValue { key, value, version, by, at_ms, position });
+            changes.push(agreed.into_change(position, at_ms));
         }
     }
     if next == positions.end { Ok(changes) } else { Err(format!("the ledger has no entry {next}")) }

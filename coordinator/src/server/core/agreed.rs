@@ -3,32 +3,30 @@
 
 use program::byte_size::ByteSize;
 use record::{
-    agreed::SETTINGS_PREFIX,
+    agreed::{Proposal, SETTINGS_PREFIX},
     ledger::Record,
     setting::{ClusterSetting, ON},
 };
-use wire::{agreed::AgreedValue, identity::NodeId, limits::SHARE_MAX};
+use wire::{agreed::AgreedChange, identity::NodeId, limits::SHARE_MAX};
 
 use super::{Core, DeferredAction};
 
 impl Core {
-    /// Validates and records a proposal. Returns the new value, or the reason for rejecting it.
+    /// Validates and records a proposal. Returns the change, or the reason for rejecting it.
     pub(super) fn propose(
         &mut self,
-        proposed: (String, String),
-        if_version: Option<u64>,
+        proposal: Proposal,
         (by, is_owner): (NodeId, bool),
-    ) -> Result<AgreedValue, String> {
-        let setting = self.check_setting(&proposed, (!is_owner).then_some(by))?;
-        let agreed =
-            self.state().agreed().propose(proposed, if_version, by).map_err(|error| error.to_string())?;
+    ) -> Result<AgreedChange, String> {
+        let setting = self.check_setting(&proposal, (!is_owner).then_some(by))?;
+        let agreed = self.state().agreed().propose(proposal, by).map_err(|error| error.to_string())?;
         let key = agreed.key.clone();
         self.record(Record::Agreed(agreed));
         self.driver.when_durable_lazily(DeferredAction::Agreed);
         if let Some(setting) = setting {
             self.apply_setting(&setting);
         }
-        self.state().agreed().get(&key).cloned().ok_or_else(|| "the value was not recorded".to_owned())
+        self.state().agreed().last_change(&key).ok_or_else(|| "the change was not recorded".to_owned())
     }
 
     /// Notifies subscribers and enforces the storage limit after an agreed value is committed.
@@ -41,7 +39,7 @@ impl Core {
     /// other keys. `client` is `None` for the operator.
     fn check_setting(
         &self,
-        (key, value): &(String, String),
+        Proposal { key, value, .. }: &Proposal,
         client: Option<NodeId>,
     ) -> Result<Option<ClusterSetting>, String> {
         if !key.starts_with(SETTINGS_PREFIX) {
@@ -59,6 +57,8 @@ impl Core {
                  on the machine with the coordinator's state directory"
             ));
         }
+        // A deletion selects the default, as an empty value does.
+        let value = value.as_deref().unwrap_or_default();
         let keep = ClusterSetting::Keep.key();
         let expected = match &setting {
             None => {

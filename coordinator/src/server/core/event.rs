@@ -4,11 +4,17 @@
 use std::sync::Arc;
 
 use job::{JobSpec, plan::Plan};
-use record::{ledger::Entry, ledger::Submitted, report::ReportContext, verdict::TaskCertificate};
+use record::{
+    agreed::{ChangeCursor, ChangePage, Proposal},
+    ledger::Entry,
+    ledger::Submitted,
+    report::ReportContext,
+    verdict::TaskCertificate,
+};
 use tokio::sync::{mpsc, oneshot, watch};
 use transport::{Connection, blob::HeldBlobs};
 use wire::{
-    agreed::AgreedValue,
+    agreed::{AgreedChange, AgreedValue},
     ballot::{AuthenticBallot, ReplicaId},
     bundle::BundleItem,
     digest::Digest,
@@ -217,27 +223,22 @@ pub enum CoreRequest {
         worker: NodeId,
         reply: oneshot::Sender<Result<(), String>>,
     },
-    /// Sets an agreed value.
+    /// Sets or deletes an agreed value.
     Propose {
-        /// The key and its new value.
-        proposed: (String, String),
-        /// If set, the key must currently have this version. Version 0 means that the key has no value.
-        if_version: Option<u64>,
+        proposal: Proposal,
         /// The requesting client, and whether it is the coordinator's operator.
         by: (NodeId, bool),
-        reply: oneshot::Sender<Result<AgreedValue, String>>,
+        reply: oneshot::Sender<Result<AgreedChange, String>>,
     },
     /// Reads an agreed value.
     Agreed {
         key: String,
         reply: oneshot::Sender<Option<AgreedValue>>,
     },
-    /// Returns the next page of agreed values whose keys start with `prefix`, from ledger position `position`
-    /// on. The page is empty at the end.
-    AgreedFrom {
-        prefix: String,
-        position: u64,
-        reply: oneshot::Sender<Vec<AgreedValue>>,
+    /// Returns the next page of changes to agreed values.
+    Changes {
+        cursor: ChangeCursor,
+        reply: oneshot::Sender<ChangePage>,
     },
     /// Revokes a key.
     Revoke {

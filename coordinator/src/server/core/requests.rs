@@ -107,17 +107,17 @@ impl Core {
                     self.apply_input(Input::Readmitted { worker }).map_err(|rejected| rejected.to_string());
                 self.reply(reply, readmitted);
             }
-            CoreRequest::Propose { proposed, if_version, by, reply } => {
-                let agreed = self.propose(proposed, if_version, by);
+            CoreRequest::Propose { proposal, by, reply } => {
+                let agreed = self.propose(proposal, by);
                 self.reply(reply, agreed);
             }
             CoreRequest::Agreed { key, reply } => {
                 let value = self.state().agreed().get(&key).cloned();
                 self.reply(reply, value);
             }
-            CoreRequest::AgreedFrom { prefix, position, reply } => {
-                let values = self.state().agreed().page(&prefix, position);
-                self.reply(reply, values);
+            CoreRequest::Changes { cursor, reply } => {
+                let page = self.state().agreed().page(&cursor, self.state().size());
+                self.reply(reply, page);
             }
             CoreRequest::Revoke { node, reply } => self.revoke(node, reply),
         }
