@@ -51,6 +51,7 @@ pub fn describe(record: &Record) -> String {
             let (worker, accepted) = (worker.short(), accepted.short());
             format!("corrected   job {job} task {index}: worker {worker} now holds {accepted}")
         }
+        Record::Extended { job, tasks, .. } => format!("extended    job {job} to {tasks} tasks"),
         Record::Over { job, state } => format!("over        job {job}: {state}"),
         Record::Revoked { node } => format!("revoked     key {node}"),
         Record::ClientEnrolled { client, operator } => {

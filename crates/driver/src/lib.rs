@@ -112,6 +112,7 @@ impl<D: Decider, Action, Lease, Extra: Default> Driver<D, Action, Lease, Extra> 
                 Output::Correct { .. }
                 | Output::Quarantine { .. }
                 | Output::Readmit { .. }
+                | Output::PlanStage { .. }
                 | Output::JobOver { .. } => Urgency::Urgent,
             };
             self.queue.defer(DriverStep::Output(output), urgency);

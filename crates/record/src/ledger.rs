@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use job::{
-    JobFileErrors, JobSpec,
+    JobFileErrors, JobSpec, Stage,
     answers::Version,
     plan::Plan,
     policy::{Policy, TaskCapabilities},
@@ -128,6 +128,13 @@ pub enum Record {
         worker: NodeId,
         topic: NoteTopic,
         text: String,
+    },
+    /// A job's plan grew by a stage, after all its earlier tasks were decided.
+    Extended {
+        job: JobId,
+        stage: Stage,
+        /// The number of the job's tasks, with those of the stage.
+        tasks: u64,
     },
 }
 
@@ -337,6 +344,7 @@ impl Record {
             Self::Submitted(Submitted { job, .. })
             | Self::Decided(Decided { job, .. })
             | Self::Corrected { job, .. }
+            | Self::Extended { job, .. }
             | Self::Over { job, .. } => Some(*job),
             Self::Late(counted) => Some(counted.ballot.ballot.replica.job),
             Self::Tested(tested) => Some(tested.counted.ballot.ballot.replica.job),

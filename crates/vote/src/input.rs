@@ -302,6 +302,8 @@ pub enum Output {
     Quarantine { worker: NodeId, engine: Engine, reason: QuarantineReason },
     /// Report that an engine's quarantine has ended.
     Readmit { worker: NodeId, engine: Engine },
+    /// Derive the stage that follows from the accepted outcomes of all of a job's tasks.
+    PlanStage { job: JobId },
     /// A job has finished. Only late ballots can still arrive.
     JobOver { job: JobId, state: JobState },
 }

@@ -388,6 +388,7 @@ impl Core {
             Output::LivenessChanged { worker, liveness } => self.log_liveness(worker, liveness),
             Output::Quarantine { worker, engine, reason } => self.log_quarantine(worker, engine, &reason),
             Output::Readmit { worker, engine } => self.log_readmission(worker, engine),
+            Output::PlanStage { job } => debug!(%job, "no plan grows"),
             Output::JobOver { job, state } => {
                 info!(%job, ?state, "job over");
                 self.deliver_result(job);

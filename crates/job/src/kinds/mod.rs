@@ -127,6 +127,13 @@ registry! {
     }
 }
 
+/// Describes tasks that a job adds to its plan, because they follow from the accepted outcomes of all earlier ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stage {
+    /// A step of the search for a claim's first wrong decimal.
+    Search(claims::SearchStage),
+}
+
 /// The job file table of one kind. The table has the same name as the kind.
 pub(crate) trait Table: Into<Work> {
     const KEYS: JobKeys;

@@ -47,6 +47,9 @@ pub struct JobFacts {
     pub votes: Option<Box<JobVotes>>,
     pub end: Option<JobEnd>,
     pub removal: Option<Removal>,
+    /// The number of tasks after the last stage that the job added, or 0 if it added none.
+    #[serde(default)]
+    extended_tasks: u64,
 }
 
 /// The data that a leader needs to resume a job and to correct its dissenters.
@@ -176,6 +179,7 @@ impl JobFacts {
             votes: Some(Box::new(votes)),
             end: None,
             removal: None,
+            extended_tasks: 0,
         }
     }
 
@@ -219,6 +223,15 @@ impl JobFacts {
             votes.decided.insert(decided.index);
             votes.recent.insert(decided.index, task);
         }
+    }
+
+    /// Records that the job's plan has grown to `tasks` tasks.
+    pub(super) fn extend(&mut self, tasks: u64) -> Result<(), RuleViolation> {
+        if self.end.is_some() || tasks <= self.decided().max(self.extended_tasks) {
+            return Err(RuleViolation::InvalidExtension);
+        }
+        self.extended_tasks = tasks;
+        Ok(())
     }
 
     pub(super) fn count_late(
@@ -293,8 +306,9 @@ impl JobFacts {
         self.end.filter(|end| end.state != JobState::Abandoned).map(|_| self.decided())
     }
 
-    /// Returns the job's progress out of a total of `tasks` tasks.
+    /// Returns the job's progress. `tasks` is the number of its tasks, with or without the stages that it added.
     pub fn progress(&self, tasks: u64) -> JobProgress {
+        let tasks = tasks.max(self.extended_tasks);
         JobProgress {
             state: self.end.map_or(JobState::Running, |end| end.state),
             tasks,

@@ -95,6 +95,9 @@ impl State {
                 let job = self.jobs.get_mut(job);
                 violations.extend(job.and_then(|job| job.correct(*index, *worker, *accepted).err()));
             }
+            Record::Extended { job, tasks, .. } => {
+                violations.extend(self.jobs.get_mut(job).and_then(|job| job.extend(*tasks).err()));
+            }
             Record::Over { job, state } => {
                 self.end(*job, JobEnd { state: *state, at_ms, position }, &mut violations);
             }

@@ -25,6 +25,8 @@ pub enum RuleViolation {
     NoDissent { worker: NodeId, index: u64 },
     #[error("a job ends in a state that is not final")]
     NonFinalState,
+    #[error("a stage adds no task, or its job had ended")]
+    InvalidExtension,
     #[error("the job had already ended")]
     EndedAgain,
     #[error("the value of job {0} is removed, but the job had not ended or the value was already removed")]

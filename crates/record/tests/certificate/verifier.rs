@@ -345,6 +345,7 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         | Record::Removed { .. }
         | Record::Forgotten { .. }
         | Record::Agreed(_)
+        | Record::Extended { .. }
         | Record::Noted { .. } => return None,
     })
 }

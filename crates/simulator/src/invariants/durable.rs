@@ -47,6 +47,7 @@ pub(super) fn synced(history: &mut WorldHistory, entries: &[Entry]) -> Result<()
             Record::Founded { .. }
             | Record::Enrolled(_)
             | Record::Corrected { .. }
+            | Record::Extended { .. }
             | Record::Revoked { .. }
             | Record::ClientEnrolled { .. }
             | Record::Removed { .. }

@@ -364,6 +364,8 @@ impl<D: Decider> World<D> {
                     self.counts.honest_quarantines += 1;
                 }
             }
+            // No simulated plan grows.
+            Output::PlanStage { .. } => {}
             Output::Readmit { .. } => self.counts.readmissions += 1,
             Output::LivenessChanged { worker, liveness } => {
                 self.counts.standbys += u64::from(liveness == Liveness::Standby);

@@ -105,6 +105,7 @@ impl<D: Decider> World<D> {
             Output::Lease { .. }
             | Output::Fetch { .. }
             | Output::FetchEvidence { .. }
+            | Output::PlanStage { .. }
             | Output::Quarantine { .. }
             | Output::Readmit { .. }
             | Output::LivenessChanged { .. } => {}

@@ -413,6 +413,7 @@ impl VoteCluster {
                     self.liveness_changes.push((self.now_ms, worker, liveness));
                 }
                 Output::Counted { .. } | Output::Quarantine { .. } | Output::Readmit { .. } => {}
+                Output::PlanStage { job } => panic!("the plan of job {job} does not grow"),
                 Output::Record(entry) => self.records.push(*entry),
             }
         }

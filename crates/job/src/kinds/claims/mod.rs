@@ -19,6 +19,7 @@ mod radix;
 mod resemblance;
 mod search;
 mod spots;
+mod stage;
 mod task;
 mod verdict;
 mod window;
@@ -35,6 +36,7 @@ pub use packing::{DECIMALS_PER_PIECE, DECIMALS_PER_WORD, DigitPacker, FractionDi
 pub use radius::Radius;
 pub use radix::{Radix, digit_value};
 pub use search::{ClaimSearch, SearchStep};
+pub use stage::SearchStage;
 pub use task::{
     CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FOLLOWING_DECIMALS, FileComparison,
     RadixComparison,
