@@ -164,6 +164,11 @@ pub(crate) fn health_text(health: &Health) -> String {
             "How far the newest entry is ahead of the clock.",
             Some(health.ledger_ahead_ms / 1000),
         ),
+        (
+            "archives_missing",
+            "Archive files that the coordinator does not find.",
+            Some(health.missing_archives),
+        ),
         ("disk_free_bytes", "Free space in the coordinator's state directory.", health.free_disk_bytes),
         (
             "oldest_question_seconds",

@@ -85,14 +85,14 @@ fn a_value_is_written_on_a_condition_and_read_with_its_proof() {
 }
 
 #[test]
-fn the_history_includes_replaced_and_archived_values() {
+fn the_history_includes_archived_values_and_a_current_value_needs_no_archive() {
     let cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);
     let script = |body: &str| {
         let script = format!("import sys, quorate\ncluster = quorate.Cluster(sys.argv[1])\n{body}");
         succeeds(&run(python(cluster.folder()).args(["-c", &script, &gateway.url()])))
     };
-    script("for n in range(300): cluster.propose('a/n' if n % 3 else 'b', str(n))");
+    script("for n in range(300): cluster.propose('a/n' if n % 3 else 'b' if n > 150 else 'old', str(n))");
     let mut archive = command("coordinator");
     archive.args(["ledger", "archive", "old", "--before", "0s", "--state-dir"]).arg(cluster.state_dir());
     // Entries of the current second stay.
@@ -106,6 +106,16 @@ for version in range(4, 201, 4):
 print(seen == [n for n in range(300) if n % 3], next(cluster.watch('a/')).value)",
     );
     assert_eq!(printed, "True 299");
+
+    std::fs::rename(cluster.folder().join("old"), cluster.folder().join("away")).expect("a folder");
+    assert_eq!(script("print(cluster.get('old').value)"), "150");
+    let warnings = || gateway.with_key("GET /api/v1/warnings", &[], "").body;
+    until(warnings, |warnings| warnings.contains("archive missing"));
+    assert!(
+        String::from_utf8_lossy(&cluster.run_client(&["status"]).stderr).contains("warning: archive missing")
+    );
+    std::fs::rename(cluster.folder().join("away"), cluster.folder().join("old")).expect("a folder");
+    until(warnings, |warnings| !warnings.contains("archive missing"));
 }
 
 #[test]

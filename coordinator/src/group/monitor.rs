@@ -1,7 +1,12 @@
 //! Measures the coordinator's [`Health`], and logs each warning when it appears and when it is resolved. The
 //! probes also carry this member's address, so that the group notices when the address changes.
 
-use std::{collections::BTreeMap, path::Path, time::Duration};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 
 use group::{Group, Member};
 use tokio::{
@@ -21,11 +26,12 @@ use super::{
     peers::{call, other_members},
 };
 use crate::{
-    ledger::unix_now_ms,
+    ledger::{LedgerError, LedgerReader, unix_now_ms},
     server::core::{CoreEvent, CoreRequest},
 };
 
 const PERIOD: Duration = Duration::from_millis(500);
+const ARCHIVE_PERIOD: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A member counts as away after its probes have failed for this long.
 const AWAY_AFTER: Duration = Duration::from_secs(2);
@@ -35,6 +41,7 @@ pub(super) async fn run(peers: &PeerService, state_dir: &Path) {
     tokio::join!(
         probe_members(peers),
         measure_locally(peers, state_dir),
+        look_for_archives(peers),
         log_warnings(peers.health.subscribe())
     );
 }
@@ -109,6 +116,49 @@ async fn measure_locally(peers: &PeerService, state_dir: &Path) {
             health.oldest_question_ms = oldest_question_ms;
         });
         sleep(PERIOD).await;
+    }
+}
+
+/// Looks for missing archives. At the start, and whenever one returns, restores what current values need of them.
+async fn look_for_archives(peers: &PeerService) {
+    let ledger = LentLedger(Arc::new(Mutex::new(Some(peers.disk.reader().clone()))));
+    let mut was_missing: Option<Vec<PathBuf>> = None;
+    loop {
+        if let Some(Ok(missing)) = ledger.read(LedgerReader::missing_archives).await
+            && was_missing.as_ref() != Some(&missing)
+        {
+            peers.health.send_modify(|health| {
+                health.missing_archives = missing.len() as u64;
+                health.first_missing_archive = missing.first().map(|path| path.display().to_string());
+            });
+            was_missing = Some(missing);
+            if let Some(Err(error)) = ledger.read(LedgerReader::restore_value_paths).await {
+                warn!(%error, "archived values still need the archive for their proofs");
+            }
+        }
+        sleep(ARCHIVE_PERIOD).await;
+    }
+}
+
+/// Lends the ledger to blocking threads. Its drop waits for them, so that a stopped coordinator leaves the ledger closed.
+struct LentLedger(Arc<Mutex<Option<LedgerReader>>>);
+
+impl LentLedger {
+    async fn read<T: Send + 'static>(
+        &self,
+        work: fn(&LedgerReader) -> Result<T, LedgerError>,
+    ) -> Option<Result<T, LedgerError>> {
+        let lent = Arc::clone(&self.0);
+        let done = task::spawn_blocking(move || {
+            lent.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(work)
+        });
+        done.await.ok().flatten()
+    }
+}
+
+impl Drop for LentLedger {
+    fn drop(&mut self) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
 }
 

@@ -3,7 +3,14 @@
 //! Each file is read back and synced before its blocks are deleted from the database. A crash in between
 //! leaves an unreferenced file, which the next run replaces.
 
-use std::{collections::BTreeMap, fs, ops::Range, path::Path};
+mod value_paths;
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    ops::Range,
+    path::{Path, PathBuf},
+};
 
 use record::state::State;
 use redb::{Durability, ReadableTable, WriteTransaction, backends::FileBackend};
@@ -17,7 +24,7 @@ use super::{
     commit::drop_rows,
     database::OpenDatabase,
     error::guarded,
-    snapshot::Snapshot,
+    snapshot::{Snapshot, optional_table},
     tables::{ARCHIVES, BLOCKS, ENTRIES, JOB_ENTRIES, JOBS},
 };
 
@@ -59,6 +66,7 @@ impl LedgerReader {
             let path = Path::new(&name);
             let questions = guarded(path, || write_file(&snapshot, &state, first..end, path))?;
             drop(snapshot);
+            self.store_value_paths(&value_paths::positions_before(&state, end))?;
             guarded(&self.path, || {
                 remove(self.database.begin_write()?, first..end, &questions, &name)
                     .map_err(LedgerError::database("write", &self.path))
@@ -68,6 +76,24 @@ impl LedgerReader {
             archived.files += 1;
             archived.bytes += fs::metadata(path).map_or(0, |file| file.len());
         }
+    }
+
+    /// Returns the recorded paths of the archive files that are not found.
+    ///
+    /// # Errors
+    /// If the database cannot be read.
+    pub fn missing_archives(&self) -> Result<Vec<PathBuf>, LedgerError> {
+        let read = |transaction: redb::ReadTransaction| -> Result<Vec<PathBuf>, redb::Error> {
+            let Some(table) = optional_table(transaction.open_table(ARCHIVES))? else {
+                return Ok(Vec::new());
+            };
+            table.iter()?.map(|row| Ok(row?.1.value().into())).collect()
+        };
+        let mut recorded = guarded(&self.path, || {
+            read(self.database.begin_read()?).map_err(LedgerError::database("read", &self.path))
+        })?;
+        recorded.retain(|path| ArchiveFile::find(path, &self.path).is_err());
+        Ok(recorded)
     }
 }
 

@@ -17,11 +17,16 @@ pub(super) struct ArchiveFile {
 }
 
 impl ArchiveFile {
-    pub(super) fn open(recorded: &Path, ledger: &Path) -> Result<Self, LedgerError> {
+    /// Returns the path at which the file is now.
+    pub(super) fn find(recorded: &Path, ledger: &Path) -> Result<PathBuf, LedgerError> {
         let folder = ledger.with_file_name(ARCHIVE_DIR);
         let candidates = [recorded.to_owned(), folder.join(recorded.file_name().unwrap_or_default())];
         let path = candidates.into_iter().find(|path| path.exists());
-        let path = path.ok_or_else(|| LedgerError::ArchiveMissing { path: recorded.to_owned(), folder })?;
+        path.ok_or_else(|| LedgerError::ArchiveMissing { path: recorded.to_owned(), folder })
+    }
+
+    pub(super) fn open(recorded: &Path, ledger: &Path) -> Result<Self, LedgerError> {
+        let path = Self::find(recorded, ledger)?;
         let database = OpenDatabase::open(Overlay::open(&path)?, &path)?;
         Ok(Self { transaction: database.begin_read()?, _database: database, path })
     }

@@ -7,7 +7,10 @@ use coordinator::ledger::{
     ARCHIVE_DIR, DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerError, LedgerReader, restore_head,
     shrink, verify,
 };
-use record::ledger::{Entry, Record, Submitted};
+use record::{
+    agreed::Agreed,
+    ledger::{Entry, Record, Submitted},
+};
 use wire::{ids::JobId, message::JobMatch, status::JobState};
 
 use crate::fixtures::{decided, enrolments, entry, key, proven, submitted, whole_job};
@@ -144,4 +147,52 @@ fn a_coordinator_starts_without_its_archive_and_says_which_file_is_missing_or_da
         faults.contains("entries 256 to 383 do not match their checksum") && faults.contains(ARCHIVE_DIR),
         "{faults}"
     );
+}
+
+#[test]
+fn current_values_are_proven_without_the_archive() {
+    let state = tempfile::tempdir().expect("a folder");
+    let [archive, away] = ["archive", "away"].map(|name| state.path().join(name));
+    let by = key().node_id();
+    let agreed = |number: u64| {
+        entry(Record::Agreed(Agreed { key: number.to_string(), value: Some("x".to_owned()), version: 1, by }))
+    };
+    let mut ledger = open(state.path());
+    append(&mut ledger, &(0..400).map(agreed).collect::<Vec<_>>());
+    assert_eq!(
+        ledger.reader().archive(archive.to_str().expect("UTF-8"), u64::MAX).expect("writable").entries,
+        256
+    );
+    let unproven = |ledger: &Ledger| {
+        let applied = ledger.reader().applied().expect("a state");
+        let values = (0..400).map(|number| applied.state.agreed().get(&number.to_string()).expect("a value"));
+        let is_proven = |value| {
+            ledger
+                .reader()
+                .prove_value(value)
+                .is_ok_and(|proof| proof.head.head.tree.check_inclusion(&proof.entry, &proof.path).is_ok())
+        };
+        values.filter(|value| !is_proven(value)).count()
+    };
+    assert!(ledger.reader().missing_archives().expect("readable").is_empty());
+    fs::rename(&archive, &away).expect("a folder");
+    assert_eq!(ledger.reader().missing_archives().expect("readable").len(), 1);
+    assert_eq!(unproven(&ledger), 0);
+    drop(ledger);
+
+    // An earlier version stored no paths.
+    let database = redb::Database::open(state.path().join(DATABASE_FILE)).expect("it is closed");
+    let transaction = database.begin_write().expect("writable");
+    assert!(
+        transaction.delete_table(redb::TableDefinition::<u64, ()>::new("value paths")).expect("writable")
+    );
+    transaction.commit().expect("writable");
+    drop(database);
+    let ledger = open(state.path());
+    ledger.reader().restore_value_paths().expect("a missing archive is no error");
+    assert_eq!(unproven(&ledger), 256);
+    fs::rename(&away, &archive).expect("a folder");
+    ledger.reader().restore_value_paths().expect("writable");
+    fs::rename(&archive, &away).expect("a folder");
+    assert_eq!(unproven(&ledger), 0);
 }

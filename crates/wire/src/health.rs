@@ -29,6 +29,10 @@ pub struct Health {
     pub free_disk_bytes: Option<u64>,
     /// The age of the oldest unanswered question; 0 on a follower.
     pub oldest_question_ms: u64,
+    /// The number of archive files that are not found.
+    pub missing_archives: u64,
+    /// The recorded path of the first of them.
+    pub first_missing_archive: Option<String>,
 }
 
 impl Health {
@@ -75,6 +79,19 @@ impl Health {
             warnings.insert(
                 "question unanswered".to_owned(),
                 format!("the oldest has waited {}", format_estimate(self.oldest_question_ms)),
+            );
+        }
+        if let Some(path) = &self.first_missing_archive {
+            let more = match self.missing_archives {
+                0 | 1 => String::new(),
+                count => format!(" and {} more", count - 1),
+            };
+            warnings.insert(
+                "archive missing".to_owned(),
+                format!(
+                    "old results, the history of values and backups need {path}{more}; restore the directory, or \
+                     make `ledger.archive` in the state directory a link to it"
+                ),
             );
         }
         warnings

@@ -16,7 +16,7 @@ use wire::{
     message::Response,
 };
 
-use super::{ClientRequestError, CoreRequest, ServerContext, call_core, prove};
+use super::{ClientRequestError, CoreRequest, ServerContext, call_core};
 use crate::ledger::LedgerReader;
 
 /// The number of entries that are read in one transaction. Their values take at most 16 MiB.
@@ -61,10 +61,12 @@ pub(super) async fn get_with_proof(
     let Some(value) = call_core(shared, |reply| CoreRequest::Agreed { key: requested, reply }).await? else {
         return Ok(Response::Error(ProposalError::NoValue { key }.to_string()));
     };
-    Ok(match prove(shared, Some(value.position)).await? {
+    let ledger = shared.ledger.clone();
+    let proven = task::spawn_blocking(move || match ledger.prove_value(&value) {
         Ok(proof) => Response::Agreed { value, proof: Some(Box::new(proof)) },
-        Err(error) => Response::Error(error.to_string()),
-    })
+        Err(error) => Response::Error(format!("`{key}` has a value that cannot be proven: {error}")),
+    });
+    proven.await.map_err(|_| ClientRequestError::Stopping)
 }
 
 /// Sends the changes under `prefix`. Returns the last response when a list is complete, or the client has left.
