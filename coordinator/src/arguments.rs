@@ -61,8 +61,8 @@ pub enum CoordinatorCommand {
     Result(ResultArgs),
     /// Verify a certificate offline, or have a cluster verify a file of digits: exit code 0 if it holds, 1 if not
     Verify(Verify),
-    /// Stop a job
-    Abandon(OneJob),
+    /// Stop one or more jobs
+    Abandon(Abandon),
     /// Free the workers of a job until `resume`; decided tasks stay decided
     Pause(OneJob),
     /// Resume a paused job
@@ -414,7 +414,17 @@ pub struct Share {
     pub reach: Reach,
 }
 
-/// The arguments of `abandon`, `pause` and `resume`.
+#[derive(Debug, Args)]
+pub struct Abandon {
+    /// The job's name, id or id prefix
+    pub job: String,
+    /// More jobs to stop
+    pub more: Vec<String>,
+    #[command(flatten)]
+    pub reach: Reach,
+}
+
+/// The arguments of `pause` and `resume`.
 #[derive(Debug, Args)]
 pub struct OneJob {
     /// The job's name, id or id prefix

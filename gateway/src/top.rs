@@ -207,6 +207,7 @@ mod tests {
         let job = JobStatus {
             job: JobId([1; 16]),
             name: name.clone(),
+            owner: "ada".to_owned(),
             conclusion: None,
             progress: JobProgress::starting(),
             age_ms: 5,

@@ -7,6 +7,9 @@ use quorate_tests::{
     process::{Process, command, printed, run, succeeds, until},
 };
 use serde_json::Value;
+use wire::limits::JOBS_OPEN;
+
+use crate::gateway::Gateway;
 
 /// A check that would take years, in tasks of several minutes each.
 const ENDLESS: &str = "for n in 1..=10^12: powmod(3, 10^300 + n, 10^300 + 1) >= 0";
@@ -136,4 +139,35 @@ fn the_outvoted_worker_and_the_position_of_its_mistake_survive_a_restart() {
     cluster.crash_coordinator();
     assert!(succeeds(&cluster.run_client(&["result", "light"])).contains(dissent));
     assert!(status(&cluster).contains("outvoted: liar"));
+}
+
+#[test]
+fn one_operator_cannot_take_all_places_and_its_jobs_are_found_and_stopped() {
+    const WAITS: &str = "name = \"waits\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 + 1\"]\n";
+    let cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let submit = || gateway.with_key("POST /api/v1/jobs", &[], WAITS);
+    for _ in 0..JOBS_OPEN.shared {
+        assert_eq!(submit().status, 201);
+    }
+    let refused = submit();
+    assert!(refused.status == 409 && refused.body.contains("`owner`, who has 1024"), "{}", refused.body);
+    let _ = cluster.job_file("waits", WAITS);
+    succeeds(&run_as("bob", &cluster, &["submit", "waits.toml", "--detach"]));
+
+    let jobs: Vec<Value> =
+        serde_json::from_str(&succeeds(&cluster.run_client(&["status", "--json"]))).expect("JSON");
+    let of = |owner: &str| -> Vec<&str> {
+        jobs.iter().filter(|job| job["owner"] == owner).filter_map(|job| job["job"].as_str()).collect()
+    };
+    let bobs = of("bob");
+    let others = of("owner");
+    assert_eq!((bobs.len(), others.len()), (1, JOBS_OPEN.shared));
+    assert_eq!(status(&cluster).lines().filter(|line| line.ends_with("  bob")).count(), 1);
+    let partly = run_as("bob", &cluster, &["abandon", others[0], bobs[0]]);
+    assert_eq!(partly.status.code(), Some(5), "{partly:?}");
+    assert!(printed(&partly).contains(&format!("job {} is abandoned", bobs[0])), "{partly:?}");
+    let stopped = succeeds(&cluster.run_client(&["abandon", others[0], &others[1][..12]]));
+    assert_eq!(stopped.matches("is abandoned").count(), 2);
+    assert_eq!(submit().status, 201);
 }

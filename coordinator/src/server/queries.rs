@@ -20,6 +20,7 @@ use wire::{
     },
 };
 
+use super::admission::OWNER;
 use crate::ledger::time;
 
 /// `status` lists at most this many old finished jobs, in addition to the open and recent ones.
@@ -39,6 +40,7 @@ pub(super) fn jobs(
         Some(JobStatus {
             job: id,
             name: job.name.clone(),
+            owner: operator_of(state, job.submitter).to_owned(),
             conclusion: removal_reason(job, false).map(|why| unknown_conclusion(&why)),
             progress: progress(id, job)?,
             age_ms: now_ms.saturating_sub(job.submitted_ms),
@@ -109,6 +111,11 @@ pub(super) fn clients(state: &State, connected: &BTreeSet<NodeId>) -> Vec<Client
             connected: connected.contains(id),
         })
         .collect()
+}
+
+/// Returns the operator of a client.
+pub(super) fn operator_of(state: &State, client: NodeId) -> &str {
+    state.members().clients.get(&client).map_or(OWNER, |known| &known.operator)
 }
 
 pub(super) fn share(state: &State, operator: &str) -> u32 {

@@ -18,10 +18,11 @@ pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
     let mut text = if jobs.is_empty() {
         "no jobs; submit one with `coordinator submit pi-digits`\n".to_owned()
     } else {
-        job_line(JOB_COLUMNS, None)
+        job_line(JOB_COLUMNS, "owner", None)
     };
     for job in &jobs {
-        text.push_str(&job_line(job_cells(job), job.conclusion.as_ref().map(|conclusion| conclusion.kind)));
+        let kind = job.conclusion.as_ref().map(|conclusion| conclusion.kind);
+        text.push_str(&job_line(job_cells(job), &job.owner, kind));
         for line in job.conclusion.iter().flat_map(details) {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "{:<14}{line}", "");
@@ -84,14 +85,14 @@ pub fn job_cells(job: &JobStatus) -> [String; 9] {
     ]
 }
 
-fn job_line(cells: [impl std::fmt::Display; 9], kind: Option<ConclusionKind>) -> String {
+fn job_line(cells: [impl std::fmt::Display; 9], owner: &str, kind: Option<ConclusionKind>) -> String {
     let [id, name, answer, state, done, left, accepted, disputes, age] = cells;
     let mut answer = format!("{answer:<15}");
     if let Some(kind) = kind {
         answer = in_colour(kind, &answer);
     }
     format!(
-        "{id:<14}{name:<23} {answer}{state:<12}{done:>5}{left:>12}{accepted:>15}{disputes:>10}{age:>12}\n"
+        "{id:<14}{name:<23} {answer}{state:<12}{done:>5}{left:>12}{accepted:>15}{disputes:>10}{age:>12}  {owner}\n"
     )
 }
 
@@ -132,6 +133,7 @@ mod tests {
             outvoted: Vec::new(),
             job,
             name: name.to_owned(),
+            owner: "ada".to_owned(),
             progress,
             age_ms: 1000 * age_s,
         }
@@ -161,11 +163,11 @@ mod tests {
                 .collect()
         };
         let rows = [
-            "done not read yet accepted 0/8 0 1 d 1 h",
-            "half running 50% 2 h 3 min 0/8 0 2 h 3 min",
-            "stuck running 50% 0/8 0 1 min 0 s",
+            "done not read yet accepted 0/8 0 1 d 1 h ada",
+            "half running 50% 2 h 3 min 0/8 0 2 h 3 min ada",
+            "stuck running 50% 0/8 0 1 min 0 s ada",
             "nobody is here",
-            "fresh running 0% 0/8 0 2 s",
+            "fresh running 0% 0/8 0 2 s ada",
         ];
         let table = jobs_text(jobs.clone(), false);
         assert_eq!(words(&table)[..5], rows, "{table}");

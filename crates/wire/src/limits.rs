@@ -3,6 +3,29 @@
 //! Each limit is checked before memory is allocated in proportion to the input. Error messages name the
 //! value, the limit and the remedy. Tests reach each limit through a public interface.
 
+/// A limit on something that all clients share, which the clients of one operator cannot exhaust.
+#[derive(Debug, Clone, Copy)]
+pub struct SharedLimit {
+    /// Anybody may use this amount.
+    pub shared: usize,
+    /// This further amount is for operators that use at most `modest`.
+    pub reserve: usize,
+    pub modest: usize,
+}
+
+impl SharedLimit {
+    #[must_use]
+    pub const fn total(self) -> usize {
+        self.shared + self.reserve
+    }
+
+    /// Returns whether all operators together may use `all`, when the one that asks uses `own` of it.
+    #[must_use]
+    pub fn allows(self, all: usize, own: usize) -> bool {
+        all <= self.shared || own <= self.modest && all <= self.total()
+    }
+}
+
 /// A peer with a different version gets an error message that explains the mismatch.
 pub const PROTOCOL_VERSION: u32 = 2;
 pub const ALPN: &[u8] = b"quorate/2";
@@ -63,8 +86,9 @@ pub const EXPRESSION_FILE_BYTES_MAX: u64 = 256 * 1024 * 1024;
 pub const PIECE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The number of recently used pieces that a coordinator or a worker retains for later jobs.
 pub const PIECES_CACHED_MAX: usize = 1280;
-/// The maximum number of pieces that the open jobs of one coordinator read.
-pub const PIECES_OPEN_MAX: usize = 4096;
+/// The pieces that the open jobs of one coordinator read.
+pub const PIECES_OPEN: SharedLimit = SharedLimit { shared: 4096, reserve: 1024, modest: 256 };
+pub const PIECES_OPEN_MAX: usize = PIECES_OPEN.total();
 /// The maximum number of expressions in one job.
 pub const EXPRESSIONS_MAX: usize = 10_000_000;
 /// The maximum number of tasks in one job.
@@ -221,10 +245,12 @@ pub const REJECTED_MESSAGES_MAX: u32 = 8192;
 pub const CLIENTS_MAX: usize = 256;
 /// The maximum number of coordinators in a group, including unreachable ones.
 pub const GROUP_MEMBERS_MAX: usize = 32;
-/// The maximum total size of the expression files that a coordinator holds in memory for open jobs.
-pub const JOB_FILES_HELD_BYTES_MAX: usize = 1024 * 1024 * 1024;
-/// The maximum number of open jobs on one coordinator.
-pub const JOBS_OPEN_MAX: usize = 1024;
+/// The total size of the expression files that a coordinator holds in memory for open jobs.
+pub const JOB_FILES_HELD_BYTES: SharedLimit =
+    SharedLimit { shared: 1 << 30, reserve: 1 << 28, modest: 1 << 26 };
+/// The open jobs on one coordinator.
+pub const JOBS_OPEN: SharedLimit = SharedLimit { shared: 1024, reserve: 1024, modest: 32 };
+pub const JOBS_OPEN_MAX: usize = JOBS_OPEN.total();
 /// The maximum scheduling weight of a client. The default is 1.
 pub const SHARE_MAX: u32 = 1000;
 /// The maximum number of replicas that a worker may resume when it reconnects.

@@ -71,6 +71,9 @@ pub struct JobStatus {
     pub job: JobId,
     /// The name from the job file.
     pub name: String,
+    /// The operator of the client that submitted the job. Empty if the coordinator is too old to tell.
+    #[serde(default)]
+    pub owner: String,
     /// `None` while the job is open, and while the coordinator reads the outcomes of a long one.
     #[serde(default)]
     pub conclusion: Option<Conclusion>,

@@ -223,6 +223,7 @@ pub fn responses() -> Vec<Response> {
         outvoted: Vec::new(),
         job,
         name: "pi-digits".to_owned(),
+        owner: "ada".to_owned(),
         progress: progress.clone(),
         age_ms: 5,
     };

@@ -38,6 +38,7 @@ const JOBS = {
       show: (job) => coloured(job.progress.disputes + (job.outvoted.length ? `; outvoted: ${job.outvoted.join(", ")}` : ""), isDisputed(job) ? "bad" : ""),
     },
     age: { value: ({ age_ms }) => age_ms, show: ({ age_ms }) => duration(age_ms) },
+    owner: { value: ({ owner }) => owner },
   },
   filters: {
     running: ({ progress }) => !isOver(progress),

@@ -13,7 +13,7 @@ use wire::{
 };
 
 use super::Core;
-use crate::server::{admission::OWNER, queries};
+use crate::server::queries;
 
 fn id_of(name: &[u8]) -> [u8; 16] {
     let hash = blake3::hash(name);
@@ -23,7 +23,7 @@ fn id_of(name: &[u8]) -> [u8; 16] {
 /// Returns the account and user to charge for a job. All clients of one operator share an account, because a
 /// token admits any number of keys and extra keys must not gain a larger share.
 pub(super) fn submitter(state: &State, client: NodeId, user: u64) -> Submitter {
-    let account = account_name(state.members().clients.get(&client).map_or(OWNER, |known| &known.operator));
+    let account = account_name(queries::operator_of(state, client));
     Submitter {
         account: id_of(account.as_bytes()),
         user: id_of(&[&client.0[..], &user.to_be_bytes()].concat()),

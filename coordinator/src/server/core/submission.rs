@@ -11,7 +11,7 @@ use wire::{
     digest::Digest,
     identity::NodeId,
     ids::JobId,
-    limits::{JOB_FILES_HELD_BYTES_MAX, JOBS_OPEN_MAX, PIECE_BYTES_MAX, PIECES_OPEN_MAX},
+    limits::{JOB_FILES_HELD_BYTES, JOBS_OPEN, PIECE_BYTES_MAX, PIECES_OPEN},
     status::JobProgress,
 };
 
@@ -21,6 +21,7 @@ use super::{
     job_definition::{JobDefinition, PlannedTasks},
     scheduling::submitter,
 };
+use crate::server::queries::operator_of;
 
 /// The core's data for one job.
 pub(super) struct JobRecord {
@@ -51,34 +52,7 @@ impl Core {
         if self.state().job(job).is_some() {
             return Ok(SubmitResult::Duplicate(job));
         }
-        let open = self.driver.machine().open_jobs();
-        if open >= JOBS_OPEN_MAX {
-            return Err(format!(
-                "{open} jobs are open, which is the limit; wait for one to end, or abandon one"
-            ));
-        }
-        let added = submission.file.as_ref().map_or(0, |file| file.len());
-        let files =
-            self.jobs.values().filter_map(|record| Some(record.definition.as_ref()?.file.as_ref()?.len()));
-        let held: usize = if added == 0 { 0 } else { files.sum() };
-        if held + added > JOB_FILES_HELD_BYTES_MAX {
-            return Err(format!(
-                "the expression files of the open jobs have {held} bytes and yours has {added}, over the limit of \
-                 {JOB_FILES_HELD_BYTES_MAX}; wait for one of these jobs to end, or abandon one"
-            ));
-        }
-        if submission.pieces.is_some() {
-            let plans = self.jobs.values().filter_map(|record| Some(&record.definition.as_ref()?.plan));
-            let pieces: BTreeSet<_> =
-                plans.chain([&submission.plan]).flat_map(|plan| plan.pieces()).collect();
-            if pieces.len() > PIECES_OPEN_MAX {
-                return Err(format!(
-                    "with yours, the open jobs would read more than the limit of {} GiB of files; wait for one of \
-                     these jobs to end, or abandon one",
-                    (PIECES_OPEN_MAX as u64 * PIECE_BYTES_MAX as u64) >> 30
-                ));
-            }
-        }
+        self.check_room(&submission)?;
         let Submission { submitted, file, spec, plan, pieces, user } = submission;
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
         let is_question = job::is_question(&submitted.text);
@@ -110,6 +84,55 @@ impl Core {
             durable_sender.send(()).unwrap_or_default();
         })));
         Ok(SubmitResult::New(AdmittedJob { job, is_question, is_durable, progress, result }))
+    }
+
+    /// Checks that the open jobs stay within their limits with one more. The clients of one operator count together.
+    fn check_room(&self, submission: &Submission) -> Result<(), String> {
+        const REMEDY: &str =
+            "wait for one of these jobs to end, or abandon one; `coordinator status` names their owners";
+        let operator = operator_of(self.state(), submission.submitted.submitter);
+        let all = || self.jobs.values().filter_map(|record| record.definition.as_ref());
+        let own = || all().filter(|job| operator_of(self.state(), job.submitted.submitter) == operator);
+
+        let open = self.driver.machine().open_jobs();
+        // The count of own jobs takes a pass over all, which a question should not pay for without need.
+        if open >= JOBS_OPEN.shared {
+            // Questions are counted apart, because a gateway asks and submits for many users.
+            let is_question = job::is_question(&submission.submitted.text);
+            let alike = own().filter(|job| job::is_question(&job.submitted.text) == is_question).count();
+            if !JOBS_OPEN.allows(open + 1, alike + 1) {
+                return Err(format!(
+                    "{open} jobs are open, which is the limit for `{operator}`, who has {} of them; {REMEDY}",
+                    own().count()
+                ));
+            }
+        }
+        if let Some(added) = submission.file.as_deref().map(str::len).filter(|added| *added > 0) {
+            let bytes = |job: &JobDefinition| job.file.as_deref().map_or(0, str::len);
+            let held: usize = all().map(bytes).sum();
+            if !JOB_FILES_HELD_BYTES.allows(held + added, own().map(bytes).sum::<usize>() + added) {
+                return Err(format!(
+                    "the expression files of the open jobs have {held} bytes and yours has {added}, over the limit of \
+                     {}; {REMEDY}",
+                    JOB_FILES_HELD_BYTES.shared
+                ));
+            }
+        }
+        if submission.pieces.is_some() {
+            let pieces = |jobs: &mut dyn Iterator<Item = &JobDefinition>| {
+                let plans = jobs.map(|job| &job.plan);
+                let mut pieces: BTreeSet<_> = plans.flat_map(|plan| plan.pieces()).collect();
+                pieces.extend(submission.plan.pieces());
+                pieces.len()
+            };
+            if !PIECES_OPEN.allows(pieces(&mut all()), pieces(&mut own())) {
+                return Err(format!(
+                    "with yours, the open jobs would read more than the limit of {} GiB of files; {REMEDY}",
+                    (PIECES_OPEN.shared as u64 * PIECE_BYTES_MAX as u64) >> 30
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Passes the result of a finished job to the submitter's connection task, which sends it once the end is
