@@ -1,7 +1,10 @@
 //! Measures the cost of the gateway's status page for a cluster with a thousand workers and ten thousand
 //! jobs: `cargo bench -p quorate-benches --bench page`.
 //!
-//! It first times the concurrent requests that the page sends every second. It then decides checks
+//! It first counts the bytes that the page of a finished job downloads, on a cluster of its own with 200 workers that
+//! all vote on each of 2,000 tasks.
+//!
+//! It then times the concurrent requests that the page sends every second. It decides checks
 //! alternately with the page closed and open, and compares the CPU time of the coordinator and the gateway.
 //! Last it reads the whole list of jobs, and reports the gateway's peak memory.
 //! Options: `--rounds N` (default 5), `--items N` (default 50000).
@@ -32,6 +35,12 @@ const JOBS: usize = 10_000;
 const CONCURRENT_SUBMITS: usize = 16;
 /// The routes that the page requests every second.
 const PAGE_ROUTES: [&str; 6] = ["jobs?limit=200", "workers", "members", "counts", "votes", "warnings"];
+/// The size of the job whose page is measured. Every worker votes on every task.
+const JOB_WORKERS: usize = 200;
+const JOB_TASKS: usize = 2_000;
+/// The routes that the page of a finished job requests, below that of the job. It reads only the start of the value.
+const JOB_ROUTES: [&str; 6] =
+    ["", "/summary", "/tasks?limit=25", "/ballots?limit=10", "/files/job.toml", "/files/value.txt"];
 const VIEWERS: usize = 4;
 const REFRESHES: usize = 20;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
@@ -77,6 +86,34 @@ impl GatewayProcess {
         self.request(&format!("GET /api/v1/{route}"), "")
     }
 
+    fn wait_for_workers(&self, count: usize) -> Result<(), Box<dyn Error + Send + Sync>> {
+        loop {
+            let workers: Vec<Value> = serde_json::from_str(&self.get("workers")?)?;
+            if workers.iter().filter(|worker| worker["connected"] == true).count() == count {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Returns the bytes of the document, its style and the scripts that it imports.
+    fn page_bytes(&self) -> Result<usize, Box<dyn Error + Send + Sync>> {
+        let mut paths = vec!["/".to_owned(), "/page.css".to_owned(), "/page/page.js".to_owned()];
+        let mut bytes = 0;
+        let mut next = 0;
+        while let Some(path) = paths.get(next) {
+            let text = self.request(&format!("GET {path}"), "")?;
+            bytes += text.len();
+            next += 1;
+            for (name, _) in text.split("from \"./").skip(1).filter_map(|rest| rest.split_once('"')) {
+                let import = format!("/page/{name}");
+                if !paths.contains(&import) {
+                    paths.push(import);
+                }
+            }
+        }
+        Ok(bytes)
+    }
+
     /// Sends the page's requests concurrently, and returns the elapsed seconds.
     fn refresh(&self) -> Result<f64, Box<dyn Error + Send + Sync>> {
         let started = Instant::now();
@@ -115,8 +152,42 @@ impl GatewayProcess {
     }
 }
 
+fn boxed(error: Box<dyn Error + Send + Sync>) -> Box<dyn Error> {
+    error
+}
+
+fn measure_job_page() -> Result<(), Box<dyn Error>> {
+    let dir = tempfile::tempdir()?;
+    let mut cluster = BenchCluster::start(dir.path())?;
+    cluster.add_worker(&["--copies", &JOB_WORKERS.to_string()])?;
+    let gateway = GatewayProcess::start(&cluster)?;
+    gateway.wait_for_workers(JOB_WORKERS).map_err(boxed)?;
+    let checks: Vec<String> = (0..JOB_TASKS).map(|number| format!("{number} + 1")).collect();
+    let job = format!(
+        "name = \"wide\"\nkind = \"expressions\"\n[expressions]\nbatch = 1\ncheck = {checks:?}\n\
+         [policy]\nquorum = {JOB_WORKERS}\nreplicas = {JOB_WORKERS}\n"
+    );
+    gateway.request("POST /api/v1/jobs", &job).map_err(boxed)?;
+    // The stream ends with the job.
+    gateway.get("jobs/wide/events").map_err(boxed)?;
+
+    let started = Instant::now();
+    let mut bytes = gateway.page_bytes().map_err(boxed)?;
+    for route in JOB_ROUTES {
+        bytes += gateway.get(&format!("jobs/wide{route}")).map_err(boxed)?.len();
+    }
+    let took_s = started.elapsed().as_secs_f64();
+    let report_bytes = gateway.get("jobs/wide/files/report.json").map_err(boxed)?.len();
+    println!("a job with {JOB_WORKERS} workers and {JOB_TASKS} tasks");
+    println!("  its page downloads {} kB; report.json has {} kB", bytes / 1000, report_bytes / 1000);
+    println!("  the first visit, for which the gateway fetches the results: {took_s:.1} s");
+    Ok(())
+}
+
 fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     build_with(&["quorate-gateway"])?;
+    measure_job_page()?;
+    println!("{} workers, {JOBS} jobs", WORKERS.0 * WORKERS.1);
     let dir = tempfile::tempdir()?;
     let mut cluster = BenchCluster::start(dir.path())?;
     let (processes, copies) = WORKERS;
@@ -124,13 +195,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
         cluster.add_worker(&["--copies", &copies.to_string()])?;
     }
     let gateway = GatewayProcess::start(&cluster)?;
-    let boxed = |error: Box<dyn Error + Send + Sync>| -> Box<dyn Error> { error };
-    loop {
-        let workers: Vec<Value> = serde_json::from_str(&gateway.get("workers").map_err(boxed)?)?;
-        if workers.iter().filter(|worker| worker["connected"] == true).count() == processes * copies {
-            break;
-        }
-    }
+    gateway.wait_for_workers(processes * copies).map_err(boxed)?;
     thread::scope(|scope| {
         let gateway = &gateway;
         let submitted: Vec<_> =
@@ -147,7 +212,6 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     });
     durations.sort_by(f64::total_cmp);
     let shown_ms = |fraction| 1e3 * quantile(&durations, fraction).unwrap_or(f64::NAN);
-    println!("{} workers, {JOBS} jobs", processes * copies);
     println!(
         "  one page refresh, with concurrent requests: p50 {:.0} ms, max {:.0} ms",
         shown_ms(0.5),

@@ -46,6 +46,8 @@ use crate::{
     metrics::{self, ExtraMetrics},
     page,
     questions::QuestionLimiter,
+    report_index::is_right,
+    report_parts,
     results::{FILES, ResultCache},
     sent_job::SentJob,
     values,
@@ -87,6 +89,12 @@ impl FromRef<ApiState> for Arc<Inspector> {
     }
 }
 
+impl FromRef<ApiState> for Arc<ResultCache> {
+    fn from_ref(shared: &ApiState) -> Self {
+        Arc::clone(&shared.results)
+    }
+}
+
 type ApiResult<T> = Result<T, ApiError>;
 
 pub(crate) fn routes(shared: ApiState) -> Router {
@@ -98,6 +106,10 @@ pub(crate) fn routes(shared: ApiState) -> Router {
         .route("/api/v1/jobs/{job}", get(job))
         .route("/api/v1/jobs/{job}/events", get(events))
         .route("/api/v1/jobs/{job}/open-votes", get(open_votes))
+        .route("/api/v1/jobs/{job}/summary", get(report_parts::summary))
+        .route("/api/v1/jobs/{job}/tasks", get(report_parts::tasks))
+        .route("/api/v1/jobs/{job}/tasks/{task}", get(report_parts::one_task))
+        .route("/api/v1/jobs/{job}/ballots", get(report_parts::ballots))
         .route("/api/v1/jobs/{job}/stop", post(stop))
         .route("/api/v1/jobs/{job}/files/{file}", get(file))
         .route("/api/v1/ready-made", get(ready_made_jobs))
@@ -289,12 +301,7 @@ async fn file(
         let error = format!("there is no file `{file}`; there are {}, {JOB_FILE}", FILES.join(", "));
         return Err(ApiError::new(StatusCode::NOT_FOUND, error));
     }
-    let status = shared.cluster.job(&job).await?;
-    if !status.progress.state.is_over() {
-        return Err(ApiError::new(StatusCode::CONFLICT, format!("the job `{job}` is not finished")));
-    }
-    let client = shared.cluster.client().await?;
-    let path = shared.results.of(&client, status.job).await?.folder.join(&file);
+    let path = shared.results.of_finished(&shared.cluster, &job).await?.folder.join(&file);
     if !path.exists() {
         return Err(ApiError::new(StatusCode::NOT_FOUND, format!("the job `{job}` has no {file}")));
     }
@@ -343,6 +350,10 @@ async fn ask(
     };
     let mut answer = answered.to_json(&expression, began.elapsed().as_secs_f64() * 1e3);
     answer["notes"] = notes.into();
+    let accepted = answered.report.verdicts.first().and_then(|verdict| verdict.digest.as_deref());
+    for (number, ballot) in answered.ballots().enumerate() {
+        answer["ballots"][number]["right"] = is_right(ballot, accepted).into();
+    }
     Ok(Json(answer))
 }
 
@@ -372,8 +383,18 @@ async fn ledger_entry(
     })))
 }
 
-async fn counts(State(shared): State<ApiState>) -> ApiResult<Json<Vec<ActivitySample>>> {
-    Ok(Json(shared.counts.samples(&*shared.cluster.view().await?)))
+#[derive(Deserialize)]
+struct CountsQuery {
+    /// The maximum number of samples. The newest are sent.
+    limit: Option<usize>,
+}
+
+async fn counts(
+    State(shared): State<ApiState>,
+    Query(CountsQuery { limit }): Query<CountsQuery>,
+) -> ApiResult<Json<Vec<ActivitySample>>> {
+    let mut samples = shared.counts.samples(&*shared.cluster.view().await?);
+    Ok(Json(samples.split_off(limit.map_or(0, |limit| samples.len().saturating_sub(limit)))))
 }
 
 async fn votes(State(shared): State<ApiState>) -> ApiResult<Json<Vec<RecentVote>>> {

@@ -7,6 +7,7 @@ use std::{
 };
 
 use serde::Serialize;
+use wire::status::Liveness;
 
 use crate::cluster::{ClusterHandle, ClusterView};
 
@@ -20,6 +21,8 @@ pub(crate) struct ActivitySample {
     age_ms: u64,
     /// The number of unfinished jobs.
     running: usize,
+    workers: usize,
+    alive: usize,
     votes: u64,
     verdicts: u64,
 }
@@ -30,6 +33,8 @@ impl ActivitySample {
         Self {
             age_ms: 0,
             running: progress().filter(|progress| !progress.state.is_over()).count(),
+            workers: view.workers.len(),
+            alive: view.workers.iter().filter(|worker| worker.liveness == Liveness::Alive).count(),
             votes: view.workers.iter().map(|worker| worker.ballots).sum(),
             verdicts: progress().map(|progress| progress.accepted + progress.unaccepted).sum(),
         }

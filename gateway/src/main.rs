@@ -22,6 +22,8 @@ mod metrics;
 mod notifications;
 mod page;
 mod questions;
+mod report_index;
+mod report_parts;
 mod results;
 mod sent_job;
 mod submit_body;

@@ -3,20 +3,23 @@
 
 use std::{
     collections::BTreeMap,
+    io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
 };
 
 use axum::http::StatusCode;
-use client::{Client, exit::CommandError};
+use client::{Client, exit::CommandError, results_folder::REPORT_FILE};
 use futures_util::{
     FutureExt,
     future::{BoxFuture, Shared},
 };
 use tempfile::TempDir;
+use tokio::sync::OnceCell;
+use transport::task;
 use wire::{conclusion::Conclusion, ids::JobId};
 
-use crate::error::ApiError;
+use crate::{cluster::ClusterHandle, error::ApiError, report_index::ReportIndex};
 
 /// The maximum number of cached jobs.
 const JOBS_MAX: usize = 256;
@@ -34,6 +37,16 @@ type SharedFetch = Shared<BoxFuture<'static, Result<CachedResult, ApiError>>>;
 pub(crate) struct CachedResult {
     pub(crate) folder: PathBuf,
     pub(crate) conclusion: Conclusion,
+    report_index: Arc<OnceCell<Arc<ReportIndex>>>,
+}
+
+impl CachedResult {
+    /// Returns the index of the report, which the first call builds.
+    pub(crate) async fn report_index(&self) -> io::Result<Arc<ReportIndex>> {
+        let path = self.folder.join(REPORT_FILE);
+        let read = async || task::spawn_blocking(move || ReportIndex::read(&path).map(Arc::new)).await?;
+        self.report_index.get_or_try_init(read).await.cloned()
+    }
 }
 
 /// An LRU cache of result files.
@@ -56,6 +69,19 @@ impl ResultCache {
             CommandError::File { action: "make a folder in", path: tempfile::env::temp_dir(), source }
         })?;
         Ok(Arc::new(Self { folder, index: Mutex::default() }))
+    }
+
+    /// Like [`ResultCache::of`], for the job that `text` names. Fails unless the job is finished.
+    pub(crate) async fn of_finished(
+        &self,
+        cluster: &Arc<ClusterHandle>,
+        text: &str,
+    ) -> Result<CachedResult, ApiError> {
+        let status = cluster.job(text).await?;
+        if !status.progress.state.is_over() {
+            return Err(ApiError::new(StatusCode::CONFLICT, format!("the job `{text}` is not finished")));
+        }
+        self.of(&cluster.client().await?, status.job).await
     }
 
     /// Returns a finished job's results, fetching them if they are not cached.
@@ -85,7 +111,7 @@ impl ResultCache {
         let (client, folder) = (Arc::clone(client), self.folder.path().join(job.to_string()));
         let fetching = tokio::spawn(async move {
             let conclusion = client.results_into(job, &folder).await?.conclusion;
-            Ok(CachedResult { folder, conclusion })
+            Ok(CachedResult { folder, conclusion, report_index: Arc::default() })
         });
         let fetched = async move {
             let broken =

@@ -97,6 +97,7 @@ class Page(unittest.TestCase):
         return list(self.browser.run(script))
 
     def column(self, table: str, number: int) -> list[str]:
+        self.browser.wait("!document.querySelector('table[aria-busy]')")
         cells = f"#{table} td:nth-child({number})"
         return list(self.browser.run("return [...document.querySelectorAll(arguments[0])].map((cell) => cell.textContent)", cells))
 
@@ -574,6 +575,11 @@ class Page(unittest.TestCase):
         self.browser.click("#tasks-next")
         self.assertEqual(self.column("tasks", 1), [str(number) for number in range(25, 50)])
         self.browser.click("#tasks-show option[value='disputed']")
-        self.assertNotIn("10,000", self.browser.text("#tasks-count"))
         votes = self.column("tasks", 4)
+        self.assertNotIn("10,000", self.browser.text("#tasks-count"))
         self.assertTrue(votes and all("mallory (dissents)" in vote for vote in votes), votes)
+        # The report of this job has ten megabytes.
+        self.browser.reload()
+        self.browser.wait(OVER)
+        sizes = self.browser.run("return performance.getEntriesByType('resource').map((entry) => entry.decodedBodySize)")
+        self.assertLess(sum(sizes), 500_000)

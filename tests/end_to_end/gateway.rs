@@ -118,6 +118,7 @@ fn a_request_needs_the_key_and_an_allowed_host() {
                 method.to_uppercase(),
                 path.replace("{job}", "none")
                     .replace("{file}", "value.txt")
+                    .replace("{task}", "0")
                     .replace("{position}", "last")
                     .replace("{key}", "a/b")
             );
@@ -568,4 +569,66 @@ fn the_metrics_report_a_lost_majority() {
     until(metrics, |text| {
         text.contains("\nquorate_majority_lost 1") && text.contains("\nquorate_members_away 1")
     });
+}
+
+#[test]
+fn the_parts_of_a_report_agree_with_it_and_do_not_grow_with_workers_times_tasks() {
+    let mut cluster = Cluster::start();
+    let gateway = Gateway::start(&cluster);
+    let _liar = cluster.worker(&WorkerSpec {
+        name: "liar",
+        operator: "liar",
+        misbehave: Some("wrong-always"),
+        ..WorkerSpec::default()
+    });
+    let mut fleet = command("worker");
+    fleet.args(["--join", &cluster.token("fleet", &[]), "--threads", "1", "--copies", "27", "--state-dir"]);
+    let _fleet = Process::start(fleet.arg(cluster.worker_dir("fleet")));
+    let get = |route: &str| gateway.with_key(&format!("GET /api/v1/{route}"), &[], "");
+    until(|| get("counts?limit=1").json(), |counts| counts[0]["alive"] == 28);
+    // Returns the bytes of the parts that the job's page reads.
+    let run_job = |name: &str, tasks: usize, quorum: usize| {
+        let checks: Vec<String> = (0..tasks).map(|number| format!("{number} + 1")).collect();
+        let policy = format!("[policy]\nquorum = {quorum}\nreplicas = {}\n", quorum + 1);
+        let text = format!(
+            "name = \"{name}\"\nkind = \"expressions\"\n[expressions]\nbatch = 1\ncheck = {checks:?}\n{policy}"
+        );
+        assert_eq!(gateway.with_key("POST /api/v1/jobs", &[], text).status, 201);
+        until(|| get(&format!("jobs/{name}/summary")).status, |status| *status == 200);
+        ["summary", "tasks", "ballots"]
+            .map(|part| get(&format!("jobs/{name}/{part}")).body.len())
+            .iter()
+            .sum::<usize>()
+    };
+    let large_bytes = run_job("large", 100, 27);
+    let small_bytes = run_job("small", 25, 13);
+    assert!(
+        4 * large_bytes < 5 * small_bytes,
+        "eight times the ballots: {large_bytes} against {small_bytes} bytes"
+    );
+
+    let report = get("jobs/large/files/report.json").json();
+    let verdicts = report["verdicts"].as_array().expect("a list");
+    let ballots = |task: &Value| task["ballots"].as_array().expect("a list").clone();
+    let summary = get("jobs/large/summary").json();
+    assert_eq!((&summary["worth"], &summary["conclusion"]), (&report["worth"], &report["conclusion"]));
+    assert_eq!(get("jobs/large/tasks/99").json()["ballots"], verdicts[99]["ballots"]);
+    let last = get("jobs/large/tasks?sort=-computes&offset=1&limit=1").json();
+    assert_eq!((&last["total"], &last["rows"][0]["index"]), (&100.into(), &98.into()), "{last}");
+    assert_eq!(last["rows"][0]["ballot_count"], ballots(&verdicts[98]).len());
+    let all = get("jobs/large/ballots").json();
+    assert_eq!(all["total"], verdicts.iter().map(|task| ballots(task).len()).sum::<usize>());
+    let lies =
+        verdicts.iter().filter(|task| ballots(task).iter().any(|ballot| ballot["name"] == "liar")).count();
+    assert!(lies > 0 && all["rows"][0]["name"] == "liar", "{all}");
+    for query in ["show=disputed", "search=LIAR"] {
+        let found = get(&format!("jobs/large/tasks?{query}")).json();
+        assert_eq!(
+            (&found["matching"], &found["rows"][0]["ballots"][0]["right"]),
+            (&lies.into(), &false.into())
+        );
+    }
+    for (route, status) in [("tasks/100", 404), ("tasks?limit=201", 400), ("ballots?sort=colour", 400)] {
+        assert_eq!(get(&format!("jobs/large/{route}")).status, status, "{route}");
+    }
 }

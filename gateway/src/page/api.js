@@ -3,10 +3,6 @@
 
 import { askForKey } from "./session.js";
 
-// The report of a job with more tasks is too long for a page, and is read without its list of verdicts.
-export const TASKS_LISTED_MAX = 10_000;
-const REPORT_HEAD_BYTES = 1 << 20;
-
 export async function request(path, options = {}) {
   const response = await fetch(path, options).catch(() => {
     // A browser does not send a file that was saved again after it was chosen.
@@ -42,11 +38,4 @@ export async function readPart(job, file, from, length) {
     if (error.status === 416) return "";
     throw error;
   }
-}
-
-export async function readReport(job, tasks) {
-  if (tasks <= TASKS_LISTED_MAX) return (await request(filePath(job, "report.json"))).json();
-  // The verdicts are the report's last field.
-  const [head] = (await readPart(job, "report.json", 0, REPORT_HEAD_BYTES)).split('"verdicts":');
-  return JSON.parse(`${head}"verdicts":[]}`);
 }

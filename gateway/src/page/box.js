@@ -8,7 +8,7 @@ import { Draft, claimForm, isQuestion } from "./draft.js";
 import { element, say } from "./elements.js";
 import { chosenFiles } from "./files.js";
 import { go } from "./router.js";
-import { dissents, judged, voter } from "./words.js";
+import { dissents, voter } from "./words.js";
 
 // A job whose check finds nothing wrong and less work than this starts without a second look.
 const SHORT_JOB_S = 10;
@@ -80,8 +80,7 @@ export function openBox(at, closed, onShown) {
 
   async function ask() {
     const answered = await post("ask", { expression: question.value.trim() });
-    const digest = answered.ballots.find(({ standing }) => standing === "agrees")?.digest;
-    const ballots = judged({ digest, ballots: answered.ballots });
+    const { ballots } = answered;
     outvoted = ballots.filter(dissents).map(({ name }) => name);
     return [drawAnswer(answered, ballots)];
   }

@@ -1,48 +1,46 @@
 // The view at `/jobs/NAME-OR-ID`: a job's progress and votes, and then its verdict, answer and files.
 
-import { TASKS_LISTED_MAX, filePath, json, readReport, request } from "./api.js";
+import { filePath, json, request } from "./api.js";
 import { drawCircle } from "./circle.js";
 import { explanation, jobHeadline } from "./conclusion.js";
 import { coloured, element, mount, patch, say } from "./elements.js";
-import { addList } from "./list.js";
+import { addPagedList } from "./list.js";
 import { showDifferences, showValue } from "./value.js";
 import { followVotes, showEndedVotes } from "./vote.js";
-import { agrees, awaitsBallots, ballotColour, counted, dissents, duration, isOver, judged, pace, stateWord, voter } from "./words.js";
+import { awaitsBallots, ballotColour, counted, duration, isOver, pace, stateWord, voter } from "./words.js";
 
-const FILES = ["value.txt", "report.json", "ballots.json", "certificate.quorate", "job.toml"];
 const RETRY_MS = 3_000;
 
 const seconds = (value) => `${value.toLocaleString(undefined, { maximumSignificantDigits: 3 })} s`;
 const verdictOf = ({ verdict, reason, disputed }) => `${verdict}${disputed ? ", disputed" : ""}${reason ? `: ${reason}` : ""}`;
 
+function votesOf({ ballots, ballot_count }) {
+  const named = ballots.flatMap((ballot) => [", ", coloured(voter(ballot), ballotColour(ballot))]).slice(1);
+  return element("span", {}, ...named, ballot_count > ballots.length ? ` and ${ballot_count - ballots.length} more` : "");
+}
+
 const TASKS = {
   name: "tasks",
   columns: {
-    task: { value: ({ index }) => index },
-    computes: { value: ({ summary }) => summary },
-    verdict: { value: verdictOf, show: (task) => coloured(verdictOf(task), task.verdict === "accepted" ? "agreed" : "bad") },
-    votes: {
-      value: ({ ballots }) => ballots.map(voter).join(", "),
-      show: ({ ballots }) => element("span", {}, ...ballots.flatMap((ballot) => [", ", coloured(voter(ballot), ballotColour(ballot))]).slice(1)),
-    },
-    took: { value: ({ elapsed_s }) => elapsed_s, show: ({ elapsed_s }) => seconds(elapsed_s) },
+    task: { show: ({ index }) => index },
+    computes: { show: ({ summary }) => summary },
+    verdict: { show: (task) => coloured(verdictOf(task), task.verdict === "accepted" ? "agreed" : "bad") },
+    votes: { show: votesOf },
+    took: { show: ({ elapsed_s }) => seconds(elapsed_s) },
   },
-  filters: {
-    disputed: ({ disputed, ballots }) => disputed || ballots.some(dissents),
-    "not accepted": ({ verdict }) => verdict !== "accepted",
-  },
+  filterNames: ["disputed", "not accepted"],
 };
 
 const BALLOTS = {
   name: "ballots",
   pageRows: 10,
   columns: {
-    worker: { value: ({ name }) => name },
-    operator: { value: ({ domain }) => domain.operator },
-    engine: { value: ({ domain }) => domain.engine },
-    formula: { value: ({ domain }) => domain.formula },
-    task: { value: ({ task }) => task },
-    says: { value: ({ standing }) => standing, show: (ballot) => coloured(ballot.standing, ballotColour(ballot)) },
+    worker: { show: ({ name }) => name },
+    operator: { show: ({ domain }) => domain.operator },
+    engine: { show: ({ domain }) => domain.engine },
+    formula: { show: ({ domain }) => domain.formula },
+    task: { show: ({ task }) => task },
+    says: { show: (ballot) => coloured(ballot.standing, ballotColour(ballot)) },
   },
 };
 
@@ -68,36 +66,34 @@ async function showQuestion(at, job) {
   at("question-section").hidden = false;
 }
 
-async function showResult(at, status, followed) {
-  const { job, submitted_ms, progress: { tasks } } = status;
-  const report = await readReport(job, tasks);
-  // The report may have a late dissent that the status lacks.
-  if (report.dissenters.length) showStatus(at, { ...status, outvoted: report.dissenters.map(({ name }) => name) });
-  for (const task of report.verdicts) task.ballots = judged(task);
-  showEndedVotes(at, report, followed);
-  const ballots = report.verdicts.flatMap(({ index, ballots }) => ballots.map((ballot) => ({ ...ballot, task: index })));
-  const outvoted = report.dissenters.map(({ name, where_first: [first] }) => `${name} was outvoted${first?.place ? `, first at ${first.place}` : ""}.`);
-  const refused = (report.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);
-  const failed = report.verdicts.filter(({ reason }) => reason).slice(0, 3).map(({ index, reason }) => `Task ${index}: ${reason}`);
-  const submitted = new Date(submitted_ms).toLocaleString();
-  say(at("worth"), report.worth);
-  say(at("job-times"), `Submitted ${submitted}; took ${seconds(report.elapsed_s)}, with ${seconds(report.compute_s)} of computing.`);
-  at("trouble").replaceChildren(...[...outvoted, ...refused, ...failed].map((line) => element("li", {}, line)));
-  // A long report lists only the ballots of disputed tasks, which would misrepresent the job.
-  const hasAllBallots = report.verdicts.every((task) => task.ballots.length > 0 || task.verdict !== "accepted");
-  patch(at("circle"), hasAllBallots ? drawCircle(ballots, tasks) : []);
-  if (tasks > TASKS_LISTED_MAX) {
+async function showVotes(at, { job_id, tasks, lists_tasks }) {
+  if (!lists_tasks) {
     at("tasks-section").append(element("p", {}, `The votes on ${counted(tasks, "task")} are too many for this page; report.json has them.`));
-  } else {
-    addList(at("tasks-section"), TASKS)(report.verdicts);
+    at("ballots-section").hidden = true;
+    return;
   }
-  at("ballots-section").hidden = ballots.length === 0;
-  addList(at("ballots-section"), BALLOTS)(ballots.sort((one, other) => agrees(one) - agrees(other)));
-  showDifferences(at, report.dissenters);
-  const hasValue = await showValue(at, job);
-  // A long job has its ballots only in the certificate.
-  const files = FILES.filter((file) => ({ "ballots.json": tasks <= TASKS_LISTED_MAX, "value.txt": hasValue })[file] ?? true);
-  at("files").replaceChildren(...files.map((file) => element("a", { href: filePath(job, file), download: file }, file)));
+  const draw = (list) => addPagedList(at(`${list.name}-section`), list, (query) => json(`jobs/${job_id}/${list.name}?${new URLSearchParams(query)}`))();
+  const [, ballots] = await Promise.all([TASKS, BALLOTS].map(draw));
+  at("ballots-section").hidden = ballots === 0;
+}
+
+async function showResult(at, status, followed) {
+  const { job, submitted_ms } = status;
+  const summary = await json(`jobs/${job}/summary`);
+  const { dissenters } = summary;
+  // The report may have a late dissent that the status lacks.
+  if (dissenters.length) showStatus(at, { ...status, outvoted: dissenters.map(({ name }) => name) });
+  const outvoted = dissenters.map(({ name, where_first: [first] }) => `${name} was outvoted${first?.place ? `, first at ${first.place}` : ""}.`);
+  const refused = (summary.first_refused ?? []).map(({ run, reason }) => `Refused: ${run}: ${reason}.`);
+  const failed = summary.first_with_reason.slice(0, 3).map(({ index, reason }) => `Task ${index}: ${reason}`);
+  const submitted = new Date(submitted_ms).toLocaleString();
+  say(at("worth"), summary.worth);
+  say(at("job-times"), `Submitted ${submitted}; took ${seconds(summary.elapsed_s)}, with ${seconds(summary.compute_s)} of computing.`);
+  at("trouble").replaceChildren(...[...outvoted, ...refused, ...failed].map((line) => element("li", {}, line)));
+  patch(at("circle"), drawCircle(summary.voters, summary.tasks));
+  showDifferences(at, dissenters);
+  const [hasValue] = await Promise.all([showValue(at, job), showEndedVotes(at, summary, followed), showVotes(at, summary)]);
+  at("files").replaceChildren(...[...summary.files, "job.toml"].map((file) => element("a", { href: filePath(job, file), download: file }, file)));
   at("value-option").hidden = !hasValue;
   at("job-result").hidden = false;
 }

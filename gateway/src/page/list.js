@@ -3,22 +3,23 @@
 import { element, patch, say } from "./elements.js";
 import { parameter, setParameter } from "./router.js";
 
+const PAGES_MAX = 1e9;
+
 const collator = new Intl.Collator(undefined, { numeric: true });
 const compare = (one, other) => typeof one === "number" ? one - other : collator.compare(one, other);
 
-// Appends a list to `section`, and returns the function that sets its rows.
+// Appends a list to `section`, and returns the function that draws it. That function resolves to the number of all rows.
 //
 // - `name` is the id of the table's body, and the prefix of its parameters in the address.
-// - `columns` maps each heading to `{ value, show }`. Rows are sorted and searched by `value(row)`, a string or a
-//   number. A cell holds `show(row)`, or else the value.
-// - `filters` maps names to predicates. A list without filters has no search either.
+// - `columns` maps each heading to `{ show }`. A cell holds `show(row)`.
+// - `filterNames` are offered beside the search. A list without them has no search either.
 // - `pageRows` bounds the rows in the document.
 // - `onChange` is called when the user changes the list's state.
-export function addList(section, { name, columns, filters, pageRows = 25, onChange }) {
+// - `readPage({ search, show, sort, offset, limit })` returns `{ total, matching, rows }`, or a promise of that.
+export function addPagedList(section, { name, columns, filterNames, pageRows = 25, onChange }, readPage) {
   const state = (key) => parameter(`${name}-${key}`);
-  const cells = Object.values(columns);
-  let rows = [];
   let page = 0;
+  let drawings = 0;
 
   function change(key, value) {
     setParameter(`${name}-page`, "");
@@ -42,11 +43,11 @@ export function addList(section, { name, columns, filters, pageRows = 25, onChan
   const previous = button(`${name}-previous`, `Previous ${name}`, "Previous", () => page > 0 && change("page", page));
   const next = button(`${name}-next`, `Next ${name}`, "Next", () => change("page", page + 2));
 
-  if (filters) {
+  if (filterNames) {
     const search = element("input", { id: `${name}-search`, type: "search", placeholder: "Search", "aria-label": `Search the ${name}`, value: state("search") });
-    const options = Object.keys(filters).map((filter) => new Option(filter, filter, false, filter === state("show")));
+    const options = filterNames.map((filter) => new Option(filter, filter, false, filter === state("show")));
     const filter = element("select", { id: `${name}-show`, "aria-label": `Filter the ${name}` }, new Option("all", ""), ...options);
-    filter.value = Object.hasOwn(filters, state("show")) ? state("show") : "";
+    filter.value = filterNames.includes(state("show")) ? state("show") : "";
     search.addEventListener("input", () => change("search", search.value));
     filter.addEventListener("change", () => change("show", filter.value));
     section.append(element("div", { class: "controls" }, search, filter));
@@ -54,20 +55,12 @@ export function addList(section, { name, columns, filters, pageRows = 25, onChan
   const table = element("table", { "aria-label": name }, element("thead", {}, element("tr", {}, ...headings)), body);
   section.append(element("div", { class: "table" }, table), element("div", { class: "controls" }, previous, next, count));
 
-  function chosenRows() {
-    const wanted = state("search").trim().toLowerCase();
-    const passes = Object.hasOwn(filters ?? {}, state("show")) ? filters[state("show")] : () => true;
-    const matches = (row) => !wanted || cells.some(({ value }) => {
-      const text = value(row);
-      return typeof text === "string" && text.toLowerCase().includes(wanted);
-    });
-    const chosen = rows.filter((row) => passes(row) && matches(row));
-    const sign = state("sort").startsWith("-") ? -1 : 1;
-    const title = state("sort").replace(/^-/, "");
-    for (const heading of headings) heading.ariaSort = heading.textContent !== title ? null : sign > 0 ? "ascending" : "descending";
-    if (!Object.hasOwn(columns, title)) return chosen;
-    const { value } = columns[title];
-    return chosen.sort((one, other) => sign * compare(value(one), value(other)));
+  // The address may hold anything, so only known filters and columns count.
+  function query() {
+    const sort = Object.hasOwn(columns, state("sort").replace(/^-/, "")) ? state("sort") : "";
+    const show = filterNames?.includes(state("show")) ? state("show") : "";
+    const wantedPage = Math.max(1, Math.min(PAGES_MAX, parseInt(state("page"), 10) || 1));
+    return { search: filterNames ? state("search") : "", show, sort, offset: (wantedPage - 1) * pageRows, limit: pageRows };
   }
 
   // A narrow screen has no columns, and shows each cell with its `data-heading`.
@@ -76,18 +69,66 @@ export function addList(section, { name, columns, filters, pageRows = 25, onChan
     return element("tr", {}, ...Object.entries(columns).map(cell));
   }
 
-  function draw() {
-    const chosen = chosenRows();
-    const pages = Math.ceil(chosen.length / pageRows);
-    page = Math.max(0, Math.min(pages, parseInt(state("page"), 10) || 1) - 1);
-    const first = page * pageRows;
-    const shown = chosen.slice(first, first + pageRows);
-    patch(body, shown.map(drawRow));
+  function show({ total, matching, rows }, { sort, offset }) {
+    const pages = Math.ceil(matching / pageRows);
+    page = offset / pageRows;
+    const title = sort.replace(/^-/, "");
+    for (const heading of headings) heading.ariaSort = heading.textContent !== title ? null : title === sort ? "ascending" : "descending";
+    patch(body, rows.map(drawRow));
     previous.hidden = next.hidden = pages <= 1;
-    const range = `${(first + 1).toLocaleString()} to ${(first + shown.length).toLocaleString()} of ${chosen.length.toLocaleString()}`;
-    say(count, pages > 1 ? range : pages ? "" : rows.length ? "Nothing matches." : "None yet.");
+    const range = `${(offset + 1).toLocaleString()} to ${(offset + rows.length).toLocaleString()} of ${matching.toLocaleString()}`;
+    say(count, pages > 1 ? range : pages ? "" : total ? "Nothing matches." : "None yet.", "quiet");
   }
 
+  async function draw() {
+    const own = ++drawings;
+    const wanted = query();
+    table.ariaBusy = "true";
+    try {
+      let found = await readPage(wanted);
+      if (wanted.offset > 0 && wanted.offset >= found.matching) {
+        wanted.offset = Math.max(0, Math.ceil(found.matching / pageRows) - 1) * pageRows;
+        found = await readPage(wanted);
+      }
+      // A later drawing may have overtaken this one.
+      if (own === drawings) show(found, wanted);
+      return found.total;
+    } catch (error) {
+      if (own !== drawings) return;
+      body.replaceChildren();
+      say(count, error.message, "bad");
+    } finally {
+      if (own === drawings) table.ariaBusy = null;
+    }
+  }
+
+  return draw;
+}
+
+// Appends a list whose rows are all in the browser, and returns the function that sets them. Beyond `addPagedList`:
+//
+// - Rows are sorted and searched by `value(row)` of each column, a string or a number. It also is the default of `show`.
+// - `filters` maps names to predicates.
+export function addList(section, list) {
+  const { columns, filters } = list;
+  let rows = [];
+
+  function readPage({ search, show, sort, offset, limit }) {
+    const wanted = search.trim().toLowerCase();
+    const matches = (row) => !wanted || Object.values(columns).some(({ value }) => {
+      const text = value(row);
+      return typeof text === "string" && text.toLowerCase().includes(wanted);
+    });
+    const chosen = rows.filter((row) => (!show || filters[show](row)) && matches(row));
+    if (sort) {
+      const sign = sort.startsWith("-") ? -1 : 1;
+      const { value } = columns[sort.replace(/^-/, "")];
+      chosen.sort((one, other) => sign * compare(value(one), value(other)));
+    }
+    return { total: rows.length, matching: chosen.length, rows: chosen.slice(offset, offset + limit) };
+  }
+
+  const draw = addPagedList(section, { ...list, filterNames: filters && Object.keys(filters) }, readPage);
   return (newRows) => {
     rows = newRows;
     draw();

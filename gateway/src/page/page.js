@@ -12,8 +12,6 @@ import { useKeyInAddress } from "./session.js";
 const JOBS_POLLED = 200;
 
 const summary = document.getElementById("summary");
-let update = null;
-let cluster = null;
 
 async function readCluster() {
   const paths = [`jobs?limit=${JOBS_POLLED}`, "workers", "members", "counts", "votes", "warnings"];
@@ -21,16 +19,21 @@ async function readCluster() {
   return { jobs, workers, members, counts, votes, warnings, hasOlderJobs: jobs.length === JOBS_POLLED };
 }
 
-async function poll() {
-  try {
-    cluster = await readCluster();
-    const alive = cluster.workers.filter((worker) => worker.liveness === "alive").length;
-    say(summary, `${cluster.counts.at(-1).running} running, ${alive} of ${cluster.workers.length} workers here`, "");
-  } catch (error) {
-    cluster = { error };
-    say(summary, error.message, "bad");
+// The view of a job shows no more of the cluster than the line at the top.
+const readCounts = async () => ({ counts: await json("counts?limit=1") });
+
+// Passes what `read` returns to `update`, until the signal `closed` fires.
+async function poll(read, update, closed) {
+  if (closed.aborted) return;
+  const cluster = await read().catch((error) => ({ error }));
+  if (closed.aborted) return;
+  if (cluster.error) {
+    say(summary, cluster.error.message, "bad");
+  } else {
+    const { running, alive, workers } = cluster.counts.at(-1);
+    say(summary, `${running} running, ${alive} of ${workers} workers here`, "");
   }
-  setTimeout(poll, document.hidden ? 10_000 : 1_000);
+  setTimeout(poll, document.hidden ? 10_000 : 1_000, read, update, closed);
   update(cluster);
 }
 
@@ -38,14 +41,13 @@ async function begin() {
   await useKeyInAddress();
   route((path, closed) => {
     const job = path.match(/^\/jobs\/([^/]+)\/?$/)?.[1];
-    update = job ? openJob(decodeURIComponent(job), closed) : openOverview(closed);
-    if (cluster) update(cluster);
+    if (job) poll(readCounts, openJob(decodeURIComponent(job), closed), closed);
+    else poll(readCluster, openOverview(closed), closed);
   });
   watchForFiles((files) => {
     if (!document.getElementById("box")) go("/");
     document.getElementById("box").dispatchEvent(new CustomEvent("files", { detail: files }));
   });
-  poll();
 }
 
 // An address with a key may be pasted into the open page.

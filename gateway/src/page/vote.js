@@ -9,7 +9,6 @@ const POLL_MS = 250;
 const PLACES_MAX = 12;
 // The votes of a longer job change too quickly to be read aloud.
 const TASKS_SPOKEN_MAX = 16;
-const UNACCEPTED_SHOWN_MAX = 4;
 
 // An answer keeps this name when another one overtakes it.
 const label = ({ voters }) => `The answer of ${voters[0].name}`;
@@ -67,12 +66,13 @@ function ended({ index, summary, digest, ballots }, quorum) {
   return { task: index, summary, answers: answers.map(upToBar) };
 }
 
-// Shows how the votes on the `followed` tasks of a report have ended, and the first few that accepted nothing.
-export function showEndedVotes(at, { verdicts, tasks, policy }, followed) {
-  const voted = verdicts.filter(({ ballots }) => ballots.some(({ audit, late }) => !audit && !late));
-  const unaccepted = voted.filter(({ digest }) => !digest).slice(0, UNACCEPTED_SHOWN_MAX);
-  const shown = voted.filter((task) => followed.includes(task.index) || unaccepted.includes(task));
-  show(at, shown.map((task) => ended(task, policy.quorum)), tasks);
+// Shows how the votes on the `followed` tasks of a finished job have ended, and the first few that accepted nothing.
+export async function showEndedVotes(at, { job_id, tasks, policy, lists_tasks, first_unaccepted }, followed) {
+  const wanted = [...new Set([...lists_tasks ? followed : [], ...first_unaccepted.map(({ index }) => index)])].sort((one, other) => one - other);
+  // A task of an abandoned job may have no verdict.
+  const read = (index) => json(`jobs/${job_id}/tasks/${index}`).catch((error) => error.status === 404 ? { ballots: [] } : Promise.reject(error));
+  const voted = (await Promise.all(wanted.map(read))).filter(({ ballots }) => ballots.some(({ audit, late }) => !audit && !late));
+  show(at, voted.map((task) => ended(task, policy.quorum)), tasks);
 }
 
 // Polls the open votes of a job until the signal `over` fires, and calls `onShown` with their tasks.

@@ -12,13 +12,7 @@ export function stateWord(progress) {
 
 export const isDisputed = ({ progress, outvoted }) => progress.disputes > 0 || progress.dissenting_ballots > 0 || outvoted.length > 0;
 
-// Adds to each ballot of a report's task whether it is `right`: for the accepted answer, or an audit against another
-// one. That is undefined if nothing was accepted.
-export function judged({ digest, ballots }) {
-  const isRight = ({ standing, audit }) => audit ? (standing === "passes") === (audit.outcome === digest) : standing === "agrees";
-  return ballots.map((ballot) => ({ ...ballot, right: digest ? isRight(ballot) : undefined }));
-}
-
+// The gateway says of each ballot whether it is `right`. That is null if nothing was accepted.
 export const agrees = ({ right }) => right === true;
 export const dissents = ({ right }) => right === false;
 export const voter = (ballot) => ballot.standing === "agrees" ? ballot.name : `${ballot.name} (${ballot.standing})`;

@@ -1,0 +1,283 @@
+//! Serves a finished job's report in parts: a summary, pages of its tasks and of its ballots, and single tasks. No
+//! part grows with workers times tasks.
+
+use std::{cmp::Reverse, collections::BTreeMap, io, sync::Arc};
+
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+    http::StatusCode,
+};
+use record::report::TaskReport;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use transport::task;
+
+use crate::{
+    cluster::ClusterHandle,
+    error::ApiError,
+    report_index::{BallotKind, IndexedTask, ReportIndex, TASKS_INDEXED_MAX},
+    results::{FILES, ResultCache},
+};
+
+const PAGE_ROWS_DEFAULT: usize = 25;
+const PAGE_ROWS_MAX: usize = 200;
+/// The maximum number of ballots in the row of a task.
+const ROW_BALLOTS_MAX: usize = 12;
+/// The maximum number of tasks in each list of the summary.
+const TASKS_NAMED_MAX: usize = 4;
+
+/// The query parameters of a page of tasks or ballots.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PageQuery {
+    #[serde(default)]
+    offset: usize,
+    limit: Option<usize>,
+    /// A column, with `-` before it for descending order.
+    #[serde(default)]
+    sort: String,
+    #[serde(default)]
+    show: String,
+    #[serde(default)]
+    search: String,
+}
+
+impl PageQuery {
+    fn sort_column(&self) -> &str {
+        self.sort.strip_prefix('-').unwrap_or(&self.sort)
+    }
+
+    /// Sorts in the direction that was asked for. Equal rows stay in their order.
+    fn sort_rows<T, K: Ord>(&self, rows: &mut [T], key: impl Fn(&T) -> K) {
+        if self.sort.starts_with('-') {
+            rows.sort_by_cached_key(|row| Reverse(key(row)));
+        } else {
+            rows.sort_by_cached_key(key);
+        }
+    }
+
+    /// Returns the requested page of the `matching` rows, which were chosen from `total`.
+    fn page<T>(&self, total: usize, matching: &[T], row: impl Fn(&T) -> Value) -> Result<Value, ApiError> {
+        let limit = self.limit.unwrap_or(PAGE_ROWS_DEFAULT);
+        if limit > PAGE_ROWS_MAX {
+            let error = format!(
+                "a page has at most {PAGE_ROWS_MAX} rows, not {limit}; ask for the others with `offset`"
+            );
+            return Err(ApiError::new(StatusCode::BAD_REQUEST, error));
+        }
+        let rows: Vec<Value> = matching.iter().skip(self.offset).take(limit).map(row).collect();
+        Ok(json!({ "total": total, "matching": matching.len(), "rows": rows }))
+    }
+}
+
+fn unknown(parameter: &str, value: &str, known: &str) -> ApiError {
+    ApiError::new(StatusCode::BAD_REQUEST, format!("`{parameter}` cannot be `{value}`; it takes {known}"))
+}
+
+fn unreadable(error: &io::Error) -> ApiError {
+    ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("the cached report cannot be read: {error}"))
+}
+
+/// Returns a key that sorts texts without regard to case, and the numbers in them by value.
+fn natural_order(text: &str) -> Vec<u8> {
+    let text = text.to_lowercase();
+    let mut key = Vec::new();
+    for run in text.as_bytes().chunk_by(|one, other| one.is_ascii_digit() == other.is_ascii_digit()) {
+        if run[0].is_ascii_digit() {
+            key.extend([b'0', u8::try_from(run.len()).unwrap_or(u8::MAX)]);
+        }
+        key.extend(run);
+    }
+    key
+}
+
+/// Returns the sort key of each kind of ballot.
+fn keys_of_kinds(index: &ReportIndex, text: impl Fn(&BallotKind) -> String) -> Vec<Vec<u8>> {
+    index.kinds.iter().map(|kind| natural_order(&text(kind))).collect()
+}
+
+fn voter_text(kind: &BallotKind) -> String {
+    format!("{} ({})", kind.name, kind.standing)
+}
+
+fn verdict_text(task: &TaskReport) -> String {
+    let disputed = if task.disputed { ", disputed" } else { "" };
+    format!("{}{disputed}: {}", task.verdict, task.reason.as_deref().unwrap_or_default())
+}
+
+fn dissents(kind: &BallotKind) -> bool {
+    kind.right == Some(false)
+}
+
+/// Runs `read` on the index of a job's report, on a thread that may block.
+async fn with_index(
+    cluster: &Arc<ClusterHandle>,
+    results: &ResultCache,
+    job: &str,
+    read: impl FnOnce(&ReportIndex) -> Result<Value, ApiError> + Send + 'static,
+) -> Result<Json<Value>, ApiError> {
+    let index =
+        results.of_finished(cluster, job).await?.report_index().await.map_err(|error| unreadable(&error))?;
+    if index.head.tasks > TASKS_INDEXED_MAX {
+        let error = format!(
+            "the job `{job}` has {} tasks, and at most {TASKS_INDEXED_MAX} are listed; report.json has them all",
+            index.head.tasks
+        );
+        return Err(ApiError::new(StatusCode::CONFLICT, error));
+    }
+    let part = task::spawn_blocking(move || read(&index)).await;
+    part.map_err(|error| unreadable(&io::Error::other(error)))?.map(Json)
+}
+
+pub(crate) async fn summary(
+    State(cluster): State<Arc<ClusterHandle>>,
+    State(results): State<Arc<ResultCache>>,
+    Path(job): Path<String>,
+) -> Result<Json<Value>, ApiError> {
+    let result = results.of_finished(&cluster, &job).await?;
+    let index = result.report_index().await.map_err(|error| unreadable(&error))?;
+    let mut head = index.head.clone();
+    for dissenter in &mut head.dissenters {
+        let quoted = dissenter.where_first.iter().skip(1).find(|dissent| dissent.excerpts.is_some()).cloned();
+        dissenter.where_first.truncate(1);
+        dissenter.where_first.extend(quoted);
+    }
+    let mut voters: BTreeMap<&str, &BallotKind> = BTreeMap::new();
+    for kind in index.kinds.iter().filter(|kind| kind.right.is_some()) {
+        let shown = voters.entry(&kind.worker).or_insert(kind);
+        if dissents(kind) {
+            *shown = kind;
+        }
+    }
+    let first_tasks = |is_wanted: fn(&IndexedTask) -> bool| -> Vec<Value> {
+        let wanted = index.tasks.iter().filter(|task| is_wanted(task));
+        wanted.take(TASKS_NAMED_MAX).map(|task| task_row(&index, task)).collect()
+    };
+    let mut summary = json!(head);
+    if let Some(fields) = summary.as_object_mut() {
+        fields.remove("verdicts");
+    }
+    summary["conclusion"] = json!(result.conclusion);
+    summary["files"] = FILES.into_iter().filter(|file| result.folder.join(file).exists()).collect();
+    summary["lists_tasks"] = (head.tasks <= TASKS_INDEXED_MAX).into();
+    summary["voters"] = json!(voters.into_values().collect::<Vec<_>>());
+    summary["first_with_reason"] = first_tasks(|task| task.report.reason.is_some()).into();
+    summary["first_unaccepted"] =
+        first_tasks(|task| task.report.digest.is_none() && !task.ballots.is_empty()).into();
+    Ok(Json(summary))
+}
+
+/// Returns a task with a few of its ballots. Where some are left out, the dissenting ones come first.
+fn task_row(index: &ReportIndex, task: &IndexedTask) -> Value {
+    let mut ballots: Vec<&BallotKind> = index.ballots_of(task).collect();
+    if ballots.len() > ROW_BALLOTS_MAX {
+        ballots.sort_by_key(|kind| !dissents(kind));
+        ballots.truncate(ROW_BALLOTS_MAX);
+    }
+    let mut row = json!(task.report);
+    row["ballots"] = json!(ballots);
+    row["ballot_count"] = task.ballots.len().into();
+    row
+}
+
+pub(crate) async fn tasks(
+    State(cluster): State<Arc<ClusterHandle>>,
+    State(results): State<Arc<ResultCache>>,
+    Path(job): Path<String>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Value>, ApiError> {
+    with_index(&cluster, &results, &job, move |index| page_of_tasks(index, &query)).await
+}
+
+fn page_of_tasks(index: &ReportIndex, query: &PageQuery) -> Result<Value, ApiError> {
+    let mut tasks: Vec<&IndexedTask> = index.tasks.iter().collect();
+    match &*query.show {
+        "" => {}
+        "disputed" => tasks.retain(|task| task.report.disputed || index.ballots_of(task).any(dissents)),
+        "not accepted" => tasks.retain(|task| task.report.verdict != "accepted"),
+        other => return Err(unknown("show", other, "`disputed` or `not accepted`")),
+    }
+    let wanted = query.search.trim().to_lowercase();
+    let is_found = |text: &str| text.to_lowercase().contains(&wanted);
+    let found_kinds: Vec<bool> = index.kinds.iter().map(|kind| is_found(&voter_text(kind))).collect();
+    tasks.retain(|task| {
+        is_found(&task.report.summary)
+            || is_found(&verdict_text(&task.report))
+            || task.ballots.iter().any(|kind| found_kinds[*kind as usize])
+    });
+    match query.sort_column() {
+        "" | "task" => query.sort_rows(&mut tasks, |task| task.report.index),
+        "computes" => query.sort_rows(&mut tasks, |task| natural_order(&task.report.summary)),
+        "verdict" => query.sort_rows(&mut tasks, |task| natural_order(&verdict_text(&task.report))),
+        "votes" => {
+            let keys = keys_of_kinds(index, voter_text);
+            query.sort_rows(&mut tasks, |task| {
+                task.ballots
+                    .iter()
+                    .take(ROW_BALLOTS_MAX)
+                    .map(|kind| &keys[*kind as usize])
+                    .collect::<Vec<_>>()
+            });
+        }
+        // The bits of floats that are not negative have the order of their values.
+        "took" => query.sort_rows(&mut tasks, |task| task.report.elapsed_s.abs().to_bits()),
+        other => return Err(unknown("sort", other, "task, computes, verdict, votes or took")),
+    }
+    query.page(index.tasks.len(), &tasks, |task| task_row(index, task))
+}
+
+pub(crate) async fn one_task(
+    State(cluster): State<Arc<ClusterHandle>>,
+    State(results): State<Arc<ResultCache>>,
+    Path((job, number)): Path<(String, u64)>,
+) -> Result<Json<Value>, ApiError> {
+    let read = move |index: &ReportIndex| {
+        let task = index.tasks.iter().find(|task| task.report.index == number);
+        let task = task
+            .ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("task {number} has no verdict")))?;
+        Ok(json!(index.whole_task(task).map_err(|error| unreadable(&error))?))
+    };
+    with_index(&cluster, &results, &job, read).await
+}
+
+pub(crate) async fn ballots(
+    State(cluster): State<Arc<ClusterHandle>>,
+    State(results): State<Arc<ResultCache>>,
+    Path(job): Path<String>,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<Value>, ApiError> {
+    with_index(&cluster, &results, &job, move |index| page_of_ballots(index, &query)).await
+}
+
+fn page_of_ballots(index: &ReportIndex, query: &PageQuery) -> Result<Value, ApiError> {
+    if !query.show.is_empty() || !query.search.is_empty() {
+        return Err(ApiError::new(
+            StatusCode::BAD_REQUEST,
+            "`show` and `search` are for tasks, not for ballots",
+        ));
+    }
+    let of_tasks =
+        index.tasks.iter().flat_map(|task| task.ballots.iter().map(|kind| (task.report.index, *kind)));
+    let mut ballots: Vec<(u64, u32)> = of_tasks.collect();
+    ballots.sort_by_key(|(_, kind)| index.kind(*kind).right == Some(true));
+    let mut sort_by_text = |text: fn(&BallotKind) -> String| {
+        let keys = keys_of_kinds(index, text);
+        query.sort_rows(&mut ballots, |(_, kind)| &keys[*kind as usize]);
+    };
+    match query.sort_column() {
+        "" => {}
+        "worker" => sort_by_text(|kind| kind.name.clone()),
+        "operator" => sort_by_text(|kind| kind.domain.operator.to_string()),
+        "engine" => sort_by_text(|kind| kind.domain.engine.to_string()),
+        "formula" => sort_by_text(|kind| kind.domain.formula.to_string()),
+        "says" => sort_by_text(|kind| kind.standing.clone()),
+        "task" => query.sort_rows(&mut ballots, |(task, _)| *task),
+        other => return Err(unknown("sort", other, "worker, operator, engine, formula, task or says")),
+    }
+    query.page(ballots.len(), &ballots, |(task, kind)| {
+        let mut row = json!(index.kind(*kind));
+        row["task"] = (*task).into();
+        row
+    })
+}
