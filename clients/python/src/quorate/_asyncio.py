@@ -20,7 +20,16 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 from urllib.request import Request
 
-from ._rules import SILENCE_S, Answer, Change, Deletion, Gateway, Outcome, Snapshot, Value
+from ._rules import (
+    SILENCE_S,
+    Answer,
+    Change,
+    Deletion,
+    Gateway,
+    Outcome,
+    Snapshot,
+    Value,
+)
 
 T = TypeVar("T")
 PIECE_BYTES = 1 << 16

@@ -22,7 +22,16 @@ from urllib.error import HTTPError
 from urllib.parse import urlsplit
 from urllib.request import ProxyHandler, Request, build_opener, urlopen
 
-from ._rules import SILENCE_S, Answer, Change, Deletion, Gateway, Outcome, Snapshot, Value
+from ._rules import (
+    SILENCE_S,
+    Answer,
+    Change,
+    Deletion,
+    Gateway,
+    Outcome,
+    Snapshot,
+    Value,
+)
 
 T = TypeVar("T")
 PIECE_BYTES = 1 << 16
