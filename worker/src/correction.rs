@@ -10,7 +10,7 @@ use wire::{
     message::BlobName,
 };
 
-use crate::store::{OutcomeStore, StoreError};
+use crate::store::{OutcomeLabel, OutcomeStore, StoreError};
 
 /// Why a correction was not applied.
 #[derive(Debug, thiserror::Error)]
@@ -28,7 +28,9 @@ pub enum CorrectionError {
 
 /// Fetches the certificate and the accepted outcome, checks both, and replaces the stored outcome.
 ///
-/// `quorum` comes from the lease. A certificate with fewer agreeing workers is rejected.
+/// A certificate with fewer agreeing workers than `leased_quorum` is rejected. If the worker no longer knows the lease,
+/// the quorum that is stored with its outcome applies. If it has no outcome either, there is nothing to replace, and
+/// nothing is fetched.
 ///
 /// # Errors
 /// Returns a [`CorrectionError`] and leaves the stored outcome unchanged.
@@ -37,8 +39,9 @@ pub async fn apply(
     store: &OutcomeStore,
     replica: ReplicaId,
     accepted: Digest,
-    quorum: u32,
+    leased_quorum: Option<u32>,
 ) -> Result<(), CorrectionError> {
+    let Some(quorum) = leased_quorum.or_else(|| store.quorum_of(&replica.task)) else { return Ok(()) };
     let name = BlobName::Certificate(replica.job, replica.index);
     let bytes = blob::fetch(connection, name, CERTIFICATE_BYTES_MAX as u64).await?;
     let certificate = TaskCertificate::check(&bytes, quorum)?;
@@ -47,6 +50,6 @@ pub async fn apply(
         return Err(CorrectionError::Mismatch);
     }
     let outcome = blob::fetch(connection, BlobName::Outcome(accepted), OUTCOME_BYTES_MAX).await?;
-    store.correct(replica.task, accepted, outcome)?;
+    store.correct(OutcomeLabel { task: replica.task, digest: accepted, quorum }, outcome)?;
     Ok(())
 }

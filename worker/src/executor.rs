@@ -55,7 +55,7 @@ use crate::{
     memory::{self, NoMemory, Reservation},
     pieces::PieceCache,
     programs,
-    store::{OutcomeClass, OutcomeStore, StoreError},
+    store::{OutcomeClass, OutcomeLabel, OutcomeStore, StoreError},
 };
 use light_queue::LightQueue;
 use pools::{ComputePool, ComputePools};
@@ -441,8 +441,7 @@ impl Executor {
             (outcome, witness, engine)
         };
         let elapsed = start.elapsed();
-        let mut computed =
-            self.store_outcome(correct, (id, OutcomeClass::of(task)), formula, engine, elapsed)?;
+        let mut computed = self.store_outcome(correct, OutcomeClass::of(task), work, engine, elapsed)?;
         if let Some(programs) = programs {
             computed.stderr =
                 std::mem::take(&mut programs.stderr.lock().unwrap_or_else(PoisonError::into_inner));
@@ -473,20 +472,21 @@ impl Executor {
     fn store_outcome(
         &self,
         correct: Outcome,
-        (id, class): (TaskId, OutcomeClass),
-        formula: Formula,
+        class: OutcomeClass,
+        work: &ReplicaWork,
         engine: EngineIntroduction,
         elapsed: Duration,
     ) -> Result<Computed, NotComputed> {
+        let ReplicaWork { replica: ReplicaId { task, .. }, method: (_, formula), quorum, .. } = *work;
         let earlier_outcomes = self.outcomes.fetch_add(1, Ordering::Relaxed);
-        let lies = self.behaviour.lies_about(&id, formula, earlier_outcomes);
+        let lies = self.behaviour.lies_about(&task, formula, earlier_outcomes);
         let outcome = if lies { correct.falsified() } else { correct };
         let contradiction =
             self.behaviour.equivocates.then(|| Outcome::digest_of_bytes(&outcome.falsified().to_bytes()));
         let bytes = outcome.into_bytes();
         let digest = Outcome::digest_of_bytes(&bytes);
         let short = (bytes.len() <= INLINE_OUTCOME_BYTES_MAX).then(|| bytes.clone());
-        let stored = self.store.put(id, class, digest, bytes);
+        let stored = self.store.put(OutcomeLabel { task, digest, quorum }, class, bytes);
         stored.map_err(|error| NotComputed::Failed(error.to_string()))?;
         Ok(Computed {
             short,

@@ -19,8 +19,8 @@ impl Quorums {
         self.0.push_back((replica, quorum));
     }
 
-    /// Returns the lease's quorum, or 1 if the lease is unknown, for example after a restart.
-    pub(crate) fn of(&self, replica: &ReplicaId) -> u32 {
-        self.0.iter().rfind(|(leased, _)| leased == replica).map_or(1, |(_, quorum)| *quorum)
+    /// Returns the lease's quorum, or `None` if the lease is unknown, for example after a restart.
+    pub(crate) fn of(&self, replica: &ReplicaId) -> Option<u32> {
+        self.0.iter().rfind(|(leased, _)| leased == replica).map(|(_, quorum)| *quorum)
     }
 }

@@ -4,6 +4,8 @@
 //! and those of jobs with thousands of tasks, stay in memory, because writing a file would cost more than
 //! computing them. Both tiers are bounded and evict the oldest first. A worker that is not persistent also
 //! holds long outcomes in memory while they fit.
+//!
+//! Each outcome is stored with the quorum of its lease, so that a correction needs as many ballots after a restart.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -33,16 +35,29 @@ const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 const WITNESSES_MAX: usize = 8;
 /// The maximum total size of the witnesses in memory. The others spill to disk.
 const WITNESS_MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// The quorum of a file for which none is stored, as older versions left them: that of the default policy.
+const UNKNOWN_QUORUM: u32 = 2;
 
 #[derive(Debug)]
 pub struct OutcomeStore {
     /// Long outcomes, by the id of their task.
     files: BlobStore,
+    /// The quorum of each of those files, as four bytes in little-endian order.
+    quorums: BlobStore,
     /// Witnesses, by the digest of their outcome.
     witnesses: BlobStore,
     /// Whether long outcomes must survive a restart.
     persistent: bool,
     index: Mutex<OutcomeIndex>,
+}
+
+/// Says which outcome is stored, and what may replace it.
+#[derive(Debug, Clone, Copy)]
+pub struct OutcomeLabel {
+    pub task: TaskId,
+    pub digest: Digest,
+    /// The number of agreeing workers that a correction needs.
+    pub quorum: u32,
 }
 
 /// The class of an outcome, which determines the largest size that stays in memory.
@@ -84,6 +99,7 @@ struct OutcomeIndex {
 #[derive(Debug)]
 struct IndexedOutcome {
     digest: Digest,
+    quorum: u32,
     location: OutcomeLocation,
 }
 
@@ -115,6 +131,11 @@ fn failed_in(store: &BlobStore) -> impl FnOnce(io::Error) -> StoreError {
     |source| StoreError { folder: store.directory().map(Path::to_owned).unwrap_or_default(), source }
 }
 
+fn read_quorum(quorums: &BlobStore, task: &Digest) -> Option<u32> {
+    let bytes = quorums.get(task, size_of::<u32>() as u64).ok()??;
+    Some(u32::from_le_bytes(bytes[..].try_into().ok()?))
+}
+
 impl OutcomeStore {
     /// Opens the `outcomes` directory in `state_dir` and indexes the files from earlier runs. `persistent` says
     /// whether long outcomes must survive a restart.
@@ -125,33 +146,30 @@ impl OutcomeStore {
         let folder = state_dir.join("outcomes");
         let files = BlobStore::spilling(folder.clone(), 0);
         fs::create_dir_all(folder).map_err(failed_in(&files))?;
+        let quorums = BlobStore::spilling(state_dir.join("quorums"), 0);
         let mut index = OutcomeIndex::default();
         for task in files.on_disk() {
             if let Some(bytes) = files.get(&task, u64::MAX).map_err(failed_in(&files))? {
-                index.insert(TaskId(task), Outcome::digest_of_bytes(&bytes), OutcomeLocation::File);
+                let quorum = read_quorum(&quorums, &task).unwrap_or(UNKNOWN_QUORUM);
+                let digest = Outcome::digest_of_bytes(&bytes);
+                index.insert(OutcomeLabel { task: TaskId(task), digest, quorum }, OutcomeLocation::File);
             }
         }
         let witnesses = BlobStore::spilling(state_dir.join("witnesses"), WITNESS_MEMORY_BYTES_MAX);
         // Old witnesses are not needed, because the coordinator leases the task again after a restart.
         witnesses.remove_unheld();
-        Ok(Self { files, witnesses, persistent, index: Mutex::new(index) })
+        Ok(Self { files, quorums, witnesses, persistent, index: Mutex::new(index) })
     }
 
     /// Stores a task's outcome, replacing any earlier one.
     ///
     /// # Errors
     /// Returns a [`StoreError`] if the write fails. The earlier outcome then remains.
-    pub fn put(
-        &self,
-        task: TaskId,
-        class: OutcomeClass,
-        digest: Digest,
-        bytes: Vec<u8>,
-    ) -> Result<(), StoreError> {
+    pub fn put(&self, label: OutcomeLabel, class: OutcomeClass, bytes: Vec<u8>) -> Result<(), StoreError> {
         let in_memory = bytes.len() <= class.memory_bytes_max() || self.fits_in_memory(bytes.len());
         // Drop the vector's spare capacity, which the memory limit does not count.
         let bytes = if in_memory { bytes.into_boxed_slice().into() } else { bytes.into() };
-        self.put_in(in_memory, task, digest, bytes)
+        self.put_in(in_memory, label, bytes)
     }
 
     /// Returns whether a long outcome of `count` bytes may stay in memory. It must fit in half of the limit,
@@ -165,21 +183,24 @@ impl OutcomeStore {
     ///
     /// # Errors
     /// As [`OutcomeStore::put`].
-    pub fn correct(&self, task: TaskId, accepted: Digest, bytes: Bytes) -> Result<(), StoreError> {
+    pub fn correct(&self, accepted: OutcomeLabel, bytes: Bytes) -> Result<(), StoreError> {
         let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
         let was_in_memory = index
             .by_task
-            .get(&task)
+            .get(&accepted.task)
             .is_some_and(|entry| matches!(entry.location, OutcomeLocation::Memory(_)));
         drop(index);
         let class = if was_in_memory { OutcomeClass::OneOfMany } else { OutcomeClass::Standalone };
-        self.put_in(bytes.len() <= class.memory_bytes_max(), task, accepted, bytes)
+        self.put_in(bytes.len() <= class.memory_bytes_max(), accepted, bytes)
     }
 
-    fn put_in(&self, in_memory: bool, task: TaskId, digest: Digest, bytes: Bytes) -> Result<(), StoreError> {
+    fn put_in(&self, in_memory: bool, label: OutcomeLabel, bytes: Bytes) -> Result<(), StoreError> {
+        let task = label.task;
         let location = if in_memory {
             OutcomeLocation::Memory(bytes)
         } else {
+            let quorum = Bytes::copy_from_slice(&label.quorum.to_le_bytes());
+            self.quorums.put(task.0, vec![quorum]).map_err(failed_in(&self.quorums))?;
             self.files.put(task.0, vec![bytes]).map_err(failed_in(&self.files))?;
             OutcomeLocation::File
         };
@@ -187,12 +208,17 @@ impl OutcomeStore {
         let was_file =
             index.by_task.get(&task).is_some_and(|entry| matches!(entry.location, OutcomeLocation::File));
         if in_memory && was_file {
-            self.files.remove(&task.0);
+            self.remove_file(task);
         }
-        for old in index.insert(task, digest, location) {
-            self.files.remove(&old.0);
+        for old in index.insert(label, location) {
+            self.remove_file(old);
         }
         Ok(())
+    }
+
+    fn remove_file(&self, task: TaskId) {
+        self.files.remove(&task.0);
+        self.quorums.remove(&task.0);
     }
 
     /// Stores the witness that an audit of `outcome` needs. The witness is the concatenation of `pieces`.
@@ -215,6 +241,12 @@ impl OutcomeStore {
     pub fn digest_of(&self, task: &TaskId) -> Option<Digest> {
         let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
         index.by_task.get(task).map(|entry| entry.digest)
+    }
+
+    /// Returns the quorum that a correction of the task's stored outcome needs.
+    pub fn quorum_of(&self, task: &TaskId) -> Option<u32> {
+        let index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
+        index.by_task.get(task).map(|entry| entry.quorum)
     }
 
     fn locate(&self, digest: &Digest) -> Option<OutcomeSource> {
@@ -253,10 +285,11 @@ impl BlobSource for OutcomeStore {
 impl OutcomeIndex {
     /// Indexes an outcome and evicts the oldest ones beyond the limits. Returns the tasks whose files must be
     /// removed.
-    fn insert(&mut self, task: TaskId, digest: Digest, location: OutcomeLocation) -> Vec<TaskId> {
+    fn insert(&mut self, label: OutcomeLabel, location: OutcomeLocation) -> Vec<TaskId> {
+        let OutcomeLabel { task, digest, quorum } = label;
         let is_file = matches!(location, OutcomeLocation::File);
         self.bytes += location.bytes();
-        if let Some(before) = self.by_task.insert(task, IndexedOutcome { digest, location }) {
+        if let Some(before) = self.by_task.insert(task, IndexedOutcome { digest, quorum, location }) {
             self.bytes -= before.location.bytes();
             self.unmap_digest(&before.digest, &task);
             let was_file = matches!(before.location, OutcomeLocation::File);
@@ -309,6 +342,10 @@ mod tests {
         TaskId(Digest([number; 32]))
     }
 
+    fn label(task: TaskId, digest: Digest) -> OutcomeLabel {
+        OutcomeLabel { task, digest, quorum: 2 }
+    }
+
     fn get(store: &OutcomeStore, digest: &Digest) -> Option<Vec<u8>> {
         match store.locate(digest)? {
             OutcomeSource::Memory(bytes) => Some(bytes.to_vec()),
@@ -324,7 +361,7 @@ mod tests {
     fn put(store: &OutcomeStore, number: u8, bytes: &[u8]) -> Digest {
         let digest = Outcome::digest_of_bytes(bytes);
         store
-            .put(task(number), OutcomeClass::OneOfMany, digest, bytes.to_vec())
+            .put(label(task(number), digest), OutcomeClass::OneOfMany, bytes.to_vec())
             .expect("the folder is there");
         digest
     }
@@ -348,10 +385,12 @@ mod tests {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
         let bytes = vec![1; INLINE_OUTCOME_BYTES_MAX + 1];
-        store.put(task(1), OutcomeClass::Standalone, Outcome::digest_of_bytes(&bytes), bytes).expect("room");
+        store
+            .put(label(task(1), Outcome::digest_of_bytes(&bytes)), OutcomeClass::Standalone, bytes)
+            .expect("room");
         let right = vec![2; INLINE_OUTCOME_BYTES_MAX + 2];
         let accepted = Outcome::digest_of_bytes(&right);
-        store.correct(task(1), accepted, right.clone().into()).expect("room");
+        store.correct(label(task(1), accepted), right.clone().into()).expect("room");
         let again = OutcomeStore::open(folder.path(), true).expect("the same folder");
         assert_eq!(get(&again, &accepted), Some(right));
     }
@@ -371,7 +410,7 @@ mod tests {
             id[..8].copy_from_slice(&number.to_le_bytes());
             let bytes = [&id[..], &vec![9; length - id.len()]].concat();
             let digest = Outcome::digest_of_bytes(&bytes);
-            store.put(TaskId(Digest(id)), OutcomeClass::OneOfMany, digest, bytes).expect("room");
+            store.put(label(TaskId(Digest(id)), digest), OutcomeClass::OneOfMany, bytes).expect("room");
             digest
         };
         let oldest = put(0);
@@ -433,7 +472,7 @@ mod tests {
         let index = |number: u8, length: usize| {
             let bytes = vec![number; length];
             let digest = Outcome::digest_of_bytes(&bytes);
-            store.put(task(number), OutcomeClass::Standalone, digest, bytes).expect("room");
+            store.put(label(task(number), digest), OutcomeClass::Standalone, bytes).expect("room");
             digest
         };
         let in_memory = |digest: Digest| matches!(store.locate(&digest), Some(OutcomeSource::Memory(_)));

@@ -1,7 +1,7 @@
 //! Tests that a worker applies a correction only if a certificate proves it, so that a lying coordinator
 //! changes nothing.
 
-use std::{io, time::Duration};
+use std::{fs, io, path::Path, time::Duration};
 
 use job::{
     digits::{Constant, Digits},
@@ -21,11 +21,12 @@ use wire::{
     formula::Formula,
     identity::SecretKey,
     ids::JobId,
+    limits::INLINE_OUTCOME_BYTES_MAX,
     message::BlobName,
 };
 use worker::{
     correction,
-    store::{OutcomeClass, OutcomeStore},
+    store::{OutcomeClass, OutcomeLabel, OutcomeStore},
 };
 
 /// A mock coordinator that serves this certificate and this outcome for every request.
@@ -78,12 +79,32 @@ fn certificate(accepted: Digest, winning: Vec<SignedBallot>) -> TaskCertificate 
     }
 }
 
-/// Lets a worker fetch a correction from `blobs`. Returns the result and the digest that the worker stores
-/// afterwards.
+/// Opens a worker's store, and stores its outcome for a lease with this quorum.
+fn store_with(folder: &Path, digits: &str, quorum: u32) -> OutcomeStore {
+    let store = OutcomeStore::open(folder, true).expect("a fresh folder");
+    let mine = Outcome::Digits(digits.to_owned()).to_bytes();
+    let label = OutcomeLabel { task: replica().task, digest: Outcome::digest_of_bytes(&mine), quorum };
+    store.put(label, OutcomeClass::Standalone, mine).expect("room");
+    store
+}
+
+/// As [`correct`], for a worker that has computed `3.15` for a lease with this quorum.
 async fn apply_correction(
     blobs: FixedBlobs,
     accepted: Digest,
     quorum: u32,
+) -> (Result<(), String>, Option<Digest>) {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    correct(&store_with(folder.path(), "3.15", quorum), blobs, accepted, Some(quorum)).await
+}
+
+/// Lets a worker fetch a correction from `blobs`. Returns the result and the digest that the worker stores
+/// afterwards.
+async fn correct(
+    store: &OutcomeStore,
+    blobs: FixedBlobs,
+    accepted: Digest,
+    leased_quorum: Option<u32>,
 ) -> (Result<(), String>, Option<Digest>) {
     let coordinator = key(100);
     let config = ListenerConfig::default();
@@ -96,15 +117,9 @@ async fn apply_correction(
             blob::serve(stream, request, &blobs).await.expect("the worker reads");
         }
     });
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let store = OutcomeStore::open(folder.path(), true).expect("a fresh folder");
-    let mine = Outcome::Digits("3.15".to_owned()).to_bytes();
-    store
-        .put(replica().task, OutcomeClass::OneOfMany, Outcome::digest_of_bytes(&mine), mine.clone())
-        .expect("room");
     let connection = connect(&key(1), coordinator.node_id(), &address, Duration::from_secs(10)).await;
     let connection = connection.expect("the coordinator listens");
-    let result = correction::apply(&connection, &store, replica(), accepted, quorum).await;
+    let result = correction::apply(&connection, store, replica(), accepted, leased_quorum).await;
     serving.abort();
     (result.map_err(|error| error.to_string()), store.digest_of(&replica().task))
 }
@@ -164,4 +179,45 @@ async fn an_outcome_that_is_not_the_accepted_one_is_not_stored() {
     let (result, stored) = apply_correction(blobs, accepted, 2).await;
     assert!(result.is_err());
     assert_eq!(stored, Some(mine));
+}
+
+/// Restarts the worker in `folder`, and sends it a correction with this many ballots.
+async fn correct_after_restart(folder: &Path, ballots: u8) -> (Result<(), String>, Option<Digest>) {
+    let (outcome, accepted) = correct_outcome();
+    let winning = (0..ballots).map(|number| ballot(2 + number, replica(), accepted)).collect();
+    let blobs = FixedBlobs { certificate: certificate(accepted, winning).to_bytes(), outcome };
+    correct(&OutcomeStore::open(folder, true).expect("the folder is readable"), blobs, accepted, None).await
+}
+
+/// Returns wrong digits that are long enough to be stored as a file.
+fn long_digits() -> String {
+    format!("3.{}", "5".repeat(4 * INLINE_OUTCOME_BYTES_MAX))
+}
+
+#[tokio::test]
+async fn a_restarted_worker_demands_the_quorum_of_its_lease() {
+    for quorum in [1, 2, 3] {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let mine = store_with(folder.path(), &long_digits(), quorum.into()).digest_of(&replica().task);
+        let (result, stored) = correct_after_restart(folder.path(), quorum - 1).await;
+        assert!(result.is_err() && stored == mine, "quorum {quorum}: {result:?}");
+        assert_eq!(correct_after_restart(folder.path(), quorum).await, (Ok(()), Some(correct_outcome().1)));
+    }
+}
+
+#[tokio::test]
+async fn one_ballot_does_not_replace_an_outcome_that_an_older_version_stored() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let mine = store_with(folder.path(), &long_digits(), 2).digest_of(&replica().task);
+    fs::remove_dir_all(folder.path().join("quorums")).expect("the quorum is stored");
+    let (result, stored) = correct_after_restart(folder.path(), 1).await;
+    assert!(result.is_err() && stored == mine, "{result:?}");
+    assert_eq!(correct_after_restart(folder.path(), 2).await, (Ok(()), Some(correct_outcome().1)));
+}
+
+#[tokio::test]
+async fn a_worker_that_lost_its_outcome_in_a_restart_stores_no_correction() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    store_with(folder.path(), "3.15", 2);
+    assert_eq!(correct_after_restart(folder.path(), 1).await, (Ok(()), None));
 }
