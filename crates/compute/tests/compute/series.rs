@@ -1,10 +1,12 @@
 //! Tests series defined by a job: they yield the same digits as the built-in formulas, and series without
 //! provable digits fail with a clear error.
 
+use std::num::NonZeroUsize;
+
 use compute::{
     constants::{DigitsError, digits, series_digits},
     control::Control,
-    engine::run_on_cpu,
+    engine::{memory_bytes, run_on_cpu},
 };
 use job::{
     digits::Constant,
@@ -157,4 +159,15 @@ proptest! {
         }
         prop_assert_eq!(by_series(&single(series), 100), Ok(format!("{integer_part}.{fraction}")));
     }
+}
+
+#[test]
+fn a_series_of_many_terms_reserves_no_more_memory_than_one_of_few() {
+    let reserved = |p: &str| {
+        let formula = single(series((1, 1), p, "100", "1", "k"));
+        let task =
+            Task::Series(SeriesDigits { decimals: 100_000, formulas: [formula.clone(), formula].into() });
+        memory_bytes(&task, Formula::FirstSeries, false, NonZeroUsize::MIN)
+    };
+    assert_eq!(reserved("99"), reserved("1"));
 }

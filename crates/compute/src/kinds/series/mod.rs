@@ -33,8 +33,8 @@ impl ComputeKind for SeriesDigits {
     }
 
     fn memory_bytes(&self, formula: Formula, with_witness: bool, threads: NonZeroUsize) -> u64 {
-        let (weight, tables_bytes) = weight(select_series(self, formula).0, self.decimals);
-        digits::memory_bytes(self.decimals, weight, with_witness, threads).saturating_add(tables_bytes)
+        let weight = weight(select_series(self, formula).0, self.decimals);
+        digits::memory_bytes(self.decimals, weight, with_witness, threads)
     }
 
     fn audit_memory_bytes(&self) -> u64 {
@@ -66,19 +66,11 @@ fn try_select_series(task: &SeriesDigits, formula: Formula) -> Option<&SeriesFor
     matches!(formula, Formula::FirstSeries | Formula::SecondSeries).then(|| select_series(task, formula).0)
 }
 
-/// Returns the length of the formula's numbers relative to those of the Chudnovsky series, and a memory
-/// allowance for a table of prime factors. Both are estimated from the polynomials alone. A divergent series
-/// is rejected later, when it is computed.
-fn weight(formula: &SeriesFormula, decimals: u64) -> (u64, u64) {
+/// Returns the length of the formula's numbers relative to those of the Chudnovsky series, estimated from the
+/// polynomials alone. A divergent series is rejected later, when it is computed.
+fn weight(formula: &SeriesFormula, decimals: u64) -> u64 {
     let bits = decimals.saturating_mul(10) / 3 + 64;
-    let mut maxima = (0, 0);
-    for summand in &formula.summands {
-        let series = &summand.series;
-        let hump = Convergence::of(series).map_or(0, |convergence| convergence.hump_bits());
-        let terms = series.terms(bits).unwrap_or(0);
-        // Allow one byte for each integer up to 16 k + 2^20.
-        let table = (terms + series.first).saturating_mul(16).saturating_add(1 << 20).min(1 << 31);
-        maxima = (maxima.0.max(4 * (bits.saturating_add(hump)).div_ceil(bits)), maxima.1.max(table));
-    }
-    maxima
+    let convergences = formula.summands.iter().map(|summand| Convergence::of(&summand.series));
+    let hump_bits = convergences.map(|found| found.map_or(0, |convergence| convergence.hump_bits())).max();
+    4 * bits.saturating_add(hump_bits.unwrap_or(0)).div_ceil(bits)
 }
