@@ -20,8 +20,9 @@ const LATE_FACTOR: u64 = 4;
 const LATE_MS_MIN: u64 = 1000;
 /// A replica that has reached this progress is never a straggler.
 const NEARLY_DONE_PERMILLE: u16 = 500;
-/// The maximum number of leases that one check examines.
-const CHECKS_MAX: usize = 4096;
+/// One check seeks an idle worker for at most this many overdue leases, because each search may visit every worker.
+/// Later checks take the other overdue leases in turn.
+const SEARCHES_MAX: usize = 4096;
 
 impl Jobs {
     /// Schedules the next check for stragglers, once the job has received a ballot and has no unopened tasks.
@@ -60,29 +61,28 @@ impl Jobs {
             roster.iter().flat_map(|(id, worker)| worker.leases.iter().map(move |lease| (lease, id)));
         let mut has_leases = false;
         let of_job = leases.filter(|(replica, _)| replica.job == id).inspect(|_| has_leases = true);
-        let checked = of_job.take(CHECKS_MAX);
-        let late =
-            checked.filter(|(replica, worker)| self.is_straggler(replica, worker, roster, late_ms, now_ms));
-        let late: Vec<(ReplicaId, NodeId)> = late.map(|(replica, worker)| (*replica, *worker)).collect();
+        let overdue: Vec<_> =
+            of_job.filter(|(replica, _)| self.is_overdue(replica, late_ms, now_ms)).collect();
+        let turns = overdue.len().div_ceil(SEARCHES_MAX).max(1);
+        let turn = usize::try_from(now_ms / CHECK_INTERVAL_MS % turns as u64).unwrap_or(0);
+        let has_successor = |(replica, worker): &(&ReplicaId, &NodeId)| {
+            self.tally(task_of(replica))
+                .is_some_and(|tally| dispatch::idle_worker_fits(tally, roster, worker))
+        };
+        let searched = overdue.into_iter().skip(turn * SEARCHES_MAX).take(SEARCHES_MAX);
+        let late = searched.filter(has_successor).map(|(replica, worker)| (*replica, *worker)).collect();
         if has_leases {
             self.set_straggler_timer(id, now_ms);
         }
         late
     }
 
-    /// Returns whether a replica is overdue and an idle worker could take its seat.
-    fn is_straggler(
-        &self,
-        replica: &ReplicaId,
-        worker: &NodeId,
-        roster: &Roster,
-        late_ms: u64,
-        now_ms: u64,
-    ) -> bool {
+    /// Returns whether a replica of an open vote is older than `late_ms` and not nearly done.
+    fn is_overdue(&self, replica: &ReplicaId, late_ms: u64, now_ms: u64) -> bool {
         let Some(tally) = self.tally(task_of(replica)).filter(|tally| tally.is_open()) else { return false };
         tally.replica(replica.number).is_some_and(|issued| {
             let is_nearly_done = issued.permille().is_none_or(|permille| permille >= NEARLY_DONE_PERMILLE);
             issued.age_ms(now_ms) > late_ms && !is_nearly_done
-        }) && dispatch::idle_worker_fits(tally, roster, worker)
+        })
     }
 }
