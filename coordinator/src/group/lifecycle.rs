@@ -9,7 +9,7 @@ use tokio::{
     time::timeout,
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 use transport::{Backoff, CertificateFiles, Listener, task};
 use wire::{group::LeaderStatus, identity::SecretKey};
 
@@ -41,6 +41,8 @@ const FILE_LIST_TIMEOUT: Duration = Duration::from_millis(300);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a deposed leader waits to learn of its successor.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a leader that resigns waits for another member to take over.
+const RESIGN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delay before a newly elected member retries to confirm its leadership.
 const CONFIRM_RETRY_DELAY: Duration = Duration::from_millis(50);
 
@@ -387,8 +389,24 @@ impl CoordinatorConfig {
                 let _ = timeout(SUCCESSOR_TIMEOUT, views.changed()).await;
                 Ok(())
             }
+            Err(error) if matches!(*error, LedgerError::InvalidEntry(_)) => {
+                error!(%error, "this coordinator resigns");
+                term_stop.cancel();
+                resign(group, services, views).await;
+                Ok(())
+            }
             result => result,
         }
+    }
+}
+
+/// Hands the leadership to another voter. If none takes it, this member starts again from the committed state.
+async fn resign(group: &Group, services: &Services, views: &mut ViewWatch) {
+    let members = views.now().members;
+    let mut others = members.iter().filter(|member| member.number != group.member());
+    if others.any(|member| services.peers.hand_over(&member.address).is_ok()) {
+        let deposed = async { while views.now().leads && views.changed().await {} };
+        let _ = timeout(RESIGN_TIMEOUT, deposed).await;
     }
 }
 

@@ -7,6 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use record::state::RuleViolation;
 use wire::{identity::NodeId, merkle::MerkleError};
 
 use super::{DATABASE_FILE, HEAD_FILE};
@@ -99,6 +100,12 @@ pub enum LedgerError {
     /// A member of a group may write only while it is the leader.
     #[error("this coordinator does not lead its group: {reason}")]
     Deposed { reason: String },
+    /// The leader's own state machine made an entry that contradicts the earlier ones.
+    #[error(
+        "this coordinator made an entry that breaks a rule of the ledger ({0}), which is a bug; the entry was not \
+         written and the ledger is sound: report this message, and restart the coordinator if it has stopped"
+    )]
+    InvalidEntry(RuleViolation),
     /// This coordinator is unable to take part in its group.
     #[error("this coordinator cannot continue in its group: {reason}")]
     OutOfService { reason: String },
