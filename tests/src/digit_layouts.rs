@@ -42,10 +42,20 @@ pub fn wrapped_layouts(integer_part: &str, decimals: &str) -> Vec<(&'static str,
         format!("{}   {} to {end}", grouped(line, 10, " "), end + 1 - line.len())
     });
     let commented = lines(decimals, 50, |line, end| format!("  + \"{line}\" // {end}"));
+    let minified = |row: fn(&str, usize) -> String| lines(decimals, 50, row).replace('\n', "");
+    let rows = minified(|line, end| format!("<tr><td></td><td>{line}</td><td>{end}</td></tr>"));
+    let open_rows = minified(|line, end| format!("<TR ALIGN=LEFT><TD>{line}<TD>{end}"));
+    let minified_breaks = minified(|line, end| format!("{line} : {end}<br/>"));
     vec![
         ("paragraph.html", format!("<html><h1>{count} decimals</h1>\n<p>{number}</p>\n<p>2024</p></html>\n")),
         ("breaks.html", format!("<font size=2><b>{integer_part}</b>.<br>\n{breaks}</font>Copyright 1999\n")),
         ("cells.html", format!("<table><tr><td>x</td><td>{number}</td><td>7</td></tr></table>")),
+        (
+            "rows.html",
+            format!("<table>{}</table>", rows.replacen("<td>", &format!("<td>{integer_part}."), 1)),
+        ),
+        ("open-rows.html", format!("<TABLE><TR><TD>{integer_part}.{open_rows}")),
+        ("minified-breaks.html", format!("<p>{integer_part}.<br/>{minified_breaks}</p>")),
         ("attribute.xml", format!("<all><constant id=\"1\" value=\"{number}\"/></all>")),
         ("string.json", format!("{{\"id\": 7, \"value\": \"{number}\", \"decimals\": \"{count}\"}}")),
         ("number.json", format!("{{\n  \"value\": {number},\n  \"year\": 2024\n}}\n")),

@@ -1,8 +1,11 @@
 //! Cuts a text into lines that end in LF, CRLF or CR. A line that is longer than the look-ahead comes in pieces.
+//!
+//! A row of markup is a line too. It has the number of the file's line in which it stands.
 
 use super::{
     DigitFileError,
     characters::{count_characters, unindented},
+    markup::ROW_END,
     source::DigitSource,
 };
 
@@ -23,8 +26,12 @@ pub(super) struct DigitLine<'a> {
     pub(super) onward: &'a [u8],
     /// The length with the ending.
     pub(super) bytes: usize,
-    /// Starts at 1.
+    /// The number that messages name. Starts at 1.
     pub(super) number: u64,
+    /// Counts the lines, including rows of markup that share a number.
+    pub(super) index: u64,
+    /// The number of characters in earlier rows with this number.
+    pub(super) characters_of_rows: u64,
     /// The number of characters in earlier pieces of the line.
     pub(super) characters_before: u64,
     /// Whether the line goes on in another piece.
@@ -34,6 +41,11 @@ pub(super) struct DigitLine<'a> {
 }
 
 impl DigitLine<'_> {
+    fn position(&self) -> LinePosition {
+        let Self { number, index, characters_of_rows, characters_before, .. } = *self;
+        LinePosition { number, index, characters_of_rows, characters_before }
+    }
+
     /// Whether the line is blank or a comment.
     pub(super) fn is_filler(&self) -> bool {
         self.characters_before == 0 && matches!(unindented(self.text), [] | [b'#', ..])
@@ -47,35 +59,38 @@ impl DigitLine<'_> {
             Some(character) => character.escape_debug().to_string(),
             None => rest[..rest.len().min(1)].escape_ascii().to_string(),
         };
-        let character = self.characters_before + count_characters(before) + 1;
+        let character = self.characters_of_rows + self.characters_before + count_characters(before) + 1;
         DigitFileError::Stray { line: self.number, character, found }
     }
 }
 
-/// Returns the length of the first line, without and with its ending.
-fn line_bytes(text: &[u8]) -> Option<(usize, usize)> {
-    let end = memchr::memchr2(b'\n', b'\r', text)?;
-    Some((end, end + if text[end..].starts_with(b"\r\n") { 2 } else { 1 }))
+/// Where a line, or the rest of one, begins. The fields are those of [`DigitLine`].
+#[derive(Clone, Copy)]
+pub(super) struct LinePosition {
+    pub(super) number: u64,
+    pub(super) index: u64,
+    characters_of_rows: u64,
+    characters_before: u64,
 }
 
 /// A position in a text.
 pub(super) struct TextCursor<'a> {
     pub(super) source: DigitSource<'a>,
-    line: u64,
-    characters_before: u64,
+    position: LinePosition,
     /// The number of bytes before the position.
     pub(super) offset: u64,
 }
 
 impl<'a> TextCursor<'a> {
     pub(super) fn new(source: DigitSource<'a>) -> Self {
-        Self { source: source.without_markup(), line: 1, characters_before: 0, offset: 0 }
+        let position = LinePosition { number: 1, index: 0, characters_of_rows: 0, characters_before: 0 };
+        Self { source: source.without_markup(), position, offset: 0 }
     }
 
     /// Reads on if little is left to see. `digits` is the number of digits that the text has yielded.
     pub(super) fn look_ahead(&mut self, digits: u64) -> Result<(), DigitFileError> {
         if self.offset > FILLER_BYTES_MAX + BYTES_PER_DIGIT_MAX * digits {
-            let line = self.line;
+            let line = self.line_number();
             return Err(if digits == 0 {
                 DigitFileError::NoDecimals
             } else {
@@ -93,24 +108,51 @@ impl<'a> TextCursor<'a> {
     }
 
     pub(super) fn line_number(&self) -> u64 {
-        self.line
+        self.position.number
     }
 
     /// The rest of the current line, or `None` at the end of the text.
     pub(super) fn line(&self) -> Option<DigitLine<'_>> {
-        self.line_in(self.rest(), self.line, self.characters_before)
+        self.line_in(self.rest(), self.position)
     }
 
     /// Iterates over the lines that the cursor sees, without moving it.
     pub(super) fn lines(&self) -> impl Iterator<Item = DigitLine<'_>> {
         std::iter::successors(self.line(), |line| {
-            if line.continues { None } else { self.line_in(&line.onward[line.bytes..], line.number + 1, 0) }
+            let (whole, onward) = line.onward.split_at(line.bytes);
+            if line.continues {
+                None
+            } else {
+                self.line_in(onward, self.position_after(line.position(), whole))
+            }
         })
     }
 
-    fn line_in<'t>(&self, onward: &'t [u8], number: u64, characters_before: u64) -> Option<DigitLine<'t>> {
+    fn ends_in_row_end(&self, line: &[u8]) -> bool {
+        self.source.eraser.is_some() && line.ends_with(ROW_END)
+    }
+
+    /// Returns the length of the first line, without and with its ending.
+    fn line_bytes(&self, text: &[u8]) -> Option<(usize, usize)> {
+        let end = memchr::memchr2(b'\n', b'\r', text)?;
+        let bytes = end + if text[end..].starts_with(b"\r\n") { 2 } else { 1 };
+        Some((if self.ends_in_row_end(&text[..bytes]) { bytes - ROW_END.len() } else { end }, bytes))
+    }
+
+    /// Returns the position of the next line. `line` reaches from `start` through its ending.
+    fn position_after(&self, start: LinePosition, line: &[u8]) -> LinePosition {
+        let next = LinePosition { index: start.index + 1, characters_before: 0, ..start };
+        if self.ends_in_row_end(line) {
+            let characters = start.characters_before + count_characters(line);
+            LinePosition { characters_of_rows: start.characters_of_rows + characters, ..next }
+        } else {
+            LinePosition { number: start.number + 1, characters_of_rows: 0, ..next }
+        }
+    }
+
+    fn line_in<'t>(&self, onward: &'t [u8], position: LinePosition) -> Option<DigitLine<'t>> {
         let has_ended = self.source.has_ended;
-        let (end, bytes, continues) = match line_bytes(onward) {
+        let (end, bytes, continues) = match self.line_bytes(onward) {
             // A CR at the end of the look-ahead may be half of a CRLF.
             Some((end, bytes)) if bytes < onward.len() || has_ended => (end, bytes, false),
             _ if onward.is_empty() => return None,
@@ -123,33 +165,44 @@ impl<'a> TextCursor<'a> {
             }
         };
         let is_cut = self.source.is_cut_short && end == bytes;
-        Some(DigitLine { text: &onward[..end], onward, bytes, number, characters_before, continues, is_cut })
+        let LinePosition { number, index, characters_of_rows, characters_before } = position;
+        let text = &onward[..end];
+        Some(DigitLine {
+            text,
+            onward,
+            bytes,
+            number,
+            index,
+            characters_of_rows,
+            characters_before,
+            continues,
+            is_cut,
+        })
     }
 
     /// Moves on within the current line.
     pub(super) fn skip(&mut self, bytes: usize) {
         self.offset += bytes as u64;
-        self.characters_before += count_characters(self.source.take(bytes));
+        self.position.characters_before += count_characters(self.source.take(bytes));
     }
 
     /// Moves behind the current line or piece, which has `bytes` bytes.
     pub(super) fn skip_line(&mut self, bytes: usize) {
         if matches!(self.rest()[..bytes].last(), Some(b'\r' | b'\n')) {
             self.offset += bytes as u64;
+            self.position = self.position_after(self.position, &self.rest()[..bytes]);
             self.source.take(bytes);
-            self.line += 1;
-            self.characters_before = 0;
         } else {
             self.skip(bytes);
         }
     }
 
-    /// Moves on over any number of lines, and shows each to `visit` with its number.
-    pub(super) fn pass(&mut self, mut bytes: usize, mut visit: impl FnMut(u64, &[u8])) {
+    /// Moves on over any number of lines, and shows each to `visit` with its position.
+    pub(super) fn pass(&mut self, mut bytes: usize, mut visit: impl FnMut(LinePosition, &[u8])) {
         while bytes > 0 {
             let text = &self.rest()[..bytes];
-            let (end, length) = line_bytes(text).unwrap_or((bytes, bytes));
-            visit(self.line, &text[..end]);
+            let (end, length) = self.line_bytes(text).unwrap_or((bytes, bytes));
+            visit(self.position, &text[..end]);
             self.skip_line(length);
             bytes -= length;
         }

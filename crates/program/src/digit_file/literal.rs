@@ -60,7 +60,7 @@ pub(super) fn read(
         if sink.count() > 0 {
             loose_digits_min = Some(1);
         }
-        cursor.pass(bytes, |line, text| skips.note(SkipReason::Beside, line, text));
+        cursor.pass(bytes, |line, text| skips.note(SkipReason::Beside, line.number, text));
     }
 }
 

@@ -6,7 +6,7 @@
 //!
 //! | rule | file | says |
 //! |---|---|---|
-//! | markup | `markup.rs` | tags are blanks |
+//! | markup | `markup.rs` | tags are blanks, and a row is a line |
 //! | opening | `opening.rs` | where a number begins within any text |
 //! | start, numbering | `start.rs`, `layout.rs` | where digits without an opening begin, and whether lines have counts |
 //! | likeness | `likeness.rs` | which constant, base and scale the first digits show |

@@ -42,14 +42,15 @@ impl SpotRows {
         self.has_heading || are_long || have_one_width(&self.rows) && self.rows.iter().all(is_clear)
     }
 
-    pub(super) fn first_line(&self) -> u64 {
-        self.rows.first().map_or(0, |row| row.line)
+    /// The index of the first row's line.
+    pub(super) fn first_index(&self) -> u64 {
+        self.rows.first().map_or(0, |row| row.index)
     }
 
-    /// Returns the spot check in a line, and the length of the line without its remark.
-    pub(super) fn in_line(&self, line: u64) -> Option<(SpotCheck, usize)> {
-        let row = &self.rows[self.rows.binary_search_by_key(&line, |row| row.line).ok()?];
-        Some((SpotCheck { place: row.place, digits: row.digits.clone(), line: Some(line) }, row.bytes))
+    /// Returns the spot check in the line with this index, and the length of the line without its remark.
+    pub(super) fn in_line(&self, index: u64) -> Option<(SpotCheck, usize)> {
+        let row = &self.rows[self.rows.binary_search_by_key(&index, |row| row.index).ok()?];
+        Some((SpotCheck { place: row.place, digits: row.digits.clone(), line: Some(row.line) }, row.bytes))
     }
 }
 
@@ -72,7 +73,9 @@ fn without_remark(text: &[u8]) -> &[u8] {
 
 /// A line, read with its place on one side.
 struct DigitRow {
+    /// The number and the index of the [`DigitLine`].
     line: u64,
+    index: u64,
     place: u64,
     digits: String,
     /// The length of the line without its remark.
@@ -105,6 +108,7 @@ impl DigitRow {
             let is_even = others.next().is_none_or(|last| last.len() < width) && others.next().is_none();
             (is_even && take_digits(written, &mut digits).is_empty()).then(|| Self {
                 line: line.number,
+                index: line.index,
                 place: numbered.number,
                 bytes: text.len(),
                 is_marked,
@@ -139,8 +143,9 @@ pub(super) fn read(
     let [place_first, place_last] = [true, false].map(|is_first| {
         lines.iter().filter_map(|line| DigitRow::parse(line, is_first)).collect::<Vec<DigitRow>>()
     });
-    let Some(top) = place_first.iter().chain(&place_last).map(|row| row.line).min() else { return Ok(None) };
-    let above = &lines[..lines.partition_point(|line| line.number < top)];
+    let top = place_first.iter().chain(&place_last).map(|row| (row.index, row.line)).min();
+    let Some((top, top_line)) = top else { return Ok(None) };
+    let above = &lines[..lines.partition_point(|line| line.index < top)];
     let heading = above.last().and_then(|line| is_place_first(line.text));
 
     // The side that explains more lines wins; the later criteria break ties.
@@ -165,13 +170,13 @@ pub(super) fn read(
         return Ok(None);
     }
 
-    let is_row = |line: &&DigitLine<'_>| rows.binary_search_by_key(&line.number, |row| row.line).is_ok();
-    let bottom = rows.last().map_or(top, |row| row.line);
+    let is_row = |line: &&DigitLine<'_>| rows.binary_search_by_key(&line.index, |row| row.index).is_ok();
+    let bottom = rows.last().map_or(top, |row| row.index);
     let is_damaged = |line: &&DigitLine<'_>| {
         let is_between =
-            (top..bottom).contains(&line.number) && count_digits(line.text) > 0 && !has_word(line.text);
+            (top..bottom).contains(&line.index) && count_digits(line.text) > 0 && !has_word(line.text);
         // y-cruncher lists hexadecimal digits below the decimal ones.
-        let is_other_base = line.number > bottom && looks_hexadecimal(line.text);
+        let is_other_base = line.index > bottom && looks_hexadecimal(line.text);
         !is_other_base && (is_between || resembles_row(line.text, rows[0].digits.len()))
     };
     if let Some(line) = lines.iter().filter(|line| !is_row(line)).find(is_damaged) {
@@ -180,9 +185,9 @@ pub(super) fn read(
     let near = rows.iter().filter(|row| row.place <= DECIMALS_MAX);
     near.clone().try_for_each(DigitRow::check)?;
     match near.count() {
-        0 => Err(DigitFileError::PlaceTooLarge { line: top }),
+        0 => Err(DigitFileError::PlaceTooLarge { line: top_line }),
         count if count > CLAIM_SPOTS_MAX => Err(DigitFileError::TableTooLong),
-        _ if is_tied => Err(DigitFileError::Ambiguous { line: top }),
+        _ if is_tied => Err(DigitFileError::Ambiguous { line: top_line }),
         _ => Ok(Some(SpotRows { rows, has_heading: heading.is_some() })),
     }
 }
@@ -211,12 +216,12 @@ fn is_table(
     has_heading: bool,
 ) -> Result<bool, DigitFileError> {
     let Some(first) = rows.first() else { return Ok(false) };
-    let first_text = &lines[lines.partition_point(|line| line.number < first.line)].text[..first.bytes];
+    let first_text = &lines[lines.partition_point(|line| line.index < first.index)].text[..first.bytes];
     let widths: Vec<usize> = groups(first_text).map(<[u8]>::len).collect();
     let is_round = first.place > 0 && first.place.is_multiple_of(100);
     // A title may mention the constant.
     let is_title = |(start, line): &(&DigitStart, DigitLine<'_>)| {
-        line.number < first.line
+        line.index < first.index
             && has_word(line.text)
             && start.line_digits > 0
             && (is_round || rows.len() > 1)
@@ -226,7 +231,7 @@ fn is_table(
     // The comma of `2,71828` is a point, but not that of `1,000 2164201989`.
     let is_in_doubt = rows.len() == 1 && !first.is_marked && !has_heading && !is_round;
     let has_point = start.is_some_and(|(start, line)| {
-        start.has_point && (is_expected || is_in_doubt || line.number < first.line)
+        start.has_point && (is_expected || is_in_doubt || line.index < first.index)
     });
     if has_point || has_heading {
         return Ok(!has_point);
@@ -253,7 +258,7 @@ fn is_table(
     if rows.len() > 1 {
         // A row with the first decimals has a small place.
         let is_first_decimals = |row: &DigitRow| {
-            start.is_some_and(|(_, line)| line.number == row.line) && row.place <= row.digits.len() as u64
+            start.is_some_and(|(_, line)| line.index == row.index) && row.place <= row.digits.len() as u64
         };
         let are_rows = rows.len() == numeric && (are_valid || have_one_width(rows));
         return Ok(!is_expected || are_rows && rows.iter().any(is_first_decimals));

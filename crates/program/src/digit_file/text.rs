@@ -142,7 +142,7 @@ impl TextReader<'_, '_, '_> {
         let label = &line.text[..begins];
         let has_label = line.characters_before > 0 || !trim_start(label, b"").is_empty();
         let below =
-            self.cursor.lines().skip_while(|other| other.number <= line.number).filter(|it| !it.is_filler());
+            self.cursor.lines().skip_while(|other| other.index <= line.index).filter(|it| !it.is_filler());
         let has_opening =
             |line: &DigitLine<'_>| opening::find(line, 0, self.sink.likeness, BareDigits::None).is_some();
         let below = below.take(LINES_MAX).take_while(|line| !has_opening(line));
@@ -165,7 +165,7 @@ impl TextReader<'_, '_, '_> {
         let is_title = || {
             let rows = table::read(&lines[1..], None).ok().flatten();
             rows.is_some_and(|rows| {
-                rows.is_convincing() && lines.iter().take(3).any(|line| line.number == rows.first_line())
+                rows.is_convincing() && lines.iter().take(3).any(|line| line.index == rows.first_index())
             })
         };
         let extent = if numbering.is_some() {
@@ -183,18 +183,20 @@ impl TextReader<'_, '_, '_> {
     }
 
     fn pass_over(&mut self, bytes: usize) {
-        self.cursor.pass(bytes, |line, text| self.skips.note(SkipReason::Text, line, text));
+        self.cursor.pass(bytes, |line, text| self.skips.note(SkipReason::Text, line.number, text));
     }
 
     fn read_table(&mut self, bytes: usize, rows: &SpotRows) -> Result<(), DigitFileError> {
-        self.cursor.pass(bytes, |line, text| match rows.in_line(line) {
-            Some((spot, _)) if spot.place > DECIMALS_MAX => self.skips.note(SkipReason::Far, line, text),
+        self.cursor.pass(bytes, |line, text| match rows.in_line(line.index) {
+            Some((spot, _)) if spot.place > DECIMALS_MAX => {
+                self.skips.note(SkipReason::Far, line.number, text)
+            }
             Some((spot, bytes)) => {
-                self.skips.read(line);
-                self.skips.note(SkipReason::Beside, line, &text[bytes..]);
+                self.skips.read(line.number);
+                self.skips.note(SkipReason::Beside, line.number, &text[bytes..]);
                 self.spots.push(spot);
             }
-            None => self.skips.note(SkipReason::Text, line, text),
+            None => self.skips.note(SkipReason::Text, line.number, text),
         });
         if self.spots.len() > CLAIM_SPOTS_MAX { Err(DigitFileError::TableTooLong) } else { Ok(()) }
     }

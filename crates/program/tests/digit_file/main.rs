@@ -1,6 +1,7 @@
 //! Tests the reader of files of digits through its public interface.
 
 mod containers;
+mod markup;
 mod numbers;
 mod tables;
 mod texts;
