@@ -4,6 +4,7 @@
 //! nodes are separate processes on one machine. It measures the latency of one verdict on an idle cluster,
 //! and the checks decided per second with one and with 1,000 checks per task. It then kills the leader during
 //! a job of single checks, and measures the time until a `coordinator ask` process gets the next verdict.
+//! On the idle group, one connected client also proposes and reads an agreed value, in turns.
 //! Options: `--rounds N` (default 5), `--items N` (default 20000).
 
 use std::{
@@ -13,17 +14,22 @@ use std::{
     {fs, path::Path},
 };
 
+use client::{Client, Target};
 use quorate_benches::{
     arguments::measure_with,
     cluster::{BenchCluster, LoadKind},
     program::{build, run},
     timing::{Rounds, median},
 };
+use record::agreed::Proposal;
 
 /// The numbers of coordinators to compare.
 const GROUP_SIZES: [usize; 2] = [1, 3];
 /// How long to wait for the next verdict after the leader is killed.
 const FAILOVER_TIMEOUT: Duration = Duration::from_mins(1);
+/// How often a client turns from proposing to reading, and how many requests it makes in each turn.
+const VALUE_TURNS: usize = 20;
+const REQUESTS_PER_TURN: usize = 20;
 
 fn main() -> ExitCode {
     measure_with("groups", 20_000, measure)
@@ -34,6 +40,7 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
     // The seconds per check for each measurement, with one column per group size.
     let [mut latency, mut single, mut batched] = [Rounds::default(), Rounds::default(), Rounds::default()];
     let mut failover_s = Vec::new();
+    let mut values = Rounds::default();
     for _ in 0..rounds {
         let mut times = [Vec::new(), Vec::new(), Vec::new()];
         for coordinators in GROUP_SIZES {
@@ -41,6 +48,9 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
             let mut cluster = BenchCluster::start(dir.path())?;
             for _ in 1..coordinators {
                 cluster.add_coordinator()?;
+            }
+            if coordinators > 1 {
+                values.push(tokio::runtime::Runtime::new()?.block_on(value_requests_s(&cluster))?);
             }
             for _ in 0..3 {
                 cluster.add_worker(&[])?;
@@ -72,11 +82,44 @@ fn measure(rounds: usize, items: u32) -> Result<(), Box<dyn Error>> {
             times.ratio(0, 1).unwrap_or(f64::NAN)
         );
     }
+    for (name, column) in [("a confirmed get, p50", 1), ("the first after a write", 2)] {
+        println!(
+            "  {name:23} {:.2} ms, a propose {:.2} ms: {:.2} of it",
+            1e3 * shown(&values, column),
+            1e3 * shown(&values, 0),
+            values.ratio(column, 0).unwrap_or(f64::NAN)
+        );
+    }
     println!(
         "  leader killed under load: next verdict after {:.2} s",
         median(failover_s).unwrap_or(f64::NAN)
     );
     Ok(())
+}
+
+/// Returns the median seconds of a `propose`, of a `get` with its proof, and of the first `get` after a `propose`.
+async fn value_requests_s(cluster: &BenchCluster) -> Result<Vec<Option<f64>>, Box<dyn Error>> {
+    let target = Target::resolve(cluster.address(), cluster.state_dir(), cluster.dir())?;
+    let client = Client::connect(&target).await?;
+    let key = || "bench/value".to_owned();
+    let mut proposes_s = Vec::new();
+    let mut gets_s = Vec::new();
+    for _ in 0..VALUE_TURNS {
+        for number in 0..REQUESTS_PER_TURN {
+            let started = Instant::now();
+            client
+                .propose(Proposal { key: key(), value: Some(number.to_string()), if_version: None })
+                .await?;
+            proposes_s.push(started.elapsed().as_secs_f64());
+        }
+        for _ in 0..REQUESTS_PER_TURN {
+            let started = Instant::now();
+            client.agreed(key()).await?;
+            gets_s.push(started.elapsed().as_secs_f64());
+        }
+    }
+    let first_gets_s = gets_s.iter().step_by(REQUESTS_PER_TURN).copied().collect();
+    Ok(vec![median(proposes_s), median(gets_s), median(first_gets_s)])
 }
 
 /// Kills the leader under load, and returns the seconds until the next verdict.

@@ -98,6 +98,18 @@ impl BenchCluster {
         Ok(id)
     }
 
+    /// Returns the coordinators' addresses, separated by commas.
+    #[must_use]
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
+    /// Returns the first coordinator's state directory.
+    #[must_use]
+    pub fn state_dir(&self) -> &Path {
+        &self.state_dir
+    }
+
     /// Returns the directory that holds the state of all nodes.
     #[must_use]
     pub fn dir(&self) -> &Path {
