@@ -18,6 +18,8 @@ mod files;
 mod gateway;
 mod gpu;
 mod groups;
+mod histories;
+mod history_checker;
 mod hostile;
 mod hosts;
 mod inspection;

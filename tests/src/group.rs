@@ -6,6 +6,7 @@ use std::{
     net::UdpSocket,
     path::{Path, PathBuf},
     process::{Command, Output},
+    sync::Arc,
     time::Instant,
 };
 
@@ -13,6 +14,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::{
+    partition::Partition,
     process::{Process, TIMEOUT, command, run, succeeds},
     slow_wire::SlowWire,
 };
@@ -26,6 +28,7 @@ pub struct CoordinatorGroup {
     members: Vec<GroupProcess>,
     /// Whether all traffic to the members goes through a `SlowWire`.
     is_slow: bool,
+    partition: Arc<Partition>,
     /// Each member's clock offset in seconds. Empty if all clocks are correct.
     clocks_ahead_s: Vec<i64>,
 }
@@ -84,7 +87,8 @@ impl CoordinatorGroup {
             succeeds(&run(Command::new("cc").args(["-shared", "-fPIC", source, "-o"]).arg(library)));
         }
         let clocks_ahead_s = clocks_ahead_s.to_vec();
-        let mut group = Self { folder, members: Vec::new(), is_slow, clocks_ahead_s };
+        let mut group =
+            Self { folder, members: Vec::new(), is_slow, partition: Arc::default(), clocks_ahead_s };
         group.serve(0, &[]);
         (1..count).for_each(|_| group.grow());
         group
@@ -116,7 +120,7 @@ impl CoordinatorGroup {
     /// If the coordinator does not start.
     pub fn serve(&mut self, number: usize, more: &[&str]) {
         if number == self.members.len() {
-            let wire = self.is_slow.then(SlowWire::new);
+            let wire = self.is_slow.then(|| SlowWire::new(Arc::clone(&self.partition)));
             let address = wire.as_ref().map(SlowWire::address).unwrap_or_default();
             let listen = "127.0.0.1:0".to_owned();
             self.members.push(GroupProcess { address, listen, wire, process: None, port: None });
@@ -166,6 +170,12 @@ impl CoordinatorGroup {
     /// If the coordinator is not running.
     pub fn process(&mut self, number: usize) -> &mut Process {
         self.members[number].process.as_mut().expect("it runs")
+    }
+
+    /// Returns the partition that the slow wires obey.
+    #[must_use]
+    pub fn partition(&self) -> &Partition {
+        &self.partition
     }
 
     /// Kills a coordinator with SIGKILL.

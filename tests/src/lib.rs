@@ -6,7 +6,9 @@
 pub mod cluster;
 pub mod digit_layouts;
 pub mod group;
+pub mod linearizability;
 pub mod network;
+pub mod partition;
 pub mod process;
 pub mod relay;
 pub mod slow_wire;

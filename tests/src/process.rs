@@ -152,6 +152,11 @@ impl Process {
         lines[lines.len().saturating_sub(40)..].join("\n")
     }
 
+    #[must_use]
+    pub fn id(&self) -> u32 {
+        self.child.id()
+    }
+
     /// Returns the resident memory in KiB.
     ///
     /// # Panics

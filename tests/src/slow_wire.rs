@@ -1,4 +1,5 @@
-//! A UDP proxy in front of a coordinator that delays datagrams and drops some of them.
+//! A UDP proxy in front of a coordinator that delays datagrams and drops some of them, and all that cross a
+//! [`Partition`].
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -11,6 +12,8 @@ use std::{
     thread,
     time::{Duration, Instant},
 };
+
+use crate::partition::Partition;
 
 /// The one-way delay.
 const DELAY: Duration = Duration::from_millis(10);
@@ -41,7 +44,7 @@ impl SlowWire {
     /// # Panics
     /// If a socket cannot be bound.
     #[must_use]
-    pub fn new() -> Self {
+    pub fn new(partition: Arc<Partition>) -> Self {
         let front = Arc::new(socket());
         let address = front.local_addr().expect("it is bound");
         let (target, has_ended) = (Arc::<OnceLock<SocketAddr>>::default(), Arc::<AtomicBool>::default());
@@ -53,12 +56,20 @@ impl SlowWire {
             let mut backs: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
             receive_loop(&front, &has_ended, |bytes, peer| {
                 let Some(to) = target.get().copied() else { return };
+                if partition.drops(peer, to) {
+                    return;
+                }
                 let outgoing = backs.entry(peer).or_insert_with(|| {
                     let back = Arc::new(socket());
                     let (back_reader, front, ended, sender) =
                         (Arc::clone(&back), Arc::clone(&front), Arc::clone(&has_ended), sender.clone());
+                    let partition = Arc::clone(&partition);
                     thread::spawn(move || {
-                        receive_loop(&back_reader, &ended, |bytes, _| enqueue(&sender, &front, peer, bytes));
+                        receive_loop(&back_reader, &ended, |bytes, _| {
+                            if !partition.drops(to, peer) {
+                                enqueue(&sender, &front, peer, bytes);
+                            }
+                        });
                     });
                     back
                 });
@@ -81,12 +92,6 @@ impl SlowWire {
     pub fn set_target(&self, coordinator: &str) {
         // A second call is ignored, because the address stays the same after a restart.
         let _ = self.target.set(coordinator.parse().expect("a loopback address"));
-    }
-}
-
-impl Default for SlowWire {
-    fn default() -> Self {
-        Self::new()
     }
 }
 
