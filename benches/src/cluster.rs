@@ -70,6 +70,12 @@ impl BenchCluster {
         self.coordinators.remove(0);
     }
 
+    /// Returns the addresses of the coordinators, separated by commas.
+    #[must_use]
+    pub fn addresses(&self) -> &str {
+        &self.address
+    }
+
     /// Returns the join token for workers.
     #[must_use]
     pub fn token(&self) -> &str {

@@ -219,10 +219,10 @@ pub struct Ask {
 
 #[derive(Debug, Args)]
 pub struct Status {
-    /// Also list finished and recent questions from `ask`
+    /// Also list older jobs, and finished and recent questions from `ask`
     #[arg(long)]
     pub all: bool,
-    /// Print JSON, which always includes the questions
+    /// Print JSON, which always includes the older jobs and the questions
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]

@@ -24,6 +24,7 @@ mod hostile;
 mod hosts;
 mod inspection;
 mod jobs;
+mod lost_files;
 mod maintenance;
 mod members;
 mod organisation;

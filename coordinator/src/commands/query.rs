@@ -4,18 +4,20 @@
 use std::process::ExitCode;
 
 use program::byte_size::ByteSize;
+use record::state::RECENT_JOBS_MAX;
 use wire::status::ResultsUsage;
 
 use super::{members, session};
 use crate::{
     arguments::Status,
-    client::job_table::jobs_text,
+    client::job_table::{is_listed, jobs_text},
     exit::{CommandError, DONE},
 };
 
 pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> {
     let client = session::read_only_client(&arguments.reach).await?;
-    let jobs = client.jobs().await?;
+    let lists_all = arguments.all || arguments.json;
+    let jobs = if lists_all { client.jobs().await? } else { client.recent_jobs().await? };
     session::note_if_stale(&client).await;
     // Older coordinators do not report disk usage.
     let usage = if arguments.json { None } else { client.disk_usage().await.ok() };
@@ -28,7 +30,11 @@ pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> 
         // Unlike `json!`, this keeps a job's id before its conclusion, which may quote any digits.
         println!("{}", serde_json::to_string(&jobs).unwrap_or_default());
     } else {
+        let finished = jobs.iter().filter(|job| is_listed(job) && job.progress.state.is_over()).count();
         print!("{}", jobs_text(jobs, arguments.all));
+        if !lists_all && finished == RECENT_JOBS_MAX {
+            println!("these are the last {RECENT_JOBS_MAX} finished jobs; --all lists older ones too");
+        }
     }
     usage.iter().for_each(print_disk_usage);
     if !members.is_empty() {

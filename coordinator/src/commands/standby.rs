@@ -4,7 +4,9 @@
 use std::{convert::Infallible, process::ExitCode};
 
 use program::{Address, interrupted};
-use transport::{Backoff, identity, state_lock};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+use transport::{Backoff, Connection, identity, state_lock};
 
 use crate::{
     arguments::Serve,
@@ -45,10 +47,15 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
     })?;
     let target = Target::of_owner(coordinator.or_port(arguments.listen.port()).to_string(), &key, None);
     let target = target.with_certificates(&arguments.state.certificates)?;
+    let (source, connection) = watch::channel(None);
     let mut standby =
-        Standby { copier: LedgerCopier::new(&state_dir, ledger.clone())?, ledger, is_current: None };
+        Standby { copier: LedgerCopier::new(&state_dir, ledger.clone()), ledger, is_current: None, source };
+    let files = standby.copier.files().clone();
+    let sources = || connection.borrow().iter().cloned().collect();
+    let never = CancellationToken::new();
     tokio::select! {
         Err(error) = standby.follow(&target) => Err(error),
+        () = files.run(Some(&sources), &never) => Err(CommandError::Broken("the check of the files failed".to_owned())),
         () = interrupted() => {
             eprintln!("stopping");
             standby.ledger.close();
@@ -63,6 +70,8 @@ struct Standby {
     /// The last status printed: `true` for "the copy is current", `false` for "the coordinator is
     /// unreachable".
     is_current: Option<bool>,
+    /// The last connection to the coordinator, from which missing and damaged files are fetched.
+    source: watch::Sender<Option<Connection>>,
 }
 
 impl Standby {
@@ -92,8 +101,9 @@ impl Standby {
         backoff: &mut Backoff,
     ) -> Result<Infallible, CommandError> {
         let client = Client::connect(target).await?;
+        self.source.send_replace(Some(client.connection()));
         let copy = self.ledger.head().head.tree;
-        let mut stream = client.follow_ledger(copy, &self.copier.awaited()?).await?;
+        let mut stream = client.follow_ledger(copy, &self.ledger.reader().awaited_outcomes()?).await?;
         loop {
             let segment = stream.next().await?;
             let is_last = segment.is_last;
@@ -101,9 +111,6 @@ impl Standby {
             backoff.reset();
             if is_last && self.is_current.replace(true) != Some(true) {
                 println!("standing by for the coordinator at {}", target.address);
-            }
-            if is_last {
-                self.copier.remove_unused(&client).await?;
             }
         }
     }

@@ -21,12 +21,12 @@ use wire::{
     token::{Credential, Token},
 };
 
-use super::{files::SharedFiles, membership::Membership, peer_service, peers};
+use super::{membership::Membership, peers};
 use crate::{
     client::{Client, Target},
     exit::CommandError,
     ledger::{DATABASE_FILE, restore_head},
-    server::local_ledger::LocalLedger,
+    server::{files::FileKeeper, local_ledger::LocalLedger},
 };
 
 /// The timeout for connecting, and for the response to a hello.
@@ -176,7 +176,7 @@ pub(super) async fn request_admission(
     target: Target,
     membership: Membership,
     state_dir: PathBuf,
-    (disk, files): (LocalLedger, SharedFiles),
+    (disk, files): (LocalLedger, FileKeeper),
 ) {
     let Target { key, coordinator, address, .. } = &target;
     let config = target.connection();
@@ -203,7 +203,7 @@ pub(super) async fn request_admission(
 async fn request_once(
     target: &Target,
     membership: &Membership,
-    (disk, files): (&LocalLedger, &SharedFiles),
+    (disk, files): (&LocalLedger, &FileKeeper),
     leader: &str,
     config: &ConnectionConfig,
 ) -> Result<GroupResponse, CommandError> {
@@ -215,8 +215,11 @@ async fn request_once(
     };
     let _control = connection.open_stream(&Opening::Control(hello)).await?;
     // Once this member votes, the others may leave, so it must have every file first.
-    let fetched = peer_service::fetch_files_from(files, &connection).await;
-    fetched.map_err(|error| CommandError::Broken(error.to_string()))?;
+    let restoration = files.restore_all(&connection).await;
+    let restoration = restoration.map_err(|error| CommandError::Broken(error.to_string()))?;
+    if !restoration.missing.is_empty() && restoration.answers == 0 {
+        return Err(CommandError::Broken("the leader stopped sending files".to_owned()));
+    }
     let Membership { member, address, votes, .. } = membership.clone();
     let request = GroupRequest::Admit { member, address, ledger: disk.head().head.tree, votes };
     let answer = peers::call(&connection, request).await?;

@@ -1,7 +1,7 @@
 //! Runs a coordinator from start to shutdown and switches between its roles. A standalone coordinator always
 //! leads. A group member follows until it is elected, and leads until it is deposed.
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use group::{Group, GroupError, MemberConfig, View, ViewWatch};
 use tokio::{
@@ -35,8 +35,8 @@ use crate::{
 /// The number of Raft log entries retained for lagging members. A member that lags further copies the ledger
 /// instead.
 const LOG_ENTRIES_RETAINED: u64 = 4096;
-/// How long a new leader waits for a peer's list of files.
-const FILE_LIST_TIMEOUT: Duration = Duration::from_millis(300);
+/// How long a new leader that lacks a file waits for a peer to respond.
+const FILE_SOURCE_TIMEOUT: Duration = Duration::from_millis(300);
 /// How long a deposed or stopping leader waits for its last proposals.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a deposed leader waits to learn of its successor.
@@ -85,8 +85,7 @@ pub fn start(
     let disk = LocalLedger::open(config.location())?;
     let (join_sender, join_requests) = mpsc::channel(1);
     let (role, published) = watch::channel(CoordinatorRole::default());
-    let peers =
-        PeerService::new(&config.key, (&config.address, &state_dir), &disk, join_sender, published.clone());
+    let peers = PeerService::new(&config.key, &config.address, &disk, join_sender, published.clone());
     let follower = follower::start(config.location(), config.options, &disk, peers.clone(), stop)?;
     let services = Services { disk, peers: Arc::clone(&peers), join_requests, role, stop: stop.clone() };
     let tasks = TaskTracker::new();
@@ -170,7 +169,16 @@ impl CoordinatorConfig {
             role.leader_status.leads = true;
             role.context = Some(Arc::clone(&term_leader.shared));
         });
-        let mut leader_task = tokio::spawn(term_leader.run());
+        let files = services.peers.files.clone();
+        let mut leader_task = tokio::spawn(async move {
+            let files_stop = CancellationToken::new();
+            let vote = async {
+                let result = term_leader.run().await;
+                files_stop.cancel();
+                result
+            };
+            tokio::join!(vote, files.run(None, &files_stop)).0
+        });
         tokio::select! {
             result = &mut leader_task => return self.shut_down(services, flatten_join(result)).await,
             Some(()) = services.join_requests.recv() => {}
@@ -232,7 +240,7 @@ impl CoordinatorConfig {
         services.peers.set_group(group.clone(), membership.key(&self.state_dir));
         let joining = membership.join_addresses.clone().map(|addresses| {
             let target = Target { address: addresses, ..target };
-            let (disk, files) = (services.disk.clone(), services.peers.files());
+            let (disk, files) = (services.disk.clone(), services.peers.files.clone());
             task::spawn(joining::request_admission(
                 target,
                 membership.clone(),
@@ -240,7 +248,16 @@ impl CoordinatorConfig {
                 (disk, files),
             ))
         });
+        let files_stop = CancellationToken::new();
+        let keeping_files = task::spawn({
+            let peers = Arc::clone(&services.peers);
+            let stop = files_stop.clone();
+            async move { peers.files.run(Some(&|| peers.connections()), &stop).await }
+        });
         let result = self.follow(&group, &services).await;
+        files_stop.cancel();
+        // The keeper ends by itself, and a panic in it has been logged.
+        let _ = keeping_files.await;
         if let Some(joining) = joining {
             joining.abort();
         }
@@ -251,10 +268,9 @@ impl CoordinatorConfig {
     /// Follows the current leader, and leads whenever this member is elected.
     async fn follow(&self, group: &Group, services: &Services) -> TermResult {
         let mut views = group.views();
-        // A follower checks for missing files soon after each change of the group, and at least once a
+        // A follower checks that it is still a member soon after each change of the group, and at least once a
         // minute.
         let (mut published, mut backoff) = (String::new(), Backoff::between_ms(500, 60_000));
-        let mut surplus = BTreeSet::new();
         while !services.stop.is_cancelled() {
             let view = views.now();
             self.publish_view(&view, services, &mut published);
@@ -277,7 +293,6 @@ impl CoordinatorConfig {
                 // An election cancels this branch, which matters because the queried peer may hang.
                 was_removed = async {
                     backoff.wait().await;
-                    services.peers.mirror_leader(&mut surplus).await;
                     joining::was_removed(&self.state_dir, &self.target(&view.addresses().join(","))).await
                 } => {
                     if was_removed {
@@ -333,7 +348,7 @@ impl CoordinatorConfig {
             }
         }
         let has_all_files = tokio::select! {
-            has_all_files = services.peers.fetch_from_majority(FILE_LIST_TIMEOUT) => has_all_files,
+            has_all_files = services.peers.restore_open_jobs(FILE_SOURCE_TIMEOUT) => has_all_files,
             () = services.stop.cancelled() => return Ok(()),
             // Another member may be elected in the meantime.
             _ = views.changed() => return Ok(()),

@@ -13,14 +13,12 @@
 //! | `shared_ledger.rs` | applies committed proposals to the ledger |
 //! | `peer_service.rs` | serves and sends requests between coordinators |
 //! | `monitor.rs` | probes the other members and warns the operator |
-//! | `files.rs` | replicates long outcomes and expression files, which the ledger refers to by digest |
 //! | `cosigning.rs` | collects the members' signatures on a ledger root |
 //! | `ledger_copier.rs` | copies missing entries from a running coordinator |
 //! | `standalone.rs` | makes a member standalone after its group is lost |
 //! | `joining.rs` | fetches the key and the ledger for a new member |
 
 mod cosigning;
-mod files;
 pub mod joining;
 pub mod ledger_copier;
 mod lifecycle;

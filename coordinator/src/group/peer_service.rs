@@ -3,9 +3,7 @@
 
 use std::{
     collections::BTreeSet,
-    io,
     net::SocketAddr,
-    path::Path,
     sync::{Arc, PoisonError, RwLock},
     time::Duration,
 };
@@ -33,7 +31,6 @@ use wire::{
 
 use super::{
     cosigning,
-    files::SharedFiles,
     peers::{call, other_members},
 };
 use crate::{
@@ -42,7 +39,9 @@ use crate::{
         acceptor::{CoordinatorRole, HelloRejection, refuse},
         admission::Admission,
         client_link::{self, ClientRequestError, listing, standby},
+        files::FileKeeper,
         local_ledger::LocalLedger,
+        outcomes::AcceptedOutcomes,
         peer_group::{PeerFuture, PeerGroup},
     },
 };
@@ -53,7 +52,7 @@ const REQUESTS_MAX: u32 = 64;
 const REPLICATE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the peers may take to confirm this coordinator's leadership.
 const LEADERSHIP_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a member may take to respond before its promotion is refused.
+/// How long a member may take to respond before it counts as away.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a member may take to catch up before its promotion is refused.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -77,7 +76,7 @@ pub(super) struct PeerService {
     /// The address that this coordinator advertises.
     pub(super) address: String,
     pub(super) disk: LocalLedger,
-    files: SharedFiles,
+    pub(super) files: FileKeeper,
     /// `None` while this coordinator is standalone.
     membership: RwLock<Option<MemberHandle>>,
     /// Signals that a peer wants to join this standalone coordinator.
@@ -89,12 +88,12 @@ pub(super) struct PeerService {
 impl PeerService {
     pub(super) fn new(
         key: &SecretKey,
-        (address, state_dir): (&str, &Path),
+        address: &str,
         disk: &LocalLedger,
         join_requests: mpsc::Sender<()>,
         role: watch::Receiver<CoordinatorRole>,
     ) -> Arc<Self> {
-        let files = SharedFiles::new(state_dir, disk.reader().clone());
+        let files = FileKeeper::new(disk.reader().clone());
         let (admission, address, disk) = (Admission::new(key.clone()), address.to_owned(), disk.clone());
         Arc::new(Self {
             admission,
@@ -120,8 +119,10 @@ impl PeerService {
         self.membership().map(|handle| handle.group)
     }
 
-    pub(super) fn files(&self) -> SharedFiles {
-        self.files.clone()
+    /// Returns the open connections to the other members.
+    pub(super) fn connections(&self) -> Vec<Connection> {
+        let Some(group) = self.group() else { return Vec::new() };
+        other_members(&group).iter().filter_map(|member| group.connection(member)).collect()
     }
 
     async fn serve(self: Arc<Self>, connection: Connection, mut control: Stream, hello: Hello) {
@@ -157,7 +158,9 @@ impl PeerService {
                 return Ok(blob::serve(stream, request, &self.files).await.map(drop)?);
             }
             Opening::Request(Request::FollowLedger { copy, awaited_bytes }) if is_member => {
-                let source = self.files.source(self.disk.progress())?;
+                let ledger = self.disk.reader().clone();
+                let outcomes = Arc::new(AcceptedOutcomes::open(ledger.clone())?);
+                let source = standby::StandbySource { ledger, outcomes, progress: self.disk.progress() };
                 return standby::follow(&mut stream, (copy, awaited_bytes), connection, source).await;
             }
             Opening::Request(Request::Ledger) if is_member => {
@@ -270,7 +273,7 @@ impl PeerService {
         let Some(connection) = member.and_then(|member| group.connection(member)) else {
             return GroupResponse::Wait;
         };
-        match self.files.fetch(file, &connection).await {
+        match self.files.keep(file, &connection).await {
             Ok(true) => GroupResponse::Done,
             Ok(false) => GroupResponse::Refused("the member does not have the file".to_owned()),
             Err(error) => GroupResponse::Refused(error.to_string()),
@@ -278,116 +281,34 @@ impl PeerService {
     }
 
     async fn send_file_list(&self, mut stream: Stream) -> Result<(), ClientRequestError> {
-        // A leader starts serving only after it has fetched the files of its peers.
-        let is_complete = self.role.borrow().context.is_some();
         let files = self.files.clone();
-        let names = task::spawn_blocking(move || files.names()).await;
-        let names = match names.map_err(io::Error::other).flatten() {
+        let names = task::spawn_blocking(move || files.present()).await;
+        let names = match names {
             Ok(names) => codec::encode(&names),
             Err(error) => {
                 stream.writer.send(&GroupResponse::Refused(error.to_string())).await?;
                 return Ok(stream.writer.finish().await?);
             }
         };
-        stream.writer.send(&GroupResponse::Files { length_bytes: names.len() as u64, is_complete }).await?;
+        stream
+            .writer
+            .send(&GroupResponse::Files { length_bytes: names.len() as u64, is_complete: false })
+            .await?;
         stream.writer.send_bytes(Bytes::from(names)).await?;
         Ok(stream.writer.finish().await?)
     }
 
-    /// Returns the connection to the leader, if another member leads.
-    fn leader(&self) -> Option<Connection> {
-        let group = self.group()?;
-        let view = group.views().now();
-        let leader = other_members(&group).into_iter().find(|member| view.leader == Some(member.number))?;
-        group.connection(&leader)
-    }
-
-    /// Fetches the files that peers have and this coordinator lacks. The queried peers and this coordinator
-    /// form a majority, so every file that a committed entry refers to is on at least one of them. A peer
-    /// that does not list its files within `list_timeout` counts as unreachable. Returns `false` if too few
-    /// peers respond or a fetch fails.
-    pub(super) async fn fetch_from_majority(&self, list_timeout: Duration) -> bool {
+    /// Fetches the files that open jobs need and this coordinator lacks. A file that was ever stored is on a majority,
+    /// so it is enough that a majority answers. A peer that does not respond within `patience` counts as
+    /// unreachable. Returns `false` if a file is missing and too few peers have answered.
+    pub(super) async fn restore_open_jobs(&self, patience: Duration) -> bool {
         let Some(group) = self.group() else { return true };
         let voters: Vec<Member> = other_members(&group).into_iter().filter(|member| member.votes).collect();
-        let needed = voters.len().div_ceil(2);
-        let mut requests = JoinSet::new();
-        for member in voters {
-            if let Some(connection) = group.connection(&member) {
-                requests.spawn(async move {
-                    let theirs = timeout(list_timeout, list_peer_files(&connection)).await.ok()?.ok()?;
-                    Some((connection, theirs))
-                });
-            }
-        }
-        let mut reported = Vec::new();
-        while reported.len() < needed
-            && let Some(joined) = requests.join_next().await
-        {
-            reported.extend(joined.ok().flatten());
-        }
-        if reported.len() < needed {
-            return false;
-        }
-        for (connection, theirs) in reported {
-            if let Err(error) = fetch_missing(&self.files, &connection, &theirs.names).await {
-                warn!(%error, "a file that another coordinator has cannot be fetched now");
-                return false;
-            }
-        }
-        true
+        let sources = voters.iter().filter_map(|member| group.connection(member)).collect();
+        // If the ledger cannot be read, the term fails to begin and says why.
+        let restoration = self.files.restore_open_jobs(sources, patience).await.unwrap_or_default();
+        restoration.missing.is_empty() || restoration.answers >= voters.len().div_ceil(2)
     }
-
-    /// Synchronises the local files with the leader's. A local file is deleted if the leader lacks it in two
-    /// consecutive calls, and `surplus` carries those files from one call to the next.
-    pub(super) async fn mirror_leader(&self, surplus: &mut BTreeSet<BlobName>) {
-        let Some(connection) = self.leader() else { return };
-        let Ok(theirs) = list_peer_files(&connection).await else { return };
-        let Ok(ours) = fetch_missing(&self.files, &connection, &theirs.names).await else { return };
-        // A newly elected leader may still need to fetch the files that it lacks.
-        let extra: BTreeSet<BlobName> =
-            if theirs.is_complete { &ours - &theirs.names } else { BTreeSet::new() };
-        extra.intersection(surplus).for_each(|file| self.files.remove(file));
-        *surplus = extra;
-    }
-}
-
-/// A peer's list of files.
-struct PeerFileList {
-    names: BTreeSet<BlobName>,
-    /// Whether the list contains every file that the group needs.
-    is_complete: bool,
-}
-
-/// Fetches the files that the peer has and this coordinator lacks.
-///
-/// # Errors
-/// Fails if the peer disconnects or a disk write fails.
-pub(super) async fn fetch_files_from(
-    files: &SharedFiles,
-    connection: &Connection,
-) -> Result<(), ClientRequestError> {
-    let theirs = list_peer_files(connection).await?;
-    fetch_missing(files, connection, &theirs.names).await?;
-    Ok(())
-}
-
-/// Fetches the files in `theirs` that are missing locally. Returns the names of the files that were present
-/// before.
-async fn fetch_missing(
-    files: &SharedFiles,
-    connection: &Connection,
-    theirs: &BTreeSet<BlobName>,
-) -> io::Result<BTreeSet<BlobName>> {
-    let this = files.clone();
-    let ours = task::spawn_blocking(move || this.names()).await.map_err(io::Error::other)??;
-    for file in theirs.difference(&ours) {
-        if files.fetch(*file, connection).await? {
-            info!("fetched a file that was missing here");
-        } else {
-            debug!(?file, "a file is missing or damaged at the peer");
-        }
-    }
-    Ok(ours)
 }
 
 fn refused(error: &GroupError) -> GroupResponse {
@@ -439,19 +360,19 @@ fn describe_result(group: &Group, address: &str, done: Result<bool, GroupError>)
     }
 }
 
-async fn list_peer_files(connection: &Connection) -> Result<PeerFileList, FrameError> {
+async fn list_peer_files(connection: &Connection) -> Result<BTreeSet<BlobName>, FrameError> {
     let mut stream = connection.send_request(&Opening::Group(GroupRequest::Files), Vec::new()).await?;
     match stream.reader.require_within(NAMES_TIMEOUT).await? {
-        GroupResponse::Files { length_bytes, is_complete } => {
+        GroupResponse::Files { length_bytes, .. } => {
             let names = stream.reader.exact_bytes(length_bytes, NAMES_BYTES_MAX, NAMES_TIMEOUT).await?;
-            Ok(PeerFileList { names: codec::decode("names of files", &names, names.len())?, is_complete })
+            Ok(codec::decode("names of files", &names, names.len())?)
         }
         _ => Err(FrameError::Ended { what: "list of files" }),
     }
 }
 
 /// Asks a member to fetch a file, and returns whether it did so in time. An unreachable member fetches the
-/// file later, when it synchronises with the leader.
+/// file later, when it finds that the log needs it.
 async fn replicate_to_member(group: Group, member: Member, file: BlobName) -> (Member, bool) {
     let (from, started) = (group.member(), Instant::now());
     let mut backoff = Backoff::between_ms(50, 400);
@@ -516,6 +437,16 @@ impl PeerGroup for PeerService {
             }
             // Replication to the remaining members continues in the background.
             attempts.detach_all();
+        })
+    }
+
+    fn restore_files(&self, files: BTreeSet<BlobName>) -> PeerFuture<()> {
+        let keeper = self.files.clone();
+        let sources = self.connections();
+        Box::pin(async move {
+            if !sources.is_empty() {
+                keeper.restore(keeper.unsound(files).await, sources, RESPONSE_TIMEOUT).await;
+            }
         })
     }
 
@@ -606,10 +537,9 @@ impl PeerGroup for PeerService {
                 return Err(format!("the coordinator at {address} is away; it can vote once it runs"));
             };
             // Once the member votes, the others may leave, so it must have every file first.
-            let ours = task::spawn_blocking(move || files.names()).await;
-            let ours = ours.map_err(io::Error::other).flatten().map_err(|error| error.to_string())?;
+            let ours = files.needed_and_present().await.map_err(|error| error.to_string())?;
             let caught_up = timeout(CATCH_UP_TIMEOUT, group.wait_caught_up(member.number)).await;
-            if !ours.is_subset(&theirs.names) || caught_up.is_err() {
+            if !ours.is_subset(&theirs) || caught_up.is_err() {
                 return Err(format!(
                     "the coordinator at {address} is still catching up; try again in a minute"
                 ));

@@ -80,8 +80,7 @@ impl group::ReplicatedState for SharedLedger {
             let peers: Vec<String> =
                 coordinators.into_iter().filter(|address| *address != self.target.address).collect();
             info!(from = local.size, to = until.size, "fetching the missing entries of the ledger");
-            let copier =
-                LedgerCopier::new(&self.state_dir, self.disk.clone()).map_err(|error| error.to_string())?;
+            let copier = LedgerCopier::new(&self.state_dir, self.disk.clone());
             copier.copy_until(&self.target, &peers, until.size).await.map_err(|error| error.to_string())?;
             let root = self.disk.reader().root(until.size).map_err(|error| error.to_string())?;
             if root == until {

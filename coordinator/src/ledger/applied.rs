@@ -1,36 +1,26 @@
-//! Applies each committed entry to this coordinator's [`State`], whatever its role, and stores snapshots of the result.
-//!
-//! At startup the coordinator reads the last snapshot and the entries after it. A snapshot only saves time:
-//! if it is missing, damaged, or from another version or ledger, all entries are read.
+//! Applies each committed entry to this coordinator's [`State`], whatever its role.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard},
+    time::Duration,
 };
 
 use record::{
     ledger::{Entry, Record},
-    state::{RuleViolation, State},
+    state::{JobFacts, Removal, RetiredJob, RuleViolation, State},
 };
-use redb::Durability;
 use serde::{Deserialize, Serialize};
-use tracing::{info, warn};
-use wire::{
-    codec,
-    digest::Digest,
-    ids::JobId,
-    merkle::{TreeRoot, leaf_digest},
-};
+use wire::{digest::Digest, ids::JobId, message::BlobName};
 
 use super::{
     JobRows, LedgerError, LedgerReader,
     commit::Pending,
-    error::guarded,
-    tables::{SNAPSHOT, SNAPSHOT_KEY},
+    past::{PastChange, PastJob},
 };
 
-/// Change the suffix when the meaning of a snapshot's fields changes.
-const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "/state-1");
+/// How long a read for `status` waits for the newest commits. It must get an answer while the disk is stalled.
+const STATUS_WAIT_MAX: Duration = Duration::from_millis(250);
 
 /// The committed state, and the locations of its accepted outcomes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -39,93 +29,143 @@ pub struct Applied {
     /// The accepted outcomes that are not stored in the database, with the positions of their verdicts. Each
     /// is either a file or missing.
     #[serde(rename = "outside")]
-    external: BTreeMap<JobId, BTreeMap<Digest, Vec<u64>>>,
+    pub(super) external: BTreeMap<JobId, BTreeMap<Digest, Vec<u64>>>,
+    /// The size of the outcomes that the database stores for retired jobs.
+    #[serde(default)]
+    pub(super) past_short_bytes: u64,
     /// The error that stopped the state from reaching the end of the ledger.
     #[serde(skip)]
-    stuck: Option<String>,
+    pub(super) stuck: Option<String>,
 }
 
 /// The state that a ledger's writer shares with its readers.
 #[derive(Debug, Default)]
 pub(super) struct SharedState {
-    applied: RwLock<Applied>,
+    /// The tables of retired jobs change only under the write lock, so a reader sees each job exactly once.
+    pub(super) applied: RwLock<Applied>,
     pub(super) archiving: Mutex<()>,
     /// The task counts of open and abandoned jobs. Entries do not record them, and planning a job may require
     /// reading 256 MiB.
     task_counts: Mutex<BTreeMap<JobId, u64>>,
+    file_events: Mutex<FileEvents>,
 }
 
-/// The accepted outcomes of a finished job.
+/// How entries have changed the set of needed files.
 #[derive(Debug, Default)]
-pub struct StoredValue {
-    /// The outcomes that are stored as files.
-    pub long: Vec<Digest>,
-    /// The size of the outcomes that are stored in the database.
-    pub short_bytes: u64,
+pub(super) struct FileEvents {
+    /// Grows whenever the set may have changed.
+    pub(super) count: u64,
+    /// The files that a job has stopped needing, each with the time of that entry.
+    pub(super) released: BTreeMap<BlobName, u64>,
 }
 
-impl Applied {
-    fn apply(&mut self, entry: &Entry, mut is_row: impl FnMut(JobId, Digest) -> bool) {
-        if self.stuck.is_some() {
+/// Applies a run of entries, and collects what they change outside the state.
+pub(super) struct EntryApplier<'a> {
+    ledger: &'a LedgerReader,
+    rows: JobRows,
+    /// The last outcome that was found in the database. Most verdicts of a job of checks accept the same one.
+    last_row: Option<(JobId, Digest)>,
+    pub(super) past: Vec<PastChange>,
+    files: FileEvents,
+}
+
+impl<'a> EntryApplier<'a> {
+    pub(super) fn new(ledger: &'a LedgerReader) -> Result<Self, LedgerError> {
+        let rows = JobRows(ledger.snapshot_now()?);
+        Ok(Self { ledger, rows, last_row: None, past: Vec::new(), files: FileEvents::default() })
+    }
+
+    /// Returns whether an outcome is in the database.
+    pub(super) fn is_row(&mut self, job: JobId, digest: Digest) -> bool {
+        let is_row = self.last_row == Some((job, digest)) || self.rows.has_outcome(job, digest);
+        self.last_row = is_row.then_some((job, digest));
+        is_row
+    }
+
+    pub(super) fn apply(&mut self, applied: &mut Applied, entry: &Entry) {
+        if applied.stuck.is_some() {
             return;
         }
-        let position = self.state.size();
-        if let Some(rule) = self.state.apply(entry).into_iter().find(RuleViolation::is_fatal) {
-            self.stuck = Some(format!(
+        let position = applied.state.size();
+        let effects = applied.state.apply_with_effects(entry);
+        if let Some(rule) = effects.violations.into_iter().find(RuleViolation::is_fatal) {
+            applied.stuck = Some(format!(
                 "the ledger is inconsistent at entry {position}: {rule}; run `coordinator ledger verify`"
             ));
         }
+        if let Some(retired) = effects.retired {
+            self.retire(applied, retired);
+        }
         match &entry.record {
+            Record::Submitted(submitted) => {
+                self.past.extend(submitted.file.map(PastChange::FileSubmitted));
+                self.files.count += u64::from(submitted.file.is_some());
+            }
             Record::Decided(decided) => {
-                if let Some(digest) =
-                    decided.verdict.accepted().filter(|digest| !is_row(decided.job, *digest))
-                {
-                    self.external.entry(decided.job).or_default().entry(digest).or_default().push(position);
+                let job = decided.job;
+                if let Some(digest) = decided.verdict.accepted().filter(|digest| !self.is_row(job, *digest)) {
+                    applied.external.entry(job).or_default().entry(digest).or_default().push(position);
+                    self.files.count += 1;
                 }
             }
-            Record::Forgotten { job, .. } => drop(self.external.remove(job)),
-            // The outcome of a finished question is never fetched again.
-            Record::Over { job, .. } if self.state.job(*job).is_some_and(|job| job.is_question) => {
-                drop(self.external.remove(job));
+            Record::Forgotten { job, by } if applied.state.job(*job).is_none() => {
+                self.past.push(PastChange::ValueRemoved(*job, Removal { at_ms: entry.at_ms, by: *by }));
             }
+            Record::Forgotten { job, .. } => self.release(applied, *job, entry.at_ms),
+            // The outcome of a finished question is never fetched again.
+            Record::Over { job, .. } if applied.state.job(*job).is_some_and(|job| job.is_question) => {
+                self.release(applied, *job, entry.at_ms);
+            }
+            Record::Over { .. } => self.files.count += 1,
             _ => {}
         }
     }
 
+    fn release(&mut self, applied: &mut Applied, job: JobId, at_ms: u64) {
+        for digest in applied.external.remove(&job).into_iter().flat_map(BTreeMap::into_keys) {
+            self.files.released.insert(BlobName::Outcome(digest), at_ms);
+            self.files.count += 1;
+        }
+    }
+
+    pub(super) fn retire(&mut self, applied: &mut Applied, RetiredJob { id, facts }: RetiredJob) {
+        // Damage to these rows is reported when the job's result is read.
+        let short_bytes = self.rows.short_outcomes_bytes(id).unwrap_or(0);
+        let short_bytes = if facts.removal.is_none() { short_bytes } else { 0 };
+        applied.past_short_bytes += short_bytes;
+        self.past.push(PastChange::Retired(Box::new(PastJob {
+            id,
+            facts,
+            planned_tasks: self.ledger.task_counts().remove(&id),
+            long_outcomes: applied.external.remove(&id).unwrap_or_default().into_keys().collect(),
+            short_bytes,
+        })));
+    }
+
+    /// Writes the collected changes to the database, and announces those of the needed files.
+    pub(super) fn flush(&mut self, applied: &mut Applied) -> Result<(), LedgerError> {
+        for removed in self.ledger.write_past(std::mem::take(&mut self.past))? {
+            applied.past_short_bytes = applied.past_short_bytes.saturating_sub(removed.short_bytes);
+            let at_ms = removed.facts.removal.map_or(0, |removal| removal.at_ms);
+            let files = removed.long_outcomes.into_iter().map(|digest| (BlobName::Outcome(digest), at_ms));
+            self.files.released.extend(files);
+            self.files.count += 1;
+        }
+        let FileEvents { count, released } = std::mem::take(&mut self.files);
+        let mut events = self.ledger.file_events();
+        events.count += count;
+        // Most released outcomes never were files.
+        let is_here = |(file, _): &(BlobName, u64)| matches!(file, BlobName::Outcome(digest) if self.ledger.long_outcomes.contains(digest));
+        events.released.extend(released.into_iter().filter(is_here));
+        Ok(())
+    }
+}
+
+impl Applied {
     /// Returns the accepted outcomes of a job that are not stored in the database, with the positions of
     /// their verdicts.
     pub fn external_outcomes(&self, job: JobId) -> impl Iterator<Item = (&Digest, &Vec<u64>)> {
         self.external.get(&job).into_iter().flatten()
-    }
-
-    /// Returns the stored parts of a finished job's value, given the digests of all `files`. Returns `None`
-    /// if an old version removed the value without recording an entry.
-    ///
-    /// # Errors
-    /// If the database cannot be read.
-    pub fn stored_value(
-        &self,
-        id: JobId,
-        rows: &JobRows,
-        files: &BTreeSet<Digest>,
-    ) -> Result<Option<StoredValue>, LedgerError> {
-        let long =
-            self.external_outcomes(id).map(|(digest, _)| *digest).filter(|digest| files.contains(digest));
-        let value = StoredValue { long: long.collect(), short_bytes: rows.short_outcomes_bytes(id)? };
-        let had_value = self.state.job(id).is_some_and(|job| job.accepted > 0)
-            && self.state.end_of(id) != Some(wire::status::JobState::Incomplete);
-        Ok((!had_value || value.short_bytes > 0 || !value.long.is_empty()).then_some(value))
-    }
-}
-
-/// Returns a function that tests whether an outcome is in the database. It caches the last hit, because most
-/// verdicts of a job of checks accept the same outcome.
-fn row_finder(rows: &JobRows) -> impl FnMut(JobId, Digest) -> bool {
-    let mut last = None;
-    move |job, digest| {
-        let is_row = last == Some((job, digest)) || rows.has_outcome(job, digest);
-        last = is_row.then_some((job, digest));
-        is_row
     }
 }
 
@@ -145,12 +185,38 @@ impl LedgerReader {
     /// As [`LedgerReader::applied`].
     pub fn with_applied<T>(&self, read: impl FnOnce(&Applied) -> T) -> Result<T, LedgerError> {
         self.barrier.wait();
-        let applied = self.state.applied.read().unwrap_or_else(PoisonError::into_inner);
-        applied.stuck.clone().map_or_else(|| Ok(read(&applied)), |reason| Err(LedgerError::Stuck(reason)))
+        Ok(read(&*self.applied_now()?))
     }
 
-    fn task_counts(&self) -> MutexGuard<'_, BTreeMap<JobId, u64>> {
+    /// Like [`LedgerReader::with_applied`], but does not wait for a stalled disk.
+    ///
+    /// # Errors
+    /// As [`LedgerReader::applied`].
+    pub fn with_state_for_status<T>(&self, read: impl FnOnce(&State) -> T) -> Result<T, LedgerError> {
+        Ok(read(&self.applied_for_status()?.state))
+    }
+
+    /// Locks the state, which may lack the newest commits if the disk is stalled.
+    pub(super) fn applied_for_status(&self) -> Result<RwLockReadGuard<'_, Applied>, LedgerError> {
+        self.barrier.wait_within(STATUS_WAIT_MAX);
+        self.applied_now()
+    }
+
+    /// Locks the state without waiting for pending batches.
+    pub(super) fn applied_now(&self) -> Result<RwLockReadGuard<'_, Applied>, LedgerError> {
+        let applied = self.state.applied.read().unwrap_or_else(PoisonError::into_inner);
+        match &applied.stuck {
+            Some(reason) => Err(LedgerError::Stuck(reason.clone())),
+            None => Ok(applied),
+        }
+    }
+
+    pub(super) fn task_counts(&self) -> MutexGuard<'_, BTreeMap<JobId, u64>> {
         self.state.task_counts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn file_events(&self) -> MutexGuard<'_, FileEvents> {
+        self.state.file_events.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Caches a task count, so that [`LedgerReader::task_count`] need not plan the job.
@@ -160,8 +226,7 @@ impl LedgerReader {
 
     /// Returns the number of tasks of a job, or the number of decided tasks if the job cannot be planned. May
     /// block on the disk.
-    pub fn task_count(&self, state: &State, id: JobId) -> u64 {
-        let Some(job) = state.job(id) else { return 0 };
+    pub fn task_count(&self, id: JobId, job: &JobFacts) -> u64 {
         if let Some(count) = job.task_count().or_else(|| self.task_counts().get(&id).copied()) {
             return count;
         }
@@ -176,73 +241,17 @@ impl LedgerReader {
 
     /// Applies batches that were just written to the database.
     pub(super) fn apply(&self, batches: &[Pending]) -> Result<(), LedgerError> {
-        let rows = JobRows(self.snapshot_now()?);
-        let mut is_row = row_finder(&rows);
+        let mut applier = EntryApplier::new(self)?;
         let mut applied = self.state.applied.write().unwrap_or_else(PoisonError::into_inner);
         for Pending { batch, .. } in batches {
             for outcome in &batch.outcomes {
                 applied.external.get_mut(&outcome.job).map(|external| external.remove(&outcome.digest));
             }
             for entry in &batch.entries {
-                applied.apply(entry, &mut is_row);
+                applier.apply(&mut applied, entry);
             }
         }
-        Ok(())
-    }
-
-    /// Builds the state at startup. Returns the number of entries that the snapshot covered.
-    pub(super) fn load_state(&self) -> Result<u64, LedgerError> {
-        let (mut applied, rows) = (self.read_snapshot().unwrap_or_default(), self.job_rows()?);
-        let (first, mut is_row) = (applied.state.size(), row_finder(&rows));
-        // Outcomes may have been added to the database since the snapshot.
-        applied.external.retain(|job, external| {
-            external.retain(|digest, _| !is_row(*job, *digest));
-            !external.is_empty()
-        });
-        info!(snapshot = first, entries = rows.0.size()?, "reading the ledger");
-        for found in self.entries(first..)? {
-            match found {
-                Ok((_, entry)) => applied.apply(&entry, &mut is_row),
-                Err(error) => applied.stuck = Some(error.to_string()),
-            }
-        }
-        *self.state.applied.write().unwrap_or_else(PoisonError::into_inner) = applied;
-        Ok(first)
-    }
-
-    fn read_snapshot(&self) -> Option<Applied> {
-        let bytes = self.snapshot().ok()?.state_snapshot().ok()??;
-        let (version, tree, applied, task_counts): (String, TreeRoot, Applied, _) =
-            codec::decode("snapshot", &bytes, bytes.len()).ok()?;
-        if version != VERSION || self.root(applied.state.size()).ok() != Some(tree) {
-            warn!("the snapshot is of another version or another ledger; reading all of the ledger");
-            return None;
-        }
-        *self.task_counts() = task_counts;
-        Some(applied)
-    }
-
-    pub(super) fn write_snapshot(&self) -> Result<(), LedgerError> {
-        let encode = |applied: &Applied, tree: TreeRoot| {
-            self.task_counts()
-                .retain(|id, _| applied.state.job(*id).is_some_and(|job| job.task_count().is_none()));
-            let task_counts = self.task_counts().clone();
-            codec::encode(&(VERSION, tree, applied, task_counts))
-        };
-        let applied = self.state.applied.read().unwrap_or_else(PoisonError::into_inner);
-        if applied.stuck.is_some() {
-            return Ok(());
-        }
-        let bytes = encode(&applied, self.snapshot_now()?.root(applied.state.size())?);
-        drop(applied);
-        let row = [&leaf_digest(&bytes).0, bytes.as_slice()].concat();
-        let write = |mut transaction: redb::WriteTransaction| -> Result<(), redb::Error> {
-            transaction.set_durability(Durability::None)?;
-            transaction.open_table(SNAPSHOT)?.insert(SNAPSHOT_KEY, row.as_slice())?;
-            Ok(transaction.commit()?)
-        };
-        guarded(&self.path, || {
-            write(self.database.begin_write()?).map_err(LedgerError::database("write", &self.path))
-        })
+        // The state must not be read without its retired jobs.
+        applier.flush(&mut applied).inspect_err(|error| applied.stuck = Some(error.to_string()))
     }
 }

@@ -64,7 +64,7 @@ impl LedgerReader {
             let (size, root) = (end * BLOCK_ENTRIES, snapshot.root(end * BLOCK_ENTRIES)?.root.short());
             let name = format!("{folder}/ledger-{:012}-{:012}-{root}.redb", first * BLOCK_ENTRIES, size - 1);
             let path = Path::new(&name);
-            let questions = guarded(path, || write_file(&snapshot, &state, first..end, path))?;
+            let questions = guarded(path, || write_file(self, &snapshot, &state, first..end, path))?;
             drop(snapshot);
             self.store_value_paths(&value_paths::positions_before(&state, end))?;
             guarded(&self.path, || {
@@ -98,6 +98,7 @@ impl LedgerReader {
 }
 
 fn write_file(
+    ledger: &LedgerReader,
     snapshot: &Snapshot,
     state: &State,
     range: Range<u64>,
@@ -129,6 +130,7 @@ fn write_file(
         blocks::write(&mut table, block, &bytes).map_err(LedgerError::database("write", path))?;
     }
     drop(table);
+    questions.retain(|job, _| ledger.is_past_job(*job).is_ok_and(|is_past| !is_past));
     questions.retain(|job, positions| snapshot.job_row(*job).is_ok_and(|row| row == Some(row_of(positions))));
     write_index(transaction, &questions).map_err(LedgerError::database("write", path))?;
     database.compact()?;

@@ -12,8 +12,9 @@ use super::{
     database::OpenDatabase,
     error::guarded,
     tables::{
-        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OUTCOME_BYTES,
-        OUTCOMES, SNAPSHOT,
+        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OLD_SNAPSHOT,
+        OUTCOME_BYTES, OUTCOMES, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT,
+        SUBMITTED_FILES,
     },
 };
 
@@ -34,6 +35,12 @@ impl LedgerReader {
             let copied = copy_table(&from, &to, META)
                 .and_then(|()| copy_table(&from, &to, BLOCKS))
                 .and_then(|()| copy_table(&from, &to, SNAPSHOT))
+                .and_then(|()| copy_table(&from, &to, OLD_SNAPSHOT))
+                .and_then(|()| copy_table(&from, &to, PAST_JOBS))
+                .and_then(|()| copy_table(&from, &to, PAST_JOB_ENDS))
+                .and_then(|()| copy_table(&from, &to, PAST_VALUES))
+                .and_then(|()| copy_table(&from, &to, PAST_OUTCOMES))
+                .and_then(|()| copy_table(&from, &to, SUBMITTED_FILES))
                 .and_then(|()| copy_table(&from, &to, ENTRIES))
                 .and_then(|()| copy_table(&from, &to, NODES))
                 .and_then(|()| copy_table(&from, &to, HEADS))

@@ -1,8 +1,7 @@
 //! Stores the expression files of jobs next to the ledger. They are too long for an entry, and are needed
-//! again when a job resumes after a restart or a client requests its result. Each job that names a file holds
-//! a reference to it.
+//! again when a job resumes after a restart or a client requests its result.
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+use std::{path::PathBuf, sync::Arc};
 
 use bytes::Bytes;
 use transport::blob::BlobStore;
@@ -19,25 +18,16 @@ pub struct ExpressionFiles(Arc<BlobStore>);
 
 impl ExpressionFiles {
     pub(super) fn in_dir(dir: PathBuf) -> Self {
-        Self(Arc::new(BlobStore::durable(dir)))
+        Self(Arc::new(BlobStore::durable(dir).retaining()))
     }
 
     #[must_use]
     pub fn in_memory() -> Self {
-        Self(Arc::new(BlobStore::in_memory()))
+        Self(Arc::new(BlobStore::in_memory().retaining()))
     }
 
     pub fn store(&self) -> &Arc<BlobStore> {
         &self.0
-    }
-
-    /// Drops all references, and keeps the `named` files permanently. The caller adds the references of open
-    /// jobs to their pieces, and then removes the other files.
-    pub fn retain(&self, named: &BTreeSet<Digest>) {
-        self.0.reset();
-        for digest in named {
-            self.0.hold(*digest, 1);
-        }
     }
 
     /// Stores a file durably and adds a reference for one job, so that an entry may name it. Blocks on the

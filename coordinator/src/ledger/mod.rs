@@ -2,10 +2,11 @@
 //!
 //! | in the state directory | holds |
 //! |---|---|
-//! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, an index by job, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables.rs`) |
+//! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, an index by job, the retired jobs, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables.rs`) |
 //! | `ledger.head` | the mark: the last acknowledged head, and the header of the last synced database state (`mark.rs`, `synced.rs`) |
 //! | `ledger.journal` | the [`journal`]: recent commits until they are durable in the database, and a member's Raft vote |
 //! | `ledger.files/` | the expression files of jobs, named by their digests (`files.rs`) |
+//! | `outcomes/` | the longer accepted outcomes, named by their digests. `needed_files.rs` lists the files that must exist |
 //!
 //! The tree is that of RFC 6962, with BLAKE3. A leaf is the canonical encoding of an entry: MessagePack with
 //! structs as arrays, at most 8 MiB. `coordinator ledger export` writes the same fields as JSON. Entries have
@@ -42,20 +43,24 @@ mod files;
 mod listing;
 mod mark;
 mod names;
+mod needed_files;
 mod old_journal;
 mod overlay;
+mod past;
 mod pending_tree;
 mod proven;
 mod reader;
 mod recovery;
 mod snapshot;
+mod state_snapshot;
 mod store;
+mod stored_values;
 mod synced;
 mod tables;
 mod verify;
 mod writer;
 
-pub use applied::{Applied, StoredValue};
+pub use applied::Applied;
 pub use archive::shrink;
 pub use archive_file::ARCHIVE_DIR;
 pub use check::restore_head;
@@ -63,11 +68,15 @@ pub use describe::{describe, time};
 pub use error::LedgerError;
 pub use files::ExpressionFiles;
 pub use listing::Listing;
+pub use needed_files::NeededFiles;
+pub use past::PastJob;
 pub use pending_tree::PendingTree;
 pub use proven::ProvenEntries;
 pub use reader::{
     EntryIter, JobEntries, JobRows, LedgerReader, WrittenEntry, acknowledged_head, stopped_journal,
 };
+#[cfg(test)]
+pub(crate) use store::LONG_OUTCOMES_MEMORY_BYTES_MAX;
 pub use store::{Appended, Durability, Ledger, LedgerBatch, LedgerStorage, ShortOutcome, unix_now_ms};
 pub use verify::{FAULTS_SHOWN_MAX, LedgerFault, LedgerFindings, verify};
 pub use writer::{BatchRefused, CommitProgress, Committer, LedgerWriter};
@@ -80,3 +89,5 @@ pub const HEAD_FILE: &str = "ledger.head";
 pub const JOURNAL_FILE: &str = "ledger.journal";
 /// Name of the directory of expression files.
 pub const FILES_DIR: &str = "ledger.files";
+/// Name of the directory of long outcomes.
+pub const OUTCOMES_DIR: &str = "outcomes";

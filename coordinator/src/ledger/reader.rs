@@ -8,11 +8,13 @@ use std::{
     ops::{Bound, RangeBounds},
     path::Path,
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, mpsc::SyncSender},
+    time::Duration,
 };
 
 use job::outcome::Outcome;
 use record::ledger::Entry;
 use redb::StorageBackend;
+use transport::blob::BlobStore;
 use wire::{
     digest::Digest,
     head::SignedHead,
@@ -38,6 +40,7 @@ pub struct LedgerReader {
     pub(super) database: Arc<OpenDatabase>,
     pub(super) path: Arc<Path>,
     pub(super) files: ExpressionFiles,
+    pub(super) long_outcomes: Arc<BlobStore>,
     pub(super) barrier: Arc<ReadBarrier>,
     pub(super) state: Arc<SharedState>,
 }
@@ -100,9 +103,14 @@ impl ReadBarrier {
     /// Asks the writer thread to update the database, and waits until the database contains everything
     /// acknowledged so far.
     pub(super) fn wait(&self) {
+        self.wait_within(Duration::MAX);
+    }
+
+    /// Like `wait`, but gives up if the disk is stalled. Each of its two steps may take `timeout`.
+    pub(super) fn wait_within(&self, timeout: Duration) {
         let is_expecting = |batches: &mut BatchCounts| batches.entries < batches.expected;
-        let batches = self.changed.wait_while(self.batches(), is_expecting);
-        let batches = batches.unwrap_or_else(PoisonError::into_inner);
+        let waited = self.changed.wait_timeout_while(self.batches(), timeout, is_expecting);
+        let (batches, _) = waited.unwrap_or_else(PoisonError::into_inner);
         let now = batches.acknowledged;
         if batches.applied < now
             && let Some(requests) = &batches.requests
@@ -110,7 +118,7 @@ impl ReadBarrier {
             // If the channel is full, the writer still updates the database within 100 ms.
             let _ = requests.try_send(WriterRequest::CatchUp);
         }
-        drop(self.changed.wait_while(batches, |batches| batches.applied < now));
+        drop(self.changed.wait_timeout_while(batches, timeout, |batches| batches.applied < now));
     }
 }
 
@@ -126,6 +134,7 @@ impl LedgerReader {
             database: Arc::new(database),
             path: path.into(),
             files,
+            long_outcomes: Arc::new(BlobStore::in_memory().retaining()),
             barrier: Arc::default(),
             state: Arc::default(),
         }
@@ -185,6 +194,12 @@ impl LedgerReader {
 
     pub fn files(&self) -> &ExpressionFiles {
         &self.files
+    }
+
+    /// Returns the store of the accepted outcomes that are too long for the database. It is empty unless the
+    /// ledger was opened for writing.
+    pub fn long_outcomes(&self) -> &Arc<BlobStore> {
+        &self.long_outcomes
     }
 
     /// Returns the last signed head.
@@ -274,15 +289,6 @@ impl LedgerReader {
     /// If the index is unreadable or damaged.
     pub fn jobs(&self) -> Result<Vec<JobId>, LedgerError> {
         Ok(self.snapshot()?.job_rows()?.into_iter().map(|(job, _)| job).collect())
-    }
-
-    /// Returns the total size of the short accepted outcomes of each of these jobs.
-    ///
-    /// # Errors
-    /// If the database cannot be read.
-    pub fn short_outcomes_bytes(&self, jobs: &[JobId]) -> Result<Vec<(JobId, u64)>, LedgerError> {
-        let snapshot = self.snapshot()?;
-        jobs.iter().map(|job| Ok((*job, snapshot.outcome_bytes(*job)?))).collect()
     }
 
     /// Iterates over a job's short accepted outcomes, checking each against its digest.

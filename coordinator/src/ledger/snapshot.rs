@@ -1,5 +1,5 @@
 //! Gives row-level read access to the database's tables as of one commit. A `Snapshot` is a read transaction,
-//! not the stored snapshot of the state that `applied.rs` writes.
+//! not the stored snapshot of the state that `state_snapshot.rs` writes.
 
 use std::{cell::RefCell, collections::VecDeque, ops::RangeInclusive, path::Path, path::PathBuf, sync::Arc};
 
@@ -10,7 +10,7 @@ use wire::{
     digest::Digest,
     head::SignedHead,
     ids::JobId,
-    merkle::{Frontier, MerkleError, NodeStore, TreeRoot, leaf_digest},
+    merkle::{Frontier, MerkleError, NodeStore, TreeRoot},
 };
 
 use super::{
@@ -20,7 +20,7 @@ use super::{
     error::guarded,
     tables::{
         ARCHIVES, BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES,
-        OUTCOME_BYTES, OUTCOMES, PACKED_KEY, SNAPSHOT, SNAPSHOT_KEY, checked_bytes, split_row,
+        OUTCOME_BYTES, OUTCOMES, PACKED_KEY, checked_bytes, split_row,
     },
 };
 
@@ -48,8 +48,6 @@ pub(super) struct Snapshot {
     unpacked: RefCell<VecDeque<Arc<EntryBlock>>>,
     /// The last archive that was read, with its recorded path.
     archive: RefCell<Option<(PathBuf, Arc<ArchiveFile>)>>,
-    /// `None` until the first state snapshot is written.
-    state_snapshots: Option<ReadOnlyTable<&'static str, &'static [u8]>>,
     path: Arc<Path>,
 }
 
@@ -67,7 +65,6 @@ impl Snapshot {
             meta: transaction.open_table(META).map_err(&failed)?,
             unpacked: RefCell::default(),
             archive: RefCell::default(),
-            state_snapshots: optional_table(transaction.open_table(SNAPSHOT)).map_err(&failed)?,
             entries: transaction.open_table(ENTRIES).map_err(&failed)?,
             nodes: transaction.open_table(NODES).map_err(&failed)?,
             heads: transaction.open_table(HEADS).map_err(&failed)?,
@@ -182,17 +179,6 @@ impl Snapshot {
 
     fn packed_blocks(&self) -> Result<u64, LedgerError> {
         self.read(|| Ok(self.meta.get(PACKED_KEY)?.map_or(0, |count| count.value().into())))
-    }
-
-    /// Returns the last snapshot of the state, or `None` if it is missing or damaged.
-    pub(super) fn state_snapshot(&self) -> Result<Option<Vec<u8>>, LedgerError> {
-        let row = self
-            .read(|| self.state_snapshots.as_ref().map(|stored| stored.get(SNAPSHOT_KEY)).transpose())?
-            .flatten();
-        Ok(row.and_then(|row| {
-            let (checksum, stored) = row.value().split_first_chunk::<32>()?;
-            (leaf_digest(stored).0 == *checksum).then(|| stored.to_vec())
-        }))
     }
 
     /// Returns the number of entries, after checking that no position is missing.

@@ -18,7 +18,7 @@ use redb::{
     StorageBackend,
     backends::{FileBackend, InMemoryBackend},
 };
-use transport::directory::sync_directory;
+use transport::{blob::BlobStore, directory::sync_directory};
 use wire::{
     digest::Digest,
     head::SignedHead,
@@ -28,7 +28,8 @@ use wire::{
 };
 
 use super::{
-    DATABASE_FILE, ExpressionFiles, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, LedgerReader, change,
+    DATABASE_FILE, ExpressionFiles, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, LedgerReader,
+    OUTCOMES_DIR, change,
     check::{check_acknowledged, check_base},
     commit::{self, Pending, Prepared},
     database::OpenDatabase,
@@ -44,6 +45,9 @@ const PENDING_MAX: usize = 256;
 const PENDING_ENTRIES_MAX: usize = 4096;
 /// The approximate maximum size of replayable batches between two checkpoints.
 const UNWRITTEN_BYTES_MAX: usize = 8 * 1024 * 1024;
+
+/// The memory budget for long outcomes if the ledger is not durable.
+pub(crate) const LONG_OUTCOMES_MEMORY_BYTES_MAX: usize = 128 * 1024 * 1024;
 
 /// The number of entries between state snapshots. Startup after a crash applies about this many at most.
 const SNAPSHOT_EVERY: u64 = 32 * 1024;
@@ -167,6 +171,17 @@ impl Ledger {
     /// # Errors
     /// If the ledger is in use, is damaged, belongs to another coordinator or version, or I/O fails.
     pub fn open(state_dir: &Path, key: &SecretKey, durability: Durability) -> Result<Self, LedgerError> {
+        let mut ledger = Self::open_entries(state_dir, key, durability)?;
+        let directory = state_dir.join(OUTCOMES_DIR);
+        let long_outcomes = match durability {
+            Durability::Synced => BlobStore::durable(directory),
+            Durability::Memory => BlobStore::spilling(directory, LONG_OUTCOMES_MEMORY_BYTES_MAX),
+        };
+        ledger.reader.long_outcomes = Arc::new(long_outcomes.retaining());
+        Ok(ledger)
+    }
+
+    fn open_entries(state_dir: &Path, key: &SecretKey, durability: Durability) -> Result<Self, LedgerError> {
         let path = state_dir.join(DATABASE_FILE);
         if durability == Durability::Memory {
             let memory = InMemoryBackend::new;
@@ -254,7 +269,10 @@ impl Ledger {
                 marked,
                 stopped,
             };
-            if ledger.snapshot_if_due(SNAPSHOT_EVERY)? {
+            // The next start must not need the archives.
+            let has_archives = ledger.reader.snapshot()?.first_unarchived_block()? > 1;
+            let entries = if snapshot_size == 0 && has_archives { 1 } else { SNAPSHOT_EVERY };
+            if ledger.snapshot_if_due(entries)? {
                 ledger.reader.database.persist()?;
             }
             Ok(ledger)

@@ -20,7 +20,9 @@ pub(super) const BLOCKS: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinitio
 pub(super) const ARCHIVES: TableDefinition<'_, u64, &str> = TableDefinition::new("archives");
 /// Holds the last snapshot of the state in the single row [`SNAPSHOT_KEY`]: a 32-byte checksum, then the
 /// encoded state.
-pub(super) const SNAPSHOT: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("memory");
+pub(super) const SNAPSHOT: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("state");
+/// Like [`SNAPSHOT`], for a snapshot of version 1. Writing a snapshot deletes this table.
+pub(super) const OLD_SNAPSHOT: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("memory");
 pub(super) const SNAPSHOT_KEY: &str = "last";
 /// Maps a position to a row: the position again (8 bytes, little-endian), the leaf's digest (32 bytes) and
 /// the entry's canonical bytes. The digests are the even-numbered nodes of the tree. The repeated position
@@ -48,6 +50,21 @@ pub(super) const OUTCOMES: TableDefinition<'_, (&[u8; 16], &[u8; 32]), &[u8]> =
 /// Maps a job to the total size of its rows in [`OUTCOMES`]. Jobs written by earlier versions have no row
 /// here.
 pub(super) const OUTCOME_BYTES: TableDefinition<'_, &[u8; 16], u64> = TableDefinition::new("outcome bytes");
+
+/// Maps the position of a retired job's end to a checksum (8 bytes) and the encoded job (`past.rs`). This table
+/// and the next four complete the snapshot, and are rebuilt with it.
+pub(super) const PAST_JOBS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("past jobs");
+/// Maps a retired job to its key in [`PAST_JOBS`].
+pub(super) const PAST_JOB_ENDS: TableDefinition<'_, &[u8; 16], u64> = TableDefinition::new("past job ends");
+/// The keys of [`PAST_JOBS`] whose value was not removed.
+pub(super) const PAST_VALUES: TableDefinition<'_, u64, ()> = TableDefinition::new("past values");
+/// Maps the digest of a long outcome and a key of [`PAST_VALUES`] to a checksum of the digest, and to whether
+/// the job was complete.
+pub(super) const PAST_OUTCOMES: TableDefinition<'_, (&[u8; 32], u64), ([u8; 8], bool)> =
+    TableDefinition::new("past outcomes");
+/// Maps the digest of each file that was submitted with a job to a checksum of the digest.
+pub(super) const SUBMITTED_FILES: TableDefinition<'_, &[u8; 32], [u8; 8]> =
+    TableDefinition::new("submitted files");
 
 const JOB_ROW_BYTES: usize = 17;
 
@@ -79,7 +96,11 @@ impl JobRow {
 }
 
 fn row_checksum(job: JobId, row: &[u8]) -> [u8; 8] {
-    let digest = leaf_digest(&[&job.0[..], row].concat());
+    checksum(&[&job.0[..], row].concat())
+}
+
+pub(super) fn checksum(bytes: &[u8]) -> [u8; 8] {
+    let digest = leaf_digest(bytes);
     let mut checksum = [0; 8];
     checksum.copy_from_slice(&digest.0[..8]);
     checksum

@@ -2,6 +2,7 @@
 
 mod agreed;
 mod inspection;
+mod job_list;
 pub(crate) mod listing;
 mod outcomes;
 mod pieces;
@@ -45,7 +46,7 @@ use wire::{
 use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Submission, SubmitResult},
-    queries::unknown_job,
+    queries::{self, unknown_job},
 };
 use crate::ledger::{
     LedgerError, LedgerReader,
@@ -225,12 +226,13 @@ async fn handle_request(
                 Err(reason) => Response::Error(reason),
             }
         }
-        Request::Room => Response::Room(call_core(shared, CoreRequest::StorageUsage).await?),
-        Request::Status => {
-            let mut jobs = call_core(shared, CoreRequest::Status).await?;
-            shared.conclusions.add_to(&mut jobs).await;
-            return send_list(stream, jobs, Response::Status).await;
+        Request::Room => {
+            let usage =
+                |shared: &ServerContext| Ok(queries::storage_usage(&shared.ledger, shared.keep_bytes)?);
+            Response::Room(results::blocking(shared, usage).await?)
         }
+        Request::Status => return job_list::send_all(stream, shared).await,
+        Request::RecentJobs => return job_list::send_recent(stream, shared).await,
         Request::Workers => {
             return send_list(stream, call_core(shared, CoreRequest::Workers).await?, Response::Workers)
                 .await;
@@ -448,7 +450,14 @@ async fn submit(
         shared.outcomes.replicate(BlobName::ExpressionFile(digest)).await;
     }
     let file = submission.submitted.file;
-    let admitted = call_core(shared, |reply| CoreRequest::Submit { submission, follow, reply }).await?;
+    let job = submission.submitted.job;
+    // The core knows the jobs that have retired too recently to be found here.
+    let is_past = move |shared: &ServerContext| Ok(shared.ledger.is_past_job(job)?);
+    let admitted = if !is_question(&submission.submitted.text) && results::blocking(shared, is_past).await? {
+        Ok(SubmitResult::Duplicate(job))
+    } else {
+        call_core(shared, |reply| CoreRequest::Submit { submission, follow, reply }).await?
+    };
     if let (Err(_) | Ok(SubmitResult::Duplicate(_)), Some(file)) = (&admitted, file) {
         shared.ledger.files().store().release(&file);
     }
@@ -642,6 +651,7 @@ fn is_read_only(request: &Request) -> bool {
     match request {
         Request::Result { awaited, .. } | Request::Certificate { awaited, .. } => !awaited,
         Request::Status
+        | Request::RecentJobs
         | Request::Room
         | Request::Workers
         | Request::Clients

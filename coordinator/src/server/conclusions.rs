@@ -57,6 +57,8 @@ struct ConclusionCache {
     /// The last one is read first.
     queue: Vec<(JobId, JobState)>,
     readers: usize,
+    /// The length of the longest list so far.
+    listed_max: usize,
 }
 
 struct CachedConclusion {
@@ -92,8 +94,8 @@ impl Conclusions {
         }
     }
 
-    /// Gives each finished job its conclusion, unless that takes longer than `WAIT_MAX`. `jobs` is the whole
-    /// list, the oldest first.
+    /// Gives each finished job its conclusion, unless that takes longer than `WAIT_MAX`. The oldest job
+    /// comes first in `jobs`.
     pub(super) async fn add_to(self: &Arc<Self>, jobs: &mut [JobStatus]) {
         let mut concluded = self.concluded.subscribe();
         if let Some(deadline) = self.request(jobs) {
@@ -116,7 +118,9 @@ impl Conclusions {
     fn request(self: &Arc<Self>, jobs: &[JobStatus]) -> Option<Instant> {
         let mut cache = self.cache();
         let now = Instant::now();
-        if cache.known.len() > 2 * jobs.len() {
+        cache.listed_max = cache.listed_max.max(jobs.len());
+        // A short list must not evict what the next long one needs.
+        if cache.known.len() > 2 * cache.listed_max {
             let listed: BTreeSet<JobId> = jobs.iter().map(|job| job.job).collect();
             cache.known.retain(|job, _| listed.contains(job));
         }

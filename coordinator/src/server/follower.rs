@@ -6,7 +6,7 @@ use record::setting::{ClusterSetting, ON};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 use transport::task;
-use wire::status::{JobProgress, ResultsUsage};
+use wire::status::JobProgress;
 
 use super::{
     ServeError, ServerContext, ServerOptions,
@@ -15,7 +15,7 @@ use super::{
     peer_group::PeerGroup,
     queries,
 };
-use crate::ledger::{Applied, LedgerError, unix_now_ms};
+use crate::ledger::{LedgerError, unix_now_ms};
 
 /// Starts the task that serves read requests, and returns the context for their connections.
 ///
@@ -35,8 +35,7 @@ pub fn start(
     task::spawn(async move {
         while let Some(event) = events.recv().await {
             if let (CoreEvent::Request(request), Some(shared)) = (event, weak.upgrade())
-                && let Ok(Err(error)) =
-                    task::spawn_blocking(move || handle_request(request, &shared, options.keep_bytes)).await
+                && let Ok(Err(error)) = task::spawn_blocking(move || handle_request(request, &shared)).await
             {
                 warn!(%error, "a request cannot be answered");
             }
@@ -55,13 +54,13 @@ pub(super) async fn update_admission(shared: &ServerContext) -> Result<(), Strin
     Ok(())
 }
 
-fn handle_request(request: CoreRequest, shared: &ServerContext, keep_bytes: u64) -> Result<(), LedgerError> {
+fn handle_request(request: CoreRequest, shared: &ServerContext) -> Result<(), LedgerError> {
     let applied = shared.ledger.applied()?;
     let state = &applied.state;
     match request {
         CoreRequest::Status(reply) => drop(reply.send(queries::jobs(state, unix_now_ms(), |id, job| {
             let paused = job.end.is_none() && state.setting(&ClusterSetting::Paused(id)) == ON;
-            Some(JobProgress { paused, ..job.progress(shared.ledger.task_count(state, id)) })
+            Some(JobProgress { paused, ..job.progress(shared.ledger.task_count(id, job)) })
         }))),
         CoreRequest::Workers(reply) => {
             drop(
@@ -72,32 +71,13 @@ fn handle_request(request: CoreRequest, shared: &ServerContext, keep_bytes: u64)
         }
         CoreRequest::Clients(reply) => drop(reply.send(queries::clients(state, &BTreeSet::new()))),
         CoreRequest::Agreed { key, reply } => drop(reply.send(state.agreed().get(&key).cloned())),
-        CoreRequest::StorageUsage(reply) => drop(reply.send(storage_usage(&applied, shared, keep_bytes)?)),
         CoreRequest::Result { job, reply } => {
-            let value = applied.stored_value(job, &shared.ledger.job_rows()?, &shared.outcomes.on_disk())?;
-            let context =
-                state.end_of(job).and_then(|end| queries::report_context(state, job, end, value.is_none()));
-            drop(reply.send(context.map(Box::new).ok_or_else(|| queries::no_result(state, job))));
+            let past = if state.job(job).is_none() { shared.ledger.past_job(job)? } else { None };
+            let facts = state.job(job).or(past.as_ref().map(|past| &past.facts));
+            drop(reply.send(queries::result(state, job, facts)));
         }
         // A follower's connections reject the requests that produce the other variants.
         _ => {}
     }
     Ok(())
-}
-
-fn storage_usage(
-    applied: &Applied,
-    shared: &ServerContext,
-    keep_bytes: u64,
-) -> Result<ResultsUsage, LedgerError> {
-    let files = shared
-        .outcomes
-        .on_disk()
-        .into_iter()
-        .filter_map(|digest| shared.outcomes.long().path(&digest)?.metadata().ok());
-    let (mut held_bytes, rows) = (files.map(|file| file.len()).sum::<u64>(), shared.ledger.job_rows()?);
-    for (_, id) in queries::stored_results(&applied.state) {
-        held_bytes += rows.short_outcomes_bytes(id)?;
-    }
-    Ok(queries::storage_usage(&applied.state, held_bytes, keep_bytes))
 }

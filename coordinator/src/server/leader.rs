@@ -6,8 +6,8 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    ServeError, ServerContext, ServerOptions, admission, core::Core, local_ledger::StateLocation,
-    peer_group::PeerGroup,
+    ServeError, ServerContext, ServerOptions, admission, core::Core, eviction, files::FileKeeper,
+    local_ledger::StateLocation, peer_group::PeerGroup,
 };
 use crate::ledger::{Committer, LedgerError};
 
@@ -44,6 +44,15 @@ impl Leader {
     /// # Errors
     /// Fails if the ledger stops accepting entries.
     pub async fn run(self) -> Result<(), Arc<LedgerError>> {
-        self.core.run(self.shared.stop.clone()).await
+        let Self { core, shared } = self;
+        let core_ended = CancellationToken::new();
+        let vote = async {
+            let result = core.run(shared.stop.clone()).await;
+            core_ended.cancel();
+            result
+        };
+        let (result, ()) = tokio::join!(vote, eviction::run(&shared, &core_ended));
+        FileKeeper::new(shared.ledger.clone()).drop_holders();
+        result
     }
 }

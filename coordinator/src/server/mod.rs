@@ -6,6 +6,8 @@ pub mod admission;
 pub(crate) mod client_link;
 mod conclusions;
 pub mod core;
+mod eviction;
+pub mod files;
 pub mod follower;
 pub mod leader;
 pub mod local_ledger;
@@ -27,7 +29,7 @@ use std::{
 };
 
 use record::verdict::TaskCertificate;
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{error, info, warn};
 use transport::{
@@ -42,6 +44,7 @@ use wire::{
     identity::SecretKey,
     ids::JobId,
     limits::{INPUT_QUEUE_MAX, PIECES_CACHED_MAX, PROTOCOL_VERSION},
+    message::BlobName,
 };
 
 use self::{
@@ -49,6 +52,7 @@ use self::{
     admission::Admission,
     conclusions::Conclusions,
     core::{CoreEvent, RestoreError},
+    files::FileKeeper,
     leader::Leader,
     local_ledger::{LocalLedger, StateLocation},
     long_tasks::LongTasks,
@@ -115,6 +119,10 @@ pub struct ServerContext {
     pub progress: watch::Receiver<CommitProgress>,
     /// Notifies subscribers when an agreed value changes.
     pub agreed: watch::Sender<()>,
+    /// Wakes the eviction after a job has ended or the limit for results has changed.
+    pub values_changed: Arc<Notify>,
+    /// The limit for results, unless the cluster has agreed on another.
+    pub keep_bytes: u64,
     /// The other coordinators of the group. `None` if this coordinator cannot be part of one.
     pub peers: Option<Arc<dyn PeerGroup>>,
     /// Set on a follower, which serves only read requests.
@@ -141,8 +149,7 @@ impl ServerContext {
         peers: Option<Arc<dyn PeerGroup>>,
         stop: &CancellationToken,
     ) -> Result<(Self, mpsc::Receiver<CoreEvent>), ServeError> {
-        let outcomes =
-            AcceptedOutcomes::open(location.state_dir, ledger.reader().clone(), location.durability);
+        let outcomes = AcceptedOutcomes::open(ledger.reader().clone());
         let outcomes = outcomes.map_err(ServeError::state(location.state_dir))?.with_peers(peers.clone());
         let outcomes = Arc::new(outcomes);
         let conclusions = Conclusions::new(ledger.reader().clone(), Arc::clone(&outcomes), stop.clone());
@@ -158,6 +165,8 @@ impl ServerContext {
             ledger: ledger.reader().clone(),
             progress: ledger.progress(),
             agreed: watch::Sender::new(()),
+            values_changed: Arc::default(),
+            keep_bytes: options.keep_bytes,
             peers,
             read_only: false,
             long_files: Arc::new(Semaphore::new(client_link::LONG_FILES_MAX)),
@@ -184,6 +193,18 @@ impl ServerContext {
 
     /// Reads the expression file that was submitted with a job.
     pub(crate) async fn file(&self, digest: Digest) -> io::Result<Option<Blob>> {
+        let file = self.local_file(digest).await?;
+        // Only an open job or a submission holds a file, so a made-up digest is not looked for elsewhere.
+        match &self.peers {
+            Some(peers) if file.is_none() && self.pieces.store().is_held(&digest) => {
+                peers.restore_files([BlobName::ExpressionFile(digest)].into()).await;
+                self.local_file(digest).await
+            }
+            _ => Ok(file),
+        }
+    }
+
+    async fn local_file(&self, digest: Digest) -> io::Result<Option<Blob>> {
         let files = self.ledger.files().clone();
         let read = task::spawn_blocking(move || files.get(&digest)).await;
         let file = read.map_err(io::Error::other)?.unwrap_or_else(|error| {
@@ -230,6 +251,7 @@ pub fn start(
     let address = listener.local_address();
     let location = StateLocation { key, state_dir, durability };
     let disk = LocalLedger::open(location)?;
+    let files = FileKeeper::new(disk.reader().clone());
     let leader = Leader::begin(location, options, None, stop, Box::new(disk))?;
     let tasks = TaskTracker::new();
     let (failure, failed) = oneshot::channel();
@@ -238,6 +260,8 @@ pub fn start(
         ..CoordinatorRole::default()
     });
     tasks.spawn(task::boxed(leader.shared.conclusions.stopped()));
+    let files_stop = stop.clone();
+    tasks.spawn(task::boxed(async move { files.run(None, &files_stop).await }));
     tasks.spawn(task::boxed(stop_on_failure(leader.run(), failure, stop.clone())));
     let acceptor = Acceptor { role, peers: None, follower: None, tasks: tasks.clone(), stop: stop.clone() };
     tasks.spawn(task::boxed(acceptor.accept_connections(listener)));

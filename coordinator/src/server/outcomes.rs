@@ -4,14 +4,12 @@
 //!
 //! A read never returns a partial outcome. A file gets its name only when it is complete, and the bytes of a
 //! row stay in memory until the ledger has written the row. Outcomes are reference-counted, so jobs share
-//! equal outcomes. For an old finished job, only the long outcomes are tracked here, and the others are read
-//! from the job's rows. If the ledger is not durable, long outcomes also stay in memory, up to
-//! `HELD_BYTES_MAX`.
+//! equal outcomes. The outcomes of an old finished job are not tracked here, and are read from the job's rows or
+//! from their files. A reference to a long outcome only protects its file; `files/` deletes it.
 
 use std::{
     collections::{BTreeSet, HashMap},
     fs, io,
-    path::Path,
     sync::{Arc, PoisonError, RwLock},
 };
 
@@ -30,13 +28,10 @@ use wire::{
 };
 
 use super::peer_group::PeerGroup;
-use crate::ledger::{Durability, LedgerReader, ShortOutcome};
-
-/// The memory budget for long outcomes if the ledger is not durable.
-const HELD_BYTES_MAX: usize = 128 * 1024 * 1024;
+use crate::ledger::{LedgerReader, ShortOutcome};
 
 pub struct AcceptedOutcomes {
-    long: BlobStore,
+    long: Arc<BlobStore>,
     /// The peers to which long outcomes are replicated.
     peers: Option<Arc<dyn PeerGroup>>,
     ledger: LedgerReader,
@@ -76,18 +71,13 @@ impl OutcomeRef {
 }
 
 impl AcceptedOutcomes {
-    /// Opens the `outcomes` directory in `state_dir`. `durability` must be that of `ledger`, which stores the
-    /// rows.
+    /// Opens the outcomes of a ledger.
     ///
     /// # Errors
-    /// Fails if the directory cannot be created.
-    pub fn open(state_dir: &Path, ledger: LedgerReader, durability: Durability) -> io::Result<Self> {
-        let dir = state_dir.join("outcomes");
-        fs::create_dir_all(&dir)?;
-        let long = match durability {
-            Durability::Synced => BlobStore::durable(dir),
-            Durability::Memory => BlobStore::spilling(dir, HELD_BYTES_MAX),
-        };
+    /// Fails if the directory of long outcomes cannot be created.
+    pub fn open(ledger: LedgerReader) -> io::Result<Self> {
+        let long = Arc::clone(ledger.long_outcomes());
+        long.directory().map_or(Ok(()), fs::create_dir_all)?;
         Ok(Self { long, peers: None, ledger, tracked: RwLock::default() })
     }
 
@@ -165,63 +155,32 @@ impl AcceptedOutcomes {
     /// Adds a reference to a long outcome that an earlier run left on disk. Returns `false` if the file is
     /// missing or corrupt. Blocks on the disk.
     pub fn adopt(&self, digest: Digest) -> bool {
-        self.adopt_if(digest, || {
-            self.read_long(&digest).is_some_and(|bytes| Outcome::digest_of_bytes(&bytes) == digest)
-        })
-    }
-
-    /// Like [`AcceptedOutcomes::adopt`], but does not read the file. Used for finished jobs, whose outcomes
-    /// can be numerous and large. A client verifies the digest when it fetches one.
-    pub fn adopt_unread(&self, digest: Digest) -> bool {
-        self.adopt_if(digest, || self.long.path(&digest).is_some_and(|path| path.exists()))
-    }
-
-    fn adopt_if(&self, digest: Digest, is_usable: impl FnOnce() -> bool) -> bool {
-        let is_present = self.long.is_held(&digest) || is_usable();
-        if is_present {
+        let is_usable =
+            self.read_long(&digest).is_some_and(|bytes| Outcome::digest_of_bytes(&bytes) == digest);
+        if is_usable {
             self.long.hold(digest, 1);
         }
-        is_present
-    }
-
-    /// Also checks the disk, because a follower does not count references.
-    fn is_file(&self, digest: &Digest) -> bool {
-        self.is_long(digest) || self.long.path(digest).is_some_and(|path| path.exists())
+        is_usable
     }
 
     fn read_long(&self, digest: &Digest) -> Option<Bytes> {
         self.long.get(digest, OUTCOME_BYTES_MAX).ok()?
     }
 
-    /// Lists the long outcomes on disk, including those of earlier runs.
-    pub fn on_disk(&self) -> BTreeSet<Digest> {
-        self.long.on_disk()
-    }
-
-    /// Returns the total size of the long outcomes.
-    pub fn long_bytes(&self) -> u64 {
-        self.long.held_bytes()
-    }
-
-    /// Returns whether `digest` is held as a long outcome.
+    /// Returns whether `digest` is here as a long outcome.
     pub fn is_long(&self, digest: &Digest) -> bool {
-        self.long.is_held(digest)
+        self.long.contains(digest)
     }
 
     /// Releases the short and medium outcomes of a finished job, which remain readable from the ledger.
     /// Returns the digests of the long outcomes, which the job still holds.
     pub fn retain_only_long(&self, job: JobId, digests: BTreeSet<Digest>) -> Vec<Digest> {
         let (long, short): (Vec<Digest>, Vec<Digest>) =
-            digests.into_iter().partition(|digest| self.is_long(digest));
+            digests.into_iter().partition(|digest| self.long.is_held(digest));
         for digest in &short {
             self.remove(digest, Some(job));
         }
         long
-    }
-
-    /// Deletes the files of earlier runs that no job has adopted.
-    pub fn remove_orphans(&self) {
-        self.long.remove_unheld();
     }
 
     /// Returns whether an accepted outcome of `job` is stored. Blocks on the disk for an old finished job.
@@ -287,7 +246,7 @@ impl AcceptedOutcomes {
     fn find(&self, digest: &Digest) -> Option<OutcomeLookup> {
         let tracked = self.tracked.read().unwrap_or_else(PoisonError::into_inner);
         let Some(known) = tracked.get(digest) else {
-            return self.is_file(digest).then_some(OutcomeLookup::Long);
+            return self.is_long(digest).then_some(OutcomeLookup::Long);
         };
         Some(match &known.storage {
             OutcomeStorage::Memory(bytes) | OutcomeStorage::Row { bytes: Some(bytes), .. } => {
@@ -297,8 +256,7 @@ impl AcceptedOutcomes {
         })
     }
 
-    /// Drops one reference to an outcome, and deletes the outcome with the last reference. Pass the holder as
-    /// `job` if the ledger has or will have a row for it.
+    /// Drops one reference to an outcome. Pass the holder as `job` if the ledger has or will have a row for it.
     pub fn remove(&self, digest: &Digest, job: Option<JobId>) {
         let mut tracked = self.tracked.write().unwrap_or_else(PoisonError::into_inner);
         let Some(known) = tracked.get_mut(digest) else { return self.long.release(digest) };
@@ -310,11 +268,6 @@ impl AcceptedOutcomes {
         if known.holders == 0 {
             tracked.remove(digest);
         }
-    }
-
-    /// Returns the store of the long outcomes.
-    pub fn long(&self) -> &BlobStore {
-        &self.long
     }
 }
 
@@ -338,10 +291,12 @@ enum OutcomeLookup {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use wire::identity::SecretKey;
 
     use super::*;
-    use crate::ledger::{Durability, Ledger, LedgerBatch};
+    use crate::ledger::{Durability, LONG_OUTCOMES_MEMORY_BYTES_MAX, Ledger, LedgerBatch};
 
     const MEDIUM: usize = INLINE_OUTCOME_BYTES_MAX + 1;
     const JOB: JobId = JobId([1; 16]);
@@ -349,8 +304,14 @@ mod tests {
     fn open(state_dir: &Path) -> (AcceptedOutcomes, Ledger) {
         let ledger =
             Ledger::open(state_dir, &SecretKey::from_seed(&[7; 32]), Durability::Synced).expect("a ledger");
-        let outcomes = AcceptedOutcomes::open(state_dir, ledger.reader().clone(), Durability::Synced);
+        let outcomes = AcceptedOutcomes::open(ledger.reader().clone());
         (outcomes.expect("a directory"), ledger)
+    }
+
+    /// Deletes a long outcome unless it has a reference, as a sweep does with one that the log does not need.
+    fn sweep(ledger: &Ledger, digest: &Digest) {
+        ledger.reader().long_outcomes().begin_sweep();
+        ledger.reader().long_outcomes().remove_unused(digest);
     }
 
     fn outcome(length: usize) -> (Digest, Vec<u8>) {
@@ -366,14 +327,16 @@ mod tests {
     #[test]
     fn a_shared_outcome_is_retained_until_its_last_reference_is_dropped() {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let (outcomes, _ledger) = open(dir.path());
+        let (outcomes, ledger) = open(dir.path());
         for length in [10, MEDIUM, ROW_OUTCOME_BYTES_MAX + 1] {
             let (digest, bytes) = outcome(length);
             outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
             outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
             outcomes.remove(&digest, None);
+            sweep(&ledger, &digest);
             assert_eq!(outcomes.get(JOB, &digest), Some(bytes.into()));
             outcomes.remove(&digest, None);
+            sweep(&ledger, &digest);
             assert_eq!(outcomes.get(JOB, &digest), None);
             outcomes.remove(&digest, None);
         }
@@ -441,20 +404,22 @@ mod tests {
     #[test]
     fn without_durability_long_outcomes_stay_in_memory_up_to_the_budget() {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let (_, ledger) = open(dir.path());
-        let outcomes = AcceptedOutcomes::open(dir.path(), ledger.reader().clone(), Durability::Memory);
-        let outcomes = outcomes.expect("a directory");
+        let ledger = Ledger::open(dir.path(), &SecretKey::from_seed(&[7; 32]), Durability::Memory);
+        let ledger = ledger.expect("a ledger");
+        let outcomes = AcceptedOutcomes::open(ledger.reader().clone()).expect("a directory");
         let files = || fs::read_dir(dir.path().join("outcomes")).expect("the directory").count();
         let [held, on_disk, after] =
-            [HELD_BYTES_MAX - 1, ROW_OUTCOME_BYTES_MAX + 1, ROW_OUTCOME_BYTES_MAX + 2].map(outcome);
+            [LONG_OUTCOMES_MEMORY_BYTES_MAX - 1, ROW_OUTCOME_BYTES_MAX + 1, ROW_OUTCOME_BYTES_MAX + 2]
+                .map(outcome);
         for (digest, bytes) in [&held, &on_disk] {
             outcomes.put(*digest, bytes.clone().into()).expect("the write succeeds");
         }
         assert_eq!(files(), 1);
         assert_eq!(outcomes.get(JOB, &held.0).map(|bytes| bytes.len()), Some(held.1.len()));
-        assert_eq!(outcomes.on_disk(), [on_disk.0].into());
+        assert_eq!(ledger.reader().long_outcomes().on_disk(), [on_disk.0].into());
         assert!(outcomes.ledger_bytes(&held.0).is_none(), "the ledger stores only the digest");
         outcomes.remove(&held.0, None);
+        sweep(&ledger, &held.0);
         assert!(outcomes.get(JOB, &held.0).is_none());
         outcomes.put(after.0, after.1.clone().into()).expect("the write succeeds");
         assert!(outcomes.get(JOB, &after.0).is_some() && files() == 1);

@@ -1,6 +1,6 @@
 //! Defines the interface through which the server reaches the other coordinators of its group.
 
-use std::{pin::Pin, sync::Arc};
+use std::{collections::BTreeSet, pin::Pin, sync::Arc};
 
 use transport::{Connection, Stream};
 use wire::{
@@ -25,6 +25,9 @@ pub trait PeerGroup: Send + Sync {
     /// Makes peers fetch a local long outcome or expression file. Resolves when a majority of the group has
     /// the file.
     fn replicate_file(&self, file: BlobName) -> PeerFuture<()>;
+
+    /// Reads these files, and replaces each missing or damaged one with a copy from another member, if any has one.
+    fn restore_files(&self, files: BTreeSet<BlobName>) -> PeerFuture<()>;
 
     /// Collects the signatures of all available members on a tree root of the ledger. Returns `None` on a
     /// standalone coordinator.

@@ -21,33 +21,61 @@ use wire::{
 };
 
 use super::admission::OWNER;
-use crate::ledger::time;
+use crate::ledger::{LedgerError, LedgerReader, PastJob, time, unix_now_ms};
 
-/// `status` lists at most this many old finished jobs, in addition to the open and recent ones.
-const OLD_JOBS_MAX: usize = 10_000;
+/// `status --all` lists at most this many retired jobs, in addition to the open and recent ones.
+const PAST_JOBS_LISTED_MAX: usize = 10_000;
 
-/// Lists the jobs for which `progress` returns a value: first the old jobs in order of completion, then the
-/// others in order of submission. Only a job whose value was removed has its conclusion here.
+/// The reason for a missing value whose removal no entry records.
+pub(super) const VALUE_LOST: &str =
+    "the value is not on the coordinator's disk: its file was lost, or an earlier version removed it";
+
+/// Lists the open and recent jobs for which `progress` returns a value, in order of submission.
 pub(super) fn jobs(
     state: &State,
     now_ms: u64,
     progress: impl Fn(JobId, &JobFacts) -> Option<JobProgress>,
 ) -> Vec<JobStatus> {
-    let (mut recent, mut old): (Vec<_>, Vec<_>) = state.jobs().partition(|(_, job)| job.votes.is_some());
-    recent.sort_by_key(|(_, job)| job.position);
-    old.sort_by_key(|(_, job)| job.end.map(|end| end.position));
-    let status = |(id, job): (JobId, &JobFacts)| {
-        Some(JobStatus {
-            job: id,
-            name: job.name.clone(),
-            owner: operator_of(state, job.submitter).to_owned(),
-            conclusion: removal_reason(job, false).map(|why| unknown_conclusion(&why)),
-            progress: progress(id, job)?,
-            age_ms: now_ms.saturating_sub(job.submitted_ms),
-            outvoted: job.notes.outvoted.iter().map(|worker| state.name_of(worker)).collect(),
-        })
-    };
-    old.drain(old.len().saturating_sub(OLD_JOBS_MAX)..).chain(recent).filter_map(status).collect()
+    let mut jobs: Vec<_> = state.jobs().collect();
+    jobs.sort_by_key(|(_, job)| job.position);
+    let status = |(id, job)| Some(job_status(state, id, job, progress(id, job)?, now_ms));
+    jobs.into_iter().filter_map(status).collect()
+}
+
+/// Lists the jobs that ended before the `recent` ones, in order of completion. Blocks on the disk.
+pub(super) fn older_jobs(
+    ledger: &LedgerReader,
+    recent: &BTreeSet<JobId>,
+) -> Result<Vec<JobStatus>, LedgerError> {
+    let jobs = ledger.older_jobs(recent, PAST_JOBS_LISTED_MAX)?;
+    if jobs.is_empty() {
+        return Ok(Vec::new());
+    }
+    let progress: Vec<JobProgress> = jobs.iter().map(|job| past_progress(ledger, job)).collect();
+    let now_ms = unix_now_ms();
+    ledger.with_state_for_status(|state| {
+        let status = |(job, progress): (&PastJob, _)| job_status(state, job.id, &job.facts, progress, now_ms);
+        jobs.iter().zip(progress).map(status).collect()
+    })
+}
+
+/// May block on the disk.
+pub(super) fn past_progress(ledger: &LedgerReader, job: &PastJob) -> JobProgress {
+    let tasks = job.facts.task_count().or(job.planned_tasks);
+    job.facts.progress(tasks.unwrap_or_else(|| ledger.task_count(job.id, &job.facts)))
+}
+
+/// Only a job whose value was removed has its conclusion here.
+fn job_status(state: &State, id: JobId, job: &JobFacts, progress: JobProgress, now_ms: u64) -> JobStatus {
+    JobStatus {
+        job: id,
+        name: job.name.clone(),
+        owner: operator_of(state, job.submitter).to_owned(),
+        conclusion: removal_reason(job).map(|why| unknown_conclusion(&why)),
+        progress,
+        age_ms: now_ms.saturating_sub(job.submitted_ms),
+        outvoted: job.notes.outvoted.iter().map(|worker| state.name_of(worker)).collect(),
+    }
 }
 
 /// Returns the status of a worker as if it were disconnected, or `None` if the worker is not listed.
@@ -123,27 +151,18 @@ pub(super) fn share(state: &State, operator: &str) -> u32 {
 }
 
 /// Returns the disk usage of results and its limit. `keep_bytes` applies unless the cluster agreed on another
-/// limit.
-pub(super) fn storage_usage(state: &State, held_bytes: u64, keep_bytes: u64) -> ResultsUsage {
-    let keep_bytes = state.setting(&ClusterSetting::Keep).parse().map_or(keep_bytes, |ByteSize(bytes)| bytes);
-    ResultsUsage { held_bytes, keep_bytes, removed: state.evicted_values() }
+/// limit. Blocks on the disk.
+pub(super) fn storage_usage(ledger: &LedgerReader, keep_bytes: u64) -> Result<ResultsUsage, LedgerError> {
+    let usage = ledger.with_state_for_status(|state| ResultsUsage {
+        held_bytes: 0,
+        keep_bytes: state.setting(&ClusterSetting::Keep).parse().map_or(keep_bytes, |ByteSize(bytes)| bytes),
+        removed: state.evicted_values(),
+    })?;
+    Ok(ResultsUsage { held_bytes: ledger.values_bytes()?, ..usage })
 }
 
-/// Lists the finished jobs whose values are still stored, each with the ledger position of its end.
-pub(super) fn stored_results(state: &State) -> impl Iterator<Item = (u64, JobId)> {
-    let stored = state.jobs().filter(|(_, job)| !job.is_question && job.removal.is_none());
-    stored.filter_map(|(id, job)| Some((job.end?.position, id)))
-}
-
-/// Builds the context for a job's report. `is_missing` means that the value is gone although no entry records
-/// its removal.
-pub(super) fn report_context(
-    state: &State,
-    id: JobId,
-    status: JobState,
-    is_missing: bool,
-) -> Option<ReportContext> {
-    let job = state.job(id)?;
+/// Builds the context for a job's report.
+pub(super) fn report_context(state: &State, id: JobId, job: &JobFacts, status: JobState) -> ReportContext {
     let (mut notes, mut outcomes) = (job.notes.clone(), OutcomeFindings::default());
     // The excerpts travel in a field of their own, because older clients print the whole note as the place.
     for (dissent, note) in &mut notes.differences {
@@ -152,7 +171,7 @@ pub(super) fn report_context(
             outcomes.excerpts.insert(*dissent, excerpts);
         }
     }
-    Some(ReportContext {
+    ReportContext {
         job: id,
         name: job.name.clone(),
         state: status,
@@ -161,15 +180,19 @@ pub(super) fn report_context(
         outcomes,
         members: Arc::clone(state.members()),
         notes,
-        removed: removal_reason(job, is_missing),
-    })
+        removed: removal_reason(job),
+    }
 }
 
-pub(super) fn removal_reason(job: &JobFacts, is_missing: bool) -> Option<String> {
-    let Some(Removal { at_ms, by }) = job.removal else {
-        let reason = "the value was removed by an earlier version of the coordinator, which kept only the last results";
-        return is_missing.then(|| reason.to_owned());
-    };
+/// Builds the context for the report of a finished job, or says why there is none.
+pub(super) fn result(state: &State, id: JobId, job: Option<&JobFacts>) -> Result<Box<ReportContext>, String> {
+    let job = job.ok_or_else(|| unknown_job(id))?;
+    let end = job.end.ok_or_else(|| still_running(id))?;
+    Ok(Box::new(report_context(state, id, job, end.state)))
+}
+
+pub(super) fn removal_reason(job: &JobFacts) -> Option<String> {
+    let Removal { at_ms, by } = job.removal?;
     let why = match by {
         None => " to make room for newer results",
         Some(by) if by == job.submitter => ", as whoever submitted the job asked for",
@@ -178,11 +201,8 @@ pub(super) fn removal_reason(job: &JobFacts, is_missing: bool) -> Option<String>
     Some(format!("the value was removed at {}{why}", time(at_ms)))
 }
 
-pub(super) fn no_result(state: &State, job: JobId) -> String {
-    match state.job(job) {
-        Some(_) => format!("job {job} is still running; `coordinator status` shows its progress"),
-        None => unknown_job(job),
-    }
+pub(super) fn still_running(job: JobId) -> String {
+    format!("job {job} is still running; `coordinator status` shows its progress")
 }
 
 pub(super) fn unknown_job(job: JobId) -> String {

@@ -8,7 +8,7 @@ use std::{
     num::NonZeroUsize,
     path::Path,
     sync::Arc,
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 use client::{Client, Target, exit::CommandError};
@@ -20,6 +20,7 @@ use job::{JobSpec, answers::Version, ask_job_text, is_question};
 use record::{
     ledger::{Entry, Record, Submitted},
     report::JobReport,
+    state::RECENT_JOBS_MAX,
 };
 use tempfile::TempDir;
 use tokio::task::JoinSet;
@@ -339,7 +340,82 @@ async fn a_start_from_a_snapshot_matches_the_ledger() {
     cluster.restart().await;
     assert_eq!(cluster.expression_files(), 1);
     let outcomes = cluster.folder.path().join("coordinator").join("outcomes");
-    assert_eq!(std::fs::read_dir(outcomes).expect("a folder").count(), 0, "no job holds the long value");
+    let deadline = Instant::now() + TIMEOUT;
+    while std::fs::read_dir(&outcomes).expect("a folder").count() > 0 {
+        assert!(Instant::now() < deadline, "no job holds the long value");
+        tokio::task::yield_now().await;
+    }
+    cluster.assert_ledger_valid().await;
+}
+
+/// Retires the jobs so far, by ending as many newer ones as the state holds.
+async fn retire_jobs(client: &Client) {
+    let waits = format!("{}[policy]\nquorum = 5\n", digits("newer", 10));
+    for number in 0..RECENT_JOBS_MAX as u128 {
+        let job = client.submit(&waits, None, number.to_be_bytes()).await.expect("a job");
+        client.request(Request::Abandon(job)).await.expect("it is open");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retired_job_answers_every_request_as_a_recent_one_does() {
+    let mut cluster = RestartableCluster::start(u64::MAX);
+    let mut client = cluster.client().await;
+    let text = digits("old", 300_000);
+    let old = client.submit(&text, None, [7; 16]).await.expect("the job is accepted");
+    let progress = client.watch(old, |_| {}).await.expect("it is known");
+    let value = result(&client, old).await.0;
+    let usage = client.disk_usage().await.expect("the disk usage");
+    retire_jobs(&client).await;
+    // The same value in a newer job shares the file, which must outlive that job's value.
+    let twin = run(&client, &digits("twin", 300_000), None).await;
+    client.request(Request::Forget(twin)).await.expect("it is over");
+    for _ in 0..2 {
+        let recent = client.recent_jobs().await.expect("a list");
+        assert!(recent.len() == RECENT_JOBS_MAX && recent.iter().all(|status| status.job != old));
+        let all = client.jobs().await.expect("a list");
+        assert_eq!((all.len(), all[0].job, &all[0].progress), (RECENT_JOBS_MAX + 2, old, &progress));
+        assert_eq!(client.submit(&text, None, [7; 16]).await.expect("a retry is no error"), old);
+        assert_eq!(client.watch(old, |_| {}).await.expect("it is known"), progress);
+        client.request(Request::Abandon(old)).await.expect("it is over already");
+        assert!(result(&client, old).await.0 == value && is_proven(&client, old).await);
+        assert_eq!(client.disk_usage().await.expect("the disk usage"), usage);
+        cluster.restart().await;
+        client = cluster.client().await;
+    }
+    let credential = Credential::from(&cluster.token(Role::Client));
+    let bob = cluster.client_with(SecretKey::from_seed(&[9; 32]), Some(credential)).await;
+    for request in [Request::Forget(old), Request::Abandon(old)] {
+        assert!(refusal(&bob, request).await.contains("another client's"));
+    }
+    assert!(refusal(&client, Request::Forget(JobId([3; 16]))).await.contains("is not known"));
+    let (one, other) =
+        tokio::join!(client.request(Request::Forget(old)), client.request(Request::Forget(old)));
+    assert!(one.is_ok() != other.is_ok(), "{one:?}, {other:?}");
+    assert!(why_absent(&client, old).await.contains("asked for"));
+    assert_eq!(client.disk_usage().await.expect("the disk usage").held_bytes, 0);
+    cluster.assert_ledger_valid().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lower_limit_evicts_retired_values_first_and_no_more_than_it_must() {
+    let cluster = RestartableCluster::start(u64::MAX);
+    let client = cluster.client().await;
+    let first = run(&client, &digits("first", 10_000), None).await;
+    let second = run(&client, &digits("second", 10_001), None).await;
+    retire_jobs(&client).await;
+    let third = run(&client, &digits("third", 10_002), None).await;
+    let keep =
+        Request::Propose { key: "cluster/keep".to_owned(), value: "25kB".to_owned(), if_version: None };
+    client.request(keep).await.expect("the operator may");
+    let deadline = Instant::now() + TIMEOUT;
+    while client.disk_usage().await.expect("the disk usage").held_bytes > 25_000 {
+        assert!(Instant::now() < deadline, "nothing is evicted");
+    }
+    assert!(why_absent(&client, first).await.contains("to make room"));
+    for job in [second, third] {
+        assert_eq!(result(&client, job).await.0.len(), 1);
+    }
     cluster.assert_ledger_valid().await;
 }
 
@@ -495,7 +571,7 @@ fn copy_snapshot(from: &RestartableCluster, to: &RestartableCluster) {
     let open = |cluster: &RestartableCluster| {
         redb::Database::open(cluster.folder.path().join("coordinator/ledger.redb")).expect("it was closed")
     };
-    let (from, to, table) = (open(from), open(to), redb::TableDefinition::<&str, &[u8]>::new("memory"));
+    let (from, to, table) = (open(from), open(to), redb::TableDefinition::<&str, &[u8]>::new("state"));
     let snapshots =
         redb::ReadableDatabase::begin_read(&from).expect("readable").open_table(table).expect("a table");
     let snapshot = snapshots.get("last").expect("readable").expect("a snapshot");

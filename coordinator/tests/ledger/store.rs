@@ -233,8 +233,8 @@ fn outcome_of(bytes: &[u8]) -> (Digest, Vec<u8>) {
 }
 
 fn bytes_of(ledger: &Ledger, jobs: &[JobId]) -> Vec<u64> {
-    let found = ledger.reader().short_outcomes_bytes(jobs).expect("intact");
-    found.into_iter().map(|(_, bytes)| bytes).collect()
+    let rows = ledger.reader().job_rows().expect("readable");
+    jobs.iter().map(|job| rows.short_outcomes_bytes(*job).expect("intact")).collect()
 }
 
 #[test]

@@ -282,7 +282,9 @@ impl Client {
         Arc::clone(&self.link.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn connection(&self) -> Connection {
+    /// Returns the current connection to the coordinator.
+    #[must_use]
+    pub fn connection(&self) -> Connection {
         self.link().connection.clone()
     }
 
@@ -347,6 +349,21 @@ impl Client {
             other => Err(other),
         })
         .await
+    }
+
+    /// Like [`Client::jobs`], but an up-to-date coordinator leaves out all but the last finished jobs.
+    ///
+    /// # Errors
+    /// As [`Client::request`].
+    pub async fn recent_jobs(&self) -> Result<Vec<JobStatus>, CommandError> {
+        let recent = self.list(Request::RecentJobs, |response| match response {
+            Response::Status(jobs) => Ok(jobs),
+            other => Err(other),
+        });
+        match recent.await {
+            Err(CommandError::Refused(_)) => self.jobs().await,
+            jobs => jobs,
+        }
     }
 
     /// Returns the disk space that results use on the coordinator.

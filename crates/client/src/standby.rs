@@ -1,18 +1,14 @@
-//! Streams a coordinator's ledger and fetches its blobs, to keep a standby's copy up to date.
+//! Streams a coordinator's ledger, to keep a standby's copy up to date.
 
 use bytes::Bytes;
 use record::segment::{LedgerSegment, SEGMENT_BYTES_MAX};
-use tracing::warn;
-use transport::{
-    Opening, Stream,
-    blob::{BlobError, PartialBlob},
-};
+use transport::Stream;
 use wire::{
     codec,
     digest::Digest,
     ids::JobId,
     merkle::TreeRoot,
-    message::{BlobName, BlobReply, BlobRequest, Request, Response},
+    message::{Request, Response},
 };
 
 use super::{Client, OLDER_VERSION_MESSAGE, RESPONSE_TIMEOUT, accepted, unexpected};
@@ -39,35 +35,6 @@ impl Client {
         let request = Request::FollowLedger { copy, awaited_bytes: names.len() as u64 };
         let stream = self.send(request, vec![names]).await?;
         Ok(LedgerStream { stream, is_answered: false })
-    }
-
-    /// Fetches the missing part of a blob. Returns `None` if the coordinator lacks the blob or its copy is
-    /// damaged.
-    ///
-    /// # Errors
-    /// If the connection breaks. `blob` keeps the bytes received so far, for the next attempt.
-    pub async fn blob(&self, blob: &mut PartialBlob) -> Result<Option<Bytes>, CommandError> {
-        match blob.resume(&self.connection()).await {
-            Ok(bytes) => Ok(Some(bytes.into())),
-            Err(BlobError::Absent { .. }) => Ok(None),
-            Err(error @ BlobError::WrongBytes { .. }) => {
-                warn!(%error, "the coordinator sent a damaged blob");
-                Ok(None)
-            }
-            Err(error) => Err(CommandError::Broken(error.to_string())),
-        }
-    }
-
-    /// Returns whether the coordinator has a blob.
-    ///
-    /// # Errors
-    /// If the connection breaks.
-    pub async fn has_blob(&self, name: BlobName) -> Result<bool, CommandError> {
-        // Request an offset past the end, so that no data is sent.
-        let request = BlobRequest { blob: name, offset: u64::MAX };
-        let mut stream = self.connection().open_stream(&Opening::Blob(request)).await?;
-        let reply = stream.reader.require_within(RESPONSE_TIMEOUT).await?;
-        Ok(matches!(reply, BlobReply::Found { .. }))
     }
 }
 

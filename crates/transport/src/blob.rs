@@ -17,7 +17,7 @@ use wire::message::BlobName;
 
 pub use self::{
     cache::{BlobCache, HeldBlobs},
-    fetch::{BlobError, PartialBlob, fetch},
+    fetch::{BlobError, PartialBlob, exists, fetch},
     head::fetch_head,
     serve::{Blob, BlobSource, ServeBlobError, serve},
     store::BlobStore,

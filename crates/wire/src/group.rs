@@ -66,8 +66,8 @@ pub enum GroupResponse {
     Wait,
     /// The request is refused for this reason.
     Refused(String),
-    /// The encoded file names follow. `is_complete` is whether the list has all of the group's files, because a
-    /// newly elected leader may lack some.
+    /// The encoded file names follow. `is_complete` is always false: a member of an earlier version deletes the
+    /// files that a complete list of its leader lacks.
     Files {
         length_bytes: u64,
         #[serde(rename = "is_whole")]

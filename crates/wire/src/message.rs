@@ -271,8 +271,10 @@ pub enum Request {
     Watch(JobId),
     /// Stops a job.
     Abandon(JobId),
-    /// Lists the open jobs and the most recently finished ones.
+    /// Lists the open jobs and some thousands of finished ones.
     Status,
+    /// Like [`Request::Status`], but lists only the last few hundred finished jobs.
+    RecentJobs,
     /// Lists all workers.
     Workers,
     /// Fetches a job's results. The response is [`Response::Result`], followed by the bytes that it

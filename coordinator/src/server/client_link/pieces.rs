@@ -56,7 +56,9 @@ pub(super) async fn hold(
     if plan.pieces().is_empty() {
         return Ok(None);
     }
-    let (plan, cache) = (Arc::clone(plan), Arc::clone(&shared.pieces));
+    let pieces: BTreeSet<Digest> = plan.pieces().iter().copied().collect();
+    let plan = Arc::clone(plan);
+    let cache = Arc::clone(&shared.pieces);
     let held = task::spawn_blocking(move || {
         let present: Vec<Digest> = plan.pieces().iter().copied().filter(|digest| cache.has(digest)).collect();
         let held = cache.hold(&present);
@@ -72,5 +74,10 @@ pub(super) async fn hold(
             Err(ClientRequestError::MissingPieces(missing.into_iter().collect()))
         }
     });
-    held.await.map_err(|_| ClientRequestError::Stopping)?
+    let held = held.await.map_err(|_| ClientRequestError::Stopping)??;
+    // Only the leader caches pieces, so the other members may have deleted them.
+    for piece in pieces {
+        shared.outcomes.replicate(BlobName::ExpressionFile(piece)).await;
+    }
+    Ok(held)
 }

@@ -25,7 +25,7 @@ use crate::{
     server::{
         ServerContext,
         core::{CoreRequest, JobDefinition, JobResult, submission_of},
-        queries::unknown_job,
+        queries::{VALUE_LOST, unknown_job},
     },
 };
 
@@ -98,12 +98,16 @@ pub(super) async fn decided_result(
     definition: Option<JobDefinition>,
     shared: &ServerContext,
 ) -> Result<JobResult, ClientRequestError> {
-    let context = *call_core(shared, |reply| CoreRequest::Result { job, reply })
+    let mut context = *call_core(shared, |reply| CoreRequest::Result { job, reply })
         .await?
         .map_err(ClientRequestError::Refused)?;
     let refused = move |why: String| ClientRequestError::Refused(format!("job {job} has no result: {why}"));
     let definition = match definition {
         None => {
+            restore_files(job, shared).await?;
+            if blocking(shared, move |shared| Ok(shared.ledger.is_value_lost(job)?)).await? {
+                context.removed = Some(VALUE_LOST.to_owned());
+            }
             blocking(shared, move |shared| {
                 JobDefinition::load(job, &shared.ledger).map_err(|error| refused(error.to_string()))
             })
@@ -120,6 +124,16 @@ pub(super) async fn decided_result(
         })
     })?;
     Ok(JobResult { definition, context, entries: None })
+}
+
+/// Checks the files of a job, and replaces missing or damaged ones from other members.
+async fn restore_files(job: JobId, shared: &ServerContext) -> Result<(), ClientRequestError> {
+    let Some(peers) = &shared.peers else { return Ok(()) };
+    // If the ledger cannot be read, the request fails later, with a better message.
+    if let Ok(files) = blocking(shared, move |shared| Ok(shared.ledger.files_of(job))).await? {
+        peers.restore_files(files).await;
+    }
+    Ok(())
 }
 
 fn no_certificate(job: JobId) -> impl Fn(CertificateError) -> ClientRequestError {
@@ -299,6 +313,7 @@ pub(super) async fn send_certificate(
     extent: Extent,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
+    restore_files(job, shared).await?;
     let (file, length_bytes) = blocking(shared, move |shared| {
         let outcome = |digest: &_| shared.outcomes.get(job, digest);
         with_signers(shared, |signers| Draft::of(job).write_to_file(&shared.ledger, signers, extent, outcome))

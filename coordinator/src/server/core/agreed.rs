@@ -29,10 +29,9 @@ impl Core {
         self.state().agreed().last_change(&key).ok_or_else(|| "the change was not recorded".to_owned())
     }
 
-    /// Notifies subscribers and enforces the storage limit after an agreed value is committed.
+    /// Notifies subscribers after an agreed value is committed.
     pub(super) fn on_agreed_committed(&mut self) {
         self.agreed_changes.send_replace(());
-        self.evict_if_full();
     }
 
     /// Validates a proposal that changes a cluster setting, and returns that setting. Returns `None` for

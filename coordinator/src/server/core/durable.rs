@@ -16,7 +16,7 @@ use crate::ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, Ledger
 
 /// An action of the core that waits until the preceding entries are committed.
 pub(super) enum DeferredAction {
-    /// Deletes the removed value of a job from the disk.
+    /// Releases the outcomes of a removed value.
     Removed(JobId),
     /// Sends a reply to a client.
     Reply(Box<dyn FnOnce() + Send>),
@@ -164,7 +164,6 @@ impl Core {
         let Some(bytes) = bytes.filter(|_| record.stored.insert(accepted)) else { return };
         match self.outcomes.put(accepted, bytes.clone().into()) {
             Ok(()) => {
-                record.short_bytes += bytes.len() as u64;
                 self.driver.extra_data().outcomes.push(ShortOutcome { job, digest: accepted, bytes });
             }
             Err(error) => {
@@ -184,7 +183,6 @@ impl Core {
         };
         record.stored.insert(digest);
         if let Some(bytes) = self.outcomes.ledger_bytes(&digest) {
-            record.short_bytes += bytes.len() as u64;
             self.driver.extra_data().outcomes.push(ShortOutcome { job, digest, bytes: bytes.to_vec() });
         }
     }

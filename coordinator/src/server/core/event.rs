@@ -22,10 +22,11 @@ use wire::{
     ids::JobId,
     message::{CoordinatorMessage, RunStderr, WorkerIntroduction},
     open_vote::OpenVote,
-    status::{ClientStatus, JobProgress, JobStatus, ResultsUsage, WorkerStatus},
+    status::{ClientStatus, JobProgress, JobStatus, WorkerStatus},
 };
 
 use super::{auditing::EvidenceFetched, job_definition::JobDefinition};
+use crate::ledger::PastJob;
 
 #[derive(Debug)]
 pub enum CoreEvent {
@@ -69,7 +70,20 @@ pub enum CoreEvent {
         /// Describes where the outcomes differ. `None` if they could not be compared.
         difference: Option<String>,
     },
+    /// The lookup of a job that is not in the state has finished.
+    LookedUp(Box<LookedUp>),
     Request(CoreRequest),
+}
+
+/// A request about a job that is not in the state, with what the ledger knows of that job.
+#[derive(Debug)]
+pub struct LookedUp {
+    pub job: JobId,
+    pub request: CoreRequest,
+    /// The job, or a message for the client.
+    pub found: Result<(PastJob, JobProgress), String>,
+    /// The lookup has seen at least this many entries.
+    pub entries: u64,
 }
 
 /// A newly admitted worker.
@@ -172,7 +186,7 @@ pub enum CoreRequest {
         by: Option<NodeId>,
         reply: oneshot::Sender<Result<(), String>>,
     },
-    /// Lists the jobs.
+    /// Lists the open and the recently finished jobs.
     Status(oneshot::Sender<Vec<JobStatus>>),
     Workers(oneshot::Sender<Vec<WorkerStatus>>),
     /// Returns the provisional result of a running job, or `None` if the job is not running.
@@ -199,8 +213,11 @@ pub enum CoreRequest {
     },
     /// Returns the age of the oldest unanswered question, in milliseconds.
     OldestQuestion(oneshot::Sender<Option<u64>>),
-    /// Returns the disk usage of the stored results.
-    StorageUsage(oneshot::Sender<ResultsUsage>),
+    /// Removes the value of a finished job to make room.
+    Evict {
+        job: JobId,
+        reply: oneshot::Sender<Result<(), String>>,
+    },
     /// Returns the certificate of a task, if the task is accepted.
     Certificate {
         job: JobId,

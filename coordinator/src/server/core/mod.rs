@@ -16,6 +16,7 @@ mod members;
 mod notes;
 mod open_votes;
 mod orders;
+mod past_jobs;
 mod requests;
 mod retention;
 mod scheduling;
@@ -36,7 +37,7 @@ use record::{
     state::State,
     verdict::Verdict,
 };
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use transport::{CloseCode, Connection};
@@ -91,6 +92,7 @@ pub struct Core {
     /// The total task counts of abandoned jobs. The ledger's state knows only how many tasks were decided.
     abandoned_task_counts: BTreeMap<JobId, u64>,
     retention: Retention,
+    values_changed: Arc<Notify>,
     agreed_changes: watch::Sender<()>,
     /// The jobs that have a watcher, or that have new entries since their last progress update.
     watched: BTreeSet<JobId>,
@@ -218,6 +220,7 @@ impl Core {
                 }
                 self.driver.order(worker, Order::Correct { replica, accepted });
             }
+            CoreEvent::LookedUp(looked_up) => self.on_looked_up(*looked_up),
             CoreEvent::Request(request) => self.on_request(request),
         }
     }
@@ -399,7 +402,6 @@ impl Core {
                     }
                 }
                 self.long_tasks.release_all(job);
-                self.evict_if_full();
                 self.drop_old_jobs();
             }
         }

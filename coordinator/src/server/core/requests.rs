@@ -1,6 +1,6 @@
 //! Handles requests to the core, and builds the replies about jobs, workers and results.
 
-use record::report::ReportContext;
+use record::{report::ReportContext, state::JobFacts};
 use tokio::sync::{oneshot, watch};
 use vote::{Input, Job};
 use wire::{
@@ -9,11 +9,14 @@ use wire::{
     status::{JobProgress, JobStatus, WorkerStatus},
 };
 
-use super::{Core, CoreRequest, DeferredAction, JobResult};
+use super::{Core, CoreRequest, DeferredAction, JobResult, retention::check_removable};
 use crate::server::queries::{self, unknown_job};
 
 impl Core {
     pub(super) fn on_request(&mut self, request: CoreRequest) {
+        if let Some(job) = request.finished_job().filter(|job| self.state().job(*job).is_none()) {
+            return self.look_up(job, request);
+        }
         match request {
             CoreRequest::Submit { submission, follow, reply } => {
                 let admitted = self.submit(*submission, follow);
@@ -44,12 +47,11 @@ impl Core {
                 let stopped = self.abandon(job, by);
                 self.reply(reply, stopped);
             }
-            CoreRequest::Forget { job, by, is_owner, reply } => {
-                let forgotten = self.forget(job, by, is_owner);
-                self.reply(reply, forgotten);
+            CoreRequest::Forget { job, .. } | CoreRequest::Evict { job, .. } => {
+                let facts = self.state().job(job).cloned().ok_or_else(|| unknown_job(job));
+                self.on_removal_request(request, facts.as_ref().map_err(Clone::clone));
             }
             // These replies reveal no uncommitted state, so they do not wait for a stalled disk.
-            CoreRequest::StorageUsage(reply) => drop(reply.send(self.storage_usage())),
             CoreRequest::Status(reply) => drop(reply.send(self.status())),
             CoreRequest::OldestQuestion(reply) => {
                 let open =
@@ -123,6 +125,22 @@ impl Core {
         }
     }
 
+    /// Handles a request to remove a value, given its job or the reason why there is none.
+    pub(super) fn on_removal_request(&mut self, request: CoreRequest, facts: Result<&JobFacts, String>) {
+        let (job, by, facts, reply) = match request {
+            CoreRequest::Forget { job, by, is_owner, reply } => {
+                let client = (!is_owner).then_some(by);
+                let check = |facts| check_submitter(job, facts, client, "remove its result").map(|()| facts);
+                (job, Some(by), facts.and_then(check), reply)
+            }
+            CoreRequest::Evict { job, reply } => (job, None, facts, reply),
+            _ => return,
+        };
+        let removed =
+            facts.and_then(|facts| check_removable(job, facts)).map(|()| self.remove_value(job, by));
+        self.reply(reply, removed);
+    }
+
     /// Sends `answer` once all entries recorded so far are committed.
     fn reply<T: Send + 'static>(&mut self, reply: oneshot::Sender<T>, answer: T) {
         // The requester may have disconnected.
@@ -151,14 +169,7 @@ impl Core {
         by: Option<NodeId>,
         action: &str,
     ) -> Result<(), String> {
-        let submitter = self.state().job(job).ok_or_else(|| unknown_job(job))?.submitter;
-        if by.is_some_and(|by| by != submitter) {
-            return Err(format!(
-                "job {job} is another client's: only its submitter or the operator \
-                 may {action}"
-            ));
-        }
-        Ok(())
+        check_submitter(job, self.state().job(job).ok_or_else(|| unknown_job(job))?, by, action)
     }
 
     fn status(&self) -> Vec<JobStatus> {
@@ -200,13 +211,26 @@ impl Core {
     /// Returns the current context for a job's report.
     pub(super) fn report_context(&self, id: JobId) -> Option<ReportContext> {
         let status = self.state().end_of(id).or_else(|| self.driver.machine().job(id).map(Job::state))?;
-        queries::report_context(self.state(), id, status, self.retention.missing.contains(&id))
+        Some(queries::report_context(self.state(), id, self.state().job(id)?, status))
     }
 
-    /// Returns the context for a job's report, or an error if the job is unknown or still running.
+    /// Returns the context for a job's report, or an error if the job is still running.
     fn result(&self, id: JobId) -> Result<Box<ReportContext>, String> {
         let context =
             self.report_context(id).filter(|context| context.state != wire::status::JobState::Running);
-        context.map(Box::new).ok_or_else(|| queries::no_result(self.state(), id))
+        context.map(Box::new).ok_or_else(|| queries::still_running(id))
     }
+}
+
+/// Like [`Core::check_permission`], for a job that need not be in the state.
+pub(super) fn check_submitter(
+    id: JobId,
+    job: &JobFacts,
+    by: Option<NodeId>,
+    action: &str,
+) -> Result<(), String> {
+    if by.is_some_and(|by| by != job.submitter) {
+        return Err(format!("job {id} is another client's: only its submitter or the operator may {action}"));
+    }
+    Ok(())
 }

@@ -2,91 +2,79 @@
 //! storage limit evicts the oldest. A removal is a ledger entry, and the bytes are deleted after its commit.
 //! The job's ballots remain.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use record::ledger::Record;
-use tracing::info;
-use wire::{identity::NodeId, ids::JobId, status::ResultsUsage};
-
-use super::{Core, DeferredAction};
-use crate::{
-    ledger::{Applied, JobRows, LedgerError, StoredValue},
-    server::{outcomes::AcceptedOutcomes, queries},
+use std::{
+    collections::{HashSet, VecDeque},
+    sync::Arc,
 };
 
-/// Tracks the job values that are stored on the leader's disk.
+use record::{ledger::Record, state::JobFacts};
+use tracing::info;
+use wire::{identity::NodeId, ids::JobId, status::JobState};
+
+use super::{Core, DeferredAction};
+use crate::server::queries;
+
+/// The number of retired jobs that a leader remembers. The ledger's database lags by far fewer.
+const RETIRED_IDS_MAX: usize = 64 * 1024;
+
+/// What the leader has done to finished jobs, and the ledger's database may not show yet.
 #[derive(Debug, Default)]
 pub(super) struct Retention {
-    /// The storage limit from this coordinator's settings.
-    keep_bytes: u64,
-    /// Keyed by the ledger position of the job's end, so the oldest comes first.
-    values: BTreeMap<u64, (JobId, StoredValue)>,
-    short_bytes: u64,
-    /// Values whose removal is not committed yet.
-    pending_removal: BTreeMap<JobId, StoredValue>,
-    /// Jobs whose value an old version removed without an entry.
-    pub(super) missing: BTreeSet<JobId>,
+    /// The jobs that retired last, the oldest first.
+    retired_order: VecDeque<JobId>,
+    retired: HashSet<JobId>,
+    /// The number of entries up to the last removal of a value.
+    pub(super) removals_end: u64,
 }
 
 impl Retention {
-    pub(super) fn new(keep_bytes: u64) -> Self {
-        Self { keep_bytes, ..Self::default() }
+    pub(super) fn has_just_retired(&self, job: JobId) -> bool {
+        self.retired.contains(&job)
     }
 
-    /// Finds the stored values on disk and adds references to their files.
-    pub(super) fn restore(
-        &mut self,
-        applied: &Applied,
-        rows: &JobRows,
-        outcomes: &AcceptedOutcomes,
-    ) -> Result<(), LedgerError> {
-        let files = outcomes.on_disk();
-        for (position, id) in queries::stored_results(&applied.state) {
-            if let Some(mut value) = applied.stored_value(id, rows, &files)? {
-                value.long.retain(|digest| outcomes.adopt_unread(*digest));
-                self.add(position, id, value);
-            } else {
-                self.missing.insert(id);
-            }
+    fn note_retired(&mut self, job: JobId) {
+        self.retired.insert(job);
+        self.retired_order.push_back(job);
+        if self.retired_order.len() > RETIRED_IDS_MAX
+            && let Some(oldest) = self.retired_order.pop_front()
+        {
+            self.retired.remove(&oldest);
         }
-        Ok(())
-    }
-
-    fn add(&mut self, position: u64, id: JobId, value: StoredValue) {
-        self.short_bytes += value.short_bytes;
-        self.values.insert(position, (id, value));
     }
 }
 
-impl Core {
-    fn end_position(&self, id: JobId) -> Option<u64> {
-        Some(self.state().job(id)?.end?.position)
+/// Checks that a job has a value to remove.
+pub(super) fn check_removable(id: JobId, job: &JobFacts) -> Result<(), String> {
+    if job.end.is_none() {
+        return Err(format!("job {id} is still running; `coordinator abandon {id}` stops it"));
     }
+    queries::removal_reason(job).map_or(Ok(()), |why| Err(format!("job {id} has no value any more: {why}")))
+}
 
+impl Core {
     /// Returns whether a job's value was removed. A late ballot must not store it again.
     pub(super) fn is_removed(&self, id: JobId) -> bool {
         self.state().job(id).is_some_and(|job| job.removal.is_some())
     }
 
-    /// Starts tracking the value of a job that has just finished.
+    /// Notes the end of a job, whose value may take the room of older ones.
     pub(super) fn retain_value(&mut self, id: JobId) {
-        let machine = self.driver.machine();
-        let (Some(record), Some(job), Some(position)) =
-            (self.jobs.get(&id), machine.job(id), self.end_position(id))
-        else {
-            return;
-        };
-        if job.state() == wire::status::JobState::Abandoned {
+        let Some(job) = self.driver.machine().job(id) else { return };
+        if job.state() == JobState::Abandoned {
             self.abandoned_task_counts.insert(id, job.task_count());
-            self.log.writer.reader().note_task_count(id, job.task_count());
+            if !job.is_question() {
+                self.log.writer.reader().note_task_count(id, job.task_count());
+            }
         }
         if !job.is_question() {
-            self.retention.add(
-                position,
-                id,
-                StoredValue { long: Vec::new(), short_bytes: record.short_bytes },
-            );
+            self.evict_if_full();
         }
+    }
+
+    /// Wakes the eviction once the entries so far are committed.
+    pub(super) fn evict_if_full(&mut self) {
+        let values_changed = Arc::clone(&self.values_changed);
+        self.driver.when_durable_lazily(DeferredAction::Reply(Box::new(move || values_changed.notify_one())));
     }
 
     /// Frees the memory of finished jobs that the vote's state machine has dropped. Also deletes the value of
@@ -99,74 +87,38 @@ impl Core {
             for (outcome, prover) in record.witnesses.into_values().flatten() {
                 self.witnesses.remove(outcome, prover);
             }
-            let position = self.end_position(id);
-            if let Some((_, value)) = position.and_then(|position| self.retention.values.get_mut(&position)) {
-                value.long.extend(self.outcomes.retain_only_long(id, record.stored));
-                continue;
-            }
-            if position.is_none() {
+            if self.state().job(id).is_none() {
                 self.abandoned_task_counts.remove(&id);
             }
-            for digest in &record.stored {
-                self.outcomes.remove(digest, Some(id));
+            if record.is_question {
+                self.driver.extra_data().forget.push(id);
+            } else {
+                self.retention.note_retired(id);
             }
-            self.driver.extra_data().forget.push(id);
+            let long = self.outcomes.retain_only_long(id, record.stored);
+            if !long.is_empty() {
+                // Until its verdict is committed, only the reference protects a file.
+                let outcomes = Arc::clone(&self.outcomes);
+                let release = move || long.iter().for_each(|digest| outcomes.remove(digest, None));
+                self.driver.when_durable_lazily(DeferredAction::Reply(Box::new(release)));
+            }
         }
     }
 
-    /// Removes the value of a job at the request of its submitter or the operator.
-    pub(super) fn forget(&mut self, id: JobId, by: NodeId, is_owner: bool) -> Result<(), String> {
-        self.check_permission(id, (!is_owner).then_some(by), "remove its result")?;
-        let job = self.state().job(id).filter(|job| job.end.is_some());
-        let job =
-            job.ok_or_else(|| format!("job {id} is still running; `coordinator abandon {id}` stops it"))?;
-        if let Some(why) = queries::removal_reason(job, self.retention.missing.contains(&id)) {
-            return Err(format!("job {id} has no value any more: {why}"));
-        }
-        self.remove_value(id, Some(by));
-        Ok(())
-    }
-
-    fn remove_value(&mut self, job: JobId, by: Option<NodeId>) {
+    /// Removes the value of a job. `by` is `None` for an eviction.
+    pub(super) fn remove_value(&mut self, job: JobId, by: Option<NodeId>) {
         info!(%job, for_room = by.is_none(), "a result is removed");
-        let value = self.end_position(job).and_then(|position| self.retention.values.remove(&position));
-        let value = value.map(|(_, value)| value).unwrap_or_default();
-        self.retention.short_bytes -= value.short_bytes;
-        self.retention.pending_removal.insert(job, value);
         self.driver.extra_data().forget.push(job);
         self.record(Record::Forgotten { job, by });
+        self.retention.removals_end = self.state().size();
         self.driver.when_durable_lazily(DeferredAction::Removed(job));
     }
 
-    /// Deletes a job's outcomes after their removal is committed.
+    /// Releases a job's outcomes after their removal is committed.
     pub(super) fn on_removal_committed(&mut self, job: JobId) {
-        let digests =
-            self.jobs.get_mut(&job).map(|record| std::mem::take(&mut record.stored)).unwrap_or_default();
-        for digest in
-            digests.into_iter().chain(self.retention.pending_removal.remove(&job).unwrap_or_default().long)
-        {
+        let digests = self.jobs.get_mut(&job).map(|record| std::mem::take(&mut record.stored));
+        for digest in digests.unwrap_or_default() {
             self.outcomes.remove(&digest, Some(job));
         }
-        self.evict_if_full();
-    }
-
-    /// Evicts the oldest value if the total exceeds the storage limit. The newest value is never evicted.
-    pub(super) fn evict_if_full(&mut self) {
-        if self.retention.pending_removal.is_empty()
-            && self.retention.values.len() > 1
-            && let ResultsUsage { held_bytes, keep_bytes, .. } = self.storage_usage()
-            && held_bytes > keep_bytes
-            && let Some((oldest, _)) = self.retention.values.values().next()
-        {
-            self.remove_value(*oldest, None);
-        }
-    }
-
-    pub(super) fn storage_usage(&self) -> ResultsUsage {
-        queries::storage_usage(
-            self.state(),
-            self.retention.short_bytes + self.outcomes.long_bytes(),
-            self.retention.keep_bytes,
-        )
     }
 }

@@ -35,7 +35,7 @@ impl Core {
     pub(super) fn apply_setting(&mut self, setting: &ClusterSetting) {
         let is_on = self.state().setting(setting) == ON;
         let input = match *setting {
-            ClusterSetting::Keep => return,
+            ClusterSetting::Keep => return self.evict_if_full(),
             ClusterSetting::Share(ref name) => {
                 Input::ShareSet { account: id_of(name.as_bytes()), share: queries::share(self.state(), name) }
             }

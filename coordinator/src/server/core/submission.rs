@@ -36,8 +36,7 @@ pub(super) struct JobRecord {
     pub(super) stderr: BTreeMap<u64, BTreeMap<NodeId, BTreeMap<u32, String>>>,
     /// The digests of the stored outcomes, both accepted and audited ones.
     pub(super) stored: BTreeSet<Digest>,
-    /// The total size of the stored outcomes that are rows of the ledger.
-    pub(super) short_bytes: u64,
+    pub(super) is_question: bool,
     /// The outcome digest and prover of each fetched witness, by task index.
     pub(super) witnesses: BTreeMap<u64, Vec<(Digest, NodeId)>>,
     /// The entries of a small job up to its end, cached so that its result needs no disk read.
@@ -49,7 +48,7 @@ pub(super) struct JobRecord {
 impl Core {
     pub(super) fn submit(&mut self, submission: Submission, follow: bool) -> Result<SubmitResult, String> {
         let job = submission.submitted.job;
-        if self.state().job(job).is_some() {
+        if self.state().job(job).is_some() || self.retention.has_just_retired(job) {
             return Ok(SubmitResult::Duplicate(job));
         }
         self.check_room(&submission)?;
@@ -60,7 +59,7 @@ impl Core {
         let definition = JobDefinition { submitted: submitted.clone(), file, plan, priority: spec.priority };
         let tasks =
             Box::new(PlannedTasks::new(&definition, submitter(self.state(), submitted.submitter, user)));
-        let mut record = JobRecord::new(Some(definition));
+        let mut record = JobRecord::new(Some(definition), is_question);
         let progress = record.progress.subscribe();
         let (result_sender, result) = oneshot::channel();
         let (durable_sender, is_durable) = oneshot::channel();
@@ -149,7 +148,7 @@ impl Core {
 }
 
 impl JobRecord {
-    pub(super) fn new(definition: Option<JobDefinition>) -> Self {
+    pub(super) fn new(definition: Option<JobDefinition>, is_question: bool) -> Self {
         Self {
             definition,
             progress: watch::Sender::new(JobProgress::starting()),
@@ -157,7 +156,7 @@ impl JobRecord {
             inline: BTreeMap::new(),
             stderr: BTreeMap::new(),
             stored: BTreeSet::new(),
-            short_bytes: 0,
+            is_question,
             witnesses: BTreeMap::new(),
             entries: None,
             result_sender: None,

@@ -63,7 +63,8 @@ impl Core {
             clients: BTreeMap::new(),
             jobs: BTreeMap::new(),
             abandoned_task_counts: BTreeMap::new(),
-            retention: Retention::new(options.keep_bytes),
+            retention: Retention::default(),
+            values_changed: Arc::clone(&shared.values_changed),
             agreed_changes: shared.agreed.clone(),
             watched: BTreeSet::new(),
             events,
@@ -73,8 +74,6 @@ impl Core {
         };
         let takeover = core.read_jobs(applied, &shared.ledger, &rows)?;
         core.driver.take_over(takeover, core.now_ms());
-        core.outcomes.remove_orphans();
-        shared.ledger.files().retain(core.state().files());
         for record in core.jobs.values() {
             let pieces = record.definition.as_ref().map_or(&[][..], |definition| definition.plan.pieces());
             shared.pieces.hold(pieces).keep();
@@ -82,7 +81,6 @@ impl Core {
                 shared.pieces.touch(*digest);
             }
         }
-        shared.ledger.files().store().remove_unheld();
         if core.driver.machine().open_jobs() > 0 {
             info!(jobs = core.driver.machine().open_jobs(), "resuming the unfinished jobs");
         }
@@ -105,16 +103,15 @@ impl Core {
         let (mut plans, mut missing) = (BTreeMap::<JobId, Box<dyn Tasks>>::new(), BTreeSet::new());
         for (id, job) in applied.state.jobs() {
             if job.end.is_some() && job.task_count().is_none() {
-                self.abandoned_task_counts.insert(id, ledger.task_count(&applied.state, id));
+                self.abandoned_task_counts.insert(id, ledger.task_count(id, job));
             }
             let Some(votes) = &job.votes else { continue };
-            let mut record =
-                JobRecord::new(if job.end.is_none() { JobDefinition::load(id, ledger)? } else { None });
+            let definition = if job.end.is_none() { JobDefinition::load(id, ledger)? } else { None };
+            let mut record = JobRecord::new(definition, job.is_question);
             if let Some(definition) = &record.definition {
                 let mut tasks = PlannedTasks::new(definition, submitter(&applied.state, job.submitter, 0));
                 tasks.restore_accepted(id, ledger)?;
                 plans.insert(id, Box::new(tasks));
-                record.short_bytes = rows.short_outcomes_bytes(id)?;
                 if definition.plan.prerequisites(definition.plan.tasks().saturating_sub(1)) > 0 {
                     // Later tasks fetch the outcomes of earlier ones by digest.
                     for outcome in ledger.short_outcomes(id)? {
@@ -134,7 +131,6 @@ impl Core {
             restore_for_dissenters(id, votes, &mut record, rows, &self.outcomes)?;
             self.jobs.insert(id, record);
         }
-        self.retention.restore(&applied, rows, &self.outcomes)?;
         let plan = |id| plans.remove(&id).ok_or(TakeoverError::Unplannable(id).into());
         Takeover::read(applied.state, &missing, plan, |position| match rows.entry(position) {
             // Only finished jobs are archived, and their dissenters can wait for the next leader.

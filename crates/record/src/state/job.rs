@@ -49,7 +49,7 @@ pub struct JobFacts {
     pub removal: Option<Removal>,
     /// The number of tasks after the last stage that the job added, or 0 if it added none.
     #[serde(default)]
-    extended_tasks: u64,
+    pub extended_tasks: u64,
 }
 
 /// The data that a leader needs to resume a job and to correct its dissenters.

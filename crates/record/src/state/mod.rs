@@ -6,6 +6,9 @@
 //!
 //! Ballots are recorded only with their verdict or after it, so the state has no open votes and no leases. A
 //! new leader leases every task that has no verdict.
+//!
+//! The state holds the open jobs and the most recently finished ones, so its size does not grow with the
+//! cluster's age. An older job *retires*: it leaves the state, and the caller may store it.
 
 mod job;
 mod members;
@@ -38,8 +41,7 @@ use crate::{
 /// Late ballots are evaluated for this many of the most recently decided tasks. Up to this many older tasks
 /// are also retained while they have an uncorrected dissenter.
 pub const RECENT_TASKS_MAX: usize = 16 * 1024;
-/// The number of finished questions that remain in the state, and the number of other finished jobs that
-/// retain their [`JobVotes`].
+/// The number of finished questions that remain in the state, and the number of other finished jobs.
 pub const RECENT_JOBS_MAX: usize = 256;
 
 /// The state after the first [`State::size`] entries of a ledger.
@@ -51,6 +53,7 @@ pub struct State {
     standings: Standings,
     agreed: AgreedValues,
     jobs: BTreeMap<JobId, Box<JobFacts>>,
+    /// Filled only in a snapshot of version 1. See [`State::upgrade`].
     files: BTreeSet<Digest>,
     #[serde(rename = "removed_for_room")]
     evicted_values: u64,
@@ -62,8 +65,32 @@ pub struct State {
     is_unbounded: bool,
 }
 
+/// What an entry did, besides changing the state.
+#[derive(Debug, Default)]
+pub struct EntryEffects {
+    /// The rules that the entry violates. A valid ledger violates none.
+    pub violations: Vec<RuleViolation>,
+    /// The finished job that left the state. A question leaves without a trace.
+    pub retired: Option<RetiredJob>,
+}
+
+/// A finished job that has left the state. Only the removal of its value can still change it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RetiredJob {
+    pub id: JobId,
+    pub facts: JobFacts,
+}
+
+/// The part of a snapshot of version 1 that the state does not hold.
+#[derive(Debug)]
+pub struct SnapshotHistory {
+    pub retired: Vec<RetiredJob>,
+    /// The digests of all files that were submitted with jobs.
+    pub files: BTreeSet<Digest>,
+}
+
 impl State {
-    /// Returns a state that retains every task and every question, for `ledger verify`.
+    /// Returns a state that retains every task and every job, for `ledger verify`.
     #[must_use]
     pub fn unbounded() -> Self {
         Self { is_unbounded: true, ..Self::default() }
@@ -71,11 +98,20 @@ impl State {
 
     /// Applies the next entry and returns the rules that it violates. A valid ledger violates none.
     pub fn apply(&mut self, entry: &Entry) -> Vec<RuleViolation> {
-        let (position, at_ms, mut violations) = (self.size, entry.at_ms, Vec::new());
+        self.apply_with_effects(entry).violations
+    }
+
+    /// Like [`State::apply`], for a caller that stores retired jobs.
+    pub fn apply_with_effects(&mut self, entry: &Entry) -> EntryEffects {
+        let position = self.size;
+        let at_ms = entry.at_ms;
+        let mut violations = Vec::new();
+        let mut retired = None;
         if !may_follow(self.at_ms, at_ms) {
             violations.push(RuleViolation::TimeGoesBack);
         }
-        (self.size, self.at_ms) = (position + 1, at_ms);
+        self.size = position + 1;
+        self.at_ms = at_ms;
 
         match &entry.record {
             Record::Submitted(submitted) => violations.extend(self.submit(submitted, position, at_ms).err()),
@@ -99,7 +135,7 @@ impl State {
                 violations.extend(self.jobs.get_mut(job).and_then(|job| job.extend(*tasks).err()));
             }
             Record::Over { job, state } => {
-                self.end(*job, JobEnd { state: *state, at_ms, position }, &mut violations);
+                retired = self.end(*job, JobEnd { state: *state, at_ms, position }, &mut violations);
             }
             Record::Noted { job, index, worker, topic, text } => {
                 if let Some(job) = self.jobs.get_mut(job) {
@@ -130,8 +166,8 @@ impl State {
         }
 
         if let Some(id) = entry.record.job() {
-            // Only a verdict and a job's end require a known job. Other records may refer to a question that
-            // was dropped from the state.
+            // Only a verdict and a job's end require a known job. Other records may refer to a job that has
+            // left the state.
             let needs_job = matches!(entry.record, Record::Decided(_) | Record::Over { .. });
             match self.jobs.get_mut(&id) {
                 Some(job) => (job.entries, job.last_entry_ms) = (job.entries + 1, at_ms),
@@ -139,39 +175,48 @@ impl State {
                 None => {}
             }
         }
-        violations
+        EntryEffects { violations, retired }
+    }
+
+    /// Takes the old jobs and the list of files out of a state that was read from a snapshot of version 1.
+    pub fn upgrade(&mut self) -> SnapshotHistory {
+        let old = self.jobs.extract_if(.., |_, job| job.votes.is_none());
+        SnapshotHistory {
+            retired: old.map(|(id, facts)| RetiredJob { id, facts: *facts }).collect(),
+            files: std::mem::take(&mut self.files),
+        }
     }
 
     fn submit(&mut self, submitted: &Submitted, position: u64, at_ms: u64) -> Result<(), RuleViolation> {
         if self.jobs.contains_key(&submitted.job) {
             return Err(RuleViolation::SubmittedAgain(submitted.job));
         }
-        self.files.extend(submitted.file);
         self.jobs.insert(submitted.job, Box::new(JobFacts::new(submitted, position, at_ms)));
         Ok(())
     }
 
-    fn end(&mut self, id: JobId, end: JobEnd, violations: &mut Vec<RuleViolation>) {
-        let Some(job) = self.jobs.get_mut(&id) else { return };
+    fn end(&mut self, id: JobId, end: JobEnd, violations: &mut Vec<RuleViolation>) -> Option<RetiredJob> {
+        let job = self.jobs.get_mut(&id)?;
         if !end.state.is_over() {
             violations.push(RuleViolation::NonFinalState);
         }
         if job.end.is_some() {
-            return violations.push(RuleViolation::EndedAgain);
+            violations.push(RuleViolation::EndedAgain);
+            return None;
         }
         job.end = Some(end);
         if self.is_unbounded {
-            return;
+            return None;
         }
-        if job.is_question {
-            if let Some(oldest) = push_bounded(&mut self.ended_questions, id, RECENT_JOBS_MAX) {
-                self.jobs.remove(&oldest);
-            }
-        } else if let Some(oldest) = push_bounded(&mut self.ended_jobs, id, RECENT_JOBS_MAX)
-            && let Some(oldest) = self.jobs.get_mut(&oldest)
-        {
-            oldest.votes = None;
+        let ended = if job.is_question { &mut self.ended_questions } else { &mut self.ended_jobs };
+        let oldest = push_bounded(ended, id, RECENT_JOBS_MAX)?;
+        let facts = self.jobs.remove(&oldest);
+        // These tasks would be skipped when their turn comes, and until then would lengthen every snapshot.
+        for tasks in [&mut self.recent_tasks, &mut self.uncorrected_tasks] {
+            while tasks.pop_front_if(|(job, _)| !self.jobs.contains_key(job)).is_some() {}
         }
+        let facts = facts.filter(|facts| !facts.is_question)?;
+        Some(RetiredJob { id: oldest, facts: JobFacts { votes: None, ..*facts } })
     }
 
     fn retire_oldest_task(&mut self, newest: (JobId, u64)) -> Option<RecentTask> {
@@ -186,8 +231,12 @@ impl State {
     }
 
     fn remove_value(&mut self, id: JobId, removal: Removal) -> Result<(), RuleViolation> {
-        let job = self.jobs.get_mut(&id).filter(|job| job.end.is_some() && job.removal.is_none());
-        job.ok_or(RuleViolation::NoValueToRemove(id))?.removal = Some(removal);
+        match self.jobs.get_mut(&id) {
+            Some(job) if job.end.is_some() && job.removal.is_none() => job.removal = Some(removal),
+            // The job may have retired.
+            None if !self.is_unbounded => {}
+            _ => return Err(RuleViolation::NoValueToRemove(id)),
+        }
         self.evicted_values += u64::from(removal.by.is_none());
         Ok(())
     }
@@ -220,7 +269,7 @@ impl State {
         self.jobs.get(&id).map(AsRef::as_ref)
     }
 
-    /// Returns the jobs, ordered by id.
+    /// Returns the open and the recently finished jobs, ordered by id.
     pub fn jobs(&self) -> impl Iterator<Item = (JobId, &JobFacts)> {
         self.jobs.iter().map(|(id, job)| (*id, job.as_ref()))
     }
@@ -245,11 +294,6 @@ impl State {
     /// Returns the value of a setting, or an empty string if it is not set.
     pub fn setting(&self, setting: &ClusterSetting) -> &str {
         self.agreed.get(&setting.key()).map_or("", |agreed| &agreed.value)
-    }
-
-    /// Returns the digests of all files that were submitted with jobs.
-    pub fn files(&self) -> &BTreeSet<Digest> {
-        &self.files
     }
 
     /// Returns the number of values that were evicted to free disk space.

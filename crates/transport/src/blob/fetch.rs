@@ -97,6 +97,17 @@ pub async fn fetch(
     Ok(PartialBlob::new(name, length_max_bytes).resume(connection).await?.into())
 }
 
+/// Returns whether the peer has a blob. The caller must bound the time.
+///
+/// # Errors
+/// If the stream or the connection breaks.
+pub async fn exists(connection: &Connection, name: BlobName) -> Result<bool, FrameError> {
+    // Request an offset past the end, so that no data is sent.
+    let request = BlobRequest { blob: name, offset: u64::MAX };
+    let mut stream = connection.send_request(&Opening::Blob(request), Vec::new()).await?;
+    Ok(matches!(stream.reader.require().await?, BlobReply::Found { .. }))
+}
+
 /// The minimum number of bytes that are hashed at once. On shorter input BLAKE3 processes blocks serially, at
 /// a fifth of the speed.
 const HASH_BATCH_BYTES: usize = 64 * 1024;

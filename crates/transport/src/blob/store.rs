@@ -5,6 +5,9 @@
 //! last holder releases them. The counts are not persisted, so after a restart the owner must call
 //! [`BlobStore::hold`] for each blob that it still needs. The store does not check bytes against their
 //! digest.
+//!
+//! A [retaining](BlobStore::retaining) store deletes nothing by itself. Its holders only protect a blob from
+//! [`BlobStore::remove_unused`].
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,6 +15,7 @@ use std::{
     io::{self, Read, Write},
     path::{Path, PathBuf},
     sync::{Mutex, MutexGuard, PoisonError},
+    time::SystemTime,
 };
 
 use bytes::Bytes;
@@ -28,31 +32,37 @@ pub struct BlobStore {
     directory: Option<PathBuf>,
     memory_bytes_max: u64,
     is_synced: bool,
+    is_retaining: bool,
     index: Mutex<Index>,
 }
 
 #[derive(Debug, Default)]
 struct Index {
     held: BTreeMap<Digest, StoredBlob>,
-    held_bytes: u64,
     memory_bytes: u64,
+    /// The blobs of a retaining store that lost their last holder since [`BlobStore::begin_sweep`].
+    released: BTreeSet<Digest>,
 }
 
 #[derive(Debug)]
 struct StoredBlob {
     holders: u64,
+    /// Needed only for a blob in memory.
     length_bytes: u64,
     /// `None` if the blob is in a file.
     pieces: Option<Vec<Bytes>>,
 }
 
 impl Index {
+    fn is_held(&self, digest: &Digest) -> bool {
+        self.held.get(digest).is_some_and(|held| held.holders > 0)
+    }
+
     fn hold(&mut self, digest: Digest, new: StoredBlob) {
         if let Some(held) = self.held.get_mut(&digest) {
             held.holders += new.holders;
             return;
         }
-        self.held_bytes += new.length_bytes;
         self.memory_bytes += if new.pieces.is_some() { new.length_bytes } else { 0 };
         self.held.insert(digest, new);
     }
@@ -61,7 +71,13 @@ impl Index {
 impl BlobStore {
     #[must_use]
     pub fn in_memory() -> Self {
-        Self { directory: None, memory_bytes_max: u64::MAX, is_synced: false, index: Mutex::default() }
+        Self {
+            directory: None,
+            memory_bytes_max: u64::MAX,
+            is_synced: false,
+            is_retaining: false,
+            index: Mutex::default(),
+        }
     }
 
     /// Returns a store that syncs every blob to a file, so that it survives a power failure.
@@ -74,6 +90,12 @@ impl BlobStore {
     #[must_use]
     pub fn spilling(directory: PathBuf, memory_bytes_max: usize) -> Self {
         Self { directory: Some(directory), memory_bytes_max: memory_bytes_max as u64, ..Self::in_memory() }
+    }
+
+    /// Makes the store keep a blob after its last holder has released it.
+    #[must_use]
+    pub fn retaining(self) -> Self {
+        Self { is_retaining: true, ..self }
     }
 
     fn index(&self) -> MutexGuard<'_, Index> {
@@ -130,9 +152,7 @@ impl BlobStore {
 
     /// Adds holders to a blob, such as a file from an earlier run. The blob need not exist yet.
     pub fn hold(&self, digest: Digest, holders: u64) {
-        let length_bytes =
-            self.path(&digest).and_then(|path| fs::metadata(path).ok()).map_or(0, |file| file.len());
-        self.index().hold(digest, StoredBlob { holders, length_bytes, pieces: None });
+        self.index().hold(digest, StoredBlob { holders, length_bytes: 0, pieces: None });
     }
 
     /// Returns the number of holders of each blob.
@@ -145,13 +165,48 @@ impl BlobStore {
         *self.index() = Index::default();
     }
 
-    /// Removes one holder, and deletes the blob if that was the last.
+    /// Removes one holder, and deletes the blob if that was the last and the store is not retaining.
     pub fn release(&self, digest: &Digest) {
         let mut index = self.index();
         match index.held.get_mut(digest) {
             Some(held) if held.holders > 1 => held.holders -= 1,
+            Some(held) if self.is_retaining => {
+                held.holders = 0;
+                if held.pieces.is_none() {
+                    index.held.remove(digest);
+                }
+                index.released.insert(*digest);
+            }
             Some(_) => self.remove_from(&mut index, digest),
             None => {}
+        }
+    }
+
+    /// Returns whether a blob has lost its last holder since [`BlobStore::begin_sweep`].
+    pub fn has_released(&self) -> bool {
+        !self.index().released.is_empty()
+    }
+
+    /// Begins a sweep. The caller then finds out which blobs it needs, and calls [`BlobStore::remove_unused`] for the
+    /// others.
+    pub fn begin_sweep(&self) {
+        self.index().released.clear();
+    }
+
+    /// Removes a blob, unless it has had a holder at any moment since [`BlobStore::begin_sweep`].
+    pub fn remove_unused(&self, digest: &Digest) {
+        let mut index = self.index();
+        if !index.is_held(digest) && !index.released.contains(digest) {
+            self.remove_from(&mut index, digest);
+        }
+    }
+
+    /// Removes the unfinished files that were last written before `time`.
+    pub fn remove_unfinished(&self, time: SystemTime) {
+        for (path, _) in self.files().filter(|(_, digest)| digest.is_none()) {
+            if fs::metadata(&path).and_then(|file| file.modified()).is_ok_and(|modified| modified < time) {
+                let _ = fs::remove_file(path);
+            }
         }
     }
 
@@ -161,12 +216,11 @@ impl BlobStore {
     }
 
     fn remove_from(&self, index: &mut Index, digest: &Digest) {
-        if let Some(held) = index.held.remove(digest) {
-            index.held_bytes -= held.length_bytes;
-            if held.pieces.is_some() {
-                index.memory_bytes -= held.length_bytes;
-                return;
-            }
+        if let Some(held) = index.held.remove(digest)
+            && held.pieces.is_some()
+        {
+            index.memory_bytes -= held.length_bytes;
+            return;
         }
         // A file that cannot be removed only takes space.
         let _ = self.path(digest).map(fs::remove_file);
@@ -198,12 +252,23 @@ impl BlobStore {
     }
 
     pub fn is_held(&self, digest: &Digest) -> bool {
-        self.index().held.contains_key(digest)
+        self.index().is_held(digest)
     }
 
-    /// Returns the total length of the blobs that have a holder.
-    pub fn held_bytes(&self) -> u64 {
-        self.index().held_bytes
+    /// Returns the digests of all blobs whose bytes are in memory or on the disk.
+    pub fn digests(&self) -> BTreeSet<Digest> {
+        let mut digests = self.on_disk();
+        let index = self.index();
+        digests
+            .extend(index.held.iter().filter(|(_, held)| held.pieces.is_some()).map(|(digest, _)| *digest));
+        digests
+    }
+
+    /// Returns the length of a blob, or `None` if its bytes are not here.
+    pub fn length_bytes(&self, digest: &Digest) -> Option<u64> {
+        let in_memory =
+            self.index().held.get(digest).filter(|held| held.pieces.is_some()).map(|held| held.length_bytes);
+        in_memory.or_else(|| Some(fs::metadata(self.path(digest)?).ok()?.len()))
     }
 
     fn in_memory_blob(&self, digest: &Digest) -> Option<Blob> {

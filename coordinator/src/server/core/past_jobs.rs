@@ -1,0 +1,72 @@
+//! Answers requests about jobs that have retired from the state. The core never reads the disk, so a background
+//! task looks the job up and sends the request back with what it found.
+
+use tokio::sync::watch;
+use tracing::warn;
+use transport::task;
+use wire::ids::JobId;
+
+use super::{Core, CoreEvent, CoreRequest, DeferredAction, event::LookedUp, requests::check_submitter};
+use crate::server::queries::{self, unknown_job};
+
+impl CoreRequest {
+    /// Returns the job, if the request makes sense for a retired one.
+    pub(super) fn finished_job(&self) -> Option<JobId> {
+        match self {
+            Self::Watch { job, .. }
+            | Self::Abandon { job, .. }
+            | Self::Result { job, .. }
+            | Self::Forget { job, .. }
+            | Self::Evict { job, .. } => Some(*job),
+            _ => None,
+        }
+    }
+}
+
+impl Core {
+    /// Looks a job up once the entries so far are committed, because one of them may have retired it.
+    pub(super) fn look_up(&mut self, job: JobId, request: CoreRequest) {
+        let ledger = self.log.writer.reader().clone();
+        let entries = self.state().size();
+        let Some(sender) = self.sender.upgrade() else { return };
+        let find = move || match ledger.past_job(job) {
+            Ok(Some(past)) => {
+                let progress = queries::past_progress(&ledger, &past);
+                Ok((past, progress))
+            }
+            Ok(None) => Err(unknown_job(job)),
+            Err(error) => {
+                warn!(%error, "a finished job cannot be read");
+                Err(error.to_string())
+            }
+        };
+        let lookup = async move {
+            let Ok(found) = task::spawn_blocking(find).await else { return };
+            // The send fails only if the coordinator is stopping.
+            let _ =
+                sender.send(CoreEvent::LookedUp(Box::new(LookedUp { job, request, found, entries }))).await;
+        };
+        self.driver.when_durable(DeferredAction::Reply(Box::new(move || drop(task::spawn(lookup)))));
+    }
+
+    pub(super) fn on_looked_up(&mut self, LookedUp { job, request, found, entries }: LookedUp) {
+        let is_removal = matches!(request, CoreRequest::Forget { .. } | CoreRequest::Evict { .. });
+        if is_removal && entries < self.retention.removals_end {
+            // The value may have been removed during the lookup.
+            return self.look_up(job, request);
+        }
+        let facts = found.as_ref().map(|(past, _)| &past.facts).map_err(Clone::clone);
+        match request {
+            CoreRequest::Watch { reply, .. } => {
+                drop(reply.send(found.ok().map(|(_, progress)| watch::channel(progress).1)));
+            }
+            CoreRequest::Abandon { by, reply, .. } => {
+                drop(reply.send(facts.and_then(|facts| check_submitter(job, facts, by, "stop it"))));
+            }
+            CoreRequest::Result { reply, .. } => {
+                drop(reply.send(facts.and_then(|facts| queries::result(self.state(), job, Some(facts)))));
+            }
+            removal => self.on_removal_request(removal, facts),
+        }
+    }
+}
