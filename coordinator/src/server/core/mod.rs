@@ -131,6 +131,9 @@ impl Core {
         let mut progress = self.log.writer.progress();
         let mut timer = std::pin::pin!(tokio::time::sleep(IDLE_TIMEOUT));
         loop {
+            if let Some(violation) = self.driver.machine().violation() {
+                return Err(Arc::new(LedgerError::InvalidEntry(violation.clone())));
+            }
             // Only move the timer earlier. A spurious wake-up is cheaper than resetting the timer in every
             // round.
             if let Some(due) = self.next_deadline().filter(|due| *due < timer.deadline()) {

@@ -206,9 +206,10 @@ impl Job {
         self.prerequisites == 0 || self.decided >= self.prerequisites && self.unheld.is_empty()
     }
 
-    /// Returns whether the next task starts a new stage whose prerequisites are complete.
+    /// Returns whether the next task has prerequisites, and they are complete. A missing outcome suspends a job in
+    /// the middle of a stage too, so the task need not be the first of its stage.
     pub(crate) fn begins_stage(&self) -> bool {
-        self.prerequisites > 0 && self.next_unopened == self.prerequisites && self.has_unopened()
+        self.prerequisites > 0 && self.has_unopened()
     }
 
     pub(crate) fn wants_workers(&self) -> bool {

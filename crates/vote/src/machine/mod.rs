@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use record::{
     ledger::Record,
     state::{
-        RECENT_JOBS_MAX, State,
+        RECENT_JOBS_MAX, RuleViolation, State,
         standings::{Standing, Standings},
     },
 };
@@ -132,6 +132,7 @@ pub struct Machine {
     config: Config,
     /// The state after every entry that this machine has produced, committed or not.
     state: State,
+    violation: Option<RuleViolation>,
     /// The time of the current input.
     now_ms: u64,
     /// Workers whose standing may require a quarantine, each with the job that changed the standing.
@@ -153,6 +154,7 @@ impl Machine {
     pub fn new(config: Config, seed: [u8; 32]) -> Self {
         Self {
             state: State::default(),
+            violation: None,
             now_ms: 0,
             suspects: BTreeSet::new(),
             roster: Roster::new(config.liveness),
@@ -192,9 +194,16 @@ impl Machine {
 
     fn append(&mut self, record: Record) {
         let entry = self.state.stamp(record, self.now_ms);
-        // The simulator checks that these entries break no rule.
-        self.state.apply(&entry);
+        if let Some(violation) = self.state.apply(&entry).into_iter().next() {
+            self.violation.get_or_insert(violation);
+        }
         self.outputs.push_back(Output::Record(Box::new(entry)));
+    }
+
+    /// The first rule that an entry of this machine has violated, which only a bug causes. The machine's state and
+    /// outputs are then worthless, and the leader must resign.
+    pub fn violation(&self) -> Option<&RuleViolation> {
+        self.violation.as_ref()
     }
 
     /// The replicated state, including entries that are not committed yet.

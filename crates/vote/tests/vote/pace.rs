@@ -41,21 +41,30 @@ struct PaceCluster {
 }
 
 impl PaceCluster {
-    fn new(workers: u8, tasks: u64) -> Self {
+    /// Creates the workers' keys. No worker has joined yet.
+    fn with_keys(workers: u8) -> Self {
         let keys = (1..=workers).map(|number| SecretKey::from_seed(&[number; 32]));
         let keys: BTreeMap<_, _> = keys.map(|key| (key.node_id(), key)).collect();
         let machine = Machine::new(Config::default(), [3; 32]);
-        let mut cluster = Self { machine, keys, held: BTreeMap::new(), cancelled: Vec::new() };
+        Self { machine, keys, held: BTreeMap::new(), cancelled: Vec::new() }
+    }
+
+    fn join(&mut self, worker: NodeId, slots: u32) {
+        let joined = Input::WorkerJoined {
+            worker,
+            operator: "o".to_owned(),
+            engines: vec![EngineIntroduction { engine: Engine::Cpu, device: "d".to_owned() }],
+            slots,
+            abilities: Abilities::default(),
+            resumes: Vec::new(),
+        };
+        self.handle(joined, 0);
+    }
+
+    fn new(workers: u8, tasks: u64) -> Self {
+        let mut cluster = Self::with_keys(workers);
         for worker in cluster.keys.keys().copied().collect::<Vec<_>>() {
-            let joined = Input::WorkerJoined {
-                worker,
-                operator: "o".to_owned(),
-                engines: vec![EngineIntroduction { engine: Engine::Cpu, device: "d".to_owned() }],
-                slots: 1,
-                abilities: Abilities::default(),
-                resumes: Vec::new(),
-            };
-            cluster.handle(joined, 0);
+            cluster.join(worker, 1);
         }
         let tasks = Box::new(LightTasks(tasks));
         cluster.handle(Input::synthetic_job(JOB, Policy::default(), tasks), 0);
@@ -154,6 +163,23 @@ fn the_last_tasks_of_a_job_do_not_wait_for_a_slow_worker_where_an_idle_one_can_t
         }
     }
     assert_eq!(cluster.decided(), 20);
+}
+
+#[test]
+fn a_straggler_is_found_behind_thousands_of_other_leases() {
+    let mut cluster = PaceCluster::with_keys(3);
+    let [large, slow, idle] = cluster.keys.keys().copied().collect::<Vec<_>>()[..] else { panic!("three") };
+    cluster.join(large, 64);
+    cluster.join(slow, 1);
+    cluster.handle(Input::synthetic_job(JOB, Policy::tolerating(0), Box::new(LightTasks(4096 + 64))), 0);
+    cluster.wait_until(0);
+    assert_eq!((cluster.held(large), cluster.held(slow)), (4096, 64));
+    cluster.join(idle, 1);
+    cluster.answer(slow, 10, 5);
+    let in_progress = cluster.held[&large].iter().map(|replica| (*replica, 900)).collect();
+    cluster.handle(Input::Heartbeat { worker: large, in_progress }, 10);
+    cluster.wait_until(2_000);
+    assert_eq!((cluster.held(large), cluster.held(slow)), (4096, 0));
 }
 
 #[test]
