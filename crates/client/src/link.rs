@@ -170,6 +170,13 @@ impl CoordinatorLink {
             return Ok(None);
         }
         let welcome = control.stream.reader.require_within::<Welcome>(RESPONSE_TIMEOUT).await;
+        // A refusal that is not read in time is lost with its stream, but the close frame repeats it.
+        if welcome.is_err()
+            && let Some(ConnectionLost::ClosedByPeer { code: CloseCode::Refused, reason }) =
+                self.connection.close_reason()
+        {
+            return Err(CommandError::Refused(reason).into());
+        }
         match welcome.map_err(CommandError::from)? {
             Welcome::Accepted { coordinators, .. } => {
                 control.welcomed = true;
