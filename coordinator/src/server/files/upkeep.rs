@@ -128,6 +128,8 @@ impl FileKeeper {
         let mut wanted: BTreeSet<BlobName> = missing.stored.iter().chain(overdue).copied().collect();
         let running: Vec<BlobName> = self.transfers().running.keys().copied().collect();
         wanted.retain(|file| !running.contains(file));
+        // The operator may have replaced a damaged file.
+        let wanted = self.unsound(wanted).await;
         let sources = sources.map(|sources| sources()).unwrap_or_default();
         let restoration = self.restore(wanted, sources, RESPONSE_TIMEOUT).await;
         absences.warn(&(&restoration.missing & &missing.stored));
