@@ -1,15 +1,21 @@
 //! Tests `coordinator verify FILE --constant NAME` and jobs with a `claim`, as a user with a file of digits
 //! runs them.
 
-use std::{fs, path::Path, process::Output};
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Output},
+};
 
 use quorate_tests::{
-    cluster::{Cluster, last_json},
+    cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
     digit_layouts::{gzip, layouts},
     group::CoordinatorGroup,
     process::{Process, command, printed, run, succeeds, until},
 };
 use serde_json::{Value, json};
+
+use crate::gateway::Gateway;
 
 /// Computes the decimals of a constant in `folder`, without the integer part.
 fn decimals_of(folder: &Path, constant: &str, count: usize) -> String {
@@ -175,28 +181,160 @@ fn a_liar_is_outvoted_and_named_in_the_window_and_in_the_conversion() {
     assert!(places.contains("the sum of terms") && places.contains("the conversion of the file"), "{places}");
 }
 
+const FOUND: &str = "wrong: the first wrong decimal is 23,456";
+/// Delays each ballot, so that a search lasts long enough to be disturbed.
+const SLOW: &str = "slow=100ms";
+
+/// Writes `pi.txt` with two wrong decimals, and returns the arguments that find the first by halving.
+fn write_wrong_pi(folder: &Path) -> [&'static str; 7] {
+    let pi = decimals_of(folder, "pi", 30_000);
+    fs::write(folder.join("pi.txt"), changed(&changed(&pi, 23_456), 25_000)).expect("writable");
+    ["verify", "pi.txt", "--constant", "pi", "--method", "window", "--json"]
+}
+
+fn python() -> Command {
+    let mut python = Command::new("python3");
+    python.env("PYTHONDONTWRITEBYTECODE", "1");
+    python.env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/../clients/python/src"));
+    python
+}
+
+/// Asserts that the search has found the decimal, and that both verifiers derive its stages.
+fn assert_found(folder: &Path, (code, text): (Option<i32>, String)) -> Value {
+    let summary = last_json(&text);
+    assert_eq!((code, &summary["claim"]["decimal"]), (Some(1), &json!(23_456)), "{text}");
+    let certificate = folder.join("results/claim-pi/certificate.quorate");
+    let verified = json_of(&run(command("coordinator").arg("verify").arg(&certificate).arg("--json")));
+    assert_eq!(verified["claim"]["verdict"], summary["claim"]["verdict"], "{verified}");
+    let stages = &summary["search"]["jobs"];
+    assert_eq!(&verified["findings"]["stages"], stages);
+    let said = succeeds(&run(python().args(["-m", "quorate.verifier"]).arg(&certificate)));
+    assert!(said.contains(&format!("{stages} stages derived")), "{said}");
+    summary
+}
+
 #[test]
-fn halving_ends_with_a_certificate_that_names_the_first_wrong_decimal() {
+fn one_job_finds_the_first_wrong_decimal_for_everybody_who_asks() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bob"]);
-    let pi = decimals_of(cluster.folder(), "pi", 30_000);
-    fs::write(cluster.folder().join("pi.txt"), changed(&changed(&pi, 23_456), 25_000)).expect("writable");
+    let output = cluster.run_client(&write_wrong_pi(cluster.folder()));
+    let summary = assert_found(cluster.folder(), (output.status.code(), printed(&output)));
+    let claim = &summary["claim"];
+    assert_eq!((&claim["decimals"], &claim["proof"]["method"]), (&json!(30_000), &json!("window")));
+    for asking in ["result", "watch"] {
+        let output = cluster.run_client(&[asking, "claim-pi", "--out", asking]);
+        assert!(output.status.code() == Some(1) && printed(&output).contains(FOUND), "{}", printed(&output));
+    }
+    let listed = || succeeds(&cluster.run_client(&["status", "--json"]));
+    let jobs: Vec<Value> = serde_json::from_str(&until(listed, |jobs| jobs.contains(FOUND))).expect("JSON");
+    assert_eq!(jobs.len(), 1);
+    // Without its outcomes, the job still has its tasks and a certificate.
+    let id = summary["job_id"].as_str().expect("an id");
+    succeeds(&cluster.run_client(&["forget", id]));
+    let forgotten = json_of(&cluster.run_client(&["result", id, "--out", "forgotten", "--json"]));
+    assert_eq!((&forgotten["tasks"], &forgotten["search"]["output"]), (&summary["tasks"], &Value::Null));
+    let text = succeeds(&run(command("coordinator")
+        .arg("verify")
+        .arg(cluster.folder().join("forgotten/certificate.quorate"))));
+    assert!(text.contains("from stage 1 on") && !text.contains(FOUND), "{text}");
+    let gateway = Gateway::start(&cluster);
+    let script = "import sys\nfrom quorate import Cluster\n\
+                  job = open('results/claim-pi/job.toml').read()\n\
+                  print(Cluster(sys.argv[1]).submit(job=job, files={'pi.txt': open('pi.txt', 'rb').read()}).result().conclusion)";
+    let address = format!("http://{}", gateway.url());
+    let said = succeeds(&run(python().args(["-c", script, &address]).current_dir(cluster.folder())));
+    assert!(said.starts_with(FOUND), "{said}");
+}
+
+#[test]
+fn each_stage_of_a_search_has_the_files_of_a_job() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let coordinator =
+        |arguments: &[&str]| run(command("coordinator").args(arguments).current_dir(folder.path()));
     let output =
-        cluster.run_client(&["verify", "pi.txt", "--constant", "pi", "--method", "window", "--json"]);
-    let summary = json_of(&output);
-    assert_eq!(output.status.code(), Some(1));
-    assert_eq!(
-        (&summary["claim"]["decimal"], &summary["claim"]["proof"]["method"]),
-        (&json!(23_456), &json!("window"))
-    );
-    let last = cluster.folder().join(summary["search"]["output"].as_str().expect("a folder"));
-    let text = succeeds(&run(command("coordinator").arg("verify").arg(last.join("certificate.quorate"))));
-    assert!(text.contains("the first wrong decimal is 23,456"), "{text}");
-    // Without the file, a later command can only repeat the first verdict.
-    let output = cluster.run_client(&["result", "claim-pi", "--out", "again"]);
-    assert!(
-        output.status.code() == Some(1) && printed(&output).contains("between decimals 10,001 and 30,000")
-    );
+        coordinator(&[&write_wrong_pi(folder.path())[..], &["--embedded-liar", "--no-gpu"]].concat());
+    let search = assert_found(folder.path(), (output.status.code(), printed(&output)))["search"].take();
+    let last = search["output"].as_str().expect("a folder");
+    assert_eq!(last, format!("results/claim-pi/search/{}", search["jobs"]));
+    for (dir, tasks, value) in [("results/claim-pi/search/1", 1, ""), (last, 3, FOUND)] {
+        let [certificate, file, job] =
+            ["certificate.quorate", "value.txt", "job.toml"].map(|it| format!("{dir}/{it}"));
+        let written = ResultFiles::read(&folder.path().join(dir));
+        assert_eq!((&written.report["tasks"], &written.report["accepted"]), (&json!(tasks), &json!(tasks)));
+        assert!(written.value.starts_with(value), "{}", written.value);
+        let text = succeeds(&coordinator(&[
+            "verify",
+            &certificate,
+            "--value",
+            &file,
+            "--data",
+            "pi.txt",
+            "--recheck",
+        ]));
+        assert!(text.contains(FOUND) && text.contains("is the accepted value of stage"), "{text}");
+        // The job file computes the stage's value again.
+        fs::copy(folder.path().join(job), folder.path().join("stage.toml")).expect("writable");
+        let again = format!("again-{tasks}");
+        run(command("worker").args(["compute", "stage.toml", "--out", &again]).current_dir(folder.path()));
+        assert_eq!(fs::read_to_string(folder.path().join(again)).expect("written"), written.value);
+    }
+}
+
+#[test]
+fn a_search_goes_on_after_a_crash() {
+    let mut cluster = Cluster::start();
+    let _workers = ["ada", "bob"].map(|name| {
+        cluster.worker(&WorkerSpec { name, operator: name, misbehave: Some(SLOW), ..WorkerSpec::default() })
+    });
+    let verify = Process::start(&mut cluster.client(&write_wrong_pi(cluster.folder())));
+    cluster.coordinator().wait_for("tasks=5");
+    cluster.crash_coordinator();
+    cluster.coordinator().wait_for("job extended");
+    assert_found(cluster.folder(), verify.wait());
+}
+
+#[test]
+fn a_search_goes_on_under_the_next_leader() {
+    let mut group = CoordinatorGroup::start(3);
+    let _workers = ["ada", "bob"].map(|name| {
+        let token = succeeds(&group.run_on_member(0, &["token", "--operator", name]));
+        let arguments =
+            ["--name", name, "--threads", "1", "--misbehave", SLOW, "--join", &token, "--state-dir"];
+        Process::start(command("worker").args(arguments).arg(group.folder().join(name)))
+    });
+    let leader = group.leader();
+    let verify = Process::start(&mut group.client(&write_wrong_pi(group.folder())));
+    group.process(leader).wait_for("tasks=5");
+    group.kill(leader);
+    assert_found(group.folder(), verify.wait());
+}
+
+#[test]
+fn an_abandoned_search_still_proves_the_file_wrong() {
+    let mut cluster = Cluster::start();
+    let _workers = ["ada", "bob"].map(|name| {
+        cluster.worker(&WorkerSpec { name, operator: name, misbehave: Some(SLOW), ..WorkerSpec::default() })
+    });
+    let mut verify = Process::start(&mut cluster.client(&write_wrong_pi(cluster.folder())[..6]));
+    verify.wait_for("the file is wrong; searching");
+    succeeds(&cluster.run_client(&["abandon", "claim-pi"]));
+    let (code, text) = verify.wait();
+    assert!(code == Some(1) && text.contains("the search has stopped: the job was abandoned"), "{text}");
+    let certificate = cluster.folder().join("results/claim-pi/certificate.quorate");
+    let text = succeeds(&run(command("coordinator").arg("verify").arg(&certificate)));
+    assert!(text.contains("between decimals 10,001 and 30,000") && text.contains("has not found"), "{text}");
+    succeeds(&run(python().args(["-m", "quorate.verifier"]).arg(&certificate)));
+}
+
+#[test]
+fn a_claim_is_not_described_by_the_decimals_that_it_computes() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    fs::write(folder.path().join("pi.txt"), format!("3.{}", decimals_of(folder.path(), "pi", 100)))
+        .expect("writable");
+    let output =
+        run(command("coordinator").args(["verify", "pi.txt", "--no-gpu"]).current_dir(folder.path()));
+    let text = printed(&output);
+    assert!(text.contains("the verification of a file, in 1 task"), "{text}");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use std::{
 
 use job::plan::Plan;
 use program::{interrupted, interrupted_again};
-use wire::{domain::Axis, ids::JobId};
+use wire::{domain::Axis, ids::JobId, thousands::counted};
 
 use super::{
     abandon::abandon,
@@ -161,16 +161,21 @@ async fn run_on(
         () = interrupted => {}
     }
     let written = follower.detach();
-    if let Some(step) = follower.search_job() {
-        // The step may have ended already.
-        let _ = abandon(Client::connect(target).await?, step).await;
-        eprintln!("interrupted; the file is wrong, and the search for its first wrong decimal has stopped");
-        return Ok(ExitCode::from(INTERRUPTED));
-    }
     if on_interrupt == OnInterrupt::Abandon {
         abandon(Client::connect(target).await?, id).await?;
     }
     match written {
+        None if on_interrupt == OnInterrupt::Abandon && follower.is_searching() => {
+            // The embedded cluster is about to take the proof that the file is wrong with it.
+            let dir = arguments.out.clone().unwrap_or_else(|| default_dir(&name));
+            Box::pin(Client::connect(target).await?.results_into(id, &dir)).await?;
+            eprintln!(
+                "interrupted; the file is wrong, and the search for its first wrong decimal has stopped; {} holds what \
+                 was decided",
+                dir.display()
+            );
+            Ok(ExitCode::from(INTERRUPTED))
+        }
         Some(dir) => {
             eprintln!("interrupted; {} holds what was decided, without the last votes", dir.display());
             Ok(ExitCode::from(INTERRUPTED))
@@ -197,6 +202,9 @@ async fn detach(target: &Target, id: JobId, name: &str) -> Result<ExitCode, Comm
 
 fn describe_plan(plan: &Plan) -> String {
     match plan.tasks() {
+        count if plan.claim_manifest().is_some() => {
+            format!("the verification of a file, in {}", counted(count, "task"))
+        }
         1 => plan.summary(0),
         count => format!("{count} tasks"),
     }

@@ -96,6 +96,8 @@ pub struct Draft {
     submitted: Option<Submitted>,
     pub verdicts: Verdicts,
     is_reconciled: bool,
+    /// The number of tasks after the job's last stage, if it has added any.
+    extended_tasks: Option<u64>,
 }
 
 impl Draft {
@@ -103,7 +105,14 @@ impl Draft {
     #[must_use]
     pub fn of(job: JobId) -> Self {
         let spool = EntrySpool::new(SpooledTempFile::new(SPOOLED_BYTES));
-        Self { job, spool, submitted: None, verdicts: Verdicts::default(), is_reconciled: false }
+        Self {
+            job,
+            spool,
+            submitted: None,
+            verdicts: Verdicts::default(),
+            is_reconciled: false,
+            extended_tasks: None,
+        }
     }
 
     /// Adds the job's new entries from the ledger. Returns the exhausted iterator, which carries the head
@@ -118,6 +127,7 @@ impl Draft {
             self.verdicts.add(&entry.record);
             match entry.record {
                 Record::Submitted(submitted) => self.submitted = Some(submitted),
+                Record::Extended { tasks, .. } => self.extended_tasks = Some(tasks),
                 Record::Over { state, .. } => self.is_reconciled |= state == JobState::Reconciled,
                 _ => {}
             }
@@ -187,7 +197,7 @@ impl Draft {
             return Err(ledger.tree_error().into());
         }
         // If every task is accepted, the number of tasks is known without planning the job.
-        let known = self.is_reconciled.then_some(self.verdicts.accepted.len() as u64);
+        let known = self.is_reconciled.then_some(self.verdicts.accepted.len() as u64).or(self.extended_tasks);
         let outcomes = outcome_count(&submitted, file, known).ok_or(CertificateError::Unreadable(job))?;
         let mut next = 0;
         for (index, digest) in self.verdicts.accepted.range(..outcomes) {

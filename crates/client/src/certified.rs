@@ -8,7 +8,10 @@ use std::{
 };
 
 use job::plan::Plan;
-use record::{certificate::take_entries, ledger::Submitted};
+use record::{
+    certificate::take_entries,
+    ledger::{Entry, Submitted},
+};
 use serde::de::DeserializeOwned;
 use tempfile::SpooledTempFile;
 use transport::{Connection, FrameError, Stream, task};
@@ -18,7 +21,7 @@ use crate::{
     CHUNK_BYTES_MAX, RESPONSE_TIMEOUT, accepted,
     certificate::{CertificateStream, SPOOLED_BYTES},
     exit::CommandError,
-    report::{ReportDraft, Reporter},
+    report::{Reporter, StageEntries},
     result::{ResultStream, next_chunk, temp_file_error},
     unexpected,
 };
@@ -52,13 +55,14 @@ pub(super) async fn receive(
         }
         None => None,
     };
-    let plan = match plan
+    let mut plan = match plan
         .filter(|plan| plan.answer_version() == submitted.answers || submitted.file.is_some())
     {
-        Some(plan) => plan,
+        Some(plan) => plan.without_stages(submitted.answers),
         None => submitted.plan(file.clone()).map_err(|errors| CommandError::Broken(errors.to_string()))?.1,
     };
     let (mut entries, mut unread, mut writing) = (SpooledTempFile::new(SPOOLED_BYTES), Vec::new(), None);
+    let mut stages = StageEntries::default();
     let rest = loop {
         match accepted(stream.reader.require_within(timeout).await?)? {
             Response::Context { length_bytes } => {
@@ -74,7 +78,10 @@ pub(super) async fn receive(
                 while let Some(chunk) = next_chunk(&mut stream, &mut length_bytes).await? {
                     entries.write_all(&chunk).map_err(temp_file_error)?;
                     unread.extend(chunk);
-                    add_entries(reporter, draft, &mut unread).map_err(temp_file_error)?;
+                    for entry in entries_in(&mut unread).map_err(temp_file_error)? {
+                        stages.add(&entry, &mut plan).map_err(|_| damaged())?;
+                        reporter.add(draft, entry).map_err(temp_file_error)?;
+                    }
                 }
             }
             Response::Certificate { length_bytes } => break bytes(&mut stream, length_bytes).await?,
@@ -82,26 +89,27 @@ pub(super) async fn receive(
         }
     };
     let (reporter, draft) = writing.filter(|_| unread.is_empty()).ok_or_else(damaged)?;
+    let reporter = Reporter { plan: plan.clone(), ..reporter };
     let finished = task::spawn_blocking(move || {
         let written = reporter.finish(Some(draft), |draft| {
             entries.rewind()?;
             while (&mut entries).take(CHUNK_BYTES_MAX).read_to_end(&mut unread)? > 0 {
-                add_entries(&reporter, draft, &mut unread)?;
+                entries_in(&mut unread)?.into_iter().try_for_each(|entry| reporter.add(draft, entry))?;
             }
             Ok(())
         })?;
-        entries.rewind().map(|()| (written, entries))
+        let of_stages = stages.reports(&reporter)?;
+        entries.rewind().map(|()| (written, of_stages, entries))
     });
-    let (written, entries) = finished.await.map_err(io::Error::other).flatten().map_err(temp_file_error)?;
+    let (written, of_stages, entries) =
+        finished.await.map_err(io::Error::other).flatten().map_err(temp_file_error)?;
     Ok((
-        ResultStream::with_report((connection, stream), (submitted.text, file, plan), written),
+        ResultStream::with_report((connection, stream), (submitted.text, file, plan), written, of_stages),
         CertificateStream::arrived(entries, rest),
     ))
 }
 
-fn add_entries(reporter: &Reporter, draft: &mut ReportDraft, parts: &mut Vec<u8>) -> io::Result<()> {
-    take_entries(parts)
-        .map_err(io::Error::other)?
-        .into_iter()
-        .try_for_each(|entry| reporter.add(draft, entry))
+/// Removes and decodes the complete entries at the front of `parts`.
+fn entries_in(parts: &mut Vec<u8>) -> io::Result<Vec<Entry>> {
+    take_entries(parts).map_err(io::Error::other)
 }

@@ -8,10 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use job::{
-    Work,
-    claims::{ClaimSearch, ClaimVerdict},
-};
+use job::claims::ClaimVerdict;
 use record::report::JobReport;
 use transport::Backoff;
 use wire::{
@@ -25,7 +22,7 @@ use super::{
     display::Display,
     job_file::{self, CheckedJob},
     results_folder::{self, JobPhase, PendingCertificate, ValueSummary, WrittenResults},
-    search::Searcher,
+    search::SearchReport,
     summary,
 };
 use crate::exit::{CommandError, DONE, FALSE, INCOMPLETE};
@@ -56,8 +53,8 @@ pub struct Follower {
     told: Option<Conclusion>,
     /// Whether to try to fetch the results before the job is finished.
     is_early_possible: bool,
-    /// The last job of the search for a claim's first wrong decimal.
-    search_job: Option<JobId>,
+    /// Whether this command submitted a claim, and has seen the search for its first wrong decimal begin.
+    is_searching: bool,
 }
 
 impl Follower {
@@ -82,7 +79,7 @@ impl Follower {
             folder,
             told: None,
             is_early_possible: true,
-            search_job: None,
+            is_searching: false,
         }
     }
 
@@ -97,9 +94,9 @@ impl Follower {
         self.folder.as_deref()
     }
 
-    /// Returns the last job of a search, which an interruption may have left running.
-    pub fn search_job(&self) -> Option<JobId> {
-        self.search_job
+    /// Returns whether the claim that this command submitted is wrong, and has begun its search.
+    pub fn is_searching(&self) -> bool {
+        self.is_searching
     }
 
     /// Follows the job until it is finished and writes its results. Reconnects if the connection breaks.
@@ -113,8 +110,7 @@ impl Follower {
         self.finish(watched?).await
     }
 
-    /// Writes the results of a finished job and prints a summary. If this command submitted a wrong claim, also
-    /// finds its first wrong decimal. Reconnects if the connection breaks.
+    /// Writes the results of a finished job and prints a summary. Reconnects if the connection breaks.
     ///
     /// # Errors
     /// If no coordinator answers, or the results cannot be written.
@@ -124,14 +120,8 @@ impl Follower {
         if !self.quiet {
             print!("{}", summary::to_text(&written, self.told.as_ref(), after));
         }
-        let search_report = if let (Some(claim), Some(search)) = (&self.job, self.search(&written, after)) {
-            let (folder, running) = (&written.folder, &mut self.search_job);
-            let searcher = Searcher { claim, folder, is_quiet: self.quiet, running };
-            Some(Box::pin(searcher.run(client, search)).await)
-        } else {
-            client.close().await;
-            None
-        };
+        client.close().await;
+        let search_report = SearchReport::of(&written);
         if self.quiet {
             println!("{}", summary::to_json(&written, after, search_report.as_ref()));
         } else {
@@ -152,12 +142,13 @@ impl Follower {
         }))
     }
 
-    /// Returns `None` unless the results leave a wrong decimal to be found, and this command has the file.
-    fn search(&self, written: &WrittenResults, elapsed: Duration) -> Option<ClaimSearch> {
-        let Work::Claim(claim) = &self.job.as_ref().filter(|_| self.started.is_some())?.spec.work else {
-            return None;
-        };
-        ClaimSearch::begin(claim, written.claim.as_ref()?, elapsed.as_secs_f64())
+    fn show(&mut self, progress: &JobProgress) {
+        let plan = self.job.as_ref().map(|job| &job.plan).filter(|plan| plan.claim_manifest().is_some());
+        if !self.is_searching && plan.is_some_and(|plan| progress.tasks > plan.tasks()) {
+            self.is_searching = true;
+            self.print_note("the file is wrong; searching for its first wrong decimal");
+        }
+        self.display.show(progress);
     }
 
     fn plan(&self) -> Option<job::plan::Plan> {
@@ -189,14 +180,14 @@ impl Follower {
         let mut updates = client.progress(self.id).await?;
         let mut progress = updates.next().await?;
         while progress.state == JobState::Running && progress.tasks <= FEW_TASKS_MAX {
-            self.display.show(&progress);
+            self.show(&progress);
             progress = updates.next().await?;
         }
         if progress.state == JobState::Running {
             progress = Box::pin(self.await_results(client, (&mut updates, progress))).await?;
         }
         loop {
-            self.display.show(&progress);
+            self.show(&progress);
             if progress.state.is_over() {
                 return Ok(());
             }
@@ -219,7 +210,7 @@ impl Follower {
         let mut arriving =
             pin!(client.result_and_certificate(self.id, self.plan(), ResultTiming::WhenFinished));
         let arrived = loop {
-            self.display.show(&progress);
+            self.show(&progress);
             tokio::select! {
                 arrived = &mut arriving => break arrived,
                 next = updates.next(), if !progress.state.is_over() => progress = next?,

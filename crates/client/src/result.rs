@@ -29,12 +29,14 @@ pub struct ResultStream {
     pub text: String,
     /// The expression file's text, if the job names one and it was requested.
     pub file: Option<Arc<str>>,
-    /// The job's plan, if it was needed for the report.
+    /// The job's plan with its stages, if it was needed for the report.
     pub plan: Option<Plan>,
     /// A copy of a long report with only the first few verdicts, for display. `None` if the report is short.
     pub brief: Option<Vec<u8>>,
     /// The number of tasks whose outcomes follow.
     pub tasks: u64,
+    /// The report of each stage in `plan`.
+    pub(super) stage_reports: Vec<WrittenReport>,
     /// Used to fetch long outcomes as blobs.
     connection: Connection,
     stream: Stream,
@@ -85,6 +87,7 @@ impl ResultStream {
         (connection, stream): (Connection, Stream),
         (text, file, plan): (String, Option<Arc<str>>, Plan),
         written: WrittenReport,
+        stage_reports: Vec<WrittenReport>,
     ) -> Self {
         let (report, ballots) = (JsonSource::Local(written.report), JsonSource::Local(written.ballots));
         Self {
@@ -93,6 +96,7 @@ impl ResultStream {
             brief: written.brief,
             tasks: plan.tasks(),
             plan: Some(plan),
+            stage_reports,
             connection,
             stream,
             report,
@@ -145,6 +149,7 @@ impl ResultStream {
             connection: connection.clone(),
             stream,
             plan: None,
+            stage_reports: Vec::new(),
             report: JsonSource::Arriving(report_bytes),
             ballots: JsonSource::Arriving(ballots_bytes),
             absent: 0,

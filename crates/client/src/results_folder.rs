@@ -3,12 +3,14 @@
 //! The files are written to a sibling directory, which is renamed when it is complete. An earlier result is
 //! moved aside, and the user is informed. A directory that holds anything else is never touched. The value is
 //! written as soon as it is decided. Later ballots change only the report, the ballots and the certificate,
-//! which are then replaced.
+//! which are then replaced. Each stage that the job has added gets a directory of its own (`stages.rs`).
 
 pub mod certificate;
 mod report_file;
+mod stages;
 
 use std::{
+    collections::BTreeMap,
     fs::{self, File},
     io::{BufRead, BufReader, BufWriter, Read, Write},
     path::{Path, PathBuf},
@@ -26,11 +28,13 @@ use super::{Client, ResultStream, certificate::CertificateStream};
 use crate::exit::CommandError;
 use certificate::CertificateFile;
 use report_file::PendingReport;
+pub use stages::stage_dir;
 
 /// A directory counts as a results directory only if it contains this file.
 pub const REPORT_FILE: &str = "report.json";
 pub const BALLOTS_FILE: &str = "ballots.json";
 pub const VALUE_FILE: &str = "value.txt";
+const JOB_FILE: &str = "job.toml";
 
 /// The maximum size of a value that is printed in full: a few terminal lines.
 const VALUE_SHOWN_BYTES_MAX: u64 = 240;
@@ -62,6 +66,10 @@ pub struct WrittenResults {
     pub value: ValueSummary,
     /// The verdict, if the job is a claim.
     pub claim: Option<ClaimVerdict>,
+    /// The report of each stage that the job has added.
+    pub stages: Vec<JobReport>,
+    /// What the outcomes of each stage say.
+    stage_readings: Vec<OutcomeReading>,
     /// The offset of the outcomes in the certificate, if there is a certificate.
     outcomes_at: Option<u64>,
 }
@@ -118,7 +126,7 @@ pub fn check(folder: &Path) -> Result<(), CommandError> {
 /// The stream of a job's certificate, or the error from requesting it.
 pub type PendingCertificate = Result<CertificateStream, CommandError>;
 
-/// Writes a job's results to `folder`, with its certificate if there is one.
+/// Writes a job's results to `folder`, with its certificate if there is one. `plan` serves if the stream has none.
 ///
 /// # Errors
 /// If the connection breaks or writing fails. `folder` is then unchanged.
@@ -129,11 +137,10 @@ pub async fn collect(
     (folder, phase): (&Path, JobPhase),
 ) -> Result<WrittenResults, CommandError> {
     check(folder)?;
-    let damaged = |what: &str| CommandError::Broken(format!("the {what} is damaged"));
+    let plan = &stream.plan.take().unwrap_or_else(|| plan.clone());
     let failed = |source| CommandError::File { action: "write", path: folder.to_owned(), source };
     let partial = make_partial(folder).map_err(failed)?;
     let path = partial.path().join(CERTIFICATE_FILE);
-    let file = file.map(str::as_bytes);
     let pending = receive_report(&mut stream, partial.path()).await?;
     let mut certificate = match certificate {
         // The results are useful even without a certificate.
@@ -143,36 +150,16 @@ pub async fn collect(
         }
         pending => {
             let holds_outcomes = !plan.value_is_outcome();
+            let file = file.map(str::as_bytes);
             Some(CertificateFile::begin((client, job), pending?, file, holds_outcomes, path).await?)
         }
     };
     let outcomes_at = certificate.as_ref().map(CertificateFile::length_bytes);
     let mut value = create(partial.path(), VALUE_FILE)?;
     let mut assembler = ResultAssembler::new(plan);
-    let mut is_anything_accepted = false;
-    while assembler.next_task() < stream.tasks {
-        let index = assembler.next_task();
-        let limit_bytes = plan.outcome_bytes_max(index);
-        let bytes = stream.next_outcome(limit_bytes).await?;
-        let absent = stream.skip_absent();
-        is_anything_accepted |= bytes.is_some();
-        if let Some(certificate) = &mut certificate {
-            certificate.outcome(bytes.as_deref())?;
-            certificate.absent(absent);
-        }
-        let pushed = match bytes.as_deref().map(|bytes| (bytes, Outcome::digits_in(bytes))) {
-            None => assembler.push(None, &mut value),
-            // Digits can be as large as everything else together, so write them without a copy.
-            Some((_, Some(digits))) => assembler.push_digits(digits, &mut value),
-            Some((bytes, None)) => {
-                let outcome = Outcome::decode_for_display(bytes, bytes.len());
-                let outcome = outcome.map_err(|error| damaged(&error.to_string()))?;
-                assembler.push(Some(&outcome), &mut value)
-            }
-        };
-        pushed.map_err(failed)?;
-        assembler.skip(absent, &mut value).map_err(failed)?;
-    }
+    let ReceivedOutcomes { is_anything_accepted, of_stages } =
+        receive_outcomes(&mut stream, plan, certificate.as_mut(), (&mut assembler, &mut value), folder)
+            .await?;
     let reading = assembler.reading(&mut value).map_err(failed)?;
     let claim = assembler.take_claim_verdict();
     let counts = assembler.finish(&mut value).map_err(failed)?;
@@ -194,10 +181,12 @@ pub async fn collect(
     };
     let conclusion = conclude(&reading, &value, &pending.report);
     let report = pending.write(&conclusion, create(partial.path(), REPORT_FILE)?).map_err(failed)?;
-    fs::write(partial.path().join("job.toml"), stream.text.as_bytes()).map_err(failed)?;
+    fs::write(partial.path().join(JOB_FILE), stream.text.as_bytes()).map_err(failed)?;
     if let Some(certificate) = certificate {
         certificate.finish().await?;
     }
+    let stage_readings = stages::write_values(partial.path(), (&stream.text, plan, file), &of_stages)?;
+    let stages = stages::write_votes(partial.path(), stream.stage_reports, &stage_readings, &value)?;
     let moved_aside = move_aside(folder).map_err(failed)?;
     fs::rename(partial.keep(), folder).map_err(failed)?;
     Ok(WrittenResults {
@@ -211,8 +200,57 @@ pub async fn collect(
         first_failing,
         value,
         claim,
+        stages,
+        stage_readings,
         outcomes_at,
     })
+}
+
+/// What remains of a job's outcomes once they are written.
+#[derive(Default)]
+struct ReceivedOutcomes {
+    is_anything_accepted: bool,
+    /// The outcomes by task, if the job has added stages.
+    of_stages: BTreeMap<u64, Outcome>,
+}
+
+/// Passes each outcome to the certificate, and to the assembler that writes `value`. Errors name `folder`.
+async fn receive_outcomes(
+    stream: &mut ResultStream,
+    plan: &Plan,
+    mut certificate: Option<&mut CertificateFile<'_>>,
+    (assembler, value): (&mut ResultAssembler<'_>, &mut BufWriter<File>),
+    folder: &Path,
+) -> Result<ReceivedOutcomes, CommandError> {
+    let failed = |source| CommandError::File { action: "write", path: folder.to_owned(), source };
+    let decode = |bytes: &[u8]| {
+        Outcome::decode_for_display(bytes, bytes.len())
+            .map_err(|error| CommandError::Broken(format!("the {error} is damaged")))
+    };
+    let mut received = ReceivedOutcomes::default();
+    // Without the entries of a certificate, the plan lacks the job's stages.
+    while assembler.next_task() < stream.tasks.min(plan.tasks()) {
+        let index = assembler.next_task();
+        let bytes = stream.next_outcome(plan.outcome_bytes_max(index)).await?;
+        let absent = stream.skip_absent();
+        received.is_anything_accepted |= bytes.is_some();
+        if let Some(certificate) = &mut certificate {
+            certificate.outcome(bytes.as_deref())?;
+            certificate.absent(absent);
+        }
+        if let Some(bytes) = bytes.as_deref().filter(|_| !plan.stages().is_empty()) {
+            received.of_stages.insert(index, decode(bytes)?);
+        }
+        let pushed = match bytes.as_deref().map(|bytes| (bytes, Outcome::digits_in(bytes))) {
+            None => assembler.push(None, value),
+            // Digits can be as large as everything else together, so write them without a copy.
+            Some((_, Some(digits))) => assembler.push_digits(digits, value),
+            Some((bytes, None)) => assembler.push(Some(&decode(bytes)?), value),
+        };
+        pushed.map_err(failed)?;
+        assembler.skip(absent, value).map_err(failed)?;
+    }
+    Ok(received)
 }
 
 fn conclude(reading: &OutcomeReading, value: &ValueSummary, report: &JobReport) -> Conclusion {
@@ -259,6 +297,7 @@ pub async fn finalise(
     let pending = receive_report(&mut stream, partial.path()).await?;
     let conclusion = conclude(&written.reading, &written.value, &pending.report);
     let report = pending.write(&conclusion, create(partial.path(), REPORT_FILE)?).map_err(failed)?;
+    let stage_reports = std::mem::take(&mut stream.stage_reports);
     // The rest of the stream is the outcomes, which are already on disk.
     drop(stream);
     let (path, file) = (partial.path().join(CERTIFICATE_FILE), file.map(str::as_bytes));
@@ -269,12 +308,15 @@ pub async fn finalise(
     if report.accepted != written.report.accepted || !certificate.try_finish()? {
         return Ok(None);
     }
+    let stages = stages::write_votes(partial.path(), stage_reports, &written.stage_readings, &written.value)?;
     // Each rename is atomic, and both the old and the new files are valid for the value.
-    let names = [CERTIFICATE_FILE, BALLOTS_FILE, REPORT_FILE];
-    for name in names.into_iter().filter(|name| partial.path().join(name).exists()) {
-        fs::rename(partial.path().join(name), folder.join(name)).map_err(failed)?;
+    for dir in (1..=stages.len()).map(|number| stage_dir(Path::new(""), number)).chain([PathBuf::new()]) {
+        let files = [CERTIFICATE_FILE, BALLOTS_FILE, REPORT_FILE].map(|name| dir.join(name));
+        for file in files.iter().filter(|file| partial.path().join(file).exists()) {
+            fs::rename(partial.path().join(file), folder.join(file)).map_err(failed)?;
+        }
     }
-    Ok(Some(WrittenResults { conclusion, report, ..written }))
+    Ok(Some(WrittenResults { conclusion, report, stages, ..written }))
 }
 
 /// Returns whether the directory still holds this job's report. Another job may have replaced it.

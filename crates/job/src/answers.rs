@@ -16,8 +16,8 @@ pub enum Version {
     /// precision it needs. More primes are proven, and the others are "probably prime". Refusals are voted on
     /// as structured data instead of text. A program has more instructions by default, and its `prepare` runs.
     Second,
-    /// A fold or a stage of a chain names the accepted digests of the tasks that it reads. All else is as in
-    /// `Second`, so other jobs keep that version, and run on older workers.
+    /// A fold or a stage of a chain names the accepted digests of the tasks that it reads, and a plan may grow. All
+    /// else is as in `Second`, so other jobs keep their version, and run on older workers.
     Third,
 }
 

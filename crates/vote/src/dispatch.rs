@@ -46,7 +46,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     if worker.is_draining {
         return Err(Unfit::Draining);
     }
-    if worker.too_large.contains(&tally.terms().id) {
+    // A task with a fallback asks the worker again, because only a refusal ends its wait.
+    if worker.too_large.contains(&tally.terms().id) && !tally.has_fallback {
         return Err(Unfit::OutOfMemory);
     }
     if worker.abilities.answers < tally.terms().answers.number() {

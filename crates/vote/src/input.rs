@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use job::{
-    Priority,
+    Priority, Stage,
     answers::Version,
     policy::{Policy, TaskCapabilities},
     task::{AuditMethod, Task, Weight},
@@ -47,6 +47,15 @@ pub trait Tasks: Send {
     /// before it starts.
     fn prerequisites(&self, _index: u64) -> u64 {
         0
+    }
+    /// Returns whether a stage may follow once these tasks are decided.
+    fn may_grow(&self) -> bool {
+        false
+    }
+    /// Returns whether the job has another way if this task cannot be computed. Such a task waits for no better
+    /// workers.
+    fn has_fallback(&self, _index: u64) -> bool {
+        false
     }
     /// Returns whether the job is a question. The client of a question waits for the answer and never fetches
     /// it later.
@@ -160,6 +169,17 @@ pub enum Input {
     JobSubmitted {
         submitted: Box<Submitted>,
         tasks: Box<dyn Tasks>,
+    },
+    /// Answers [`Output::PlanStage`] with the stage that follows. `tasks` are all of the job's, with those of the
+    /// stage.
+    StagePlanned {
+        job: JobId,
+        stage: Stage,
+        tasks: Box<dyn Tasks>,
+    },
+    /// Answers [`Output::PlanStage`] if no stage follows.
+    PlanCompleted {
+        job: JobId,
     },
     /// The job's result is not wanted any more.
     JobAbandoned {
@@ -302,7 +322,8 @@ pub enum Output {
     Quarantine { worker: NodeId, engine: Engine, reason: QuarantineReason },
     /// Report that an engine's quarantine has ended.
     Readmit { worker: NodeId, engine: Engine },
-    /// Derive the stage that follows from the accepted outcomes of all of a job's tasks.
+    /// Derive the stage that follows from the accepted outcomes of all of a job's tasks, then report
+    /// [`Input::StagePlanned`] or [`Input::PlanCompleted`]. If an outcome is lost, abandon the job.
     PlanStage { job: JobId },
     /// A job has finished. Only late ballots can still arrive.
     JobOver { job: JobId, state: JobState },
@@ -329,6 +350,8 @@ pub enum Rejected {
     Domain { worker: NodeId, claim: String },
     #[error("job {0} has no tasks")]
     EmptyJob(JobId),
+    #[error("job {0} does not wait for a stage")]
+    UnexpectedStage(JobId),
     #[error("worker {} is in no quarantine", .0.short())]
     NotQuarantined(NodeId),
     /// The task has no accepted outcome, or the acknowledged digest differs from the accepted one.

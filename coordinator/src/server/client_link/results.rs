@@ -92,7 +92,7 @@ pub(super) async fn blocking<T: Send + 'static>(
 }
 
 /// Returns the result of a job whose tasks are all decided. Plans the job again unless the caller passes its
-/// `definition`.
+/// `definition`, and that cannot have grown since.
 pub(super) async fn decided_result(
     job: JobId,
     definition: Option<JobDefinition>,
@@ -102,7 +102,7 @@ pub(super) async fn decided_result(
         .await?
         .map_err(ClientRequestError::Refused)?;
     let refused = move |why: String| ClientRequestError::Refused(format!("job {job} has no result: {why}"));
-    let definition = match definition {
+    let definition = match definition.filter(|definition| !definition.plan.may_grow()) {
         None => {
             restore_files(job, shared).await?;
             if blocking(shared, move |shared| Ok(shared.ledger.is_value_lost(job)?)).await? {

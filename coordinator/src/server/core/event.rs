@@ -72,6 +72,12 @@ pub enum CoreEvent {
     },
     /// The lookup of a job that is not in the state has finished.
     LookedUp(Box<LookedUp>),
+    /// The next stage of a job has been derived.
+    StagePlanned {
+        job: JobId,
+        /// The plan with that stage, or `None` if no stage follows, or the reason why that is unknown.
+        plan: Result<Option<Arc<Plan>>, String>,
+    },
     Request(CoreRequest),
 }
 

@@ -39,13 +39,24 @@ impl JobDefinition {
         Ok(Some(Self { submitted: submitted.clone(), file, plan: Arc::new(plan), priority: spec.priority }))
     }
 
-    /// Reads a job from the ledger and plans it. Returns `None` if the job is unknown or its expression file
-    /// is gone.
+    /// Reads a job from the ledger and plans it, with the stages that it has added. Returns `None` if the job is
+    /// unknown, its expression file is gone, or a stage cannot be planned.
     ///
     /// # Errors
     /// Fails if the ledger cannot be read.
     pub fn load(job: JobId, ledger: &LedgerReader) -> Result<Option<Self>, LedgerError> {
-        submission_of(job, ledger)?.map_or(Ok(None), |submitted| Self::of(&submitted, ledger))
+        let Some(submitted) = submission_of(job, ledger)? else { return Ok(None) };
+        let Some(mut definition) = Self::of(&submitted, ledger)? else { return Ok(None) };
+        if definition.plan.may_grow() {
+            for found in ledger.job_entries(job)? {
+                if let Record::Extended { stage, .. } = found?.1.record
+                    && Arc::make_mut(&mut definition.plan).extend(stage).is_err()
+                {
+                    return Ok(None);
+                }
+            }
+        }
+        Ok(Some(definition))
     }
 }
 
@@ -60,7 +71,7 @@ pub(crate) fn submission_of(job: JobId, ledger: &LedgerReader) -> Result<Option<
 /// Adapts a job's plan to the vote's `Tasks` trait.
 pub(super) struct PlannedTasks {
     plan: Arc<Plan>,
-    /// The accepted digests by task, if the plan's tasks name their inputs.
+    /// The accepted digests by task, if later tasks may depend on them.
     accepted: BTreeMap<u64, Digest>,
     is_question: bool,
     submitter: Submitter,
@@ -117,6 +128,14 @@ impl Tasks for PlannedTasks {
 
     fn prerequisites(&self, index: u64) -> u64 {
         self.plan.prerequisites(index)
+    }
+
+    fn may_grow(&self) -> bool {
+        self.plan.may_grow()
+    }
+
+    fn has_fallback(&self, index: u64) -> bool {
+        self.plan.has_fallback(index)
     }
 
     fn is_question(&self) -> bool {

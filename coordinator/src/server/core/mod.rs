@@ -20,6 +20,7 @@ mod past_jobs;
 mod requests;
 mod retention;
 mod scheduling;
+mod stages;
 mod submission;
 mod takeover;
 mod worker_log;
@@ -224,6 +225,7 @@ impl Core {
                 self.driver.order(worker, Order::Correct { replica, accepted });
             }
             CoreEvent::LookedUp(looked_up) => self.on_looked_up(*looked_up),
+            CoreEvent::StagePlanned { job, plan } => self.on_stage_planned(job, plan),
             CoreEvent::Request(request) => self.on_request(request),
         }
     }
@@ -394,7 +396,7 @@ impl Core {
             Output::LivenessChanged { worker, liveness } => self.log_liveness(worker, liveness),
             Output::Quarantine { worker, engine, reason } => self.log_quarantine(worker, engine, &reason),
             Output::Readmit { worker, engine } => self.log_readmission(worker, engine),
-            Output::PlanStage { job } => debug!(%job, "no plan grows"),
+            Output::PlanStage { job } => self.plan_stage(job),
             Output::JobOver { job, state } => {
                 info!(%job, ?state, "job over");
                 self.deliver_result(job);

@@ -4,6 +4,7 @@
 //! A client builds these files from the entries of the certificate. A coordinator builds them only for
 //! questions and for older clients.
 
+mod stages;
 mod sums;
 mod tasks;
 mod undecided;
@@ -23,6 +24,7 @@ use record::{
 use serde::Serialize;
 use wire::{ballot::SignedBallot, status::JobState};
 
+pub(crate) use self::stages::StageEntries;
 pub use self::undecided::{AxisSplit, SplitSide};
 use self::{
     sums::ReportSums,
@@ -105,6 +107,8 @@ impl TaskBallots {
 /// A partly built report.
 #[derive(Debug)]
 pub struct ReportDraft {
+    /// The number of tasks that the report is about.
+    tasks: u64,
     /// Whether the job was still running when the draft began.
     is_early: bool,
     window: TaskWindow,
@@ -119,8 +123,12 @@ impl Reporter {
     /// # Errors
     /// If a temporary file cannot be created or written.
     pub fn begin(&self) -> io::Result<ReportDraft> {
-        let tasks = self.plan.tasks();
+        self.begin_with(self.plan.tasks())
+    }
+
+    fn begin_with(&self, tasks: u64) -> io::Result<ReportDraft> {
         Ok(ReportDraft {
+            tasks,
             is_early: self.context.state == JobState::Running,
             window: TaskWindow::default(),
             sums: ReportSums::default(),
@@ -141,8 +149,8 @@ impl Reporter {
     }
 
     /// Completes a draft that has all entries. If another pass is needed, calls `add_all` to add all entries
-    /// to a new draft. That happens if there is no draft, if the end of the job invalidated an early draft,
-    /// or if an entry arrived after its task had left the window.
+    /// to a new draft. That happens if there is no draft, if the plan has grown, if the end of the job invalidated
+    /// an early draft, or if an entry arrived after its task had left the window.
     ///
     /// # Errors
     /// As [`Reporter::begin`], or any error of `add_all`.
@@ -160,7 +168,9 @@ impl Reporter {
             add_all(&mut draft)?;
             self.complete(draft)
         };
-        let (written, unmatched) = match draft.filter(|draft| !(draft.is_early && is_outdated)) {
+        let is_current =
+            |draft: &ReportDraft| draft.tasks == self.plan.tasks() && !(draft.is_early && is_outdated);
+        let (written, unmatched) = match draft.filter(is_current) {
             Some(draft) => self.complete(draft)?,
             None => pass(UnmatchedEvents::new())?,
         };
@@ -171,8 +181,8 @@ impl Reporter {
         while let Some(task) = draft.window.pop() {
             self.add_task(&mut draft, task)?;
         }
-        let ReportDraft { window, sums, turnout, verdicts, first, ballots, .. } = draft;
-        let report = sums.into_report(self, &turnout);
+        let ReportDraft { tasks, window, sums, turnout, verdicts, first, ballots, .. } = draft;
+        let report = sums.into_report(self, tasks, &turnout);
         let brief = || serde_json::to_vec(&JobReport { verdicts: first.verdicts, ..report.clone() });
         let written = WrittenReport {
             brief: (report.tasks > SHORT_TASKS_MAX).then(brief).transpose()?,

@@ -129,7 +129,7 @@ impl ReportSums {
     }
 
     /// Returns the report with an empty list of verdicts.
-    pub(super) fn into_report(mut self, job: &Reporter, turnout: &Turnout) -> JobReport {
+    pub(super) fn into_report(mut self, job: &Reporter, tasks: u64, turnout: &Turnout) -> JobReport {
         for (worker, report) in &mut self.dissenters {
             for dissent in &mut report.where_first {
                 let key = (*worker, dissent.task_index);
@@ -156,7 +156,7 @@ impl ReportSums {
             status: job.context.state,
             worth: describe_worth(self.fewest, self.accepted, &self.alike, self.audits.passes > 0),
             policy: job.policy.clone(),
-            tasks: job.plan.tasks(),
+            tasks,
             accepted: self.accepted,
             failed: turnout.failed(),
             unchecked_workers,

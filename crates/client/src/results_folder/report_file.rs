@@ -22,14 +22,13 @@ pub(super) struct PendingReport {
 
 impl PendingReport {
     pub(super) async fn receive(stream: &mut ResultStream) -> Result<Self, CommandError> {
-        let mut json: Box<dyn Read + Send> = Box::new(io::empty());
-        for part in stream.take_report().await? {
-            json = match part {
-                ReportPart::Bytes(bytes) => Box::new(json.chain(io::Cursor::new(bytes))),
-                ReportPart::File(file, _) => Box::new(json.chain(file)),
-            };
-        }
-        let report = if let Some(brief) = stream.brief.take() {
+        let parts = stream.take_report().await?;
+        Self::of(parts, stream.brief.take())
+    }
+
+    pub(super) fn of(parts: Vec<ReportPart>, brief: Option<Vec<u8>>) -> Result<Self, CommandError> {
+        let mut json = joined(parts);
+        let report = if let Some(brief) = brief {
             serde_json::from_slice(&brief)
         } else {
             let mut whole = Vec::new();
@@ -52,4 +51,11 @@ impl PendingReport {
         out.flush()?;
         Ok(self.report)
     }
+}
+
+pub(super) fn joined(parts: Vec<ReportPart>) -> Box<dyn Read + Send> {
+    parts.into_iter().fold(Box::new(io::empty()), |json, part| match part {
+        ReportPart::Bytes(bytes) => Box::new(json.chain(io::Cursor::new(bytes))),
+        ReportPart::File(file, _) => Box::new(json.chain(file)),
+    })
 }

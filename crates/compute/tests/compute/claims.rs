@@ -12,11 +12,12 @@ use compute::{
     engine::{self, EngineError},
 };
 use job::{
-    JobSpec, Priority, Work,
+    JobSpec, Priority, Stage, Work,
+    answers::Version,
     claims::{
-        Claim, ClaimFinding, ClaimManifest, ClaimMethod, ClaimSearch, ClaimVerdict, ClaimedNumber,
-        Conversion, DECIMALS_PER_PIECE, DigitPacker, FileAccount, Mistake, NumberEnding, NumberForm,
-        PackedDecimals, Radix, SearchStep, SpotCheck,
+        Claim, ClaimFinding, ClaimManifest, ClaimMethod, ClaimVerdict, ClaimedNumber, Conversion,
+        DECIMALS_PER_PIECE, DigitPacker, FileAccount, Mistake, NumberEnding, NumberForm, PackedDecimals,
+        Radix, SearchStage, SpotCheck,
     },
     digits::Constant,
     outcome::Outcome,
@@ -91,51 +92,37 @@ impl PackedFile {
         Plan::new(&spec, Some(self.manifest.to_string().into())).expect("a plan")
     }
 
-    /// Returns the job's value, and its verdict if it is a claim.
-    fn run(&self, work: Work) -> (String, Option<ClaimVerdict>) {
-        let (plan, mut value) = (self.plan(work), Vec::new());
-        let mut assembler = ResultAssembler::new(&plan);
-        for task in (0..plan.tasks()).filter_map(|index| plan.task(index)) {
-            let outcome = self.compute(&task, task.formulas()[0], &Control::default()).expect("computed");
-            assert!(outcome.to_bytes().len() as u64 <= task.outcome_bytes_max());
-            assembler.push(Some(&outcome), &mut value).expect("written");
-        }
-        (String::from_utf8(value).expect("text"), assembler.take_claim_verdict())
-    }
-
     fn verdict(&self, claim: &Claim) -> ClaimVerdict {
-        self.run(claim.clone().into()).1.expect("a verdict")
+        self.find(claim).0
     }
 
-    /// Verifies the claim, and searches if needed. In the search, a window takes `window_share` of the first
-    /// job's time for each digit. Returns the last verdict and the steps.
-    #[expect(clippy::cast_precision_loss, reason = "the positions are small")]
-    fn find(&self, claim: &Claim, window_share: f64) -> (ClaimVerdict, Vec<SearchStep>) {
-        let first = self.verdict(claim);
-        let digits = first.decimals as f64 * 0.83;
-        let Some(mut search) = ClaimSearch::begin(claim, &first, digits) else { return (first, Vec::new()) };
-        let mut steps = Vec::new();
+    /// Verifies the claim, with every stage that follows. Returns the verdict and the stages.
+    fn find(&self, claim: &Claim) -> (ClaimVerdict, Vec<SearchStage>) {
+        self.run(self.plan(claim.clone().into()), |_| true)
+    }
+
+    /// Computes the tasks that `is_computable` selects. The others have no outcome.
+    fn run(&self, mut plan: Plan, is_computable: impl Fn(&Task) -> bool) -> (ClaimVerdict, Vec<SearchStage>) {
+        let mut outcomes = Vec::new();
+        let mut stages = Vec::new();
         loop {
-            let step = search.next_step().expect("the search goes on");
-            steps.push(step.clone());
-            let [first, last] = search.range();
-            match step {
-                SearchStep::Window(window) => {
-                    let computed = u128::from_str_radix(&self.run(window.into()).0, 16).expect("digits");
-                    search.on_window(&window, computed, window_share * window.after as f64);
-                }
-                SearchStep::Claim(claim) => {
-                    let verdict = self.verdict(&claim);
-                    if search.on_verdict(&claim, &verdict) {
-                        assert!(
-                            (first..=last).contains(&wrong_at(&verdict).0),
-                            "{first} to {last}: {verdict}"
-                        );
-                        return (verdict, steps);
-                    }
-                }
+            for task in (outcomes.len() as u64..plan.tasks()).map(|index| plan.task(index).expect("a task")) {
+                outcomes.push(is_computable(&task).then(|| {
+                    let outcome =
+                        self.compute(&task, task.formulas()[0], &Control::default()).expect("computed");
+                    assert!(outcome.to_bytes().len() as u64 <= task.outcome_bytes_max());
+                    outcome
+                }));
             }
+            let Some(Stage::Search(stage)) = plan.stage_after(stages.len(), &outcomes) else { break };
+            plan.extend(Stage::Search(stage)).expect("a plan takes its own stages");
+            stages.push(stage);
         }
+        let mut assembler = ResultAssembler::new(&plan);
+        for outcome in &outcomes {
+            assembler.push(outcome.as_ref(), &mut io::sink()).expect("written");
+        }
+        (assembler.take_claim_verdict().expect("a verdict"), stages)
     }
 }
 
@@ -205,13 +192,11 @@ proptest! {
     fn a_changed_decimal_is_found_by_every_method(
         place in prop_oneof![9_990_usize..10_100, 1_usize..=30_000, 29_940_usize..=30_000],
         by in 1_u8..10,
-        (method, window_share) in prop::sample::select(vec![
-            (ClaimMethod::Window, 0.5), (ClaimMethod::Cheapest, 0.7), (ClaimMethod::Cheapest, 0.01),
-            (ClaimMethod::Computation, 0.5),
-        ]),
+        method in prop::sample::select(vec![ClaimMethod::Window, ClaimMethod::Cheapest, ClaimMethod::Computation]),
     ) {
         let text = changed(&PI[..30_000], place, by);
-        let (verdict, _) = PackedFile::of(None, &text).find(&claim(Constant::Pi, method), window_share);
+        let (verdict, _) = PackedFile::of(None, &text).find(&claim(Constant::Pi, method));
+        prop_assert_eq!(verdict.decimals, 30_000);
         let ClaimFinding::WrongAt { decimal, claimed, computed, mistake } = verdict.finding else { panic!("{verdict}") };
         let at = |text: &str| char::from(text.as_bytes()[place - 1]);
         prop_assert_eq!((decimal, claimed, computed), (place as u64, at(&text), at(&PI)));
@@ -224,7 +209,7 @@ fn each_of_the_last_decimals_is_verified() {
     for place in 10_380..=10_400 {
         for by in [1, 9] {
             let file = PackedFile::of(None, &changed(&PI[..10_400], place, by));
-            let (verdict, steps) = file.find(&claim(Constant::Pi, ClaimMethod::Window), 0.5);
+            let (verdict, steps) = file.find(&claim(Constant::Pi, ClaimMethod::Window));
             assert_eq!(wrong_at(&verdict).0, place as u64);
             assert!(steps.is_empty() || place < 10_386, "decimal {place} needed a search");
         }
@@ -232,20 +217,45 @@ fn each_of_the_last_decimals_is_verified() {
 }
 
 #[test]
-fn a_search_halves_if_windows_are_cheap_and_computes_if_they_are_not() {
+fn a_search_in_a_short_file_computes_its_decimals_unless_the_claim_asks_for_windows() {
     let file = PackedFile::of(None, &changed(&PI, 41_234, 3));
-    for (method, window_share, last_method) in [
-        (ClaimMethod::Cheapest, 0.01, ClaimMethod::Window),
-        (ClaimMethod::Cheapest, 0.6, ClaimMethod::Computation),
-        (ClaimMethod::Window, 0.6, ClaimMethod::Window),
-    ] {
-        let (verdict, steps) = file.find(&claim(Constant::Pi, method), window_share);
-        assert_eq!(wrong_at(&verdict), (41_234, Some(Mistake::Changed)));
-        assert!(
-            matches!(steps.last(), Some(SearchStep::Claim(last)) if last.method == last_method),
-            "{steps:?}"
-        );
-        assert!(steps.len() <= if last_method == ClaimMethod::Window { 15 } else { 4 }, "{steps:?}");
+    let (verdict, stages) = file.find(&claim(Constant::Pi, ClaimMethod::Cheapest));
+    assert_eq!(wrong_at(&verdict), (41_234, Some(Mistake::Changed)));
+    assert!(matches!(stages[..], [SearchStage::Comparison { .. }]), "{stages:?}");
+    let (verdict, stages) = file.find(&claim(Constant::Pi, ClaimMethod::Window));
+    assert_eq!(wrong_at(&verdict), (41_234, Some(Mistake::Changed)));
+    let is_comparison = |stage: &SearchStage| matches!(stage, SearchStage::Comparison { .. });
+    assert!(stages.len() <= 15 && !stages.iter().any(is_comparison), "{stages:?}");
+}
+
+#[test]
+fn a_search_halves_to_the_end_if_no_worker_can_compute_the_decimals() {
+    let file = PackedFile::of(None, &changed(&PI, 41_234, 3));
+    let plan = file.plan(claim(Constant::Pi, ClaimMethod::Cheapest).into());
+    let (verdict, stages) = file.run(plan, |task| !matches!(task, Task::Comparison(_)));
+    assert_eq!(wrong_at(&verdict), (41_234, Some(Mistake::Changed)));
+    assert_eq!(stages.iter().filter(|stage| matches!(stage, SearchStage::Comparison { .. })).count(), 1);
+}
+
+#[test]
+fn a_search_ends_without_a_decimal_if_a_window_is_undecided() {
+    let file = PackedFile::of(None, &changed(&PI, 41_234, 3));
+    let plan = file.plan(claim(Constant::Pi, ClaimMethod::Window).into());
+    let first = plan.task(1);
+    let (verdict, stages) =
+        file.run(plan, |task| !matches!(task, Task::HexTerms(_)) || first.as_ref() == Some(task));
+    assert_eq!((&verdict.finding, stages.len()), (&ClaimFinding::WrongAfterHead, 1));
+}
+
+#[test]
+fn only_a_new_claim_with_a_window_grows() {
+    let file = PackedFile::of(None, &changed(&PI[..12_000], 11_000, 3));
+    let pi = claim(Constant::Pi, ClaimMethod::Cheapest);
+    assert_eq!(file.plan(pi.clone().into()).answer_version(), Version::Third);
+    let (verdict, stages) = file.run(file.plan(pi.clone().into()).without_stages(Version::First), |_| true);
+    assert_eq!((&verdict.finding, stages.len()), (&ClaimFinding::WrongAfterHead, 0));
+    for other in [Claim { decimals: Some(10_000), ..pi }, claim(Constant::E, ClaimMethod::Cheapest)] {
+        assert_eq!(file.plan(other.into()).answer_version(), Version::First);
     }
 }
 
@@ -265,7 +275,7 @@ fn missing_extra_and_swapped_digits_are_named() {
             ([before, other, one, &pi[at + 2..]].concat(), Mistake::Swapped),
         ] {
             for method in [ClaimMethod::Window, ClaimMethod::Computation] {
-                let (verdict, _) = PackedFile::of(None, &text).find(&claim(Constant::Pi, method), 0.5);
+                let (verdict, _) = PackedFile::of(None, &text).find(&claim(Constant::Pi, method));
                 assert_eq!(wrong_at(&verdict), (at as u64 + 1, Some(expected)), "{method:?}");
             }
         }
@@ -375,7 +385,7 @@ fn every_constant_is_verified_and_recognised() {
         let own = claim(constant, ClaimMethod::Cheapest);
         let file = PackedFile::of(Some(integer_part), decimals);
         assert_eq!(file.verdict(&own).finding, ClaimFinding::Right, "{name}");
-        let (verdict, _) = PackedFile::of(None, &changed(decimals, 10_020, 1)).find(&own, 0.5);
+        let (verdict, _) = PackedFile::of(None, &changed(decimals, 10_020, 1)).find(&own);
         assert_eq!(wrong_at(&verdict).0, 10_020, "{name}");
         let short = PackedFile::of(Some(integer_part), &decimals[..50]);
         let resembles = short.verdict(&claim(Constant::Ln(7), ClaimMethod::Cheapest)).resembles.clone();

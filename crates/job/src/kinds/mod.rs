@@ -3,7 +3,8 @@
 //!
 //! A kind defines its table in the job file ([`Table`]), the work that the table requests ([`WorkKind`]), the
 //! tasks that the work splits into ([`TaskList`]), the static properties of a task ([`TaskKind`]), and how outcomes
-//! combine into the job's value and its conclusion ([`Assembler`]).
+//! combine into the job's value and its conclusion ([`Assembler`]). It may add a rule by which further tasks follow
+//! from accepted outcomes ([`GrowthRule`]).
 
 pub mod claims;
 pub mod digits;
@@ -274,6 +275,29 @@ pub(crate) trait WorkKind {
     }
     /// Splits the work into tasks with the given answer version. `file` comes from [`NormalizedInput`].
     fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors>;
+    /// Returns the rule by which the plan grows, or `None` if it cannot.
+    fn growth_rule(&self, _file: Option<&str>) -> Option<Arc<dyn GrowthRule>> {
+        None
+    }
+}
+
+/// Derives a job's further stages from its accepted outcomes.
+///
+/// The rule is pure, so the coordinator and every verifier derive the same stages. It must end after finitely many.
+/// All of them hold every outcome in memory, so a job that grows needs few and short outcomes. A stage's tasks read
+/// no outcome: their own bytes hold whatever the rule derived, so their ids cover it.
+///
+/// `stages` are the stages so far. `outcomes` has an entry for each task so far, which is `None` if the task has no
+/// outcome.
+pub(crate) trait GrowthRule: fmt::Debug + Send + Sync {
+    /// Returns the stage that follows, or `None` if the job is complete.
+    fn next_stage(&self, stages: &[Stage], outcomes: &[Option<Outcome>]) -> Option<Stage>;
+    /// Returns the work of a stage and its tasks, or `None` if no outcomes can lead to that stage.
+    fn plan(&self, stage: Stage) -> Option<(Work, Arc<dyn TaskList>)>;
+    /// Returns whether the rule has another way if the tasks of this stage cannot be computed.
+    fn has_fallback(&self, stage: Stage) -> bool;
+    /// Returns the assembler of all `tasks` tasks. It must ignore a stage that does not follow from its outcomes.
+    fn assembler(&self, stages: Vec<Stage>, tasks: u64) -> Box<dyn Assembler + Send + '_>;
 }
 
 /// The tasks of a job, numbered from 0 and built on demand. Lookups past the last task return `None`.

@@ -2,10 +2,11 @@
 //!
 //! A plan is deterministic: the same job file and expression file give the same tasks with the same ids on
 //! every machine. It is also lazy: it stores the text and the offset of each batch, and builds tasks on
-//! demand.
+//! demand. Some plans grow by stages that follow from accepted outcomes (`stages.rs`).
 
 mod conclusion;
 mod result;
+mod stages;
 
 use std::{ops::Range, sync::Arc};
 
@@ -14,7 +15,7 @@ use wire::digest::Digest;
 use crate::{
     answers::Version,
     file::JobFileErrors,
-    kinds::{Assembler, TaskList},
+    kinds::{Assembler, GrowthRule, TaskList, Work},
     outcome::Outcome,
     programs::{ProgramFiles, RefusedRun},
     spec::JobSpec,
@@ -24,11 +25,16 @@ use crate::{
 pub use crate::value::AnswerCounts;
 pub use conclusion::{OutcomeReading, VoteEnding, unknown_conclusion};
 pub use result::ResultAssembler;
+pub use stages::{PlannedStage, UnplannableStage};
 
 /// The tasks of one job, numbered from 0. Cheap to clone, because the text is shared.
 #[derive(Debug, Clone)]
 pub struct Plan {
+    /// The tasks that follow from the job's files alone.
     tasks: Arc<dyn TaskList>,
+    /// `None` if the plan cannot grow.
+    growth_rule: Option<Arc<dyn GrowthRule>>,
+    stages: Vec<PlannedStage>,
     value_is_outcome: bool,
     answer_version: Version,
 }
@@ -41,7 +47,11 @@ impl Plan {
     /// [`JobFileErrors`] if the expression file has invalid lines, is missing, is too large or yields too
     /// many tasks. Never fails for a job from [`JobSpec::parse`] that names no file.
     pub fn new(spec: &JobSpec, expression_file: Option<Arc<str>>) -> Result<Self, JobFileErrors> {
-        Self::with_version(spec, expression_file, spec.work.kind().answer_version())
+        let kind = spec.work.kind();
+        let growth_rule = kind.growth_rule(expression_file.as_deref());
+        let answer_version = if growth_rule.is_some() { Version::Third } else { kind.answer_version() };
+        let tasks = kind.plan(expression_file, answer_version)?;
+        Ok(Self { growth_rule, ..Self::of(&spec.work, tasks, answer_version) })
     }
 
     /// Plans a job with the answer version that it was submitted under.
@@ -53,8 +63,15 @@ impl Plan {
         expression_file: Option<Arc<str>>,
         answer_version: Version,
     ) -> Result<Self, JobFileErrors> {
-        let tasks = spec.work.kind().plan(expression_file, answer_version)?;
-        Ok(Self { tasks, value_is_outcome: spec.value_is_outcome(), answer_version })
+        let kind = spec.work.kind();
+        let growth_rule = kind.growth_rule(expression_file.as_deref());
+        let tasks = kind.plan(expression_file, answer_version)?;
+        Ok(Self { growth_rule, ..Self::of(&spec.work, tasks, answer_version) }.without_stages(answer_version))
+    }
+
+    fn of(work: &Work, tasks: Arc<dyn TaskList>, answer_version: Version) -> Self {
+        let value_is_outcome = work.kind().value_is_outcome();
+        Self { tasks, growth_rule: None, stages: Vec::new(), value_is_outcome, answer_version }
     }
 
     #[must_use]
@@ -62,10 +79,10 @@ impl Plan {
         self.answer_version
     }
 
-    /// The number of tasks, at least 1.
+    /// The number of tasks so far, at least 1.
     #[must_use]
     pub fn tasks(&self) -> u64 {
-        self.tasks.count()
+        self.stages.last().map_or_else(|| self.tasks.count(), |last| last.indices.end)
     }
 
     /// The number of expressions, or `None` for other kinds of job.
@@ -84,14 +101,17 @@ impl Plan {
     /// [`Plan::task_after`].
     #[must_use]
     pub fn task(&self, index: u64) -> Option<Task> {
-        self.tasks.task(index)
+        let (tasks, index) = self.locate(index);
+        tasks.task(index)
     }
 
     /// Returns a task as workers get and sign it. `accepted` gives the accepted digest of each of its
     /// [`Plan::named_inputs`].
     #[must_use]
     pub fn task_after(&self, index: u64, accepted: impl Fn(u64) -> Option<Digest>) -> Option<Task> {
-        self.tasks.task_on(index, self.named_inputs(index).map(accepted).collect())
+        let inputs = self.named_inputs(index).map(accepted).collect();
+        let (tasks, index) = self.locate(index);
+        tasks.task_on(index, inputs)
     }
 
     /// Returns the tasks whose accepted digests are part of task `index`.
@@ -115,19 +135,22 @@ impl Plan {
     /// Returns the canonical encoding of a task, or `None` if `index` is past the last task.
     #[must_use]
     pub fn task_bytes(&self, index: u64) -> Option<Vec<u8>> {
-        self.tasks.task_bytes(index)
+        let (tasks, index) = self.locate(index);
+        tasks.task_bytes(index)
     }
 
     /// The maximum size of a correct outcome, or 0 if `index` is past the last task.
     #[must_use]
     pub fn outcome_bytes_max(&self, index: u64) -> u64 {
-        self.tasks.outcome_bytes_max(index)
+        let (tasks, index) = self.locate(index);
+        tasks.outcome_bytes_max(index)
     }
 
     /// The number of leading tasks that must be decided before task `index` can start.
     #[must_use]
     pub fn prerequisites(&self, index: u64) -> u64 {
-        self.tasks.prerequisites(index)
+        let (tasks, within) = self.locate(index);
+        index - within + tasks.prerequisites(within)
     }
 
     /// The program and its inputs, if the job supplies them.
@@ -151,7 +174,8 @@ impl Plan {
     /// Returns the program runs that failed in the outcome of task `index`.
     #[must_use]
     pub fn refused_runs(&self, index: u64, outcome: &Outcome) -> Vec<RefusedRun> {
-        self.tasks.refused_runs(index, outcome)
+        let (tasks, index) = self.locate(index);
+        tasks.refused_runs(index, outcome)
     }
 
     /// Returns whether a GPU kernel can compute some of the tasks.
@@ -163,7 +187,8 @@ impl Plan {
     /// Describes a task for display. Returns an empty string if `index` is past the last task.
     #[must_use]
     pub fn summary(&self, index: u64) -> String {
-        self.tasks.summary(index).unwrap_or_default()
+        let (tasks, index) = self.locate(index);
+        tasks.summary(index).unwrap_or_default()
     }
 
     /// Describes where `other` first differs from `accepted`, such as "decimal 317", "expression 4: `…`" or
@@ -174,7 +199,8 @@ impl Plan {
         if accepted == other || index >= self.tasks() {
             return None;
         }
-        let location = self.tasks.difference(index, accepted, other);
+        let (tasks, index) = self.locate(index);
+        let location = tasks.difference(index, accepted, other);
         Some(location.unwrap_or_else(|| other.kind().mismatch_message().to_owned()))
     }
 
@@ -197,6 +223,9 @@ impl Plan {
     }
 
     pub(crate) fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
-        self.tasks.assembler()
+        match &self.growth_rule {
+            Some(rule) => rule.assembler(self.stage_list(), self.tasks()),
+            None => self.tasks.assembler(),
+        }
     }
 }

@@ -30,7 +30,7 @@ impl CertificateCheck {
                 Compared::Same { bytes, is_exact } => (Some(*bytes), *is_exact),
                 Compared::Differs(_) => (None, false),
             };
-            json!({ "file": path, "bytes": bytes, "exact": is_exact })
+            json!({ "file": path, "bytes": bytes, "exact": is_exact, "stage": self.value_stage })
         });
         json!({
             "conclusion": self.conclusion,
@@ -140,13 +140,21 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
         ));
     }
     sentences.extend(verified.data.iter().cloned());
+    if found.stages > 0 && found.unchecked_stages_from.is_none() {
+        sentences.push(format!(
+            "stages that the job added, each derived here from the accepted outcomes: {}",
+            found.stages
+        ));
+    }
+    let of_stage = verified.value_stage.map(|number| format!(" of stage {number}")).unwrap_or_default();
     match &verified.value {
         Some((path, Compared::Same { bytes, is_exact: true })) => {
-            sentences.push(format!("{} is the accepted value, all {bytes} bytes of it", path.display()));
+            sentences
+                .push(format!("{} is the accepted value{of_stage}, all {bytes} bytes of it", path.display()));
         }
         Some((path, Compared::Same { bytes, is_exact: false })) => {
             sentences.push(format!(
-                "{} is the accepted value, all {bytes} bytes of it, in another layout (line ends, blanks, a header, or digits \
+                "{} is the accepted value{of_stage}, all {bytes} bytes of it, in another layout (line ends, blanks, a header, or digits \
                  without the integer part)",
                 path.display()
             ));
@@ -313,6 +321,12 @@ fn assumptions(verified: &CertificateCheck) -> Vec<String> {
             "the coordinator gave {} that fold or continue others their accepted inputs: this job's tasks do not name \
              them, so only --recheck rules out an invented one",
             tasks(found.unnamed_inputs)
+        ));
+    }
+    if let Some(number) = found.unchecked_stages_from {
+        sentences.push(format!(
+            "the coordinator added the right stages from stage {number} on, and left none out: an accepted outcome is \
+             missing, so they cannot be derived here"
         ));
     }
     if found.fewer_ways > 0 {

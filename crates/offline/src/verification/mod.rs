@@ -58,6 +58,8 @@ pub struct CertificateCheck {
     data: Vec<String>,
     /// The file given with `--value` and the result of comparing it.
     value: Option<(PathBuf, Compared)>,
+    /// The number of the stage whose value that file is, if it is not the job's.
+    value_stage: Option<usize>,
     /// Present with `--recheck`.
     rechecked: Option<Rechecked>,
     /// A value file next to the certificate that was not compared.
@@ -122,11 +124,13 @@ impl CertificateCheck {
         let mut assembler = ResultAssembler::new(&plan);
         let claim =
             claim::read(&mut reader, &mut assembler, options.data.first().cloned()).map_err(to_error)?;
+        let mut value_stage = None;
         let compared = match (&options.value, &claim) {
             (Some(path), Some(claim)) => {
-                let compared = value::compare_text(&claim.verdict.to_string(), path);
                 let unreadable = |source| CommandError::File { action: "read", path: path.clone(), source };
-                Some((path.clone(), compared.map_err(unreadable)?))
+                let compared;
+                (compared, value_stage) = claim.compare(path).map_err(unreadable)?;
+                Some((path.clone(), compared))
             }
             (Some(path), None) => {
                 let compared = value::compare(&mut reader, &mut assembler, path, &plan);
@@ -154,7 +158,17 @@ impl CertificateCheck {
             sibling_value_file(&options.file).filter(|_| compared.is_none() && claim.is_none());
         let file = options.file.clone();
         let conclusion = reading.conclude(&vote_ending(&findings));
-        Ok(Self { file, findings, conclusion, claim, data, value: compared, rechecked, uncompared_value })
+        Ok(Self {
+            file,
+            findings,
+            conclusion,
+            claim,
+            data,
+            value: compared,
+            value_stage,
+            rechecked,
+            uncompared_value,
+        })
     }
 }
 

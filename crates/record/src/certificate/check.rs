@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use job::{plan::Plan, policy::Policy, task::Task};
+use job::{Stage, plan::Plan, policy::Policy, task::Task};
 use wire::{
     ballot::{Ballot, CountedBallot, SignedBallot},
     digest::Digest,
@@ -27,8 +27,6 @@ use crate::{
 
 /// The maximum number of unaccepted tasks that the findings list.
 const UNACCEPTED_NAMED_MAX: usize = 16;
-/// The number of tasks whose formulas and engines are remembered. No claim has more.
-const METHODS_TASKS_MAX: u64 = 128;
 /// The name under which the findings list the build among the axes, although a policy cannot require builds
 /// to differ.
 const BUILD: &str = "build";
@@ -58,7 +56,7 @@ pub(super) struct EntryVerifier {
     verified_signatures: BTreeSet<(NodeId, Digest, Signature)>,
     workers: BTreeMap<NodeId, WorkerFindings>,
     spread: BTreeMap<&'static str, u32>,
-    /// The index, formula and engine of the winning ballots of the first [`METHODS_TASKS_MAX`] tasks.
+    /// The index, formula and engine of the winning ballots, if the job is a claim.
     pub(super) methods: BTreeSet<(u64, Formula, Engine)>,
     at_ms: u64,
     pub(super) findings: Findings,
@@ -105,6 +103,8 @@ impl EntryVerifier {
             alone: 0,
             fewer_ways: 0,
             unnamed_inputs: 0,
+            stages: 0,
+            unchecked_stages_from: None,
             quorum_min: None,
             wrong_together_min: None,
             spread: Vec::new(),
@@ -161,6 +161,7 @@ impl EntryVerifier {
             Record::Corrected { index, worker, accepted, .. } => {
                 self.check_corrected(index, worker, accepted)
             }
+            Record::Extended { stage, tasks, .. } => self.check_extended(stage, tasks),
             Record::Over { state, .. } => self.check_over(state),
             Record::Submitted(_) => Err(CertificateFault::Submission { position, first: false }),
             // These records concern a worker and only mention the job. No rule applies to them.
@@ -343,7 +344,7 @@ impl EntryVerifier {
         } else {
             self.findings.alone += u64::from(decided.ballots.len() == 1);
         }
-        if index < METHODS_TASKS_MAX {
+        if self.plan.claim_manifest().is_some() {
             self.methods
                 .extend(winners.iter().map(|ballot| (index, ballot.domain.formula, ballot.domain.engine)));
         }
@@ -447,6 +448,20 @@ impl EntryVerifier {
             None => return Err(CertificateFault::NoDissent { index, worker }),
         }
         self.findings.corrections += 1;
+        Ok(())
+    }
+
+    /// Adds a stage to the plan. Only the outcomes, which come later, show whether it is the right one.
+    fn check_extended(&mut self, stage: Stage, tasks: u64) -> Result<(), CertificateFault> {
+        let number = self.findings.stages + 1;
+        if self.findings.over.is_some() || self.decided.len() as u64 != self.plan.tasks() {
+            return Err(CertificateFault::StageOutOfTurn { number });
+        }
+        if self.plan.extend(stage).is_err() || self.plan.tasks() != tasks {
+            return Err(CertificateFault::StageDiffers { number });
+        }
+        self.findings.stages = number;
+        self.findings.tasks = tasks;
         Ok(())
     }
 

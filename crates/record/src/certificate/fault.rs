@@ -83,6 +83,14 @@ pub enum CertificateFault {
     TaskDiffers { index: u64 },
     #[error("task {index} was voted on before task {input}, whose outcome it reads")]
     BeforeItsInput { index: u64, input: u64 },
+    #[error("stage {number} begins before all earlier tasks are decided, or after the job was over")]
+    StageOutOfTurn { number: usize },
+    #[error("stage {number} in the ledger does not follow from the accepted outcomes")]
+    StageDiffers { number: usize },
+    #[error(
+        "the ledger ends the job early: stage {number} follows from the accepted outcomes, and is missing"
+    )]
+    StageMissing { number: usize },
     #[error("task {index} is decided twice")]
     DecidedTwice { index: u64 },
     #[error("task {index} is decided after the job was over")]

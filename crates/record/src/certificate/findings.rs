@@ -51,6 +51,11 @@ pub struct Findings {
     /// The number of accepted folds and stages of a chain whose ids do not cover their inputs. The coordinator may
     /// have given their workers other inputs than the accepted outcomes.
     pub unnamed_inputs: u64,
+    /// The number of stages that the job added to its plan.
+    pub stages: usize,
+    /// The first stage, counted from 1, that cannot be derived because an accepted outcome is missing. From there
+    /// on, only the coordinator says which stages follow, and that no more do.
+    pub unchecked_stages_from: Option<usize>,
     /// The smallest quorum of an accepted task.
     pub quorum_min: Option<u32>,
     /// The minimum, over all accepted tasks, of the number of workers that must have made the same error for

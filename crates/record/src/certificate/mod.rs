@@ -17,6 +17,7 @@ mod findings;
 mod hashing_writer;
 mod inclusion;
 mod read;
+mod stages;
 mod value;
 mod write;
 

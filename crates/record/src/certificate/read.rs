@@ -1,6 +1,6 @@
 //! Reads a certificate as a stream and verifies each part as it arrives.
 
-use std::{io::Read, sync::Arc};
+use std::{collections::BTreeMap, io::Read, sync::Arc};
 
 use job::{JobSpec, outcome::Outcome, plan::Plan};
 use serde::{Serialize, de::DeserializeOwned};
@@ -33,6 +33,8 @@ pub struct CertificateReader<R> {
     next_outcome: u64,
     /// The number of tasks left in the current run without outcomes.
     absent: u64,
+    /// The outcomes so far by task, if stages may follow from them.
+    outcomes: BTreeMap<u64, Outcome>,
 }
 
 /// Verifies a whole certificate. `trust` lists coordinator or worker keys that the caller knows
@@ -92,7 +94,8 @@ impl<R: Read> CertificateReader<R> {
         };
         let digest = file.as_ref().map(|bytes| Digest::of(Domain::ExpressionFile, bytes));
         let (spec, verifier) = input.entries(&preamble, file, trust)?;
-        Ok(Self { input, coordinator, spec, file: digest, verifier, next_outcome: 0, absent: 0 })
+        let outcomes = BTreeMap::new();
+        Ok(Self { input, coordinator, spec, file: digest, verifier, next_outcome: 0, absent: 0, outcomes })
     }
 
     pub fn spec(&self) -> &JobSpec {
@@ -104,7 +107,7 @@ impl<R: Read> CertificateReader<R> {
         self.file
     }
 
-    /// Returns the plan derived from the job's text.
+    /// Returns the plan derived from the job's text, with the stages that the ledger adds.
     pub fn plan(&self) -> &Plan {
         self.verifier.plan()
     }
@@ -114,7 +117,7 @@ impl<R: Read> CertificateReader<R> {
         self.verifier.accepted(index)
     }
 
-    /// Returns the formulas and engines of the winning ballots of one of the first tasks.
+    /// Returns the formulas and engines of the winning ballots of a claim's task.
     pub fn winning_methods(&self, index: u64) -> impl Iterator<Item = (Formula, Engine)> {
         let methods = self.verifier.methods.iter().filter(move |method| method.0 == index);
         methods.map(|(_, formula, engine)| (*formula, *engine))
@@ -162,6 +165,9 @@ impl<R: Read> CertificateReader<R> {
         let outcome = Outcome::from_bytes(&bytes, bytes.len())
             .map_err(|source| CertificateFault::Part { part, source })?;
         self.verifier.count_outcome();
+        if self.plan().may_grow() {
+            self.outcomes.insert(index, outcome.clone());
+        }
         Ok(Some((index, Some(outcome))))
     }
 
@@ -185,7 +191,7 @@ impl<R: Read> CertificateReader<R> {
         }
     }
 
-    /// Verifies the remaining outcomes and the final signature.
+    /// Verifies the remaining outcomes, the stages that follow from them, and the final signature.
     ///
     /// # Errors
     /// [`CertificateFault`] names the check that failed.
@@ -199,6 +205,11 @@ impl<R: Read> CertificateReader<R> {
             .is_ok_and(|bytes| self.coordinator.has_signed(&digest, &Signature(bytes)));
         if !is_signed {
             return Err(CertificateFault::Signature { coordinator: self.coordinator });
+        }
+        if self.plan().may_grow() {
+            let outcomes: Vec<_> =
+                (0..self.plan().tasks()).map(|index| self.outcomes.remove(&index)).collect();
+            self.verifier.check_stages(&outcomes)?;
         }
         match self.input.bytes("the end", 1) {
             Err(CertificateFault::CutShort { .. }) => Ok(self.verifier.finish()),

@@ -6,6 +6,7 @@ mod inputs;
 mod retired;
 mod retired_records;
 mod scenario;
+mod stages;
 mod vectors;
 mod verifier;
 

@@ -332,6 +332,7 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         Record::Decided(_) => "Decided",
         Record::Late(_) => "Late",
         Record::Corrected { .. } => "Corrected",
+        Record::Extended { .. } => "Extended",
         Record::Over { .. } => "Over",
         Record::Quarantined(_) => "Quarantined",
         Record::Tested(_) => "Tested",
@@ -345,7 +346,6 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         | Record::Removed { .. }
         | Record::Forgotten { .. }
         | Record::Agreed(_)
-        | Record::Extended { .. }
         | Record::Noted { .. } => return None,
     })
 }
@@ -379,10 +379,12 @@ fn python_and_the_specification_know_every_record() {
     ];
     let end = scenario.records.len() - 1;
     scenario.records.splice(end..end, unchecked_records);
-    let mut names: Vec<_> = scenario.records.iter().filter_map(name_in_a_certificate).collect();
+    let grown = crate::stages::searched();
+    let mut names: Vec<_> =
+        scenario.records.iter().chain(&grown.records).filter_map(name_in_a_certificate).collect();
     names.sort_unstable();
     names.dedup();
-    assert_eq!(names.len(), 9, "the scenario has one of each: {names:?}");
+    assert_eq!(names.len(), 10, "the scenarios have one of each: {names:?}");
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/certificate.md");
     let page = fs::read_to_string(page).expect("the page");
     let missing: Vec<_> = names.into_iter().filter(|name| !page.contains(name)).collect();
@@ -392,6 +394,7 @@ fn python_and_the_specification_know_every_record() {
     let Record::Decided(decided) = &mut failed.records[6] else { panic!("the undecided task") };
     decided.verdict = Verdict::Failed("nobody could".to_owned());
     assert_accepted("all records", &scenario);
+    assert_accepted("a plan that grew", &grown);
     assert_accepted("a task that failed", &failed);
     assert_accepted("an old policy", &adaptive());
 }

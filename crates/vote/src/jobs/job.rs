@@ -44,6 +44,16 @@ pub(crate) struct Search {
     pub(crate) now_ms: u64,
 }
 
+/// Whether a job gets more tasks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Growth {
+    /// A stage may follow once all tasks are decided.
+    Possible,
+    /// The driver is deriving the next stage.
+    Planning,
+    Complete,
+}
+
 /// A submitted job.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Job {
@@ -51,6 +61,7 @@ pub struct Job {
     /// `None` once the job has finished, which frees its plan.
     tasks: Option<Box<dyn Tasks>>,
     task_count: u64,
+    pub(crate) growth: Growth,
     is_question: bool,
     /// Boxed, because inline tallies would make each change to the tree move kilobytes.
     pub(crate) tallies: BTreeMap<u64, Box<Tally>>,
@@ -109,6 +120,7 @@ impl Job {
             last_used_us: None,
             served_ms: now_ms,
             task_count: tasks.count(),
+            growth: if tasks.may_grow() { Growth::Possible } else { Growth::Complete },
             prerequisites: 0,
             is_question: tasks.is_question(),
             tasks: Some(tasks),
@@ -157,6 +169,10 @@ impl Job {
         if let Some(tasks) = &mut self.tasks {
             tasks.note_accepted(index, digest);
         }
+    }
+
+    pub fn submitter(&self) -> Submitter {
+        self.submitter
     }
 
     pub fn policy(&self) -> &Policy {
@@ -241,7 +257,9 @@ impl Job {
         }
         let terms = self.next_terms.take()?;
         let (rules, weight) = (self.rules(&terms, workers_live), terms.weight);
-        self.tallies.insert(next, Box::new(Tally::new(terms, rules, now_ms)));
+        let mut tally = Box::new(Tally::new(terms, rules, now_ms));
+        tally.has_fallback = tasks.has_fallback(next);
+        self.tallies.insert(next, tally);
         self.vacancies.insert(next, weight);
         self.skip_opened();
         Some(next)
@@ -322,6 +340,21 @@ impl Job {
 
     fn placement(&self, index: u64, id: &NodeId, worker: &Worker) -> Option<Placement> {
         dispatch::place(self.tally(index)?, id, worker).ok()
+    }
+
+    /// Replaces the tasks with a longer list that begins with them.
+    pub(crate) fn extend(&mut self, mut tasks: Box<dyn Tasks>) {
+        for index in 0..self.task_count {
+            if let Some(digest) = self.accepted_input(index) {
+                tasks.note_accepted(index, digest);
+            }
+        }
+        self.task_count = tasks.count();
+        self.tasks = Some(tasks);
+        self.growth = Growth::Possible;
+        // The durations of earlier tasks say nothing about those of this stage.
+        self.typical_ms = None;
+        self.skip_opened();
     }
 
     pub(crate) fn end(&mut self, state: JobState) {

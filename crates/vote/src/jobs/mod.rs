@@ -17,7 +17,7 @@ use wire::{identity::NodeId, ids::JobId};
 
 use eviction::EvictionQueue;
 pub use job::Job;
-pub(crate) use job::{Search, VACANCIES_MAX};
+pub(crate) use job::{Growth, Search, VACANCIES_MAX};
 pub(crate) use leases::{LeaseTimer, task_of};
 
 use crate::{

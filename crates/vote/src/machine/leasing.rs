@@ -122,7 +122,7 @@ impl Machine {
         if !tally.is_outstanding(replica.number) {
             return Ok(());
         }
-        if TooLarge::matches_reason(&reason) {
+        if TooLarge::matches_reason(&reason) && !tally.has_fallback {
             // A lack of memory does not count against the task, which waits for a larger worker.
             tally.decline(replica.number, reason);
             self.roster.note_too_large(&worker, replica.task);

@@ -8,10 +8,12 @@
 //! An input is either applied in full or rejected without any change. Its consequences are computed at once:
 //! `voting` turns ballots into verdicts, `auditing` runs the audits before a verdict, `settling` does the
 //! work after it, `leasing` executes the schedule's assignments, and `presence` handles workers that join,
-//! leave or are quarantined. `takeover` starts a new leader's machine from the committed state.
+//! leave or are quarantined. `growing` adds stages to a job.
+//! `takeover` starts a new leader's machine from the committed state.
 
 mod auditing;
 mod charging;
+mod growing;
 mod leasing;
 mod presence;
 mod settling;
@@ -105,6 +107,8 @@ fn sender_of(input: &Input) -> Option<NodeId> {
         Input::WorkerJoined { .. }
         | Input::WorkerLost { .. }
         | Input::JobSubmitted { .. }
+        | Input::StagePlanned { .. }
+        | Input::PlanCompleted { .. }
         | Input::JobAbandoned { .. }
         | Input::OutcomeHeld { .. }
         | Input::OutcomeWithheld { .. }
@@ -233,6 +237,8 @@ impl Machine {
                 self.append(Record::Submitted(*submitted));
                 self.schedule.add(job, &self.jobs);
             }
+            Input::StagePlanned { job, stage, tasks } => self.stage_planned(job, stage, tasks)?,
+            Input::PlanCompleted { job } => self.plan_completed(job)?,
             Input::JobAbandoned { job } => self.abandon(job)?,
             Input::BallotCast { ballot, outcome_held, compute_us } => {
                 self.ballot_cast(ballot, outcome_held, compute_us, now_ms)?;

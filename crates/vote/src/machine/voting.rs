@@ -17,7 +17,7 @@ use wire::{
 use super::{Machine, charging::Usage};
 use crate::{
     input::{Output, Rejected, TaskKey},
-    jobs::{Job, task_of},
+    jobs::{Growth, Job, task_of},
     tally::{CastEffect, Correction, CountResult, Decision, Tally, TallyState},
 };
 
@@ -102,7 +102,7 @@ impl Machine {
             | CountResult::AbandonTrial(_) => {}
         }
         let Some(tally) = self.jobs.tally(task) else { return };
-        if tally.is_spent() {
+        if tally.is_spent() || self.should_fall_back(tally) {
             let verdict = tally.exhausted_verdict();
             self.exhaust(task, verdict);
             return self.end_if_done(task.0);
@@ -228,8 +228,8 @@ impl Machine {
         self.end_if_done(task.0);
     }
 
-    /// Ends a job once all tasks are decided, no outcome is still to be fetched, and no replica or correction
-    /// is pending.
+    /// Ends a job once all tasks are decided, no outcome is still to be fetched, no stage follows, and no replica or
+    /// correction is pending.
     pub(super) fn end_if_done(&mut self, id: JobId) {
         if self.jobs.get(&id).is_some_and(Job::begins_stage) {
             self.schedule.add(id, &self.jobs);
@@ -239,6 +239,13 @@ impl Machine {
             return;
         }
         if !job.unheld.is_empty() {
+            return;
+        }
+        if job.growth == Growth::Possible {
+            job.growth = Growth::Planning;
+            self.outputs.push_back(Output::PlanStage { job: id });
+        }
+        if job.growth == Growth::Planning {
             return;
         }
         // A question does not wait for late ballots.

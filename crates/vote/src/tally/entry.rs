@@ -87,6 +87,7 @@ impl Tally {
             pardoned: 0,
             failures: Vec::new(),
             too_large: None,
+            has_fallback: false,
             closes_ms: None,
             is_closed: false,
             disputed: record.disputed,

@@ -183,6 +183,8 @@ pub struct Tally {
     failures: Vec<String>,
     /// The most recent reason that a worker gave for declining the task for lack of memory.
     too_large: Option<String>,
+    /// Whether the job has another way if the task cannot be computed. A lack of memory then counts as a failure.
+    pub(crate) has_fallback: bool,
     /// The deadline for late ballots, once it is set.
     pub(crate) closes_ms: Option<u64>,
     /// Whether the tally has stopped waiting for late ballots.
@@ -213,6 +215,7 @@ impl Tally {
             pardoned: 0,
             failures: Vec::new(),
             too_large: None,
+            has_fallback: false,
             closes_ms: None,
             is_closed: false,
             disputed: false,

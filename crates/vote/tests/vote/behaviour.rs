@@ -8,6 +8,8 @@ pub(crate) enum FakeBehaviour {
     Silent,
     Equivocates,
     Fails,
+    /// Has too little memory for this task.
+    TooSmallFor(u64),
     /// Is correct except with the task's first formula, for which all such workers get the same wrong digest.
     WrongByFirstFormula,
     /// Computes correctly, but its witness fails every audit.

@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use job::{
+    Stage,
     answers::Version,
+    claims::SearchStage,
     digits::{Constant, Digits},
     policy::Policy,
     task::Task,
@@ -27,6 +29,7 @@ use wire::{
     formula::Formula,
     identity::{NodeId, SecretKey},
     ids::JobId,
+    memory::TooLarge,
     message::{AuditOrder, EngineIntroduction},
     status::{JobState, Liveness},
 };
@@ -59,6 +62,7 @@ struct ClusterTasks {
     answers: Version,
     /// The number of leading tasks on which all later tasks depend.
     first_stage: u64,
+    grows_to: u64,
 }
 
 impl Tasks for ClusterTasks {
@@ -70,6 +74,12 @@ impl Tasks for ClusterTasks {
     }
     fn prerequisites(&self, index: u64) -> u64 {
         if index < self.first_stage { 0 } else { self.first_stage }
+    }
+    fn may_grow(&self) -> bool {
+        self.grows_to > 0
+    }
+    fn has_fallback(&self, index: u64) -> bool {
+        self.may_grow() && index == TASK_WITH_FALLBACK
     }
 }
 
@@ -85,6 +95,11 @@ pub(crate) fn truth(index: u64) -> Digest {
 pub(crate) fn lie(index: u64, liar: u8) -> Digest {
     Digest::of(Domain::Outcome, format!("lie {liar} {index}").as_bytes())
 }
+
+/// The number of tasks in each stage of a plan that grows.
+pub(crate) const STAGE_TASKS: u64 = 2;
+/// In a plan that grows, this task has a fallback.
+pub(crate) const TASK_WITH_FALLBACK: u64 = 3;
 
 pub(crate) const JOB: JobId = JobId([7; 16]);
 
@@ -120,6 +135,8 @@ pub(crate) struct VoteCluster {
     pub(crate) answers: Version,
     /// The number of leading tasks on which all later tasks depend. 0 means no dependencies.
     pub(crate) first_stage: u64,
+    /// The number of tasks up to which the plan grows. 0 means that it cannot.
+    pub(crate) grows_to: u64,
     /// Every liveness change, with its time.
     pub(crate) liveness_changes: Vec<(u64, NodeId, Liveness)>,
     /// The leases and corrections in the order in which they were sent.
@@ -157,6 +174,7 @@ impl VoteCluster {
             engines: &[Engine::Cpu, Engine::Gpu],
             answers: Version::First,
             first_stage: 0,
+            grows_to: 0,
             liveness_changes: Vec::new(),
             sent: Vec::new(),
             liveness: detector_config,
@@ -269,8 +287,8 @@ impl VoteCluster {
     }
 
     fn cluster_tasks(&self) -> ClusterTasks {
-        let Self { tasks, engines, answers, first_stage, .. } = *self;
-        ClusterTasks { tasks, engines, answers, first_stage }
+        let Self { tasks, engines, answers, first_stage, grows_to, .. } = *self;
+        ClusterTasks { tasks, engines, answers, first_stage, grows_to }
     }
 
     pub(crate) fn handle(&mut self, input: Input) -> Result<(), Rejected> {
@@ -413,8 +431,27 @@ impl VoteCluster {
                     self.liveness_changes.push((self.now_ms, worker, liveness));
                 }
                 Output::Counted { .. } | Output::Quarantine { .. } | Output::Readmit { .. } => {}
-                Output::PlanStage { job } => panic!("the plan of job {job} does not grow"),
-                Output::Record(entry) => self.records.push(*entry),
+                Output::PlanStage { job } => {
+                    assert_eq!(
+                        self.verdicts.len() as u64,
+                        self.tasks,
+                        "a stage follows the verdicts on all tasks"
+                    );
+                    let tasks =
+                        Box::new(ClusterTasks { tasks: self.tasks + STAGE_TASKS, ..self.cluster_tasks() });
+                    let stage = Stage::Search(SearchStage::Window { after: self.tasks });
+                    self.queue.push_back(if self.tasks < self.grows_to {
+                        Input::StagePlanned { job, stage, tasks }
+                    } else {
+                        Input::PlanCompleted { job }
+                    });
+                }
+                Output::Record(entry) => {
+                    if let Record::Extended { tasks, .. } = entry.record {
+                        self.tasks = tasks;
+                    }
+                    self.records.push(*entry);
+                }
             }
         }
     }
@@ -427,7 +464,13 @@ impl VoteCluster {
             FakeBehaviour::WrongByFirstFormula if task(index).formulas().first() == Some(&formula) => {
                 vec![lie(index, 0)]
             }
+            FakeBehaviour::TooSmallFor(large) if index == large => {
+                let reason = TooLarge { needed_bytes: 2, available_bytes: 1 }.to_string();
+                self.queue.push_back(Input::ReplicaFailed { worker: id, replica, reason });
+                vec![]
+            }
             FakeBehaviour::Honest
+            | FakeBehaviour::TooSmallFor(_)
             | FakeBehaviour::GivesBadWitness
             | FakeBehaviour::WithholdsEvidence
             | FakeBehaviour::WrongByFirstFormula => vec![truth(index)],

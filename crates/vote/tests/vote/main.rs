@@ -8,6 +8,7 @@ mod corrections;
 mod counting;
 mod fairness;
 mod finishing;
+mod growth;
 mod inputs;
 mod leases;
 mod liveness;

@@ -7,10 +7,12 @@ from typing import Any, NamedTuple
 from .digests import derive, in_bundle, root_of
 from .encoding import decode, demand, encode
 from .policy import as_run_today, lead_of, policy_of
+from .search import Outcome, Search, Stage, stage_tasks
 from .signatures import signed
-from .tasks import KNOWN_FORMULAS, inputs_of, tasks_of, ways_of
+from .tasks import KNOWN_FORMULAS, inputs_of, searching_claim, tasks_of, ways_of
 
 NO_OUTCOME = 0xFFFFFFFF
+STAGES_MAX = 128
 AXES = ["operator", "engine", "formula", "device"]
 NO_RULE = ["Quarantined", "Tested", "Located", "SealBroken"]
 """Records at which no rule looks."""
@@ -88,6 +90,9 @@ class Job:
         demand(self.policy in (own_policy, as_run_today(own_policy)), "the policy is not that of the text")
         self.tasks = tasks_of(spec, file, answers)
         self.names_inputs = answers == [3]
+        self.claim = searching_claim(spec, file, answers)
+        self.stages: list[tuple[int, Stage]] = []
+        """Each stage that was added, after the number of its first task."""
         self.decided: dict[int, Verdict] = {}
         self.wrong: set[tuple[int, bytes]] = set()
         self.state: str | None = None
@@ -113,10 +118,23 @@ class Job:
                 is_wrong = (index, worker) in self.wrong
                 demand(is_wrong, f"task {index}: a correction of nobody")
                 self.wrong.remove((index, worker))
+            case "Extended":
+                self._extend(*said)
             case "Over":
                 self._end(*said)
             case _:
                 demand(kind in NO_RULE, f"an entry {kind} is of no job")
+
+    def _extend(self, job: bytes, stage: Stage, tasks: int) -> None:
+        number = len(self.stages) + 1
+        is_due = len(self.decided) == len(self.tasks) and self.state is None
+        demand(job == self.id and is_due, f"stage {number} is out of turn")
+        may_grow = self.claim is not None and number <= STAGES_MAX
+        demand(may_grow, f"stage {number} is another")
+        assert self.claim is not None
+        self.stages.append((len(self.tasks), stage))
+        self.tasks = self.tasks + stage_tasks(self.claim, stage)
+        demand(len(self.tasks) == tasks, f"stage {number} is another")
 
     def _end(self, job: bytes, state: str) -> None:
         is_true = {
@@ -311,9 +329,10 @@ class Job:
             self.wrong.add((index, ballot.worker))
 
 
-def read_outcomes(source: Input, job: Job) -> int:
-    """Check the outcomes that are here, and count them."""
-    held = index = 0
+def read_outcomes(source: Input, job: Job) -> dict[int, bytes]:
+    """Check the outcomes that are here, and return them by task."""
+    held = {}
+    index = 0
     while job.has_outcomes and index < len(job.tasks):
         length = source.number()
         if length == NO_OUTCOME:
@@ -322,13 +341,43 @@ def read_outcomes(source: Input, job: Job) -> int:
             demand(is_there, "more tasks have no outcome than there are")
             index += absent
             continue
-        digest = derive("outcome", source.take(length))
+        held[index] = source.take(length)
+        digest = derive("outcome", held[index])
         verdict = job.decided.get(index)
         is_accepted = verdict is not None and verdict.accepted == digest
         demand(is_accepted, f"the outcome of task {index} is another")
-        held += 1
         index += 1
     return held
+
+
+def check_stages(job: Job, held: dict[int, bytes]) -> str:
+    """Derive each stage, and the job's end, from the outcomes; say what came of it."""
+    if job.claim is None:
+        return ""
+    recorded: list[tuple[int, Stage | None]] = [*job.stages]
+    if job.state in ("reconciled", "incomplete"):
+        recorded.append((len(job.tasks), None))
+    search: Search | None = None
+    before: Stage | None = None
+    start = 0
+    for number, (end, stage) in enumerate(recorded, 1):
+        indices = range(start, end)
+        if any(job.decided[index].accepted and index not in held for index in indices):
+            return f"an outcome is missing, so stages from {number} on are unchecked, "
+        outcomes: list[Outcome] = [
+            decode(held[index]) if index in held else None for index in indices
+        ]
+        results = list(zip(job.tasks[start:end], outcomes, strict=True))
+        if before is None:
+            search = Search.begin(job.claim, results)
+        elif search is not None and not search.goes_on(before, results):
+            search = None
+        derived = None if search is None else search.next_stage()
+        fault = "is missing" if stage is None else "is another"
+        demand(stage == derived, f"stage {number} {fault}")
+        before = stage
+        start = end
+    return f"{len(job.stages)} stages derived, " if job.stages else ""
 
 
 def check_cosigned(
@@ -387,8 +436,9 @@ def verify(data: bytes) -> str:
     is_signed = signed(coordinator, source.take(64), to_sign)
     demand(is_signed, "the coordinator has not signed the certificate")
     demand(source.at == len(data), "bytes trail the signature")
+    stages = check_stages(job, held)
     return (
         f"job {job.name} ({job.id.hex()}): {job.accepted} of {len(job.tasks)} tasks "
-        f"accepted, {held} outcomes here, ended {job.state}; "
+        f"accepted, {len(held)} outcomes here, {stages}ended {job.state}; "
         f"coordinator {coordinator.hex()}"
     )

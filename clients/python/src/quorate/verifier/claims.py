@@ -7,15 +7,16 @@ from typing import Any
 from .encoding import demand
 from .series import Task, hex_tasks
 
-_HEAD, _FOLLOWING = 10_000, 256
+HEAD, _FOLLOWING = 10_000, 256
 _DECIMALS_MAX, _SPOT_DIGITS_MAX = 10**9, 1000
-_WINDOWS = {"Pi": "pi", "Ln2": "ln2", "Catalan": "catalan"}
+WINDOWS = {"Pi": "pi", "Ln2": "ln2", "Catalan": "catalan"}
 _RADIXES = {
     "2": ("Binary", 301_030),
     "10": ("Decimal", 1_000_000),
     "16": ("Hexadecimal", 1_204_120),
 }
 """The name of each base, and the millionths of a decimal that a digit is worth."""
+_NUMBER_KEYS = ("constant", "base", "factor", "exponent", "radius", "integer", "head")
 
 
 @dataclass
@@ -41,34 +42,63 @@ class _Number:
         return min(wanted, self.count, self.count if self.is_plain else derivable)
 
 
-def claim_tasks(
-    table: dict[str, Any], constant_of: Callable[[str], Any], file: bytes | None
-) -> list[Task]:
-    """Make the tasks of a claim from its table and its manifest."""
-    demand(file is not None, "the manifest of the claim is missing")
-    assert file is not None
-    lines = [line.split(" ") for line in file.decode().splitlines()]
-    numbers = _numbers_of(lines)
-    claimed = constant_of(table["constant"])
-    constants = [constant_of(it.keys.get("constant", table["constant"])) for it in numbers]
-    checked = [number.checked(table) for number in numbers]
-    excerpts = _excerpts(table, claimed, lines)
-    window = [] if excerpts else _window(table, claimed, numbers)
-    tasks: list[Task] = []
-    for constant in constants:
-        pairs = zip(checked, constants, strict=True)
-        longest = max(digits for digits, other in pairs if other == constant)
-        tasks.append({"Digits": [constant, min(longest, _HEAD) + _FOLLOWING]})
-    for number, constant, digits in zip(numbers, constants, checked, strict=True):
-        packed = [number.count, number.pieces]
-        if not number.is_plain:
-            factor = int(number.keys.get("factor", 1))
-            comparison = [constant, factor, number.radix[0], packed, digits]
-            tasks.append({"RadixComparison": comparison})
-        elif digits > _HEAD and not window:
-            tasks.append({"Comparison": [constant, packed, digits]})
-    distinct = [task for index, task in enumerate(tasks) if task not in tasks[:index]]
-    return [*distinct, *excerpts, *window]
+class Claim:
+    """The tasks of a claim, which follow from its table and its manifest."""
+
+    def __init__(
+        self, table: dict[str, Any], constant_of: Callable[[str], Any], file: bytes | None
+    ) -> None:
+        """Read the manifest, and make the tasks."""
+        demand(file is not None, "the manifest of the claim is missing")
+        assert file is not None
+        lines = [line.split(" ") for line in file.decode().splitlines()]
+        self.table = table
+        self.constant = constant_of(table["constant"])
+        self._constant_of = constant_of
+        self._file = file
+        numbers = _numbers_of(lines)
+        excerpts = _excerpts(table, self.constant, lines)
+        self._windowed = None if excerpts else _windowed(table, self.constant, numbers)
+        window = _window(table, self.constant, self._windowed) if self._windowed else []
+        self.tasks = [*self._first_tasks(numbers), *excerpts, *window]
+
+    def _first_tasks(self, numbers: list[_Number]) -> list[Task]:
+        names = [it.keys.get("constant", self.table["constant"]) for it in numbers]
+        constants = [self._constant_of(name) for name in names]
+        checked = [number.checked(self.table) for number in numbers]
+        tasks: list[Task] = []
+        for constant in constants:
+            pairs = zip(checked, constants, strict=True)
+            longest = max(digits for digits, other in pairs if other == constant)
+            tasks.append({"Digits": [constant, min(longest, HEAD) + _FOLLOWING]})
+        for number, constant, digits in zip(numbers, constants, checked, strict=True):
+            packed = [number.count, number.pieces]
+            if not number.is_plain:
+                factor = int(number.keys.get("factor", 1))
+                comparison = [constant, factor, number.radix[0], packed, digits]
+                tasks.append({"RadixComparison": comparison})
+            elif digits > HEAD and not self._windowed:
+                tasks.append({"Comparison": [constant, packed, digits]})
+        return [task for index, task in enumerate(tasks) if task not in tasks[:index]]
+
+    def with_table(self, table: dict[str, Any]) -> "Claim":
+        """Make another claim on the same file."""
+        return Claim(table, self._constant_of, self._file)
+
+    @property
+    def window_decimals(self) -> int:
+        """How many decimals a window verifies; 0 if the claim uses none."""
+        return self._windowed.checked(self.table) if self._windowed else 0
+
+    def begins_with(self, computed: str | None) -> bool:
+        """Whether the number that a window verifies has this integer part and head."""
+        if self._windowed is None or computed is None:
+            return False
+        keys = self._windowed.keys
+        integer, _, decimals = computed.partition(".")
+        is_integer = int(keys.get("integer", integer)) == int(integer)
+        is_head = keys["head"][:HEAD] == decimals[:HEAD]
+        return int(keys.get("exponent", 0)) == 0 and is_integer and is_head
 
 
 def _numbers_of(lines: list[list[str]]) -> list[_Number]:
@@ -78,7 +108,7 @@ def _numbers_of(lines: list[list[str]]) -> list[_Number]:
             numbers.append(_Number(int(value)))
         elif key == "piece":
             numbers[-1].pieces.append(bytes.fromhex(value))
-        elif key in ("constant", "base", "factor", "radius"):
+        elif key in _NUMBER_KEYS:
             numbers[-1].keys[key] = value
     return numbers
 
@@ -97,27 +127,33 @@ def _excerpts(
     return [{"Excerpts": [constant, asked]}] if spots else []
 
 
-def _window(table: dict[str, Any], constant: Any, numbers: list[_Number]) -> list[Task]:
-    """Make the tasks of the window and the conversion, if the claim uses them."""
+def _windowed(
+    table: dict[str, Any], constant: Any, numbers: list[_Number]
+) -> _Number | None:
+    """Return the number that a window verifies, if the claim uses one."""
     own = [number for number in numbers if "constant" not in number.keys]
-    long = [number for number in numbers if number.checked(table) > _HEAD]
+    long = [number for number in numbers if number.checked(table) > HEAD]
     main = max(own, key=lambda number: number.count, default=None)
-    has_window = isinstance(constant, str) and constant in _WINDOWS
+    has_window = isinstance(constant, str) and constant in WINDOWS
     if main is None or not has_window or table.get("method") == "computation":
-        return []
-    if long != [main] or not main.is_plain or "radius" in main.keys:
-        return []
+        return None
+    is_suited = long == [main] and main.is_plain and "radius" not in main.keys
+    return main if is_suited else None
+
+
+def _window(table: dict[str, Any], constant: Any, main: _Number) -> list[Task]:
+    """Make the tasks of the window and the conversion."""
     decimals = main.checked(table)
-    after = _position(decimals)
-    span = max(0, after - _position(table.get("search_from", _HEAD)))
+    after = position(decimals)
+    span = max(0, after - position(table.get("search_from", HEAD)))
     most = (1 << 18) - 1 if "search_from" in table else 128
     stride = max(32, -(-span // most))
-    window = hex_tasks({"constant": _WINDOWS[constant], "after": after, "digits": 32})
+    window = hex_tasks({"constant": WINDOWS[constant], "after": after, "digits": 32})
     packed = [main.count, main.pieces]
     conversion = [packed, decimals, after, stride, span // stride + 1]
     return [*window, {"Conversion": conversion}]
 
 
-def _position(decimals: int) -> int:
+def position(decimals: int) -> int:
     """Count the hexadecimal digits before the window that verifies these decimals."""
     return max(0, decimals * 3_321_928_094_887 // 10**12 - 96) // 4

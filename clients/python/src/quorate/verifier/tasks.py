@@ -4,7 +4,7 @@ import re
 from base64 import b64decode
 from typing import Any
 
-from .claims import claim_tasks
+from .claims import Claim
 from .digests import derive
 from .encoding import Fault, demand
 from .kernels import has_kernel
@@ -58,7 +58,7 @@ def tasks_of(
     table = job[kind]
     match kind:
         case "digits" if "claim" in table:
-            return claim_tasks(table, _constant_of, file)
+            return Claim(table, _constant_of, file).tasks
         case "digits":
             return [{"Digits": [_constant_of(table["constant"]), table["decimals"]]}]
         case "series":
@@ -73,6 +73,16 @@ def tasks_of(
         case "program":
             return _program_tasks(table, file, is_first_version=not answers)
     raise Fault(f"jobs of the kind {kind} are unknown")
+
+
+def searching_claim(
+    job: dict[str, Any], file: bytes | None, answers: list[int]
+) -> Claim | None:
+    """Return the job's claim, if a search may add stages to it."""
+    if answers != [3] or job["kind"] != "digits" or "claim" not in job["digits"]:
+        return None
+    claim = Claim(job["digits"], _constant_of, file)
+    return claim if claim.window_decimals else None
 
 
 def ways_of(task: Task) -> tuple[int, int]:

@@ -3,12 +3,14 @@
 //! The client reduces the file to a [`ClaimManifest`] (`manifest.rs`) and to pieces of packed digits
 //! (`packing.rs`). The plan picks the tasks (`plan.rs`, `task.rs`). Their outcomes give a [`NumberVerdict`] on each
 //! number (`comparer.rs`, `spots.rs`), and these give the [`ClaimVerdict`] (`verdict.rs`).
-//! A hexadecimal window shows that some decimal is wrong (`window.rs`), and a [`ClaimSearch`] finds it with
-//! further jobs (`search.rs`).
+//! A hexadecimal window shows that some decimal is wrong (`window.rs`). A search finds it (`search.rs`), and adds
+//! each of its steps to the plan as a stage (`growth.rs`).
 
 mod account;
+mod assembler;
 mod comparer;
 mod conclusion;
+mod growth;
 mod manifest;
 mod mistake;
 mod number_verdict;
@@ -35,7 +37,6 @@ pub use number_verdict::{ClaimFinding, ClaimProof, NumberEnding, NumberVerdict};
 pub use packing::{DECIMALS_PER_PIECE, DECIMALS_PER_WORD, DigitPacker, FractionDigits, PackedDecimals};
 pub use radius::Radius;
 pub use radix::{Radix, digit_value};
-pub use search::{ClaimSearch, SearchStep};
 pub use stage::SearchStage;
 pub use task::{
     CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FOLLOWING_DECIMALS, FileComparison,
@@ -45,7 +46,7 @@ pub use verdict::ClaimVerdict;
 pub use window::ENDING_DECIMALS;
 
 use super::{
-    Attachment, AttachmentData, NormalizedInput, Table, TaskList, Work, WorkKind,
+    Attachment, AttachmentData, GrowthRule, NormalizedInput, Table, TaskList, Work, WorkKind,
     digits::{ClaimedConstant, Constant, Digits, read_constant},
 };
 use crate::{
@@ -81,7 +82,7 @@ pub struct Claim {
 /// How a claim is verified.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum ClaimMethod {
-    /// A window if the constant has a formula for one. A search takes whichever way is faster.
+    /// A window if the constant has a formula for one. A search takes whichever way is less work.
     #[default]
     Cheapest,
     /// A window, and a search halves to the end.
@@ -199,6 +200,12 @@ impl Claim {
         ClaimedConstant { constant: self.constant, is_named_log: self.is_named_log }.to_string()
     }
 
+    /// `file` is the text of the manifest.
+    fn tasks(&self, file: Option<&str>) -> Result<plan::ClaimTasks, ClaimFault> {
+        let manifest = file.and_then(ClaimManifest::parse).ok_or(ClaimFault::Manifest)?;
+        plan::ClaimTasks::new(self, Arc::new(manifest))
+    }
+
     fn error(&self, fault: ClaimFault) -> JobFileErrors {
         let mut faults = JobFaults::default();
         faults.push(0, fault);
@@ -245,8 +252,10 @@ impl WorkKind for Claim {
     }
 
     fn plan(&self, file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
-        let manifest = file.and_then(|text| ClaimManifest::parse(&text)).ok_or(ClaimFault::Manifest);
-        let tasks = manifest.and_then(|manifest| plan::ClaimTasks::new(self, manifest));
-        Ok(Arc::new(tasks.map_err(|fault| self.error(fault))?))
+        Ok(Arc::new(self.tasks(file.as_deref()).map_err(|fault| self.error(fault))?))
+    }
+
+    fn growth_rule(&self, file: Option<&str>) -> Option<Arc<dyn GrowthRule>> {
+        Some(Arc::new(growth::SearchRule::of(self.tasks(file).ok()?)?))
     }
 }

@@ -6,7 +6,7 @@ use wire::thousands::with_commas;
 use super::{
     super::{digits::Constant, hex_digits::HexFormula},
     HEAD_DECIMALS, LineSpan, Mistake, Radix,
-    window::{AGREEING_BITS, FileWindows},
+    window::AGREEING_BITS,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -38,8 +38,9 @@ pub struct NumberVerdict {
     /// The number of digits after the point that the file has.
     #[serde(skip)]
     pub(super) in_file: u64,
+    /// The number of decimals that `proof` is about, if a search has cut the file short to find the error.
     #[serde(skip)]
-    pub(super) file_windows: Option<FileWindows>,
+    pub(super) searched: Option<u64>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
@@ -119,7 +120,17 @@ impl NumberVerdict {
             wrong_lines: Vec::new(),
             has_radius: false,
             in_file: decimals,
-            file_windows: None,
+            searched: None,
+        }
+    }
+
+    /// Takes the wrong decimal and its proof from the verdict on the leading decimals of this number.
+    pub(super) fn located_by(self, found: &Self) -> Self {
+        Self {
+            finding: found.finding.clone(),
+            proof: found.proof.clone(),
+            searched: Some(found.decimals),
+            ..self
         }
     }
 
@@ -234,12 +245,14 @@ impl NumberVerdict {
             ClaimProof::Window { formula, after, computed, converted } => {
                 let [computed, converted] =
                     [computed, converted].map(|it| it.as_deref().unwrap_or("nothing"));
+                let cut = self.searched.map(|decimals| format!(" up to decimal {}", with_commas(decimals)));
                 format!(
                     "the first {} decimals were computed and compared; after {} hexadecimal digits the formula \
-                     {formula} gives {computed}, and the file, which ends within the last 8 of these, converts \
+                     {formula} gives {computed}, and the file{}, which ends within the last 8 of these, converts \
                      to {converted}",
                     with_commas(HEAD_DECIMALS),
-                    with_commas(*after)
+                    with_commas(*after),
+                    cut.unwrap_or_default()
                 )
             }
             ClaimProof::Computation if self.radix != Radix::Decimal || self.is_doubled => {

@@ -6,7 +6,7 @@
 //! pieces, and starts after the window is decided, so this job reveals neither the number nor the expected digits
 //! before that.
 
-use std::{io, sync::Arc};
+use std::sync::Arc;
 
 use wire::{
     digest::Digest,
@@ -23,12 +23,13 @@ use super::{
     Claim, ClaimFault, ClaimFinding, ClaimManifest, ClaimMethod, ClaimProof, ClaimVerdict, ClaimedNumber,
     CommonPrefix, Conversion, ENDING_DECIMALS, FOLLOWING_DECIMALS, FileComparison, HEAD_DECIMALS, LineSpan,
     NumberVerdict, RadixComparison, SkipReason, SkippedLines,
+    assembler::{Judge, VerdictAssembler},
     comparer::{DigitComparer, Judgement},
     resemblance::resembling,
     spots::SpotTable,
-    window::{self, FileWindows, WINDOW_DIGITS},
+    window::{self, FileWindows, WINDOW_DIGITS, WindowPair},
 };
-use crate::value::{AnswerClass, AnswerCounts, ValueWriter};
+use crate::value::{AnswerCounts, ValueWriter};
 
 /// Without `search_from`, a conversion yields up to this many windows besides the last one. They serve the
 /// first seven steps of a search, and still fit in the frame of a ballot.
@@ -36,8 +37,8 @@ const SPARSE_WINDOWS: u64 = 128;
 
 #[derive(Debug)]
 pub(super) struct ClaimTasks {
-    claim: Claim,
-    manifest: ClaimManifest,
+    pub(super) claim: Claim,
+    manifest: Arc<ClaimManifest>,
     /// The index of the longest number that is compared with the job's constant.
     main: Option<usize>,
     table: Option<SpotTable>,
@@ -56,7 +57,7 @@ struct ClaimWindow {
 }
 
 impl ClaimTasks {
-    pub(super) fn new(claim: &Claim, manifest: ClaimManifest) -> Result<Self, ClaimFault> {
+    pub(super) fn new(claim: &Claim, manifest: Arc<ClaimManifest>) -> Result<Self, ClaimFault> {
         let place_max = claim.decimals.unwrap_or(DECIMALS_MAX);
         let spots = manifest.spots.iter().filter(|spot| spot.place <= place_max).cloned().collect();
         let table = SpotTable::new(claim.constant, spots);
@@ -82,6 +83,26 @@ impl ClaimTasks {
         let conversion = tasks.window.as_ref().map(|window| Task::from(window.conversion.clone()));
         let pieces = first.iter().chain(&conversion).flat_map(Task::pieces).copied().collect();
         Ok(Self { first, pieces, ..tasks })
+    }
+
+    /// Plans another claim on the same file.
+    pub(super) fn with_claim(&self, claim: &Claim) -> Option<Self> {
+        Self::new(claim, Arc::clone(&self.manifest)).ok()
+    }
+
+    /// The number of decimals that the window verifies, or `None` if the claim uses no window.
+    pub(super) fn window_decimals(&self) -> Option<u64> {
+        self.window.as_ref().map(|window| window.conversion.decimals)
+    }
+
+    /// Returns `None` if the claim uses no window, or if the outcomes do not determine both sides of it.
+    pub(super) fn window_pair(&self, outcomes: &[Option<Outcome>]) -> Option<WindowPair> {
+        let (window, outcomes) = (self.window.as_ref()?, outcomes.get(self.first.len()..)?);
+        WindowPair::new(window.computed(outcomes)?, window.converted(outcomes)?.1)
+    }
+
+    pub(super) fn main_verdict(&self, outcomes: &[Option<Outcome>]) -> Option<NumberVerdict> {
+        Some(self.number_verdict(self.main?, outcomes))
     }
 
     fn constant_of(&self, number: &ClaimedNumber) -> Constant {
@@ -152,9 +173,19 @@ impl ClaimTasks {
         if let Outcome::Digits(digits) = self.outcome_of(task, outcomes)? { Some(digits) } else { None }
     }
 
-    /// `outcomes` has an entry for each task.
-    fn verdict(&self, outcomes: &[Option<Outcome>]) -> ClaimVerdict {
-        let numbers = (0..self.manifest.numbers.len()).map(|index| self.number_verdict(index, outcomes));
+    /// `outcomes` has an entry for each task. `found` is what a search has found out about the main number.
+    pub(super) fn verdict_with(
+        &self,
+        outcomes: &[Option<Outcome>],
+        found: Option<&NumberVerdict>,
+    ) -> ClaimVerdict {
+        let numbers = (0..self.manifest.numbers.len()).map(|index| {
+            let verdict = self.number_verdict(index, outcomes);
+            match found {
+                Some(found) if self.main == Some(index) => verdict.located_by(found),
+                _ => verdict,
+            }
+        });
         let table =
             self.table.iter().map(|table| table.verdict(self.digits_of(&table.task().into(), outcomes)));
         let parts: Vec<NumberVerdict> = numbers.chain(table).collect();
@@ -219,27 +250,41 @@ impl ClaimTasks {
     }
 }
 
+impl Judge for &ClaimTasks {
+    fn verdict(&self, outcomes: &[Option<Outcome>]) -> ClaimVerdict {
+        self.verdict_with(outcomes, None)
+    }
+}
+
+/// The `outcomes` of these methods are those of the sums and of the conversion.
 impl ClaimWindow {
-    /// Compares the computed window with the converted one, and records both in `verdict`. `outcomes` are those of
-    /// the sums and of the conversion.
+    fn computed(&self, outcomes: &[Option<Outcome>]) -> Option<u128> {
+        window_of(&*self.sums, outcomes.split_last()?.1)
+    }
+
+    /// Returns the file's ending and its windows.
+    fn converted<'o>(&self, outcomes: &'o [Option<Outcome>]) -> Option<(&'o str, FileWindows)> {
+        let Some(Outcome::Converted(converted)) = outcomes.last()? else { return None };
+        let windows = converted.windows.as_chunks().0.iter().copied().map(u128::from_be_bytes).collect();
+        let Conversion { after, stride, .. } = self.conversion;
+        Some((&converted.ending, FileWindows { after, stride, windows }))
+    }
+
+    /// Compares the computed window with the converted one, and records both in `verdict`.
     fn compare(
         &self,
         outcomes: &[Option<Outcome>],
         comparer: DigitComparer<'_>,
         verdict: &mut NumberVerdict,
     ) -> Option<Judgement> {
-        let (last, sums) = outcomes.split_last()?;
-        let computed = window_of(&*self.sums, sums);
-        let converted = if let Some(Outcome::Converted(converted)) = last { Some(converted) } else { None };
-        let windows = converted.map_or(&[][..], |converted| converted.windows.as_chunks().0);
-        let windows: Vec<u128> = windows.iter().copied().map(u128::from_be_bytes).collect();
-        let in_file = windows.first().copied();
+        let computed = self.computed(outcomes);
+        let converted = self.converted(outcomes);
+        let in_file = converted.as_ref().and_then(|(_, file)| file.windows.first().copied());
         let text = |window: Option<u128>| window.map(|window| format!("{window:032X}"));
         let HexDigits { formula, after, .. } = self.digits;
         verdict.proof =
             ClaimProof::Window { formula, after, computed: text(computed), converted: text(in_file) };
-        verdict.file_windows = Some(FileWindows { after, stride: self.conversion.stride, windows });
-        let ending = &converted?.ending;
+        let (ending, _) = converted?;
         let corrected = window::small_difference(computed?, in_file?).and_then(|difference| {
             window::corrected_ending(ending.get(..ENDING_DECIMALS)?, comparer.checked, difference)
         });
@@ -249,7 +294,7 @@ impl ClaimWindow {
 }
 
 /// Adds up the partial sums of a window. Returns `None` if they do not determine it.
-fn window_of(tasks: &dyn TaskList, sums: &[Option<Outcome>]) -> Option<u128> {
+pub(super) fn window_of(tasks: &dyn TaskList, sums: &[Option<Outcome>]) -> Option<u128> {
     let (mut assembler, mut text) = (tasks.assembler(), Vec::new());
     let mut value = ValueWriter { out: &mut text, counts: &mut AnswerCounts::default() };
     sums.iter().try_for_each(|sum| assembler.push(sum.as_ref(), &mut value)).ok()?;
@@ -326,38 +371,6 @@ impl TaskList for ClaimTasks {
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
-        Box::new(VerdictAssembler { tasks: self, outcomes: Vec::new(), verdict: None })
-    }
-}
-
-/// Collects the outcomes, and writes the verdict after the last one.
-#[derive(Debug)]
-struct VerdictAssembler<'t> {
-    tasks: &'t ClaimTasks,
-    outcomes: Vec<Option<Outcome>>,
-    verdict: Option<ClaimVerdict>,
-}
-
-impl Assembler for VerdictAssembler<'_> {
-    fn push(&mut self, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()> {
-        self.outcomes.push(outcome.cloned());
-        if (self.outcomes.len() as u64) < self.tasks.count() {
-            return Ok(());
-        }
-        let verdict = self.verdict.insert(self.tasks.verdict(&self.outcomes));
-        let class = match verdict.is_right() {
-            Some(true) => AnswerClass::True,
-            Some(false) => AnswerClass::False,
-            None => AnswerClass::Undecided,
-        };
-        value.bytes(class, verdict.to_string().as_bytes())
-    }
-
-    fn conclusion(&self, _counts: &AnswerCounts) -> wire::conclusion::Conclusion {
-        super::conclusion::of(&self.tasks.verdict(&self.outcomes))
-    }
-
-    fn take_claim_verdict(&mut self) -> Option<ClaimVerdict> {
-        self.verdict.take()
+        Box::new(VerdictAssembler::new(self, self.count()))
     }
 }

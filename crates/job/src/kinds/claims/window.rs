@@ -96,6 +96,21 @@ pub(super) struct FileWindows {
     pub(super) windows: Vec<u128>,
 }
 
+/// The constant's window at the end of a claim, and the file's windows up to there.
+#[derive(Debug)]
+pub(super) struct WindowPair {
+    /// The constant's window minus the file's, if that is small.
+    pub(super) difference: Option<i128>,
+    pub(super) file: FileWindows,
+}
+
+impl WindowPair {
+    /// Returns `None` if the file has no window.
+    pub(super) fn new(computed: u128, file: FileWindows) -> Option<Self> {
+        Some(Self { difference: small_difference(computed, *file.windows.first()?), file })
+    }
+}
+
 impl FileWindows {
     /// Returns whether the windows leave no gaps, so that they determine every window between them.
     pub(super) fn is_contiguous(&self) -> bool {
