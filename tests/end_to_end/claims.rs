@@ -334,7 +334,10 @@ fn a_claim_is_not_described_by_the_decimals_that_it_computes() {
     let output =
         run(command("coordinator").args(["verify", "pi.txt", "--no-gpu"]).current_dir(folder.path()));
     let text = printed(&output);
-    assert!(text.contains("the verification of a file, in 1 task"), "{text}");
+    assert!(
+        text.contains("the verification of a file, in 1 task") && !text.contains("356 decimals"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -37,15 +37,6 @@ impl Display {
         Self(DisplayMode::Bar(None))
     }
 
-    /// Like [`Display::new`], but a job that ends within a few seconds prints no line.
-    pub fn delayed(quiet: bool) -> Self {
-        let mut display = Self::new(quiet);
-        if let DisplayMode::Lines { last, .. } = &mut display.0 {
-            *last = Some((Instant::now(), JobProgress::starting()));
-        }
-        display
-    }
-
     pub fn show(&mut self, progress: &JobProgress) {
         match &mut self.0 {
             DisplayMode::Quiet => {}

@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use job::claims::{ClaimFinding, ClaimVerdict};
+use job::claims::ClaimFinding;
 use record::report::DissenterReport;
 use wire::status::JobState;
 
@@ -11,9 +11,8 @@ use crate::results_folder::{WrittenResults, stage_dir};
 /// What a search has done.
 #[derive(Debug)]
 pub struct SearchReport {
-    /// The verdict that names the first wrong decimal, and the directory of the last stage. `None` if the search
-    /// has stopped before.
-    pub found: Option<(ClaimVerdict, PathBuf)>,
+    /// The directory of the last stage, if that has found the first wrong decimal.
+    pub output: Option<PathBuf>,
     pub error: Option<String>,
     /// The number of stages.
     pub jobs: usize,
@@ -31,7 +30,7 @@ impl SearchReport {
         let is_abandoned = !is_found && report.status == JobState::Abandoned;
         let elapsed_s = stages.iter().map(|stage| stage.elapsed_s).sum();
         Some(Self {
-            found: is_found.then(|| (verdict.clone(), stage_dir(folder, stages.len()))),
+            output: is_found.then(|| stage_dir(folder, stages.len())),
             error: is_abandoned.then(|| "the job was abandoned".to_owned()),
             jobs: stages.len(),
             elapsed: Duration::try_from_secs_f64(elapsed_s).unwrap_or_default(),

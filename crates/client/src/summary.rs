@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use wire::{conclusion::Conclusion, ids::JobId, v1::RETIRED_RESULT_FIELD};
 
 use super::{
-    headline::{conclusion_text, in_colour, remark_line},
+    headline::{conclusion_text, remark_line},
     job_name::short,
     results_folder::{REPORT_FILE, VALUE_FILE, ValueSummary, WrittenResults},
     search::SearchReport,
@@ -29,13 +29,8 @@ pub fn print_detached(name: &str, id: JobId, as_json: bool) {
 
 pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration, search: Option<&SearchReport>) -> Value {
     let report = &written.report;
-    let found = search.and_then(|search| search.found.as_ref());
-    let mut conclusion = written.conclusion.clone();
-    if let Some((verdict, _)) = found {
-        conclusion.sentence = verdict.sentence();
-    }
     let mut summary = json!({
-        "conclusion": conclusion,
+        "conclusion": written.conclusion,
         "job": report.job,
         "job_id": report.job_id,
         "status": report.status,
@@ -57,18 +52,15 @@ pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration, search: Optio
         "moved_aside": written.moved_aside,
         "no_value": if let ValueSummary::Removed(why) = &written.value { Some(why) } else { None },
     });
-    if let Some(first) = &written.claim {
-        let mut claim = claim_json(found.map_or(first, |(verdict, _)| verdict));
-        // The last job of a search is about only a part of the file.
-        (claim["decimals"], claim["cut_short"]) = (json!(first.decimals), json!(first.is_cut_short));
-        summary["claim"] = claim;
+    if let Some(verdict) = &written.claim {
+        summary["claim"] = claim_json(verdict);
     }
-    if let Some(SearchReport { jobs, elapsed, dissenters, error, .. }) = search {
+    if let Some(SearchReport { output, jobs, elapsed, dissenters, error }) = search {
         summary["search"] = json!({
             "jobs": jobs,
             "elapsed_s": elapsed.as_secs_f64(),
             "dissenters": dissenters,
-            "output": found.map(|(_, folder)| folder),
+            "output": output,
             "error": error,
         });
     }
@@ -84,36 +76,27 @@ pub fn claim_json(verdict: &ClaimVerdict) -> Value {
     claim
 }
 
-/// Formats the result of the search for a claim's first wrong decimal, or how to start one. Empty if nothing is
-/// left to find.
+/// Says how the search for a claim's first wrong decimal has ended, or how to start one. Empty if the claim needed
+/// none.
 pub(crate) fn search_text(written: &WrittenResults, search: Option<&SearchReport>) -> String {
     let Some(verdict) = &written.claim else { return String::new() };
-    let mut text = String::new();
-    for dissenter in search.iter().flat_map(|search| &search.dissenters) {
-        write_dissenter(&mut text, dissenter);
-    }
-    // Writing to a string cannot fail.
-    let _ = match search {
-        Some(SearchReport { found: Some((found, folder)), elapsed, .. }) => {
-            let (folder, elapsed_s) = (folder.display(), elapsed.as_secs_f64());
-            let sentence = in_colour(written.conclusion.kind, &found.sentence());
-            let proof = proof_text(found);
-            write!(
-                text,
-                "searched for {elapsed_s:.1} s; the certificate of the last step is in {folder}\n{sentence}\n{proof}"
+    match search {
+        Some(SearchReport { output: Some(folder), elapsed, .. }) => {
+            format!(
+                "searched for {:.1} s; the last stage is in {}\n",
+                elapsed.as_secs_f64(),
+                folder.display()
             )
         }
         Some(SearchReport { error, .. }) => {
-            let reason = error.as_deref().unwrap_or("one of its jobs is undecided");
-            writeln!(text, "the search has stopped: {reason}")
+            let reason = error.as_deref().unwrap_or("one of its tasks has no outcome");
+            format!("the search has stopped: {reason}\n")
         }
         None if verdict.finding == ClaimFinding::WrongAfterHead => {
-            let constant = verdict.constant;
-            writeln!(text, "to find the decimal: coordinator verify FILE --constant '{constant}'")
+            format!("to find the decimal: coordinator verify FILE --constant '{}'\n", verdict.constant)
         }
-        None => Ok(()),
-    };
-    text
+        None => String::new(),
+    }
 }
 
 fn proof_text(verdict: &ClaimVerdict) -> String {
@@ -143,7 +126,10 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
         report.compute_s
     );
     if let (1, [verdict]) = (report.tasks, &report.verdicts[..]) {
-        let _ = writeln!(text, "{}", verdict.summary);
+        // The task of a claim computes more decimals than the file has, which the verdict does not count.
+        if written.claim.is_none() {
+            let _ = writeln!(text, "{}", verdict.summary);
+        }
         for ballot in &verdict.ballots {
             let digest = &ballot.digest[..ballot.digest.len().min(16)];
             let late = if ballot.late { ", late" } else { "" };
