@@ -4,9 +4,16 @@ use std::process::Output;
 
 use quorate_tests::{
     cluster::{Cluster, STATE},
-    process::{Process, command, run, succeeds},
+    process::{Process, TIMEOUT, command, run, succeeds},
 };
 use serde_json::Value;
+use transport::Opening;
+use wire::{
+    identity::SecretKey,
+    limits::PROTOCOL_VERSION,
+    message::{Hello, Introduction, Request, Response, Welcome},
+    token::{Credential, Token},
+};
 
 fn refused(output: &Output) -> String {
     assert_eq!(output.status.code(), Some(5), "{output:?}");
@@ -123,4 +130,30 @@ fn a_watcher_ends_when_the_coordinator_is_restored_from_an_older_backup() {
     }
     late.resume();
     late.wait_for("restored from an older backup");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_that_knows_no_deletions_is_stopped_by_one() {
+    let cluster = Cluster::start();
+    let token = Token::from_text(&cluster.token("old", &["--client"])).expect("a token");
+    let key = SecretKey::from_seed(&[7; 32]);
+    let connection =
+        transport::connect(&key, token.coordinator, &token.address, TIMEOUT).await.expect("it listens");
+    let credential = Some(Credential::from(&token));
+    let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction: Introduction::Client };
+    let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a stream");
+    let _: Welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
+    let history = Request::AgreedHistory { prefix: "a/".to_owned(), from: 0 };
+    for request in [history, Request::FollowAgreed("a/".to_owned())] {
+        succeeds(&cluster.run_client(&["propose", "a/lock", "ada"]));
+        let mut stream = connection.open_stream(&Opening::Request(request)).await.expect("a stream");
+        let first: Response = stream.reader.require_within(TIMEOUT).await.expect("an answer");
+        assert!(matches!(&first, Response::Agreed { value, .. } if value.value == "ada"), "{first:?}");
+        succeeds(&cluster.run_client(&["delete", "a/lock"]));
+        let second: Response = stream.reader.require_within(TIMEOUT).await.expect("an answer");
+        assert!(
+            matches!(&second, Response::Error(reason) if reason.contains("`a/lock` was deleted")),
+            "{second:?}"
+        );
+    }
 }
