@@ -151,7 +151,7 @@ pub struct Submit {
     #[arg(long, value_name = "low|normal|high")]
     pub priority: Option<Priority>,
     /// Print the job's id and exit; `result` fetches the results later
-    #[arg(long)]
+    #[arg(long, conflicts_with = "brief")]
     pub detach: bool,
     /// Print one JSON object at the end
     #[arg(long)]
@@ -161,11 +161,15 @@ pub struct Submit {
 }
 
 /// The arguments that say where a job runs and where its results go.
+#[expect(clippy::struct_excessive_bools, reason = "the bools are command-line flags")]
 #[derive(Debug, Args)]
 pub struct RunArgs {
     /// Where to write the results [default: results/NAME-OF-THE-JOB]
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
+    /// Leave the ballots to the certificate: write no ballots.json, and list none in report.json
+    #[arg(long)]
+    pub brief: bool,
     /// Use a cluster in this process, even if a coordinator is available
     #[arg(long)]
     pub embedded: bool,

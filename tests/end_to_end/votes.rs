@@ -3,7 +3,7 @@
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec, last_json},
-    process::Process,
+    process::{Process, command, run, succeeds},
 };
 
 const PI: &str = "name = \"pi\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 50_000\n";
@@ -221,4 +221,22 @@ fn a_worker_that_lies_repeatedly_is_quarantined_and_reported() {
     let again = readmit("mallory");
     let stderr = String::from_utf8_lossy(&again.stderr).into_owned();
     assert!(!again.status.success() && stderr.contains("is in no quarantine"), "{stderr}");
+}
+
+#[test]
+fn brief_results_leave_the_ballots_to_the_certificate_and_still_name_the_liar() {
+    let mut cluster = Cluster::start();
+    let _workers = ["ada", "bea"].map(|name| cluster.worker(&slow(name, name)));
+    let _liar = cluster.worker(&liar("mallory", "mallory"));
+    let job = cluster.job_file("pi", PI);
+    succeeds(&cluster.run_client(&["submit", job.to_str().expect("UTF-8"), "--brief", "--out", "out"]));
+    let out = cluster.folder().join("out");
+    let report = std::fs::read(out.join("report.json")).expect("a report");
+    let report: serde_json::Value = serde_json::from_slice(&report).expect("JSON");
+    assert_eq!(report["dissenters"][0]["name"], "mallory");
+    assert_eq!(report["verdicts"][0]["ballots"], serde_json::json!([]));
+    assert!(!out.join("ballots.json").exists());
+    let mut verify = command("coordinator");
+    verify.args(["verify", "certificate.quorate", "--value", "value.txt"]).current_dir(out);
+    assert!(succeeds(&run(&mut verify)).contains("mallory"));
 }

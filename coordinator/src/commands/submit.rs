@@ -22,6 +22,7 @@ use crate::{
         follow::{Follower, default_dir},
         job_file::{self, CheckedJob},
         job_name::short,
+        report::BallotFiles,
         results_folder, summary,
     },
     embedded::{EmbeddedCluster, EmbeddedConfig, GpuUse},
@@ -154,7 +155,9 @@ async fn run_on(
         return Ok(ExitCode::from(DONE));
     }
     let described = format!("job {name} ({id}): {}", describe_plan(&job.plan));
-    let mut follower = Follower::new(id, Some((job, started)), arguments.out.clone(), awaiting.json);
+    let ballot_files = if arguments.brief { BallotFiles::CertificateOnly } else { BallotFiles::All };
+    let mut follower = Follower::new(id, Some((job, started)), arguments.out.clone(), awaiting.json)
+        .with_ballots_in(ballot_files);
     follower.print_note(&described);
     tokio::select! {
         ended = Box::pin(follower.follow(client)) => return ended,

@@ -61,8 +61,12 @@ fn named_by_digits(arguments: &Verify) -> Option<ClaimedConstant> {
 
 fn has_flags_of_claim(arguments: &Verify) -> bool {
     let Verify { decimals, method, strict, run, .. } = arguments;
-    let has_cluster =
-        run.out.is_some() || run.embedded || run.workers.is_some() || run.embedded_liar || run.no_gpu;
+    let has_cluster = run.out.is_some()
+        || run.brief
+        || run.embedded
+        || run.workers.is_some()
+        || run.embedded_liar
+        || run.no_gpu;
     decimals.is_some() || method.is_some() || *strict || has_cluster
 }
 

@@ -4,6 +4,7 @@ use std::fs::{self, File};
 
 use client::{
     Client, ResultTiming,
+    report::BallotFiles,
     results_folder::{
         BALLOTS_FILE, JobPhase, REPORT_FILE, VALUE_FILE, certificate::CertificateFile, collect, finalise,
     },
@@ -30,8 +31,10 @@ async fn results_are_finalised_in_place_unless_another_job_replaced_them() {
     let early =
         collect((&client, job), (stream, certificate), (&plan, None), destination).await.expect("written");
     fs::write(folder.join(BALLOTS_FILE), "old").expect("writable");
-    let arriving =
-        client.result_and_certificate(job, Some(plan.clone()), ResultTiming::Now).await.expect("a result");
+    let arriving = client
+        .result_and_certificate(job, Some(plan.clone()), ResultTiming::Now, BallotFiles::All)
+        .await
+        .expect("a result");
     let renewed = finalise(early, (&client, job), arriving, (&plan, None)).await.expect("written");
     let renewed = renewed.expect("the directory holds no other job");
     assert!(fs::read(folder.join(BALLOTS_FILE)).expect("ballots").starts_with(b"["));
@@ -39,8 +42,10 @@ async fn results_are_finalised_in_place_unless_another_job_replaced_them() {
     assert_eq!(verify(&certificate[..], &[]).expect("the certificate verifies").outcomes, 2);
     assert_eq!(fs::read_to_string(folder.join(VALUE_FILE)).expect("a value"), "2\t1 + 1\n4\t2 + 2\n");
     fs::write(folder.join(REPORT_FILE), "{\"job\": \"sums\", \"job_id\": \"another\"}").expect("writable");
-    let arriving =
-        client.result_and_certificate(job, Some(plan.clone()), ResultTiming::Now).await.expect("a result");
+    let arriving = client
+        .result_and_certificate(job, Some(plan.clone()), ResultTiming::Now, BallotFiles::All)
+        .await
+        .expect("a result");
     let renewed = finalise(renewed, (&client, job), arriving, (&plan, None)).await.expect("nothing to write");
     assert!(renewed.is_none(), "the other job's results stay as they are");
     let left: Vec<_> = fs::read_dir(root.path()).expect("a folder").collect();
@@ -63,8 +68,10 @@ async fn results_written_during_a_job_match_results_written_after_it() {
     let root = tempfile::tempdir().expect("a temporary folder");
     let mut reports = Vec::new();
     for wanted in [ResultTiming::WhenFinished, ResultTiming::Now] {
-        let (stream, certificate) =
-            client.result_and_certificate(job, Some(plan.clone()), wanted).await.expect("a result");
+        let (stream, certificate) = client
+            .result_and_certificate(job, Some(plan.clone()), wanted, BallotFiles::All)
+            .await
+            .expect("a result");
         let certificate = certificate.expect("a certificate");
         let folder = root.path().join(format!("{wanted:?}"));
         let arrived = (stream, Ok(certificate));

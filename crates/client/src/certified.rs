@@ -21,7 +21,7 @@ use crate::{
     CHUNK_BYTES_MAX, RESPONSE_TIMEOUT, accepted,
     certificate::{CertificateStream, SPOOLED_BYTES},
     exit::CommandError,
-    report::{Reporter, StageEntries},
+    report::{BallotFiles, Reporter, StageEntries},
     result::{ResultStream, next_chunk, temp_file_error},
     unexpected,
 };
@@ -45,6 +45,7 @@ pub(super) async fn receive(
     mut stream: Stream,
     (submitted_bytes, file_bytes): (u64, Option<u64>),
     plan: Option<Plan>,
+    ballot_files: BallotFiles,
     timeout: Duration,
 ) -> Result<(ResultStream, CertificateStream), CommandError> {
     let damaged = || CommandError::Broken("the result is damaged".to_owned());
@@ -67,7 +68,8 @@ pub(super) async fn receive(
         match accepted(stream.reader.require_within(timeout).await?)? {
             Response::Context { length_bytes } => {
                 let context = value(&mut stream, length_bytes).await?;
-                let reporter = Reporter { plan: plan.clone(), policy: submitted.policy.clone(), context };
+                let reporter =
+                    Reporter { plan: plan.clone(), policy: submitted.policy.clone(), context, ballot_files };
                 let draft = writing
                     .map_or_else(|| reporter.begin(), |(_, draft)| Ok(draft))
                     .map_err(temp_file_error)?;

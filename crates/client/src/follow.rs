@@ -21,6 +21,7 @@ use super::{
     Client, ProgressStream, ResultStream, ResultTiming,
     display::Display,
     job_file::{self, CheckedJob},
+    report::BallotFiles,
     results_folder::{self, JobPhase, PendingCertificate, ValueSummary, WrittenResults},
     search::SearchReport,
     summary,
@@ -42,6 +43,7 @@ pub struct Follower {
     job: Option<CheckedJob>,
     out: Option<PathBuf>,
     quiet: bool,
+    ballot_files: BallotFiles,
     display: Display,
     /// The time at which this command submitted the job, or `None` if it did not.
     started: Option<Instant>,
@@ -73,6 +75,7 @@ impl Follower {
             job,
             out,
             quiet,
+            ballot_files: BallotFiles::All,
             display,
             started,
             written,
@@ -81,6 +84,12 @@ impl Follower {
             is_early_possible: true,
             is_searching: false,
         }
+    }
+
+    /// Chooses which result files have the ballots. By default all do.
+    #[must_use]
+    pub fn with_ballots_in(self, ballot_files: BallotFiles) -> Self {
+        Self { ballot_files, ..self }
     }
 
     /// Prints a line above the progress bar.
@@ -207,8 +216,12 @@ impl Follower {
         client: &Client,
         (updates, mut progress): (&mut ProgressStream, JobProgress),
     ) -> Result<JobProgress, CommandError> {
-        let mut arriving =
-            pin!(client.result_and_certificate(self.id, self.plan(), ResultTiming::WhenFinished));
+        let mut arriving = pin!(client.result_and_certificate(
+            self.id,
+            self.plan(),
+            ResultTiming::WhenFinished,
+            self.ballot_files
+        ));
         let arrived = loop {
             self.show(&progress);
             tokio::select! {
@@ -247,7 +260,8 @@ impl Follower {
         client: &Client,
         phase: JobPhase,
     ) -> Result<(WrittenResults, Duration), CommandError> {
-        let arriving = client.result_and_certificate(self.id, self.plan(), ResultTiming::Now).await?;
+        let arriving =
+            client.result_and_certificate(self.id, self.plan(), ResultTiming::Now, self.ballot_files).await?;
         self.collect_arrived(client, arriving, phase).await
     }
 
@@ -284,7 +298,8 @@ impl Follower {
         if written.report.status.is_over() {
             return Ok(Some((written, after)));
         }
-        let arriving = client.result_and_certificate(self.id, self.plan(), ResultTiming::Now).await?;
+        let arriving =
+            client.result_and_certificate(self.id, self.plan(), ResultTiming::Now, self.ballot_files).await?;
         let planned = (&job.plan, job.file.as_deref());
         match results_folder::finalise(written, (client, self.id), arriving, planned).await {
             Ok(finalised) => Ok(finalised.map(|written| (written, after))),

@@ -56,7 +56,7 @@ use wire::{
 pub use certificate::CertificateStream;
 pub use result::ResultStream;
 
-use crate::{exit::CommandError, nonce::nonce};
+use crate::{exit::CommandError, nonce::nonce, report::BallotFiles};
 use link::{CoordinatorLink, LEADER_TIMEOUT, NotAdmitted};
 use recorder::CoordinatorRecorder;
 use result::next_chunk;
@@ -642,6 +642,7 @@ impl Client {
         job: JobId,
         plan: Option<job::plan::Plan>,
         timing: ResultTiming,
+        ballot_files: BallotFiles,
     ) -> Result<(ResultStream, Result<CertificateStream, CommandError>), CommandError> {
         let (file, awaited) = (plan.is_none(), timing == ResultTiming::WhenFinished);
         let mut stream =
@@ -653,6 +654,7 @@ impl Client {
                     stream,
                     (submitted_bytes, file_bytes),
                     plan,
+                    ballot_files,
                     timing.timeout(),
                 )
                 .await
@@ -678,7 +680,8 @@ impl Client {
         job: JobId,
         folder: &Path,
     ) -> Result<results_folder::WrittenResults, CommandError> {
-        let (mut stream, certificate) = self.result_and_certificate(job, None, ResultTiming::Now).await?;
+        let (mut stream, certificate) =
+            self.result_and_certificate(job, None, ResultTiming::Now, BallotFiles::All).await?;
         let known = job_file::of_result(&mut stream)?;
         let planned = (&known.plan, known.file.as_deref());
         let phase = results_folder::JobPhase::Over;

@@ -4,7 +4,7 @@
 use std::{io, sync::Arc};
 
 use bytes::Bytes;
-use client::report::{ReportPart, Reporter, WrittenReport};
+use client::report::{BallotFiles, ReportPart, Reporter, WrittenReport};
 use record::ledger::Entry;
 use transport::Stream;
 use wire::{message::Response, status::JobState};
@@ -60,6 +60,7 @@ fn write_now(mut result: JobResult, shared: &ServerContext) -> io::Result<ReadyR
         plan: (*result.definition.plan).clone(),
         policy: result.definition.submitted.policy.clone(),
         context: result.context.clone(),
+        ballot_files: BallotFiles::All,
     };
     let written = reporter.finish(None, |draft| each_entry(&mut |entry| reporter.add(draft, entry)))?;
     Ok(ReadyResult { result, verdicts, written })

@@ -42,12 +42,21 @@ const BALLOTS_TASKS_MAX: u64 = 10_000;
 /// The initial buffer size, which fits the report of a one-task job without reallocation.
 const SHORT_JSON_BYTES: usize = 4 * 1024;
 
+/// Which of a job's result files have its ballots.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BallotFiles {
+    /// The certificate, the report and `ballots.json`, unless the job has very many tasks.
+    All,
+    CertificateOnly,
+}
+
 /// Writes the report of one job.
 #[derive(Debug)]
 pub struct Reporter {
     pub plan: Plan,
     pub policy: Policy,
     pub context: ReportContext,
+    pub ballot_files: BallotFiles,
 }
 
 /// A piece of JSON output with a known length.
@@ -74,7 +83,7 @@ pub struct WrittenReport {
     pub brief: Option<Vec<u8>>,
     /// The report, as JSON.
     pub report: Vec<ReportPart>,
-    /// The signed ballots, as JSON. Empty if the job has too many tasks.
+    /// The signed ballots, as JSON. Empty if they are left to the certificate.
     pub ballots: Vec<ReportPart>,
 }
 
@@ -127,6 +136,7 @@ impl Reporter {
     }
 
     fn begin_with(&self, tasks: u64) -> io::Result<ReportDraft> {
+        let lists_ballots = self.ballot_files == BallotFiles::All && tasks <= BALLOTS_TASKS_MAX;
         Ok(ReportDraft {
             tasks,
             is_early: self.context.state == JobState::Running,
@@ -135,7 +145,7 @@ impl Reporter {
             turnout: Turnout::default(),
             verdicts: JsonList::new(tasks)?,
             first: FirstVerdicts::default(),
-            ballots: (tasks <= BALLOTS_TASKS_MAX).then(|| JsonList::new(tasks)).transpose()?,
+            ballots: lists_ballots.then(|| JsonList::new(tasks)).transpose()?,
         })
     }
 

@@ -57,7 +57,7 @@ impl StageEntries {
         };
         // The job's report names the quarantines, which belong to no stage.
         context.notes.quarantines.clear();
-        let reporter = Reporter { plan: job.plan.clone(), policy: job.policy.clone(), context };
+        let reporter = Reporter { plan: job.plan.clone(), policy: job.policy.clone(), context, ..*job };
         let mut draft = reporter.begin_with(stage.plan.tasks())?;
         entries().try_for_each(|entry| reporter.add(&mut draft, entry.clone()))?;
         Ok(reporter.complete(draft)?.0)

@@ -13,7 +13,7 @@ use record::{
 };
 use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId};
 
-use super::{Reporter, tasks::FinishedTask};
+use super::{BallotFiles, Reporter, tasks::FinishedTask};
 
 /// The totals of all audits.
 #[derive(Debug, Default)]
@@ -190,8 +190,8 @@ impl Reporter {
             Verdict::Undecided => "undecided",
         };
         let cast = || task.ballots.values().chain(&task.audits);
-        let lists_ballots =
-            with_all_ballots || cast().any(|(cast, _)| !matches!(standing(cast, task), "agrees" | "passes"));
+        let is_unanimous = || cast().all(|(cast, _)| matches!(standing(cast, task), "agrees" | "passes"));
+        let lists_ballots = self.ballot_files == BallotFiles::All && (with_all_ballots || !is_unanimous());
         TaskReport {
             index,
             task: decided.task.to_string(),

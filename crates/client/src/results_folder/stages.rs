@@ -78,8 +78,10 @@ pub(super) fn write_votes(
         let pending = PendingReport::of(report, brief)?;
         let conclusion = super::conclude(reading, value, &pending.report);
         written.push(pending.write(&conclusion, create(&dir, REPORT_FILE)?).map_err(failed)?);
-        let mut out = create(&dir, BALLOTS_FILE)?;
-        io::copy(&mut joined(ballots), &mut out).and_then(|_| out.flush()).map_err(failed)?;
+        if !ballots.is_empty() {
+            let mut out = create(&dir, BALLOTS_FILE)?;
+            io::copy(&mut joined(ballots), &mut out).and_then(|_| out.flush()).map_err(failed)?;
+        }
         let [certificate, link] = [folder, &dir].map(|dir| dir.join(CERTIFICATE_FILE));
         // Some file systems have no links.
         fs::hard_link(&certificate, &link)
