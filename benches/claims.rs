@@ -2,21 +2,21 @@
 //! decimals: `cargo bench -p quorate-benches --bench claims`.
 //!
 //! Every run is a whole `coordinator` process with an embedded cluster of three workers and the default policy.
-//! `QUORATE_BASELINE` names another `coordinator` executable for the computation, such as a released one.
+//! `QUORATE_BASELINE` names another `coordinator` executable, such as a released one, which takes turns with ours.
 //! Options: `--items N` (the decimals, default ten million), `--rounds R` (default 5).
 
 use std::{
     env,
     error::Error,
     fs,
-    path::Path,
-    process::{Command, ExitCode},
+    path::{Path, PathBuf},
+    process::ExitCode,
     time::Instant,
 };
 
 use quorate_benches::{
     arguments::measure_with,
-    program::{build, command, run},
+    program::{build, command, command_at, run},
     timing::Rounds,
 };
 use serde_json::Value;
@@ -34,43 +34,55 @@ fn measure(rounds: usize, decimals: u32) -> Result<(), Box<dyn Error>> {
         ("wrong in the middle", Some(decimals / 2)),
         ("wrong near the end", Some(decimals - 100)),
     ];
+    let ours = PathBuf::from(command("coordinator")?.get_program());
+    let programs: Vec<PathBuf> =
+        [ours].into_iter().chain(env::var_os("QUORATE_BASELINE").map(PathBuf::from)).collect();
+    // Each measurement has one column per program.
     let mut times = Rounds::default();
     for _ in 0..rounds {
-        let began = Instant::now();
-        let value = compute(dir.path(), decimals)?;
-        let mut row = vec![Some(began.elapsed().as_secs_f64())];
+        let mut row = Vec::new();
+        let mut value = Vec::new();
+        for program in &programs {
+            let began = Instant::now();
+            value = compute(program, dir.path(), decimals)?;
+            row.push(Some(began.elapsed().as_secs_f64()));
+        }
         for (_, wrong) in cases {
-            row.push(Some(verify(dir.path(), value.clone(), wrong)?));
+            for program in &programs {
+                row.push(Some(verify(program, dir.path(), value.clone(), wrong)?));
+            }
         }
         times.push(row);
         fs::remove_dir_all(dir.path().join("results"))?;
     }
     println!("pi, {decimals} decimals, medians of {rounds} rounds: seconds, and relative to computing");
     let names = ["computing"].into_iter().chain(cases.map(|(name, _)| name));
-    for (column, name) in names.enumerate() {
+    for (column, name) in (0..).step_by(programs.len()).zip(names) {
         let [seconds, ratio] = [times.median(column), times.ratio(column, 0)].map(Option::unwrap_or_default);
-        println!("{seconds:>9.2} {ratio:>6.2}  {name}");
+        let to_baseline = (programs.len() > 1).then(|| times.ratio(column, column + 1)).flatten();
+        let to_baseline = to_baseline.map(|ratio| format!(", {ratio:.2} of the baseline's time"));
+        println!("{seconds:>9.2} {ratio:>6.2}  {name}{}", to_baseline.unwrap_or_default());
     }
     Ok(())
 }
 
-fn compute(dir: &Path, decimals: u32) -> Result<Vec<u8>, Box<dyn Error>> {
+fn compute(program: &Path, dir: &Path, decimals: u32) -> Result<Vec<u8>, Box<dyn Error>> {
     let job =
         format!("name = \"pi\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = {decimals}\n");
     fs::write(dir.join("pi.toml"), job)?;
-    let mut coordinator = env::var_os("QUORATE_BASELINE")
-        .map_or_else(|| command("coordinator"), |path| Ok(Command::new(path)))?;
+    let mut coordinator = command_at(program);
     run(coordinator.args(["submit", "pi.toml", "--embedded", "--no-gpu", "--json"]).current_dir(dir))?;
     Ok(fs::read(dir.join("results/pi/value.txt"))?)
 }
 
 /// Changes the decimal `wrong` of `value`, and returns the seconds until the right verdict.
-fn verify(dir: &Path, mut value: Vec<u8>, wrong: Option<u32>) -> Result<f64, Box<dyn Error>> {
+fn verify(program: &Path, dir: &Path, mut value: Vec<u8>, wrong: Option<u32>) -> Result<f64, Box<dyn Error>> {
     if let Some(place) = wrong {
         value[place as usize + 1] ^= 1;
     }
     fs::write(dir.join("pi.txt"), value)?;
-    let (mut coordinator, began) = (command("coordinator")?, Instant::now());
+    let mut coordinator = command_at(program);
+    let began = Instant::now();
     let arguments = ["verify", "pi.txt", "--constant", "pi", "--embedded", "--no-gpu", "--json"];
     let output = coordinator.args(arguments).current_dir(dir).output()?;
     let seconds = began.elapsed().as_secs_f64();

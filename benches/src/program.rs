@@ -53,12 +53,18 @@ pub fn command(name: &str) -> Result<Command, Box<dyn Error>> {
     if !path.exists() {
         return Err(format!("{} is missing; run this with `cargo bench`", path.display()).into());
     }
+    Ok(command_at(&path))
+}
+
+/// Like [`command`], for an executable anywhere.
+#[must_use]
+pub fn command_at(path: &Path) -> Command {
     let mut command = Command::new(path);
     for (key, _) in env::vars_os().filter(|(key, _)| key.to_string_lossy().starts_with("QUORATE_")) {
         command.env_remove(key);
     }
     command.stdin(Stdio::null());
-    Ok(command)
+    command
 }
 
 /// Runs a command to completion and returns its standard output.

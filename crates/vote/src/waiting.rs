@@ -134,8 +134,7 @@ fn waits_for_memory(index: u64, small: usize, workers: usize, reason: &str) -> S
         (small, workers) => format!("{small} of the {workers} here have too little"),
     };
     format!(
-        "task {index} {}: {subject} ({})",
-        wire::status::WAITS_FOR_MEMORY,
+        "task {index} waits for a worker with more memory: {subject} ({})",
         reason.replace("this worker", if workers == 1 { "it" } else { "one of them" })
     )
 }

@@ -222,15 +222,7 @@ const fn default_share() -> u32 {
     1
 }
 
-/// The words of [`JobProgress::waiting`] if a task fits into no worker's memory.
-pub const WAITS_FOR_MEMORY: &str = "waits for a worker with more memory";
-
 impl JobProgress {
-    #[must_use]
-    pub fn waits_for_memory(&self) -> bool {
-        self.waiting.as_ref().is_some_and(|reason| reason.contains(WAITS_FOR_MEMORY))
-    }
-
     /// Returns the progress of a job whose tasks have not been counted yet.
     #[must_use]
     pub fn starting() -> Self {

@@ -2,8 +2,10 @@
 //! with a unanimous verdict, a corrected dispute, a bundle, a late ballot and an equivocation.
 
 use job::{
-    JobSpec,
-    claims::{CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FileComparison, PackedDecimals},
+    JobSpec, Stage,
+    claims::{
+        CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FileComparison, PackedDecimals, SearchStage,
+    },
     digits::{Constant, Digits},
     expressions::{Answer, Checksum, RangeAnswer, Refusal, RefusalKind, Words},
     hex_digits::Fraction,
@@ -331,6 +333,8 @@ pub fn entries() -> Vec<Entry> {
         Record::Tested(Tested { counted, accepted })
     }));
     records.push(Record::Readmitted { worker, engine: Engine::Gpu });
+    let stage = Stage::Search(SearchStage::Conversion { decimals: 5_000, search_from: Some(2_500) });
+    records.push(Record::Extended { job: JobId([1; 16]), stage, tasks: 6 });
     records.extend(retired());
     for value in [Some("12".to_owned()), None] {
         records.push(Record::Agreed(Agreed { key: "team/budget".to_owned(), value, version: 1, by: worker }));
