@@ -161,13 +161,21 @@ proptest! {
     }
 }
 
+/// Returns the memory that one thread reserves for 200,000 decimals of the sum of `(p / 100)^k / k`.
+fn reserved_bytes(p: &str, with_witness: bool) -> u64 {
+    let formula = single(series((1, 0), p, "100", "1", "k"));
+    let task = Task::Series(SeriesDigits { decimals: 200_000, formulas: [formula.clone(), formula].into() });
+    memory_bytes(&task, Formula::FirstSeries, with_witness, NonZeroUsize::MIN)
+}
+
 #[test]
 fn a_series_of_many_terms_reserves_no_more_memory_than_one_of_few() {
-    let reserved = |p: &str| {
-        let formula = single(series((1, 1), p, "100", "1", "k"));
-        let task =
-            Task::Series(SeriesDigits { decimals: 100_000, formulas: [formula.clone(), formula].into() });
-        memory_bytes(&task, Formula::FirstSeries, false, NonZeroUsize::MIN)
-    };
-    assert_eq!(reserved("99"), reserved("1"));
+    assert_eq!(reserved_bytes("83", false), reserved_bytes("1", false));
+}
+
+#[test]
+fn the_memory_for_a_witness_covers_the_exact_sums_of_a_slow_series() {
+    // A worker's peak resident memory grows by 153 MB for this task.
+    assert!((153_000_000..300_000_000).contains(&reserved_bytes("83", true)));
+    assert!(reserved_bytes("1", true) < 50_000_000);
 }

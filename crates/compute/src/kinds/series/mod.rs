@@ -33,7 +33,9 @@ impl ComputeKind for SeriesDigits {
     }
 
     fn memory_bytes(&self, formula: Formula, with_witness: bool, threads: NonZeroUsize) -> u64 {
-        let weight = weight(select_series(self, formula).0, self.decimals);
+        let series = select_series(self, formula).0;
+        let exact_weight = if with_witness { exact_weight(series, self.decimals) } else { 0 };
+        let weight = weight(series, self.decimals).max(exact_weight);
         digits::memory_bytes(self.decimals, weight, with_witness, threads)
     }
 
@@ -73,4 +75,10 @@ fn weight(formula: &SeriesFormula, decimals: u64) -> u64 {
     let convergences = formula.summands.iter().map(|summand| Convergence::of(&summand.series));
     let hump_bits = convergences.map(|found| found.map_or(0, |convergence| convergence.hump_bits())).max();
     4 * bits.saturating_add(hump_bits.unwrap_or(0)).div_ceil(bits)
+}
+
+/// Returns the weight of the exact sums of a witness, which are the longer the slower a series converges. It allows 9 bytes
+/// for each byte of the witness's bound. The slowest series needs 6, measured at 200,000 decimals.
+fn exact_weight(formula: &SeriesFormula, decimals: u64) -> u64 {
+    digits::witness_bytes_max(formula, decimals).div_ceil(4 * decimals.max(1))
 }
