@@ -9,6 +9,7 @@ mod damage;
 mod disk;
 mod figures;
 mod fixtures;
+mod invalid_entry;
 mod results;
 mod retention;
 mod retired;

@@ -16,6 +16,9 @@
 //! - *Leases do not survive.* Leases, cancellations and requests for outcomes are sent immediately, because
 //!   they reveal no decision. The next leader leases the open tasks again.
 //!
+//! An entry that violates a rule ([`Machine::violation`]) stops the driver as a crash would: it commits nothing more,
+//! and returns no more steps.
+//!
 //! The next leader starts with [`Driver::take_over`]. Its clock must not be earlier than the last entry.
 #![forbid(unsafe_code)]
 
@@ -95,6 +98,9 @@ impl<D: Decider, Action, Lease, Extra: Default> Driver<D, Action, Lease, Extra> 
 
     /// Returns the next step that is ready, if any.
     pub fn next_step(&mut self) -> Option<DriverStep<Action>> {
+        if self.has_stopped() {
+            return None;
+        }
         loop {
             if let Some(step) = self.queue.next_ready() {
                 return Some(step);
@@ -147,7 +153,11 @@ impl<D: Decider, Action, Lease, Extra: Default> Driver<D, Action, Lease, Extra> 
 
     /// Submits the pending batch to the log if it is due. Returns whether the log accepted a batch.
     pub fn commit(&mut self, log: &mut impl Log<Extra>, now_ms: u64) -> bool {
-        self.queue.commit(log, now_ms)
+        !self.has_stopped() && self.queue.commit(log, now_ms)
+    }
+
+    fn has_stopped(&self) -> bool {
+        self.machine().violation().is_some()
     }
 
     /// Reports that the first `batches` batches are durable.
