@@ -195,6 +195,7 @@ impl WorldCounts {
         self.takeovers += other.takeovers;
         self.replaced += other.replaced;
         self.deposed_leases += other.deposed_leases;
+        self.dependent_leases += other.dependent_leases;
         self.deposed_confirmations += other.deposed_confirmations;
         self.records += other.records;
         self.syncs += other.syncs;

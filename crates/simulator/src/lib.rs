@@ -26,6 +26,8 @@
 //!   withhold outcomes, or mix wrong, duplicate and old ballots with good ones ([`behaviour`]).
 //! - *Audits*, in some worlds: a faulty auditor may lie, and a faulty prover may deliver a correct value with
 //!   an invalid proof, or nothing.
+//! - *Jobs* end in folds or in a chain in some worlds ([`dependencies`]). The ids of those tasks cover the accepted
+//!   digests of their inputs.
 //! - *The coordinator* records each decision before announcing it, and may crash between any two actions. A
 //!   new machine then reads the log, workers rejoin, and clients resubmit their unacknowledged jobs.
 //! - *The [`disk`]* is a list of records with a synced prefix. A crash preserves that prefix and a possibly
@@ -54,6 +56,7 @@
 pub mod behaviour;
 pub mod campaign;
 pub mod costs;
+pub mod dependencies;
 pub mod disk;
 pub mod invariants;
 pub mod network;

@@ -3,15 +3,22 @@
 //! The whole scenario is derived from a seed and the user's options before the simulation starts, so a test
 //! can inspect or modify it.
 
+use std::ops::Range;
+
 use job::policy::{Auditing, Electorate, Mode, Policy};
 use vote::liveness::LivenessConfig;
-use wire::domain::{Axis, Engine};
+use wire::{
+    domain::{Axis, Engine},
+    ids::JobId,
+};
 
 use crate::{
     behaviour::{AuditorBehaviour, Behaviour, ProverBehaviour},
+    dependencies::Dependencies,
     network::LinkConditions,
     options::{FaultLevel, NODES_DRAWN_MAX, Options, tolerated_with_coordinator},
     rng::{RngStream, SimRng},
+    values::job_number,
 };
 
 pub const SECOND_US: u64 = 1_000_000;
@@ -20,6 +27,9 @@ const FAULT_PERIOD_US: u64 = 60 * SECOND_US;
 
 /// The probability that an eligible world has audits.
 const AUDITED_PER_MILLION: u32 = 150_000;
+
+/// The probability that a job ends in folds or in a chain.
+const DEPENDENT_PER_MILLION: u32 = 300_000;
 
 /// The maximum skew between the clocks of coordinators: one hour.
 const CLOCK_SKEW_MS_MAX: u64 = 3_600_000;
@@ -82,6 +92,19 @@ pub struct PlannedJob {
     pub at_us: u64,
     /// At least 1.
     pub tasks: u64,
+    pub dependencies: Dependencies,
+}
+
+impl PlannedJob {
+    fn independent(at_us: u64, tasks: u64) -> Self {
+        Self { at_us, tasks, dependencies: Dependencies::None }
+    }
+
+    /// Returns the tasks whose outcomes task `index` reads.
+    #[must_use]
+    pub fn inputs(&self, index: u64) -> Range<u64> {
+        self.dependencies.inputs(index, self.tasks)
+    }
 }
 
 /// The plan of one world.
@@ -186,6 +209,12 @@ impl Scenario {
         if count > 1 {
             scenario.draw_coordinators(count, rng);
         }
+        for job in &mut scenario.jobs {
+            if rng.happens(DEPENDENT_PER_MILLION) {
+                job.dependencies =
+                    if rng.happens(500_000) { Dependencies::Chain } else { Dependencies::Folds };
+            }
+        }
         scenario
     }
 
@@ -194,11 +223,17 @@ impl Scenario {
         self.jobs.iter().map(|job| job.tasks).sum()
     }
 
+    /// Returns a job without tasks if the id is not planned.
+    #[must_use]
+    pub fn job(&self, id: JobId) -> PlannedJob {
+        self.jobs.get(job_number(id) as usize).copied().unwrap_or(PlannedJob::independent(0, 0))
+    }
+
     /// Turns each task into its own job and runs the jobs one after another, as rounds.
     #[must_use]
     pub fn in_rounds(mut self) -> Self {
         let tasks = self.tasks();
-        self.jobs = (0..tasks).map(|_| PlannedJob { at_us: 0, tasks: 1 }).collect();
+        self.jobs = (0..tasks).map(|_| PlannedJob::independent(0, 1)).collect();
         self.sequential = true;
         // Rounds display the votes, so every worker must stay in them.
         self.quarantines = Quarantines::Disabled;
@@ -364,14 +399,14 @@ impl Scenario {
 /// Splits the tasks over up to four jobs, which are submitted while faults are being injected.
 fn jobs(has_faults: bool, tasks: u64, rng: &mut SimRng) -> Vec<PlannedJob> {
     if !has_faults {
-        return vec![PlannedJob { at_us: 0, tasks }];
+        return vec![PlannedJob::independent(0, tasks)];
     }
     let count = rng.in_range(1..=4);
     let mut times: Vec<u64> = (0..count).map(|_| rng.in_range(0..=FAULT_PERIOD_US / 2)).collect();
     times.sort_unstable();
     let share = tasks.div_ceil(count);
     let tasks_of = |number: u64| share.min(tasks.saturating_sub(number * share));
-    let jobs = (0..).zip(times).map(|(number, at_us)| PlannedJob { at_us, tasks: tasks_of(number) });
+    let jobs = (0..).zip(times).map(|(number, at_us)| PlannedJob::independent(at_us, tasks_of(number)));
     jobs.filter(|job| job.tasks > 0).collect()
 }
 

@@ -24,22 +24,23 @@ pub fn job_number(job: JobId) -> u32 {
     u32::from_be_bytes([a, b, c, d])
 }
 
+/// `inputs` has the accepted digest of each task that this one reads, or `None` where there is none.
 #[must_use]
-pub fn task_id(job: JobId, index: u64) -> TaskId {
-    let [a, b, c, d, ..] = job.0;
-    TaskId(Digest(spread((u64::from(u32::from_be_bytes([a, b, c, d])) << 32) | index, 0)))
+pub fn task_id(job: JobId, index: u64, inputs: impl Iterator<Item = Option<Digest>>) -> TaskId {
+    let alone = Digest(spread((u64::from(job_number(job)) << 32) | index, 0));
+    TaskId(inputs.fold(alone, |id, input| Digest(spread(first_lane(id), input.map_or(0, first_lane)))))
 }
 
 /// The correct digest of a task.
 #[must_use]
 pub fn truth(task: TaskId) -> Digest {
-    Digest(spread(first_lane(task), 1))
+    Digest(spread(first_lane(task.0), 1))
 }
 
 /// A wrong digest, which differs for each `liar`.
 #[must_use]
 pub fn lie(task: TaskId, liar: u32) -> Digest {
-    Digest(spread(first_lane(task), 2 + u64::from(liar)))
+    Digest(spread(first_lane(task.0), 2 + u64::from(liar)))
 }
 
 /// Workers are numbered from 0, whereas [`worker_name`] counts from 1.
@@ -63,9 +64,9 @@ pub fn worker_name(worker: u32) -> String {
     format!("node {}", u64::from(worker) + 1)
 }
 
-fn first_lane(task: TaskId) -> u64 {
+fn first_lane(digest: Digest) -> u64 {
     let mut lane = [0; 8];
-    lane.copy_from_slice(&task.0.0[..8]);
+    lane.copy_from_slice(&digest.0[..8]);
     u64::from_le_bytes(lane)
 }
 

@@ -9,6 +9,7 @@
 //! | `truth.rs` | No wrong value is accepted within the policy's fault bound. |
 //! | `majority.rs` | An accepted value has the quorum, more than half of all ballots, and the required spread. |
 //! | `audits.rs` | An accepted value has passed the audits that the policy requires. |
+//! | `inputs.rs` | A task begins after its inputs, and its id covers their accepted digests. |
 //! | `decided.rs` | With enough honest workers, every task is decided. |
 //! | `one_verdict.rs` | Each task has one verdict in the whole log, and it is announced at most once. |
 //! | `durable.rs` | Every announcement is synced beforehand and still holds after each crash. |
@@ -29,6 +30,7 @@ mod corrected;
 mod decided;
 mod durable;
 mod history;
+mod inputs;
 mod majority;
 mod no_rerun;
 mod one_verdict;
@@ -188,13 +190,14 @@ impl Invariants {
     ) -> Result<(), Violation> {
         self.standings.check_lease(worker_number(worker), engine, replica)?;
         no_rerun::check(&self.history, replica)?;
+        inputs::check(&self.history, SimTaskKey::of(replica), replica.task, &self.scenario)?;
         self.presence.check(worker_number(worker), replica.index, &self.history, machine)
     }
 
     /// Checks a verdict as it is written. `held` is whether the coordinator already has the outcome.
     ///
     /// # Errors
-    /// Fails if the verdict is a duplicate, is wrong within the fault bound, or lacks the required votes.
+    /// Fails if the verdict is a duplicate, has the wrong id, is wrong within the fault bound, or lacks the required votes.
     pub fn decided(
         &mut self,
         decided: &Decided,
@@ -203,9 +206,10 @@ impl Invariants {
         machine: &Machine,
     ) -> Result<(), Violation> {
         let task = SimTaskKey { job: decided.job, index: decided.index };
+        inputs::check(&self.history, task, decided.task, scenario)?;
         let record = self.history.task_mut(task);
         one_verdict::check_written(task, record, &decided.verdict)?;
-        truth::check(task, &decided.verdict, scenario)?;
+        truth::check(decided, scenario)?;
         majority::check(task, record, decided, scenario, machine)?;
         record.decide(decided.verdict.clone());
         record.held = held;

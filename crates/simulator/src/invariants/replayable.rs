@@ -2,7 +2,7 @@
 //! that it reaches the leader's state.
 
 use record::state::{RuleViolation, State};
-use vote::TakeoverError;
+use vote::{Machine, TakeoverError};
 use wire::codec;
 
 use super::Violation;
@@ -19,6 +19,10 @@ impl From<TakeoverError> for Violation {
 
 pub(crate) fn check_entry(position: u64, violations: &[RuleViolation]) -> Result<(), Violation> {
     violations.first().map_or(Ok(()), |rule| Err(violation(format!("entry {position}: {rule}"))))
+}
+
+pub(crate) fn check_leader(machine: &Machine) -> Result<(), Violation> {
+    machine.violation().map_or(Ok(()), |rule| Err(violation(format!("an entry of the leader: {rule}"))))
 }
 
 pub(crate) fn through_snapshot(state: &State) -> Result<State, Violation> {

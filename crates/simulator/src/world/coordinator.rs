@@ -2,16 +2,10 @@
 //! coordinator does. Any output that reveals a decision waits for the disk.
 
 use driver::{Decider, DriverStep, Order, Orders, Peers};
-use job::{
-    answers::Version,
-    task::{AuditMethod, Weight},
-};
-use vote::{Abilities, Input, Output, TaskTerms, Tasks};
+use vote::{Abilities, Input, Output};
 use wire::{
     ballot::{AuthenticBallot, Ballot, SignedBallot},
     bundle::BundleItem,
-    domain::Engine,
-    formula::Formula,
     identity::{NodeId, Signature},
     ids::JobId,
     status::Liveness,
@@ -20,57 +14,16 @@ use wire::{
 use super::{
     Stopped, World, WorldCounts,
     message::{SimBundle, SimCoordinatorMessage, SimEvent, SimLease, SimWorkerMessage},
+    tasks,
 };
 use crate::{
-    invariants::SimTaskKey,
+    invariants::{SimTaskKey, replayable},
     network::{Direction, SendResult, SimNetwork},
-    scenario::Scenario,
     values,
 };
 
-/// The engines of every simulated task.
-const ENGINES: &[Engine] = &[Engine::Cpu, Engine::Gpu];
-const ONE_FORMULA: &[Formula] = &[Formula::Direct];
-const TWO_FORMULAS: &[Formula] = &[Formula::Chudnovsky, Formula::GaussLegendre];
-
 /// How long a client waits before it resubmits its job.
 const RESUBMIT_US: u64 = 500_000;
-
-struct SimulatedTasks {
-    job: JobId,
-    count: u64,
-    formulas: &'static [Formula],
-    audits: AuditMethod,
-}
-
-impl Tasks for SimulatedTasks {
-    fn count(&self) -> u64 {
-        self.count
-    }
-
-    fn terms(&self, index: u64) -> TaskTerms {
-        TaskTerms {
-            id: values::task_id(self.job, index),
-            formulas: self.formulas,
-            engines: ENGINES,
-            weight: Weight::Light,
-            audits: self.audits,
-            answers: Version::First,
-            rules: 0,
-        }
-    }
-}
-
-pub(super) fn tasks(scenario: &Scenario, job: JobId) -> Box<dyn Tasks> {
-    // With two formulas, one of them sums a series, so an audit needs a proof as well as the outcome.
-    let (formulas, audits) = if scenario.two_formulas {
-        (TWO_FORMULAS, AuditMethod::Residues)
-    } else {
-        (ONE_FORMULA, AuditMethod::SampledItems)
-    };
-    let count = scenario.jobs.get(values::job_number(job) as usize).map_or(0, |planned| planned.tasks);
-    Box::new(SimulatedTasks { job, count, formulas, audits })
-}
 
 impl<D: Decider> World<D> {
     /// The time on the coordinator's clock.
@@ -96,7 +49,7 @@ impl<D: Decider> World<D> {
             return Ok(());
         }
         let policy = self.scenario.policy.clone();
-        let tasks = tasks(&self.scenario, job);
+        let tasks = tasks::of(&self.scenario, job, &[]);
         self.handle_input(Input::synthetic_job(job, policy, tasks))?;
         // The coordinator may have crashed before it recorded the submission.
         if self.up {
@@ -303,7 +256,7 @@ impl<D: Decider> World<D> {
                 Some(DriverStep::Deferred(job)) => self.invariants.job_acknowledged(job)?,
             }
         }
-        Ok(())
+        Ok(replayable::check_leader(self.driver.machine())?)
     }
 
     /// Sends this step's orders as one message per worker, and starts a sync of the written entries.
@@ -330,6 +283,8 @@ impl<D: Decider> World<D> {
                 let audit = audit.map(|order| self.audit_input(SimTaskKey::of(&replica), &order));
                 let work = SimLease { replica, engine, formula, audit };
                 self.counts.leases += 1;
+                self.counts.dependent_leases +=
+                    u64::from(!self.scenario.job(replica.job).inputs(replica.index).is_empty());
                 self.invariants.leased(&worker, &replica, engine, self.driver.machine())?;
                 self.driver.order(worker, Order::Lease(work));
             }

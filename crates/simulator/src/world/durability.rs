@@ -14,7 +14,7 @@ use record::{
 use vote::Takeover;
 use wire::ids::JobId;
 
-use super::{Stopped, World, WorldCounts, config, coordinator, deposed::Deposed, message::SimEvent};
+use super::{Stopped, World, WorldCounts, config, deposed::Deposed, message::SimEvent, tasks};
 use crate::{
     invariants::{SimTaskKey, Violation, is_wrong, replayable},
     rng::machine_seed,
@@ -200,7 +200,7 @@ impl<D: Decider> World<D> {
         let takeover = Takeover::read::<Violation>(
             replayable::through_snapshot(&self.follower)?,
             &unheld.collect(),
-            |job| Ok(coordinator::tasks(&self.scenario, job)),
+            |job| Ok(tasks::of(&self.scenario, job, entries)),
             |position| Ok(entries.get(usize::try_from(position).unwrap_or(usize::MAX)).cloned()),
         )?;
         driver.take_over(takeover, at_ms + self.clock_ahead_ms);
@@ -269,7 +269,6 @@ fn count_verdicts(counts: &mut WorldCounts, entries: &[Entry]) {
             Verdict::Accepted(_) => counts.accepted += 1,
             Verdict::Undecided | Verdict::Failed(_) => counts.undecided += 1,
         }
-        let task = SimTaskKey { job: decided.job, index: decided.index };
-        counts.wrong += u64::from(is_wrong(task, &decided.verdict));
+        counts.wrong += u64::from(is_wrong(decided));
     }
 }

@@ -12,6 +12,7 @@ mod faults;
 mod message;
 mod node;
 mod outbox;
+mod tasks;
 mod worker;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,6 +58,8 @@ pub struct WorldCounts {
     /// Tasks that ever had two different digests.
     pub disputes: u64,
     pub leases: u64,
+    /// Leases of tasks that read the outcomes of others.
+    pub dependent_leases: u64,
     /// Bundles that passed authentication.
     pub bundles: u64,
     /// Ballots that the machine accepted.

@@ -29,6 +29,7 @@ fn nothing_is_violated_whatever_goes_wrong() {
         assert_eq!(counts.lost > 0 && counts.doubled > 0, faults != FaultLevel::None, "{counts:?}");
         assert_eq!(counts.crashes > 0, faults == FaultLevel::All, "{counts:?}");
         assert_eq!(counts.standbys > 0, faults != FaultLevel::None, "{counts:?}");
+        assert!(counts.dependent_leases > 1000, "{counts:?}");
         assert!(0 < counts.rejections && counts.rejections < counts.audits, "{counts:?}");
         assert!(counts.quarantines > 0 && counts.records > 20_000 && counts.syncs > 0, "{counts:?}");
     }

@@ -10,7 +10,7 @@ use record::{
     state::{RuleViolation, State},
     verdict::Verdict,
 };
-use vote::{Config, Input, Machine, Output, Rejected, tally::Tally};
+use vote::{Config, Input, Machine, Output, Rejected, TaskTerms, Tasks, tally::Tally};
 use wire::{
     ballot::{Ballot, CountedBallot, ReplicaId, SignedBallot},
     bundle::BundleItem,
@@ -64,6 +64,36 @@ pub(super) enum Bug {
     QuarantinesNobody,
     /// A quarantined engine is readmitted at once.
     LetsBackAtOnce,
+    /// The id of a dependent task leaves out the digests of its inputs.
+    IdsIgnoreInputs,
+    /// A dependent task begins while one of its prerequisites is still open.
+    BeginsOneTaskEarly,
+}
+
+/// A job's tasks, as a machine with a bug about dependent tasks treats them.
+struct PlantedTasks {
+    bug: Bug,
+    tasks: Box<dyn Tasks>,
+}
+
+impl Tasks for PlantedTasks {
+    fn count(&self) -> u64 {
+        self.tasks.count()
+    }
+
+    fn terms(&self, index: u64) -> TaskTerms {
+        self.tasks.terms(index)
+    }
+
+    fn note_accepted(&mut self, index: u64, digest: Digest) {
+        if self.bug != Bug::IdsIgnoreInputs {
+            self.tasks.note_accepted(index, digest);
+        }
+    }
+
+    fn prerequisites(&self, index: u64) -> u64 {
+        self.tasks.prerequisites(index).saturating_sub(u64::from(self.bug == Bug::BeginsOneTaskEarly))
+    }
 }
 
 /// Maps a task and a prover to the first auditor that rejected the prover.
@@ -246,6 +276,12 @@ impl Planted {
 
 impl Decider for Planted {
     fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
+        let input = match input {
+            Input::JobSubmitted { submitted, tasks } => {
+                Input::JobSubmitted { submitted, tasks: Box::new(PlantedTasks { bug: self.bug, tasks }) }
+            }
+            other => other,
+        };
         let mut counted = None;
         match &input {
             Input::JobSubmitted { submitted, .. } => {

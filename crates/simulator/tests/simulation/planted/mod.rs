@@ -223,3 +223,15 @@ fn an_early_readmission_is_found() {
     let invariant = "standing follows from the ledger";
     assert_found(Bug::LetsBackAtOnce, options, invariant, "but its quarantine ends at");
 }
+
+#[test]
+fn an_id_that_leaves_out_the_inputs_is_found() {
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
+    assert_found(Bug::IdsIgnoreInputs, options, "a task's id covers its inputs", "does not follow from");
+}
+
+#[test]
+fn a_task_that_begins_before_its_inputs_is_found() {
+    let options = Options { faults: FaultLevel::None, ..Options::default() };
+    assert_found(Bug::BeginsOneTaskEarly, options, "a task's id covers its inputs", "has begun before");
+}
