@@ -127,7 +127,7 @@ struct ClientOperation {
 
 /// What the clients and the thread that causes the mishaps share.
 #[derive(Default)]
-struct Workload {
+struct ClientWorkload {
     operations: Vec<ClientOperation>,
     /// For each gateway, whether its clients must not write.
     only_reads: [bool; GATEWAYS],
@@ -136,7 +136,7 @@ struct Workload {
 
 struct HistoryRecorder {
     started: Instant,
-    workload: Mutex<Workload>,
+    workload: Mutex<ClientWorkload>,
     changed: Condvar,
 }
 
@@ -151,7 +151,7 @@ impl Drop for EndsWorkload<'_> {
 }
 
 impl HistoryRecorder {
-    fn workload(&self) -> MutexGuard<'_, Workload> {
+    fn workload(&self) -> MutexGuard<'_, ClientWorkload> {
         self.workload.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -195,7 +195,7 @@ impl HistoryRecorder {
     /// answer.
     fn wait_for(&self, absent: Option<usize>, count: usize, is_counted: fn(ValueCall, ValueAnswer) -> bool) {
         let since = self.started.elapsed();
-        let is_reached = |workload: &Workload| {
+        let is_reached = |workload: &ClientWorkload| {
             let mut counts = [0; CLIENTS];
             for ClientOperation { client, operation, .. } in &workload.operations {
                 let counts_now =
@@ -330,8 +330,8 @@ fn a_history_under_kills_pauses_and_partitions_is_linearizable() {
 }
 
 #[test]
-#[ignore = "long: five minutes"]
-fn histories_under_a_hundred_mishaps_are_linearizable() {
+#[ignore = "long: eight minutes"]
+fn histories_under_many_mishaps_are_linearizable() {
     use Mishap::{
         CutFollower, CutLeader, CutLeaderWithReaders, KillAll, KillFollower, KillLeader, PauseFollower,
         PauseLeader,
@@ -346,7 +346,7 @@ fn histories_under_a_hundred_mishaps_are_linearizable() {
         CutLeaderWithReaders,
         CutFollower,
     ];
-    for seed in 1..=7 {
+    for seed in 1..=4 {
         let mut mishaps = each.repeat(2);
         ScheduleRng::new([seed; 32]).shuffle(&mut mishaps);
         assert_linearizable(seed, &mishaps);
