@@ -30,7 +30,7 @@ const JOIN_RETRIES_MAX: u32 = 5;
 
 pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> {
     if let Some(coordinator) = arguments.standby_of.take() {
-        return standby::run(arguments, coordinator).await;
+        return Box::pin(standby::run(arguments, coordinator)).await;
     }
     let state_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
     let certificates = arguments.state.certificates.files()?.map(CertificateFiles::from);

@@ -55,7 +55,7 @@ pub(super) async fn run(arguments: Serve, coordinator: Address) -> Result<ExitCo
     let never = CancellationToken::new();
     tokio::select! {
         Err(error) = standby.follow(&target) => Err(error),
-        () = files.run(Some(&sources), &never) => Err(CommandError::Broken("the check of the files failed".to_owned())),
+        () = Box::pin(files.run(Some(&sources), &never)) => Err(CommandError::Broken("the check of the files failed".to_owned())),
         () = interrupted() => {
             eprintln!("stopping");
             standby.ledger.close();

@@ -60,7 +60,7 @@ pub(super) struct FileEvents {
 }
 
 /// Applies a run of entries, and collects what they change outside the state.
-pub(super) struct EntryApplier<'a> {
+pub(super) struct EntryRun<'a> {
     ledger: &'a LedgerReader,
     rows: JobRows,
     /// The last outcome that was found in the database. Most verdicts of a job of checks accept the same one.
@@ -69,7 +69,7 @@ pub(super) struct EntryApplier<'a> {
     files: FileEvents,
 }
 
-impl<'a> EntryApplier<'a> {
+impl<'a> EntryRun<'a> {
     pub(super) fn new(ledger: &'a LedgerReader) -> Result<Self, LedgerError> {
         let rows = JobRows(ledger.snapshot_now()?);
         Ok(Self { ledger, rows, last_row: None, past: Vec::new(), files: FileEvents::default() })
@@ -241,17 +241,17 @@ impl LedgerReader {
 
     /// Applies batches that were just written to the database.
     pub(super) fn apply(&self, batches: &[Pending]) -> Result<(), LedgerError> {
-        let mut applier = EntryApplier::new(self)?;
+        let mut run = EntryRun::new(self)?;
         let mut applied = self.state.applied.write().unwrap_or_else(PoisonError::into_inner);
         for Pending { batch, .. } in batches {
             for outcome in &batch.outcomes {
                 applied.external.get_mut(&outcome.job).map(|external| external.remove(&outcome.digest));
             }
             for entry in &batch.entries {
-                applier.apply(&mut applied, entry);
+                run.apply(&mut applied, entry);
             }
         }
         // The state must not be read without its retired jobs.
-        applier.flush(&mut applied).inspect_err(|error| applied.stuck = Some(error.to_string()))
+        run.flush(&mut applied).inspect_err(|error| applied.stuck = Some(error.to_string()))
     }
 }

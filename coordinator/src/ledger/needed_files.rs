@@ -49,7 +49,9 @@ impl LedgerReader {
         let mut needed = NeededFiles::default();
         for (job, outcomes) in &applied.external {
             let is_complete = applied.state.end_of(*job) == Some(JobState::Reconciled);
-            outcomes.keys().for_each(|digest| needed.add_outcome(*digest, is_complete));
+            for digest in outcomes.keys() {
+                needed.add_outcome(*digest, is_complete);
+            }
         }
         drop(applied);
         for outcome in self.read_past(|| tables.outcomes())? {

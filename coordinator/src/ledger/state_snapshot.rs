@@ -17,7 +17,7 @@ use wire::{
 
 use super::{
     Applied, LedgerError, LedgerReader,
-    applied::EntryApplier,
+    applied::EntryRun,
     error::guarded,
     past::PastChange,
     snapshot::optional_table,
@@ -45,29 +45,29 @@ impl LedgerReader {
             self.clear_past()?;
         }
         let mut applied = old.or(current).unwrap_or_default();
-        let mut applier = EntryApplier::new(self)?;
+        let mut run = EntryRun::new(self)?;
         // Outcomes may have been added to the database since the snapshot.
         applied.external.retain(|job, external| {
-            external.retain(|digest, _| !applier.is_row(*job, *digest));
+            external.retain(|digest, _| !run.is_row(*job, *digest));
             !external.is_empty()
         });
         let history = applied.state.upgrade();
-        applier.past.extend(history.files.into_iter().map(PastChange::FileSubmitted));
+        run.past.extend(history.files.into_iter().map(PastChange::FileSubmitted));
         for retired in history.retired {
-            applier.retire(&mut applied, retired);
+            run.retire(&mut applied, retired);
         }
         let first = applied.state.size();
         info!(snapshot = first, entries = self.snapshot()?.size()?, "reading the ledger");
         for found in self.entries(first..)? {
             match found {
-                Ok((_, entry)) => applier.apply(&mut applied, &entry),
+                Ok((_, entry)) => run.apply(&mut applied, &entry),
                 Err(error) => applied.stuck = Some(error.to_string()),
             }
-            if applier.past.len() >= CHANGES_MAX {
-                applier.flush(&mut applied)?;
+            if run.past.len() >= CHANGES_MAX {
+                run.flush(&mut applied)?;
             }
         }
-        applier.flush(&mut applied)?;
+        run.flush(&mut applied)?;
         *self.state.applied.write().unwrap_or_else(PoisonError::into_inner) = applied;
         Ok(covered)
     }

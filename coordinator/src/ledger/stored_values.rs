@@ -84,8 +84,8 @@ impl LedgerReader {
         self.barrier.wait();
         let applied = self.applied_now()?;
         let tables = self.past_tables()?;
-        let ended = recent_values(&applied.state).filter_map(|(id, job)| Some((job.end?.position, id)));
-        let recent: BTreeSet<(u64, JobId)> = ended.collect();
+        let finished = recent_values(&applied.state).filter_map(|(id, job)| Some((job.end?.position, id)));
+        let recent: BTreeSet<(u64, JobId)> = finished.collect();
         drop(applied);
         if !self.read_past(|| tables.has_values(2u64.saturating_sub(recent.len() as u64)))? {
             return Ok(None);
@@ -106,8 +106,8 @@ impl LedgerReader {
             return Ok(false);
         };
         let had_value = facts.accepted > 0 && facts.end.is_some_and(|end| end.state != JobState::Incomplete);
-        let has_value =
+        let is_here =
             short_bytes > 0 || long_outcomes.iter().any(|digest| self.long_outcomes.contains(digest));
-        Ok(had_value && !has_value && !facts.is_question && facts.removal.is_none())
+        Ok(had_value && !is_here && !facts.is_question && facts.removal.is_none())
     }
 }

@@ -60,11 +60,13 @@ pub(super) const PAST_JOB_ENDS: TableDefinition<'_, &[u8; 16], u64> = TableDefin
 pub(super) const PAST_VALUES: TableDefinition<'_, u64, ()> = TableDefinition::new("past values");
 /// Maps the digest of a long outcome and a key of [`PAST_VALUES`] to a checksum of the digest, and to whether
 /// the job was complete.
-pub(super) const PAST_OUTCOMES: TableDefinition<'_, (&[u8; 32], u64), ([u8; 8], bool)> =
+pub(super) const PAST_OUTCOMES: TableDefinition<'_, (&[u8; 32], u64), PastOutcomeRow> =
     TableDefinition::new("past outcomes");
 /// Maps the digest of each file that was submitted with a job to a checksum of the digest.
 pub(super) const SUBMITTED_FILES: TableDefinition<'_, &[u8; 32], [u8; 8]> =
     TableDefinition::new("submitted files");
+
+type PastOutcomeRow = ([u8; 8], bool);
 
 const JOB_ROW_BYTES: usize = 17;
 

@@ -65,7 +65,9 @@ fn needed_files(ledger: &Ledger) -> BTreeSet<BlobName> {
 fn the_state_does_not_grow_with_the_number_of_finished_jobs() {
     let snapshot_bytes = |count| {
         let mut state = State::default();
-        finished_jobs(count).iter().for_each(|entry| assert_eq!(state.apply(entry), []));
+        for entry in finished_jobs(count) {
+            assert_eq!(state.apply(&entry), []);
+        }
         codec::encode(&state).len()
     };
     // Larger positions and counts take a few more bytes.

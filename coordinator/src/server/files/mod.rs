@@ -272,7 +272,7 @@ impl FileKeeper {
             match self.fetch_each(&mut restoration.missing, &source).await {
                 Ok(()) => restoration.answers += 1,
                 Err(RestoreFileError::Transfer(error)) => {
-                    debug!(%error, "files are fetched from another coordinator")
+                    debug!(%error, "files are fetched from another coordinator");
                 }
                 Err(error) => warn!(%error, "a missing file was not restored"),
             }

@@ -189,7 +189,7 @@ impl TextReader<'_, '_, '_> {
     fn read_table(&mut self, bytes: usize, rows: &SpotRows) -> Result<(), DigitFileError> {
         self.cursor.pass(bytes, |line, text| match rows.in_line(line.index) {
             Some((spot, _)) if spot.place > DECIMALS_MAX => {
-                self.skips.note(SkipReason::Far, line.number, text)
+                self.skips.note(SkipReason::Far, line.number, text);
             }
             Some((spot, bytes)) => {
                 self.skips.read(line.number);
