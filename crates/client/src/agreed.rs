@@ -54,7 +54,7 @@ impl Client {
             Ok(Some(response)) => change_in(response),
             Ok(None) => {
                 let reason =
-                    "it sent no response, as a version does that is too old for the request".to_owned();
+                    "it sent no response: it has stopped leading, or is too old for the request".to_owned();
                 Err(CommandError::ProposalUnanswered { key, reason })
             }
             Err(CommandError::Broken(reason)) => Err(CommandError::ProposalUnanswered { key, reason }),

@@ -56,7 +56,17 @@ pub(super) async fn get_with_proof(
     key: String,
     shared: &ServerContext,
 ) -> Result<Response, ClientRequestError> {
-    confirm_current(shared).await?;
+    // A value that is read after the request arrived is current if this term still leads after that, so the two overlap.
+    let read = async { Ok(read_with_proof(key, shared).await) };
+    let ((), response) = tokio::try_join!(confirm_current(shared), read)?;
+    // The confirmation may be that of a later term of this coordinator, which begins only after this one has stopped.
+    if shared.stop.is_cancelled() {
+        return Err(ClientRequestError::NoMajority);
+    }
+    response
+}
+
+async fn read_with_proof(key: String, shared: &ServerContext) -> Result<Response, ClientRequestError> {
     let requested = key.clone();
     let Some(value) = call_core(shared, |reply| CoreRequest::Agreed { key: requested, reply }).await? else {
         return Ok(Response::Error(ProposalError::NoValue { key }.to_string()));
