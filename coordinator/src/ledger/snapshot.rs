@@ -201,15 +201,24 @@ impl Snapshot {
                 .collect::<Result<Vec<_>, _>>()
         })?;
         let read = |(size, bytes): (u64, Vec<u8>)| {
-            let head: SignedHead = codec::decode("ledger head", &bytes, HEAD_BYTES_MAX).map_err(|error| {
-                self.damaged(format!("its head of {size} entries cannot be read: {error}"))
-            })?;
+            let head = self.decode_head(size, &bytes)?;
             if head.head.tree.size != size || !head.is_authentic() {
                 return Err(self.damaged(format!("its head of {size} entries has no valid signature")));
             }
             Ok(head)
         };
         rows.into_iter().map(read).collect()
+    }
+
+    /// Returns the last head without checking its signature.
+    pub(super) fn last_head_unverified(&self) -> Result<SignedHead, LedgerError> {
+        let (size, bytes) = self.read(|| self.heads.last())?.ok_or_else(|| self.damaged("it has no head"))?;
+        self.decode_head(size.value(), bytes.value())
+    }
+
+    fn decode_head(&self, size: u64, bytes: &[u8]) -> Result<SignedHead, LedgerError> {
+        codec::decode("ledger head", bytes, HEAD_BYTES_MAX)
+            .map_err(|error| self.damaged(format!("its head of {size} entries cannot be read: {error}")))
     }
 
     /// Returns the entry at `position`, which must exist.

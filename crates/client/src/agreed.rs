@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    sync::PoisonError,
     time::{Duration, Instant},
 };
 
@@ -16,7 +17,6 @@ use transport::{Backoff, Stream};
 use wire::{
     agreed::{AgreedChange, AgreedValue, ChangeScope},
     head::ProvenEntry,
-    identity::NodeId,
     message::{Request, Response},
 };
 
@@ -69,7 +69,7 @@ impl Client {
     pub async fn agreed(&self, key: String) -> Result<(AgreedValue, ProvenEntry), CommandError> {
         match self.request(Request::Agreed(key.clone())).await? {
             Response::Agreed { value, proof: Some(proof) } => {
-                if value.key == key && is_proven(&value, &proof, self.coordinator()) {
+                if value.key == key && self.is_proven(&value, &proof) {
                     return Ok((value, *proof));
                 }
                 let reason =
@@ -78,6 +78,23 @@ impl Client {
             }
             other => Err(unexpected(&other)),
         }
+    }
+
+    /// Returns whether `proof` shows the value at its stated position in this coordinator's ledger. A later entry
+    /// may have replaced the value.
+    fn is_proven(&self, value: &AgreedValue, proof: &ProvenEntry) -> bool {
+        let agreed = Entry { at_ms: value.at_ms, record: Record::Agreed(value.clone().into()) };
+        if agreed.to_bytes() != proof.entry || proof.path.position != value.position {
+            return false;
+        }
+        if *self.verified_head.read().unwrap_or_else(PoisonError::into_inner) == Some(proof.head) {
+            return proof.head.head.tree.check_inclusion(&proof.entry, &proof.path).is_ok();
+        }
+        let is_valid = proof.is_valid(self.coordinator());
+        if is_valid {
+            *self.verified_head.write().unwrap_or_else(PoisonError::into_inner) = Some(proof.head);
+        }
+        is_valid
     }
 
     /// Returns the current values under `prefix`, in the order of their last changes.
@@ -273,11 +290,4 @@ pub fn proven_json(value: &AgreedValue, proof: &ProvenEntry) -> Value {
     let mut object = json!(value);
     object["proof"] = json!({ "head": proof.head, "siblings": proof.path.siblings, "entry": HEXLOWER.encode(&proof.entry) });
     object
-}
-
-/// Returns whether `proof` shows the value at its stated position in this coordinator's ledger. A later entry
-/// may have replaced the value.
-fn is_proven(value: &AgreedValue, proof: &ProvenEntry, coordinator: NodeId) -> bool {
-    let agreed = Entry { at_ms: value.at_ms, record: Record::Agreed(value.clone().into()) };
-    agreed.to_bytes() == proof.entry && proof.path.position == value.position && proof.is_valid(coordinator)
 }

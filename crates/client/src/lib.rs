@@ -208,6 +208,8 @@ pub struct Client {
     target: RwLock<Target>,
     /// Whether the client only reads, so that a follower may answer if there is no leader.
     is_read_only: bool,
+    /// The head of the last valid proof of a value. Its signature need not be checked again.
+    verified_head: RwLock<Option<wire::head::SignedHead>>,
 }
 
 impl Client {
@@ -240,7 +242,7 @@ impl Client {
 
     fn new(link: CoordinatorLink, target: &Target, is_read_only: bool) -> Self {
         let (link, target) = (RwLock::new(Arc::new(link)), RwLock::new(target.clone()));
-        Self { link, failover_lock: Mutex::new(()), target, is_read_only }
+        Self { link, failover_lock: Mutex::new(()), target, is_read_only, verified_head: RwLock::default() }
     }
 
     /// Connects as a peer to the group member at one address, whether or not it is the leader. Used to copy

@@ -60,10 +60,11 @@ impl LedgerReader {
     /// If the ledger is damaged, or an earlier version archived the entry and that archive has been missing since.
     pub fn prove_value(&self, value: &AgreedValue) -> Result<ProvenEntry, LedgerError> {
         let position = value.position;
-        let head = self.head()?;
+        let snapshot = self.snapshot()?;
+        // The client checks the signature.
+        let head = snapshot.last_head_unverified()?;
         let tree = head.head.tree;
         let entry = Entry { at_ms: value.at_ms, record: Record::Agreed(value.clone().into()) }.to_bytes();
-        let snapshot = self.snapshot()?;
         let stored = self.read_paths(|table| Ok(table.get(position)?.map(|row| row.value())))?.flatten();
         let path = match stored {
             Some(path) => {
