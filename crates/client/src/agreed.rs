@@ -87,12 +87,12 @@ impl Client {
         if agreed.to_bytes() != proof.entry || proof.path.position != value.position {
             return false;
         }
-        if *self.verified_head.read().unwrap_or_else(PoisonError::into_inner) == Some(proof.head) {
+        if self.verified_head.read().unwrap_or_else(PoisonError::into_inner).as_deref() == Some(&proof.head) {
             return proof.head.head.tree.check_inclusion(&proof.entry, &proof.path).is_ok();
         }
         let is_valid = proof.is_valid(self.coordinator());
         if is_valid {
-            *self.verified_head.write().unwrap_or_else(PoisonError::into_inner) = Some(proof.head);
+            *self.verified_head.write().unwrap_or_else(PoisonError::into_inner) = Some(Box::new(proof.head));
         }
         is_valid
     }

@@ -114,7 +114,7 @@ impl Follower {
     /// # Errors
     /// As [`Follower::finish`].
     pub async fn follow(&mut self, client: Client) -> Result<ExitCode, CommandError> {
-        let watched = self.watch(client).await;
+        let watched = Box::pin(self.watch(client)).await;
         self.display.finish();
         self.finish(watched?).await
     }

@@ -209,7 +209,7 @@ pub struct Client {
     /// Whether the client only reads, so that a follower may answer if there is no leader.
     is_read_only: bool,
     /// The head of the last valid proof of a value. Its signature need not be checked again.
-    verified_head: RwLock<Option<wire::head::SignedHead>>,
+    verified_head: RwLock<Option<Box<wire::head::SignedHead>>>,
 }
 
 impl Client {
