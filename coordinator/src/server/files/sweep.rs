@@ -34,11 +34,19 @@ pub(super) struct Sweeper {
     pieces: BTreeMap<JobId, Vec<Digest>>,
     /// The released files that are still here, each with the time of its release.
     released: BTreeMap<BlobName, u64>,
+    /// The number of files that the last sweep found on the disk.
+    pub(super) files_seen: usize,
 }
 
 impl Sweeper {
     pub(super) fn new(company: Company) -> Self {
-        Self { company, started: SystemTime::now(), pieces: BTreeMap::new(), released: BTreeMap::new() }
+        Self {
+            company,
+            started: SystemTime::now(),
+            pieces: BTreeMap::new(),
+            released: BTreeMap::new(),
+            files_seen: 0,
+        }
     }
 
     /// Returns the needed files, and whether the pieces of every open job are among them. Blocks on the disk.
@@ -73,6 +81,7 @@ impl Sweeper {
         let ledger_ms = keeper.ledger.head()?.head.at_ms;
         let (mut needed, knows_pieces) = self.needed(keeper)?;
         let mut present = keeper.present();
+        self.files_seen = present.len();
         let is_unneeded = |file: &&BlobName| !needed.stored.contains(file) && !needed.awaited.contains(file);
         let unneeded: BTreeSet<BlobName> = present.iter().filter(is_unneeded).copied().collect();
         self.released.retain(|file, _| unneeded.contains(file));

@@ -20,10 +20,11 @@ use crate::ledger::NeededFiles;
 
 /// How often the keeper looks for a change. Also the shortest time between two sweeps.
 const POLL_PERIOD: Duration = Duration::from_millis(100);
-/// The longest time between two sweeps, unless sweeps are slow.
+/// The longest time between two sweeps, unless there are very many files.
 const SWEEP_PERIOD: Duration = Duration::from_secs(30);
-/// The pause after a sweep is at least this many times its duration.
-const SWEEP_PAUSE_FACTOR: u32 = 50;
+/// The pause after a sweep, for each file that it looked at. The sweep's own duration is no measure, because it
+/// includes waits for the ledger.
+const PAUSE_PER_FILE: Duration = Duration::from_micros(200);
 /// How long a coordinator may take to respond before it is left out of one round.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// An awaited outcome is requested after it has been missing this long. Usually a worker is delivering it.
@@ -88,12 +89,12 @@ impl FileKeeper {
         let mut absences = Absences::default();
         while !stop.is_cancelled() {
             let changes = self.ledger.file_changes();
-            let started = Instant::now();
             let keeper = self.clone();
             let swept = task::spawn_blocking(move || (sweeper.sweep(&keeper), sweeper)).await;
             let Ok((missing, returned)) = swept else { return };
             sweeper = returned;
-            let pause = POLL_PERIOD.max(started.elapsed() * SWEEP_PAUSE_FACTOR);
+            let pause =
+                POLL_PERIOD.max(PAUSE_PER_FILE * u32::try_from(sweeper.files_seen).unwrap_or(u32::MAX));
             let missing = missing.unwrap_or_else(|error| {
                 warn!(%error, "the files were not checked");
                 NeededFiles::default()
