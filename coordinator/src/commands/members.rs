@@ -17,22 +17,19 @@ const HANDOVER_ATTEMPTS_MAX: u32 = 7;
 
 pub(super) async fn run(arguments: MembersArgs) -> Result<ExitCode, CommandError> {
     if let Some(command) = arguments.command {
-        let (reach, request, message) = match command {
-            MembersCommand::Lead { address, reach } => return lead(&reach::target(&reach)?, &address).await,
+        return match command {
+            MembersCommand::Lead { address, reach } => lead(&reach::target(&reach)?, &address).await,
             MembersCommand::Remove { address, reach } => {
-                let message = format!("the coordinator at {address} was removed and will stop by itself");
-                (reach, Request::Dismiss(address), message)
+                Box::pin(remove(session::client(&reach).await?, address)).await
             }
             MembersCommand::Promote { address, reach } => {
-                let message = format!("the coordinator at {address} votes");
-                (reach, Request::Promote(address), message)
+                let client = session::client(&reach).await?;
+                client.request(Request::Promote(address.clone())).await?;
+                client.close().await;
+                println!("the coordinator at {address} votes");
+                Ok(ExitCode::from(DONE))
             }
         };
-        let client = session::client(&reach).await?;
-        client.request(request).await?;
-        client.close().await;
-        println!("{message}");
-        return Ok(ExitCode::from(DONE));
     }
     let client = session::read_only_client(&arguments.reach).await?;
     let members = client.members().await?;
@@ -51,6 +48,29 @@ pub(super) async fn run(arguments: MembersArgs) -> Result<ExitCode, CommandError
     } else {
         print(&members);
     }
+    Ok(ExitCode::from(DONE))
+}
+
+/// A leader that removes itself may close its connections before it answers. Its successor then tells whether the
+/// removal was committed.
+async fn remove(mut client: Client, address: String) -> Result<ExitCode, CommandError> {
+    let mut backoff = Backoff::new();
+    let mut removed = client.request(Request::Dismiss(address.clone())).await.map(drop);
+    while let Err(error) = removed {
+        if !error.is_broken() {
+            return Err(error);
+        }
+        client = client.reconnect(&mut backoff, error).await?;
+        removed = match client.members().await {
+            Ok(members) if !members.is_empty() && members.iter().all(|member| member.address != address) => {
+                Ok(())
+            }
+            Ok(_) => client.request(Request::Dismiss(address.clone())).await.map(drop),
+            Err(error) => Err(error),
+        };
+    }
+    client.close().await;
+    println!("the coordinator at {address} was removed and will stop by itself");
     Ok(ExitCode::from(DONE))
 }
 
