@@ -9,6 +9,7 @@ use std::{
 };
 
 use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum};
+use cli::{Address, byte_size::ByteSize, parse_address, parse_name};
 use client::reach::COORDINATOR_HEADING;
 pub use client::reach::{Reach, StateDir};
 use job::{
@@ -16,7 +17,6 @@ use job::{
     claims::ClaimMethod,
     digits::{ClaimedConstant, ConstantError},
 };
-use program::{Address, byte_size::ByteSize, parse_address, parse_name};
 use wire::limits::{DECIMALS_MAX, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SHARE_MAX, SUSPICION_THRESHOLD_MAX};
 
 /// Runs each computation on several workers and accepts the result that a majority signed

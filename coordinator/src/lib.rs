@@ -9,7 +9,7 @@
 
 // Replaces `println!` and related macros, because the standard ones panic on a closed pipe.
 #[macro_use]
-extern crate program as _;
+extern crate cli as _;
 
 pub mod arguments;
 pub mod commands;

@@ -14,9 +14,9 @@ use coordinator::{
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    program::run(&PROGRAM, |arguments: CoordinatorArgs| {
+    cli::run(&PROGRAM, |arguments: CoordinatorArgs| {
         commands::block_on(arguments.command).unwrap_or_else(|error| {
-            program::eprintln!("error: {error}");
+            cli::eprintln!("error: {error}");
             error.exit_code()
         })
     })

@@ -140,7 +140,7 @@ pub(crate) fn routes(shared: ApiState) -> Router {
 /// Gives a browser a session cookie in exchange for the key.
 async fn session(State(shared): State<ApiState>) -> ApiResult<impl IntoResponse> {
     // The file exists only if `coordinator open` launched the browser.
-    let _ = std::fs::remove_file(program::paths::sign_in_file());
+    let _ = std::fs::remove_file(cli::paths::sign_in_file());
     Ok(([(header::SET_COOKIE, shared.auth.cookie()?)], StatusCode::NO_CONTENT))
 }
 

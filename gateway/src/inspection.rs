@@ -22,11 +22,11 @@ use offline::{
     job_check::{self, JobCheck},
     verification::{self, CertificateCheck, VerifyOptions},
 };
-use program::{job_file::with_path, text_file};
 use record::certificate::CERTIFICATE_FILE;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::{io::AsyncWriteExt as _, process::Command, sync::Semaphore, time::timeout};
+use user_files::{job_file::with_path, text_file};
 use wire::identity::NodeId;
 
 use crate::{

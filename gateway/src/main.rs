@@ -6,7 +6,7 @@
 #![forbid(unsafe_code)]
 
 #[macro_use]
-extern crate program;
+extern crate cli;
 
 mod acceptor;
 mod api;
@@ -36,12 +36,12 @@ mod votes;
 use std::{fs, io, net::SocketAddr, path::PathBuf, process::ExitCode, sync::Arc, thread, time::Duration};
 
 use clap::{Parser, Subcommand};
+use cli::{interrupted, paths};
 use client::{
     exit::CommandError,
     reach::{self, GATEWAY_ADDRESS_FILE, Reach},
 };
 use futures_util::FutureExt;
-use program::{interrupted, paths};
 use tokio::sync::oneshot;
 use transport::CertificateFiles;
 

@@ -13,13 +13,13 @@ use axum::{
 use client::{digit_list, exit::CommandError, ready_made};
 use data_encoding::BASE64;
 use job::{Attachment, AttachmentData, digits::Constant, expressions};
-use program::{
+use serde::{Deserialize, Serialize};
+use user_files::{
     claim_file,
     job_file::{CheckedJob, UnusableJob, read_attachment},
     local_pieces::LocalPieces,
     text_file,
 };
-use serde::{Deserialize, Serialize};
 use wire::limits::JOB_FILE_BYTES_MAX;
 
 use crate::{

@@ -11,8 +11,8 @@ use job::{
     outcome::Outcome,
     plan::{Plan, ResultAssembler},
 };
-use program::{claim_file, local_pieces::LocalPieces};
 use quorate_tests::digit_layouts::{layouts, radix_layouts, wrapped_layouts};
+use user_files::{claim_file, local_pieces::LocalPieces};
 
 const HEXADECIMAL: &str = "243f6a8885a308d313198a2e03707344a4093822299f31d0082efa98ec4e6c89452821e638d01377";
 

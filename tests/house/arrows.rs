@@ -21,14 +21,12 @@ const ARROWS: &[(&str, Uses)] = &[
     ("quorate-compute", Uses::Below(&["quorate-job"])),
     ("quorate-gpu", Uses::Below(&["quorate-compute"])),
     ("quorate-transport", Uses::Below(&["quorate-wire"])),
-    ("quorate-program", Uses::Below(&["quorate-job"])),
+    ("quorate-user-files", Uses::Below(&["quorate-job"])),
+    ("quorate-cli", Uses::Below(&["quorate-user-files"])),
     ("quorate-journal", Uses::Below(&["quorate-wire"])),
     ("quorate-group", Uses::Below(&["quorate-transport", "quorate-journal"])),
-    (
-        "quorate-worker",
-        Uses::Below(&["quorate-gpu", "quorate-transport", "quorate-record", "quorate-program"]),
-    ),
-    ("quorate-client", Uses::Below(&["quorate-transport", "quorate-record", "quorate-program"])),
+    ("quorate-worker", Uses::Below(&["quorate-gpu", "quorate-transport", "quorate-record", "quorate-cli"])),
+    ("quorate-client", Uses::Below(&["quorate-transport", "quorate-record", "quorate-cli"])),
     ("quorate-offline", Uses::Below(&["quorate-client"])),
     ("quorate-agreement", Uses::Below(&["quorate-vote"])),
     (

@@ -18,6 +18,7 @@ use std::{
 };
 
 use clap::Args;
+use cli::exit;
 use compute::{control::Control, engine};
 use job::{
     JobSpec,
@@ -27,12 +28,11 @@ use job::{
     programs::RefusedRun,
     task::Task,
 };
-use program::{
-    exit,
+use serde_json::json;
+use user_files::{
     job_file::{CheckedJob, UnusableJob},
     local_pieces::LocalPieces,
 };
-use serde_json::json;
 use wire::{domain::Engine, formula::Formula, limits::REFUSED_RUNS_NAMED_MAX, memory::TooLarge};
 
 use crate::{
@@ -114,7 +114,7 @@ pub enum AloneError {
 }
 
 impl AloneError {
-    /// Returns the exit code, from the table in `program::exit`.
+    /// Returns the exit code, from the table in `cli::exit`.
     pub fn exit_code(&self) -> u8 {
         match self {
             Self::Job(UnusableJob::Invalid(_)) | Self::Formula { .. } | Self::Exists(_) | Self::NoKernel => 2,

@@ -2,8 +2,8 @@
 
 use std::{num::NonZeroUsize, path::PathBuf, sync::Arc, time::Duration};
 
+use cli::known_coordinators::KnownCoordinator;
 use job::drill::{DrillBehaviour, Misbehaviour};
-use program::known_coordinators::KnownCoordinator;
 use tokio_util::sync::CancellationToken;
 use transport::ConnectionConfig;
 use wire::{

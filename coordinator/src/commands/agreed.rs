@@ -3,8 +3,8 @@
 
 use std::process::ExitCode;
 
+use cli::{interrupted, output};
 use client::agreed::change_json;
-use program::{interrupted, output};
 use record::agreed::Proposal;
 use wire::agreed::{AgreedChange, Deletion};
 

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use program::interrupted;
+use cli::interrupted;
 use rug::{Integer, Rational};
 use tokio::sync::watch;
 use transport::Backoff;

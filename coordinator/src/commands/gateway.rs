@@ -10,7 +10,7 @@ use std::{
     process::{ExitCode, Stdio},
 };
 
-use program::paths;
+use cli::paths;
 use tokio::process::{Child, Command};
 
 use crate::{

@@ -12,8 +12,8 @@ use std::{
     process::ExitCode,
 };
 
+use cli::output;
 use indicatif::ProgressBar;
-use program::output;
 use record::certificate::{CERTIFICATE_MAGIC, CertificateHead, read_head};
 use serde_json::json;
 use wire::{cosigned::Cosigned, head::SignedHead, limits::TEXT_BYTES_MAX, merkle::TreeRoot};

@@ -6,7 +6,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use program::byte_size::ByteSize;
+use cli::byte_size::ByteSize;
 use transport::identity;
 
 use super::ledger_view;

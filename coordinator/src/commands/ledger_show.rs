@@ -3,7 +3,7 @@
 
 use std::{fmt::Write as _, process::ExitCode};
 
-use program::output;
+use cli::output;
 use record::ledger::Entry;
 use serde_json::json;
 use wire::{

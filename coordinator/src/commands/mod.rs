@@ -30,7 +30,7 @@ mod watch;
 
 use std::{io, process::ExitCode};
 
-use program::{ProgramInfo, paths};
+use cli::{ProgramInfo, paths};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::{

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use program::byte_size::ByteSize;
+use cli::byte_size::ByteSize;
 use record::setting::{ClusterSetting, ON, account_name};
 use serde::Serialize;
 use wire::{

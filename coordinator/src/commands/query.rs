@@ -3,7 +3,7 @@
 
 use std::process::ExitCode;
 
-use program::byte_size::ByteSize;
+use cli::byte_size::ByteSize;
 use record::state::RECENT_JOBS_MAX;
 use wire::status::ResultsUsage;
 

@@ -2,7 +2,7 @@
 
 use std::{path::Path, process::ExitCode, time::Duration};
 
-use program::{interrupted, secret};
+use cli::{interrupted, secret};
 use tokio_util::sync::CancellationToken;
 use transport::{
     Backoff, CertificateFiles, ConnectionConfig, LeaderWatch, Listener, ListenerConfig, identity,

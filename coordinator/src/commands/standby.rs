@@ -3,7 +3,7 @@
 
 use std::{convert::Infallible, process::ExitCode};
 
-use program::{Address, interrupted};
+use cli::{Address, interrupted};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use transport::{Backoff, Connection, identity, state_lock};

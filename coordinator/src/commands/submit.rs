@@ -7,8 +7,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use cli::{interrupted, interrupted_again};
 use job::plan::Plan;
-use program::{interrupted, interrupted_again};
 use wire::{domain::Axis, ids::JobId, thousands::counted};
 
 use super::{

@@ -4,7 +4,7 @@ use std::{fs::File, process::ExitCode};
 
 use job::{Attachment, JobSpec, claims::Claim, digits::ClaimedConstant, policy::Policy};
 use offline::verification::{self, CertificateCheck, VerifyOptions};
-use program::{
+use user_files::{
     digit_file,
     job_file::{CheckedJob, read_attachment},
     local_pieces::LocalPieces,

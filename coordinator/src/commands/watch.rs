@@ -3,7 +3,7 @@
 
 use std::{path::Path, process::ExitCode};
 
-use program::interrupted;
+use cli::interrupted;
 
 use super::{agreed, session};
 use crate::{

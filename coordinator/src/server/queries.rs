@@ -3,8 +3,8 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use cli::byte_size::ByteSize;
 use job::plan::unknown_conclusion;
-use program::byte_size::ByteSize;
 use record::{
     report::{AnswerExcerpts, OutcomeFindings, ReportContext},
     setting::{ClusterSetting, ON, account_name},

@@ -5,7 +5,7 @@ use std::{fs::File, io::Read as _, path::Path};
 
 use expression::Statement;
 use job::digits::Constant;
-use program::claim_file;
+use user_files::claim_file;
 
 /// The number of bytes that are read of a file.
 const HEAD_BYTES: u64 = 1 << 20;

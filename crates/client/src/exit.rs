@@ -1,9 +1,9 @@
-//! Defines the errors of commands and maps them to the exit codes in [`program::exit`].
+//! Defines the errors of commands and maps them to the exit codes in [`cli::exit`].
 
 use std::{error::Error, path::PathBuf, process::ExitCode};
 
-pub use program::exit::{DONE, FALSE, FILES, INCOMPLETE, INTERRUPTED, NEITHER, REFUSED, UNREACHABLE};
-use program::{IncompleteTlsArgs, secret::SecretError};
+pub use cli::exit::{DONE, FALSE, FILES, INCOMPLETE, INTERRUPTED, NEITHER, REFUSED, UNREACHABLE};
+use cli::{IncompleteTlsArgs, secret::SecretError};
 use transport::{ConnectError, FrameError, StreamError, identity::IdentityError};
 
 /// Why a command failed, in one sentence for its user.

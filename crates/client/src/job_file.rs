@@ -3,8 +3,8 @@
 use std::{io, path::Path, sync::Arc};
 
 use job::{JobFileErrors, JobSpec, digits::Constant, plan::Plan};
-pub use program::job_file::CheckedJob;
-use program::{
+pub use user_files::job_file::CheckedJob;
+use user_files::{
     job_file::{UnusableJob, read_attachment, with_path},
     text_file,
 };

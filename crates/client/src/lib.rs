@@ -3,7 +3,7 @@
 
 // Replaces `println!` and related macros, because the standard ones panic on a closed pipe.
 #[macro_use]
-extern crate program as _;
+extern crate cli as _;
 
 pub mod agreed;
 mod certificate;
@@ -38,7 +38,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use program::{TlsArgs, known_coordinators::KnownCoordinators, parse_address, paths, secret};
+use cli::{TlsArgs, known_coordinators::KnownCoordinators, parse_address, paths, secret};
 use record::ledger::{Entry, Submitted};
 use tokio::sync::Mutex;
 use transport::{Backoff, CertificateFiles, Connection, ConnectionConfig, Stream, identity, leader_watch};

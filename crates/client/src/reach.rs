@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use program::{TlsArgs, paths};
+use cli::{TlsArgs, paths};
 
 use crate::{Target, exit::CommandError, state_dir};
 

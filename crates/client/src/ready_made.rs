@@ -1,7 +1,7 @@
 //! Embeds the ready-made jobs in the executable, so that they run from any directory.
 
 use job::AttachmentData;
-use program::job_file::{CheckedJob, UnusableJob};
+use user_files::job_file::{CheckedJob, UnusableJob};
 
 use crate::exit::CommandError;
 

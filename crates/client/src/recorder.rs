@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use program::known_coordinators::{KnownCoordinator, KnownCoordinators};
+use cli::known_coordinators::{KnownCoordinator, KnownCoordinators};
 use tracing::{debug, warn};
 use transport::{Connection, blob::fetch_head};
 

@@ -5,8 +5,8 @@ use std::{path::PathBuf, sync::Arc};
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use job::pieces::PieceSource as _;
-use program::job_file::CheckedJob;
 use transport::task;
+use user_files::job_file::CheckedJob;
 use wire::{
     digest::Digest,
     ids::JobId,

@@ -2,10 +2,11 @@
 
 use std::{fmt::Write as _, sync::Arc, time::Duration};
 
+use cli::byte_size::ByteSize;
 use client::exit::CommandError;
 use job::programs::{Run, RunAbort, RunReport, Trap};
-use program::{byte_size::ByteSize, job_file::CheckedJob};
 use serde_json::{Value, json};
+use user_files::job_file::CheckedJob;
 use wire::{
     limits::{PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX},
     status::format_estimate,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use job::{outcome::Outcome, plan::Plan, task::Task};
-use program::local_pieces::LocalPieces;
+use user_files::local_pieces::LocalPieces;
 use worker::programs::LocalPrograms;
 
 /// Recomputes the tasks of one job.

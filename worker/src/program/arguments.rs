@@ -3,9 +3,9 @@
 use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use cli::{TlsArgs, parse_name};
 use gpu::GpuChoice;
 use job::drill::{self, Misbehaviour};
-use program::{TlsArgs, parse_name};
 use worker::alone::Compute;
 
 /// Compute tasks for a coordinator, and sign the results

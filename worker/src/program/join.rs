@@ -1,11 +1,9 @@
 //! Runs the command that the arguments select, by default joining a cluster. Maps errors to the exit codes in
-//! `program::exit`.
+//! `cli::exit`.
 
 use std::{process::ExitCode, sync::Arc, time::Duration};
 
-use gpu::{GpuAdapter, GpuChoice, GpuError, quiet_drivers};
-use job::drill::{MachineFault, Misbehaviour};
-use program::{
+use cli::{
     IncompleteTlsArgs, ProgramInfo, Signal,
     exit::{BROKEN, FILES, NEITHER, REFUSED},
     interrupted_again,
@@ -13,6 +11,8 @@ use program::{
     next_signal, paths,
     secret::{self, SecretError},
 };
+use gpu::{GpuAdapter, GpuChoice, GpuError, quiet_drivers};
+use job::drill::{MachineFault, Misbehaviour};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use transport::{CertificateFiles, ConnectionConfig, task};

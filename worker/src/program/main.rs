@@ -1,7 +1,7 @@
 //! The `worker` binary: joins a cluster and computes its tasks, or computes a job alone.
 
 #[macro_use]
-extern crate program;
+extern crate cli;
 
 mod arguments;
 mod gpus;
@@ -24,7 +24,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     memory::reexec_if_memory_limited();
-    program::run(&PROGRAM, |arguments| {
+    cli::run(&PROGRAM, |arguments| {
         join::run(arguments).unwrap_or_else(|error| {
             eprintln!("error: {error}");
             error.exit_code()

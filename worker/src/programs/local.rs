@@ -19,7 +19,7 @@ use job::{
     programs::{ProgramFiles, ProgramStep, ProgramTask, RunInput, RunReport},
     task::Task,
 };
-use program::local_pieces::LocalPieces;
+use user_files::local_pieces::LocalPieces;
 use wire::digest::Digest;
 
 use super::{NoSandbox, Sandboxes};

@@ -1,7 +1,7 @@
 //! Handles proposals for agreed values, the cluster's small replicated key-value store, which also holds the
 //! cluster's settings.
 
-use program::byte_size::ByteSize;
+use cli::byte_size::ByteSize;
 use record::{
     agreed::{Proposal, SETTINGS_PREFIX},
     ledger::Record,

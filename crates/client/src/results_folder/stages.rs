@@ -14,8 +14,8 @@ use job::{
     outcome::Outcome,
     plan::{OutcomeReading, Plan},
 };
-use program::job_file::CheckedJob;
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
+use user_files::job_file::CheckedJob;
 
 use super::{
     BALLOTS_FILE, JOB_FILE, REPORT_FILE, VALUE_FILE, ValueSummary, create,

@@ -16,8 +16,8 @@ use job::{
     programs::{Inputs, LongFiles, Program, inputs_of},
     strict_toml::quoted,
 };
-use program::{claim_file, job_file::read_attachment, local_pieces::LocalPieces};
 use record::certificate::CertificateReader;
+use user_files::{claim_file, job_file::read_attachment, local_pieces::LocalPieces};
 use wire::thousands::with_commas;
 
 /// Returns the pieces of the files at `paths`.

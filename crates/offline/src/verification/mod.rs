@@ -22,8 +22,8 @@ use job::{
     plan::{Plan, ResultAssembler, VoteEnding},
     policy::Electorate,
 };
-use program::local_pieces::LocalPieces;
 use record::certificate::{CertificateFault, CertificateReader, Findings};
+use user_files::local_pieces::LocalPieces;
 use wire::{conclusion::Conclusion, digest::Digest, identity::NodeId, status::JobState};
 
 use self::{claim::ProvenClaim, comparison::Compared};

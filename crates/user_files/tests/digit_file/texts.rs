@@ -3,7 +3,7 @@
 use std::io::{self, Read};
 
 use job::digits::Constant;
-use program::digit_file::{self, DigitFileError};
+use user_files::digit_file::{self, DigitFileError};
 use wire::limits::DECIMALS_MAX;
 
 use crate::{

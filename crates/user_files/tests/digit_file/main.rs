@@ -13,7 +13,7 @@ mod writing;
 use std::io::Read;
 
 use job::{claims::Radix, digits::Constant};
-use program::digit_file::{self, DigitFile, DigitFileError, DigitSink};
+use user_files::digit_file::{self, DigitFile, DigitFileError, DigitSink};
 
 const PI: &str = "1415926535897932384626433832795028841971693993751058209749445923078164062862089986280348253421170679\
                   8214808651328230664709384460955058223172535940812848111745028410270193852110555964462294895493038196";

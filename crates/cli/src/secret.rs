@@ -7,12 +7,10 @@ use std::{
     path::PathBuf,
 };
 
+use user_files::text_file::{self, ReadError, decode};
 use wire::limits::{NAME_BYTES_MAX, TOKEN_CHARS_MAX};
 
-use crate::{
-    paths,
-    text_file::{self, ReadError, decode},
-};
+use crate::paths;
 
 /// The maximum size of a token file: two bytes per character for UTF-16, plus a byte order mark and a line
 /// ending.

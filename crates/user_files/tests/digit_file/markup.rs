@@ -1,7 +1,7 @@
 //! Rows of markup that share a line of the file.
 
 use job::{claims::LineSpan, digits::Constant};
-use program::digit_file;
+use user_files::digit_file;
 
 use crate::{PI, assert_all, random_decimals, read_text, writing::lines};
 

@@ -1,6 +1,6 @@
 //! Provides print macros that tolerate a closed pipe. If the reader exits early, as `head` does, the standard
 //! macros panic, whereas these let the command finish with its own exit code.
-//! `#[macro_use] extern crate program` shadows the standard macros with them.
+//! `#[macro_use] extern crate cli` shadows the standard macros with them.
 
 use std::{
     fmt,

@@ -64,7 +64,7 @@ pub fn read_from(input: impl Read, limit: u64) -> Result<String, ReadError> {
 ///
 /// # Errors
 /// Any error from `parse`.
-pub(crate) fn parse_leniently<T, E>(text: &str, parse: impl Fn(&str) -> Result<T, E>) -> Result<T, E> {
+pub fn parse_leniently<T, E>(text: &str, parse: impl Fn(&str) -> Result<T, E>) -> Result<T, E> {
     parse(text).or_else(|error| {
         let plain = typed::normalize(text);
         if plain == text { Err(error) } else { parse(&plain) }
@@ -97,7 +97,7 @@ fn bytes_from(input: impl Read, limit: u64) -> Result<Vec<u8>, ReadError> {
 
 /// Decodes UTF-8, or UTF-16 with a byte order mark as PowerShell's `>` writes it. Strips the mark and
 /// converts `\r\n` and `\r` to `\n`.
-pub(crate) fn decode(bytes: Vec<u8>) -> Result<String, ReadError> {
+pub fn decode(bytes: Vec<u8>) -> Result<String, ReadError> {
     let wide = |unit: fn([u8; 2]) -> u16| {
         // Ignore a trailing odd byte, which remains when UTF-16 is read up to a `\n` byte.
         let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();

@@ -8,12 +8,10 @@ use std::{
 
 use job::strict_toml::{self, FaultReport, Faults, Section, TableKeys, did_you_mean, position, quoted};
 use toml::de::DeValue;
+use user_files::text_file::{self, NotText, ReadError};
 use wire::limits::CONFIG_FILE_BYTES_MAX;
 
-use crate::{
-    settings::{Setting, SettingType},
-    text_file::{self, NotText, ReadError},
-};
+use crate::settings::{Setting, SettingType};
 
 /// One table per program.
 const TABLES: [&str; 2] = ["coordinator", "worker"];

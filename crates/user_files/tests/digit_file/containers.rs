@@ -6,7 +6,7 @@ use job::{
     claims::{BlocksRead, SetEnd},
     digits::Constant,
 };
-use program::digit_file;
+use user_files::digit_file;
 use wire::limits::DECIMALS_MAX;
 
 use crate::{
