@@ -17,11 +17,11 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode},
 };
-use client::{digit_list, exit::CommandError};
-use offline::{
+use checker::{
     job_check::{self, JobCheck},
     verification::{self, CertificateCheck, VerifyOptions},
 };
+use client::{digit_list, exit::CommandError};
 use record::certificate::CERTIFICATE_FILE;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

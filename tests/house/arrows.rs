@@ -27,13 +27,13 @@ const ARROWS: &[(&str, Uses)] = &[
     ("quorate-group", Uses::Below(&["quorate-transport", "quorate-journal"])),
     ("quorate-worker", Uses::Below(&["quorate-gpu", "quorate-transport", "quorate-record", "quorate-cli"])),
     ("quorate-client", Uses::Below(&["quorate-transport", "quorate-record", "quorate-cli"])),
-    ("quorate-offline", Uses::Below(&["quorate-client"])),
+    ("quorate-checker", Uses::Below(&["quorate-client"])),
     ("quorate-agreement", Uses::Below(&["quorate-vote"])),
     (
         "quorate-coordinator",
-        Uses::Below(&["quorate-group", "quorate-simulator", "quorate-offline", "quorate-agreement"]),
+        Uses::Below(&["quorate-group", "quorate-simulator", "quorate-checker", "quorate-agreement"]),
     ),
-    ("quorate-gateway", Uses::Below(&["quorate-offline"])),
+    ("quorate-gateway", Uses::Below(&["quorate-checker"])),
     ("quorate-sandbox", Uses::Below(&["quorate-job"])),
     ("quorate-tests", Uses::Anything),
     ("quorate-benches", Uses::Anything),
@@ -41,7 +41,7 @@ const ARROWS: &[(&str, Uses)] = &[
 ];
 /// The packages that compute with the worker's library. They may not use what is below it, and their users may not
 /// use it. See also [`worker_outside_embedded`].
-const USE_THE_WORKER: [&str; 2] = ["quorate-coordinator", "quorate-offline"];
+const USE_THE_WORKER: [&str; 2] = ["quorate-coordinator", "quorate-checker"];
 /// The dev-dependencies that any package may have: pure crates without compute engines or networking.
 const TESTS_MAY_USE: &[&str] =
     &["quorate-wire", "quorate-expression", "quorate-job", "quorate-record", "quorate-vote"];

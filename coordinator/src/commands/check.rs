@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use offline::job_check::{JobCheck, SingleRun};
+use checker::job_check::{JobCheck, SingleRun};
 
 use crate::{
     arguments::Check,

@@ -2,8 +2,8 @@
 
 use std::{fs::File, process::ExitCode};
 
+use checker::verification::{self, CertificateCheck, VerifyOptions};
 use job::{Attachment, JobSpec, claims::Claim, digits::ClaimedConstant, policy::Policy};
-use offline::verification::{self, CertificateCheck, VerifyOptions};
 use user_files::{
     digit_file,
     job_file::{CheckedJob, read_attachment},
