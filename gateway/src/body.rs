@@ -12,12 +12,12 @@ use axum::{
 };
 use futures_util::StreamExt as _;
 use tokio::{runtime::Handle, time::timeout};
-use wire::limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX};
+use wire::limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX};
 
 use crate::error::ApiError;
 
 /// The maximum size of a body: twice the limits on the files, to leave space for JSON escapes.
-pub(crate) const BODY_BYTES_MAX: u64 = 2 * (EXPRESSION_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);
+pub(crate) const BODY_BYTES_MAX: u64 = 2 * (ATTACHED_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);
 /// The longest pause within a body.
 pub(crate) const SILENCE_MAX: Duration = Duration::from_mins(1);
 

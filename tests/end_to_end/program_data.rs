@@ -108,7 +108,7 @@ async fn a_worker_gives_no_piece_to_a_stranger() {
     let ada: NodeId = serde_json::from_value(cluster.worker_status("ada")["worker"].clone()).expect("a key");
     let stranger = SecretKey::from_seed(&[66; 32]);
     let connection = transport::connect(&stranger, ada, address, TIMEOUT).await.expect("it listens");
-    let piece = BlobName::ExpressionFile(job::pieces::digest_of_piece(b"tail "));
+    let piece = BlobName::AttachedFile(job::pieces::digest_of_piece(b"tail "));
     let error = blob::fetch(&connection, piece, 5).await.expect_err("a refusal");
     assert!(format!("{error:?}").contains("only workers of this cluster"), "{error:?}");
 }

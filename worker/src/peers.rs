@@ -80,7 +80,7 @@ impl PeerExchange {
         let holders: Vec<(NodeId, SocketAddr)> = codec::decode("holders", &holders, TEXT_BYTES_MAX).ok()?;
         for (key, address) in holders {
             let Some(peer) = self.link(key, address).await else { continue };
-            let fetch = blob::fetch(&peer, BlobName::ExpressionFile(piece), PIECE_BYTES_MAX as u64);
+            let fetch = blob::fetch(&peer, BlobName::AttachedFile(piece), PIECE_BYTES_MAX as u64);
             match timeout(PIECE_TIMEOUT, fetch).await {
                 Ok(Ok(bytes)) => return Some(bytes),
                 Ok(Err(BlobError::Absent { .. })) => {}
@@ -163,7 +163,7 @@ async fn serve(peer: Connection, offer: Arc<PieceOffer>) {
 
 impl BlobSource for PieceOffer {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
-        let BlobName::ExpressionFile(piece) = name else { return Ok(None) };
+        let BlobName::AttachedFile(piece) = name else { return Ok(None) };
         let mut arriving = self.arriving.subscribe();
         let _ = timeout(ARRIVAL_TIMEOUT, arriving.wait_for(|arriving| !arriving.contains(&piece))).await;
         self.store.open(&piece).await

@@ -157,7 +157,7 @@ impl PieceCache {
         digest: Digest,
         is_wanted: &(dyn Fn() -> bool + Sync),
     ) -> Result<(Bytes, PieceOrigin), String> {
-        let mut blob = PartialBlob::new(BlobName::ExpressionFile(digest), PIECE_BYTES_MAX as u64);
+        let mut blob = PartialBlob::new(BlobName::AttachedFile(digest), PIECE_BYTES_MAX as u64);
         let mut connections = self.offer.coordinator.subscribe();
         loop {
             if !is_wanted() {

@@ -139,9 +139,9 @@ impl LedgerCopier {
             match &entry.record {
                 Record::Submitted(submitted) => {
                     let Some(file) = submitted.file else { continue };
-                    self.keep(BlobName::ExpressionFile(file), client).await?;
+                    self.keep(BlobName::AttachedFile(file), client).await?;
                     for piece in self.disk.reader().pieces_of(submitted).unwrap_or_default() {
-                        self.keep(BlobName::ExpressionFile(piece), client).await?;
+                        self.keep(BlobName::AttachedFile(piece), client).await?;
                     }
                 }
                 Record::Forgotten { job, .. } => forget.push(*job),

@@ -31,7 +31,7 @@ const SPOOLED_BYTES: usize = 1024 * 1024;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
     Whole,
-    /// Omits the expression file and the outcomes, which a client that has the result can add itself.
+    /// Omits the attached file and the outcomes, which a client that has the result can add itself.
     Abridged,
 }
 

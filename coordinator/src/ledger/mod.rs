@@ -5,7 +5,7 @@
 //! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, an index by job, the retired jobs, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables.rs`) |
 //! | `ledger.head` | the mark: the last acknowledged head, and the header of the last synced database state (`mark.rs`, `synced.rs`) |
 //! | `ledger.journal` | the [`journal`]: recent commits until they are durable in the database, and a member's Raft vote |
-//! | `ledger.files/` | the expression files of jobs, named by their digests (`files.rs`) |
+//! | `ledger.files/` | the attached files of jobs, named by their digests (`files.rs`) |
 //! | `outcomes/` | the longer accepted outcomes, named by their digests. `needed_files.rs` lists the files that must exist |
 //!
 //! The tree is that of RFC 6962, with BLAKE3. A leaf is the canonical encoding of an entry: MessagePack with
@@ -66,7 +66,7 @@ pub use archive_file::ARCHIVE_DIR;
 pub use check::restore_head;
 pub use describe::{describe, time};
 pub use error::LedgerError;
-pub use files::ExpressionFiles;
+pub use files::AttachedFiles;
 pub use listing::Listing;
 pub use needed_files::NeededFiles;
 pub use past::PastJob;
@@ -87,7 +87,7 @@ pub const DATABASE_FILE: &str = "ledger.redb";
 pub const HEAD_FILE: &str = "ledger.head";
 /// Name of the journal, which holds commits that are not yet durable in the database.
 pub const JOURNAL_FILE: &str = "ledger.journal";
-/// Name of the directory of expression files.
+/// Name of the directory of attached files.
 pub const FILES_DIR: &str = "ledger.files";
 /// Name of the directory of long outcomes.
 pub const OUTCOMES_DIR: &str = "outcomes";

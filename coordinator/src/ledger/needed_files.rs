@@ -58,7 +58,7 @@ impl LedgerReader {
             needed.add_outcome(outcome.digest, outcome.has_arrived);
         }
         let submitted = self.read_past(|| tables.submitted_files())?;
-        needed.stored.extend(submitted.into_iter().map(BlobName::ExpressionFile));
+        needed.stored.extend(submitted.into_iter().map(BlobName::AttachedFile));
         Ok(needed)
     }
 
@@ -68,7 +68,7 @@ impl LedgerReader {
     /// If the ledger cannot be read.
     pub fn files_of(&self, job: JobId) -> Result<BTreeSet<BlobName>, LedgerError> {
         let Some(value) = self.job_value(job)? else { return Ok(BTreeSet::new()) };
-        let file = self.submission_at(value.facts.position)?.file.map(BlobName::ExpressionFile);
+        let file = self.submission_at(value.facts.position)?.file.map(BlobName::AttachedFile);
         let outcomes = value.long_outcomes.into_iter().filter(|_| value.facts.removal.is_none());
         Ok(outcomes.map(BlobName::Outcome).chain(file).collect())
     }

@@ -23,7 +23,7 @@ use wire::{
 };
 
 use super::{
-    DATABASE_FILE, ExpressionFiles, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, ShortOutcome,
+    AttachedFiles, DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, ShortOutcome,
     applied::SharedState,
     check::{check, check_base},
     database::OpenDatabase,
@@ -39,7 +39,7 @@ use super::{
 pub struct LedgerReader {
     pub(super) database: Arc<OpenDatabase>,
     pub(super) path: Arc<Path>,
-    pub(super) files: ExpressionFiles,
+    pub(super) files: AttachedFiles,
     pub(super) long_outcomes: Arc<BlobStore>,
     pub(super) barrier: Arc<ReadBarrier>,
     pub(super) state: Arc<SharedState>,
@@ -129,7 +129,7 @@ impl fmt::Debug for LedgerReader {
 }
 
 impl LedgerReader {
-    pub(super) fn new(database: OpenDatabase, path: &Path, files: ExpressionFiles) -> Self {
+    pub(super) fn new(database: OpenDatabase, path: &Path, files: AttachedFiles) -> Self {
         Self {
             database: Arc::new(database),
             path: path.into(),
@@ -149,7 +149,7 @@ impl LedgerReader {
         let path = state_dir.join(DATABASE_FILE);
         let database = open_read_only(&path, &state_dir.join(HEAD_FILE))?;
         let acknowledged = acknowledged_head(state_dir)?;
-        let files = ExpressionFiles::in_dir(state_dir.join(FILES_DIR));
+        let files = AttachedFiles::in_dir(state_dir.join(FILES_DIR));
         let reader = Self::new(database, &path, files);
         let journal_path = state_dir.join(JOURNAL_FILE);
         let journal = match Overlay::open(&journal_path) {
@@ -181,10 +181,10 @@ impl LedgerReader {
         check(self, None, acknowledged).map(drop)
     }
 
-    /// Uses the expression files of another state directory, as needed for a copy of that directory's ledger.
+    /// Uses the attached files of another state directory, as needed for a copy of that directory's ledger.
     #[must_use]
     pub fn with_files_of(self, state_dir: &Path) -> Self {
-        Self { files: ExpressionFiles::in_dir(state_dir.join(FILES_DIR)), ..self }
+        Self { files: AttachedFiles::in_dir(state_dir.join(FILES_DIR)), ..self }
     }
 
     /// Returns the path of the database, for messages.
@@ -192,7 +192,7 @@ impl LedgerReader {
         &self.path
     }
 
-    pub fn files(&self) -> &ExpressionFiles {
+    pub fn files(&self) -> &AttachedFiles {
         &self.files
     }
 

@@ -28,7 +28,7 @@ use wire::{
 };
 
 use super::{
-    DATABASE_FILE, ExpressionFiles, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, LedgerReader,
+    AttachedFiles, DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, LedgerReader,
     OUTCOMES_DIR, change,
     check::{check_acknowledged, check_base},
     commit::{self, Pending, Prepared},
@@ -186,7 +186,7 @@ impl Ledger {
         if durability == Durability::Memory {
             let memory = InMemoryBackend::new;
             let storage = LedgerStorage { database: memory(), mark: memory(), journal: memory() };
-            return Self::open_on(storage, &path, ExpressionFiles::in_memory(), key);
+            return Self::open_on(storage, &path, AttachedFiles::in_memory(), key);
         }
         let mark_path = state_dir.join(HEAD_FILE);
         if !path.try_exists().map_err(LedgerError::io("look for", &path))? {
@@ -206,7 +206,7 @@ impl Ledger {
         let journal = DirectFile::open(&journal_path).map_err(LedgerError::io("open", &journal_path))?;
         sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))?;
         let storage = LedgerStorage { database, mark, journal };
-        Self::open_on(storage, &path, ExpressionFiles::in_dir(state_dir.join(FILES_DIR)), key)
+        Self::open_on(storage, &path, AttachedFiles::in_dir(state_dir.join(FILES_DIR)), key)
     }
 
     /// Like [`Ledger::open`], on any storage backend. `path` names the database in messages.
@@ -216,7 +216,7 @@ impl Ledger {
     pub fn open_on<S: StorageBackend, J: StorageBackend>(
         storage: LedgerStorage<S, J>,
         path: &Path,
-        files: ExpressionFiles,
+        files: AttachedFiles,
         key: &SecretKey,
     ) -> Result<Self, LedgerError> {
         let LedgerStorage { database, mark, journal } = storage;

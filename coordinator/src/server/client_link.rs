@@ -38,7 +38,7 @@ use wire::{
     head::ProvenEntry,
     identity::NodeId,
     ids::JobId,
-    limits::{EXPRESSION_FILE_BYTES_MAX, FRAME_BATCH_BYTES_MAX, JOB_FILE_BYTES_MAX},
+    limits::{ATTACHED_FILE_BYTES_MAX, FRAME_BATCH_BYTES_MAX, JOB_FILE_BYTES_MAX},
     message::{BlobName, Request, Response},
     status::JobProgress,
 };
@@ -68,9 +68,9 @@ const CHUNK_BYTES: usize = 256 * 1024;
 /// Short outcomes are buffered up to this size before they are sent.
 const SEND_BUFFER_BYTES: usize = 64 * 1024;
 
-/// An expression file up to this size is received without waiting for a permit.
+/// An attached file up to this size is received without waiting for a permit.
 const SHORT_FILE_BYTES_MAX: u64 = 64 * 1024;
-/// The maximum number of longer expression files that are received concurrently.
+/// The maximum number of longer attached files that are received concurrently.
 pub(crate) const LONG_FILES_MAX: usize = 8;
 /// The maximum number of concurrent requests per client. Further requests wait at the client.
 pub(crate) const REQUESTS_MAX: u32 = 48;
@@ -419,8 +419,7 @@ async fn submit(
     };
     let file = match file_bytes {
         None => None,
-        Some(count) => match stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, STALL_TIMEOUT).await
-        {
+        Some(count) => match stream.reader.exact_bytes(count, ATTACHED_FILE_BYTES_MAX, STALL_TIMEOUT).await {
             Ok(bytes) => Some(bytes),
             Err(error @ FrameError::OverLimit { .. }) => {
                 return Ok(Err(format!("expression file: {error}")));
@@ -447,7 +446,7 @@ async fn submit(
         if let Err(error) = put.map_err(|_| ClientRequestError::Stopping)? {
             return Ok(Err(format!("the expression file cannot be stored: {error}")));
         }
-        shared.outcomes.replicate(BlobName::ExpressionFile(digest)).await;
+        shared.outcomes.replicate(BlobName::AttachedFile(digest)).await;
     }
     let file = submission.submitted.file;
     let job = submission.submitted.job;
@@ -471,7 +470,7 @@ fn plan(
 ) -> Result<Submission, String> {
     let text = String::from_utf8(text).map_err(|_| "the job file is not UTF-8".to_owned())?;
     let spec = JobSpec::parse(&text).map_err(|errors| errors.to_string())?;
-    let file_digest = file.as_ref().map(|bytes| Digest::of(Domain::ExpressionFile, bytes));
+    let file_digest = file.as_ref().map(|bytes| Digest::of(Domain::AttachedFile, bytes));
     let file = match file {
         Some(bytes) => {
             Some(String::from_utf8(bytes).map_err(|_| "the expression file is not UTF-8".to_owned())?)

@@ -127,7 +127,7 @@ pub struct ServerContext {
     pub peers: Option<Arc<dyn PeerGroup>>,
     /// Set on a follower, which serves only read requests.
     pub read_only: bool,
-    /// Limits how many long expression files are received at once.
+    /// Limits how many long attached files are received at once.
     pub long_files: Arc<Semaphore>,
     /// The interval at which workers must send heartbeats.
     pub heartbeat_ms: u64,
@@ -191,13 +191,13 @@ impl ServerContext {
         found.map_err(io::Error::other)?.map_err(io::Error::other)
     }
 
-    /// Reads the expression file that was submitted with a job.
+    /// Reads the attached file that was submitted with a job.
     pub(crate) async fn file(&self, digest: Digest) -> io::Result<Option<Blob>> {
         let file = self.local_file(digest).await?;
         // Only an open job or a submission holds a file, so a made-up digest is not looked for elsewhere.
         match &self.peers {
             Some(peers) if file.is_none() && self.pieces.store().is_held(&digest) => {
-                peers.restore_files([BlobName::ExpressionFile(digest)].into()).await;
+                peers.restore_files([BlobName::AttachedFile(digest)].into()).await;
                 self.local_file(digest).await
             }
             _ => Ok(file),

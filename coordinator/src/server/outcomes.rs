@@ -87,7 +87,7 @@ impl AcceptedOutcomes {
         Self { peers, ..self }
     }
 
-    /// Waits until a majority of the group has a local long outcome or expression file, so that entries that
+    /// Waits until a majority of the group has a local long outcome or attached file, so that entries that
     /// refer to it survive the loss of this coordinator. Returns immediately on a standalone coordinator.
     pub async fn replicate(&self, file: BlobName) {
         if let Some(peers) = &self.peers {

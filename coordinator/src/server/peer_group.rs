@@ -22,7 +22,7 @@ pub trait PeerGroup: Send + Sync {
     /// deposed without knowing.
     fn confirm_leadership(&self) -> PeerFuture<bool>;
 
-    /// Makes peers fetch a local long outcome or expression file. Resolves when a majority of the group has
+    /// Makes peers fetch a local long outcome or attached file. Resolves when a majority of the group has
     /// the file.
     fn replicate_file(&self, file: BlobName) -> PeerFuture<()>;
 

@@ -246,7 +246,7 @@ async fn serve_blobs(connection: &Connection, shared: &Arc<ServerContext>) -> Di
     }
 }
 
-/// The blobs that a worker may fetch: long tasks, expression files, accepted or audited outcomes, witnesses,
+/// The blobs that a worker may fetch: long tasks, attached files, accepted or audited outcomes, witnesses,
 /// certificates, the head, and what it needs to exchange pieces. Also holds that worker's key and address.
 struct WorkerBlobs(Arc<ServerContext>, (NodeId, IpAddr));
 
@@ -269,7 +269,7 @@ impl BlobSource for WorkerBlobs {
                 Ok(connection_of(worker, &self.0).await.map(|_| Blob::Pieces(Vec::new())))
             }
             BlobName::Head => Ok(Some(self.0.head())),
-            BlobName::ExpressionFile(digest) => self.0.file(digest).await,
+            BlobName::AttachedFile(digest) => self.0.file(digest).await,
             BlobName::Witness(outcome, prover) => self.0.witnesses.open_blob(outcome, prover).await,
             BlobName::Certificate(job, index) => {
                 let (reply, certificate) = oneshot::channel();

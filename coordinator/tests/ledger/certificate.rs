@@ -34,7 +34,7 @@ const FILE: &str = "1 == 1\n2 == 2\n3 == 3\n";
 fn job() -> (JobId, Vec<Record>, Vec<u8>) {
     let spec = JobSpec::parse(TEXT).expect("a good job");
     let plan = Plan::new(&spec, Some(FILE.into())).expect("a good file");
-    let file = Digest::of(Domain::ExpressionFile, FILE.as_bytes());
+    let file = Digest::of(Domain::AttachedFile, FILE.as_bytes());
     let job = JobId::of_submission(TEXT, Some(file), [5; 16]);
     let outcome = Outcome::Answers(vec![Answer::True { checksum: Checksum([1; 16]) }]).to_bytes();
     let digest = Outcome::digest_of_bytes(&outcome);
@@ -88,7 +88,7 @@ fn a_certificate_from_the_ledger_verifies_and_an_unknown_job_is_refused() {
     let mut ledger = Ledger::open(folder.path(), &key(), Durability::Memory).expect("a fresh ledger");
     let (job, records, outcome) = job();
     let task_outcome = outcome.clone();
-    let file = Digest::of(Domain::ExpressionFile, FILE.as_bytes());
+    let file = Digest::of(Domain::AttachedFile, FILE.as_bytes());
     ledger.reader().files().put(file, FILE.as_bytes().into()).expect("writable");
     // Interleave entries of other jobs.
     let others = [7, 8, 9, 10, 11].map(|number| Record::Submitted(submitted(number)));

@@ -7,7 +7,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use coordinator::ledger::{ExpressionFiles, Ledger, LedgerError, LedgerStorage};
+use coordinator::ledger::{AttachedFiles, Ledger, LedgerError, LedgerStorage};
 use redb::StorageBackend;
 
 use crate::fixtures::key;
@@ -158,7 +158,7 @@ pub(crate) fn replay(files: &mut Images, operation: &DiskOperation) {
 pub(crate) fn open(disk: &SharedDisk) -> Result<Ledger, LedgerError> {
     let file = |file| DiskFile { disk: Arc::clone(disk), file };
     let storage = LedgerStorage { database: file(0), mark: file(1), journal: file(2) };
-    Ledger::open_on(storage, Path::new("ledger.redb"), ExpressionFiles::in_memory(), &key())
+    Ledger::open_on(storage, Path::new("ledger.redb"), AttachedFiles::in_memory(), &key())
 }
 
 /// Returns the current contents of the files.

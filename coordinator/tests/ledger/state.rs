@@ -80,7 +80,7 @@ fn entries_that_are_applied_again_after_a_start_leave_the_retired_jobs_as_they_w
     // Closing the ledger writes a snapshot. The few entries after it are applied again at each start.
     drop(write_jobs(dir.path(), 300));
     let mut ledger = open(dir.path());
-    let both = BTreeSet::from([BlobName::Outcome(outcome(0).0), BlobName::ExpressionFile(FILE)]);
+    let both = BTreeSet::from([BlobName::Outcome(outcome(0).0), BlobName::AttachedFile(FILE)]);
     assert_eq!(needed_files(&ledger), both);
     // Job 45 retires after the snapshot, and the other two before it.
     let forget = [0, 1, 45].map(job_id);
@@ -94,7 +94,7 @@ fn entries_that_are_applied_again_after_a_start_leave_the_retired_jobs_as_they_w
         assert_eq!(reader.values_bytes().expect("intact"), 297 * outcome(1).1.len() as u64);
         assert_eq!(reader.oldest_value().expect("intact").map(|(job, _)| job), Some(job_id(2)));
         assert!(reader.past_job(job_id(45)).expect("intact").is_some_and(|job| job.facts.removal.is_some()));
-        let stored = [BlobName::Outcome(outcome(1).0), BlobName::ExpressionFile(FILE)];
+        let stored = [BlobName::Outcome(outcome(1).0), BlobName::AttachedFile(FILE)];
         assert_eq!(needed_files(&ledger), stored.into(), "the five newer jobs have no row");
         drop(ledger);
         ledger = open(dir.path());

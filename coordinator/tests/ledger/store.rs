@@ -273,7 +273,7 @@ fn expression_files_are_kept_under_their_digest_and_checked_when_read() {
     let folder = tempfile::tempdir().expect("a folder");
     let ledger = open(folder.path());
     let bytes = Bytes::from_static(b"1 + 1 == 2\n");
-    let digest = Digest::of(Domain::ExpressionFile, &bytes);
+    let digest = Digest::of(Domain::AttachedFile, &bytes);
     let files = ledger.reader().files();
     assert_eq!(files.get(&digest).expect("readable"), None);
     assert!(files.put(digest, Bytes::from_static(b"1 + 1 == 3\n")).is_err());

@@ -334,7 +334,7 @@ fn a_wrong_job_id_or_missing_expression_file_is_reported() {
     only_fault(vec![entry(Record::Submitted(other))], "does not match its text, file and nonce");
     let mut with_file = submitted(1);
     let bytes = &b"1 + 1 == 2\n"[..];
-    let digest = Digest::of(Domain::ExpressionFile, bytes);
+    let digest = Digest::of(Domain::AttachedFile, bytes);
     with_file.file = Some(digest);
     with_file.job = JobId::of_submission(&with_file.text, with_file.file, with_file.nonce);
     let log = vec![entry(Record::Submitted(with_file))];
@@ -360,7 +360,7 @@ fn a_finished_job_can_be_forgotten_once_and_may_lose_its_expression_file() {
     open.push(forgotten(1));
     only_fault(open, "6: the value of job");
     let mut with_file = submitted(1);
-    with_file.file = Some(Digest::of(Domain::ExpressionFile, b"1 + 1 == 2\n"));
+    with_file.file = Some(Digest::of(Domain::AttachedFile, b"1 + 1 == 2\n"));
     with_file.job = JobId::of_submission(&with_file.text, with_file.file, with_file.nonce);
     let job = with_file.job;
     let over = Record::Over { job, state: JobState::Abandoned };

@@ -41,7 +41,7 @@ impl CertificateStream {
         }
     }
 
-    /// Returns the entries that arrived early. In the certificate they belong after the expression file.
+    /// Returns the entries that arrived early. In the certificate they belong after the attached file.
     pub fn entries(&mut self) -> &mut (impl Read + Seek) {
         &mut self.entries
     }

@@ -15,7 +15,7 @@ use record::{
 use serde::de::DeserializeOwned;
 use tempfile::SpooledTempFile;
 use transport::{Connection, FrameError, Stream, task};
-use wire::{codec, limits::EXPRESSION_FILE_BYTES_MAX, message::Response};
+use wire::{codec, limits::ATTACHED_FILE_BYTES_MAX, message::Response};
 
 use crate::{
     CHUNK_BYTES_MAX, RESPONSE_TIMEOUT, accepted,
@@ -27,7 +27,7 @@ use crate::{
 };
 
 async fn bytes(stream: &mut Stream, length_bytes: u64) -> Result<Vec<u8>, FrameError> {
-    stream.reader.exact_bytes(length_bytes, EXPRESSION_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await
+    stream.reader.exact_bytes(length_bytes, ATTACHED_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await
 }
 
 pub(super) async fn value<T: DeserializeOwned>(

@@ -53,7 +53,7 @@ fn warn_of_digits(constant: Option<Constant>) {
     }
 }
 
-/// Reconstructs the job from a result stream that includes its expression file.
+/// Reconstructs the job from a result stream that includes its attached file.
 ///
 /// # Errors
 /// If the job cannot be parsed or planned.

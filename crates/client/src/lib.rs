@@ -623,7 +623,7 @@ impl Client {
         Ok(ProgressStream { stream: self.open(Request::Watch(job)).await? })
     }
 
-    /// Starts to receive a job's results, including its expression file if `file` is set.
+    /// Starts to receive a job's results, including its attached file if `file` is set.
     ///
     /// # Errors
     /// As [`Client::request`].
@@ -634,7 +634,7 @@ impl Client {
     }
 
     /// Starts to receive a job's results and its abridged certificate, and builds the report from the
-    /// certificate's entries. If `plan` is `None`, the job's expression file is fetched too.
+    /// certificate's entries. If `plan` is `None`, the job's attached file is fetched too.
     ///
     /// # Errors
     /// As [`Client::request`]. A missing certificate is reported in the inner `Result` and does not fail the
@@ -690,7 +690,7 @@ impl Client {
         results_folder::collect((self, job), (stream, certificate), planned, (folder, phase)).await
     }
 
-    /// Starts to receive a job's certificate. An `abridged` certificate omits the expression file and the
+    /// Starts to receive a job's certificate. An `abridged` certificate omits the attached file and the
     /// outcomes.
     ///
     /// # Errors

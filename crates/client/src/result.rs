@@ -12,7 +12,7 @@ use job::plan::Plan;
 use transport::{Connection, Stream, blob};
 use wire::{
     digest::Digest,
-    limits::EXPRESSION_FILE_BYTES_MAX,
+    limits::ATTACHED_FILE_BYTES_MAX,
     message::{BlobName, NO_OUTCOME, OUTCOME_BY_NAME, Response},
 };
 
@@ -27,7 +27,7 @@ use crate::{
 pub struct ResultStream {
     /// The job file's text.
     pub text: String,
-    /// The expression file's text, if the job names one and it was requested.
+    /// The attached file's text, if the job names one and it was requested.
     pub file: Option<Arc<str>>,
     /// The job's plan with its stages, if it was needed for the report.
     pub plan: Option<Plan>,
@@ -126,7 +126,7 @@ impl ResultStream {
             return Err(unexpected(&header));
         };
         let mut text_of = async |count| {
-            let bytes = stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await?;
+            let bytes = stream.reader.exact_bytes(count, ATTACHED_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await?;
             let damaged = |_| CommandError::Broken("the job's text is damaged".to_owned());
             String::from_utf8(bytes).map_err(damaged)
         };
@@ -137,9 +137,7 @@ impl ResultStream {
         };
         let brief = match brief_bytes {
             0 => None,
-            count => {
-                Some(stream.reader.exact_bytes(count, EXPRESSION_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await?)
-            }
+            count => Some(stream.reader.exact_bytes(count, ATTACHED_FILE_BYTES_MAX, RESPONSE_TIMEOUT).await?),
         };
         Ok(Self {
             text,

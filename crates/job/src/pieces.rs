@@ -13,7 +13,7 @@ const PIECE_BYTES: u64 = PIECE_BYTES_MAX as u64;
 /// Returns the digest that names a piece.
 #[must_use]
 pub fn digest_of_piece(bytes: &[u8]) -> Digest {
-    Digest::of(Domain::ExpressionFile, bytes)
+    Digest::of(Domain::AttachedFile, bytes)
 }
 
 /// Reads pieces from memory or from the disk.

@@ -108,7 +108,7 @@ pub enum Record {
     Removed {
         worker: NodeId,
     },
-    /// The value and the expression file of a finished job were deleted.
+    /// The value and the attached file of a finished job were deleted.
     Forgotten {
         job: JobId,
         /// The node that requested the deletion, or `None` for an eviction that freed space for newer
@@ -172,7 +172,7 @@ pub struct Submitted {
     pub policy: Policy,
     /// The job file's text.
     pub text: String,
-    /// The digest of the expression file, if the job has one. The file is stored outside the ledger.
+    /// The digest of the attached file, if the job has one. The file is stored outside the ledger.
     pub file: Option<Digest>,
     /// The answer version of the job's tasks. The canonical encoding omits the first version.
     #[serde(default, skip_serializing_if = "Version::is_first")]
@@ -195,10 +195,10 @@ impl Submitted {
         self.job == JobId::of_submission(&self.text, self.file, self.nonce)
     }
 
-    /// Returns the job and its plan as of the time of submission. `file` is the text of the expression file.
+    /// Returns the job and its plan as of the time of submission. `file` is the text of the attached file.
     ///
     /// # Errors
-    /// [`JobFileErrors`] if the job file is invalid or the expression file is missing.
+    /// [`JobFileErrors`] if the job file is invalid or the attached file is missing.
     pub fn plan(&self, file: Option<Arc<str>>) -> Result<(JobSpec, Plan), JobFileErrors> {
         let spec = JobSpec::parse_recorded(&self.text)?;
         let plan = Plan::with_version(&spec, file, self.answers)?;

@@ -38,6 +38,6 @@ pub(crate) fn describe(name: &BlobName) -> String {
         BlobName::Holders { piece, .. } => format!("holders of piece {}", piece.short()),
         BlobName::Worker(worker) => format!("connection of worker {}", worker.short()),
         BlobName::Head => "head of the ledger".to_owned(),
-        BlobName::ExpressionFile(digest) => format!("expression file {}", digest.short()),
+        BlobName::AttachedFile(digest) => format!("expression file {}", digest.short()),
     }
 }

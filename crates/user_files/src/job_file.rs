@@ -10,7 +10,7 @@ use std::{
 use job::{Attachment, AttachmentData, JobFileErrors, JobSpec, Work, expressions, plan::Plan};
 use wire::{
     domain::Axis,
-    limits::{EXPRESSION_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, PROGRAM_DATA_BYTES_MAX},
+    limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, PROGRAM_DATA_BYTES_MAX},
     v1::RETIRED_KEYS,
 };
 
@@ -64,7 +64,7 @@ impl CheckedJob {
     ) -> Result<Self, UnusableJob> {
         let may_be_list = path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case("toml"))
             && path.is_file();
-        let limit_bytes = if may_be_list { EXPRESSION_FILE_BYTES_MAX } else { JOB_FILE_BYTES_MAX as u64 };
+        let limit_bytes = if may_be_list { ATTACHED_FILE_BYTES_MAX } else { JOB_FILE_BYTES_MAX as u64 };
         let text = with_path(path, text_file::read(path, limit_bytes))?;
         if may_be_list && expressions::is_list(&text) {
             return Self::from_list(text, &path.file_name().unwrap_or_default().to_string_lossy());
@@ -152,10 +152,10 @@ pub fn read_attachment(
 ) -> Result<AttachmentData, UnusableJob> {
     match attachment {
         Attachment::Text(_) => {
-            with_path(path, text_file::read(path, EXPRESSION_FILE_BYTES_MAX)).map(AttachmentData::Text)
+            with_path(path, text_file::read(path, ATTACHED_FILE_BYTES_MAX)).map(AttachmentData::Text)
         }
         Attachment::Bytes(_) => {
-            with_path(path, text_file::read_bytes(path, EXPRESSION_FILE_BYTES_MAX)).map(AttachmentData::Bytes)
+            with_path(path, text_file::read_bytes(path, ATTACHED_FILE_BYTES_MAX)).map(AttachmentData::Bytes)
         }
         Attachment::Directory(_) => read_directory(path).map(AttachmentData::Directory),
         Attachment::Data(_) => {

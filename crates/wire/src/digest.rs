@@ -27,7 +27,8 @@ pub enum Domain {
     /// The encoding of a certificate.
     Certificate,
     /// A file that belongs to a job, as it was submitted.
-    ExpressionFile,
+    #[serde(rename = "ExpressionFile")]
+    AttachedFile,
     /// The values that an answer's checksum covers.
     Values,
     /// The secret in a join token.
@@ -64,7 +65,7 @@ impl Domain {
         Self::JobCertificate,
         Self::Job,
         Self::Certificate,
-        Self::ExpressionFile,
+        Self::AttachedFile,
         Self::Values,
         Self::Token,
         Self::Primes,
@@ -86,7 +87,7 @@ impl Domain {
             Self::JobCertificate => "quorate 2026 job certificate",
             Self::Job => "quorate 2026 job",
             Self::Certificate => "quorate 2026 certificate",
-            Self::ExpressionFile => "quorate 2026 expression file",
+            Self::AttachedFile => "quorate 2026 expression file",
             Self::Values => "quorate 2026 values",
             Self::Token => "quorate 2026 token",
             Self::Primes => "quorate 2026 primes",

@@ -36,7 +36,7 @@ pub enum GroupRequest {
     },
     /// Asks the receiver to fetch `file` from member `from` and store it.
     Keep { file: BlobName, from: u64 },
-    /// Requests the list of long outcomes and expression files. The response is [`GroupResponse::Files`].
+    /// Requests the list of long outcomes and attached files. The response is [`GroupResponse::Files`].
     Files,
     /// Sent only by members of older versions, to request a snapshot. The response is an empty
     /// [`GroupResponse::Memory`].

@@ -12,7 +12,7 @@ use crate::digest::{Digest, Domain, Hasher};
 pub struct JobId(#[serde(with = "crate::hexadecimal")] pub [u8; 16]);
 
 impl JobId {
-    /// Derives the id from the job file's text, the digest of the expression file (if any) and 16 random
+    /// Derives the id from the job file's text, the digest of the attached file (if any) and 16 random
     /// bytes.
     #[must_use]
     pub fn of_submission(text: &str, file: Option<Digest>, nonce: [u8; 16]) -> Self {

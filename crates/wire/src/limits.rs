@@ -77,11 +77,11 @@ pub const CERTIFICATE_BYTES_MAX: usize = 4 * 1024 * 1024;
 pub const JOB_FILE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The maximum size of a job file for which the parser continues after the first TOML error.
 pub const FILE_RECOVERY_BYTES_MAX: usize = 256 * 1024;
-/// The maximum number of errors shown for a job file, an expression file or a configuration file. Further
+/// The maximum number of errors shown for a job file, an attached file or a configuration file. Further
 /// errors are only counted.
 pub const FILE_ERRORS_MAX: usize = 20;
 pub const CONFIG_FILE_BYTES_MAX: u64 = 64 * 1024;
-pub const EXPRESSION_FILE_BYTES_MAX: u64 = 256 * 1024 * 1024;
+pub const ATTACHED_FILE_BYTES_MAX: u64 = 256 * 1024 * 1024;
 /// The size of a piece of a long file. Only the last piece is shorter.
 pub const PIECE_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The number of recently used pieces that a coordinator or a worker retains for later jobs.
@@ -245,7 +245,7 @@ pub const REJECTED_MESSAGES_MAX: u32 = 8192;
 pub const CLIENTS_MAX: usize = 256;
 /// The maximum number of coordinators in a group, including unreachable ones.
 pub const GROUP_MEMBERS_MAX: usize = 32;
-/// The total size of the expression files that a coordinator holds in memory for open jobs.
+/// The total size of the attached files that a coordinator holds in memory for open jobs.
 pub const JOB_FILES_HELD_BYTES: SharedLimit =
     SharedLimit { shared: 1 << 30, reserve: 1 << 28, modest: 1 << 26 };
 /// The open jobs on one coordinator.

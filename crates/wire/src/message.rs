@@ -227,7 +227,8 @@ pub enum BlobName {
     /// The last durable head of the coordinator's ledger ([`crate::head::SignedHead`]).
     Head,
     /// A file that was submitted with a job, or a piece of a long one, by its digest.
-    ExpressionFile(Digest),
+    #[serde(rename = "ExpressionFile")]
+    AttachedFile(Digest),
     /// The keys and addresses of some workers that have a piece or are fetching it. The requesting worker offers
     /// the piece at `port` from now on, unless that is 0.
     Holders { piece: Digest, port: u16 },
@@ -249,13 +250,13 @@ pub enum BlobReply {
 /// A client's request. Each request has its own stream.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
-    /// Runs a job. The job file follows, then the expression file. The response is [`Response::Submitted`].
+    /// Runs a job. The job file follows, then the attached file. The response is [`Response::Submitted`].
     /// If `follow` is set, the responses to [`Request::Watch`] and then to [`Request::Result`] follow on the
     /// same stream.
     Submit {
         /// The length of the job file.
         job_bytes: u64,
-        /// The length of the expression file, if the job has one.
+        /// The length of the attached file, if the job has one.
         file_bytes: Option<u64>,
         /// Whether the client waits for the job to finish.
         follow: bool,
@@ -281,7 +282,7 @@ pub enum Request {
     /// announces.
     Result {
         job: JobId,
-        /// Whether to include the expression file. The submitter already has it.
+        /// Whether to include the attached file. The submitter already has it.
         file: bool,
         /// Whether to include the brief, which is a long report cut to its first few verdicts.
         #[serde(default)]
@@ -299,7 +300,7 @@ pub enum Request {
     /// by its bytes.
     Certificate {
         job: JobId,
-        /// Whether to omit the expression file and the outcomes, which the client already has from the
+        /// Whether to omit the attached file and the outcomes, which the client already has from the
         /// result.
         abridged: bool,
         /// Whether to wait for a running job.
@@ -433,7 +434,7 @@ pub enum Response {
     Entries {
         length_bytes: u64,
     },
-    /// These parts follow, in order: the job file, the expression file if requested, the brief (JSON), the
+    /// These parts follow, in order: the job file, the attached file if requested, the brief (JSON), the
     /// report (JSON), the signed ballots (JSON), and the outcome of each task, preceded by its length.
     ///
     /// Two lengths are special. [`NO_OUTCOME`] starts a run of tasks without an accepted outcome, and is
@@ -443,7 +444,7 @@ pub enum Response {
     Result {
         /// The length of the job file.
         job_bytes: u64,
-        /// The length of the expression file, if the job has one and it was requested.
+        /// The length of the attached file, if the job has one and it was requested.
         file_bytes: Option<u64>,
         report_bytes: u64,
         ballots_bytes: u64,

@@ -88,7 +88,7 @@ pub struct JobStatus {
 /// The disk usage of a coordinator's results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResultsUsage {
-    /// The total size of all values and expression files.
+    /// The total size of all values and attached files.
     pub held_bytes: u64,
     /// Above this size, the oldest results are evicted.
     pub keep_bytes: u64,

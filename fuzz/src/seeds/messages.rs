@@ -339,7 +339,7 @@ pub fn blobs() -> (Vec<BlobRequest>, Vec<BlobReply>) {
         BlobName::Outcome(digest),
         BlobName::Certificate(JobId([1; 16]), 7),
         BlobName::Head,
-        BlobName::ExpressionFile(digest),
+        BlobName::AttachedFile(digest),
         BlobName::Holders { piece: digest, port: 7 },
         BlobName::Worker(NodeId([2; 32])),
     ];

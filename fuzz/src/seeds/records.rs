@@ -227,7 +227,7 @@ pub fn recorded_job() -> RecordedJob {
 /// Plans [`texts::SMALL_JOB`] with the expression file `file`, and builds its submission record.
 fn submission(file: String) -> Option<(Plan, Submitted)> {
     let text = texts::SMALL_JOB;
-    let digest = Some(Digest::of(Domain::ExpressionFile, file.as_bytes()));
+    let digest = Some(Digest::of(Domain::AttachedFile, file.as_bytes()));
     let job = JobId::of_submission(text, digest, [42; 16]);
     let spec = JobSpec::parse(text).ok()?;
     let plan = Plan::new(&spec, Some(file.into())).ok()?;

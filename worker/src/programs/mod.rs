@@ -24,7 +24,7 @@ use wire::{
     digest::Digest,
     ids::JobId,
     limits::{
-        CERTIFICATE_BYTES_MAX, EXPRESSION_FILE_BYTES_MAX, OUTCOME_BYTES_MAX, REFUSED_RUNS_NAMED_MAX,
+        ATTACHED_FILE_BYTES_MAX, CERTIFICATE_BYTES_MAX, OUTCOME_BYTES_MAX, REFUSED_RUNS_NAMED_MAX,
         TEXT_BYTES_MAX,
     },
     message::BlobName,
@@ -113,7 +113,7 @@ impl ProgramRunner for JobPrograms {
         if let Some((_, files)) = cache.iter().find(|(known, _)| *known == digest) {
             return Ok(Arc::clone(files));
         }
-        let bytes = self.cache.fetch(BlobName::ExpressionFile(digest), EXPRESSION_FILE_BYTES_MAX)?;
+        let bytes = self.cache.fetch(BlobName::AttachedFile(digest), ATTACHED_FILE_BYTES_MAX)?;
         let failed = |reason: String| NotRun::Failed(format!("the job's files are invalid: {reason}"));
         let text = std::str::from_utf8(&bytes).map_err(|error| failed(error.to_string()))?;
         let files = Arc::new(ProgramFiles::open(text.into()).map_err(|error| failed(error.to_string()))?);

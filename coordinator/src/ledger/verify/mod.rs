@@ -50,7 +50,7 @@ pub struct LedgerFindings {
     pub corrections: u64,
     /// The number of short outcomes in the database.
     pub outcomes: u64,
-    /// The number of expression files.
+    /// The number of attached files.
     pub files: u64,
     /// The first [`FAULTS_SHOWN_MAX`] faults.
     pub faults: Vec<LedgerFault>,
@@ -136,7 +136,7 @@ struct LedgerVerifier<'a> {
     runs: u64,
     /// Entries whose ballots are still to be checked.
     unchecked: Vec<(u64, Entry)>,
-    /// The missing expression files, each with the position and id of the job that names it.
+    /// The missing attached files, each with the position and id of the job that names it.
     missing_files: Vec<(u64, JobId, Digest)>,
 }
 

@@ -95,14 +95,14 @@ impl OutcomeEncoder<'_> {
     }
 }
 
-/// The blobs that a client may fetch: outcomes, expression files and the ledger's head.
+/// The blobs that a client may fetch: outcomes, attached files and the ledger's head.
 pub(super) struct ClientBlobs(pub(super) ServerContext);
 
 impl BlobSource for ClientBlobs {
     async fn open(&self, name: BlobName) -> io::Result<Option<Blob>> {
         match name {
             BlobName::Outcome(digest) => self.0.outcomes.open_blob(&digest).await,
-            BlobName::ExpressionFile(digest) => self.0.file(digest).await,
+            BlobName::AttachedFile(digest) => self.0.file(digest).await,
             BlobName::Head => Ok(Some(self.0.head())),
             _ => Ok(None),
         }

@@ -1,4 +1,4 @@
-//! Receives the pieces of a job's long files. They are stored and replicated like expression files, and deleted
+//! Receives the pieces of a job's long files. They are stored and replicated like attached files, and deleted
 //! once no open job reads them and they have left the cache.
 
 use std::{collections::BTreeSet, sync::Arc};
@@ -39,7 +39,7 @@ pub(super) async fn receive(
             return Ok(Response::Error(format!("a piece of the job's files cannot be stored: {error}")));
         }
     };
-    shared.outcomes.replicate(BlobName::ExpressionFile(digest)).await;
+    shared.outcomes.replicate(BlobName::AttachedFile(digest)).await;
     // Only now may a job count on the piece.
     shared.pieces.touch(digest);
     Ok(Response::Done)
@@ -77,7 +77,7 @@ pub(super) async fn hold(
     let held = held.await.map_err(|_| ClientRequestError::Stopping)??;
     // Only the leader caches pieces, so the other members may have deleted them.
     for piece in pieces {
-        shared.outcomes.replicate(BlobName::ExpressionFile(piece)).await;
+        shared.outcomes.replicate(BlobName::AttachedFile(piece)).await;
     }
     Ok(held)
 }

@@ -128,7 +128,7 @@ pub enum ValidatedMessage {
 pub struct Submission {
     /// The record for the ledger.
     pub submitted: Submitted,
-    /// The text of the job's expression file, if it has one. The file is already on disk.
+    /// The text of the job's attached file, if it has one. The file is already on disk.
     pub file: Option<Arc<str>>,
     pub spec: JobSpec,
     pub plan: Arc<Plan>,

@@ -1,4 +1,4 @@
-//! Holds a job's definition: its text, its expression file and the plan derived from them. The definition
+//! Holds a job's definition: its text, its attached file and the plan derived from them. The definition
 //! stays in memory while the job is open. Afterwards, a request for the result reloads it from the ledger.
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -13,18 +13,18 @@ use crate::ledger::{LedgerError, LedgerReader};
 #[derive(Debug, Clone)]
 pub struct JobDefinition {
     pub submitted: Submitted,
-    /// The text of the job's expression file.
+    /// The text of the job's attached file.
     pub file: Option<Arc<str>>,
     pub plan: Arc<Plan>,
     pub(super) priority: Priority,
 }
 
 impl JobDefinition {
-    /// Plans a job as it was planned at submission. Returns `None` if its expression file is gone or its text
+    /// Plans a job as it was planned at submission. Returns `None` if its attached file is gone or its text
     /// cannot be planned. Blocks on the disk.
     ///
     /// # Errors
-    /// Fails if the expression file cannot be read.
+    /// Fails if the attached file cannot be read.
     pub fn of(submitted: &Submitted, ledger: &LedgerReader) -> Result<Option<Self>, LedgerError> {
         let file: Option<Arc<str>> = match &submitted.file {
             None => None,
@@ -40,7 +40,7 @@ impl JobDefinition {
     }
 
     /// Reads a job from the ledger and plans it, with the stages that it has added. Returns `None` if the job is
-    /// unknown, its expression file is gone, or a stage cannot be planned.
+    /// unknown, its attached file is gone, or a stage cannot be planned.
     ///
     /// # Errors
     /// Fails if the ledger cannot be read.

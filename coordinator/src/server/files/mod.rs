@@ -32,7 +32,7 @@ use transport::{
 };
 use wire::{
     digest::{Digest, Domain, Hasher},
-    limits::{EXPRESSION_FILE_BYTES_MAX, OUTCOME_BYTES_MAX},
+    limits::{ATTACHED_FILE_BYTES_MAX, OUTCOME_BYTES_MAX},
     message::BlobName,
 };
 
@@ -151,11 +151,11 @@ impl FileKeeper {
                 domain: Domain::Outcome,
                 length_bytes_max: OUTCOME_BYTES_MAX,
             }),
-            BlobName::ExpressionFile(digest) => Some(FilePlace {
+            BlobName::AttachedFile(digest) => Some(FilePlace {
                 store: Arc::clone(self.ledger.files().store()),
                 digest,
-                domain: Domain::ExpressionFile,
-                length_bytes_max: EXPRESSION_FILE_BYTES_MAX,
+                domain: Domain::AttachedFile,
+                length_bytes_max: ATTACHED_FILE_BYTES_MAX,
             }),
             _ => None,
         }
@@ -165,7 +165,7 @@ impl FileKeeper {
     #[must_use]
     pub fn present(&self) -> BTreeSet<BlobName> {
         let outcomes = self.ledger.long_outcomes().digests().into_iter().map(BlobName::Outcome);
-        let files = self.ledger.files().store().digests().into_iter().map(BlobName::ExpressionFile);
+        let files = self.ledger.files().store().digests().into_iter().map(BlobName::AttachedFile);
         outcomes.chain(files).collect()
     }
 
@@ -330,12 +330,12 @@ impl FileKeeper {
             with_file.collect::<Result<Vec<_>, _>>()
         });
         let submissions = submissions.await?;
-        let files = submissions.iter().filter_map(|job| job.file).map(BlobName::ExpressionFile).collect();
+        let files = submissions.iter().filter_map(|job| job.file).map(BlobName::AttachedFile).collect();
         // These files name the pieces, so they come first.
         let first = self.restore(self.unsound(files).await, sources.clone(), patience).await;
         let rest = self.read(move |keeper| {
             let pieces = submissions.iter().filter_map(|job| keeper.ledger.pieces_of(job)).flatten();
-            let pieces = pieces.map(BlobName::ExpressionFile).filter(|piece| !keeper.has(*piece));
+            let pieces = pieces.map(BlobName::AttachedFile).filter(|piece| !keeper.has(*piece));
             let outcomes = keeper.ledger.awaited_outcomes()?.into_iter();
             Ok(pieces.chain(outcomes.map(|(_, digest)| BlobName::Outcome(digest))).collect::<BTreeSet<_>>())
         });

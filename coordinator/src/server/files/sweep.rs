@@ -55,8 +55,7 @@ impl Sweeper {
         let open = ledger.open_jobs()?;
         let ledger_ms = ledger.head()?.head.at_ms;
         for (_, pieces) in self.pieces.extract_if(.., |job, _| !open.contains_key(job)) {
-            self.released
-                .extend(pieces.into_iter().map(|piece| (BlobName::ExpressionFile(piece), ledger_ms)));
+            self.released.extend(pieces.into_iter().map(|piece| (BlobName::AttachedFile(piece), ledger_ms)));
         }
         for (job, position) in &open {
             if let btree_map::Entry::Vacant(unknown) = self.pieces.entry(*job)
@@ -66,7 +65,7 @@ impl Sweeper {
             }
         }
         let mut needed = ledger.needed_files()?;
-        needed.stored.extend(self.pieces.values().flatten().copied().map(BlobName::ExpressionFile));
+        needed.stored.extend(self.pieces.values().flatten().copied().map(BlobName::AttachedFile));
         Ok((needed, self.pieces.len() == open.len()))
     }
 

@@ -1,4 +1,4 @@
-//! Assembles the certificate in a results directory. The coordinator sends it without the expression file and
+//! Assembles the certificate in a results directory. The coordinator sends it without the attached file and
 //! the outcomes, and the client inserts them as they arrive.
 
 use std::{
@@ -30,7 +30,7 @@ pub struct CertificateFile<'c> {
 }
 
 impl<'c> CertificateFile<'c> {
-    /// Writes the certificate up to its outcomes. `file` is the expression file.
+    /// Writes the certificate up to its outcomes. `file` is the attached file.
     ///
     /// # Errors
     /// If the connection breaks or writing fails.

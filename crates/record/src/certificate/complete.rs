@@ -1,4 +1,4 @@
-//! Rebuilds a full certificate from an abridged one, which is sent without the expression file and the
+//! Rebuilds a full certificate from an abridged one, which is sent without the attached file and the
 //! outcomes because the client already has them. The final signature covers the full certificate, so it
 //! detects any error in the reassembly.
 
@@ -11,7 +11,7 @@ use super::{
     hashing_writer::{BuildError, HashingWriter},
 };
 
-/// The size of the header before the preamble: magic, version and preamble length. The expression file is
+/// The size of the header before the preamble: magic, version and preamble length. The attached file is
 /// inserted after the preamble.
 pub const ABRIDGED_HEADER_BYTES: u64 = 16;
 /// The size of the final signature. The outcomes are inserted before it.
@@ -22,7 +22,7 @@ pub const SIGNATURE_BYTES: u64 = 64;
 pub enum CompletionError {
     #[error(transparent)]
     Build(#[from] BuildError),
-    /// The expression file or the outcomes are not the ones the coordinator signed.
+    /// The attached file or the outcomes are not the ones the coordinator signed.
     #[error("the completed certificate is not what its coordinator signed; request the full one")]
     Unsigned,
 }
@@ -48,7 +48,7 @@ impl<W: Write> Completion<W> {
         Self { out: HashingWriter::new(out, false) }
     }
 
-    /// Appends bytes of the abridged certificate or of the expression file.
+    /// Appends bytes of the abridged certificate or of the attached file.
     ///
     /// # Errors
     /// [`BuildError::Write`].

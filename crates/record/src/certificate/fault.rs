@@ -60,7 +60,7 @@ pub enum CertificateFault {
     Empty,
     #[error("the job id {job} does not match the job's text, expression file and nonce")]
     JobId { job: JobId },
-    /// The expression file is missing, unexpected or different.
+    /// The attached file is missing, unexpected or different.
     #[error(
         "the expression file is not the one that was submitted: the submission names {named}, the certificate holds {held}"
     )]
@@ -70,7 +70,7 @@ pub enum CertificateFault {
         /// The digest of the file in the certificate, or `none`.
         held: String,
     },
-    /// The job file or the expression file is invalid.
+    /// The job file or the attached file is invalid.
     #[error("the submitted job is invalid: {0}")]
     JobFile(#[from] JobFileErrors),
     #[error("the expression file is not UTF-8")]

@@ -32,7 +32,7 @@ pub(super) struct HashingWriter<W> {
     out: W,
     hasher: Hasher,
     unhashed: Vec<u8>,
-    /// Whether the expression file and the outcomes are only hashed and not written.
+    /// Whether the attached file and the outcomes are only hashed and not written.
     is_abridged: bool,
     /// The length of the current run of tasks without an outcome, which has not been written yet.
     pub(super) absent: u64,

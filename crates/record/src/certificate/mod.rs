@@ -2,7 +2,7 @@
 //! which workers voted for them.
 //!
 //! It holds the job's ledger entries, a proof that the ledger with the signed head includes them, the
-//! expression file if there is one, and the accepted outcomes. For digits, the outcome is the value itself,
+//! attached file if there is one, and the accepted outcomes. For digits, the outcome is the value itself,
 //! which is stored next to the certificate. The file ends with the coordinator's signature over all preceding
 //! bytes. `docs/certificate.md` specifies the format and every check.
 //!
@@ -67,7 +67,7 @@ impl From<SignedHead> for CertificateHead {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Preamble {
     head: SignedHead,
-    /// The length of the expression file that follows, or `None` if the job has none.
+    /// The length of the attached file that follows, or `None` if the job has none.
     file_bytes: Option<u64>,
     /// The number of entries that follow the file.
     entries: u64,

@@ -10,7 +10,7 @@ use wire::{
     domain::Engine,
     formula::Formula,
     identity::{NodeId, Signature},
-    limits::{EXPRESSION_FILE_BYTES_MAX, LEDGER_ENTRY_BYTES_MAX},
+    limits::{ATTACHED_FILE_BYTES_MAX, LEDGER_ENTRY_BYTES_MAX},
 };
 
 use super::{
@@ -89,10 +89,10 @@ impl<R: Read> CertificateReader<R> {
         let preamble = input.preamble()?;
         let coordinator = preamble.head.head.coordinator;
         let file = match preamble.file_bytes {
-            Some(bytes) => Some(input.limited("the expression file", bytes, EXPRESSION_FILE_BYTES_MAX)?),
+            Some(bytes) => Some(input.limited("the expression file", bytes, ATTACHED_FILE_BYTES_MAX)?),
             None => None,
         };
-        let digest = file.as_ref().map(|bytes| Digest::of(Domain::ExpressionFile, bytes));
+        let digest = file.as_ref().map(|bytes| Digest::of(Domain::AttachedFile, bytes));
         let (spec, verifier) = input.entries(&preamble, file, trust)?;
         let outcomes = BTreeMap::new();
         Ok(Self { input, coordinator, spec, file: digest, verifier, next_outcome: 0, absent: 0, outcomes })
@@ -231,7 +231,7 @@ impl<R: Read> HashingReader<R> {
         Self { source, hasher: Hasher::new(Domain::JobCertificate) }
     }
 
-    /// Reads everything before the expression file, and verifies the signatures on the head.
+    /// Reads everything before the attached file, and verifies the signatures on the head.
     fn preamble(&mut self) -> Result<Preamble, CertificateFault> {
         if self.bytes("the first bytes", CERTIFICATE_MAGIC.len() as u64)? != CERTIFICATE_MAGIC {
             return Err(CertificateFault::NotACertificate);
@@ -347,7 +347,7 @@ fn check_submission(
     submitted: &Submitted,
     file: Option<Vec<u8>>,
 ) -> Result<(JobSpec, Plan), CertificateFault> {
-    let held = file.as_ref().map(|bytes| Digest::of(Domain::ExpressionFile, bytes));
+    let held = file.as_ref().map(|bytes| Digest::of(Domain::AttachedFile, bytes));
     if held != submitted.file {
         let describe =
             |digest: Option<Digest>| digest.map_or_else(|| "none".to_owned(), |digest| digest.to_string());

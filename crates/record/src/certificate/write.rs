@@ -127,7 +127,7 @@ pub struct CertificateBuilder<W> {
 
 impl<W: Write> CertificateBuilder<W> {
     /// Starts the certificate of a job that has `entries` entries in the ledger with this head. `file` is the
-    /// expression file, if the job has one.
+    /// attached file, if the job has one.
     ///
     /// # Errors
     /// [`BuildError::Write`].
@@ -140,7 +140,7 @@ impl<W: Write> CertificateBuilder<W> {
         Self::begin_on(HashingWriter::new(out, false), head.into(), entries, file)
     }
 
-    /// Starts an abridged certificate, which omits the expression file and the outcomes. The caller must
+    /// Starts an abridged certificate, which omits the attached file and the outcomes. The caller must
     /// still supply them, because the signature covers them. A [`Completion`](super::Completion) inserts them
     /// again.
     ///

@@ -290,7 +290,7 @@ fn text_policy_file_and_id_belong_together() {
     assert_fault!(fault, Fault::JobFile(_));
     let fault = falsify(digits(), |scenario| {
         let bytes = "\u{fffd}".to_owned();
-        let digest = Digest::of(Domain::ExpressionFile, bytes.as_bytes());
+        let digest = Digest::of(Domain::AttachedFile, bytes.as_bytes());
         scenario.file = Some(bytes);
         let submitted = submitted(scenario);
         submitted.file = Some(digest);

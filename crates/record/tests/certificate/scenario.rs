@@ -63,7 +63,7 @@ impl JobScenario {
         let spec = JobSpec::parse_recorded(text).expect("a good job");
         let plan = Plan::with_version(&spec, file.map(Into::into), answers).expect("a good file");
         let nonce = [42; 16];
-        let digest = file.map(|file| Digest::of(Domain::ExpressionFile, file.as_bytes()));
+        let digest = file.map(|file| Digest::of(Domain::AttachedFile, file.as_bytes()));
         let job = JobId::of_submission(text, digest, nonce);
         let submitted = Record::Submitted(Submitted {
             job,

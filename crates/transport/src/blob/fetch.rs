@@ -83,7 +83,7 @@ impl BlobError {
     }
 }
 
-/// Fetches a blob of at most `length_max_bytes` over one connection. A task, an outcome or an expression file
+/// Fetches a blob of at most `length_max_bytes` over one connection. A task, an outcome or an attached file
 /// is verified against its digest. The caller must verify other blobs. Use [`PartialBlob`] to resume after a
 /// broken connection.
 ///
@@ -278,7 +278,7 @@ impl PartialBlob {
 
 /// Returns the computed digest if it differs from the one in the name.
 fn mismatched_digest(hasher: &Hasher, name: &BlobName) -> Option<Digest> {
-    let (BlobName::Task(digest) | BlobName::Outcome(digest) | BlobName::ExpressionFile(digest)) = name else {
+    let (BlobName::Task(digest) | BlobName::Outcome(digest) | BlobName::AttachedFile(digest)) = name else {
         return None;
     };
     Some(hasher.finish()).filter(|found| found != digest)
@@ -288,7 +288,7 @@ fn hasher_for(name: &BlobName) -> Option<Hasher> {
     match name {
         BlobName::Task(_) => Some(Hasher::new(Domain::Task)),
         BlobName::Outcome(_) => Some(Hasher::new(Domain::Outcome)),
-        BlobName::ExpressionFile(_) => Some(Hasher::new(Domain::ExpressionFile)),
+        BlobName::AttachedFile(_) => Some(Hasher::new(Domain::AttachedFile)),
         BlobName::Certificate(..)
         | BlobName::Witness(..)
         | BlobName::Head

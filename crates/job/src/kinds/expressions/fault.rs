@@ -1,7 +1,7 @@
 //! Defines the errors in a job's expressions. Each message is one sentence that names the value, the limit
 //! and the remedy.
 
-use wire::limits::{EXPRESSION_FILE_BYTES_MAX, EXPRESSIONS_MAX, TASK_BYTES_MAX, TASKS_MAX};
+use wire::limits::{ATTACHED_FILE_BYTES_MAX, EXPRESSIONS_MAX, TASK_BYTES_MAX, TASKS_MAX};
 
 use crate::file::TableFault;
 
@@ -20,7 +20,7 @@ pub(super) enum ExpressionsFault {
     #[error("the expressions are in `{file}`, which was not submitted; submit it with the job file")]
     FileNotGiven { file: String },
     #[error(
-        "the file has {bytes} bytes and the limit is {EXPRESSION_FILE_BYTES_MAX}; split it into several jobs"
+        "the file has {bytes} bytes and the limit is {ATTACHED_FILE_BYTES_MAX}; split it into several jobs"
     )]
     FileTooLong { bytes: usize },
     #[error("not an expression: {message}")]

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, io, sync::Arc};
 
 use wire::{
     conclusion::{AnswerCounts, Conclusion},
-    limits::EXPRESSION_FILE_BYTES_MAX,
+    limits::ATTACHED_FILE_BYTES_MAX,
 };
 
 use super::{
@@ -60,7 +60,7 @@ impl ExpressionPlan {
                 return Err(faults.into_errors("", None));
             }
         };
-        if text.len() as u64 > EXPRESSION_FILE_BYTES_MAX {
+        if text.len() as u64 > ATTACHED_FILE_BYTES_MAX {
             faults.push(0, ExpressionsFault::FileTooLong { bytes: text.len() });
             return Err(faults.into_errors(&text, path));
         }

@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use wire::limits::EXPRESSION_FILE_BYTES_MAX;
+use wire::limits::ATTACHED_FILE_BYTES_MAX;
 
 use super::{
     classify::{ExpressionClass, ParsedRange, classify},
@@ -34,7 +34,7 @@ pub(super) struct SourceExpression<'s> {
     pub(super) next: u32,
 }
 
-const _: () = assert!(EXPRESSION_FILE_BYTES_MAX < u32::MAX as u64, "a cursor is a byte offset in 32 bits");
+const _: () = assert!(ATTACHED_FILE_BYTES_MAX < u32::MAX as u64, "a cursor is a byte offset in 32 bits");
 
 impl ExpressionStore {
     /// Returns the first expression at or after `cursor`.

@@ -33,7 +33,7 @@ pub struct Code {
 impl Code {
     #[must_use]
     pub fn new(bytes: Vec<u8>) -> Self {
-        Self { digest: Digest::of(Domain::ExpressionFile, &bytes), bytes: bytes.into() }
+        Self { digest: Digest::of(Domain::AttachedFile, &bytes), bytes: bytes.into() }
     }
 
     /// Returns `false` if the program surely exports no function `prepare`: its bytes have that name neither as

@@ -1,7 +1,7 @@
 //! Checks the files of a new `program` job, and packs them for submission.
 
 use wire::limits::{
-    EXPRESSION_FILE_BYTES_MAX, PROGRAM_BYTES_MAX, PROGRAM_DATA_BYTES_MAX, PROGRAM_INPUT_BYTES_MAX,
+    ATTACHED_FILE_BYTES_MAX, PROGRAM_BYTES_MAX, PROGRAM_DATA_BYTES_MAX, PROGRAM_INPUT_BYTES_MAX,
 };
 
 use super::{
@@ -58,7 +58,7 @@ pub(super) fn pack(job: &Program, files: Vec<AttachmentData>) -> Result<Normaliz
         .into_iter()
         .chain(inputs.iter().map(Vec::as_slice));
     let mut pieces = Vec::new();
-    if lines.map(line_bytes).sum::<u64>() + long.to_string().len() as u64 > EXPRESSION_FILE_BYTES_MAX {
+    if lines.map(line_bytes).sum::<u64>() + long.to_string().len() as u64 > ATTACHED_FILE_BYTES_MAX {
         let add = |end: &mut u64, input: &Vec<u8>| {
             *end += input.len() as u64;
             Some(*end)
@@ -72,7 +72,7 @@ pub(super) fn pack(job: &Program, files: Vec<AttachmentData>) -> Result<Normaliz
         return Err((ProgramFault::DataTooLong { bytes: long.bytes() }, &job.file));
     }
     let text = ProgramFiles::pack(&program, check.as_deref(), &inputs) + &long.to_string();
-    if text.len() as u64 > EXPRESSION_FILE_BYTES_MAX {
+    if text.len() as u64 > ATTACHED_FILE_BYTES_MAX {
         return Err((ProgramFault::TooManyInputs, &job.file));
     }
     Ok(NormalizedInput { file: Some(text.into()), pieces, notes: Vec::new() })

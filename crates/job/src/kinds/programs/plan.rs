@@ -45,7 +45,7 @@ impl ProgramTasks {
         version: Version,
     ) -> Result<Self, ProgramFault> {
         let text = file.ok_or(ProgramFault::FilesNotGiven)?;
-        let digest = Digest::of(Domain::ExpressionFile, text.as_bytes());
+        let digest = Digest::of(Domain::AttachedFile, text.as_bytes());
         let files = ProgramFiles::open(text)?;
         let long = files.long();
         let data_names = program.data.iter().map(|path| data_name(path));
