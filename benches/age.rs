@@ -12,8 +12,8 @@ use std::{
 };
 
 use client::{Client, Target};
-use coordinator::ledger::{Durability, Ledger, LedgerBatch};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use ledger::{Durability, Ledger, LedgerBatch};
 use quorate_benches::{
     arguments::measure_with,
     cluster::BenchCluster,

@@ -3,8 +3,8 @@
 //!
 //! [`server`] implements `coordinator serve` and records its decisions in the [`ledger`]. [`client`] is the
 //! user's side: it connects to a coordinator, or to an [`embedded`] cluster if none is configured. [`group`]
-//! lets several coordinators share a ledger. [`commands`] maps the command line to these modules. The ledger
-//! depends on none of the others, and the client and the server do not depend on each other.
+//! lets several coordinators share a ledger. [`commands`] maps the command line to these modules. The
+//! client and the server do not depend on each other.
 #![forbid(unsafe_code)]
 
 // Replaces `println!` and related macros, because the standard ones panic on a closed pipe.
@@ -15,7 +15,6 @@ pub mod arguments;
 pub mod commands;
 pub mod embedded;
 pub mod group;
-pub mod ledger;
 pub mod server;
 
 use client::{self, exit, nonce};

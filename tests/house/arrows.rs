@@ -24,6 +24,7 @@ const ARROWS: &[(&str, Uses)] = &[
     ("quorate-user-files", Uses::Below(&["quorate-job"])),
     ("quorate-cli", Uses::Below(&["quorate-user-files"])),
     ("quorate-journal", Uses::Below(&["quorate-wire"])),
+    ("quorate-ledger", Uses::Below(&["quorate-record", "quorate-transport", "quorate-journal"])),
     ("quorate-group", Uses::Below(&["quorate-transport", "quorate-journal"])),
     ("quorate-worker", Uses::Below(&["quorate-gpu", "quorate-transport", "quorate-record", "quorate-cli"])),
     ("quorate-client", Uses::Below(&["quorate-transport", "quorate-record", "quorate-cli"])),
@@ -31,7 +32,13 @@ const ARROWS: &[(&str, Uses)] = &[
     ("quorate-agreement", Uses::Below(&["quorate-vote"])),
     (
         "quorate-coordinator",
-        Uses::Below(&["quorate-group", "quorate-simulator", "quorate-checker", "quorate-agreement"]),
+        Uses::Below(&[
+            "quorate-ledger",
+            "quorate-group",
+            "quorate-simulator",
+            "quorate-checker",
+            "quorate-agreement",
+        ]),
     ),
     ("quorate-gateway", Uses::Below(&["quorate-checker"])),
     ("quorate-sandbox", Uses::Below(&["quorate-job"])),
@@ -49,12 +56,11 @@ const COORDINATOR: &str = "coordinator/src/";
 /// The allowed dependencies between the coordinator's top-level modules. Not listed are the command line,
 /// which uses all of them, and the command errors, which use none.
 const COORDINATOR_MODULES: &[(&str, &[&str])] = &[
-    ("ledger", &[]),
-    ("server", &["ledger", "client"]),
+    ("server", &["client"]),
     ("client", &[]),
-    ("group", &["server", "client", "ledger"]),
-    ("embedded", &["server", "client", "ledger"]),
-    ("commands", &["server", "client", "ledger", "group", "embedded"]),
+    ("group", &["server", "client"]),
+    ("embedded", &["server", "client"]),
+    ("commands", &["server", "client", "group", "embedded"]),
 ];
 /// The only module of the coordinator that may start workers.
 const EMBEDDED: &str = "coordinator/src/embedded";
@@ -226,12 +232,12 @@ mod tests {
             caught("coordinator/src/client/a.rs", "use crate::{exit::Error, server::{Server, state}};"),
             2
         );
-        assert_eq!(caught("coordinator/src/ledger/a.rs", "fn f() { crate::client::state_dir(); }"), 1);
-        assert_eq!(caught("coordinator/src/ledger/mod.rs", "use super::server::Server;"), 1);
-        assert_eq!(caught("coordinator/src/ledger/a/b.rs", "use super::super::super::{exit, server};"), 1);
-        assert_eq!(caught("coordinator/src/ledger/a.rs", "use super::server;"), 0);
+        assert_eq!(caught("coordinator/src/server/a.rs", "fn f() { crate::group::join(); }"), 1);
+        assert_eq!(caught("coordinator/src/server/mod.rs", "use super::group::Member;"), 1);
+        assert_eq!(caught("coordinator/src/server/a/b.rs", "use super::super::super::{exit, group};"), 1);
+        assert_eq!(caught("coordinator/src/server/a.rs", "use super::group;"), 0);
         assert_eq!(
-            caught("coordinator/src/server/a.rs", "use crate::{ledger::Reader, server::core::Core};"),
+            caught("coordinator/src/server/a.rs", "use crate::{client::Client, server::core::Core};"),
             0
         );
         assert_eq!(

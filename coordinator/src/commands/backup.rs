@@ -8,6 +8,7 @@ use std::{
     process::ExitCode,
 };
 
+use ledger::{DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LedgerError, restore_head};
 use transport::{directory::sync_directory, state_lock::LOCK_FILE};
 
 use super::ledger_view;
@@ -15,14 +16,13 @@ use crate::{
     arguments::Backup,
     exit::{CommandError, DONE},
     group::{GROUP_DIR, LEFT_DIR},
-    ledger::{DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LedgerError, restore_head},
     server::state,
 };
 
 /// Files that are not copied directly: the backup holds their content in another form, or they belong to the
 /// running process.
 const EXCLUDED: [&str; 7] =
-    [crate::ledger::ARCHIVE_DIR, DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LOCK_FILE, GROUP_DIR, LEFT_DIR];
+    [ledger::ARCHIVE_DIR, DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, LOCK_FILE, GROUP_DIR, LEFT_DIR];
 
 pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
     let from = state::coordinator_dir(arguments.state.state_dir.as_deref());
@@ -32,7 +32,7 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
         move |source| CommandError::File { action, path, source }
     };
     if !from.join(DATABASE_FILE).exists() {
-        return Err(LedgerError::Absent { path: from.join(DATABASE_FILE) }.into());
+        return Err(CommandError::coordinator(LedgerError::Absent { path: from.join(DATABASE_FILE) }));
     }
     if fs::read_dir(to).is_ok_and(|mut entries| entries.next().is_some()) {
         let reason = format!("{} is not empty; name a new directory", to.display());
@@ -51,7 +51,7 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
     let database = staging.path().join(DATABASE_FILE);
     ledger_view::copy(&arguments.state, &database).await?;
     copy_directory(&from, staging.path()).map_err(failed("copy", &from))?;
-    let head = restore_head(staging.path())?;
+    let head = restore_head(staging.path()).map_err(CommandError::coordinator)?;
     fs::rename(staging.keep(), to).and_then(|()| sync_directory(parent)).map_err(failed("write", to))?;
     println!(
         "written to {}: key, tokens, results, and the ledger to its entry {}; `coordinator ledger verify --state-dir {}` \

@@ -5,6 +5,7 @@ use std::{path::Path, process::ExitCode};
 
 use agreement::{BenchTarget, MeasurementError, Rate, Stages, SweepPoint};
 use bytes::Bytes;
+use ledger::{Durability, Ledger, LedgerBatch, LedgerError};
 use serde::Serialize;
 use transport::task;
 use wire::{
@@ -18,7 +19,6 @@ use crate::{
     client::{self, Client, Target},
     embedded::{EmbeddedCluster, EmbeddedConfig},
     exit::{CommandError, DONE},
-    ledger::{Durability, Ledger, LedgerBatch, LedgerError},
     nonce::nonce,
     server::state,
 };

@@ -14,6 +14,7 @@ use std::{
 
 use cli::output;
 use indicatif::ProgressBar;
+use ledger::{LedgerError, LedgerFindings, LedgerReader, acknowledged_head, restore_head, time, verify};
 use record::certificate::{CERTIFICATE_MAGIC, CertificateHead, read_head};
 use serde_json::json;
 use wire::{cosigned::Cosigned, head::SignedHead, limits::TEXT_BYTES_MAX, merkle::TreeRoot};
@@ -23,15 +24,8 @@ use crate::{
     arguments::{LedgerCommand, LedgerConsistency, LedgerExport, LedgerHead, LedgerVerify, StateDir},
     exit::{CommandError, DONE, FALSE},
     group::GROUP_DIR,
-    ledger::{LedgerError, LedgerFindings, LedgerReader, acknowledged_head, restore_head, time, verify},
     server::state,
 };
-
-impl From<LedgerError> for CommandError {
-    fn from(error: LedgerError) -> Self {
-        Self::Coordinator(Box::new(error))
-    }
-}
 
 pub(super) async fn run(command: LedgerCommand) -> Result<ExitCode, CommandError> {
     match command {
@@ -55,7 +49,7 @@ fn state_dir(state: &StateDir) -> PathBuf {
 
 /// Opens the ledger, and fails if a coordinator would refuse it.
 async fn open_checked(state: &StateDir) -> Result<LedgerView, CommandError> {
-    Ok(ledger_view::open(state).await?.checked()?)
+    Ok(ledger_view::open(state).await?.checked().map_err(CommandError::coordinator)?)
 }
 
 fn verify_and_print(arguments: &LedgerVerify, view: &LedgerView) -> Result<ExitCode, CommandError> {
@@ -64,7 +58,8 @@ fn verify_and_print(arguments: &LedgerVerify, view: &LedgerView) -> Result<ExitC
     let mut found = verify(reader, acknowledged.as_ref(), |done, total| {
         bar.set_length(total);
         bar.set_position(done);
-    })?;
+    })
+    .map_err(CommandError::coordinator)?;
     bar.finish_and_clear();
     let tree = found.head.map(|signed| signed.head.tree);
     if let Some(stored) = view.stored_head {
@@ -125,7 +120,7 @@ fn report_lines(found: &LedgerFindings, tree: Option<TreeRoot>, path: &Path) -> 
 fn export(arguments: &LedgerExport, reader: &LedgerReader) -> Result<ExitCode, CommandError> {
     if arguments.file == Path::new("-") {
         let mut out = BufWriter::new(io::stdout().lock());
-        let written = write_all(reader, &mut out)?;
+        let written = write_all(reader, &mut out).map_err(CommandError::coordinator)?;
         output::record_write(written.map(drop).and_then(|()| out.flush()));
         return Ok(ExitCode::from(DONE));
     }
@@ -136,7 +131,7 @@ fn export(arguments: &LedgerExport, reader: &LedgerReader) -> Result<ExitCode, C
     };
     let mut file = tempfile::NamedTempFile::new_in(dir).map_err(failed)?;
     let mut out = BufWriter::new(file.as_file_mut());
-    let (entries, heads) = write_all(reader, &mut out)?.map_err(failed)?;
+    let (entries, heads) = write_all(reader, &mut out).map_err(CommandError::coordinator)?.map_err(failed)?;
     out.flush().map_err(failed)?;
     drop(out);
     file.persist(&arguments.file).map_err(|error| failed(error.error))?;
@@ -164,7 +159,7 @@ fn write_all(
 
 fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
     let state_dir = state_dir(&arguments.state);
-    let head = match acknowledged_head(&state_dir)? {
+    let head = match acknowledged_head(&state_dir).map_err(CommandError::coordinator)? {
         // A member commits to the group's log and updates the head file only periodically.
         Some(marked) if state_dir.join(GROUP_DIR).exists() => {
             let newest = ledger_view::open_stopped(&state_dir).and_then(|view| view.checked()?.reader.head());
@@ -176,20 +171,23 @@ fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
             })
         }
         Some(head) => head,
-        None if arguments.restore => restore_head(&state_dir)?,
+        None if arguments.restore => restore_head(&state_dir).map_err(CommandError::coordinator)?,
         // Opening the ledger reports why there is no head: the ledger or the head file is missing.
-        None => LedgerReader::open_checked(&state_dir)?.head()?,
+        None => LedgerReader::open_checked(&state_dir)
+            .map_err(CommandError::coordinator)?
+            .head()
+            .map_err(CommandError::coordinator)?,
     };
     println!("{}", json!(head));
     Ok(ExitCode::from(DONE))
 }
 
 fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<ExitCode, CommandError> {
-    let founder = reader.head()?.head.coordinator;
+    let founder = reader.head().map_err(CommandError::coordinator)?.head.coordinator;
     let mut heads_to_compare = Vec::new();
     for text in [&arguments.old, &arguments.new] {
         if let Ok(size) = text.parse::<u64>() {
-            heads_to_compare.push((reader.root(size)?, BTreeSet::new()));
+            heads_to_compare.push((reader.root(size).map_err(CommandError::coordinator)?, BTreeSet::new()));
             continue;
         }
         let CertificateHead { head: signed, cosigned } = read_head_file(Path::new(text))?;
@@ -232,10 +230,10 @@ fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<E
             Err(LedgerError::Tree(error)) => {
                 return Ok(print_inconsistent(&format!("the ledger here is shorter than {text}: {error}")));
             }
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(CommandError::coordinator(error)),
         }
     }
-    let path = reader.consistency(old.size, new.size)?;
+    let path = reader.consistency(old.size, new.size).map_err(CommandError::coordinator)?;
     if new.check_consistency(&old, &path).is_err() {
         return Ok(print_inconsistent("the later head does not continue the earlier one"));
     }

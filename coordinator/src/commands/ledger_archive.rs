@@ -7,13 +7,13 @@ use std::{
 };
 
 use cli::byte_size::ByteSize;
+use ledger::{DATABASE_FILE, Durability, Ledger, LedgerError, shrink, time};
 use transport::identity;
 
 use super::ledger_view;
 use crate::{
     arguments::LedgerArchive,
     exit::{CommandError, DONE},
-    ledger::{DATABASE_FILE, Durability, Ledger, LedgerError, shrink, time},
     server::state,
 };
 
@@ -30,7 +30,7 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
     let state_dir = state::coordinator_dir(arguments.state.state_dir.as_deref());
     let path = state_dir.join(DATABASE_FILE);
     if !path.exists() {
-        return Err(LedgerError::Absent { path }.into());
+        return Err(CommandError::coordinator(LedgerError::Absent { path }));
     }
     let key = identity::load(&state_dir)?;
     let key = key.ok_or_else(|| {
@@ -44,8 +44,12 @@ pub(super) async fn run(arguments: &LedgerArchive) -> Result<ExitCode, CommandEr
             archived
         }
         ledger => {
-            let archived = ledger?.reader().archive(&dir, before_ms)?;
-            shrink(&state_dir)?;
+            let archived = ledger
+                .map_err(CommandError::coordinator)?
+                .reader()
+                .archive(&dir, before_ms)
+                .map_err(CommandError::coordinator)?;
+            shrink(&state_dir).map_err(CommandError::coordinator)?;
             archived
         }
     };

@@ -4,6 +4,7 @@
 use std::{fmt::Write as _, process::ExitCode};
 
 use cli::output;
+use ledger::{LedgerError, LedgerReader, Listing, describe, time};
 use record::ledger::Entry;
 use serde_json::json;
 use wire::{
@@ -16,7 +17,6 @@ use crate::{
     arguments::LedgerShow,
     client::{Client, job_name},
     exit::{CommandError, DONE},
-    ledger::{LedgerError, LedgerReader, Listing, describe, time},
     server::state,
 };
 
@@ -32,9 +32,9 @@ pub(super) async fn run(arguments: &LedgerShow) -> Result<ExitCode, CommandError
             }
             ledger_view::open(&arguments.state).await?
         }
-        view => view?,
+        view => view.map_err(CommandError::coordinator)?,
     };
-    show_stopped(arguments, &view.checked()?.reader)?;
+    show_stopped(arguments, &view.checked().map_err(CommandError::coordinator)?.reader)?;
     Ok(ExitCode::from(DONE))
 }
 
@@ -50,9 +50,14 @@ async fn show_running(arguments: &LedgerShow, client: &Client) -> Result<bool, C
 }
 
 fn show_stopped(arguments: &LedgerShow, reader: &LedgerReader) -> Result<(), CommandError> {
-    let job = arguments.job.as_ref().map(|text| choose(text, reader.find_job(text)?)).transpose()?;
-    let mut listing = Listing::new(reader.clone(), selection(arguments, job))?;
-    while print(arguments, &listing.next_page()?) {}
+    let job = arguments
+        .job
+        .as_ref()
+        .map(|text| choose(text, reader.find_job(text).map_err(CommandError::coordinator)?))
+        .transpose()?;
+    let mut listing =
+        Listing::new(reader.clone(), selection(arguments, job)).map_err(CommandError::coordinator)?;
+    while print(arguments, &listing.next_page().map_err(CommandError::coordinator)?) {}
     Ok(())
 }
 

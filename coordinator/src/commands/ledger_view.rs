@@ -7,6 +7,7 @@ use std::{
     path::Path,
 };
 
+use ledger::{DATABASE_FILE, LedgerError, LedgerReader, restore_head};
 use tempfile::TempDir;
 use wire::head::SignedHead;
 
@@ -15,7 +16,6 @@ use crate::{
     client::{self, Client, Target},
     exit::CommandError,
     group::{self, Membership},
-    ledger::{DATABASE_FILE, LedgerError, LedgerReader, restore_head},
     server::state,
 };
 
@@ -68,21 +68,27 @@ pub(super) async fn open(state: &StateDir) -> Result<LedgerView, CommandError> {
         Err(held @ LedgerError::InUse { .. }) => {
             let copy = tempfile::tempdir().map_err(CommandError::Runtime)?;
             fetch(state, &copy.path().join(DATABASE_FILE), held).await?;
-            restore_head(copy.path())?;
-            let (reader, acknowledged) = LedgerReader::open(copy.path())?;
+            restore_head(copy.path()).map_err(CommandError::coordinator)?;
+            let (reader, acknowledged) =
+                LedgerReader::open(copy.path()).map_err(CommandError::coordinator)?;
             let reader = reader.with_files_of(state_dir);
             Ok(LedgerView { reader, acknowledged, stored_head: None, _copy: Some(copy) })
         }
-        Err(error) => Err(error.into()),
+        Err(error) => Err(CommandError::coordinator(error)),
     }
 }
 
 /// Copies the ledger's database to a new file.
 pub(super) async fn copy(state: &StateDir, to: &Path) -> Result<(), CommandError> {
     match open_stopped(&state::coordinator_dir(state.state_dir.as_deref())) {
-        Ok(held) => Ok(held.checked()?.reader.copy_to(create(to)?)?),
+        Ok(held) => Ok(held
+            .checked()
+            .map_err(CommandError::coordinator)?
+            .reader
+            .copy_to(create(to)?)
+            .map_err(CommandError::coordinator)?),
         Err(held @ LedgerError::InUse { .. }) => fetch(state, to, held).await,
-        Err(error) => Err(error.into()),
+        Err(error) => Err(CommandError::coordinator(error)),
     }
 }
 
@@ -97,7 +103,7 @@ pub(super) async fn connect(state: &StateDir, held: LedgerError) -> Result<Clien
     // In a group, the command reads this member's ledger and not the leader's.
     let own = Membership::read(state_dir).ok().flatten().map(|membership| membership.address);
     let Some(address) = own.clone().or_else(|| state::read_address(state_dir)) else {
-        return Err(held.into());
+        return Err(CommandError::coordinator(held));
     };
     let target = Target::resolve(&address, state_dir, &client::state_dir())?;
     let target = target.with_certificates(&state.certificates)?;

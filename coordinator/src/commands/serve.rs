@@ -3,6 +3,7 @@
 use std::{path::Path, process::ExitCode, time::Duration};
 
 use cli::{interrupted, secret};
+use ledger::DATABASE_FILE;
 use tokio_util::sync::CancellationToken;
 use transport::{
     Backoff, CertificateFiles, ConnectionConfig, LeaderWatch, Listener, ListenerConfig, identity,
@@ -19,7 +20,6 @@ use crate::{
     arguments::Serve,
     exit::{CommandError, DONE},
     group::{self, CoordinatorConfig, Membership},
-    ledger::DATABASE_FILE,
     server::{self, ServeError, ServerOptions, state},
 };
 
@@ -125,7 +125,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     stop.cancel();
     server.tasks.wait().await;
     match failed {
-        Some(error) => Err(CommandError::Coordinator(Box::new(error))),
+        Some(error) => Err(CommandError::coordinator(error)),
         None => Ok(ExitCode::from(DONE)),
     }
 }

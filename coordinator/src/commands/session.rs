@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ledger::time;
 use transport::leader_watch;
 
 use crate::{
@@ -11,7 +12,6 @@ use crate::{
         reach::{default_target, named_target, target},
     },
     exit::CommandError,
-    ledger::time,
 };
 
 /// How long to wait for the default coordinator's list of workers before starting an embedded cluster

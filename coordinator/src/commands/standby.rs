@@ -4,6 +4,7 @@
 use std::{convert::Infallible, process::ExitCode};
 
 use cli::{Address, interrupted};
+use ledger::{DATABASE_FILE, Durability};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use transport::{Backoff, Connection, identity, state_lock};
@@ -13,7 +14,6 @@ use crate::{
     client::{Client, Target},
     exit::{CommandError, DONE},
     group::ledger_copier::LedgerCopier,
-    ledger::{DATABASE_FILE, Durability},
     server::{
         ServeError,
         local_ledger::{LocalLedger, StateLocation},
@@ -103,7 +103,9 @@ impl Standby {
         let client = Client::connect(target).await?;
         self.source.send_replace(Some(client.connection()));
         let copy = self.ledger.head().head.tree;
-        let mut stream = client.follow_ledger(copy, &self.ledger.reader().awaited_outcomes()?).await?;
+        let mut stream = client
+            .follow_ledger(copy, &self.ledger.reader().awaited_outcomes().map_err(CommandError::coordinator)?)
+            .await?;
         loop {
             let segment = stream.next().await?;
             let is_last = segment.is_last;

@@ -7,6 +7,7 @@
 use std::{net::Ipv4Addr, num::NonZeroUsize, path::Path, process::Stdio, sync::Arc, time::Duration};
 
 use job::drill::Misbehaviour;
+use ledger::Durability;
 use tokio::{
     process::{Child, Command},
     task::JoinSet,
@@ -25,7 +26,6 @@ use worker::{
 use crate::{
     client::{Client, Target},
     exit::CommandError,
-    ledger::Durability,
     server::admission::unix_now_s,
     server::{self, Server, ServerOptions},
 };

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use group::Group;
+use ledger::LedgerReader;
 use tokio::{task::JoinSet, time::timeout};
 use tracing::{debug, warn};
 use transport::task;
@@ -14,7 +15,7 @@ use wire::{
 };
 
 use super::peers::{call, other_members};
-use crate::{ledger::LedgerReader, server::local_ledger::LocalLedger};
+use crate::server::local_ledger::LocalLedger;
 
 /// How long a member may take to sign. The certificate omits the signature of a slower member.
 const SIGN_TIMEOUT: Duration = Duration::from_millis(500);

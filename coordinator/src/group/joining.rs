@@ -7,6 +7,7 @@ use std::{
     time::Duration,
 };
 
+use ledger::{DATABASE_FILE, restore_head};
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
 use transport::{
@@ -25,7 +26,6 @@ use super::{membership::Membership, peers};
 use crate::{
     client::{Client, Target},
     exit::CommandError,
-    ledger::{DATABASE_FILE, restore_head},
     server::{files::FileKeeper, local_ledger::LocalLedger},
 };
 
@@ -65,7 +65,7 @@ pub async fn join(
     {
         if membership.join_addresses.is_some() {
             // An earlier attempt may have been interrupted just before this step.
-            restore_head(state_dir)?;
+            restore_head(state_dir).map_err(CommandError::coordinator)?;
         }
         if !was_removed(state_dir, &target(identity::load_or_create(state_dir)?)).await {
             return Ok(());
@@ -94,7 +94,7 @@ pub async fn join(
         client.ledger(|chunk| file.write_all(chunk).map_err(failed("write in"))).await?;
         file.sync_all().map_err(failed("write in"))?;
         fs::rename(temp_path, database).map_err(failed("write in"))?;
-        restore_head(state_dir)?;
+        restore_head(state_dir).map_err(CommandError::coordinator)?;
     }
     client.close().await;
     Ok(())

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use ledger::{LedgerBatch, ShortOutcome};
 use record::{
     ledger::{Entry, Record},
     segment::LedgerSegment,
@@ -20,7 +21,6 @@ use wire::message::BlobName;
 use crate::{
     client::{Client, Target},
     exit::CommandError,
-    ledger::{LedgerBatch, ShortOutcome},
     server::{
         files::{FileKeeper, RestoreFileError},
         local_ledger::LocalLedger,
@@ -69,7 +69,10 @@ impl LedgerCopier {
         for address in addresses.iter().cycle() {
             // Contact a source at least once if outcomes are missing, because they can arrive without an
             // entry.
-            if self.size() >= until && (has_synced || self.disk.reader().awaited_outcomes()?.is_empty()) {
+            if self.size() >= until
+                && (has_synced
+                    || self.disk.reader().awaited_outcomes().map_err(CommandError::coordinator)?.is_empty())
+            {
                 break;
             }
             let target = Target { address: address.clone(), ..target.clone() };
@@ -95,7 +98,9 @@ impl LedgerCopier {
     async fn copy_from(&self, target: &Target, until: u64) -> Result<(), CommandError> {
         let client = Client::connect_as_member(target).await?;
         let local = self.disk.head().head.tree;
-        let mut stream = client.follow_ledger(local, &self.disk.reader().awaited_outcomes()?).await?;
+        let mut stream = client
+            .follow_ledger(local, &self.disk.reader().awaited_outcomes().map_err(CommandError::coordinator)?)
+            .await?;
         loop {
             let segment = timeout(STALL_TIMEOUT, stream.next()).await;
             let segment = segment.map_err(|_| {
@@ -153,7 +158,7 @@ impl LedgerCopier {
             outcomes.map(|(job, digest, bytes)| ShortOutcome { job, digest, bytes: bytes.into_vec() });
         let batch = LedgerBatch { entries, outcomes: outcomes.collect(), forget, ..LedgerBatch::default() };
         let written = self.disk.write(batch).await;
-        written.map(drop).map_err(|error| CommandError::Coordinator(Box::new(error)))
+        written.map(drop).map_err(CommandError::coordinator)
     }
 
     /// Fetches a file, unless it is here or the source has dropped it.
@@ -164,7 +169,7 @@ impl LedgerCopier {
             Err(RestoreFileError::Disk(source)) => {
                 Err(CommandError::File { action: "write in", path: self.state_dir.clone(), source })
             }
-            Err(RestoreFileError::Ledger(error)) => Err(error.into()),
+            Err(RestoreFileError::Ledger(error)) => Err(CommandError::coordinator(error)),
         }
     }
 }

@@ -4,6 +4,7 @@
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use group::{Group, GroupError, MemberConfig, View, ViewWatch};
+use ledger::{Committer, Durability, LedgerError};
 use tokio::{
     sync::{mpsc, oneshot, watch},
     time::timeout,
@@ -19,7 +20,6 @@ use super::{
 };
 use crate::{
     client::Target,
-    ledger::{Committer, Durability, LedgerError},
     server::{
         ServeError, Server, ServerOptions,
         acceptor::{Acceptor, CoordinatorRole},

@@ -9,6 +9,7 @@ use std::{
 };
 
 use group::{Group, Member};
+use ledger::{LedgerError, LedgerReader, unix_now_ms};
 use tokio::{
     sync::{oneshot, watch},
     task::JoinSet,
@@ -25,10 +26,7 @@ use super::{
     peer_service::{PeerService, record_move},
     peers::{call, other_members},
 };
-use crate::{
-    ledger::{LedgerError, LedgerReader, unix_now_ms},
-    server::core::{CoreEvent, CoreRequest},
-};
+use crate::server::core::{CoreEvent, CoreRequest};
 
 const PERIOD: Duration = Duration::from_millis(500);
 const ARCHIVE_PERIOD: Duration = Duration::from_secs(2);

@@ -10,6 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use group::{Group, GroupError, Member};
+use ledger::unix_now_ms;
 use tokio::{
     sync::{mpsc, watch},
     task::JoinSet,
@@ -33,17 +34,14 @@ use super::{
     cosigning,
     peers::{call, other_members},
 };
-use crate::{
-    ledger::unix_now_ms,
-    server::{
-        acceptor::{CoordinatorRole, HelloRejection, refuse},
-        admission::Admission,
-        client_link::{self, ClientRequestError, listing, standby},
-        files::FileKeeper,
-        local_ledger::LocalLedger,
-        outcomes::AcceptedOutcomes,
-        peer_group::{PeerFuture, PeerGroup},
-    },
+use crate::server::{
+    acceptor::{CoordinatorRole, HelloRejection, refuse},
+    admission::Admission,
+    client_link::{self, ClientRequestError, listing, standby},
+    files::FileKeeper,
+    local_ledger::LocalLedger,
+    outcomes::AcceptedOutcomes,
+    peer_group::{PeerFuture, PeerGroup},
 };
 
 /// The maximum number of concurrent requests per peer.

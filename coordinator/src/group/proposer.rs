@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use group::{Group, GroupError};
+use ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, LedgerReader, PendingTree};
 use record::ledger::{Entry, Record};
 use tokio::sync::{
     mpsc::{self, error::TrySendError},
@@ -13,10 +14,7 @@ use tokio_util::task::TaskTracker;
 use transport::task;
 use wire::limits::INPUT_QUEUE_MAX;
 
-use crate::{
-    ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, LedgerReader, PendingTree},
-    server::local_ledger::LocalLedger,
-};
+use crate::server::local_ledger::LocalLedger;
 
 /// Batches are merged into one proposal up to about this size. A proposal must reach the followers before the
 /// next heartbeat.

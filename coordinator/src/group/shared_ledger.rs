@@ -5,6 +5,7 @@
 //! different program, and the member stops.
 
 use bytes::Bytes;
+use ledger::change::{ChangeError, decode_next};
 use tracing::info;
 use transport::task::BoxFuture;
 use wire::{
@@ -13,11 +14,7 @@ use wire::{
 };
 
 use super::ledger_copier::LedgerCopier;
-use crate::{
-    client::Target,
-    ledger::change::{ChangeError, decode_next},
-    server::local_ledger::LocalLedger,
-};
+use crate::{client::Target, server::local_ledger::LocalLedger};
 
 /// The ledger as the group's replicated state.
 pub(super) struct SharedLedger {

@@ -8,20 +8,18 @@ use std::{io, path::Path};
 
 use bytes::Bytes;
 use journal::{JournalContents, JournalOp, Payload};
+use ledger::{
+    LedgerReader,
+    change::{ChangeError, decode_next},
+    stopped_journal,
+};
 use tracing::warn;
 use transport::identity;
 
 use super::{membership::Membership, shared_ledger::apply_proposals};
-use crate::{
-    ledger::{
-        LedgerReader,
-        change::{ChangeError, decode_next},
-        stopped_journal,
-    },
-    server::{
-        ServeError,
-        local_ledger::{LocalLedger, StateLocation},
-    },
+use crate::server::{
+    ServeError,
+    local_ledger::{LocalLedger, StateLocation},
 };
 
 /// Applies the member's whole Raft log to the ledger and leaves the group permanently. An interrupted call

@@ -18,6 +18,10 @@ use std::{
 
 use bytes::Bytes;
 use job::{JobSpec, is_question, plan::Plan};
+use ledger::{
+    LedgerError, LedgerReader,
+    certificate::{CertificateError, Extent},
+};
 use record::{agreed::Proposal, ledger::Submitted};
 use serde::Serialize;
 use tokio::{
@@ -47,10 +51,6 @@ use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Submission, SubmitResult},
     queries::{self, unknown_job},
-};
-use crate::ledger::{
-    LedgerError, LedgerReader,
-    certificate::{CertificateError, Extent},
 };
 
 /// Why a leader closes a client's connection.

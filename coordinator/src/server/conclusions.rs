@@ -16,6 +16,7 @@ use job::{
     outcome::Outcome,
     plan::{ResultAssembler, VoteEnding, unknown_conclusion},
 };
+use ledger::{LedgerReader, certificate::Verdicts};
 use record::turnout::{Turnout, unchecked_remark};
 use tokio::{
     sync::watch,
@@ -30,7 +31,6 @@ use wire::{
 };
 
 use super::{core::JobDefinition, outcomes::AcceptedOutcomes};
-use crate::ledger::{LedgerReader, certificate::Verdicts};
 
 /// Lists wait for a conclusion until this long after the first of them asked for it.
 const WAIT_MAX: Duration = Duration::from_millis(500);

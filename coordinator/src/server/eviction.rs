@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use ledger::{LedgerError, LedgerReader};
 use tokio::{
     sync::oneshot,
     time::{Instant, sleep},
@@ -17,7 +18,6 @@ use super::{
     core::{CoreEvent, CoreRequest},
     queries,
 };
-use crate::ledger::{LedgerError, LedgerReader};
 
 /// The shortest time between two measurements of the values.
 const PAUSE_MIN: Duration = Duration::from_millis(100);

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use ledger::{LedgerError, unix_now_ms};
 use record::setting::{ClusterSetting, ON};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -15,7 +16,6 @@ use super::{
     peer_group::PeerGroup,
     queries,
 };
-use crate::ledger::{LedgerError, unix_now_ms};
 
 /// Starts the task that serves read requests, and returns the context for their connections.
 ///

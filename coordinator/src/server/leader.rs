@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
+use ledger::{Committer, LedgerError};
 use tokio_util::sync::CancellationToken;
 
 use super::{
     ServeError, ServerContext, ServerOptions, admission, core::Core, eviction, files::FileKeeper,
     local_ledger::StateLocation, peer_group::PeerGroup,
 };
-use crate::ledger::{Committer, LedgerError};
 
 /// A coordinator during one term as leader.
 pub struct Leader {

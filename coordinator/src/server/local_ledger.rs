@@ -6,16 +6,14 @@ use std::{
 };
 
 use journal::{Journal, JournalOp};
+use ledger::{
+    BatchRefused, CommitProgress, Committer, Durability, Ledger, LedgerBatch, LedgerError, LedgerReader,
+    LedgerWriter,
+};
 use tokio::sync::watch;
 use wire::{head::SignedHead, identity::SecretKey};
 
-use crate::{
-    ledger::{
-        BatchRefused, CommitProgress, Committer, Durability, Ledger, LedgerBatch, LedgerError, LedgerReader,
-        LedgerWriter,
-    },
-    server::{ServeError, core::RestoreError},
-};
+use crate::server::{ServeError, core::RestoreError};
 
 /// The largest batch after which the caller yields the CPU. A larger batch indicates load, and then the vote
 /// should keep running.

@@ -28,6 +28,7 @@ use std::{
     sync::{Arc, atomic::AtomicU64},
 };
 
+use ledger::{CommitProgress, Committer, Durability, LedgerError, LedgerReader};
 use record::verdict::TaskCertificate;
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -62,10 +63,7 @@ use self::{
     proofs::Proofs,
     witnesses::Witnesses,
 };
-use crate::{
-    exit::CommandError,
-    ledger::{CommitProgress, Committer, Durability, LedgerError, LedgerReader},
-};
+use crate::exit::CommandError;
 
 /// Why a coordinator failed to start.
 #[derive(Debug, thiserror::Error)]

@@ -15,6 +15,7 @@ use std::{
 
 use bytes::Bytes;
 use job::outcome::Outcome;
+use ledger::{LedgerReader, ShortOutcome};
 use tracing::warn;
 use transport::{
     blob::{Blob, BlobStore},
@@ -28,7 +29,6 @@ use wire::{
 };
 
 use super::peer_group::PeerGroup;
-use crate::ledger::{LedgerReader, ShortOutcome};
 
 pub struct AcceptedOutcomes {
     long: Arc<BlobStore>,
@@ -293,10 +293,10 @@ enum OutcomeLookup {
 mod tests {
     use std::path::Path;
 
+    use ledger::{Durability, LONG_OUTCOMES_MEMORY_BYTES_MAX, Ledger, LedgerBatch};
     use wire::identity::SecretKey;
 
     use super::*;
-    use crate::ledger::{Durability, LONG_OUTCOMES_MEMORY_BYTES_MAX, Ledger, LedgerBatch};
 
     const MEDIUM: usize = INLINE_OUTCOME_BYTES_MAX + 1;
     const JOB: JobId = JobId([1; 16]);

@@ -6,10 +6,9 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
+use ledger::{LedgerError, LedgerReader};
 use record::{ledger::Record, verdict::TaskCertificate};
 use wire::ids::JobId;
-
-use crate::ledger::{LedgerError, LedgerReader};
 
 /// Caches the ledger positions of the verdicts of the most recently requested job.
 #[derive(Debug, Default)]

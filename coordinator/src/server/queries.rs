@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use cli::byte_size::ByteSize;
 use job::plan::unknown_conclusion;
+use ledger::{LedgerError, LedgerReader, PastJob, time, unix_now_ms};
 use record::{
     report::{AnswerExcerpts, OutcomeFindings, ReportContext},
     setting::{ClusterSetting, ON, account_name},
@@ -21,7 +22,6 @@ use wire::{
 };
 
 use super::admission::OWNER;
-use crate::ledger::{LedgerError, LedgerReader, PastJob, time, unix_now_ms};
 
 /// `status --all` lists at most this many retired jobs, in addition to the open and recent ones.
 const PAST_JOBS_LISTED_MAX: usize = 10_000;

@@ -3,7 +3,7 @@
 
 use std::{fs, path::Path};
 
-use coordinator::ledger::{
+use ledger::{
     ARCHIVE_DIR, DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerError, LedgerReader, restore_head,
     shrink, verify,
 };

@@ -1,14 +1,14 @@
 //! Tests that a certificate built from a ledger verifies, including its expression file and outcomes.
 
-use coordinator::ledger::{
-    Durability, Ledger, LedgerBatch,
-    certificate::{self, CertificateError, Draft, Extent},
-};
 use job::{
     JobSpec,
     expressions::{Answer, Checksum},
     outcome::Outcome,
     plan::Plan,
+};
+use ledger::{
+    Durability, Ledger, LedgerBatch,
+    certificate::{self, CertificateError, Draft, Extent},
 };
 use record::{
     certificate::verify,

@@ -5,7 +5,7 @@ use std::{
     process::{Command, Output},
 };
 
-use coordinator::ledger::{DATABASE_FILE, Durability, Ledger, LedgerBatch};
+use ledger::{DATABASE_FILE, Durability, Ledger, LedgerBatch};
 use record::{
     certificate::{CertificateBuilder, CertificateHead},
     ledger::Entry,

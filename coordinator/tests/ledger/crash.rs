@@ -2,7 +2,7 @@
 //! corrupt a block that it was writing. In a failure, any single write or sync returns an error. Either way
 //! the ledger must keep every acknowledged entry and contain only whole commits.
 
-use coordinator::ledger::{LedgerBatch, LedgerError, ShortOutcome};
+use ledger::{LedgerBatch, LedgerError, ShortOutcome};
 use record::ledger::Entry;
 use wire::head::SignedHead;
 

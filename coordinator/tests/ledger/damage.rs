@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use coordinator::ledger::{DATABASE_FILE, Durability, HEAD_FILE, Ledger, LedgerBatch, LedgerError};
+use ledger::{DATABASE_FILE, Durability, HEAD_FILE, Ledger, LedgerBatch, LedgerError};
 use record::ledger::Entry;
 use wire::head::SignedHead;
 

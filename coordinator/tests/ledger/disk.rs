@@ -7,7 +7,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use coordinator::ledger::{AttachedFiles, Ledger, LedgerError, LedgerStorage};
+use ledger::{AttachedFiles, Ledger, LedgerError, LedgerStorage};
 use redb::StorageBackend;
 
 use crate::fixtures::key;

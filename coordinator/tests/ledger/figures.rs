@@ -5,15 +5,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use coordinator::{
-    ledger::{
-        DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerReader, acknowledged_head,
-        certificate::{self, Extent},
-        verify,
-    },
-    server::{self, ServerOptions},
-};
+use coordinator::server::{self, ServerOptions};
 use job::JobSpec;
+use ledger::{
+    DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerReader, acknowledged_head,
+    certificate::{self, Extent},
+    verify,
+};
 use record::ledger::{Entry, Record, Submitted};
 use tokio_util::sync::CancellationToken;
 use transport::{Listener, ListenerConfig};

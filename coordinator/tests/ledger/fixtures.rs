@@ -1,7 +1,7 @@
 //! Builds the records that the ledger tests use: jobs, signed ballots, verdicts and corrections.
 
-use coordinator::ledger::{LedgerReader, ProvenEntries, WrittenEntry, certificate::CertificateError};
 use job::{answers::Version, outcome::Outcome, policy::Policy};
+use ledger::{LedgerReader, ProvenEntries, WrittenEntry, certificate::CertificateError};
 use record::{
     certificate::CertificateBuilder,
     ledger::{Decided, Enrolment, Entry, Record, Submitted},

@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use coordinator::{
-    ledger::{Durability, LedgerError},
-    server::{
-        ServerOptions,
-        core::{AdmittedWorker, CoreEvent, CoreRequest},
-        leader::Leader,
-        local_ledger::{LocalLedger, StateLocation},
-    },
+use coordinator::server::{
+    ServerOptions,
+    core::{AdmittedWorker, CoreEvent, CoreRequest},
+    leader::Leader,
+    local_ledger::{LocalLedger, StateLocation},
 };
+use ledger::{Durability, LedgerError};
 use record::{ledger::Record, state::RuleViolation};
 use tokio::{
     sync::{mpsc, oneshot},

@@ -12,11 +12,9 @@ use std::{
 };
 
 use client::{Client, Target, exit::CommandError};
-use coordinator::{
-    ledger::{Durability, FILES_DIR, Ledger, LedgerBatch, LedgerReader, verify},
-    server::{self, Server, ServerOptions},
-};
+use coordinator::server::{self, Server, ServerOptions};
 use job::{JobSpec, answers::Version, ask_job_text, is_question};
+use ledger::{Durability, FILES_DIR, Ledger, LedgerBatch, LedgerReader, verify};
 use record::{
     ledger::{Entry, Record, Submitted},
     report::JobReport,

@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use coordinator::ledger::{DATABASE_FILE, Durability, Ledger, LedgerBatch, ShortOutcome};
+use ledger::{DATABASE_FILE, Durability, Ledger, LedgerBatch, ShortOutcome};
 use record::{
     ledger::{Decided, Entry, Record, Submitted},
     state::{JobFacts, RECENT_JOBS_MAX, RECENT_TASKS_MAX, State},

@@ -3,10 +3,8 @@
 use std::path::Path;
 
 use bytes::Bytes;
-use coordinator::{
-    ledger::LedgerReader,
-    ledger::{DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerError, ShortOutcome, verify},
-};
+use ledger::LedgerReader;
+use ledger::{DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerError, ShortOutcome, verify};
 use record::ledger::{Entry, LEDGER_VERSION, Record};
 use redb::{Database, TableDefinition};
 use wire::{

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use coordinator::ledger::{
+use job::{JobSpec, plan::Plan};
+use ledger::{
     DATABASE_FILE, Durability, Ledger, LedgerBatch, LedgerFindings, LedgerReader, acknowledged_head,
     restore_head, verify,
 };
-use job::{JobSpec, plan::Plan};
 use record::{
     ledger::{Decided, Enrolment, Entry, Record, Submitted},
     verdict::Verdict,

@@ -1,6 +1,6 @@
 //! Tests the writer thread: ordering, closing, and the state after a failure.
 
-use coordinator::ledger::{BatchRefused, Durability, Ledger, LedgerBatch, LedgerWriter};
+use ledger::{BatchRefused, Durability, Ledger, LedgerBatch, LedgerWriter};
 use record::ledger::{LEDGER_VERSION, Record};
 
 use crate::fixtures::{entry, key, whole_job};

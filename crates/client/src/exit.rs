@@ -64,6 +64,11 @@ pub enum CommandError {
 }
 
 impl CommandError {
+    /// Wraps an error of a local coordinator or its ledger.
+    pub fn coordinator(error: impl Error + Send + Sync + 'static) -> Self {
+        Self::Coordinator(Box::new(error))
+    }
+
     /// Returns whether reconnecting may fix the error.
     pub fn is_broken(&self) -> bool {
         matches!(self, Self::Broken(_) | Self::Leaderless(_))

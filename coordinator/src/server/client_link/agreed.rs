@@ -5,6 +5,7 @@
 
 use std::{ops::Range, pin::pin};
 
+use ledger::LedgerReader;
 use record::{
     agreed::{ChangeCursor, ChangePage, Proposal, ProposalError},
     ledger::{Entry, Record},
@@ -17,7 +18,6 @@ use wire::{
 };
 
 use super::{ClientRequestError, CoreRequest, ServerContext, call_core};
-use crate::ledger::LedgerReader;
 
 /// The number of entries that are read in one transaction. Their values take at most 16 MiB.
 const SCANNED_ENTRIES_MAX: u64 = 1024;

@@ -6,13 +6,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::report::{AxisSplit, SplitSide};
 use job::outcome::Outcome;
+use ledger::certificate::Verdicts;
 use record::state::NOTES_MAX;
 use tokio::{runtime::Handle, time::timeout};
 use transport::blob;
 use wire::{limits::REFUSED_RUNS_NAMED_MAX, message::BlobName, status::JobState};
 
 use super::call_core;
-use crate::ledger::certificate::Verdicts;
 use crate::server::{
     ServerContext,
     core::{CoreRequest, JobResult},

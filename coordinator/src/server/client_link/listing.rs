@@ -1,6 +1,7 @@
 //! Serves `coordinator ledger show` and `coordinator ledger archive` while the running coordinator holds the
 //! database open.
 
+use ledger::{LedgerError, LedgerReader, Listing};
 use transport::{Stream, task};
 use wire::{
     codec,
@@ -8,7 +9,6 @@ use wire::{
 };
 
 use super::ClientRequestError;
-use crate::ledger::{LedgerError, LedgerReader, Listing};
 
 pub(crate) async fn find_job(
     stream: &mut Stream,

@@ -5,6 +5,7 @@
 use std::io;
 
 use bytes::Bytes;
+use ledger::certificate::Verdicts;
 use tracing::warn;
 use transport::blob::{Blob, BlobSource};
 use wire::{
@@ -15,10 +16,7 @@ use wire::{
 };
 
 use super::{ClientRequestError, SEND_BUFFER_BYTES, Stream};
-use crate::{
-    ledger::certificate::Verdicts,
-    server::{ServerContext, core::JobResult},
-};
+use crate::server::{ServerContext, core::JobResult};
 
 pub(super) async fn send(
     stream: &mut Stream,

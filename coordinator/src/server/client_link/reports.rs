@@ -5,15 +5,13 @@ use std::{io, sync::Arc};
 
 use bytes::Bytes;
 use client::report::{BallotFiles, ReportPart, Reporter, WrittenReport};
+use ledger::certificate::Verdicts;
 use record::ledger::Entry;
 use transport::Stream;
 use wire::{message::Response, status::JobState};
 
 use super::{ClientRequestError, inspection, outcomes, results::blocking, send_file};
-use crate::{
-    ledger::certificate::Verdicts,
-    server::{ServerContext, core::JobResult},
-};
+use crate::server::{ServerContext, core::JobResult};
 
 pub(super) struct ReadyResult {
     result: JobResult,

@@ -5,6 +5,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use ledger::certificate::{CertificateError, Draft, Extent, Signers, Verdicts};
 use record::{ledger::Submitted, report::ReportContext, state::Members};
 use tokio::{
     runtime::Handle,
@@ -20,13 +21,10 @@ use wire::{
 };
 
 use super::{ClientRequestError, call_core, inspection, outcomes, send_file};
-use crate::{
-    ledger::certificate::{CertificateError, Draft, Extent, Signers, Verdicts},
-    server::{
-        ServerContext,
-        core::{CoreRequest, JobDefinition, JobResult, submission_of},
-        queries::{VALUE_LOST, unknown_job},
-    },
+use crate::server::{
+    ServerContext,
+    core::{CoreRequest, JobDefinition, JobResult, submission_of},
+    queries::{VALUE_LOST, unknown_job},
 };
 
 /// The interval at which new entries of a running job are sent to a waiting client.

@@ -8,6 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use ledger::{CommitProgress, JobRows, LedgerError, LedgerReader};
 use record::{
     ledger::{Decided, Record},
     segment::LedgerSegment,
@@ -20,10 +21,7 @@ use transport::{Connection, FrameError, Stream, task};
 use wire::{codec, digest::Digest, ids::JobId, merkle::TreeRoot, message::Response};
 
 use super::{ClientRequestError, STALL_TIMEOUT};
-use crate::{
-    ledger::{CommitProgress, JobRows, LedgerError, LedgerReader},
-    server::outcomes::AcceptedOutcomes,
-};
+use crate::server::outcomes::AcceptedOutcomes;
 
 /// The approximate size of one segment.
 const SEGMENT_BYTES: usize = 1024 * 1024;

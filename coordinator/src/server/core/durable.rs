@@ -4,6 +4,7 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use driver::Log;
+use ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, ShortOutcome};
 use record::{
     ledger::{Entry, Record},
     verdict::Verdict,
@@ -12,7 +13,6 @@ use tracing::warn;
 use wire::{digest::Digest, ids::JobId, limits::INLINE_OUTCOME_BYTES_MAX, status::JobProgress};
 
 use super::{Core, submission::JobRecord};
-use crate::ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, ShortOutcome};
 
 /// An action of the core that waits until the preceding entries are committed.
 pub(super) enum DeferredAction {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use job::{JobSpec, plan::Plan};
+use ledger::PastJob;
 use record::{
     agreed::{ChangeCursor, ChangePage, Proposal},
     ledger::Entry,
@@ -26,7 +27,6 @@ use wire::{
 };
 
 use super::{auditing::EvidenceFetched, job_definition::JobDefinition};
-use crate::ledger::PastJob;
 
 #[derive(Debug)]
 pub enum CoreEvent {

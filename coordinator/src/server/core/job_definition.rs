@@ -4,11 +4,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use job::{Priority, is_question, plan::Plan};
+use ledger::{LedgerError, LedgerReader};
 use record::ledger::{Record, Submitted};
 use vote::{Submitter, TaskTerms, Tasks};
 use wire::{digest::Digest, ids::JobId};
-
-use crate::ledger::{LedgerError, LedgerReader};
 
 #[derive(Debug, Clone)]
 pub struct JobDefinition {

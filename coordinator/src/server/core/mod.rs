@@ -61,9 +61,10 @@ pub use job_definition::JobDefinition;
 pub(crate) use job_definition::submission_of;
 pub use takeover::RestoreError;
 
-use crate::{
-    ledger::LedgerError,
-    server::{admission::Admission, long_tasks::LongTasks, outcomes::AcceptedOutcomes, witnesses::Witnesses},
+use ledger::LedgerError;
+
+use crate::server::{
+    admission::Admission, long_tasks::LongTasks, outcomes::AcceptedOutcomes, witnesses::Witnesses,
 };
 use durable::{DeferredAction, LedgerLog, RowChanges};
 use retention::Retention;

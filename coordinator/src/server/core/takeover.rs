@@ -8,6 +8,7 @@ use std::{
 };
 
 use driver::Driver;
+use ledger::{Applied, Committer, JobRows, LedgerError, LedgerReader, ShortOutcome, unix_now_ms};
 use record::{ledger::may_follow, state::JobVotes};
 use tokio::sync::mpsc;
 use tracing::info;
@@ -22,10 +23,7 @@ use super::{
     scheduling::submitter,
     submission::JobRecord,
 };
-use crate::{
-    ledger::{Applied, Committer, JobRows, LedgerError, LedgerReader, ShortOutcome, unix_now_ms},
-    server::{ServerContext, ServerOptions, outcomes::AcceptedOutcomes},
-};
+use crate::server::{ServerContext, ServerOptions, outcomes::AcceptedOutcomes};
 
 /// Why a coordinator cannot resume from its ledger.
 #[derive(Debug, thiserror::Error)]

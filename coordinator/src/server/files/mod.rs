@@ -23,6 +23,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use ledger::{LedgerError, LedgerReader};
 use tokio::{task::JoinSet, time::timeout};
 use tracing::{debug, info, warn};
 use transport::{
@@ -37,7 +38,6 @@ use wire::{
 };
 
 pub use self::upkeep::FileSources;
-use crate::ledger::{LedgerError, LedgerReader};
 
 /// A file is hashed in chunks of this size.
 const CHUNK_BYTES: usize = 1024 * 1024;

@@ -10,10 +10,10 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
+use ledger::{LedgerError, NeededFiles, unix_now_ms};
 use wire::{digest::Digest, ids::JobId, message::BlobName};
 
 use super::FileKeeper;
-use crate::ledger::{LedgerError, NeededFiles, unix_now_ms};
 
 /// How long the log may go on without naming a file that has arrived.
 const UNNAMED_MS_MAX: u64 = 60 * 60 * 1000;

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use ledger::NeededFiles;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -16,7 +17,6 @@ use super::{
     FileKeeper, Restoration, RestoreFileError,
     sweep::{Company, Sweeper},
 };
-use crate::ledger::NeededFiles;
 
 /// How often the keeper looks for a change. Also the shortest time between two sweeps.
 const POLL_PERIOD: Duration = Duration::from_millis(100);

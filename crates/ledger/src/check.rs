@@ -1,0 +1,145 @@
+//! Runs the startup checks. A few reads establish that the ledger belongs to this coordinator, is complete
+//! and is up to date.
+//!
+//! Only the first entry is read here. Every other entry is checked when it is read, and [`super::verify()`]
+//! checks them all.
+
+use std::{fs::OpenOptions, path::Path};
+
+use record::ledger::{LEDGER_VERSION, Record};
+use redb::backends::FileBackend;
+use transport::directory::sync_directory;
+use wire::{head::SignedHead, identity::NodeId, merkle::Frontier};
+
+use crate::{
+    HEAD_FILE, LedgerError, LedgerReader,
+    database::OpenDatabase,
+    mark::{HeadMark, MarkFile},
+    snapshot::Snapshot,
+    tables::{LAYOUT, LAYOUT_KEY, META},
+};
+
+/// Checks the versions and the founder. Also checks that the last head is authentic and matches the stored
+/// tree, and that every entry acknowledged in the mark is present.
+pub(crate) fn check(
+    reader: &LedgerReader,
+    ours: Option<NodeId>,
+    marked: Option<&SignedHead>,
+) -> Result<(Frontier, SignedHead), LedgerError> {
+    check_layout(&reader.database, &reader.path, marked)?;
+    // Check the size first: "entries are lost" is a more useful error than "the last head does not match".
+    check_size(&reader.snapshot()?, marked)?;
+    let checked = check_base(reader, ours, marked)?;
+    check_acknowledged(reader, checked.1.head.coordinator, marked)?;
+    Ok(checked)
+}
+
+/// Like [`check`], but does not compare the ledger with the acknowledged head.
+pub(crate) fn check_base(
+    reader: &LedgerReader,
+    ours: Option<NodeId>,
+    marked: Option<&SignedHead>,
+) -> Result<(Frontier, SignedHead), LedgerError> {
+    let path = &*reader.path;
+    check_layout(&reader.database, path, marked)?;
+    let snapshot = reader.snapshot()?;
+    let size = snapshot.size()?;
+    let founder = founder(&snapshot)?;
+    if let Some(ours) = ours.filter(|ours| *ours != founder) {
+        return Err(LedgerError::Foreign { path: path.to_owned(), founder, ours });
+    }
+    let head = reader.head()?;
+    let frontier = Frontier::load(size, &snapshot)?;
+    if head.head.coordinator != founder || head.head.tree != frontier.root() {
+        return Err(LedgerError::damaged(path, "its last head does not match its entries"));
+    }
+    Ok((frontier, head))
+}
+
+/// Checks that the ledger of `founder` contains everything that the mark records as acknowledged.
+pub(crate) fn check_acknowledged(
+    reader: &LedgerReader,
+    founder: NodeId,
+    marked: Option<&SignedHead>,
+) -> Result<(), LedgerError> {
+    let snapshot = reader.snapshot()?;
+    check_size(&snapshot, marked)?;
+    check_mark(&snapshot, founder, marked)
+}
+
+fn check_size(snapshot: &Snapshot, marked: Option<&SignedHead>) -> Result<(), LedgerError> {
+    let (held, acknowledged) = (snapshot.size()?, marked.map_or(0, |marked| marked.head.tree.size));
+    if acknowledged > held {
+        return Err(LedgerError::Lost { path: snapshot.path().to_owned(), held, acknowledged });
+    }
+    Ok(())
+}
+
+/// Recreates a lost head file from the ledger's own last head. The caller must know that the ledger is the
+/// newest copy. A readable head file is left unchanged.
+///
+/// # Errors
+/// If the ledger is unusable for another reason, or the file cannot be written.
+pub fn restore_head(state_dir: &Path) -> Result<SignedHead, LedgerError> {
+    let (reader, acknowledged) = LedgerReader::open(state_dir)?;
+    let (_, head) = check_base(&reader, None, acknowledged.as_ref())?;
+    check_size(&reader.snapshot()?, acknowledged.as_ref())?;
+    if let Some(acknowledged) = acknowledged {
+        return Ok(acknowledged);
+    }
+    let path = state_dir.join(HEAD_FILE);
+    let file = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path);
+    let file = FileBackend::new(file.map_err(LedgerError::io("write", &path))?);
+    let file = file.map_err(LedgerError::database("write", &path))?;
+    HeadMark::open(MarkFile::open(file, &path)?)?.0.set(&head)?;
+    sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))?;
+    Ok(head)
+}
+
+fn check_layout(
+    database: &OpenDatabase,
+    path: &Path,
+    marked: Option<&SignedHead>,
+) -> Result<(), LedgerError> {
+    let failed = LedgerError::database("read", path);
+    let transaction = database.begin_read()?;
+    let layout = match transaction.open_table(META) {
+        Ok(meta) => meta.get(LAYOUT_KEY).map_err(failed)?.map(|layout| layout.value()),
+        Err(redb::TableError::TableDoesNotExist(_)) => None,
+        Err(error) => return Err(LedgerError::database("read", path)(error)),
+    };
+    match (layout, marked) {
+        (Some(1..=LAYOUT), _) => Ok(()),
+        (Some(found), _) => Err(LedgerError::Version { path: path.to_owned(), found, known: LAYOUT }),
+        (None, Some(marked)) => {
+            let acknowledged = marked.head.tree.size;
+            Err(LedgerError::Lost { path: path.to_owned(), held: 0, acknowledged })
+        }
+        (None, None) => {
+            Err(LedgerError::damaged(path, "it is not a ledger, or its creation was interrupted"))
+        }
+    }
+}
+
+fn founder(snapshot: &Snapshot) -> Result<NodeId, LedgerError> {
+    match snapshot.entry(0)?.record {
+        Record::Founded { coordinator, version: LEDGER_VERSION } => Ok(coordinator),
+        Record::Founded { version: found, .. } => {
+            Err(LedgerError::Version { path: snapshot.path().to_owned(), found, known: LEDGER_VERSION })
+        }
+        _ => Err(LedgerError::damaged(snapshot.path(), "its first entry is not a founding entry")),
+    }
+}
+
+fn check_mark(snapshot: &Snapshot, founder: NodeId, marked: Option<&SignedHead>) -> Result<(), LedgerError> {
+    let mark_path = snapshot.path().with_file_name(HEAD_FILE);
+    let Some(marked) = marked else {
+        // A crash right after the founding leaves no mark, but nothing has been acknowledged at that point.
+        return if snapshot.size()? == 1 { Ok(()) } else { Err(LedgerError::MarkLost { path: mark_path }) };
+    };
+    let tree = marked.head.tree;
+    if marked.head.coordinator != founder || !marked.is_authentic() || snapshot.root(tree.size)? != tree {
+        return Err(LedgerError::damaged(&mark_path, "its head does not belong to this ledger"));
+    }
+    Ok(())
+}

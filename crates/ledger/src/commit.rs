@@ -1,0 +1,343 @@
+//! Writes batches to the database in one transaction: the entries, the tree nodes that they complete, the
+//! index and the new head.
+//!
+//! The database keeps the last 64 heads. Of the older heads it keeps the first in each range of 1024 entries.
+//! These show an auditor how the log grew, without a row for every commit.
+
+use std::{
+    borrow::Cow,
+    collections::BTreeSet,
+    collections::{BTreeMap, btree_map},
+    path::Path,
+};
+
+use job::outcome::Outcome;
+use record::ledger::{Entry, Record, may_follow};
+use redb::{Durability, ReadableTable, Table, WriteTransaction};
+use wire::{
+    codec,
+    digest::Digest,
+    head::{Head, SignedHead},
+    identity::SecretKey,
+    ids::JobId,
+    limits::{LEDGER_ENTRY_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
+    merkle::{Frontier, leaf_digest},
+};
+
+use crate::{
+    LedgerBatch, LedgerError, ShortOutcome,
+    blocks::{self, BLOCK_ENTRIES},
+    database::OpenDatabase,
+    names::NameIndex,
+    snapshot::{outcome_bytes, rows_of},
+    tables::{
+        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES, OUTCOME_BYTES,
+        OUTCOMES, PACKED_KEY, checked_bytes, row_prefix,
+    },
+};
+
+/// The number of most recent heads that are all kept.
+const HEADS_RECENT: usize = 64;
+/// Of older heads, only the first in each range of this many entries is kept.
+const HEADS_STRIDE: u64 = 1024;
+/// The maximum size of a packed block. Larger blocks stay unpacked, so that reading one entry stays fast.
+const BLOCK_BYTES_MAX: usize = 4 * 1024 * 1024;
+
+/// The checked and encoded entries of a batch, and the tree that results from appending them.
+pub(crate) struct Prepared {
+    /// The position of the first entry.
+    pub(crate) first: u64,
+    pub(crate) leaves: Vec<(Digest, Vec<u8>)>,
+    /// The inner nodes that these leaves complete.
+    complete: Vec<(u64, Digest)>,
+    /// The tree after the batch.
+    pub(crate) frontier: Frontier,
+    /// The time of the last entry.
+    pub(crate) at_ms: u64,
+}
+
+impl Prepared {
+    /// Prepares a batch for a ledger whose tree is `frontier` and whose last timestamp is `last_ms`. An entry
+    /// whose timestamp fails `may_follow` gets the previous entry's timestamp.
+    ///
+    /// # Errors
+    /// If an entry or outcome is too long, an outcome does not match its digest, or the batch contains a
+    /// founding entry.
+    pub(crate) fn new(
+        batch: &mut LedgerBatch,
+        frontier: &Frontier,
+        last_ms: u64,
+    ) -> Result<Self, LedgerError> {
+        for ShortOutcome { digest, bytes, .. } in &batch.outcomes {
+            if bytes.len() > ROW_OUTCOME_BYTES_MAX {
+                return Err(too_long("a short outcome", bytes.len(), ROW_OUTCOME_BYTES_MAX));
+            }
+            if Outcome::digest_of_bytes(bytes) != *digest {
+                return Err(LedgerError::WrongDigest { what: "outcome" });
+            }
+        }
+        if batch.entries.iter().any(|entry| matches!(entry.record, Record::Founded { .. })) {
+            return Err(LedgerError::FoundedAgain);
+        }
+        Self::encode(&batch.entries, std::mem::take(&mut batch.encoded), frontier, last_ms)
+    }
+
+    /// Like [`Prepared::new`], but also accepts the founding entry.
+    ///
+    /// # Errors
+    /// If an entry is too long.
+    pub(crate) fn encode(
+        entries: &[Entry],
+        encoded: Vec<Vec<u8>>,
+        frontier: &Frontier,
+        last_ms: u64,
+    ) -> Result<Self, LedgerError> {
+        let (mut frontier, mut at_ms) = (frontier.clone(), last_ms);
+        let first = frontier.size();
+        let mut leaves = Vec::with_capacity(entries.len());
+        let (mut complete, mut encoded) = (Vec::new(), encoded.into_iter());
+        for entry in entries {
+            let mut entry = Cow::Borrowed(entry);
+            if !may_follow(at_ms, entry.at_ms) {
+                entry.to_mut().at_ms = at_ms;
+            }
+            at_ms = entry.at_ms;
+            let bytes = encoded
+                .next()
+                .filter(|_| matches!(entry, Cow::Borrowed(_)))
+                .unwrap_or_else(|| entry.to_bytes());
+            if bytes.len() > LEDGER_ENTRY_BYTES_MAX {
+                return Err(too_long("an entry", bytes.len(), LEDGER_ENTRY_BYTES_MAX));
+            }
+            let digest = leaf_digest(&bytes);
+            frontier.push(digest, |number, digest| {
+                if number % 2 == 1 {
+                    complete.push((number, digest));
+                }
+            })?;
+            leaves.push((digest, bytes));
+        }
+        Ok(Self { first, leaves, complete, frontier, at_ms })
+    }
+
+    /// Signs the head of the ledger after this batch.
+    pub(crate) fn head(&self, key: &SecretKey) -> SignedHead {
+        Head { coordinator: key.node_id(), tree: self.frontier.root(), at_ms: self.at_ms }.sign(key)
+    }
+}
+
+/// A committed batch that is not yet in the database.
+pub(crate) struct Pending {
+    pub(crate) batch: LedgerBatch,
+    pub(crate) prepared: Prepared,
+    /// The ledger's head after this batch.
+    pub(crate) head: SignedHead,
+}
+
+impl Pending {
+    /// Returns the approximate size, which is at least 1.
+    pub(crate) fn length_bytes(&self) -> usize {
+        let entries = self.prepared.leaves.iter().map(|(_, bytes)| bytes.len());
+        let outcomes = self.batch.outcomes.iter().map(|outcome| outcome.bytes.len());
+        1 + entries.chain(outcomes).sum::<usize>()
+    }
+}
+
+impl std::fmt::Debug for Pending {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_struct("Pending").field("first", &self.prepared.first).finish_non_exhaustive()
+    }
+}
+
+fn too_long(what: &'static str, bytes: usize, limit_bytes: usize) -> LedgerError {
+    LedgerError::TooLong { what, bytes: bytes as u64, limit_bytes: limit_bytes as u64 }
+}
+
+/// Writes batches in order, in one transaction. They are durable after the next [`OpenDatabase::persist`].
+///
+/// # Errors
+/// If the database write fails.
+pub(crate) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -> Result<(), LedgerError> {
+    let mut transaction = database.begin_write()?;
+    transaction.set_durability(Durability::None).map_err(LedgerError::database("write", path))?;
+    let commit = Commit { transaction, path };
+    let mut names = NameIndex::default();
+    for Pending { batch, prepared, .. } in batches {
+        for (position, entry) in (prepared.first..).zip(&batch.entries) {
+            names.add(position, entry);
+        }
+    }
+    commit
+        .transaction
+        .open_table(META)
+        .map_err(commit.failed())?
+        .insert(LAYOUT_KEY, LAYOUT)
+        .map_err(commit.failed())?;
+    if let Some(Pending { head, .. }) = batches.last() {
+        commit.write_outcomes(batches)?;
+        commit.write_tree(batches).map_err(commit.failed())?;
+        commit.write_index(
+            batches[0].prepared.first,
+            batches.iter().flat_map(|pending| &pending.batch.entries),
+        )?;
+        names
+            .write(&commit.transaction, batches[0].prepared.first, head.head.tree.size)
+            .map_err(commit.failed())?;
+        commit.write_head(head)?;
+    }
+    commit.transaction.commit().map_err(LedgerError::database("write", path))
+}
+
+struct Commit<'a> {
+    transaction: WriteTransaction,
+    path: &'a Path,
+}
+
+impl Commit<'_> {
+    fn failed<E: Into<redb::Error>>(&self) -> impl Fn(E) -> LedgerError + use<'_, E> {
+        LedgerError::database("write", self.path)
+    }
+
+    fn write_tree(&self, batches: &[Pending]) -> Result<(), redb::Error> {
+        let first = batches[0].prepared.first;
+        let leaves: Vec<_> =
+            (first..).zip(batches.iter().flat_map(|pending| &pending.prepared.leaves)).collect();
+        let mut packed = BTreeSet::new();
+        for block in
+            first.saturating_sub(1) / BLOCK_ENTRIES..leaves.last().map_or(0, |(last, _)| last / BLOCK_ENTRIES)
+        {
+            let [from, to] = [block, block + 1]
+                .map(|block| leaves.partition_point(|(position, _)| position / BLOCK_ENTRIES < block));
+            if self.pack(block, leaves[from..to].iter().map(|(_, (_, bytes))| bytes.as_slice()))? {
+                packed.insert(block);
+            }
+        }
+        let (mut entries, mut nodes) =
+            (self.transaction.open_table(ENTRIES)?, self.transaction.open_table(NODES)?);
+        for (position, (digest, bytes)) in
+            leaves.into_iter().filter(|(position, _)| !packed.contains(&(position / BLOCK_ENTRIES)))
+        {
+            entries.insert(position, [&row_prefix(position, digest)[..], bytes].concat().as_slice())?;
+        }
+        for (number, digest) in batches.iter().flat_map(|pending| &pending.prepared.complete) {
+            if blocks::block_of_node(*number).is_none_or(|block| !packed.contains(&block)) {
+                nodes.insert(*number, &digest.0)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Packs a block from its stored rows and its `new` entries. Returns `false` if the block is too long or
+    /// a row is damaged.
+    fn pack<'e>(&self, block: u64, new: impl Iterator<Item = &'e [u8]>) -> Result<bool, redb::Error> {
+        let mut old = Vec::new();
+        for row in self.transaction.open_table(ENTRIES)?.range(blocks::positions(block))? {
+            let (position, row) = row?;
+            old.extend(checked_bytes(position.value(), row.value()).ok().map(<[u8]>::to_vec));
+        }
+        let mut entries: Vec<&[u8]> = new.collect();
+        entries.splice(..0, old.iter().map(Vec::as_slice));
+        if entries.len() as u64 != BLOCK_ENTRIES
+            || entries.iter().map(|bytes| bytes.len()).sum::<usize>() > BLOCK_BYTES_MAX
+        {
+            return Ok(false);
+        }
+        blocks::write(&mut self.transaction.open_table(BLOCKS)?, block, &entries)?;
+        drop_rows(&self.transaction, block)?;
+        Ok(true)
+    }
+
+    fn write_index<'e>(
+        &self,
+        first: u64,
+        entries: impl Iterator<Item = &'e Entry>,
+    ) -> Result<(), LedgerError> {
+        let mut jobs = self.transaction.open_table(JOBS).map_err(self.failed())?;
+        let mut job_entries = self.transaction.open_table(JOB_ENTRIES).map_err(self.failed())?;
+        let mut rows: BTreeMap<JobId, JobRow> = BTreeMap::new();
+        let mut previous = None;
+        for (position, entry) in (first..).zip(entries) {
+            let Some(job) = entry.record.job() else { continue };
+            let row = match rows.entry(job) {
+                btree_map::Entry::Occupied(row) => row.into_mut(),
+                btree_map::Entry::Vacant(slot) => {
+                    let row = jobs.get(&job.0).map_err(self.failed())?.map(|row| *row.value());
+                    let row = row.map(|row| {
+                        let damaged =
+                            || LedgerError::damaged(self.path, format!("its index is wrong about job {job}"));
+                        JobRow::from_bytes(job, &row).ok_or_else(damaged)
+                    });
+                    slot.insert(row.transpose()?.unwrap_or_default())
+                }
+            };
+            if previous.replace((job, position + 1)) != Some((job, position)) {
+                job_entries.insert((&job.0, row.entries), position).map_err(self.failed())?;
+            }
+            row.entries += 1;
+            row.over |= matches!(entry.record, Record::Over { .. });
+        }
+        for (job, row) in rows {
+            jobs.insert(&job.0, &row.to_bytes(job)).map_err(self.failed())?;
+        }
+        Ok(())
+    }
+
+    fn write_outcomes(&self, batches: &[Pending]) -> Result<(), LedgerError> {
+        let mut outcomes = self.transaction.open_table(OUTCOMES).map_err(self.failed())?;
+        let mut sums = self.transaction.open_table(OUTCOME_BYTES).map_err(self.failed())?;
+        let mut counted: BTreeMap<JobId, u64> = BTreeMap::new();
+        for ShortOutcome { job, digest, bytes } in batches.iter().flat_map(|pending| &pending.batch.outcomes)
+        {
+            let sum = match counted.entry(*job) {
+                btree_map::Entry::Occupied(sum) => sum.into_mut(),
+                btree_map::Entry::Vacant(slot) => {
+                    let known = sums.get(&job.0).map_err(self.failed())?.map(|sum| sum.value());
+                    // Earlier versions stored outcomes without updating the sum.
+                    let earlier = || outcome_bytes(outcomes.range(rows_of(job))?);
+                    slot.insert(known.map_or_else(earlier, Ok).map_err(self.failed())?)
+                }
+            };
+            let before = outcomes.insert((&job.0, &digest.0), bytes.as_slice()).map_err(self.failed())?;
+            *sum += if before.is_none() { bytes.len() as u64 } else { 0 };
+        }
+        for (job, sum) in counted {
+            sums.insert(&job.0, sum).map_err(self.failed())?;
+        }
+        for job in batches.iter().flat_map(|pending| &pending.batch.forget) {
+            outcomes.retain_in(rows_of(job), |_, _| false).map_err(self.failed())?;
+            sums.remove(&job.0).map_err(self.failed())?;
+        }
+        Ok(())
+    }
+
+    fn write_head(&self, head: &SignedHead) -> Result<(), LedgerError> {
+        let mut heads = self.transaction.open_table(HEADS).map_err(self.failed())?;
+        heads.insert(head.head.tree.size, codec::encode(head).as_slice()).map_err(self.failed())?;
+        if let Some(size) = dispensable_head(&heads).map_err(self.failed())? {
+            heads.remove(size).map_err(self.failed())?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the size of the head that has just left the recent window, unless it is the first head in its
+/// `HEADS_STRIDE` range.
+fn dispensable_head(heads: &Table<'_, u64, &'static [u8]>) -> Result<Option<u64>, redb::StorageError> {
+    let Some(old) = heads.iter()?.rev().nth(HEADS_RECENT).transpose()? else { return Ok(None) };
+    let size = old.0.value();
+    let before = heads.range(..size)?.next_back().transpose()?.map(|(key, _)| key.value());
+    Ok(before.filter(|before| before / HEADS_STRIDE == size / HEADS_STRIDE).map(|_| size))
+}
+
+/// Removes the rows and inner nodes of a block that has been packed.
+pub(crate) fn drop_rows(transaction: &WriteTransaction, block: u64) -> Result<(), redb::Error> {
+    let positions = blocks::positions(block);
+    transaction
+        .open_table(NODES)?
+        .retain_in(2 * positions.start..2 * positions.end, |node, _| blocks::block_of_node(node).is_none())?;
+    transaction.open_table(ENTRIES)?.retain_in(positions, |_, _| false)?;
+    let mut meta = transaction.open_table(META)?;
+    let packed = meta.get(PACKED_KEY)?.map_or(0, |count| count.value());
+    meta.insert(PACKED_KEY, packed + 1)?;
+    Ok(())
+}

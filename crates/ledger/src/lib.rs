@@ -1,0 +1,93 @@
+//! Stores the ledger on disk. A coordinator records every decision here before it reports that decision.
+//!
+//! | in the state directory | holds |
+//! |---|---|
+//! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, an index by job, the retired jobs, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables.rs`) |
+//! | `ledger.head` | the mark: the last acknowledged head, and the header of the last synced database state (`mark.rs`, `synced.rs`) |
+//! | `ledger.journal` | the [`journal`]: recent commits until they are durable in the database, and a member's Raft vote |
+//! | `ledger.files/` | the attached files of jobs, named by their digests (`files.rs`) |
+//! | `outcomes/` | the longer accepted outcomes, named by their digests. `needed_files.rs` lists the files that must exist |
+//!
+//! The tree is that of RFC 6962, with BLAKE3. A leaf is the canonical encoding of an entry: MessagePack with
+//! structs as arrays, at most 8 MiB. `coordinator ledger export` writes the same fields as JSON. Entries have
+//! timestamps in milliseconds that do not decrease: if the clock goes back, entries repeat the last timestamp
+//! until the clock catches up. If the clock is set back by a day or more, however, the ledger assumes that
+//! the earlier time was wrong and uses the new time.
+//!
+//! One write to the journal makes a commit durable, and the database is updated later. The mark is updated
+//! before the next commit begins. Commits are atomic. After a crash the ledger therefore holds every
+//! acknowledged entry, and at most one unacknowledged commit. A ledger that is shorter than its mark has lost
+//! data and is not opened. The only undetected loss is that of the last commit before a crash, if its mark
+//! was not yet written and the commit was damaged afterwards.
+//!
+//! After a failed write or sync, the ledger accepts no more commits. The next open makes sure that the disk
+//! matches the page cache before anything depends on that data.
+//!
+//! A [`Ledger`] appends entries. A [`LedgerReader`] reads them and checks each against its digest. A [`LedgerWriter`]
+//! owns the ledger of a running coordinator, with a thread that groups the batches that arrive during one
+//! commit into the next commit.
+#![forbid(unsafe_code)]
+
+mod applied;
+mod archive;
+mod archive_file;
+mod blocks;
+pub mod certificate;
+pub mod change;
+mod check;
+mod commit;
+mod copy;
+mod database;
+mod describe;
+mod error;
+mod files;
+mod listing;
+mod mark;
+mod names;
+mod needed_files;
+mod old_journal;
+mod overlay;
+mod past;
+mod pending_tree;
+mod proven;
+mod reader;
+mod recovery;
+mod snapshot;
+mod state_snapshot;
+mod store;
+mod stored_values;
+mod synced;
+mod tables;
+mod verify;
+mod writer;
+
+pub use applied::Applied;
+pub use archive::shrink;
+pub use archive_file::ARCHIVE_DIR;
+pub use check::restore_head;
+pub use describe::{describe, time};
+pub use error::LedgerError;
+pub use files::AttachedFiles;
+pub use listing::Listing;
+pub use needed_files::NeededFiles;
+pub use past::PastJob;
+pub use pending_tree::PendingTree;
+pub use proven::ProvenEntries;
+pub use reader::{
+    EntryIter, JobEntries, JobRows, LedgerReader, WrittenEntry, acknowledged_head, stopped_journal,
+};
+pub use store::LONG_OUTCOMES_MEMORY_BYTES_MAX;
+pub use store::{Appended, Durability, Ledger, LedgerBatch, LedgerStorage, ShortOutcome, unix_now_ms};
+pub use verify::{FAULTS_SHOWN_MAX, LedgerFault, LedgerFindings, verify};
+pub use writer::{BatchRefused, CommitProgress, Committer, LedgerWriter};
+
+/// Name of the database in the state directory.
+pub const DATABASE_FILE: &str = "ledger.redb";
+/// Name of the file with the last acknowledged head.
+pub const HEAD_FILE: &str = "ledger.head";
+/// Name of the journal, which holds commits that are not yet durable in the database.
+pub const JOURNAL_FILE: &str = "ledger.journal";
+/// Name of the directory of attached files.
+pub const FILES_DIR: &str = "ledger.files";
+/// Name of the directory of long outcomes.
+pub const OUTCOMES_DIR: &str = "outcomes";

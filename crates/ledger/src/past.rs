@@ -1,0 +1,269 @@
+//! Stores the jobs that have retired from the state, and the digests of the files that were submitted.
+//!
+//! These tables follow from the entries, like the state. They are on the disk so that neither a start nor a
+//! snapshot takes longer as the cluster ages. Rows have checksums, because a flipped bit could otherwise make a
+//! needed file look unneeded.
+
+use record::state::{JobFacts, Removal};
+use redb::{
+    Durability, Key, ReadOnlyTable, ReadTransaction, ReadableTable, TableDefinition, Value, WriteTransaction,
+};
+use serde::{Deserialize, Serialize};
+use wire::{codec, digest::Digest, ids::JobId, status::JobState};
+
+use crate::{
+    LedgerError, LedgerReader,
+    error::guarded,
+    snapshot::optional_table,
+    tables::{PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES, checksum},
+};
+
+/// A retired job, and where its value is stored.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct PastJob {
+    pub id: JobId,
+    pub facts: JobFacts,
+    /// The number of tasks, if it was known when the job retired. Needed only for an abandoned job.
+    pub planned_tasks: Option<u64>,
+    /// The accepted outcomes that were not in the database. Each is a file, unless it is missing or was removed.
+    pub long_outcomes: Vec<Digest>,
+    /// The size of the outcomes that were in the database.
+    pub short_bytes: u64,
+}
+
+impl PastJob {
+    fn end_position(&self) -> u64 {
+        self.facts.end.map_or(self.facts.position, |end| end.position)
+    }
+
+    fn to_row(&self) -> Vec<u8> {
+        let bytes = codec::encode(self);
+        [&checksum(&bytes)[..], &bytes].concat()
+    }
+
+    fn from_row(position: u64, row: &[u8]) -> Result<Self, redb::Error> {
+        let checked = row.split_first_chunk::<8>().filter(|(sum, bytes)| checksum(bytes) == **sum);
+        let job = checked.and_then(|(_, bytes)| codec::decode::<Self>("past job", bytes, bytes.len()).ok());
+        job.filter(|job| job.end_position() == position).ok_or_else(wrong_row)
+    }
+}
+
+fn wrong_row() -> redb::Error {
+    redb::Error::Corrupted(
+        "its index of finished jobs and their files does not match its checksums".to_owned(),
+    )
+}
+
+/// What an entry changes in these tables.
+#[derive(Debug)]
+pub(crate) enum PastChange {
+    Retired(Box<PastJob>),
+    ValueRemoved(JobId, Removal),
+    FileSubmitted(Digest),
+}
+
+/// An accepted outcome of a retired job that is not in the database.
+pub(crate) struct PastOutcome {
+    pub(crate) digest: Digest,
+    /// Whether the job was complete, so that the outcome must have arrived.
+    pub(crate) has_arrived: bool,
+}
+
+/// The tables as of one commit. A table that was never written counts as empty.
+pub(crate) struct PastTables(ReadTransaction);
+
+impl PastTables {
+    fn table<K: Key + 'static, V: Value + 'static>(
+        &self,
+        table: TableDefinition<'_, K, V>,
+    ) -> Result<Option<ReadOnlyTable<K, V>>, redb::Error> {
+        Ok(optional_table(self.0.open_table(table))?)
+    }
+
+    pub(crate) fn job(&self, id: JobId) -> Result<Option<PastJob>, redb::Error> {
+        match (self.table(PAST_JOB_ENDS)?, self.table(PAST_JOBS)?) {
+            (Some(ends), Some(jobs)) => find(&ends, &jobs, id),
+            _ => Ok(None),
+        }
+    }
+
+    /// Returns the last `count` jobs, the oldest first.
+    pub(crate) fn last_jobs(&self, count: usize) -> Result<Vec<PastJob>, redb::Error> {
+        let Some(table) = self.table(PAST_JOBS)? else { return Ok(Vec::new()) };
+        let mut jobs = Vec::new();
+        for row in table.iter()?.rev().take(count) {
+            let (position, row) = row?;
+            jobs.push(PastJob::from_row(position.value(), row.value())?);
+        }
+        jobs.reverse();
+        Ok(jobs)
+    }
+
+    /// Returns the oldest job whose value was not removed.
+    pub(crate) fn oldest_value(&self) -> Result<Option<PastJob>, redb::Error> {
+        let (Some(values), Some(jobs)) = (self.table(PAST_VALUES)?, self.table(PAST_JOBS)?) else {
+            return Ok(None);
+        };
+        values.first()?.map(|(position, _)| read(&jobs, position.value())).transpose()
+    }
+
+    /// Returns whether at least `count` values were not removed.
+    pub(crate) fn has_values(&self, count: u64) -> Result<bool, redb::Error> {
+        let values = self.table(PAST_VALUES)?.map(|values| redb::ReadableTableMetadata::len(&values));
+        Ok(values.transpose()?.unwrap_or(0) >= count)
+    }
+
+    /// Returns the outcomes of the values that were not removed. One that several jobs share comes several times.
+    pub(crate) fn outcomes(&self) -> Result<Vec<PastOutcome>, redb::Error> {
+        let Some(table) = self.table(PAST_OUTCOMES)? else { return Ok(Vec::new()) };
+        let mut outcomes = Vec::new();
+        for row in table.iter()? {
+            let (key, value) = row?;
+            let (sum, has_arrived) = value.value();
+            outcomes.push(PastOutcome { digest: checked_digest(key.value().0, sum)?, has_arrived });
+        }
+        Ok(outcomes)
+    }
+
+    pub(crate) fn submitted_files(&self) -> Result<Vec<Digest>, redb::Error> {
+        let Some(table) = self.table(SUBMITTED_FILES)? else { return Ok(Vec::new()) };
+        let mut files = Vec::new();
+        for row in table.iter()? {
+            let (digest, sum) = row?;
+            files.push(checked_digest(digest.value(), sum.value())?);
+        }
+        Ok(files)
+    }
+}
+
+fn checked_digest(digest: &[u8; 32], sum: [u8; 8]) -> Result<Digest, redb::Error> {
+    if checksum(digest) == sum { Ok(Digest(*digest)) } else { Err(wrong_row()) }
+}
+
+fn read(jobs: &impl ReadableTable<u64, &'static [u8]>, position: u64) -> Result<PastJob, redb::Error> {
+    PastJob::from_row(position, jobs.get(position)?.ok_or_else(wrong_row)?.value())
+}
+
+fn find(
+    ends: &impl ReadableTable<&'static [u8; 16], u64>,
+    jobs: &impl ReadableTable<u64, &'static [u8]>,
+    id: JobId,
+) -> Result<Option<PastJob>, redb::Error> {
+    let Some(position) = ends.get(&id.0)? else { return Ok(None) };
+    let job = read(jobs, position.value())?;
+    if job.id == id { Ok(Some(job)) } else { Err(wrong_row()) }
+}
+
+/// Returns the jobs whose values the changes remove.
+fn write(transaction: &WriteTransaction, changes: Vec<PastChange>) -> Result<Vec<PastJob>, redb::Error> {
+    let mut jobs = transaction.open_table(PAST_JOBS)?;
+    let mut ends = transaction.open_table(PAST_JOB_ENDS)?;
+    let mut values = transaction.open_table(PAST_VALUES)?;
+    let mut outcomes = transaction.open_table(PAST_OUTCOMES)?;
+    let mut files = transaction.open_table(SUBMITTED_FILES)?;
+    let mut removed = Vec::new();
+    for change in changes {
+        match change {
+            PastChange::FileSubmitted(digest) => drop(files.insert(&digest.0, checksum(&digest.0))?),
+            PastChange::Retired(job) => {
+                let position = job.end_position();
+                jobs.insert(position, job.to_row().as_slice())?;
+                ends.insert(&job.id.0, position)?;
+                if job.facts.removal.is_none() {
+                    values.insert(position, ())?;
+                }
+                let is_complete = job.facts.end.is_some_and(|end| end.state == JobState::Reconciled);
+                for digest in &job.long_outcomes {
+                    outcomes.insert((&digest.0, position), (checksum(&digest.0), is_complete))?;
+                }
+            }
+            PastChange::ValueRemoved(id, removal) => {
+                let Some(mut job) = find(&ends, &jobs, id)? else { continue };
+                let position = job.end_position();
+                job.facts.removal = Some(removal);
+                jobs.insert(position, job.to_row().as_slice())?;
+                values.remove(position)?;
+                for digest in &job.long_outcomes {
+                    outcomes.remove((&digest.0, position))?;
+                }
+                removed.push(job);
+            }
+        }
+    }
+    Ok(removed)
+}
+
+impl LedgerReader {
+    /// Opens the tables without waiting for pending batches.
+    pub(crate) fn past_tables(&self) -> Result<PastTables, LedgerError> {
+        guarded(&self.path, || Ok(PastTables(self.database.begin_read()?)))
+    }
+
+    /// Runs a read of the tables, and turns its failure into a [`LedgerError`].
+    pub(crate) fn read_past<T>(
+        &self,
+        read: impl FnOnce() -> Result<T, redb::Error>,
+    ) -> Result<T, LedgerError> {
+        guarded(&self.path, || read().map_err(LedgerError::database("read", &self.path)))
+    }
+
+    /// Returns a job if it has retired. Blocks until every committed entry is applied.
+    ///
+    /// # Errors
+    /// If the job's row is unreadable or damaged.
+    pub fn past_job(&self, id: JobId) -> Result<Option<PastJob>, LedgerError> {
+        self.with_applied(|_| ())?;
+        let tables = self.past_tables()?;
+        self.read_past(|| tables.job(id))
+    }
+
+    /// Returns whether a job has retired. Does not wait for the newest commits.
+    ///
+    /// # Errors
+    /// As [`LedgerReader::past_job`].
+    pub fn is_past_job(&self, id: JobId) -> Result<bool, LedgerError> {
+        let tables = self.past_tables()?;
+        Ok(self.read_past(|| tables.job(id))?.is_some())
+    }
+
+    /// Returns the jobs whose values the changes remove.
+    pub(crate) fn write_past(&self, changes: Vec<PastChange>) -> Result<Vec<PastJob>, LedgerError> {
+        if changes.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.change_past(|transaction| write(transaction, changes))
+    }
+
+    /// Empties the tables before they are rebuilt, and deletes the snapshot that relied on them.
+    pub(crate) fn clear_past(&self) -> Result<(), LedgerError> {
+        let tables = self.past_tables()?;
+        if self.read_past(|| tables.table(PAST_JOBS))?.is_none() {
+            return Ok(());
+        }
+        drop(tables);
+        self.change_past(|transaction| {
+            transaction.delete_table(SNAPSHOT)?;
+            transaction.delete_table(PAST_JOBS)?;
+            transaction.delete_table(PAST_JOB_ENDS)?;
+            transaction.delete_table(PAST_VALUES)?;
+            transaction.delete_table(PAST_OUTCOMES)?;
+            transaction.delete_table(SUBMITTED_FILES)?;
+            Ok(())
+        })
+    }
+
+    fn change_past<T>(
+        &self,
+        change: impl FnOnce(&WriteTransaction) -> Result<T, redb::Error>,
+    ) -> Result<T, LedgerError> {
+        let commit = |mut transaction: WriteTransaction| -> Result<T, redb::Error> {
+            transaction.set_durability(Durability::None)?;
+            let changed = change(&transaction)?;
+            transaction.commit()?;
+            Ok(changed)
+        };
+        guarded(&self.path, || {
+            commit(self.database.begin_write()?).map_err(LedgerError::database("write", &self.path))
+        })
+    }
+}

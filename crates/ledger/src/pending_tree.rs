@@ -1,0 +1,40 @@
+//! Computes the ledger's tree ahead of storage. The leader uses this to propose a batch with its resulting
+//! root before any member has written it.
+
+use wire::merkle::{Frontier, TreeRoot};
+
+use crate::{LedgerBatch, LedgerError, LedgerReader, commit::Prepared};
+
+/// The ledger's tree, including batches that are proposed but not yet written.
+#[derive(Debug, Clone)]
+pub struct PendingTree {
+    frontier: Frontier,
+    /// The time of the last entry.
+    at_ms: u64,
+}
+
+impl PendingTree {
+    /// Starts at the current end of `ledger`.
+    ///
+    /// # Errors
+    /// If the ledger cannot be read.
+    pub fn of(ledger: &LedgerReader) -> Result<Self, LedgerError> {
+        let head = ledger.head()?.head;
+        Ok(Self { frontier: ledger.frontier(head.tree.size)?, at_ms: head.at_ms })
+    }
+
+    pub fn tree(&self) -> TreeRoot {
+        self.frontier.root()
+    }
+
+    /// Adds a batch and returns it encoded as a change for the journal.
+    ///
+    /// # Errors
+    /// If the ledger would reject the batch. The tree is then unchanged.
+    pub fn add(&mut self, batch: &mut LedgerBatch) -> Result<Vec<u8>, LedgerError> {
+        let prepared = Prepared::new(batch, &self.frontier, self.at_ms)?;
+        let change = super::change::encode(self.tree(), batch, &prepared, None);
+        (self.frontier, self.at_ms) = (prepared.frontier, prepared.at_ms);
+        Ok(change)
+    }
+}

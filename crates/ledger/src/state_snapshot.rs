@@ -1,0 +1,118 @@
+//! Stores snapshots of the applied state, and builds the state at startup from the last one and the entries
+//! after it.
+//!
+//! A snapshot only saves time: if it is missing, damaged, or from another version or ledger, all entries are
+//! read. The tables of retired jobs may be ahead of the snapshot. Applying the entries again leaves them as
+//! they are.
+
+use std::{collections::BTreeMap, sync::PoisonError};
+
+use redb::{Durability, TableDefinition};
+use tracing::{info, warn};
+use wire::{
+    codec,
+    ids::JobId,
+    merkle::{TreeRoot, leaf_digest},
+};
+
+use crate::{
+    Applied, LedgerError, LedgerReader,
+    applied::EntryRun,
+    error::guarded,
+    past::PastChange,
+    snapshot::optional_table,
+    tables::{OLD_SNAPSHOT, SNAPSHOT, SNAPSHOT_KEY},
+};
+
+/// Change the suffix when the meaning of a snapshot's fields changes.
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "/state-2");
+/// A snapshot of this version holds every finished job and the list of files.
+const OLD_VERSION: &str = "0.2.0/state-1";
+/// At startup, changes to the tables of retired jobs are written in transactions of about this many.
+const CHANGES_MAX: usize = 16 * 1024;
+
+/// The version, the tree that the state covers, the state, and the cached task counts.
+type StoredState<V, A> = (V, TreeRoot, A, BTreeMap<JobId, u64>);
+
+impl LedgerReader {
+    /// Builds the state at startup. Returns the number of entries that a snapshot of this version covered.
+    pub(crate) fn load_state(&self) -> Result<u64, LedgerError> {
+        // If both snapshots exist, an earlier version has run since this one.
+        let old = self.read_snapshot(OLD_SNAPSHOT, OLD_VERSION);
+        let current = if old.is_none() { self.read_snapshot(SNAPSHOT, VERSION) } else { None };
+        let covered = current.as_ref().map_or(0, |applied| applied.state.size());
+        if current.is_none() {
+            self.clear_past()?;
+        }
+        let mut applied = old.or(current).unwrap_or_default();
+        let mut run = EntryRun::new(self)?;
+        // Outcomes may have been added to the database since the snapshot.
+        applied.external.retain(|job, external| {
+            external.retain(|digest, _| !run.is_row(*job, *digest));
+            !external.is_empty()
+        });
+        let history = applied.state.upgrade();
+        run.past.extend(history.files.into_iter().map(PastChange::FileSubmitted));
+        for retired in history.retired {
+            run.retire(&mut applied, retired);
+        }
+        let first = applied.state.size();
+        info!(snapshot = first, entries = self.snapshot()?.size()?, "reading the ledger");
+        for found in self.entries(first..)? {
+            match found {
+                Ok((_, entry)) => run.apply(&mut applied, &entry),
+                Err(error) => applied.stuck = Some(error.to_string()),
+            }
+            if run.past.len() >= CHANGES_MAX {
+                run.flush(&mut applied)?;
+            }
+        }
+        run.flush(&mut applied)?;
+        *self.state.applied.write().unwrap_or_else(PoisonError::into_inner) = applied;
+        Ok(covered)
+    }
+
+    fn read_snapshot(&self, table: TableDefinition<'_, &str, &[u8]>, expected: &str) -> Option<Applied> {
+        let read = || -> Result<Option<Vec<u8>>, redb::Error> {
+            let Ok(transaction) = self.database.begin_read() else { return Ok(None) };
+            let Some(table) = optional_table(transaction.open_table(table))? else { return Ok(None) };
+            Ok(table.get(SNAPSHOT_KEY)?.map(|row| row.value().to_vec()))
+        };
+        let row =
+            guarded(&self.path, || read().map_err(LedgerError::database("read", &self.path))).ok()??;
+        let (_, bytes) =
+            row.split_first_chunk::<32>().filter(|(sum, bytes)| leaf_digest(bytes).0 == **sum)?;
+        let stored: StoredState<String, Applied> = codec::decode("snapshot", bytes, bytes.len()).ok()?;
+        let (version, tree, applied, task_counts) = stored;
+        if version != expected || self.root(applied.state.size()).ok() != Some(tree) {
+            warn!("the snapshot is of another version or another ledger; reading all of the ledger");
+            return None;
+        }
+        *self.task_counts() = task_counts;
+        Some(applied)
+    }
+
+    pub(crate) fn write_snapshot(&self) -> Result<(), LedgerError> {
+        let Ok(applied) = self.applied_now() else { return Ok(()) };
+        let tree = self.snapshot_now()?.root(applied.state.size())?;
+        let task_counts = {
+            let mut cached = self.task_counts();
+            cached.retain(|id, _| applied.state.job(*id).is_none_or(|job| job.task_count().is_none()));
+            let recent = cached.iter().filter(|(id, _)| applied.state.job(**id).is_some());
+            recent.map(|(id, count)| (*id, *count)).collect()
+        };
+        let stored: StoredState<&str, &Applied> = (VERSION, tree, &applied, task_counts);
+        let bytes = codec::encode(&stored);
+        drop(applied);
+        let row = [&leaf_digest(&bytes).0, bytes.as_slice()].concat();
+        let write = |mut transaction: redb::WriteTransaction| -> Result<(), redb::Error> {
+            transaction.set_durability(Durability::None)?;
+            transaction.open_table(SNAPSHOT)?.insert(SNAPSHOT_KEY, row.as_slice())?;
+            transaction.delete_table(OLD_SNAPSHOT)?;
+            Ok(transaction.commit()?)
+        };
+        guarded(&self.path, || {
+            write(self.database.begin_write()?).map_err(LedgerError::database("write", &self.path))
+        })
+    }
+}
