@@ -99,7 +99,8 @@ fn measure(arguments: &AskBenchArgs) -> Result<(), Box<dyn Error>> {
         )?;
         run(cluster.client(&["submit", "--detach"])?.arg(job))?;
     }
-    let (mut process, mut inside) = (Vec::new(), Vec::new());
+    let mut process = Vec::new();
+    let mut inside = Vec::new();
     for number in 0..WARM_UP + arguments.questions {
         let mut ask = cluster.client(&["ask"])?;
         ask.arg(QUESTION).arg("--json");

@@ -118,7 +118,8 @@ fn measure(name: &str, arguments: &AuditBenchArgs) -> Result<Measurement, Box<dy
     let outcome = outcome.to_bytes();
     let mut phases = Vec::new();
     if let Some(witness) = witness {
-        let (mut audits, mut error_bits) = (Vec::new(), 0);
+        let mut audits = Vec::new();
+        let mut error_bits = 0;
         let pieces = witness.slices();
         for number in 0..AUDITS {
             let start = own_cpu_s()?;
@@ -159,11 +160,14 @@ struct AuditBenchReport {
 
 /// Runs the contenders alternately and prints the results.
 fn compare(arguments: &AuditBenchArgs) -> Result<(), Box<dyn Error>> {
-    let (constant, formula) = (arguments.constant.to_string(), arguments.formula().to_string());
+    let constant = arguments.constant.to_string();
+    let formula = arguments.formula().to_string();
     let digits = arguments.digits.to_string();
     let child_arguments =
         ["--digits", &digits, "--constant", &constant, "--formula", &formula].map(str::to_owned);
-    let (mut rounds, mut sizes, mut error_bits) = (Rounds::default(), Vec::new(), Vec::new());
+    let mut rounds = Rounds::default();
+    let mut sizes = Vec::new();
+    let mut error_bits = Vec::new();
     let mut same_digits = true;
     for _ in 0..arguments.rounds {
         let alone = run_in_child(ALONE, &child_arguments)?;

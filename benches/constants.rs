@@ -142,7 +142,8 @@ fn build_flint(dir: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
     else {
         return Ok(None);
     };
-    let (program, libraries) = (dir.join("flint"), prefix.join("lib"));
+    let program = dir.join("flint");
+    let libraries = prefix.join("lib");
     let mut compiler = Command::new("cc");
     compiler
         .args(["-O2", "-no-pie", "-o"])

@@ -63,7 +63,8 @@ fn main() -> ExitCode {
 }
 
 fn run() -> Result<(), Box<dyn Error>> {
-    let (mut rounds, mut is_json) = (3, false);
+    let mut rounds = 3;
+    let mut is_json = false;
     let mut args = env::args().skip(1);
     while let Some(arg) = args.next() {
         let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"));
@@ -161,7 +162,8 @@ fn pihex_seconds_per_term() -> Result<f64, Box<dyn Error>> {
 fn pihex_loop_seconds_per_term(after: u64) -> Result<f64, Box<dyn Error>> {
     let first = ((2 * after + 2) / 5 / 2).saturating_sub(PIHEX_TERMS / 2);
     let before = cpu_seconds()?;
-    let (mut seconds, mut terms) = (0.0, 0);
+    let mut seconds = 0.0;
+    let mut terms = 0;
     while seconds < SECONDS_MIN {
         for (step, start) in [(4, 1), (4, 3), (10, 1), (10, 3), (10, 5), (10, 7), (10, 9)] {
             let sum = (first..first + PIHEX_TERMS)

@@ -133,7 +133,8 @@ fn print(rows: &[IsolationResult], rounds: usize) {
             FourthWorker::Stopped => "and one that stops reading",
         };
         let shown = |of: fn(&IsolationResult) -> Option<f64>| {
-            let (rate, alone) = (of(row).unwrap_or(0.0), baseline.and_then(of).unwrap_or(0.0));
+            let rate = of(row).unwrap_or(0.0);
+            let alone = baseline.and_then(of).unwrap_or(0.0);
             format!("{rate:>9.0} ({:.2})", rate / alone)
         };
         println!(

@@ -32,7 +32,8 @@ fn main() -> ExitCode {
 }
 
 fn run() -> Result<(), Box<dyn Error>> {
-    let (mut families, mut part) = (Vec::new(), String::new());
+    let mut families = Vec::new();
+    let mut part = String::new();
     let mut args = env::args().skip(1);
     while let Some(arg) = args.next() {
         let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value; {USAGE}"));
@@ -88,7 +89,8 @@ fn print_table(family: &str, kernels: &[KernelKey]) -> Result<(), EstimateError>
         for variant in Variant::ALL {
             let KernelEstimate { instructions, registers, spills, waves, latency_cycles, cycles } =
                 compiler.estimate(*kernel, variant)?;
-            let (kernel, variant) = (kernel.to_string(), variant.to_string());
+            let kernel = kernel.to_string();
+            let variant = variant.to_string();
             println!(
                 "{kernel:<52}{variant:<8}{instructions:>13}{registers:>10}{spills:>7}{waves:>11}\
                  {latency_cycles:>9}{cycles:>9}"

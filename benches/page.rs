@@ -130,7 +130,8 @@ impl GatewayProcess {
     /// Refreshes every second until the returned sender is dropped. The returned receiver yields the duration
     /// of each refresh in seconds.
     fn watch<'s>(&'s self, scope: &'s Scope<'s, '_>) -> (Receiver<f64>, SyncSender<()>) {
-        let ((sender, durations), (open, closed)) = (sync_channel(REFRESHES), sync_channel(1));
+        let (sender, durations) = sync_channel(REFRESHES);
+        let (open, closed) = sync_channel(1);
         scope.spawn(move || {
             while let Err(RecvTimeoutError::Timeout) = closed.recv_timeout(REFRESH_INTERVAL) {
                 // Ignore errors. A failed refresh still costs CPU time, and the caller may not read the

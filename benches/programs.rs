@@ -102,7 +102,8 @@ fn without_counting(dir: &Path) -> Result<Sandboxes, Box<dyn Error>> {
 /// Compiles a program natively into `dir`, and returns its WebAssembly build.
 fn compile(folder: &str, name: &str, dir: &Path) -> Result<Code, Box<dyn Error>> {
     let source = format!("{}/{folder}/{name}.c", env!("CARGO_MANIFEST_DIR"));
-    let (native_path, wasm_path) = (dir.join(name), dir.join("program.wasm"));
+    let native_path = dir.join(name);
+    let wasm_path = dir.join("program.wasm");
     run(Command::new("cc").args(["-O2", "-o"]).arg(native_path).args([&source, "-lm"]))?;
     let target = ["--target=wasm32-wasi", "--sysroot=/usr", "-O2", "-o"];
     let compiled = run(Command::new("clang").args(target).arg(&wasm_path).arg(&source));

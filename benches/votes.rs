@@ -142,7 +142,8 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
     let open = cluster.machine.sizes().tallies;
     let queue_bytes = cluster.leases.capacity() * size_of::<(NodeId, ReplicaId)>();
     let leased_bytes = resident_bytes()?.saturating_sub(queue_bytes as u64);
-    let (mut cast, mut took) = (0, Duration::ZERO);
+    let mut cast = 0;
+    let mut took = Duration::ZERO;
     while cast < ballots {
         let Some((worker, replica)) = cluster.leases.pop_front() else { break };
         cast += 1;
@@ -180,7 +181,10 @@ fn campaign(referendums: u64) {
 }
 
 fn run(mut args: impl Iterator<Item = String>) -> Result<(), Box<dyn Error>> {
-    let (mut ballots, mut referendums, mut workers, mut tasks) = (100_000, 100_000, None, None);
+    let mut ballots = 100_000;
+    let mut referendums = 100_000;
+    let mut workers = None;
+    let mut tasks = None;
     while let Some(arg) = args.next() {
         let mut number = || args.next().ok_or(USAGE);
         match arg.as_str() {

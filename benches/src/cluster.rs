@@ -36,7 +36,8 @@ impl BenchCluster {
         let mut token = command("coordinator")?;
         token.args(["token", "--operator", "bench", "--state-dir"]).arg(&state_dir);
         let token = String::from_utf8(run(&mut token)?)?.trim().to_owned();
-        let (dir, coordinators) = (dir.to_owned(), vec![coordinator]);
+        let dir = dir.to_owned();
+        let coordinators = vec![coordinator];
         Ok(Self { address, state_dir, token, dir, coordinators, workers: Vec::new() })
     }
 

@@ -62,7 +62,8 @@ pub(crate) fn raise_file_limit() {
 /// Listens on `address`. If the port is in use, retries for up to `retry_for`, because the gateway of a
 /// coordinator that was just killed may still hold the port.
 pub(crate) async fn listen(address: SocketAddr, retry_for: Duration) -> io::Result<TcpListener> {
-    let (began, mut backoff) = (std::time::Instant::now(), backoff());
+    let began = std::time::Instant::now();
+    let mut backoff = backoff();
     loop {
         match TcpListener::bind(address).await {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && began.elapsed() < retry_for => {
@@ -96,7 +97,8 @@ pub(crate) async fn serve(
 ) {
     let [slots, refusals] = [CONNECTIONS_MAX, REFUSALS_MAX].map(|count| Arc::new(Semaphore::new(count)));
     let acceptor = Arc::new(HttpAcceptor { routes, certificates, slots, refusals });
-    let (graceful, mut backoff) = (GracefulShutdown::new(), backoff());
+    let graceful = GracefulShutdown::new();
+    let mut backoff = backoff();
     let mut shutdown = std::pin::pin!(shutdown);
     loop {
         let accepted = tokio::select! {
@@ -114,7 +116,8 @@ pub(crate) async fn serve(
         };
         let slot = try_acquire(&acceptor.slots, true).or_else(|| try_acquire(&acceptor.refusals, false));
         let Some(slot) = slot else { continue };
-        let (acceptor, watcher) = (Arc::clone(&acceptor), graceful.watcher());
+        let acceptor = Arc::clone(&acceptor);
+        let watcher = graceful.watcher();
         tokio::spawn(async move { acceptor.admit(stream, watcher, slot).await });
     }
     drop(listener);

@@ -152,8 +152,8 @@ async fn ready(State(shared): State<ApiState>) -> ApiResult<&'static str> {
 }
 
 async fn metrics(State(shared): State<ApiState>) -> ApiResult<impl IntoResponse> {
-    let (mut all, mut minority_health) =
-        (pin!(all_metrics(&shared)), pin!(shared.cluster.health_without_majority()));
+    let mut all = pin!(all_metrics(&shared));
+    let mut minority_health = pin!(shared.cluster.health_without_majority());
     let text = match select(&mut all, &mut minority_health).await {
         Either::Left((Ok(text), _)) => text,
         Either::Left((Err(fault), _)) => metrics::health_text(&minority_health.await.ok_or(fault)?),
@@ -164,7 +164,8 @@ async fn metrics(State(shared): State<ApiState>) -> ApiResult<impl IntoResponse>
 }
 
 async fn all_metrics(shared: &ApiState) -> ApiResult<String> {
-    let (view, client) = (shared.cluster.view().await?, shared.cluster.client().await?);
+    let view = shared.cluster.view().await?;
+    let client = shared.cluster.client().await?;
     let began = Instant::now();
     let entries = client.ledger_entry(None).await.ok().map(|(_, proven)| proven.path.position + 1);
     let rest = ExtraMetrics {
@@ -265,7 +266,8 @@ async fn next_event(mut followed: JobEventStream) -> Option<(Result<Event, axum:
         let Ok(view) = followed.cluster.view().await else { continue };
         let now = view.jobs.iter().find(|status| status.job == followed.status.job);
         if let Some(now) = now.filter(|now| now.progress != followed.status.progress) {
-            (followed.status, followed.is_sent) = (now.clone(), false);
+            followed.status = now.clone();
+            followed.is_sent = false;
         }
     }
     followed.is_sent = true;
@@ -340,7 +342,8 @@ async fn ask(
     let AskBody { expression } = serde_json::from_str(&body).map_err(invalid)?;
     let (expression, notes) = question::read(&expression)?;
     let _permit = shared.questions.admit(user)?;
-    let (client, began) = (shared.cluster.client_for_questions().await?, Instant::now());
+    let client = shared.cluster.client_for_questions().await?;
+    let began = Instant::now();
     let answered = match question::ask(&client, user.0, &expression, |_| {}).await {
         // The connection may predate a restart of the coordinator, so retry once.
         Err(_) if client.has_broken() => {
@@ -398,7 +401,8 @@ async fn counts(
 }
 
 async fn votes(State(shared): State<ApiState>) -> ApiResult<Json<Vec<RecentVote>>> {
-    let (client, view) = (shared.cluster.client().await?, shared.cluster.view().await?);
+    let client = shared.cluster.client().await?;
+    let view = shared.cluster.view().await?;
     Ok(Json(shared.votes.latest(&client, &view).await?))
 }
 

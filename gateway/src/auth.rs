@@ -98,7 +98,8 @@ impl GatewayAuth {
 
     /// The `Set-Cookie` value for a new session.
     pub(crate) fn cookie(&self) -> Result<String, ApiError> {
-        let (name, age_s) = (&self.cookie_name, SESSION_LIFETIME.as_secs());
+        let name = &self.cookie_name;
+        let age_s = SESSION_LIFETIME.as_secs();
         let session =
             format!("{}.{}", now_s() + age_s, HEXLOWER.encode(&nonce().map_err(CommandError::Runtime)?));
         let signature = self.signature(&session);

@@ -179,7 +179,8 @@ impl ClusterHandle {
 
     /// Finds a job in the cached view by its whole id. Listing 10,000 jobs anew takes about 100 ms.
     fn cached_job(&self, text: &str) -> Option<JobStatus> {
-        let (id, view) = (JobId::from_hex(text)?, self.cached(STALE_AGE_MAX)?.view.ok()?);
+        let id = JobId::from_hex(text)?;
+        let view = self.cached(STALE_AGE_MAX)?.view.ok()?;
         view.jobs.iter().find(|job| job.job == id).cloned()
     }
 

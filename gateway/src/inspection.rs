@@ -164,13 +164,15 @@ fn check_as_sent(sent: SentJob, runs_programs: bool) -> Result<Value, CommandErr
         JobCheck::untimed(&job, "quorate-sandbox is not installed beside this gateway")
     } else {
         // If the measurement takes too long, it ends with this process.
-        let ((done, checked), timed_job) = (mpsc::sync_channel(1), Arc::clone(&job));
+        let (done, checked) = mpsc::sync_channel(1);
+        let timed_job = Arc::clone(&job);
         thread::spawn(move || drop(done.send(JobCheck::of(&timed_job))));
         let too_slow = format!("measuring it takes more than {} s", TIMING_MAX.as_secs());
         checked.recv_timeout(TIMING_MAX).unwrap_or_else(|_| Ok(JobCheck::untimed(&job, &too_slow)))?
     };
     let mut answer = check.to_json();
-    (answer["sound"], answer["text"]) = (check.is_sound().into(), check.to_text().into());
+    answer["sound"] = check.is_sound().into();
+    answer["text"] = check.to_text().into();
     Ok(answer)
 }
 
@@ -187,7 +189,8 @@ fn check_certificate(files: &UploadedFiles) -> Result<Value, CommandError> {
     match CertificateCheck::of(&options) {
         Ok(check) => {
             let mut answer = check.to_json();
-            (answer["headline"], answer["sections"]) = (check.headline().into(), json!(check.sections()));
+            answer["headline"] = check.headline().into();
+            answer["sections"] = json!(check.sections());
             Ok(answer)
         }
         Err(CommandError::Unproven(reason)) => Ok(verification::unproven_to_json(&reason)),

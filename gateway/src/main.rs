@@ -153,12 +153,13 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
     // The exporter's HTTP client is blocking, and must not be created or dropped in an async context.
     let traces = tokio::task::block_in_place(Traces::from_environment)?.map(Arc::new);
     if notify.is_some() || traces.is_some() {
-        let (cluster, listeners) =
-            (Arc::clone(&cluster), EventSinks { program: notify, traces: traces.clone() });
+        let cluster = Arc::clone(&cluster);
+        let listeners = EventSinks { program: notify, traces: traces.clone() };
         tokio::spawn(async move { notifications::report_events(&cluster, listeners).await });
     }
     let counts = Arc::new(ActivityHistory::default());
-    let (sampler, sampled_cluster) = (Arc::clone(&counts), Arc::clone(&cluster));
+    let sampler = Arc::clone(&counts);
+    let sampled_cluster = Arc::clone(&cluster);
     tokio::spawn(async move { sampler.run(&sampled_cluster).await });
     let routes = api::routes(ApiState {
         cluster,

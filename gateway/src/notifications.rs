@@ -45,7 +45,8 @@ pub(crate) struct EventSinks {
 
 /// Polls the cluster forever and reports new events.
 pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, EventSinks { program, traces }: EventSinks) {
-    let (began, mut reported) = (Instant::now(), None);
+    let began = Instant::now();
+    let mut reported = None;
     let (queue, mut notices) = mpsc::channel::<(NoticeKind, JobStatus)>(QUEUE_MAX);
     if let Some(program) = program {
         tokio::spawn(async move {

@@ -108,7 +108,8 @@ impl ResultCache {
     }
 
     fn fetch(&self, client: &Arc<Client>, job: JobId) -> SharedFetch {
-        let (client, folder) = (Arc::clone(client), self.folder.path().join(job.to_string()));
+        let client = Arc::clone(client);
+        let folder = self.folder.path().join(job.to_string());
         let fetching = tokio::spawn(async move {
             let conclusion = client.results_into(job, &folder).await?.conclusion;
             Ok(CachedResult { folder, conclusion, report_index: Arc::default() })

@@ -58,7 +58,8 @@ impl SentJob {
             };
             let job = body::parse(body, decode).await?;
             if expressions::is_list(&job) {
-                let (list, job) = (job, expressions::job_for_list("expressions.txt"));
+                let list = job;
+                let job = expressions::job_for_list("expressions.txt");
                 return Ok((
                     Self::InMemory(SubmitBody::Custom {
                         job,
@@ -114,7 +115,8 @@ fn plan_form(files: &UploadedFiles) -> Result<CheckedJob, UnusableJob> {
         // One file never stands for two.
         let is_free = |found: &&Path| *taken.entry(found.into()).or_insert_with(|| wanted.clone()) == wanted;
         let found = find(files, &wanted, is_folder).filter(is_free).ok_or_else(|| {
-            let (noun, path) = (if is_folder { "folder" } else { "file" }, attachment.path());
+            let noun = if is_folder { "folder" } else { "file" };
+            let path = attachment.path();
             UnusableJob::Invalid(format!("the job names the {noun} {path}, which was not sent with it"))
         })?;
         read_attachment(&files.path(FILES, found), attachment, pieces)

@@ -56,7 +56,10 @@ impl<'de> Visitor<'de> for SubmitFields<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<SubmitBody, A::Error> {
-        let (mut name, mut job, mut expressions, mut files) = (None, None, None, None);
+        let mut name = None;
+        let mut job = None;
+        let mut expressions = None;
+        let mut files = None;
         while let Some(key) = fields.next_key::<String>()? {
             let is_file = matches!(&*key, "expressions" | "files");
             self.left.set(if is_file { BODY_BYTES_MAX } else { SHORT_FIELD_BYTES_MAX });

@@ -57,7 +57,8 @@ impl Traces {
 
     /// Exports a span for a job that has just ended.
     pub(crate) fn export(&self, job: &JobStatus) {
-        let (now, progress) = (SystemTime::now(), &job.progress);
+        let now = SystemTime::now();
+        let progress = &job.progress;
         let count =
             |name: &'static str, count: u64| KeyValue::new(name, i64::try_from(count).unwrap_or(i64::MAX));
         let attributes = [

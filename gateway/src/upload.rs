@@ -109,7 +109,8 @@ impl Upload {
             }
             chunk => chunk,
         });
-        let (mut upload, mut form) = (Self::empty()?, multer::Multipart::new(paced, boundary));
+        let mut upload = Self::empty()?;
+        let mut form = multer::Multipart::new(paced, boundary);
         while let Some(part) = form.next_field().await.map_err(form_error)? {
             let field = part.name().unwrap_or_default().to_owned();
             if !fields.contains(&&*field) {

@@ -94,7 +94,8 @@ impl RecentVotes {
             for entry in entries.into_iter().rev() {
                 state.apply(entry.record, entry.at_ms, view);
             }
-            (state.next, state.at) = (end, Some(Instant::now()));
+            state.next = end;
+            state.at = Some(Instant::now());
         }
         Ok(state.votes.iter().rev().cloned().collect())
     }
@@ -121,7 +122,8 @@ impl RecentVotesState {
 
     fn push(&mut self, counted: &CountedBallot, at_ms: u64, view: &ClusterView) {
         let ballot = &counted.ballot.ballot;
-        let (job, task) = (ballot.replica.job, ballot.replica.index);
+        let job = ballot.replica.job;
+        let task = ballot.replica.index;
         let known = view.workers.iter().find(|worker| worker.worker == ballot.worker);
         if self.votes.len() == VOTES_MAX {
             let dissents = |vote: &RecentVote| vote.agrees == Some(false);

@@ -57,10 +57,12 @@ const SHORT_LOOP_INSTRUCTIONS_MAX: usize = 60;
 pub(crate) fn insert_counter(program: &[u8]) -> Result<Vec<u8>> {
     let mut validator = Validator::new_with_features(FEATURES);
     let mut allocations = FuncValidatorAllocations::default();
-    let (mut module, mut functions) = (Module::new(), CodeSection::new());
+    let mut module = Module::new();
+    let mut functions = CodeSection::new();
     // The section of globals is written together with the exports, which follow it directly.
     let mut globals: &[u8] = &[0];
-    let (mut left_global, mut function_count) = (None, 0);
+    let mut left_global = None;
+    let mut function_count = 0;
     for payload in Parser::new(0).parse_all(program) {
         let payload = payload?;
         match (&payload, validator.payload(&payload)?) {
@@ -98,7 +100,8 @@ fn write_globals_and_exports(
     exports: &[u8],
     left_global: u32,
 ) -> Result<()> {
-    let (mut new_globals, mut new_exports) = (Vec::new(), Vec::new());
+    let mut new_globals = Vec::new();
+    let mut new_exports = Vec::new();
     for (index, name, val_type, zero) in [
         (left_global, LEFT_EXPORT, ValType::I64, ConstExpr::i64_const(0)),
         (left_global + 1, ABORTED_EXPORT, ValType::I32, ConstExpr::i32_const(0)),
@@ -142,7 +145,8 @@ fn survey(
 ) -> Result<FunctionSurvey> {
     use Operator as O;
     validator.read_locals(&mut body.get_binary_reader())?;
-    let (mut survey, mut blocks) = (FunctionSurvey::default(), Vec::new());
+    let mut survey = FunctionSurvey::default();
+    let mut blocks = Vec::new();
     let mut reader = body.get_operators_reader()?;
     while !reader.eof() {
         let (operator, at) = reader.read_with_offset()?;
@@ -226,7 +230,8 @@ fn read_short_loop<'p>(
 ) -> Option<Vec<(Operator<'p>, &'p [u8])>> {
     use Operator as O;
     let mut ahead = reader.clone();
-    let (mut body, mut nesting) = (Vec::new(), 0);
+    let mut body = Vec::new();
+    let mut nesting = 0;
     while body.len() <= SHORT_LOOP_INSTRUCTIONS_MAX {
         let (operator, at) = ahead.read_with_offset().ok()?;
         match operator {
@@ -424,7 +429,8 @@ impl CountingWriter {
 
     /// Charges for the length on top of the stack, and checks if it is long.
     fn charge_length(&mut self) {
-        let (counter, length) = (self.counter_local, self.counter_local + 1);
+        let counter = self.counter_local;
+        let length = self.counter_local + 1;
         let mut code = InstructionSink::new(&mut self.code);
         code.local_tee(length);
         code.local_get(counter).local_get(length).i64_extend_i32_u().i64_sub().local_tee(counter);

@@ -57,7 +57,8 @@ impl MappedFile {
     pub(crate) fn read(&self, offset: u64, into: &mut [u8]) -> usize {
         let piece_bytes = PIECE_BYTES_MAX as u64;
         let first = usize::try_from(offset / piece_bytes).unwrap_or(usize::MAX);
-        let (mut skipped, mut copied) = (usize::try_from(offset % piece_bytes).unwrap_or(0), 0);
+        let mut skipped = usize::try_from(offset % piece_bytes).unwrap_or(0);
+        let mut copied = 0;
         for piece in self.pieces.get(first..).unwrap_or_default() {
             let rest = piece.get(std::mem::take(&mut skipped)..).unwrap_or_default();
             let count = rest.len().min(into.len() - copied);

@@ -126,7 +126,8 @@ fn startup_fuel(engine: &Engine, program: &[u8]) -> Result<u64> {
     for payload in Parser::new(0).parse_all(program) {
         let payload = payload?;
         if let Payload::CodeSectionStart { count, .. } = payload {
-            let (mut functions, mut trap) = (CodeSection::new(), Function::new([]));
+            let mut functions = CodeSection::new();
+            let mut trap = Function::new([]);
             trap.instructions().unreachable().end();
             for _ in 0..count {
                 functions.function(&trap);
@@ -145,7 +146,9 @@ fn startup_fuel(engine: &Engine, program: &[u8]) -> Result<u64> {
 
 /// Cuts out the data segments that lie at constant addresses of the exported memory.
 fn without_data(program: &[u8]) -> Result<Vec<SourcePiece>> {
-    let (mut pieces, mut copied, mut is_exported) = (Vec::new(), 0, false);
+    let mut pieces = Vec::new();
+    let mut copied = 0;
+    let mut is_exported = false;
     for payload in Parser::new(0).parse_all(program) {
         match payload? {
             Payload::ExportSection(exports) => {

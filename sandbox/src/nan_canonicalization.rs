@@ -81,7 +81,8 @@ pub(crate) fn canonicalize_nans(program: &[u8]) -> Result<Vec<u8>, BinaryReaderE
     // Allow all features here. The compiler rejects the unsupported ones.
     let mut validator = Validator::new_with_features(WasmFeatures::all());
     let mut allocations = FuncValidatorAllocations::default();
-    let (mut module, mut functions) = (Module::new(), CodeSection::new());
+    let mut module = Module::new();
+    let mut functions = CodeSection::new();
     let mut left = 0;
     for payload in Parser::new(0).parse_all(program) {
         let payload = payload?;
@@ -280,7 +281,8 @@ impl Float {
 
     /// Emits code that replaces the top of the stack with the canonical NaN if it does not equal itself.
     fn emit_canonicalization(self, variable: u32, code: &mut Vec<u8>) {
-        let (f32, f64) = (u128::from(f32::NAN.to_bits()), u128::from(f64::NAN.to_bits()));
+        let f32 = u128::from(f32::NAN.to_bits());
+        let f64 = u128::from(f64::NAN.to_bits());
         let (constant, equal, choose) = match self {
             Self::F32 => (Instruction::F32Const(f32::NAN.into()), Instruction::F32Ge, Instruction::Select),
             Self::F64 => (Instruction::F64Const(f64::NAN.into()), Instruction::F64Ge, Instruction::Select),

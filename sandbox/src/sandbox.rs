@@ -151,7 +151,8 @@ impl Sandbox {
     }
 
     fn compile(&mut self, source: Vec<u8>) -> Result<MachineCode, String> {
-        let (engines, counting) = (self.engines.clone(), self.counting);
+        let engines = self.engines.clone();
+        let counting = self.counting;
         compile_in_time(&mut self.is_poisoned, move || MachineCode::compile(&engines, counting, source))
     }
 
@@ -227,7 +228,8 @@ fn compile_in_time<T: Send + 'static>(
 fn link(module: &Module) -> Result<InstancePre<WasiState>, String> {
     let missing = wasi::unsupported_imports(module);
     if !missing.is_empty() {
-        let (remedy, missing) = (remedy_for(&missing), missing.join(", "));
+        let remedy = remedy_for(&missing);
+        let missing = missing.join(", ");
         return Err(format!("the sandbox does not provide the program's imports {missing}; {remedy}"));
     }
     if module.get_export("_start").is_none() {

@@ -34,8 +34,10 @@ impl<'p> PreparedProgram<'p> {
     pub(crate) fn of(bytes: &'p [u8]) -> Result<Option<Self>> {
         let types =
             wasmparser::Validator::new_with_features(wasmparser::WasmFeatures::all()).validate_all(bytes)?;
-        let (mut sections, mut globals, mut prepare, mut changes_tables) =
-            (Vec::new(), Vec::new(), None, false);
+        let mut sections = Vec::new();
+        let mut globals = Vec::new();
+        let mut prepare = None;
+        let mut changes_tables = false;
         for payload in Parser::new(0).parse_all(bytes) {
             match payload? {
                 Payload::CodeSectionEntry(body) => {
@@ -176,7 +178,8 @@ impl<'p> PreparedProgram<'p> {
         let is_used: Vec<bool> = memory.chunks(PAGE_BYTES).map(|page| page != zeros).collect();
         let used_bytes = is_used.iter().filter(|is_used| **is_used).count() * PAGE_BYTES;
         if used_bytes > PROGRAM_SNAPSHOT_BYTES_MAX {
-            let (used, limit) = (used_bytes.div_ceil(1 << 20), PROGRAM_SNAPSHOT_BYTES_MAX >> 20);
+            let used = used_bytes.div_ceil(1 << 20);
+            let limit = PROGRAM_SNAPSHOT_BYTES_MAX >> 20;
             bail!(
                 "`prepare` fills {used} MiB of memory and the limit is {limit} MiB; read the rest in each run"
             );

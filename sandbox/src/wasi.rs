@@ -268,20 +268,23 @@ fn is_standard(fd: i32) -> bool {
 
 fn args_sizes_get(mut caller: GuestCaller<'_>, count: i32, bytes: i32) -> Result<i32> {
     let arguments = &caller.data().arguments;
-    let (found, length) = (u32_bytes(arguments.len()), u32_bytes(arguments.iter().map(Vec::len).sum()));
+    let found = u32_bytes(arguments.len());
+    let length = u32_bytes(arguments.iter().map(Vec::len).sum());
     Ok(GuestAddress::of(count).write(&mut caller, &found)?
         | GuestAddress::of(bytes).write(&mut caller, &length)?)
 }
 
 fn args_get(mut caller: GuestCaller<'_>, argv: i32, argv_buffer: i32) -> Result<i32> {
     let arguments = caller.data().arguments.clone();
-    let (mut location, mut text) = (GuestAddress::of(argv), GuestAddress::of(argv_buffer));
+    let mut location = GuestAddress::of(argv);
+    let mut text = GuestAddress::of(argv_buffer);
     for argument in arguments {
         let failed = location.write(&mut caller, &u32_bytes(text.0))? | text.write(&mut caller, &argument)?;
         if failed != SUCCESS {
             return Ok(failed);
         }
-        (location, text) = (location.plus(4), text.plus(argument.len()));
+        location = location.plus(4);
+        text = text.plus(argument.len());
     }
     Ok(SUCCESS)
 }
@@ -379,7 +382,8 @@ fn poll_oneoff(
         };
         let word =
             |at: usize| u64::from_le_bytes(std::array::from_fn(|location| subscription[at + location]));
-        let (kind, is_absolute) = (subscription[8], subscription[40] & 1 == 1);
+        let kind = subscription[8];
+        let is_absolute = subscription[40] & 1 == 1;
         let at_ns = match kind {
             0 if is_absolute => word(24).max(now),
             0 => now.saturating_add(word(24)),

@@ -23,10 +23,11 @@ fn misbehaving(cluster: &mut Cluster, name: &str, misbehave: &str) -> Process {
 }
 
 fn assert_verified(folder: &Path, sentence: &str) {
-    let (certificate, value) = (folder.join("certificate.quorate"), folder.join("value.txt"));
+    let certificate = folder.join("certificate.quorate");
+    let value = folder.join("value.txt");
     let verified = run(command("coordinator").arg("verify").arg(&certificate).arg("--value").arg(&value));
-    let (stdout, errors) =
-        (String::from_utf8_lossy(&verified.stdout), String::from_utf8_lossy(&verified.stderr));
+    let stdout = String::from_utf8_lossy(&verified.stdout);
+    let errors = String::from_utf8_lossy(&verified.stderr);
     assert!(verified.status.success(), "{errors}");
     assert!(stdout.contains(sentence), "{stdout}");
 }
@@ -40,7 +41,8 @@ fn standings(report: &Value) -> Vec<(&str, &str)> {
 /// Computes the expected value without a cluster, by a formula that no audited worker uses.
 fn value_of_e() -> String {
     let folder = tempfile::tempdir().expect("a folder");
-    let (job, out) = (folder.path().join("e.toml"), folder.path().join("value.txt"));
+    let job = folder.path().join("e.toml");
+    let out = folder.path().join("value.txt");
     std::fs::write(&job, job_text("")).expect("a file");
     let arguments = ["--formula", "continued-fraction", "--out"];
     let computed = run(command("worker").arg("compute").arg(&job).args(arguments).arg(&out));

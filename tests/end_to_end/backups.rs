@@ -59,7 +59,8 @@ fn entries(cluster: &Cluster, state: &str) -> u64 {
 
 /// Waits until the standby has as many entries as the coordinator.
 fn wait_until_current(cluster: &Cluster) {
-    let (deadline, wanted) = (Instant::now() + TIMEOUT, entries(cluster, STATE));
+    let deadline = Instant::now() + TIMEOUT;
+    let wanted = entries(cluster, STATE);
     while entries(cluster, "copy") < wanted {
         assert!(Instant::now() < deadline, "the copy never had {wanted} entries");
     }

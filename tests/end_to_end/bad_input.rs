@@ -84,7 +84,8 @@ fn a_damaged_token_is_refused_before_connecting() {
 
 #[test]
 fn a_token_of_another_coordinator_and_an_expired_one_get_a_clear_refusal_and_no_work() {
-    let (cluster, other) = (Cluster::start(), Cluster::start());
+    let cluster = Cluster::start();
+    let other = Cluster::start();
     let foreign = other.token("mallory", &["--address", cluster.address()]);
     let expired = cluster.token("alice", &["--expires", "0s"]);
     let join = |token: &str, name: &str| {

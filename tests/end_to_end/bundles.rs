@@ -43,7 +43,8 @@ fn ballots_that_were_signed_together_are_each_proven_by_the_certificate() {
     assert!(together > ballots.len() / 2, "{together} of {} ballots share a signature", ballots.len());
     let signatures: BTreeSet<String> = ballots.iter().map(|ballot| ballot["signature"].to_string()).collect();
     assert!(signatures.len() < ballots.len() / 2, "{} signatures", signatures.len());
-    let (certificate, value) = (out.join("certificate.quorate"), out.join("value.txt"));
+    let certificate = out.join("certificate.quorate");
+    let value = out.join("value.txt");
     let verified = run(command("coordinator").arg("verify").arg(&certificate).arg("--value").arg(&value));
     assert!(verified.status.success(), "{}", String::from_utf8_lossy(&verified.stderr));
 }

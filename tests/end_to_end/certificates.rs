@@ -36,7 +36,8 @@ fn a_job_produces_a_certificate_that_matches_its_value() {
     let submitted =
         run(command("coordinator").arg("submit").arg(&job).arg("--out").arg(&out).arg("--no-gpu"));
     assert!(submitted.status.success(), "{}", String::from_utf8_lossy(&submitted.stderr));
-    let (certificate, value) = (out.join("certificate.quorate"), out.join("value.txt"));
+    let certificate = out.join("certificate.quorate");
+    let value = out.join("value.txt");
     let (code, messages) = verify(&[text(&certificate)]);
     assert_eq!(code, Some(0), "{messages}");
     for part in
@@ -65,7 +66,8 @@ fn a_certificate_names_its_operators_and_verifies_against_their_keys() {
     let (code, printed) = cluster.submit(&cluster.job_file("claims", lines)).wait();
     assert_eq!(code, Some(0), "{printed}");
     let out = cluster.folder().join("out");
-    let (certificate, value) = (out.join("certificate.quorate"), out.join("value.txt"));
+    let certificate = out.join("certificate.quorate");
+    let value = out.join("value.txt");
     let keys = ["ada", "bob"]
         .map(|name| cluster.worker_status(name)["worker"].as_str().expect("its key").to_owned());
     let (code, messages) =
@@ -120,7 +122,8 @@ fn a_changed_certificate_is_refused_with_the_reason() {
 
 #[test]
 fn digits_are_checked_against_the_accepted_digest_and_trusted_keys() {
-    let (certificate, value) = (vector("digits.quorate"), vector("digits-value.txt"));
+    let certificate = vector("digits.quorate");
+    let value = vector("digits-value.txt");
     let (code, messages) = verify(&[text(&certificate), "--value", text(&value), "--recheck", "--json"]);
     assert_eq!(code, Some(0), "{messages}");
     let found: serde_json::Value = serde_json::from_str(messages.trim()).expect("JSON");

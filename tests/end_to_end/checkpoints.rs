@@ -113,7 +113,8 @@ fn a_job_computed_alone_resumes_from_its_checkpoint() {
 #[test]
 fn an_unwritable_checkpoint_directory_is_refused_before_computing() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (job, out) = (folder.path().join("pi.toml"), folder.path().join("pi.txt"));
+    let job = folder.path().join("pi.toml");
+    let out = folder.path().join("pi.txt");
     fs::write(&job, PI).expect("writable");
     // A directory cannot be created inside a file.
     let impossible = job.join("kept");

@@ -19,7 +19,8 @@ use crate::gateway::Gateway;
 
 /// Computes the decimals of a constant in `folder`, without the integer part.
 fn decimals_of(folder: &Path, constant: &str, count: usize) -> String {
-    let (job, out) = (folder.join("digits.toml"), folder.join(format!("{constant}.value")));
+    let job = folder.join("digits.toml");
+    let out = folder.join(format!("{constant}.value"));
     let text =
         format!("name = \"d\"\nkind = \"digits\"\n[digits]\nconstant = \"{constant}\"\ndecimals = {count}\n");
     fs::write(&job, text).expect("writable");
@@ -29,11 +30,13 @@ fn decimals_of(folder: &Path, constant: &str, count: usize) -> String {
 
 /// Adds `digits` to the decimals from `place` on, counted from 1, and drops a carry into the integer part.
 fn plus(decimals: &str, place: usize, digits: &str) -> String {
-    let (mut sum, mut carry) = (decimals.as_bytes().to_vec(), 0);
+    let mut sum = decimals.as_bytes().to_vec();
+    let mut carry = 0;
     let addends = digits.bytes().rev().chain(std::iter::repeat(b'0'));
     for (digit, addend) in sum[..place - 1 + digits.len()].iter_mut().rev().zip(addends) {
         let total = *digit - b'0' + addend - b'0' + carry;
-        (*digit, carry) = (b'0' + total % 10, total / 10);
+        *digit = b'0' + total % 10;
+        carry = total / 10;
     }
     String::from_utf8(sum).expect("digits")
 }
@@ -50,7 +53,8 @@ fn json_of(output: &Output) -> Value {
 
 /// Returns files that claim to be pi: the integer part, the decimals, and what the verdict must say.
 fn cases(folder: &Path) -> Vec<(&'static str, String, String)> {
-    let (pi, e) = (decimals_of(folder, "pi", 20_000), decimals_of(folder, "e", 20_000));
+    let pi = decimals_of(folder, "pi", 20_000);
+    let e = decimals_of(folder, "e", 20_000);
     let wrong = |text: String, place: &str, mistake: &str| {
         ("3", text, format!("wrong decimal is {place}: *{mistake}"))
     };
@@ -344,8 +348,8 @@ fn a_claim_is_not_described_by_the_decimals_that_it_computes() {
 fn other_constants_tables_and_files_that_end_early_get_their_verdicts() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bob"]);
-    let (root, pi) =
-        (decimals_of(cluster.folder(), "sqrt(2)", 30_000), decimals_of(cluster.folder(), "pi", 30_000));
+    let root = decimals_of(cluster.folder(), "sqrt(2)", 30_000);
+    let pi = decimals_of(cluster.folder(), "pi", 30_000);
     let table = |last: &str| format!("place,digits\n100,{}\n30000,{last}\n", &pi[90..100]).into_bytes();
     let packed = gzip(format!("3.{pi}").as_bytes());
     for (bytes, constant, code, part) in [

@@ -145,7 +145,8 @@ fn a_suspended_worker_is_put_on_standby_and_catches_up_when_resumed() {
     cluster.wait_for_worker("mallory", |status| status["ballots"] == 1);
     mallory.suspend();
     let two_of_two = E.replace("quorum = 3", "quorum = 2\nreplicas = 2");
-    let (job, out) = (cluster.job_file("e-again", &two_of_two), cluster.folder().join("out-again"));
+    let job = cluster.job_file("e-again", &two_of_two);
+    let out = cluster.folder().join("out-again");
     let [job, out] = [&job, &out].map(|path| path.to_str().expect("UTF-8"));
     let second = Process::start(&mut cluster.client(&["submit", job, "--out", out, "--json"]));
     cluster.wait_for_worker("mallory", |status| status["leases"] == 1);

@@ -15,7 +15,8 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 /// Runs `worker compute` on a job and its expression file. Returns the exit code, the standard error and the
 /// written value.
 fn computed(folder: &Path, job: &[u8], list: &[u8]) -> (Option<i32>, String, String) {
-    let (job_file, value) = (folder.join("job.toml"), folder.join("value.txt"));
+    let job_file = folder.join("job.toml");
+    let value = folder.join("value.txt");
     fs::write(&job_file, job).expect("writable");
     fs::write(folder.join("list.txt"), list).expect("writable");
     let output = run(command("worker").arg("compute").arg(&job_file).arg("--out").arg(&value));

@@ -229,7 +229,8 @@ fn every_refusal_is_an_object_with_a_sentence() {
 fn a_long_body_is_refused_without_being_held() {
     let cluster = Cluster::start();
     let gateway = Gateway::start(&cluster);
-    let (blanks, json) = (" ".repeat(200 << 20), ["Content-Type: application/json"]);
+    let blanks = " ".repeat(200 << 20);
+    let json = ["Content-Type: application/json"];
     let form = ["Content-Type: multipart/form-data; boundary=b"];
     for (request, headers, start) in [
         ("POST /api/v1/jobs", &[][..], ""),
@@ -318,7 +319,8 @@ fn a_submitted_job_is_in_the_next_list_despite_concurrent_requests() {
             format!("name = \"job-{number}\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 < 2\"]\n");
         // Another client lists the jobs at the same moment.
         let mut other = TcpStream::connect(&gateway.address).expect("it listens");
-        let (host, key) = (&gateway.address, &gateway.key);
+        let host = &gateway.address;
+        let key = &gateway.key;
         let list_request =
             format!("GET /api/v1/jobs HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {key}\r\n\r\n");
         other.write_all(list_request.as_bytes()).expect("it reads");
@@ -368,7 +370,8 @@ fn a_trace_collector_receives_a_span_when_a_job_ends() {
     assert_eq!(gateway.with_key("POST /api/v1/jobs", &[], text).status, 201);
     let (mut stream, _) = collector.accept().expect("the gateway connects");
     stream.set_read_timeout(Some(TIMEOUT)).expect("a valid timeout");
-    let (mut received, mut piece) = (Vec::new(), [0; 4096]);
+    let mut received = Vec::new();
+    let mut piece = [0; 4096];
     while !String::from_utf8_lossy(&received).contains("quorate.corrections") {
         let length = stream.read(&mut piece).expect("more of the request");
         assert!(length > 0, "{}", String::from_utf8_lossy(&received));

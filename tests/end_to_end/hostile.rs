@@ -148,7 +148,8 @@ fn a_worker_that_sends_an_invalid_message_is_dropped_with_the_reason() {
             ("a client's message", "frame"),
         ] {
             let mut mallory = Intruder::join(&token, worker()).await;
-            let (mut ballot, mut key) = (mallory.ballot(unknown), mallory.key.clone());
+            let mut ballot = mallory.ballot(unknown);
+            let mut key = mallory.key.clone();
             let mut outcome = None;
             match case {
                 "a ballot in another's name" => ballot.worker = SecretKey::from_seed(&[1; 32]).node_id(),
@@ -280,7 +281,8 @@ fn a_client_with_bogus_requests_gets_error_messages() {
 #[test]
 fn a_token_admits_only_its_own_role() {
     let cluster = Cluster::start();
-    let (for_worker, for_client) = (cluster.token("mallory", &[]), cluster.token("mallory", &["--client"]));
+    let for_worker = cluster.token("mallory", &[]);
+    let for_client = cluster.token("mallory", &["--client"]);
     run(async {
         for (token, introduction) in [(&for_worker, Introduction::Client), (&for_client, worker())] {
             let (mallory, welcome) = Intruder::connect(token, introduction).await;

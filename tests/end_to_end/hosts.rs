@@ -38,18 +38,22 @@ fn wait_for_expiry(network: &NamespaceNetwork, line: &str) {
 #[test]
 fn the_readme_walkthrough_works_and_survives_a_reboot_after_the_token_expires() {
     let Some(network) = NamespaceNetwork::of(&HOSTS) else { return };
-    let (mut coordinator, mut workers) = (None, Vec::new());
-    let (mut serve, mut joined) = (String::new(), String::new());
+    let mut coordinator = None;
+    let mut workers = Vec::new();
+    let mut serve = String::new();
+    let mut joined = String::new();
     for line in commands("README.md", "A cluster over several machines") {
         // A day is too long for a test.
         let line = line.replace("--expires 24h", "--expires 15s");
         if line.starts_with("coordinator serve") {
             let mut started = Process::start(&mut network.shell(HOSTS[0], &line));
             started.wait_for("listening on");
-            (coordinator, serve) = (Some(started), line);
+            coordinator = Some(started);
+            serve = line;
         } else if line.starts_with("worker --join") {
             network.copy_tokens();
-            (workers, joined) = (join(&network, &line), line);
+            workers = join(&network, &line);
+            joined = line;
         } else if !line.starts_with("worker") {
             let output = run(&mut network.shell(HOSTS[0], &line));
             assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));

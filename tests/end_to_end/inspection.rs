@@ -98,7 +98,8 @@ fn ballots_are_seen_one_by_one_and_the_report_quotes_the_outvoted_digits() {
     let at = 1 + decimal.expect("the place is a decimal and nothing else");
     let [accepted, outvoted] = ["accepted", "outvoted"]
         .map(|side| dissent["excerpts"][side].as_str().expect("an excerpt").trim_matches('…'));
-    let (value, from) = (get(&gateway, "jobs/pi/files/value.txt").body, at.saturating_sub(10));
+    let value = get(&gateway, "jobs/pi/files/value.txt").body;
+    let from = at.saturating_sub(10);
     assert_eq!(accepted, &value[from..value.len().min(at + 10)]);
     assert_eq!(accepted.bytes().zip(outvoted.bytes()).position(|(one, other)| one != other), Some(at - from));
 }

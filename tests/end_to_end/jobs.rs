@@ -34,7 +34,8 @@ fn submit(name: &str, more: &[&str]) -> (serde_json::Value, ResultFiles) {
 
 /// Checks that the certificate in `results` verifies the value and rejects a modified one.
 fn check_certificate(results: &Path) {
-    let (certificate, value) = (results.join("certificate.quorate"), results.join("value.txt"));
+    let certificate = results.join("certificate.quorate");
+    let value = results.join("value.txt");
     let verify = |value: &Path| {
         let output = run(command("coordinator").arg("verify").arg(&certificate).arg("--value").arg(value));
         let printed = [output.stdout, output.stderr].concat();

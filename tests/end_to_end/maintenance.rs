@@ -126,7 +126,8 @@ fn a_running_coordinator_lists_the_same_entries_as_a_stopped_one_without_a_copy(
 fn a_follower_answers_from_its_own_state_and_its_archive() {
     let mut group = CoordinatorGroup::start(2);
     let _workers = group.workers(&["ada", "bea"]);
-    let (leader, follower) = (group.leader(), 1 - group.leader());
+    let leader = group.leader();
+    let follower = 1 - group.leader();
     write_checks(group.folder(), "checks", 400);
     succeeds(&group.run_client(&["submit", "checks.toml", "--out", "led"]));
     succeeds(&group.run_client(&["propose", "key", "value"]));

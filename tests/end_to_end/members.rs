@@ -130,7 +130,8 @@ fn an_old_copy_of_the_coordinators_state_is_noticed_by_workers_and_clients() {
     let mut cluster = Cluster::start();
     let mut workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     let token = cluster.token("carol", &["--client"]);
-    let (state, backup) = (cluster.folder().join("coordinator"), cluster.folder().join("backup"));
+    let state = cluster.folder().join("coordinator");
+    let backup = cluster.folder().join("backup");
     cluster.coordinator().kill();
     copy(&state, &backup);
     cluster.crash_coordinator();

@@ -38,7 +38,8 @@ fn true_is_zero_false_is_one_and_anything_else_is_two() {
 
 #[test]
 fn a_malformed_expression_is_shown_with_a_caret_and_not_submitted() {
-    let (cluster, expression) = (Cluster::start(), "2 * == 16");
+    let cluster = Cluster::start();
+    let expression = "2 * == 16";
     let (code, printed) = exit_code(&cluster, expression);
     assert_eq!(code, Some(2));
     assert!(printed.contains(expression) && printed.contains('^'), "{printed}");

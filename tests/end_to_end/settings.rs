@@ -93,8 +93,10 @@ fn the_precedence_is_flag_then_variable_then_file_then_default() {
 
 #[test]
 fn a_cluster_runs_from_a_config_file_that_flags_and_variables_override() {
-    let (cluster, folder) = (Cluster::start(), folder());
-    let (token, state) = (cluster.token("alice", &[]), folder.path().join("worker"));
+    let cluster = Cluster::start();
+    let folder = folder();
+    let token = cluster.token("alice", &[]);
+    let state = folder.path().join("worker");
     let worker = format!(
         "[worker]\njoin = \"{token}\"\nname = \"filed\"\nthreads = 1\nstate_dir = '{}'\n",
         state.display()
@@ -108,7 +110,8 @@ fn a_cluster_runs_from_a_config_file_that_flags_and_variables_override() {
     let mut process = Process::start(command("worker").arg("--config").arg(&file));
     process.wait_for("joined");
     assert!(state.exists());
-    let (mut overriding, elsewhere) = (command("worker"), folder.path().join("elsewhere"));
+    let mut overriding = command("worker");
+    let elsewhere = folder.path().join("elsewhere");
     overriding
         .env("QUORATE_CONFIG", &file)
         .env("QUORATE_WORKER_NAME", "varied")
@@ -201,7 +204,8 @@ fn a_file_that_is_missing_too_large_or_no_text_is_named_with_a_remedy() {
 
 #[test]
 fn a_tilde_in_a_path_is_expanded_without_a_shell() {
-    let (home, folder) = (folder(), folder());
+    let home = folder();
+    let folder = folder();
     let file = write_config(
         &home,
         "[coordinator]\nstate_dir = \"~/kept\"\nadvertise = \"big.example.org\"\nlog = \"warning\"\n",
@@ -259,7 +263,8 @@ fn an_empty_variable_counts_as_unset() {
 
 #[test]
 fn a_token_is_never_shown_whole() {
-    let (cluster, folder) = (Cluster::start(), folder());
+    let cluster = Cluster::start();
+    let folder = folder();
     for (program, table, key, flag, variable, token) in [
         ("worker", "worker", "join", "--join", "QUORATE_JOIN", cluster.token("alice", &[])),
         (
@@ -299,7 +304,9 @@ fn a_token_is_never_shown_whole() {
 
 /// Uncomments every setting in the default file. Also returns the keys whose default depends on the machine.
 fn uncommented(text: &str) -> (String, Vec<String>) {
-    let (mut enabled, mut machine_specific, mut is_example) = (String::new(), Vec::new(), false);
+    let mut enabled = String::new();
+    let mut machine_specific = Vec::new();
+    let mut is_example = false;
     for line in text.lines() {
         let setting =
             line.strip_prefix('#').filter(|rest| rest.starts_with(|c: char| c.is_ascii_lowercase()));

@@ -95,7 +95,8 @@ fn shortest_cycle<'i, 's>(
 /// Returns one violation per cycle. A module that is part of a reported cycle starts no further search.
 fn cycles<'s>(sources: impl Iterator<Item = &'s RustSource>, root: &str) -> Vec<LintViolation> {
     let imports = imports(sources, root);
-    let (mut violations, mut reported) = (Vec::new(), BTreeSet::new());
+    let mut violations = Vec::new();
+    let mut reported = BTreeSet::new();
     for start in imports.keys() {
         let Some(cycle) = shortest_cycle(&imports, start).filter(|_| !reported.contains(start)) else {
             continue;

@@ -18,7 +18,8 @@ fn jobs_without_a_test(files: &[String]) -> Vec<LintViolation> {
         let name_of = |file: &String| Some(file.strip_prefix(folder)?.strip_suffix(suffix)?.to_owned());
         files.iter().filter_map(name_of).collect()
     };
-    let (jobs, expected) = (names(JOBS, ".toml"), names(EXPECTED, ".txt"));
+    let jobs = names(JOBS, ".toml");
+    let expected = names(EXPECTED, ".txt");
     let untested = jobs.difference(&expected).map(|name| {
         let message =
             format!("no test runs this job; write the outcome that it must have to {EXPECTED}{name}.txt");

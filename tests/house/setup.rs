@@ -110,7 +110,8 @@ impl StubMachine {
 
     /// Returns the shell command with which a stub installs `tool`.
     fn install_command(&self, tool: &str) -> String {
-        let (bin, drivers) = (self.bin(), self.drivers());
+        let bin = self.bin();
+        let drivers = self.drivers();
         match tool {
             "lavapipe" => format!("echo '{{}}' >'{}'", drivers.join("lvp_icd.json").display()),
             _ => format!("cp '{}' '{}'", bin.join("uname").display(), bin.join(tool).display()),

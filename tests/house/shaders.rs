@@ -41,7 +41,8 @@ fn floats(shader: &str, text: &str) -> Vec<LintViolation> {
 /// Removes comments and preserves line numbers. WGSL's block comments nest.
 fn without_comments(text: &str) -> String {
     let mut code = String::with_capacity(text.len());
-    let (mut depth, mut in_line) = (0_usize, false);
+    let mut depth = 0_usize;
+    let mut in_line = false;
     let mut rest = text.chars().peekable();
     while let Some(character) = rest.next() {
         match (character, rest.peek()) {

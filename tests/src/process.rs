@@ -134,7 +134,8 @@ impl Process {
                     }
                 }
                 Err(error) => {
-                    let (texts, seen) = (texts.join("` or `"), self.seen.join("\n"));
+                    let texts = texts.join("` or `");
+                    let seen = self.seen.join("\n");
                     let state = match error {
                         RecvTimeoutError::Timeout => "still running",
                         RecvTimeoutError::Disconnected => "finished",

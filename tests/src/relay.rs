@@ -49,9 +49,10 @@ impl Relay {
         for socket in [&front, &back] {
             socket.set_read_timeout(Some(Duration::from_millis(100))).expect("a positive time");
         }
-        let (front_too, back_too) =
-            (front.try_clone().expect("a socket"), back.try_clone().expect("a socket"));
-        let (upstream, downstream) = (Arc::clone(&state), Arc::clone(&state));
+        let front_too = front.try_clone().expect("a socket");
+        let back_too = back.try_clone().expect("a socket");
+        let upstream = Arc::clone(&state);
+        let downstream = Arc::clone(&state);
         thread::spawn(move || {
             pump(&upstream, &front, |bytes, from| {
                 *upstream.worker.lock().unwrap_or_else(PoisonError::into_inner) = Some(from);

@@ -47,7 +47,8 @@ impl SlowWire {
     pub fn new(partition: Arc<Partition>) -> Self {
         let front = Arc::new(socket());
         let address = front.local_addr().expect("it is bound");
-        let (target, has_ended) = (Arc::<OnceLock<SocketAddr>>::default(), Arc::<AtomicBool>::default());
+        let target = Arc::<OnceLock<SocketAddr>>::default();
+        let has_ended = Arc::<AtomicBool>::default();
         let (sender, sent) = sync_channel(IN_FLIGHT_MAX);
         thread::spawn(move || deliver(&sent));
         let wire = Self { address, target: Arc::clone(&target), has_ended: Arc::clone(&has_ended) };
@@ -61,8 +62,10 @@ impl SlowWire {
                 }
                 let outgoing = backs.entry(peer).or_insert_with(|| {
                     let back = Arc::new(socket());
-                    let (back_reader, front, ended, sender) =
-                        (Arc::clone(&back), Arc::clone(&front), Arc::clone(&has_ended), sender.clone());
+                    let back_reader = Arc::clone(&back);
+                    let front = Arc::clone(&front);
+                    let ended = Arc::clone(&has_ended);
+                    let sender = sender.clone();
                     let partition = Arc::clone(&partition);
                     thread::spawn(move || {
                         receive_loop(&back_reader, &ended, |bytes, _| {
@@ -109,7 +112,8 @@ fn socket() -> UdpSocket {
 
 /// Passes received datagrams to `forward`, except for the dropped ones.
 fn receive_loop(socket: &UdpSocket, has_ended: &AtomicBool, mut forward: impl FnMut(&[u8], SocketAddr)) {
-    let (mut buffer, mut count) = (vec![0; 65_536], 0);
+    let mut buffer = vec![0; 65_536];
+    let mut count = 0;
     while !has_ended.load(Ordering::Relaxed) {
         let Ok((length, from)) = socket.recv_from(&mut buffer) else { continue };
         count += 1;

@@ -236,7 +236,8 @@ fn compute_all(
     let started = Instant::now();
     let mut assembler = ResultAssembler::new(plan);
     let mut phases: Vec<(&'static str, Duration)> = Vec::new();
-    let (mut digests, mut first_refused) = (Vec::new(), Vec::new());
+    let mut digests = Vec::new();
+    let mut first_refused = Vec::new();
     let device = gpus.and_then(|gpus| gpus.introductions().pop()).map(|engine| engine.device);
     let mut gpu_tasks = 0;
     for index in 0..plan.tasks() {

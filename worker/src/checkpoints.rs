@@ -347,7 +347,8 @@ mod tests {
         write(&waiting, "a", 600).expect("there is room");
         guard.control.cancel();
         drop(guard);
-        let ((left, _left), (right, _right)) = (attach(&store, 2), attach(&store, 3));
+        let (left, _left) = attach(&store, 2);
+        let (right, _right) = attach(&store, 3);
         write(&left, "b", 600).expect("room was made");
         assert!(!waiting.path().exists());
         let refused = write(&right, "c", 600).expect_err("both directories are in use");
@@ -359,7 +360,8 @@ mod tests {
     fn only_one_of_two_identical_computations_writes_checkpoints() {
         let directory = tempfile::tempdir().expect("a temporary folder");
         let store = store(directory.path(), 1000);
-        let ((first, _first), (second, spare)) = (attach(&store, 1), attach(&store, 1));
+        let (first, _first) = attach(&store, 1);
+        let (second, spare) = attach(&store, 1);
         write(&first, "a", 100).expect("there is room");
         assert!(write(&second, "a", 100).is_err() && second.names().is_empty());
         drop(spare);

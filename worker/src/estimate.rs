@@ -52,8 +52,10 @@ pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
 /// `None` if a sample makes no progress.
 #[expect(clippy::cast_precision_loss, reason = "an estimate")]
 pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
-    let (sample_count, began) = (plan.tasks().min(SAMPLES.into()), Instant::now());
-    let (mut total_s, mut samples) = (0.0, 0_u64);
+    let sample_count = plan.tasks().min(SAMPLES.into());
+    let began = Instant::now();
+    let mut total_s = 0.0;
+    let mut samples = 0_u64;
     // Bit-reversed order spreads even the first few samples over the job.
     let order = (0..SAMPLES).map(|number| u64::from(number.reverse_bits() >> (8 - SAMPLES.ilog2())));
     for position in
@@ -93,8 +95,10 @@ fn seconds_of_decimals(task: &Task, formula: Formula, decimals: u64) -> Option<f
 }
 
 fn seconds_by_progress(task: Task, formula: Formula) -> Option<f64> {
-    let (control, began) = (Control::default(), Instant::now());
-    let ((done, ended), running) = (mpsc::sync_channel(1), control.clone());
+    let control = Control::default();
+    let began = Instant::now();
+    let (done, ended) = mpsc::sync_channel(1);
+    let running = control.clone();
     thread::spawn(move || done.send(engine::run_on_cpu(&task, formula, &running).is_ok()));
     let permille = match ended.recv_timeout(SAMPLE_MAX) {
         Ok(true) => 1000,

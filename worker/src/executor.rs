@@ -198,7 +198,8 @@ impl Executor {
         let checkpoints = CheckpointStore::open(&config.state_dir, config.checkpoint_every);
         let light = LightQueue::new("light", config.threads, 1)?;
         let questions = LightQueue::new("question", config.threads, QUESTION_THREADS_MIN)?;
-        let (threads, behaviour) = (config.threads, config.behaviour());
+        let threads = config.threads;
+        let behaviour = config.behaviour();
         let outcomes = Arc::default();
         Ok(Self {
             pools,
@@ -233,14 +234,16 @@ impl Executor {
     /// Starts executing `leases`. Results arrive on the `completed` channel. Tasks too large to fit in a
     /// lease are fetched over `connection`.
     pub fn start(&self, leases: Vec<(Lease, Control)>, connection: &Connection) {
-        let (mut light, mut questions, mut unqueued) =
-            (Vec::with_capacity(leases.len()), Vec::new(), Vec::new());
+        let mut light = Vec::with_capacity(leases.len());
+        let mut questions = Vec::new();
+        let mut unqueued = Vec::new();
         let is_delayed = !self.behaviour.delay.is_zero();
         for (lease, control) in leases {
             let Lease { replica, engine, formula, task, audit, witness, quorum, question, .. } = lease;
             let work = ReplicaWork { replica, method: (engine, formula), witness, quorum, control };
             if let Some(order) = audit {
-                let (executor, connection) = (self.clone(), connection.clone());
+                let executor = self.clone();
+                let connection = connection.clone();
                 self.spawn_work(work, |work| executor.audit(work, order, task, connection));
                 continue;
             }
@@ -257,7 +260,8 @@ impl Executor {
             }
         }
         for (work, bytes) in unqueued {
-            let (executor, connection) = (self.clone(), connection.clone());
+            let executor = self.clone();
+            let connection = connection.clone();
             self.spawn_work(
                 work,
                 |work| async move { executor.fetch_and_execute(work, bytes, connection).await },
@@ -272,7 +276,8 @@ impl Executor {
     where
         F: Future<Output = Result<Computed, NotComputed>> + Send + 'static,
     {
-        let (replica, completed) = (work.replica, self.completed.clone());
+        let replica = work.replica;
+        let completed = self.completed.clone();
         let future = future(work);
         self.runtime.spawn(async move {
             let result = future.await;
@@ -303,7 +308,8 @@ impl Executor {
         // For decimals, a GPU only does the multiplications. The computation itself runs on the CPU and is
         // supervised as usual.
         let engine = if task.decimals().is_some() { Engine::Cpu } else { work.method.0 };
-        let (weight, control) = (task.weight(), work.control.clone());
+        let weight = task.weight();
+        let control = work.control.clone();
         let bytes = engine::memory_bytes(&task, work.method.1, work.witness, self.threads);
         let memory = self.reserve(bytes, &control).await?;
         self.in_slot((weight, memory), engine, control, move || executor.compute(&task, &work)).await

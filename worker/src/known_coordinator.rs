@@ -42,7 +42,8 @@ pub(crate) async fn watch_ledger(
         // The cluster ends with this worker, so there is no later ledger to compare.
         return std::future::pending().await;
     }
-    let (mut has_warned, mut recorded) = (false, config.coordinator.address.clone());
+    let mut has_warned = false;
+    let mut recorded = config.coordinator.address.clone();
     loop {
         if let Some(addresses) = coordinators
             .as_ref()

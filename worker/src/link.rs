@@ -65,8 +65,10 @@ pub async fn run(
     events: mpsc::Sender<LinkEvent>,
     stop: CancellationToken,
 ) {
-    let (mut endpoints, mut backoff) = (ClientEndpoints::default(), Backoff::new());
-    let (mut has_joined, mut last_logged) = (known_coordinator::is_known(&config).await, String::new());
+    let mut endpoints = ClientEndpoints::default();
+    let mut backoff = Backoff::new();
+    let mut has_joined = known_coordinator::is_known(&config).await;
+    let mut last_logged = String::new();
     let mut group = LeaderTracker::new(&config, &key);
     loop {
         let attempt = tokio::select! {
@@ -84,7 +86,8 @@ pub async fn run(
                 continue;
             }
             SessionEnd::Lost(reason) => {
-                (has_joined, last_logged) = (true, String::new());
+                has_joined = true;
+                last_logged = String::new();
                 backoff.reset();
                 warn!(%reason, "the connection to the coordinator is gone; reconnecting");
                 if events.send(LinkEvent::Down).await.is_err() {
@@ -296,7 +299,8 @@ async fn join(
     key: &SecretKey,
     events: &mpsc::Sender<LinkEvent>,
 ) -> Result<Joined, (SessionEnd, Vec<String>)> {
-    let (coordinator, connection_config) = (&config.coordinator, &config.connection);
+    let coordinator = &config.coordinator;
+    let connection_config = &config.connection;
     let without_redirect = |attempt| (attempt, Vec::new());
     let connected =
         connect_from(endpoints, key, coordinator.key, address, CONNECT_TIMEOUT, connection_config).await;

@@ -130,7 +130,8 @@ impl PeerExchange {
         let listener = Listener::bind(&self.key, (address, 0).into(), config);
         let mut listener =
             listener.inspect_err(|error| warn!(%error, "other workers get no pieces from here")).ok()?;
-        let (address, offer) = (listener.local_address(), Arc::clone(&self.offer));
+        let address = listener.local_address();
+        let offer = Arc::clone(&self.offer);
         info!(%address, "offering pieces of files to other workers");
         let server = tokio::spawn(task::boxed(async move {
             while let Some(peer) = listener.accept().await {

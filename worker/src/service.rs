@@ -541,8 +541,10 @@ impl Service {
     fn correct(&mut self, replica: ReplicaId, accepted: Digest) {
         let Some(session) = &self.session else { return };
         warn!(task = %replica.task, %accepted, "outvoted: fetching the accepted outcome");
-        let (connection, store) = (session.connection.clone(), Arc::clone(&self.store));
-        let (quorum, corrected) = (self.quorums.of(&replica), self.corrected.clone());
+        let connection = session.connection.clone();
+        let store = Arc::clone(&self.store);
+        let quorum = self.quorums.of(&replica);
+        let corrected = self.corrected.clone();
         task::spawn(async move {
             match correction::apply(&connection, &store, replica, accepted, quorum).await {
                 Ok(()) => {
@@ -561,14 +563,16 @@ impl Service {
         }
         if self.session.is_some() && self.too_large.is_some_and(|bytes| self.executor.fits_again(bytes)) {
             info!("joining again: there is memory now for a task that was too large");
-            (self.session, self.too_large) = (None, None);
+            self.session = None;
+            self.too_large = None;
         }
         let computing = self.running.iter().map(|(replica, running)| (*replica, running.control.permille()));
         let running: Vec<(ReplicaId, u16)> = computing.collect();
         // An idle worker also sends a heartbeat, with an empty list.
         let (first, rest) = running.split_at(running.len().min(HEARTBEAT_REPLICAS_MAX));
         for part in std::iter::once(first).chain(rest.chunks(HEARTBEAT_REPLICAS_MAX)) {
-            let (draining, stderr) = (self.drain != Drain::No, std::mem::take(&mut stderr));
+            let draining = self.drain != Drain::No;
+            let stderr = std::mem::take(&mut stderr);
             self.send(WorkerMessage::Heartbeat { in_progress: part.to_vec(), draining, stderr }).await;
         }
     }

@@ -476,7 +476,8 @@ mod tests {
             digest
         };
         let in_memory = |digest: Digest| matches!(store.locate(&digest), Some(OutcomeSource::Memory(_)));
-        let (long, on_disk) = (index(1, MEMORY_BYTES_MAX / 2), index(2, ROW_OUTCOME_BYTES_MAX + 1));
+        let long = index(1, MEMORY_BYTES_MAX / 2);
+        let on_disk = index(2, ROW_OUTCOME_BYTES_MAX + 1);
         assert_eq!((files(), in_memory(long), in_memory(on_disk)), (1, true, false));
         let short = index(1, 8);
         assert_eq!((in_memory(long), in_memory(short), files()), (false, true, 1));

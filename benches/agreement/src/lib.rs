@@ -121,11 +121,14 @@ pub struct WireTraffic {
 /// # Errors
 /// Fails if a request to the cluster fails or a verdict is not the expected one.
 pub async fn measure<C: BenchTarget>(cluster: &C, load: &Load) -> Result<AgreementResults, C::Error> {
-    let (items, batch) = (load.items.get(), load.batch.get());
+    let items = load.items.get();
+    let batch = load.batch.get();
     let wants = |metric| load.only.is_none_or(|only| only == metric);
     // Warm up threads, caches and congestion windows.
     load::rate(cluster, items.min(1000), 1).await?;
-    let (mut single, mut batched, mut wires) = (Vec::new(), Vec::new(), Vec::new());
+    let mut single = Vec::new();
+    let mut batched = Vec::new();
+    let mut wires = Vec::new();
     for _ in 0..load.rounds.get() {
         if wants(AgreementMetric::Single) {
             let before = cluster.workers().await?;
@@ -142,7 +145,8 @@ pub async fn measure<C: BenchTarget>(cluster: &C, load: &Load) -> Result<Agreeme
     } else {
         None
     };
-    let (single, batched) = (load::median(single), load::median(batched));
+    let single = load::median(single);
+    let batched = load::median(batched);
     Ok(AgreementResults { check: CHECK, batch, single, wire: wires.pop(), batched, latency })
 }
 

@@ -111,7 +111,8 @@ fn decades(values: impl Iterator<Item = f64>) -> Range<f64> {
 
 fn panel(area: &Area<'_>, (title, x_label): (&str, &str), lines: &[PlotSeries]) -> DrawResult {
     let all = || lines.iter().flat_map(|(_, points)| points);
-    let (x, y) = (decades(all().map(|point| point.0)), decades(all().map(|point| point.1)));
+    let x = decades(all().map(|point| point.0));
+    let y = decades(all().map(|point| point.1));
     let mut chart = ChartBuilder::on(area)
         .margin(12)
         .caption(title, ("sans-serif", 18))

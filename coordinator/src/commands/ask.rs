@@ -85,7 +85,8 @@ async fn ask_on(target: &Target, client: Option<Client>, arguments: &Ask) -> Res
             eprintln!("the connection to the coordinator broke; asking again");
         }
     };
-    let (mut client, mut backoff) = (client, Backoff::new());
+    let mut client = client;
+    let mut backoff = Backoff::new();
     loop {
         match interruptible(answer(&client, arguments, started)).await {
             Err(error) if client.has_broken() && !matches!(error, CommandError::Interrupted) => {
@@ -139,7 +140,8 @@ fn explanation(answer: &str) -> Option<String> {
     }
     let exponent = answer.split_once("…e").and_then(|(_, exponent)| exponent.parse::<u64>().ok());
     if let Some(exponent) = exponent.filter(|exponent| *exponent >= u64::from(VALUE_DIGITS_MAX)) {
-        let (digits, digits_max) = (exponent + 1, VALUE_DIGITS_MAX);
+        let digits = exponent + 1;
+        let digits_max = VALUE_DIGITS_MAX;
         return Some(format!(
             "it has {digits} digits before the point, and an answer holds {digits_max}; for all digits of a whole number x, ask \
                  `(x) % 10^{digits_max}`, `(x) // 10^{digits_max} % 10^{digits_max}` and so on, and pad each part with leading zeros"
@@ -153,7 +155,8 @@ fn explanation(answer: &str) -> Option<String> {
 fn decimals(fraction: &Rational) -> String {
     const SIGNIFICANT: u32 = 12;
     let threshold = Integer::from(10_u64.pow(SIGNIFICANT - 1)) * fraction.denom();
-    let (mut scaled, mut places) = (fraction.numer().clone().abs() * 100_u32, 2);
+    let mut scaled = fraction.numer().clone().abs() * 100_u32;
+    let mut places = 2;
     while scaled != 0 && scaled < threshold {
         scaled *= 10;
         places += 1;

@@ -68,7 +68,8 @@ fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let name = entry.file_name();
-        let (from, to) = (entry.path(), to.join(&name));
+        let from = entry.path();
+        let to = to.join(&name);
         if EXCLUDED.iter().any(|excluded| name == *excluded) {
             continue;
         }

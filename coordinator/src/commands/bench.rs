@@ -139,7 +139,8 @@ async fn on_embedded(arguments: &BenchAgreement) -> Result<BenchReport, CommandE
         None => Ok(None),
     };
     cluster.stop().await;
-    let (measured, stages) = (measured?, stages.map_err(BenchError::from)?);
+    let measured = measured?;
+    let stages = stages.map_err(BenchError::from)?;
     let mut sweep = Vec::new();
     if let Some(path) = &arguments.plot {
         for parameters in agreement::sweep() {

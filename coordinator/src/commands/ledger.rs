@@ -69,7 +69,8 @@ fn verify_and_print(arguments: &LedgerVerify, view: &LedgerView) -> Result<ExitC
             .unwrap_or_default()
             .into_iter()
             .filter(|signed| signed.head.tree.size > stored.head.tree.size);
-        (found.head, found.heads) = (Some(stored), found.heads.saturating_sub(own.count() as u64));
+        found.head = Some(stored);
+        found.heads = found.heads.saturating_sub(own.count() as u64);
     }
     let lines = if arguments.json {
         vec![json!({ "sound": found.is_valid(), "found": found, "tree": tree }).to_string()]
@@ -201,7 +202,8 @@ fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<E
     let [(old, old_signers), (new, new_signers)] = &heads_to_compare[..] else {
         return Ok(print_inconsistent("two heads are needed"));
     };
-    let (old, new) = (*old, *new);
+    let old = *old;
+    let new = *new;
     if old.size > new.size {
         return Ok(print_inconsistent(&format!(
             "the later head has {} entries and the earlier one {}",

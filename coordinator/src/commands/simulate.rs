@@ -96,8 +96,10 @@ fn rounds(arguments: &Simulate, options: &Options) -> bool {
 }
 
 fn bounds(scenario: &Scenario) -> String {
-    let (nodes, faulty) = (scenario.nodes(), scenario.faulty());
-    let (with, without) = (tolerated_with_coordinator(nodes), tolerated_without_coordinator(nodes));
+    let nodes = scenario.nodes();
+    let faulty = scenario.faulty();
+    let with = tolerated_with_coordinator(nodes);
+    let without = tolerated_without_coordinator(nodes);
     let bound_status = |tolerated: u32| if faulty <= tolerated { "kept" } else { "broken" };
     format!(
         "bounds: {nodes} nodes survive {with} faulty ones if a coordinator counts signed ballots (2f + 1 nodes): \
@@ -108,8 +110,10 @@ fn bounds(scenario: &Scenario) -> String {
 }
 
 fn bounds_json(scenario: &Scenario) -> serde_json::Value {
-    let (nodes, faulty) = (scenario.nodes(), scenario.faulty());
-    let (with, without) = (tolerated_with_coordinator(nodes), tolerated_without_coordinator(nodes));
+    let nodes = scenario.nodes();
+    let faulty = scenario.faulty();
+    let with = tolerated_with_coordinator(nodes);
+    let without = tolerated_without_coordinator(nodes);
     json!({
         "nodes": nodes,
         "faulty": faulty,

@@ -121,7 +121,9 @@ fn result(round: &Round) -> String {
 }
 
 fn votes(round: &Round) -> String {
-    let (votes, against, asked) = (round.votes, round.against, round.asked);
+    let votes = round.votes;
+    let against = round.against;
+    let asked = round.asked;
     let out = asked.saturating_sub(votes + against);
     let percent = 100.0 * f64::from(votes) / f64::from(asked.max(1));
     format!("{votes}/{asked} ({percent:.1} %), {against} against, {out} not waited for")

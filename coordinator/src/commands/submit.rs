@@ -140,7 +140,8 @@ async fn run_on(
     on_interrupt: OnInterrupt,
 ) -> Result<ExitCode, CommandError> {
     // Catch Ctrl-C from here on, because there may be a job to detach from or to abandon.
-    let (interrupted, started) = (interrupted(), Instant::now());
+    let interrupted = interrupted();
+    let started = Instant::now();
     let mut interrupted = pin!(interrupted);
     let (client, id) = tokio::select! {
         biased;

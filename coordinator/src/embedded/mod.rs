@@ -105,7 +105,8 @@ impl EmbeddedCluster {
         let options = ServerOptions { vote, keep_bytes: u64::MAX };
         let server = server::start(&key, listener, &coordinator_dir, config.durability, options, &stop)?;
         let stop_workers = stop.child_token();
-        let (workers, gpus) = (JoinSet::new(), Vec::new());
+        let workers = JoinSet::new();
+        let gpus = Vec::new();
         let mut cluster =
             Self { server, workers, stop_workers, stop, key, gpu_process: None, gpus, sandboxes, dir };
         let total = config.workers + u32::from(config.liar);
@@ -145,7 +146,8 @@ impl EmbeddedCluster {
         else {
             return false;
         };
-        let (state_dir, token) = (self.dir.path().join(name), self.dir.path().join("token"));
+        let state_dir = self.dir.path().join(name);
+        let token = self.dir.path().join("token");
         // Only the owner can read the directory, so the token is safe there.
         if std::fs::write(&token, self.token().to_text()).is_err() {
             return false;

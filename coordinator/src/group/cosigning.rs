@@ -68,7 +68,8 @@ pub(super) async fn collect_signatures(
     disk: &LocalLedger,
     tree: TreeRoot,
 ) -> Option<Cosigned> {
-    let (ledger, members) = (disk.head().head.coordinator, voters(group));
+    let ledger = disk.head().head.coordinator;
+    let members = voters(group);
     let own = key.map(|key| Cosignature::new(&key, ledger, tree, &members));
     // Confirming the leadership sends a heartbeat, which gives the followers the current commit index.
     let _ = group.confirm_leadership().await;

@@ -181,7 +181,8 @@ pub(super) async fn request_admission(
     let Target { key, coordinator, address, .. } = &target;
     let config = target.connection();
     let mut leader_watch = LeaderWatch::new(key, *coordinator, address, &config);
-    let (mut last_reason, mut backoff) = (String::new(), Backoff::between_ms(50, 400));
+    let mut last_reason = String::new();
+    let mut backoff = Backoff::between_ms(50, 400);
     loop {
         let leader = leader_watch.leader().await.address;
         match request_once(&target, &membership, (&disk, &files), &leader, &config).await {

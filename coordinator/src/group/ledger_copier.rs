@@ -65,7 +65,8 @@ impl LedgerCopier {
         addresses: &[String],
         until: u64,
     ) -> Result<(), CommandError> {
-        let (mut backoff, mut has_synced) = (Backoff::new(), false);
+        let mut backoff = Backoff::new();
+        let mut has_synced = false;
         for address in addresses.iter().cycle() {
             // Contact a source at least once if outcomes are missing, because they can arrive without an
             // entry.

@@ -214,7 +214,8 @@ impl CoordinatorConfig {
     /// Runs as a group member until the coordinator stops.
     async fn run_as_member(self, membership: Membership, services: Services) -> TermResult {
         let target = self.target(&membership.address);
-        let (disk, state_dir) = (services.disk.clone(), self.state_dir.clone());
+        let disk = services.disk.clone();
+        let state_dir = self.state_dir.clone();
         let member_config = MemberConfig {
             journal: disk.journal().clone(),
             old_log_dir: Membership::old_log_dir(&self.state_dir),
@@ -240,7 +241,8 @@ impl CoordinatorConfig {
         services.peers.set_group(group.clone(), membership.key(&self.state_dir));
         let joining = membership.join_addresses.clone().map(|addresses| {
             let target = Target { address: addresses, ..target };
-            let (disk, files) = (services.disk.clone(), services.peers.files.clone());
+            let disk = services.disk.clone();
+            let files = services.peers.files.clone();
             task::spawn(joining::request_admission(
                 target,
                 membership.clone(),
@@ -270,7 +272,8 @@ impl CoordinatorConfig {
         let mut views = group.views();
         // A follower checks that it is still a member soon after each change of the group, and at least once a
         // minute.
-        let (mut published, mut backoff) = (String::new(), Backoff::between_ms(500, 60_000));
+        let mut published = String::new();
+        let mut backoff = Backoff::between_ms(500, 60_000);
         while !services.stop.is_cancelled() {
             let view = views.now();
             self.publish_view(&view, services, &mut published);
@@ -320,7 +323,8 @@ impl CoordinatorConfig {
         services.role.send_if_modified(|role| {
             let leader_status = LeaderStatus { leads: role.context.is_some(), term: view.term, coordinators };
             let has_changed = role.leader_status != leader_status || role.leader != leader;
-            (role.leader_status, role.leader) = (leader_status, leader);
+            role.leader_status = leader_status;
+            role.leader = leader;
             has_changed
         });
     }
@@ -366,7 +370,8 @@ impl CoordinatorConfig {
             .map_err(|error| out_of_service(&error))?;
         warn!(term, "this coordinator leads now");
         let term_stop = term_leader.shared.stop.clone();
-        let (shared, mut health) = (Arc::clone(&term_leader.shared), services.peers.health.subscribe());
+        let shared = Arc::clone(&term_leader.shared);
+        let mut health = services.peers.health.subscribe();
         let mut leader_task = tokio::spawn(term_leader.run());
         let result = loop {
             let view = views.now();

@@ -105,7 +105,8 @@ impl Membership {
     /// # Errors
     /// Fails on a disk error.
     pub fn delete(state_dir: &Path) -> io::Result<()> {
-        let (dir, left) = (state_dir.join(GROUP_DIR), state_dir.join(LEFT_DIR));
+        let dir = state_dir.join(GROUP_DIR);
+        let left = state_dir.join(LEFT_DIR);
         // Rename first to make the removal atomic, because a partial log is worse than none.
         remove(&left)?;
         match fs::rename(dir, &left) {

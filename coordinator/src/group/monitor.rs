@@ -52,11 +52,13 @@ async fn probe_members(peers: &PeerService) {
         let probes: JoinSet<_> = other_members(&group)
             .into_iter()
             .map(|member| {
-                let (group, own_address) = (group.clone(), peers.address.clone());
+                let group = group.clone();
+                let own_address = peers.address.clone();
                 async move { (probe(&group, &member, own_address).await, member) }
             })
             .collect();
-        let (mut away, mut clock_offsets_ms) = (Vec::new(), BTreeMap::new());
+        let mut away = Vec::new();
+        let mut clock_offsets_ms = BTreeMap::new();
         for (probed, member) in probes.join_all().await {
             if let ProbeResult::Reachable { clock_offset_ms } = probed {
                 failing_since.remove(&member.number);

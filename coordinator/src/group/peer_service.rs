@@ -92,7 +92,9 @@ impl PeerService {
         role: watch::Receiver<CoordinatorRole>,
     ) -> Arc<Self> {
         let files = FileKeeper::new(disk.reader().clone());
-        let (admission, address, disk) = (Admission::new(key.clone()), address.to_owned(), disk.clone());
+        let admission = Admission::new(key.clone());
+        let address = address.to_owned();
+        let disk = disk.clone();
         Arc::new(Self {
             admission,
             address,
@@ -134,7 +136,8 @@ impl PeerService {
             return;
         }
         while let Ok(stream) = connection.accept_stream().await {
-            let (this, connection) = (Arc::clone(&self), connection.clone());
+            let this = Arc::clone(&self);
+            let connection = connection.clone();
             task::spawn(async move {
                 if let Err(error) = this.handle_request(stream, &connection).await {
                     debug!(%error, "a request from a peer was not answered");
@@ -372,7 +375,8 @@ async fn list_peer_files(connection: &Connection) -> Result<BTreeSet<BlobName>, 
 /// Asks a member to fetch a file, and returns whether it did so in time. An unreachable member fetches the
 /// file later, when it finds that the log needs it.
 async fn replicate_to_member(group: Group, member: Member, file: BlobName) -> (Member, bool) {
-    let (from, started) = (group.member(), Instant::now());
+    let from = group.member();
+    let started = Instant::now();
     let mut backoff = Backoff::between_ms(50, 400);
     while started.elapsed() < REPLICATE_TIMEOUT && is_member(&group, &member) {
         if let Some(connection) = group.connection(&member) {
@@ -459,7 +463,8 @@ impl PeerGroup for PeerService {
     fn members(&self) -> Vec<MemberStatus> {
         let Some(group) = self.group() else { return Vec::new() };
         let views = group.views();
-        let (view, behind) = (views.now(), views.lags());
+        let view = views.now();
+        let behind = views.lags();
         let health = self.health();
         let status = |member: Member| MemberStatus {
             number: member.number,

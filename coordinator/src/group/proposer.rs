@@ -86,7 +86,8 @@ struct ProposalTask {
 impl ProposalTask {
     async fn run(mut self, mut batches: mpsc::Receiver<LedgerBatch>) {
         while let Some(first) = batches.recv().await {
-            let (mut merged, mut count) = (first, 1);
+            let mut merged = first;
+            let mut count = 1;
             while length_bytes(&merged) < MERGE_BYTES
                 && let Ok(next) = batches.try_recv()
             {

@@ -101,7 +101,8 @@ impl Acceptor {
                     return refuse(connection, stream, refusal).await;
                 };
                 let serving_peer = Arc::clone(peers).serve_peer(connection.clone(), stream, hello);
-                let (connection, stop) = (connection.clone(), self.stop.clone());
+                let connection = connection.clone();
+                let stop = self.stop.clone();
                 self.tasks.spawn(task::boxed(async move {
                     unless_stopped(&connection, &stop, serving_peer).await;
                 }));
@@ -271,7 +272,8 @@ impl HelloRejection {
 
 pub(crate) async fn refuse(connection: &Connection, mut stream: Stream, refusal: HelloRejection) {
     let HelloRejection { reason, temporary, coordinators } = refusal;
-    let (peer, address) = (connection.peer(), connection.remote_address());
+    let peer = connection.peer();
+    let address = connection.remote_address();
     if coordinators.is_empty() {
         warn!(peer = %peer.short(), %address, %reason, "refused");
     }

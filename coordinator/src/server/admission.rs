@@ -279,7 +279,8 @@ mod tests {
     }
 
     fn enrolled(at_ms: u64, number: u8, operator: &str, role: Role) -> Entry {
-        let (node, operator) = (key(number).node_id(), operator.to_owned());
+        let node = key(number).node_id();
+        let operator = operator.to_owned();
         let record = match role {
             Role::Client | Role::Coordinator => Record::ClientEnrolled { client: node, operator },
             Role::Worker => {

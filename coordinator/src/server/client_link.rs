@@ -285,7 +285,8 @@ async fn handle_request(
         },
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
         Request::FollowLedger { copy, awaited_bytes } => {
-            let (ledger, progress) = (shared.ledger.clone(), shared.progress.clone());
+            let ledger = shared.ledger.clone();
+            let progress = shared.progress.clone();
             let source = standby::StandbySource { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
             let followed = standby::follow(stream, (copy, awaited_bytes), connection, source).await;
             if followed.is_err() {
@@ -379,12 +380,15 @@ async fn send_list<T: Serialize>(
     items: Vec<T>,
     response: fn(Vec<T>) -> Response,
 ) -> Result<(), ClientRequestError> {
-    let (mut part, mut part_bytes, mut is_sent) = (Vec::new(), 0, false);
+    let mut part = Vec::new();
+    let mut part_bytes = 0;
+    let mut is_sent = false;
     for item in items {
         let bytes = codec::encode_message(&item).len();
         if !part.is_empty() && part_bytes + bytes > FRAME_BATCH_BYTES_MAX {
             stream.writer.feed(&response(std::mem::take(&mut part))).await?;
-            (part_bytes, is_sent) = (0, true);
+            part_bytes = 0;
+            is_sent = true;
         }
         part_bytes += bytes;
         part.push(item);
@@ -499,7 +503,8 @@ async fn follow_question(
     admitted: AdmittedJob,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
-    let (job, cancelled) = (admitted.job, stream.writer.stopped());
+    let job = admitted.job;
+    let cancelled = stream.writer.stopped();
     let answered = tokio::select! {
         biased;
         answered = follow_job(stream, admitted, shared) => answered,

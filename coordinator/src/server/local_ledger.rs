@@ -47,7 +47,8 @@ impl LocalLedger {
         let ledger = Ledger::open(location.state_dir, location.key, location.durability)?;
         let journal = ledger.journal().clone();
         let writer = LedgerWriter::start(ledger).map_err(RestoreError::Thread)?;
-        let (progress, reader) = (writer.progress(), writer.reader().clone());
+        let progress = writer.progress();
+        let reader = writer.reader().clone();
         Ok(Self { writer: Arc::new(Mutex::new(Some(writer))), progress, reader, journal })
     }
 

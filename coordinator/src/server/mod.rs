@@ -184,7 +184,8 @@ impl ServerContext {
 
     /// Reads the certificate of a task from the ledger.
     async fn certificate(&self, job: JobId, index: u64) -> io::Result<Option<TaskCertificate>> {
-        let (ledger, proofs) = (self.ledger.clone(), Arc::clone(&self.proofs));
+        let ledger = self.ledger.clone();
+        let proofs = Arc::clone(&self.proofs);
         let found = task::spawn_blocking(move || proofs.certificate(job, index, &ledger)).await;
         found.map_err(io::Error::other)?.map_err(io::Error::other)
     }

@@ -230,7 +230,8 @@ impl AcceptedOutcomes {
         match found {
             OutcomeLookup::Memory(bytes) => Ok(Some(Blob::Memory(bytes))),
             OutcomeLookup::Row(jobs) => {
-                let (ledger, digest) = (self.ledger.clone(), *digest);
+                let ledger = self.ledger.clone();
+                let digest = *digest;
                 let read = task::spawn_blocking(move || read_row(&ledger, &jobs, &digest)).await;
                 Ok(read.map_err(io::Error::other)?.map(Blob::Memory))
             }

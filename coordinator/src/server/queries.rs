@@ -163,7 +163,8 @@ pub(super) fn storage_usage(ledger: &LedgerReader, keep_bytes: u64) -> Result<Re
 
 /// Builds the context for a job's report.
 pub(super) fn report_context(state: &State, id: JobId, job: &JobFacts, status: JobState) -> ReportContext {
-    let (mut notes, mut outcomes) = (job.notes.clone(), OutcomeFindings::default());
+    let mut notes = job.notes.clone();
+    let mut outcomes = OutcomeFindings::default();
     // The excerpts travel in a field of their own, because older clients print the whole note as the place.
     for (dissent, note) in &mut notes.differences {
         if let Some((place, excerpts)) = AnswerExcerpts::from_note(note) {

@@ -189,7 +189,8 @@ fn validate_bundle(worker: NodeId, bundle: BallotBundle) -> Result<Vec<BundleIte
             return Err("a name in its ballot is too long or has a control character".to_owned());
         }
         let Some(bytes) = outcome else { continue };
-        let (length, limit) = (bytes.len(), INLINE_OUTCOME_BYTES_MAX);
+        let length = bytes.len();
+        let limit = INLINE_OUTCOME_BYTES_MAX;
         if length > limit {
             return Err(format!("an outcome of {length} bytes came with its ballot, the limit is {limit}"));
         }

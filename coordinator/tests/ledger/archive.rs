@@ -36,7 +36,8 @@ fn question(number: u32) -> Submitted {
 /// time.
 fn history(state_dir: &Path) -> (Ledger, u64) {
     let mut ledger = open(state_dir);
-    let (start_ms, mut entries) = (ledger.head().head.at_ms, [enrolments(), whole_job(1, 200)].concat());
+    let start_ms = ledger.head().head.at_ms;
+    let mut entries = [enrolments(), whole_job(1, 200)].concat();
     for number in 0..600 {
         let job = question(number).job;
         let records = [
@@ -85,8 +86,10 @@ fn a_verdict_of_three_ballots_takes_at_most_900_bytes() {
 #[test]
 fn archived_entries_are_read_proven_verified_and_copied() {
     let [state, archive, copy] = [(); 3].map(|()| tempfile::tempdir().expect("a folder"));
-    let (start_ms, to) = (history(state.path()).1, archive.path().to_str().expect("UTF-8"));
-    let (bytes_before, mut ledger) = (database_bytes(state.path()), open(state.path()));
+    let start_ms = history(state.path()).1;
+    let to = archive.path().to_str().expect("UTF-8");
+    let bytes_before = database_bytes(state.path());
+    let mut ledger = open(state.path());
     let reader = ledger.reader().clone();
     let proofs = || {
         [submitted(1).job, question(50).job, question(500).job]

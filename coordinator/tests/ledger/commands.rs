@@ -159,7 +159,8 @@ fn a_later_head_is_shown_to_continue_an_earlier_one_and_a_foreign_one_is_not() {
 
 /// Returns the start of a certificate whose head is cosigned by `signers`, out of three coordinators.
 fn cosigned(head: SignedHead, signers: &[u8]) -> Vec<u8> {
-    let (ledger, tree) = (head.head.coordinator, head.head.tree);
+    let ledger = head.head.coordinator;
+    let tree = head.head.tree;
     let members = (50..53).map(|number| worker(number).node_id().number()).collect();
     let sign = |number: &u8| Cosignature::new(&worker(*number), ledger, tree, &members);
     let cosigned =

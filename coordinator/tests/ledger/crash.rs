@@ -72,7 +72,8 @@ fn after_power_cut(synced: &Images, pending: &[DiskOperation], rng: &mut SplitMi
                 while at < bytes.len() {
                     let end = (BLOCK_BYTES - (offset + at) % BLOCK_BYTES + at).min(bytes.len());
                     if rng.below(2) == 0 {
-                        let (file, offset) = (*file, offset + at);
+                        let file = *file;
+                        let offset = offset + at;
                         replay(
                             &mut files,
                             &DiskOperation::Write { file, offset, bytes: bytes[at..end].to_vec() },
@@ -184,7 +185,8 @@ fn journal_only_commits_survive_a_crash_and_their_loss_is_reported() {
     drop(open(&disk).expect("a new ledger"));
     let mut ledger = open(&disk).expect("an intact ledger");
     let before = disk.lock().expect("the disk").files[0].clone();
-    let (first, second) = (whole_job(1, 2), whole_job(2, 2));
+    let first = whole_job(1, 2);
+    let second = whole_job(2, 2);
     ledger.append(&LedgerBatch { entries: first.clone(), ..LedgerBatch::default() }).expect("writable");
     ledger.append(&LedgerBatch { entries: second.clone(), ..LedgerBatch::default() }).expect("writable");
     let files = images(&disk);
@@ -258,7 +260,8 @@ fn append_until_refused(disk: &SharedDisk, first: u8) -> Option<SignedHead> {
 
 #[test]
 fn no_single_disk_failure_loses_acknowledged_entries_even_after_a_later_power_cut() {
-    let (mut failures, mut operations) = (0, 0);
+    let mut failures = 0;
+    let mut operations = 0;
     loop {
         let disk = FakeDisk::with_files(Images::default());
         drop(open(&disk).expect("a new ledger"));
@@ -280,7 +283,8 @@ fn no_single_disk_failure_loses_acknowledged_entries_even_after_a_later_power_cu
         assert_eq!(root, second.head.tree, "failure of operation {operations}");
         let all: Result<Vec<_>, _> = ledger.reader().entries(..).expect("intact").collect();
         assert!(all.is_ok_and(|all| all.len() as u64 >= size), "failure of operation {operations}");
-        (failures, operations) = (failures + 1, operations + 1);
+        failures = failures + 1;
+        operations = operations + 1;
     }
     assert!(failures > 50, "{failures} operations failed");
 }
@@ -313,7 +317,8 @@ fn only_replayable_batches_may_be_lost_in_a_crash() {
 fn the_journal_that_layout_2_left_in_a_crash_is_replayed_once() {
     let disk = FakeDisk::with_files(Images::default());
     drop(open(&disk).expect("a new ledger"));
-    let (mut files, mut ledger) = (images(&disk), open(&disk).expect("an intact ledger"));
+    let mut files = images(&disk);
+    let mut ledger = open(&disk).expect("an intact ledger");
     let head = ledger
         .append(&LedgerBatch { entries: whole_job(1, 2), ..LedgerBatch::default() })
         .expect("writable")

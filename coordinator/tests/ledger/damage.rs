@@ -209,11 +209,13 @@ fn on_disk(folder: &Path) -> Result<Ledger, LedgerError> {
 #[test]
 fn an_old_copy_of_the_database_is_refused_and_a_newer_one_is_taken() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (database, head) = (folder.path().join(DATABASE_FILE), folder.path().join(HEAD_FILE));
+    let database = folder.path().join(DATABASE_FILE);
+    let head = folder.path().join(HEAD_FILE);
     let mut ledger = on_disk(folder.path()).expect("a new ledger");
     ledger.append(&LedgerBatch { entries: whole_job(1, 2), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);
-    let (old, old_head) = (fs::read(&database).expect("a file"), fs::read(&head).expect("a file"));
+    let old = fs::read(&database).expect("a file");
+    let old_head = fs::read(&head).expect("a file");
     let mut ledger = on_disk(folder.path()).expect("an intact ledger");
     ledger.append(&LedgerBatch { entries: whole_job(2, 2), ..LedgerBatch::default() }).expect("writable");
     drop(ledger);

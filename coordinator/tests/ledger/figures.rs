@@ -88,8 +88,8 @@ fn figures_of_commits_reading_opening_and_verification() {
             start.elapsed().as_secs_f64() * 1000.0
         );
         drop(ledger);
-        let (reader, acknowledged) =
-            (LedgerReader::open(folder.path()).expect("a ledger").0, acknowledged_head(folder.path()));
+        let reader = LedgerReader::open(folder.path()).expect("a ledger").0;
+        let acknowledged = acknowledged_head(folder.path());
         let start = Instant::now();
         let found = verify(&reader, acknowledged.expect("readable").as_ref(), |_, _| {}).expect("readable");
         println!(

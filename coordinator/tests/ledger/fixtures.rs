@@ -53,7 +53,8 @@ pub(crate) fn enrolments() -> Vec<Entry> {
 
 /// Returns a submission whose text is not a runnable job.
 pub(crate) fn submitted(number: u8) -> Submitted {
-    let (text, nonce) = (format!("name = \"job-{number}\"\n"), [number; 16]);
+    let text = format!("name = \"job-{number}\"\n");
+    let nonce = [number; 16];
     Submitted {
         job: JobId::of_submission(&text, None, nonce),
         nonce,
@@ -139,7 +140,8 @@ pub(crate) fn check_inclusion(
     mut proven: ProvenEntries,
     job: JobId,
 ) -> Result<Vec<(u64, Vec<u8>)>, CertificateError> {
-    let (head, count) = (*proven.head(), proven.remaining());
+    let head = *proven.head();
+    let count = proven.remaining();
     let mut builder = CertificateBuilder::begin(Vec::new(), head, count, None)?;
     let root_of = |proven: &ProvenEntries, leaves| proven.root_of(leaves).map_err(CertificateError::from);
     let mut found = Vec::new();

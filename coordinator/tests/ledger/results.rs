@@ -91,8 +91,9 @@ async fn results_written_during_a_job_match_results_written_after_it() {
     }
     assert_eq!(reports[0], reports[1]);
     // An older client gets the same two files from the coordinator, but for the conclusion that leads the report.
-    let (mut sent, mut report, mut ballots) =
-        (client.result(job, false).await.expect("a result"), Vec::new(), Vec::new());
+    let mut sent = client.result(job, false).await.expect("a result");
+    let mut report = Vec::new();
+    let mut ballots = Vec::new();
     while let Some(piece) = sent.next_report_chunk().await.expect("readable") {
         report.extend(piece);
     }

@@ -110,7 +110,8 @@ impl RestartableCluster {
     }
 
     async fn client_with(&self, key: SecretKey, credential: Option<Credential>) -> Client {
-        let (address, coordinator) = (self.server.address.to_string(), self.key.node_id());
+        let address = self.server.address.to_string();
+        let coordinator = self.key.node_id();
         let target = Target { address, coordinator, key, credential, known: None, certificates: None };
         Client::connect(&target).await.expect("it is there")
     }
@@ -229,8 +230,8 @@ async fn an_owner_can_remove_a_value_and_the_rest_of_the_job_stays() {
     let operator = cluster.client().await;
     let credential = Credential::from(&cluster.token(Role::Client));
     let bob = cluster.client_with(SecretKey::from_seed(&[9; 32]), Some(credential)).await;
-    let (mine, bobs) =
-        (run(&operator, &digits("mine", 1_000), None).await, run(&bob, &digits("bobs", 1_001), None).await);
+    let mine = run(&operator, &digits("mine", 1_000), None).await;
+    let bobs = run(&bob, &digits("bobs", 1_001), None).await;
     let reason = refusal(&bob, Request::Forget(mine)).await;
     assert!(reason.contains("another client's"), "{reason}");
     for job in [mine, bobs] {
@@ -283,7 +284,8 @@ async fn the_oldest_results_are_evicted_and_the_newest_stays() {
 fn write_past_jobs(cluster: &RestartableCluster, jobs: u16) {
     let text = digits("past", 10);
     let policy = JobSpec::parse(&text).expect("a job").policy;
-    let (state_dir, client) = (cluster.folder.path().join("coordinator"), cluster.key.node_id());
+    let state_dir = cluster.folder.path().join("coordinator");
+    let client = cluster.key.node_id();
     let mut ledger = Ledger::open(&state_dir, &cluster.key, Durability::Synced).expect("it was closed");
     let at_ms = ledger.head().head.at_ms;
     let mut entries = Vec::new();
@@ -291,7 +293,8 @@ fn write_past_jobs(cluster: &RestartableCluster, jobs: u16) {
         let mut nonce = [0; 16];
         nonce[..2].copy_from_slice(&number.to_be_bytes());
         let job = JobId::of_submission(&text, None, nonce);
-        let (policy, text) = (policy.clone(), text.clone());
+        let policy = policy.clone();
+        let text = text.clone();
         let submitted =
             Submitted { job, nonce, submitter: client, policy, text, file: None, answers: Version::First };
         let over = Record::Over { job, state: JobState::Abandoned };
@@ -569,7 +572,9 @@ fn copy_snapshot(from: &RestartableCluster, to: &RestartableCluster) {
     let open = |cluster: &RestartableCluster| {
         redb::Database::open(cluster.folder.path().join("coordinator/ledger.redb")).expect("it was closed")
     };
-    let (from, to, table) = (open(from), open(to), redb::TableDefinition::<&str, &[u8]>::new("state"));
+    let from = open(from);
+    let to = open(to);
+    let table = redb::TableDefinition::<&str, &[u8]>::new("state");
     let snapshots =
         redb::ReadableDatabase::begin_read(&from).expect("readable").open_table(table).expect("a table");
     let snapshot = snapshots.get("last").expect("readable").expect("a snapshot");

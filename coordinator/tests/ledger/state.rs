@@ -169,7 +169,8 @@ fn a_snapshot_of_the_first_version_is_upgraded_without_reading_the_archive() {
 
 #[test]
 fn an_old_task_leaves_the_state_unless_a_dissenter_is_uncorrected() {
-    let (mut state, job) = (State::default(), submitted(1).job);
+    let mut state = State::default();
+    let job = submitted(1).job;
     let apply = |state: &mut State, record| assert_eq!(state.apply(&entry(record)), []);
     apply(&mut state, Record::Submitted(submitted(1)));
     apply(&mut state, Record::Decided(decided(job, 0, &[1, 2], &[3])));

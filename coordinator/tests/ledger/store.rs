@@ -52,7 +52,8 @@ fn appended_entries_survive_reopening() {
         assert_eq!(appended.head, ledger.head());
         assert_eq!(appended.first + 7, ledger.head().head.tree.size);
     }
-    let (before, head) = (entries(&ledger), ledger.head());
+    let before = entries(&ledger);
+    let head = ledger.head();
     assert_eq!(before.len(), 36);
     drop(ledger);
     let ledger = open(folder.path());
@@ -73,7 +74,8 @@ fn the_index_lists_the_entries_of_each_job_and_the_unfinished_jobs() {
     let end = first.pop().expect("its end");
     ledger.append(&batch(first)).expect("writable");
     ledger.append(&batch(whole_job(2, 2))).expect("writable");
-    let (open_job, over) = (submitted(1).job, submitted(2).job);
+    let open_job = submitted(1).job;
+    let over = submitted(2).job;
     assert_eq!(ledger.reader().unfinished_jobs().expect("intact"), [open_job]);
     assert_eq!(ledger.reader().positions_of(open_job).expect("intact"), [1, 2, 3, 4, 5]);
     assert_eq!(ledger.reader().positions_of(over).expect("intact"), [6, 7, 8, 9, 10, 11]);
@@ -176,7 +178,8 @@ fn old_heads_are_thinned_out_and_recent_ones_stay() {
 fn short_outcomes_stay_until_their_job_is_forgotten() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut ledger = open(folder.path());
-    let (job, other) = (submitted(1).job, submitted(2).job);
+    let job = submitted(1).job;
+    let other = submitted(2).job;
     let short = |job, number| {
         let (digest, bytes) = outcome(number);
         ShortOutcome { job, digest, bytes }

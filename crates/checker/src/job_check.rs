@@ -90,7 +90,8 @@ impl JobCheck {
 
     pub fn to_text(&self) -> String {
         let Self { name, first_task, .. } = self;
-        let (tasks, plural) = (with_commas(self.tasks), if self.tasks == 1 { "" } else { "s" });
+        let tasks = with_commas(self.tasks);
+        let plural = if self.tasks == 1 { "" } else { "s" };
         let trial = self.trial.as_ref().map(trial_to_text).unwrap_or_default();
         let on = if self.trial.is_some() { "one thread" } else { "the CPU" };
         let time = match self.time.as_ref().map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)) {
@@ -141,7 +142,8 @@ impl SingleRun {
 
     pub fn to_text(&self) -> String {
         let Self { number, report } = self;
-        let (instructions, memory) = (with_commas(report.instructions), ByteSize(report.memory_bytes));
+        let instructions = with_commas(report.instructions);
+        let memory = ByteSize(report.memory_bytes);
         let end = report.run.refusal().unwrap_or_else(|| "it ended with the code 0".to_owned());
         let mut text =
             format!("run {number} took {instructions} instructions and {memory} of memory: {end}\n");

@@ -160,7 +160,8 @@ mod tests {
     #[test]
     fn a_shorter_or_forked_ledger_is_reported_until_it_is_longer() {
         let directory = tempfile::tempdir().expect("a temporary folder");
-        let (known, signer) = (KnownCoordinators::in_directory(directory.path()), key(1));
+        let known = KnownCoordinators::in_directory(directory.path());
+        let signer = key(1);
         let compare = |signed| known.check_head(signer.node_id(), &signed).expect("writable");
         assert_eq!(compare(head(&signer, 50, 1)), None);
         assert_eq!(compare(head(&signer, 50, 1)), None);

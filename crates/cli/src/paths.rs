@@ -19,7 +19,8 @@ pub fn state(part: &str) -> PathBuf {
 /// Returns the user's configuration file, such as `~/.config/quorate/config.toml`, or `None` if the user has
 /// no home directory.
 pub(crate) fn config_file() -> Option<PathBuf> {
-    let (native, xdg) = (choose_native_strategy().ok()?, choose_base_strategy().ok()?);
+    let native = choose_native_strategy().ok()?;
+    let xdg = choose_base_strategy().ok()?;
     // On macOS, search `~/Library/Preferences`, `~/Library/Application Support` and `~/.config`.
     let fallbacks = cfg!(target_os = "macos").then(|| [native.data_dir(), xdg.config_dir()]);
     Some(first_config_file(native.config_dir(), fallbacks.into_iter().flatten()))

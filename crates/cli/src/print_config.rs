@@ -63,7 +63,8 @@ pub(crate) fn render(
     let width = |column: usize| {
         rows.iter().chain([&heading]).map(|row| row[column].chars().count()).max().unwrap_or_default()
     };
-    let (first, second) = (width(0), width(1));
+    let first = width(0);
+    let second = width(1);
     let mut text = String::new();
     for [key, value, source] in std::iter::once(&heading).chain(&rows) {
         // Writing to a `String` cannot fail.

@@ -191,7 +191,8 @@ mod tests {
 
     #[test]
     fn other_text_is_not_redacted() {
-        let (digest, digits) = ("0123456789abcdef".repeat(4), "3".repeat(200));
+        let digest = "0123456789abcdef".repeat(4);
+        let digits = "3".repeat(200);
         let path = format!("/srv/{}/state", "quorate2/worker".repeat(9));
         for text in
             ["quorate1.…", "with `quorate1.`; print", &digest, &digits, &path, "sqrt(2)*sqrt(3)==sqrt(6)"]

@@ -204,7 +204,8 @@ fn print_config(
     matches: &clap::ArgMatches,
     named: Option<OsString>,
 ) -> Result<(), FileError> {
-    let (settings, location) = (settings::of(command), config_location(named));
+    let settings = settings::of(command);
+    let location = config_location(named);
     let file = config_file::read(&location, program.table, &settings)?;
     let (path, label) = match (&location, &file) {
         (ConfigLocation::Explicit(path) | ConfigLocation::Standard(path), Some(_)) => {

@@ -62,7 +62,9 @@ pub(super) async fn receive(
         Some(plan) => plan.without_stages(submitted.answers),
         None => submitted.plan(file.clone()).map_err(|errors| CommandError::Broken(errors.to_string()))?.1,
     };
-    let (mut entries, mut unread, mut writing) = (SpooledTempFile::new(SPOOLED_BYTES), Vec::new(), None);
+    let mut entries = SpooledTempFile::new(SPOOLED_BYTES);
+    let mut unread = Vec::new();
+    let mut writing = None;
     let mut stages = StageEntries::default();
     let rest = loop {
         match accepted(stream.reader.require_within(timeout).await?)? {

@@ -98,10 +98,8 @@ impl Drop for Display {
 
 /// Formats the progress and the time left, extrapolated from the rate since `since`.
 fn time_left((since, start_permille): (Instant, u16), permille: u16) -> Option<String> {
-    let (done, remaining) = (
-        permille.checked_sub(start_permille)?,
-        1000_u16.checked_sub(permille).filter(|remaining| *remaining > 0)?,
-    );
+    let done = permille.checked_sub(start_permille)?;
+    let remaining = 1000_u16.checked_sub(permille).filter(|remaining| *remaining > 0)?;
     let left = (since.elapsed() * remaining.into()).checked_div(done.into())?;
     Some(format!("; {} %, {} left", permille / 10, format_estimate(left.as_millis().try_into().ok()?)))
 }

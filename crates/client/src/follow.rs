@@ -69,7 +69,9 @@ impl Follower {
         quiet: bool,
     ) -> Self {
         let (job, started) = submitted.unzip();
-        let (display, written, folder) = (Display::new(quiet), None, None);
+        let display = Display::new(quiet);
+        let written = None;
+        let folder = None;
         Self {
             id,
             job,
@@ -172,7 +174,8 @@ impl Follower {
     }
 
     async fn watch(&mut self, client: Client) -> Result<Client, CommandError> {
-        let (mut client, mut backoff) = (client, Backoff::new());
+        let mut client = client;
+        let mut backoff = Backoff::new();
         loop {
             let broken = match self.watch_once(&client).await {
                 Ok(()) => return Ok(client),

@@ -50,7 +50,8 @@ pub async fn find(client: &Client, text: &str, action: JobAction) -> Result<JobI
         // Never guess the job for an irreversible action.
         (JobAction::Abandon | JobAction::Forget, [_, _, ..]) => {
             let ids: Vec<String> = eligible.iter().map(|status| short(status.job)).collect();
-            let (count, ids) = (ids.len(), ids.join(", "));
+            let count = ids.len();
+            let ids = ids.join(", ");
             Err(CommandError::Input(format!("{count} jobs are named `{text}`; choose one by its id: {ids}")))
         }
         _ => choose(

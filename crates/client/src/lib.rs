@@ -140,7 +140,8 @@ impl Target {
     /// Returns a target for a client that holds the coordinator's own key.
     #[must_use]
     pub fn of_owner(address: String, key: &SecretKey, certificates: Option<CertificateFiles>) -> Self {
-        let (coordinator, key) = (key.node_id(), key.clone());
+        let coordinator = key.node_id();
+        let key = key.clone();
         Self { address, coordinator, key, credential: None, known: None, certificates }
     }
 
@@ -241,7 +242,8 @@ impl Client {
     }
 
     fn new(link: CoordinatorLink, target: &Target, is_read_only: bool) -> Self {
-        let (link, target) = (RwLock::new(Arc::new(link)), RwLock::new(target.clone()));
+        let link = RwLock::new(Arc::new(link));
+        let target = RwLock::new(target.clone());
         Self { link, failover_lock: Mutex::new(()), target, is_read_only, verified_head: RwLock::default() }
     }
 
@@ -302,7 +304,8 @@ impl Client {
     /// Sends a request followed by its payload `parts`, and waits until the client is admitted. Follows
     /// redirects to the leader.
     async fn send(&self, request: Request, parts: Vec<Bytes>) -> Result<Stream, CommandError> {
-        let (began, mut backoff) = (Instant::now(), Backoff::between_ms(25, 100));
+        let began = Instant::now();
+        let mut backoff = Backoff::between_ms(25, 100);
         // A link to a follower is already admitted, so use it even after the timeout.
         while began.elapsed() < LEADER_TIMEOUT || self.link().follower_address().is_some() {
             let link = self.link();
@@ -486,7 +489,8 @@ impl Client {
         part: fn(Response) -> Result<Vec<T>, Response>,
     ) -> Result<Vec<T>, CommandError> {
         let mut stream = self.open(request).await?;
-        let (mut all, mut is_answered) = (Vec::new(), false);
+        let mut all = Vec::new();
+        let mut is_answered = false;
         while let Some(response) = next_response(&mut stream).await? {
             is_answered = true;
             all.extend(part(accepted(response)?).map_err(|other| unexpected(&other))?);
@@ -524,7 +528,8 @@ impl Client {
         mut operation: impl AsyncFnMut(&Self) -> Result<T, CommandError>,
         on_disconnect: impl Fn(),
     ) -> Result<(Self, T), CommandError> {
-        let (mut client, mut backoff) = (self, Backoff::new());
+        let mut client = self;
+        let mut backoff = Backoff::new();
         loop {
             match operation(&client).await {
                 Err(error) if client.has_broken() => {
@@ -646,7 +651,8 @@ impl Client {
         timing: ResultTiming,
         ballot_files: BallotFiles,
     ) -> Result<(ResultStream, Result<CertificateStream, CommandError>), CommandError> {
-        let (file, awaited) = (plan.is_none(), timing == ResultTiming::WhenFinished);
+        let file = plan.is_none();
+        let awaited = timing == ResultTiming::WhenFinished;
         let mut stream =
             self.open(Request::Result { job, file, brief: true, awaited, certified: true }).await?;
         let result = match accepted(stream.reader.require_within(timing.timeout()).await?)? {
@@ -735,7 +741,8 @@ impl Client {
     /// Closes the connection. A client with a token first records the coordinator, which takes a round trip,
     /// so print results before calling this if latency matters.
     pub async fn close(self) {
-        let (link, Target { known, address, .. }) = (self.link(), self.target());
+        let link = self.link();
+        let Target { known, address, .. } = self.target();
         if let Some(known) = known
             && link.was_admitted().await
         {

@@ -94,7 +94,8 @@ impl CoordinatorLink {
     pub(super) async fn open_to_any(target: &Target) -> Option<Self> {
         let mut tries = JoinSet::new();
         for address in leader_watch::addresses(&target.address) {
-            let (target, address) = (target.clone(), address.to_owned());
+            let target = target.clone();
+            let address = address.to_owned();
             tries.spawn(async move {
                 let Target { key, coordinator, .. } = &target;
                 let config = target.connection();
@@ -140,7 +141,8 @@ impl CoordinatorLink {
         introduction: Introduction,
         failover: Option<FailoverTask>,
     ) -> Result<Self, CommandError> {
-        let (protocol_version, credential) = (PROTOCOL_VERSION, target.credential.clone());
+        let protocol_version = PROTOCOL_VERSION;
+        let credential = target.credential.clone();
         let is_member = introduction == Introduction::Coordinator;
         let hello = Hello { protocol_version, credential, introduction };
         let stream = connection.open_stream(&Opening::Control(hello)).await?;
@@ -229,7 +231,8 @@ fn close_on_leader_change(
     term: Option<u64>,
     connection: &Connection,
 ) -> FailoverTask {
-    let (connection, coordinators) = (connection.clone(), leader_watch.coordinators());
+    let connection = connection.clone();
+    let coordinators = leader_watch.coordinators();
     let task = tokio::spawn(async move {
         leader_watch.newer_than(term).await;
         connection.close(CloseCode::Finished, "another coordinator leads");

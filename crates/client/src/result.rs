@@ -89,7 +89,8 @@ impl ResultStream {
         written: WrittenReport,
         stage_reports: Vec<WrittenReport>,
     ) -> Self {
-        let (report, ballots) = (JsonSource::Local(written.report), JsonSource::Local(written.ballots));
+        let report = JsonSource::Local(written.report);
+        let ballots = JsonSource::Local(written.ballots);
         Self {
             text,
             file,

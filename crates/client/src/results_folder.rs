@@ -115,7 +115,8 @@ pub fn check(folder: &Path) -> Result<(), CommandError> {
     if let Some(ancestor) = folder.ancestors().skip(1).find(|ancestor| ancestor.exists())
         && !ancestor.is_dir()
     {
-        let (folder, ancestor) = (folder.display(), ancestor.display());
+        let folder = folder.display();
+        let ancestor = ancestor.display();
         return Err(CommandError::Input(format!(
             "{folder} cannot be created because {ancestor} is a file; name another directory with --out"
         )));
@@ -264,7 +265,8 @@ fn conclude(reading: &OutcomeReading, value: &ValueSummary, report: &JobReport) 
 /// such lines.
 fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<(u64, String)>> {
     const NAMED_MAX: u64 = 10;
-    let (mut lines, mut found) = ((1..).zip(BufReader::new(File::open(value)?).lines()), Vec::new());
+    let mut lines = (1..).zip(BufReader::new(File::open(value)?).lines());
+    let mut found = Vec::new();
     while (found.len() as u64) < count.min(NAMED_MAX)
         && let Some((number, line)) = lines.next()
     {
@@ -300,7 +302,8 @@ pub async fn finalise(
     let stage_reports = std::mem::take(&mut stream.stage_reports);
     // The rest of the stream is the outcomes, which are already on disk.
     drop(stream);
-    let (path, file) = (partial.path().join(CERTIFICATE_FILE), file.map(str::as_bytes));
+    let path = partial.path().join(CERTIFICATE_FILE);
+    let file = file.map(str::as_bytes);
     let holds_outcomes = !plan.value_is_outcome();
     let mut certificate =
         CertificateFile::begin((client, job), certificate?, file, holds_outcomes, path).await?;

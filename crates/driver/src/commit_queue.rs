@@ -134,11 +134,14 @@ impl<Step, Extra: Default> CommitQueue<Step, Extra> {
         match log.append(mem::take(&mut self.pending)) {
             Ok(()) => {
                 self.accepted += 1;
-                (self.has_extra, self.pending_since_ms, self.is_urgent) = (false, None, false);
+                self.has_extra = false;
+                self.pending_since_ms = None;
+                self.is_urgent = false;
                 true
             }
             Err(batch) => {
-                (self.pending, self.is_full) = (batch, true);
+                self.pending = batch;
+                self.is_full = true;
                 false
             }
         }
@@ -178,7 +181,8 @@ mod tests {
 
     #[test]
     fn a_batch_is_delayed_unless_it_is_urgent_or_large() {
-        let (mut queue, mut log) = (CommitQueue::<u8, ()>::default(), BoundedLog(9));
+        let mut queue = CommitQueue::<u8, ()>::default();
+        let mut log = BoundedLog(9);
         assert!(!queue.commit(&mut log, 10) && queue.due_ms().is_none(), "nothing is pending");
         queue.append(entry());
         assert!(!queue.commit(&mut log, 10));
@@ -194,7 +198,8 @@ mod tests {
 
     #[test]
     fn steps_wait_for_earlier_entries_and_keep_their_order() {
-        let (mut queue, mut log) = (CommitQueue::<u8, ()>::default(), BoundedLog(9));
+        let mut queue = CommitQueue::<u8, ()>::default();
+        let mut log = BoundedLog(9);
         queue.defer(0, Urgency::Lazy);
         assert_eq!(queue.next_ready(), Some(0), "no entry precedes the step");
         queue.append(entry());
@@ -214,7 +219,8 @@ mod tests {
 
     #[test]
     fn a_refused_batch_is_retried_once_another_is_durable() {
-        let (mut queue, mut log) = (CommitQueue::<u8, ()>::default(), BoundedLog(1));
+        let mut queue = CommitQueue::<u8, ()>::default();
+        let mut log = BoundedLog(1);
         queue.append(entry());
         queue.defer(1, Urgency::Urgent);
         assert!(queue.commit(&mut log, 0));

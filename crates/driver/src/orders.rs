@@ -80,7 +80,8 @@ pub(crate) struct Outboxes<Lease> {
 
 impl<Lease> Default for Outboxes<Lease> {
     fn default() -> Self {
-        let (urgent, delayed) = (BTreeSet::new(), BTreeSet::new());
+        let urgent = BTreeSet::new();
+        let delayed = BTreeSet::new();
         Self { workers: BTreeMap::new(), urgent, delayed, due_ms: None }
     }
 }

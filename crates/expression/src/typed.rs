@@ -56,7 +56,8 @@ pub fn find_ambiguity(text: &str) -> Option<ParseError> {
 /// Detects ambiguous factorials such as `7!!` and `5!=121`.
 fn ambiguous_factorial(text: &str) -> Option<(Range<usize>, String)> {
     text.match_indices('!').find_map(|(offset, _)| {
-        let (before, after) = (text[..offset].trim_end(), &text[offset + 1..]);
+        let before = text[..offset].trim_end();
+        let after = &text[offset + 1..];
         let start = before.strip_suffix(')').unwrap_or(before.trim_end_matches(is_word)).len();
         let operand = if before.ends_with(')') { "(…)" } else { &before[start..] };
         if operand.is_empty() {
@@ -104,7 +105,8 @@ fn may_be_integer(operand: &str) -> bool {
 fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
     let is_expression = |text: &str| parse(text.trim()).is_ok();
     let gaps = text.match_indices(['\t', ' ']).filter_map(|(at, gap)| {
-        let (left, right) = (text[..at].trim_end(), text[at..].trim_start());
+        let left = text[..at].trim_end();
+        let right = text[at..].trim_start();
         let is_tab = gap == "\t";
         let is_negative = right.starts_with('-') && !right[1..].starts_with([' ', '\t']);
         let starts_operand = right.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '(');
@@ -210,7 +212,8 @@ fn has_common_logarithm(text: &str) -> bool {
 fn has_grouped_arguments(text: &str) -> bool {
     let is_spaced = text.contains(", ");
     text.match_indices(',').any(|(comma, _)| {
-        let (before, after) = (&text[..comma], &text[comma + 1..]);
+        let before = &text[..comma];
+        let after = &text[comma + 1..];
         let digits = after.bytes().take_while(u8::is_ascii_digit).count();
         let leading = before.bytes().rev().take_while(u8::is_ascii_digit).count();
         (1..=3).contains(&leading) && digits == 3 && (is_spaced || after.starts_with('0'))

@@ -369,7 +369,8 @@ impl Device {
             bind_group_layouts: &[Some(layout)],
             immediate_size: 0,
         });
-        let (gpu, constants) = (self.gpu.clone(), name.overrides());
+        let gpu = self.gpu.clone();
+        let constants = name.overrides();
         let compile = move || {
             gpu.create_compute_pipeline(&wgpu::ComputePipelineDescriptor {
                 label: Some(name.shader.name()),
@@ -437,7 +438,8 @@ fn check_limits(device: &str, limits: &wgpu::Limits) -> Result<(), GpuError> {
     ];
     for (limit, offered, needed) in needs {
         if offered < needed {
-            let (offered, needed) = (offered.into(), needed.into());
+            let offered = offered.into();
+            let needed = needed.into();
             return Err(GpuError::Limit { device: device.to_owned(), limit, offered, needed });
         }
     }
@@ -449,12 +451,14 @@ fn install_error_callbacks(device: &wgpu::Device, name: &str, fault: &Arc<Mutex<
     let record = |fault: &Mutex<Option<GpuError>>, error: GpuError| {
         fault.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error);
     };
-    let (shared_fault, device_name) = (Arc::clone(fault), name.to_owned());
+    let shared_fault = Arc::clone(fault);
+    let device_name = name.to_owned();
     device.set_device_lost_callback(move |reason, message| {
         let reason = if message.is_empty() { format!("{reason:?}") } else { message };
         record(&shared_fault, GpuError::Lost { device: device_name.clone(), reason });
     });
-    let (shared_fault, device_name) = (Arc::clone(fault), name.to_owned());
+    let shared_fault = Arc::clone(fault);
+    let device_name = name.to_owned();
     device.on_uncaptured_error(Arc::new(move |error: wgpu::Error| {
         let device = device_name.clone();
         let error = match error {

@@ -291,7 +291,8 @@ fn add(total: &mut [u64], other: &[u64]) {
     for (limb, addend) in total.iter_mut().zip(other) {
         let (sum, overflowed) = limb.overflowing_add(*addend);
         let (sum, carry_overflowed) = sum.overflowing_add(u64::from(carry));
-        (*limb, carry) = (sum, overflowed || carry_overflowed);
+        *limb = sum;
+        carry = overflowed || carry_overflowed;
     }
 }
 
@@ -300,7 +301,8 @@ fn multiply(limbs: &mut [u64], by: i32) {
     let mut carry = 0_u64;
     for limb in limbs.iter_mut() {
         let (low, high) = limb.carrying_mul(by.unsigned_abs().into(), carry);
-        (*limb, carry) = (low, high);
+        *limb = low;
+        carry = high;
     }
     if by < 0 {
         for limb in limbs.iter_mut() {

@@ -146,7 +146,8 @@ pub fn integer_arithmetic(operands: &IntegerOperands, width: Width) -> IntegerRe
 /// Computes a modular power by right-to-left binary exponentiation.
 fn power(base: u64, mut exponent: u64, modulus: u64) -> u64 {
     let wide = u128::from(modulus);
-    let (mut power, mut square) = (1 % wide, u128::from(base));
+    let mut power = 1 % wide;
+    let mut square = u128::from(base);
     while exponent > 0 {
         if exponent % 2 == 1 {
             power = power * square % wide;

@@ -97,7 +97,8 @@ impl GpuEngine {
     }
 
     fn check_residues(&self) -> Result<(), GpuError> {
-        let (moduli, control) = (known_moduli(), Control::default());
+        let moduli = known_moduli();
+        let control = Control::default();
         // The deepest program of a dispatch selects its kernel.
         for programs in [SHALLOW_DEPTH_MAX, DEPTH_MAX].map(known_programs) {
             let rows = self.residues(&programs, &moduli, &control)?;

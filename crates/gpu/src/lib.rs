@@ -118,7 +118,8 @@ impl GpuEngine {
     /// # Errors
     /// Returns a [`GpuError`] if no variant works.
     pub fn open(adapter: &GpuAdapter) -> Result<Self, GpuError> {
-        let (mut engines, mut first_error) = (Vec::new(), None);
+        let mut engines = Vec::new();
+        let mut first_error = None;
         for variant in adapter.variants() {
             match Self::untested(adapter, *variant) {
                 Ok(engine) => engines.push(engine),
@@ -179,7 +180,8 @@ impl GpuEngine {
 
     /// Returns the engine if it passes the known-answer tests within `limit`.
     fn tested_within(self, limit: Duration) -> Result<Self, GpuError> {
-        let (fail, name) = (self.device.fail_handle(), self.device_name().to_owned());
+        let fail = self.device.fail_handle();
+        let name = self.device_name().to_owned();
         let check = move || self.check_known_answers().map(|()| self);
         // On a timeout, marking the device as failed stops the abandoned thread from compiling the next
         // kernel.

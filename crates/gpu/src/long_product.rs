@@ -406,8 +406,8 @@ impl LongMultiplier {
                     bind([roots, &product_buffers.second_factor, roots, others, &product_buffers.carries]);
                 let both = bind([roots, others, roots, residues, &product_buffers.carries]);
                 for (group, number) in std::iter::once((&first_group, a)).chain(new.map(|b| (&other, b))) {
-                    let (mut stride_log2, mut words) =
-                        (points_log2, u32::try_from(2 * number.len()).unwrap_or(0));
+                    let mut stride_log2 = points_log2;
+                    let mut words = u32::try_from(2 * number.len()).unwrap_or(0);
                     for levels in &columns {
                         stride_log2 -= levels;
                         let params =
@@ -432,7 +432,8 @@ impl LongMultiplier {
         }
         let ticket = device.ticket(invocations);
         device.queue().write_buffer(&self.parameters, 0, &parameters.into_bytes(ticket));
-        let (product_bytes, carry_bytes) = (8 * words as u64, 4 << (points_log2 - CARRY_TILE_LOG2));
+        let product_bytes = 8 * words as u64;
+        let carry_bytes = 4 << (points_log2 - CARRY_TILE_LOG2);
         encoder.copy_buffer_to_buffer(
             &product_buffers.product,
             0,
@@ -484,7 +485,8 @@ fn add(words: &mut [u64], mut carry_out: u64) {
             return;
         }
         let (sum, has_carry) = word.overflowing_add(carry_out);
-        (*word, carry_out) = (sum, has_carry.into());
+        *word = sum;
+        carry_out = has_carry.into();
     }
 }
 
@@ -586,7 +588,8 @@ impl GpuEngine {
     pub fn is_faster_at_products(&self) -> Result<bool, GpuError> {
         let benchmark_start = Instant::now();
         for words in BENCHMARK_WORDS {
-            let (factor, other) = (product::sample(words, 1 << 40), product::sample(words, 1 << 41));
+            let factor = product::sample(words, 1 << 40);
+            let other = product::sample(words, 1 << 41);
             // The first call allocates the buffers and is not timed.
             if self.long_products_blocking([&factor], Some(&other))?.is_none() {
                 return Ok(false);

@@ -58,7 +58,9 @@ impl GpuEngine {
             return Ok(());
         }
         let answer = check_in_one_dispatch(self, program, width, first, VALUES)?;
-        let (mut sum, mut first_false, mut left) = (0_u128, None, 0);
+        let mut sum = 0_u128;
+        let mut first_false = None;
+        let mut left = 0;
         for value in first..=first + i128::from(VALUES - 1) {
             match range_check(program, width, value) {
                 Some((is_true, term)) => {

@@ -172,7 +172,8 @@ impl GpuEngine {
         let table = SeriesTable::new(series, moduli);
         let mut sums = vec![RangeResidues::EMPTY; moduli.len()];
         let mut in_flight: VecDeque<(SeriesDispatch, PendingDispatch)> = VecDeque::new();
-        let (mut next, mut last_completion) = (segment.start, Instant::now());
+        let mut next = segment.start;
+        let mut last_completion = Instant::now();
         while next < segment.end || !in_flight.is_empty() {
             control.check()?;
             if next < segment.end && in_flight.len() < IN_FLIGHT_MAX {
@@ -361,7 +362,9 @@ impl ProgramBlock {
             let products = first * (end - from.modulus) as u64;
             return Self { programs: from.program..from.program + 1, moduli: from.modulus..end, products };
         }
-        let (mut end, mut products, mut input_pairs) = (from.program, 0, 0);
+        let mut end = from.program;
+        let mut products = 0;
+        let mut input_pairs = 0;
         while let Some(program) = programs.get(end) {
             let more = cost(end) * moduli as u64;
             input_pairs += pairs(program);
@@ -390,7 +393,8 @@ impl ProgramBlock {
 /// Encodes programs and moduli as the shader's input struct.
 fn batch_bytes(programs: &[&ResidueProgram], moduli: &[Modulus]) -> Vec<u8> {
     let mut table: Vec<[u32; 2]> = Vec::new();
-    let (mut steps, mut words): (Vec<[u32; 2]>, Vec<u64>) = (Vec::new(), Vec::new());
+    let mut steps: Vec<[u32; 2]> = Vec::new();
+    let mut words: Vec<u64> = Vec::new();
     for program in programs {
         let first = index(steps.len() / 2);
         for step in program.steps() {

@@ -37,7 +37,8 @@ impl Group {
 
     /// Starts an election when the leader fails, and compacts the log. Runs until Raft stops.
     pub(crate) async fn watch_leader(self) {
-        let (mut views, mut contact) = (self.views(), self.leader_contact.subscribe());
+        let mut views = self.views();
+        let mut contact = self.leader_contact.subscribe();
         let watch = async {
             while contact.changed().await.is_ok() {
                 let lease_end = *contact.borrow_and_update() + LEASE;

@@ -111,7 +111,8 @@ async fn stay_connected(
     current: watch::Sender<Option<Connection>>,
 ) {
     // The delay is short because the leader must reach a restarted member before its election timeout.
-    let (mut endpoints, mut backoff) = (ClientEndpoints::default(), Backoff::between_ms(50, 100));
+    let mut endpoints = ClientEndpoints::default();
+    let mut backoff = Backoff::between_ms(50, 100);
     loop {
         // All members have the same key.
         match connect_from(&mut endpoints, &key, key.node_id(), &address, CONNECT_TIMEOUT, &config).await {

@@ -33,7 +33,8 @@ pub(crate) async fn record_pending_snapshot(
     meta: &SnapshotMeta<u64, MemberAddress>,
     position: &Position,
 ) -> io::Result<()> {
-    let (applied, membership) = (meta.last_log_id, meta.last_membership.clone());
+    let applied = meta.last_log_id;
+    let membership = meta.last_membership.clone();
     let pending = SnapshotRecord { applied, membership, position: position.clone(), pending: None };
     let record = storage.stored_snapshot()?;
     if record.applied >= pending.applied {
@@ -118,7 +119,8 @@ impl RaftStateMachine<Types> for RaftMachine {
         if let Some(last) = entries.last() {
             self.storage.until_synced(last.log_id.index).await.map_err(log_write_error)?;
         }
-        let (mut proposals, mut results) = (Vec::new(), Vec::new());
+        let mut proposals = Vec::new();
+        let mut results = Vec::new();
         for Entry { log_id, payload } in entries {
             match payload {
                 EntryPayload::Normal(proposal) => proposals.push(Bytes::from_owner(proposal)),
@@ -140,7 +142,8 @@ impl RaftStateMachine<Types> for RaftMachine {
 
     async fn get_snapshot_builder(&mut self) -> SnapshotWriter {
         let position = self.state.position().await.map(Position);
-        let (applied, membership) = (self.applied, self.membership.clone());
+        let applied = self.applied;
+        let membership = self.membership.clone();
         let record = position.map(|position| SnapshotRecord { applied, membership, position, pending: None });
         SnapshotWriter { storage: self.storage.clone(), record }
     }
@@ -156,8 +159,10 @@ impl RaftStateMachine<Types> for RaftMachine {
     ) -> Result<(), StorageError<u64>> {
         let members = addresses(&meta.last_membership);
         self.state.install_snapshot(position.0.clone(), members).await.map_err(state_error)?;
-        (self.applied, self.membership) = (meta.last_log_id, meta.last_membership.clone());
-        let (applied, membership) = (self.applied, self.membership.clone());
+        self.applied = meta.last_log_id;
+        self.membership = meta.last_membership.clone();
+        let applied = self.applied;
+        let membership = self.membership.clone();
         let record = SnapshotRecord { applied, membership, position: *position, pending: None };
         self.storage.store_snapshot(record).await.map_err(snapshot_error)
     }

@@ -297,7 +297,9 @@ impl RaftNetwork<Types> for RaftClient {
 
 /// Handles an encoded request from a peer and returns the encoded response.
 pub(crate) async fn handle_message(group: &Group, message: &[u8]) -> Result<Vec<u8>, GroupError> {
-    let (raft, storage, own) = (&group.raft, &group.storage, group.member);
+    let raft = &group.raft;
+    let storage = &group.storage;
+    let own = group.member;
     let stopped = |error: &dyn std::fmt::Display| GroupError::Stopped(error.to_string());
     let RaftEnvelope { to, request: payload } =
         codec::decode("message", message, message.len()).map_err(|error| stopped(&error))?;

@@ -55,7 +55,8 @@ pub fn read_old_log(dir: &Path) -> io::Result<Vec<JournalOp>> {
     config.wal.read_buffer_size = Some(1024 * 1024);
     config.log_cache_capacity = Some(1024 * 1024);
     let log = RaftLog::<Format>::open(Arc::new(config))?;
-    let (state, mut operations) = (log.log_state(), Vec::new());
+    let state = log.log_state();
+    let mut operations = Vec::new();
     operations.extend(state.vote().copied().map(JournalOp::Vote));
     operations.extend(state.committed().copied().map(JournalOp::Commit));
     operations.extend(state.purged().copied().map(JournalOp::Purge));
@@ -83,7 +84,8 @@ mod tests {
     fn the_vote_and_the_entries_of_an_old_log_are_read() {
         let dir = tempfile::tempdir().unwrap();
         let mut log = RaftLog::<Format>::open(Arc::new(Config::new(dir.path().display()))).unwrap();
-        let (blank, change) = (b"\xa5Blank".to_vec(), b"\x81\xa6Normal\xc4\x02hi".to_vec());
+        let blank = b"\xa5Blank".to_vec();
+        let change = b"\x81\xa6Normal\xc4\x02hi".to_vec();
         log.save_vote((5, 3)).unwrap();
         log.append([((2, 0), blank.clone()), ((2, 1), blank.clone()), ((2, 2), change)]).unwrap();
         log.purge((2, 0)).unwrap();

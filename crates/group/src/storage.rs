@@ -111,8 +111,8 @@ impl RaftLogStore {
         if old_dir.exists() {
             fs::remove_dir_all(old_dir)?;
         }
-        let ((waiters, queue), (is_full, checkpoint_due)) =
-            (mpsc::channel(SYNC_QUEUE_MAX), watch::channel(()));
+        let (waiters, queue) = mpsc::channel(SYNC_QUEUE_MAX);
+        let (is_full, checkpoint_due) = watch::channel(());
         let storage =
             Self { journal: journal.clone(), waiters, checkpoint_due, mark: Arc::clone(&mark), unsynced };
         std::thread::Builder::new()
@@ -196,7 +196,8 @@ impl RaftLogStore {
 
     fn read(&self, first: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry<Types>>> {
         self.journal.with_contents(|contents| {
-            let (mut entries, mut length_bytes) = (Vec::new(), 0);
+            let mut entries = Vec::new();
+            let mut length_bytes = 0;
             for (id, payload) in contents.entries(first..end) {
                 length_bytes += payload.bytes().len();
                 if length_bytes > limit_bytes && !entries.is_empty() {

@@ -40,7 +40,8 @@ pub struct PieceList {
 impl PieceList {
     /// Cuts the concatenation of `parts` into pieces, and returns their list and their bytes.
     pub fn cut(parts: impl IntoIterator<Item = Vec<u8>>) -> (Self, Vec<(Digest, Vec<u8>)>) {
-        let (mut pieces, mut length_bytes) = (Vec::<Vec<u8>>::new(), 0);
+        let mut pieces = Vec::<Vec<u8>>::new();
+        let mut length_bytes = 0;
         for part in parts {
             length_bytes += part.len() as u64;
             let room = pieces.last().map_or(0, |last| PIECE_BYTES_MAX - last.len());

@@ -36,9 +36,11 @@ impl Cursor {
     /// Splits `length` bytes at stripe boundaries. Yields each piece's file offset and its range within those
     /// bytes.
     fn pieces(self, length: usize) -> impl Iterator<Item = (usize, Range<usize>)> {
-        let (is_odd, mut done) = (self.generation % 2 == 1, 0);
+        let is_odd = self.generation % 2 == 1;
+        let mut done = 0;
         std::iter::from_fn(move || {
-            let (stripe, within) = ((self.offset + done) / STRIPE_BYTES, (self.offset + done) % STRIPE_BYTES);
+            let stripe = (self.offset + done) / STRIPE_BYTES;
+            let within = (self.offset + done) % STRIPE_BYTES;
             let range = done..length.min(done + STRIPE_BYTES - within);
             done = range.end;
             (!range.is_empty()).then_some(((2 * stripe + usize::from(is_odd)) * STRIPE_BYTES + within, range))
@@ -65,8 +67,8 @@ pub(crate) fn read(
     file: &dyn StorageBackend,
     mut take: impl FnMut(&[u8]) -> io::Result<()>,
 ) -> io::Result<Option<Cursor>> {
-    let (length, mut halves) =
-        (usize::try_from(file.len()?).map_err(io::Error::other)?, [Vec::new(), Vec::new()]);
+    let length = usize::try_from(file.len()?).map_err(io::Error::other)?;
+    let mut halves = [Vec::new(), Vec::new()];
     for at in (0..length).step_by(STRIPE_BYTES) {
         let half = &mut halves[at / STRIPE_BYTES % 2];
         let start = half.len();
@@ -141,7 +143,8 @@ impl JournalFile {
     /// generation.
     pub(crate) fn write(&mut self, body: &[u8], is_first: bool) -> io::Result<u64> {
         if is_first && self.cursor.offset > 0 {
-            (self.cursor.generation, self.cursor.offset) = (self.cursor.generation + 1, 0);
+            self.cursor.generation = self.cursor.generation + 1;
+            self.cursor.offset = 0;
         }
         let length = (HEADER_BYTES + body.len()).next_multiple_of(BLOCK_BYTES);
         let mut record = Vec::with_capacity(length);

@@ -83,7 +83,8 @@ struct Staged {
 impl Staged {
     fn stage(&mut self, operation: JournalOp) {
         if matches!(operation, JournalOp::Checkpoint(_) | JournalOp::Reset { .. }) {
-            (self.operations, self.bytes_since_checkpoint) = (None, 0);
+            self.operations = None;
+            self.bytes_since_checkpoint = 0;
         }
         if let Some(operations) = &mut self.operations {
             operations.push(operation.clone());

@@ -34,7 +34,8 @@ impl FaultyDisk {
 
     fn lose_power(&self) {
         let mut image = self.image();
-        (image.cached, image.dirty) = (image.durable.clone(), Vec::new());
+        image.cached = image.durable.clone();
+        image.dirty = Vec::new();
     }
 }
 
@@ -68,7 +69,8 @@ impl StorageBackend for FaultyDisk {
     }
 
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        let (mut image, range) = (self.image(), small(offset)..small(offset) + bytes.len());
+        let mut image = self.image();
+        let range = small(offset)..small(offset) + bytes.len();
         image.cached[range.clone()].copy_from_slice(bytes);
         image.dirty.extend(range.step_by(BLOCK));
         Ok(())
@@ -136,7 +138,9 @@ fn failed_syncs_and_power_cuts_lose_nothing_that_was_synced_and_leave_no_half_re
         u64::from_le_bytes(*blake3::hash(&seed.to_le_bytes()).as_bytes().first_chunk().expect("32 bytes"))
     });
     let mut draw = || rng.next().expect("the sequence is infinite");
-    let (disk, mut synced, mut lost) = (FaultyDisk::default(), JournalModel::default(), 0);
+    let disk = FaultyDisk::default();
+    let mut synced = JournalModel::default();
+    let mut lost = 0;
     let mut journal = disk.open();
     for round in 0..150 {
         for _ in 0..draw() % 5 {

@@ -61,7 +61,8 @@ impl LedgerReader {
                 return Ok(archived);
             }
             // The root in the name lets several ledgers share a directory.
-            let (size, root) = (end * BLOCK_ENTRIES, snapshot.root(end * BLOCK_ENTRIES)?.root.short());
+            let size = end * BLOCK_ENTRIES;
+            let root = snapshot.root(end * BLOCK_ENTRIES)?.root.short();
             let name = format!("{folder}/ledger-{:012}-{:012}-{root}.redb", first * BLOCK_ENTRIES, size - 1);
             let path = Path::new(&name);
             let questions = guarded(path, || write_file(self, &snapshot, &state, first..end, path))?;
@@ -112,10 +113,8 @@ fn write_file(
         .map_err(LedgerError::database("write", path))?;
     let mut database = OpenDatabase::open(backend, path)?;
     let transaction = database.begin_write()?;
-    let (mut table, mut questions) = (
-        transaction.open_table(BLOCKS).map_err(LedgerError::database("write", path))?,
-        QuestionPositions::new(),
-    );
+    let mut table = transaction.open_table(BLOCKS).map_err(LedgerError::database("write", path))?;
+    let mut questions = QuestionPositions::new();
     for block in range.clone() {
         let entries = blocks::positions(block)
             .map(|position| snapshot.entry_with_bytes(position))
@@ -148,7 +147,8 @@ fn row_of(positions: &[u64]) -> super::tables::JobRow {
 }
 
 fn write_index(transaction: WriteTransaction, questions: &QuestionPositions) -> Result<(), redb::Error> {
-    let (mut jobs, mut entries) = (transaction.open_table(JOBS)?, transaction.open_table(JOB_ENTRIES)?);
+    let mut jobs = transaction.open_table(JOBS)?;
+    let mut entries = transaction.open_table(JOB_ENTRIES)?;
     for (job, positions) in questions {
         jobs.insert(&job.0, &row_of(positions).to_bytes(*job))?;
         let mut number = 0;
@@ -192,7 +192,8 @@ fn remove(
     }
     transaction.open_table(BLOCKS)?.retain_in((range.start, 0)..(range.end, 0), |_, _| false)?;
     transaction.open_table(ARCHIVES)?.insert(range.end - 1, path)?;
-    let (mut jobs, mut entries) = (transaction.open_table(JOBS)?, transaction.open_table(JOB_ENTRIES)?);
+    let mut jobs = transaction.open_table(JOBS)?;
+    let mut entries = transaction.open_table(JOB_ENTRIES)?;
     for (job, positions) in questions {
         jobs.remove(&job.0)?;
         (0..positions.len() as u64).try_for_each(|number| entries.remove((&job.0, number)).map(drop))?;
@@ -214,7 +215,8 @@ pub fn shrink(state_dir: &Path) -> Result<(), LedgerError> {
             .map_err(LedgerError::io("open", path))?;
         FileBackend::new(file).map_err(LedgerError::database("open", path))
     };
-    let (path, mark_path) = (state_dir.join(super::DATABASE_FILE), state_dir.join(super::HEAD_FILE));
+    let path = state_dir.join(super::DATABASE_FILE);
+    let mark_path = state_dir.join(super::HEAD_FILE);
     let mark = super::mark::MarkFile::open(open(&mark_path)?, &mark_path)?;
     OpenDatabase::open(super::synced::SyncedFile::new(open(&path)?, &path, mark), &path)?.compact()
 }

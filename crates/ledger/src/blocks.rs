@@ -81,7 +81,8 @@ impl EntryBlock {
         let (compressed, _) =
             stored.split_last_chunk().filter(|(compressed, sum)| checksum(number, compressed) == **sum)?;
         let plain = lz4_flex::block::decompress_size_prepended(compressed).ok()?;
-        let (mut entries, mut end) = (Vec::new(), 0);
+        let mut entries = Vec::new();
+        let mut end = 0;
         for _ in 0..BLOCK_ENTRIES {
             let start = end + 4;
             end = start + u32::from_le_bytes(*plain.get(end..)?.first_chunk()?) as usize;
@@ -96,7 +97,8 @@ impl EntryBlock {
 
     pub(crate) fn node(&self, number: u64) -> Option<Digest> {
         let nodes = self.nodes.get_or_init(|| {
-            let (mut frontier, mut nodes) = (Frontier::default(), Vec::new());
+            let mut frontier = Frontier::default();
+            let mut nodes = Vec::new();
             for position in 0..BLOCK_ENTRIES {
                 // Cannot fail: one block is far below the tree's size limit.
                 let _ = frontier

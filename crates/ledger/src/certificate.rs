@@ -175,7 +175,8 @@ impl Draft {
         out: W,
     ) -> Result<(W, Verdicts), CertificateError> {
         let job = self.job;
-        let (head, count) = (*entries.head(), self.spool.entry_count());
+        let head = *entries.head();
+        let count = self.spool.entry_count();
         if count == 0 {
             return Err(CertificateError::UnknownJob(job));
         }

@@ -68,7 +68,8 @@ pub(crate) fn check_acknowledged(
 }
 
 fn check_size(snapshot: &Snapshot, marked: Option<&SignedHead>) -> Result<(), LedgerError> {
-    let (held, acknowledged) = (snapshot.size()?, marked.map_or(0, |marked| marked.head.tree.size));
+    let held = snapshot.size()?;
+    let acknowledged = marked.map_or(0, |marked| marked.head.tree.size);
     if acknowledged > held {
         return Err(LedgerError::Lost { path: snapshot.path().to_owned(), held, acknowledged });
     }

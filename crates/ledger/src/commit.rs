@@ -92,10 +92,12 @@ impl Prepared {
         frontier: &Frontier,
         last_ms: u64,
     ) -> Result<Self, LedgerError> {
-        let (mut frontier, mut at_ms) = (frontier.clone(), last_ms);
+        let mut frontier = frontier.clone();
+        let mut at_ms = last_ms;
         let first = frontier.size();
         let mut leaves = Vec::with_capacity(entries.len());
-        let (mut complete, mut encoded) = (Vec::new(), encoded.into_iter());
+        let mut complete = Vec::new();
+        let mut encoded = encoded.into_iter();
         for entry in entries {
             let mut entry = Cow::Borrowed(entry);
             if !may_follow(at_ms, entry.at_ms) {
@@ -212,8 +214,8 @@ impl Commit<'_> {
                 packed.insert(block);
             }
         }
-        let (mut entries, mut nodes) =
-            (self.transaction.open_table(ENTRIES)?, self.transaction.open_table(NODES)?);
+        let mut entries = self.transaction.open_table(ENTRIES)?;
+        let mut nodes = self.transaction.open_table(NODES)?;
         for (position, (digest, bytes)) in
             leaves.into_iter().filter(|(position, _)| !packed.contains(&(position / BLOCK_ENTRIES)))
         {

@@ -31,24 +31,30 @@ pub fn describe(record: &Record) -> String {
             let devices: BTreeSet<String> =
                 engines.iter().map(|engine| format!("{} ({})", engine.engine, engine.device)).collect();
             let devices: Vec<String> = devices.into_iter().collect();
-            let (worker, devices) = (worker.short(), devices.join(", "));
+            let worker = worker.short();
+            let devices = devices.join(", ");
             format!("enrolled    worker {worker} `{name}` of {operator}, build {build}: {devices}")
         }
         Record::Submitted(submitted) => {
             let file = submitted.file.map(|file| format!(", expression file {}", file.short()));
-            let (job, bytes, file) = (submitted.job, submitted.text.len(), file.unwrap_or_default());
+            let job = submitted.job;
+            let bytes = submitted.text.len();
+            let file = file.unwrap_or_default();
             let by = submitted.submitter.short();
             format!("submitted   job {job} by {by}, {bytes} bytes{file}")
         }
         Record::Decided(decided) => describe_decided(decided),
         Record::Late(CountedBallot { ballot, .. }) => {
             let ballot = &ballot.ballot;
-            let (job, index) = (ballot.replica.job, ballot.replica.index);
-            let (worker, digest) = (ballot.worker.short(), ballot.digest.short());
+            let job = ballot.replica.job;
+            let index = ballot.replica.index;
+            let worker = ballot.worker.short();
+            let digest = ballot.digest.short();
             format!("late        job {job} task {index}: worker {worker} for {digest}")
         }
         Record::Corrected { job, index, worker, accepted } => {
-            let (worker, accepted) = (worker.short(), accepted.short());
+            let worker = worker.short();
+            let accepted = accepted.short();
             format!("corrected   job {job} task {index}: worker {worker} now holds {accepted}")
         }
         Record::Extended { job, tasks, .. } => format!("extended    job {job} to {tasks} tasks"),
@@ -82,7 +88,8 @@ pub fn describe(record: &Record) -> String {
             format!("deleted     {key} at version {version} by {}", by.short())
         }
         Record::Agreed(Agreed { key, value: Some(value), version, by }) => {
-            let (by, bytes) = (by.short(), value.len());
+            let by = by.short();
+            let bytes = value.len();
             format!("agreed      {key} has version {version} by {by}, {bytes} bytes")
         }
         Record::Forgotten { job, by } => {

@@ -37,7 +37,8 @@ impl AttachedFiles {
     /// If the file is too long, does not match the digest, or cannot be written.
     pub fn put(&self, digest: Digest, bytes: Bytes) -> Result<(), LedgerError> {
         if bytes.len() as u64 > ATTACHED_FILE_BYTES_MAX {
-            let (bytes, limit_bytes) = (bytes.len() as u64, ATTACHED_FILE_BYTES_MAX);
+            let bytes = bytes.len() as u64;
+            let limit_bytes = ATTACHED_FILE_BYTES_MAX;
             return Err(LedgerError::TooLong { what: "an expression file", bytes, limit_bytes });
         }
         if Digest::of(Domain::AttachedFile, &bytes) != digest {

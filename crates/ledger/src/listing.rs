@@ -41,7 +41,8 @@ impl Listing {
             Some(job) => Box::new(self.reader.job_entries(job)?.after(self.remaining.start)),
             None => Box::new(self.reader.entries(self.remaining.clone())?),
         };
-        let (mut page, mut page_bytes) = (Vec::new(), 0);
+        let mut page = Vec::new();
+        let mut page_bytes = 0;
         for (_, found) in self.remaining.by_ref().zip(entries) {
             let (position, entry) = found?;
             if position >= self.selection.from {

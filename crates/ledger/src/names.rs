@@ -29,7 +29,8 @@ impl NameIndex {
     pub(crate) fn add(&mut self, position: u64, entry: &Entry) {
         if let Some(name) = name_of(entry) {
             let (count, newest) = self.0.entry(name).or_default();
-            (*count, *newest) = (*count + 1, position.max(*newest));
+            *count = *count + 1;
+            *newest = position.max(*newest);
         }
     }
 
@@ -74,7 +75,8 @@ fn look_up(transaction: &ReadTransaction, name: &str) -> Result<Option<(u64, u64
 }
 
 fn match_prefix(transaction: &ReadTransaction, prefix: &str) -> Result<JobMatch, redb::Error> {
-    let (mut count, mut first) = (0, None);
+    let mut count = 0;
+    let mut first = None;
     let bounds = JobId::from_hex(&format!("{prefix:0<32}")).zip(JobId::from_hex(&format!("{prefix:f<32}")));
     if let Some((low, high)) = bounds.filter(|_| !prefix.is_empty()) {
         for row in transaction.open_table(JOBS)?.range::<&[u8; 16]>(&low.0..=&high.0)? {

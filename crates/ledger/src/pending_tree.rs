@@ -34,7 +34,8 @@ impl PendingTree {
     pub fn add(&mut self, batch: &mut LedgerBatch) -> Result<Vec<u8>, LedgerError> {
         let prepared = Prepared::new(batch, &self.frontier, self.at_ms)?;
         let change = super::change::encode(self.tree(), batch, &prepared, None);
-        (self.frontier, self.at_ms) = (prepared.frontier, prepared.at_ms);
+        self.frontier = prepared.frontier;
+        self.at_ms = prepared.at_ms;
         Ok(change)
     }
 }

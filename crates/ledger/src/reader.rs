@@ -335,7 +335,8 @@ impl LedgerReader {
         let snapshot = self.snapshot()?;
         snapshot.check_size(size)?;
         let path = audit_path(position, size, &snapshot)?;
-        let (leaf, root) = (snapshot.leaf(position)?, snapshot.root(size)?);
+        let leaf = snapshot.leaf(position)?;
+        let root = snapshot.root(size)?;
         root.check_inclusion(&leaf, &path).map_err(|_| self.tree_error())?;
         Ok(path)
     }
@@ -348,7 +349,8 @@ impl LedgerReader {
         let snapshot = self.snapshot()?;
         snapshot.check_size(size)?;
         let path = consistency_path(old_size, size, &snapshot)?;
-        let (old, new) = (snapshot.root(old_size)?, snapshot.root(size)?);
+        let old = snapshot.root(old_size)?;
+        let new = snapshot.root(size)?;
         new.check_consistency(&old, &path).map_err(|_| self.tree_error())?;
         Ok(path)
     }

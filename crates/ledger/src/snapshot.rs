@@ -248,7 +248,8 @@ impl Snapshot {
     /// Like [`Snapshot::job_rows`], but includes archived questions. Also returns the total number of rows
     /// that map jobs to entries.
     pub(crate) fn whole_index(&self) -> Result<(Vec<(JobId, JobRow)>, u64), LedgerError> {
-        let (mut rows, mut runs) = (self.job_rows()?, self.read(|| self.job_entries.len())?);
+        let mut rows = self.job_rows()?;
+        let mut runs = self.read(|| self.job_entries.len())?;
         self.search_archives(|tables| {
             runs += tables.open_table(JOB_ENTRIES)?.len()?;
             for row in tables.open_table(JOBS)?.iter()? {

@@ -220,13 +220,15 @@ impl Ledger {
         key: &SecretKey,
     ) -> Result<Self, LedgerError> {
         let LedgerStorage { database, mark, journal } = storage;
-        let (mark_path, journal_path) = (path.with_file_name(HEAD_FILE), path.with_file_name(JOURNAL_FILE));
+        let mark_path = path.with_file_name(HEAD_FILE);
+        let journal_path = path.with_file_name(JOURNAL_FILE);
         let mark_file = MarkFile::open(mark, &mark_path)?;
         let (mut mark, marked) = HeadMark::open(mark_file.clone())?;
         guarded(path, || {
             let is_new = database.len().map_err(LedgerError::io("read", path))? == 0;
             if let (true, Some(marked)) = (is_new, marked) {
-                let (held, acknowledged) = (0, marked.head.tree.size);
+                let held = 0;
+                let acknowledged = marked.head.tree.size;
                 return Err(LedgerError::Lost { path: path.to_owned(), held, acknowledged });
             }
             let database = OpenDatabase::open(SyncedFile::new(database, path, mark_file), path)?;
@@ -234,9 +236,11 @@ impl Ledger {
                 write_founding(&database, path, key)?;
             }
             let reader = LedgerReader::new(database, path, files);
-            let (ours, marked) = (Some(key.node_id()), marked.as_ref());
+            let ours = Some(key.node_id());
+            let marked = marked.as_ref();
             let mut end = check_base(&reader, ours, marked)?;
-            let (is_old, stored) = (!reader.snapshot()?.has_current_layout()?, end.1);
+            let is_old = !reader.snapshot()?.has_current_layout()?;
+            let stored = end.1;
             let recovered = recovery::replay(&reader, &mut end, &journal, &journal_path)?;
             let (frontier, head) = end;
             check_acknowledged(&reader, head.head.coordinator, marked)?;
@@ -252,8 +256,11 @@ impl Ledger {
             let journal = Journal::resume(Box::new(journal), recovered)
                 .map_err(LedgerError::io("write", &journal_path))?;
             reset_journal(&journal);
-            let (key, pending) = (key.clone(), Vec::new());
-            let (unwritten_bytes, marked, stopped) = (0, head, false);
+            let key = key.clone();
+            let pending = Vec::new();
+            let unwritten_bytes = 0;
+            let marked = head;
+            let stopped = false;
             let snapshot_size = reader.load_state()?;
             let mut ledger = Self {
                 reader,
@@ -339,7 +346,10 @@ impl Ledger {
         }
         self.reader.barrier.mark_acknowledged(head.head.tree.size);
         self.pending.push(pending);
-        (self.frontier, self.head, self.is_checkpointed, self.stopped) = (frontier, head, false, false);
+        self.frontier = frontier;
+        self.head = head;
+        self.is_checkpointed = false;
+        self.stopped = false;
         if needs_checkpoint {
             self.checkpoint()?;
         }
@@ -372,7 +382,8 @@ impl Ledger {
         }
         self.stopped = true;
         self.mark.set_unsynced(&self.head)?;
-        (self.marked, self.stopped) = (self.head, false);
+        self.marked = self.head;
+        self.stopped = false;
         Ok(())
     }
 
@@ -430,7 +441,8 @@ impl Ledger {
             return Ok(());
         }
         let pending = std::mem::take(&mut self.pending);
-        let (database, path) = (&self.reader.database, &self.reader.path);
+        let database = &self.reader.database;
+        let path = &self.reader.path;
         let written = guarded(path, || commit::write(database, path, &pending))
             .and_then(|()| self.reader.apply(&pending));
         self.reader.barrier.mark_applied();
@@ -465,7 +477,9 @@ impl Ledger {
         self.mark.set(&self.head)?;
         reset_journal(&self.journal);
         self.is_checkpointed = true;
-        (self.unwritten_bytes, self.marked, self.stopped) = (0, self.head, false);
+        self.unwritten_bytes = 0;
+        self.marked = self.head;
+        self.stopped = false;
         Ok(())
     }
 }

@@ -45,7 +45,8 @@ pub(crate) struct SyncedFile {
 
 impl SyncedFile {
     pub(crate) fn new(file: impl StorageBackend, path: &Path, mark: MarkFile) -> Self {
-        let (is_durable, rewrite_lock) = (AtomicBool::new(false), Mutex::default());
+        let is_durable = AtomicBool::new(false);
+        let rewrite_lock = Mutex::default();
         Self { file: Arc::new(file), path: path.to_owned(), mark, is_durable, rewrite_lock }
     }
 

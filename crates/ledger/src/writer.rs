@@ -226,7 +226,8 @@ impl WriterThread {
         mut gathered: LedgerBatch,
         requests: &Receiver<WriterRequest>,
     ) -> Result<(), LedgerError> {
-        let (mut count, mut has_waiting_reader) = (1, false);
+        let mut count = 1;
+        let mut has_waiting_reader = false;
         while gathered.entries.len() < COMMIT_ENTRIES_MAX
             && let Ok(request) = requests.try_recv()
         {

@@ -114,7 +114,8 @@ impl AcceptanceRule {
         ballots: impl Iterator<Item = &'b Ballot> + Clone,
         open: u32,
     ) -> Result<(), Shortfall> {
-        let (mut agreeing, mut others) = (0, 0);
+        let mut agreeing = 0;
+        let mut others = 0;
         for ballot in ballots.clone() {
             *(if ballot.digest == *digest { &mut agreeing } else { &mut others }) += 1;
         }

@@ -84,7 +84,8 @@ impl Campaign {
     /// Returns `None` unless the options fix both the collusion probability and the number of replicas.
     #[must_use]
     pub fn expectation(&self) -> Option<Expectation> {
-        let (collude, replicas) = (self.options.collude?, self.options.replicas?);
+        let collude = self.options.collude?;
+        let replicas = self.options.replicas?;
         let collude = f64::from(per_million(collude)) / 1e6;
         Some(Expectation { replicas, collude, rate: binomial_tail(replicas, replicas / 2 + 1, collude) })
     }

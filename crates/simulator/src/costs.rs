@@ -216,7 +216,9 @@ impl CostModel {
         for _ in 0..MAX_REPLICAS_DEFAULT {
             let prover = self.draw(&mut provers, 1.0)?;
             let is_lie = self.is_faulty(prover) && self.lie(&[prover]);
-            let (mut asked, mut passes, mut rejections) = (vec![prover], 0, 0);
+            let mut asked = vec![prover];
+            let mut passes = 0;
+            let mut rejections = 0;
             // One pass accepts the outcome. Rejecting it takes a quorum of two auditors.
             while passes == rejections || (passes, rejections) == (0, 1) {
                 let auditor = self.draw(&mut asked, AUDIT_COST)?;

@@ -48,7 +48,8 @@ impl SimDisk {
         let survive = self.synced.saturating_add(surviving).min(self.entries.len());
         let lost = self.entries.len() - survive;
         self.entries.truncate(survive);
-        (self.synced, self.batches) = (survive, 0);
+        self.synced = survive;
+        self.batches = 0;
         lost
     }
 

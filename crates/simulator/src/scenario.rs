@@ -267,7 +267,8 @@ impl Scenario {
     #[must_use]
     pub fn has_enough_honest(&self) -> bool {
         let nodes = self.nodes();
-        let (faulty, quorum) = (self.faulty(), self.policy.quorum);
+        let faulty = self.faulty();
+        let quorum = self.policy.quorum;
         let honest = nodes - faulty;
         let replicas = self.policy.replicas;
         match self.policy.electorate {
@@ -353,7 +354,8 @@ impl Scenario {
             return;
         }
         let mut sometimes = |upper: u32| if rng.happens(600_000) { rng.in_range_u32(0..=upper) } else { 0 };
-        let (lost_per_million, duplicated_per_million) = (sometimes(10_000), sometimes(100_000));
+        let lost_per_million = sometimes(10_000);
+        let duplicated_per_million = sometimes(100_000);
         let shortest_us = rng.in_range(50..=20_000);
         self.conditions = LinkConditions {
             lost_per_million,

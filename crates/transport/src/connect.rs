@@ -302,7 +302,8 @@ impl ConnectAttempt {
         let mut client = ClientConfig::new(Arc::new(tls));
         client.transport_config(config.to_quinn());
         let config = config.clone();
-        let (key, address) = (key.clone(), address.to_owned());
+        let key = key.clone();
+        let address = address.to_owned();
         Ok(Self { endpoint, key, address, target, expected, client, shown, config })
     }
 

@@ -218,7 +218,8 @@ impl GroupWatcher {
 
     /// Forwards one coordinator's status updates, reconnecting with backoff.
     async fn listen(self, address: String, sender: mpsc::Sender<StatusUpdate>) {
-        let (mut endpoints, mut backoff) = (ClientEndpoints::default(), Backoff::between_ms(50, 1000));
+        let mut endpoints = ClientEndpoints::default();
+        let mut backoff = Backoff::between_ms(50, 1000);
         loop {
             let began = Instant::now();
             let ended = self.listen_once(&mut endpoints, &address, &sender).await;
@@ -244,7 +245,8 @@ impl GroupWatcher {
             Ok(connection) => connection,
             Err(error) => return Some(error),
         };
-        let (protocol_version, introduction) = (PROTOCOL_VERSION, Introduction::LeaderWatch);
+        let protocol_version = PROTOCOL_VERSION;
+        let introduction = Introduction::LeaderWatch;
         let hello = Hello { protocol_version, credential: None, introduction };
         let mut stream = connection.open_stream(&Opening::Control(hello)).await.ok()?;
         while let Ok(Some(status)) = stream.reader.next::<LeaderStatus>().await {

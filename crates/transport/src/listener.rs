@@ -255,7 +255,8 @@ impl Listener {
             && let Some(incoming) = self.waiting.pop_front()
         {
             let key = self.config.connection.certificates.is_some().then(|| self.key.clone());
-            let (server, limit) = (Arc::clone(&self.server), self.config.handshake_timeout);
+            let server = Arc::clone(&self.server);
+            let limit = self.config.handshake_timeout;
             let handshake = self.handshakes.spawn(run_handshake(incoming, server, key, limit));
             self.by_age.push_back((Instant::now(), handshake));
         }

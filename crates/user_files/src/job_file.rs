@@ -193,7 +193,8 @@ fn read_directory(directory: &Path) -> Result<Vec<Vec<u8>>, UnusableJob> {
             "the files in {directory} have {bytes} bytes and the limit is {limit}; split them among several jobs"
         )));
     }
-    let (mut files, mut left) = (Vec::new(), limit);
+    let mut files = Vec::new();
+    let mut left = limit;
     for name in names {
         let path = directory.join(name);
         let bytes = with_path(&path, text_file::read_bytes(&path, left))?;

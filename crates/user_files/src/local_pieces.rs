@@ -30,7 +30,8 @@ impl LocalPieces {
 
     /// Hashes the pieces of a file, and remembers where they are.
     pub(crate) fn add_file(&mut self, path: &Path) -> io::Result<PieceList> {
-        let (mut file, mut list) = (File::open(path)?, PieceList::default());
+        let mut file = File::open(path)?;
+        let mut list = PieceList::default();
         loop {
             let piece = next_piece(&mut file)?;
             if piece.is_empty() {

@@ -74,7 +74,8 @@ pub(crate) fn digest(text: &str) -> Digest {
 
 /// Leases the job's first task to a worker.
 pub(crate) fn lease(jobs: &mut Jobs, roster: &mut Roster, number: u8) -> ReplicaId {
-    let (id, mut outputs) = (worker(number), OutputQueue::new());
+    let id = worker(number);
+    let mut outputs = OutputQueue::new();
     let known = roster.get(&id).expect("the worker has joined");
     if jobs.tally((JOB, 0)).is_none() {
         let rng = &mut crate::rng::ScheduleRng::new([0; 32]);

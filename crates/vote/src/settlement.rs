@@ -326,7 +326,8 @@ impl Settlement {
     pub(crate) fn resume(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster, now_ms: u64) {
         let (id, index) = task;
         let Some(job) = jobs.get_mut(&id) else { return };
-        let (is_over, deadline_ms) = (job.state.is_over(), now_ms.saturating_add(job.policy.lease_ms));
+        let is_over = job.state.is_over();
+        let deadline_ms = now_ms.saturating_add(job.policy.lease_ms);
         let Some(tally) = job.tallies.get_mut(&index) else { return };
         let winners: Vec<NodeId> = tally.winners().collect();
         let Some(decision) = tally.decision_mut() else { return };
@@ -380,14 +381,16 @@ mod tests {
 
     /// Workers 0 and 1 have outvoted worker 2. The outcome has not been fetched yet.
     fn decided() -> (Settlement, Jobs, Roster) {
-        let (mut settlement, mut jobs, mut roster) =
-            (Settlement::default(), fixtures::jobs(1), fixtures::roster(3));
+        let mut settlement = Settlement::default();
+        let mut jobs = fixtures::jobs(1);
+        let mut roster = fixtures::roster(3);
         let replicas: Vec<_> = (0..3).map(|number| lease(&mut jobs, &mut roster, number)).collect();
         for (number, answer) in (0..).zip(["right", "right", "wrong"]) {
             cast(&mut jobs, &mut roster, number, replicas[usize::from(number)], digest(answer));
         }
         let job = jobs.get_mut(&JOB).unwrap();
-        (job.decided, job.correcting) = (1, 1);
+        job.decided = 1;
+        job.correcting = 1;
         job.unheld.insert(0);
         jobs.tally_mut(TASK).unwrap().state = TallyState::Decided(Decision {
             accepted: digest("right"),

@@ -83,7 +83,11 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster, standings: &Standings) 
     }
     let index = job.vacancies.first()?;
     let tally = job.tally(index)?;
-    let (mut missing, mut quarantined, mut small, mut old, mut without) = (None, Vec::new(), 0, 0, 0);
+    let mut missing = None;
+    let mut quarantined = Vec::new();
+    let mut small = 0;
+    let mut old = 0;
+    let mut without = 0;
     for (id, worker) in &alive {
         match dispatch::place(tally, id, worker) {
             Ok(_) => return None,

@@ -283,7 +283,8 @@ fn subtree<S: NodeStore>(number: u64, size: u64, store: &S) -> Result<Digest, S:
 /// # Errors
 /// If a node cannot be read or the range is empty.
 pub fn subtree_root<S: NodeStore>(leaves: Range<u64>, store: &S) -> Result<Digest, S::Error> {
-    let (mut start, count) = (leaves.start, leaves.end.saturating_sub(leaves.start));
+    let mut start = leaves.start;
+    let count = leaves.end.saturating_sub(leaves.start);
     let mut peaks = Vec::new();
     for bit in (0..u64::BITS).rev().filter(|bit| count >> bit & 1 == 1) {
         peaks.push(store.node(2 * start + (1 << bit) - 1)?);

@@ -99,7 +99,8 @@ impl Adaptive {
         let faulty = u128::from(self.faulty_ppm);
         let honest = MILLION.saturating_sub(faulty).max(1);
         let bound = u128::from(self.error_ppt) * MILLION / 10;
-        let (mut odds, mut lead) = (CERTAINTY, 0);
+        let mut odds = CERTAINTY;
+        let mut lead = 0;
         while odds > bound && lead < LEAD_MAX {
             odds = odds.saturating_mul(faulty).div_ceil(honest);
             lead += 1;
@@ -176,7 +177,9 @@ pub struct Tested {
 impl fmt::Display for Tested {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ballot = &self.counted.ballot.ballot;
-        let (worker, engine, index) = (ballot.worker.short(), ballot.domain.engine, ballot.replica.index);
+        let worker = ballot.worker.short();
+        let engine = ballot.domain.engine;
+        let index = ballot.replica.index;
         let how = if ballot.digest == self.accepted { "rightly" } else { "otherwise" };
         write!(f, "tested      {engine} of worker {worker} answered known task {index} {how}")
     }
@@ -197,8 +200,10 @@ pub struct BrokenSeal {
 impl fmt::Display for BrokenSeal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ballot = &self.ballot.ballot;
-        let (job, index) = (ballot.replica.job, ballot.replica.index);
-        let (worker, commitment) = (ballot.worker.short(), self.commitment.short());
+        let job = ballot.replica.job;
+        let index = ballot.replica.index;
+        let worker = ballot.worker.short();
+        let commitment = self.commitment.short();
         write!(f, "seal broken job {job} task {index}: worker {worker} had committed to {commitment}")
     }
 }
@@ -288,7 +293,9 @@ impl fmt::Display for LocatedFault {
             FaultClass::Dishonest => "dishonest; ",
             FaultClass::Unanswered => "unanswered; ",
         });
-        let (worker, winner, engine) = (worker.short(), winner.short(), domain.engine);
+        let worker = worker.short();
+        let winner = winner.short();
+        let engine = domain.engine;
         write!(
             f,
             "located     job {job} task {index}: {engine} of worker {worker} and worker {winner} part at {range} ({class}{rounds} \

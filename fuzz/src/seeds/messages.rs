@@ -74,7 +74,8 @@ pub fn welcomes() -> Vec<Welcome> {
 
 #[must_use]
 pub fn worker_messages() -> Vec<WorkerMessage> {
-    let (replica, compute_us) = (records::replica(), 10);
+    let replica = records::replica();
+    let compute_us = 10;
     let outcome = records::outcomes().first().map(job::outcome::Outcome::to_bytes);
     let mut messages = vec![
         WorkerMessage::Failed { replica, reason: "no such formula".to_owned() },
@@ -92,7 +93,8 @@ pub fn worker_messages() -> Vec<WorkerMessage> {
             records::ballots().into_iter().map(|signed| Ballot { worker: key.node_id(), ..signed.ballot });
         ballots.map(|ballot| BundleItem { ballot, outcome: outcome.clone(), compute_us }).collect()
     };
-    let (with_outcome, without) = (items(&outcome), items(&None));
+    let with_outcome = items(&outcome);
+    let without = items(&None);
     for items in [with_outcome[..1].to_vec(), with_outcome, without] {
         messages.push(WorkerMessage::Cast(BallotBundle::sign(items, &key)));
     }
@@ -183,7 +185,8 @@ pub fn leader_statuses() -> Vec<LeaderStatus> {
 
 #[must_use]
 pub fn group_requests() -> Vec<GroupRequest> {
-    let (file, ledger) = (BlobName::Outcome(Digest([5; 32])), TreeRoot { size: 7, root: Digest([8; 32]) });
+    let file = BlobName::Outcome(Digest([5; 32]));
+    let ledger = TreeRoot { size: 7, root: Digest([8; 32]) };
     vec![
         GroupRequest::Log { length_bytes: 9 },
         GroupRequest::Key,
@@ -199,7 +202,8 @@ pub fn group_requests() -> Vec<GroupRequest> {
 
 #[must_use]
 pub fn group_responses() -> Vec<GroupResponse> {
-    let (tree, members) = (TreeRoot { size: 7, root: Digest([8; 32]) }, [1, 2].into());
+    let tree = TreeRoot { size: 7, root: Digest([8; 32]) };
+    let members = [1, 2].into();
     let signed = Cosignature::new(&worker(1), coordinator().node_id(), tree, &members);
     vec![
         GroupResponse::Log(vec![1, 2, 3]),
@@ -322,7 +326,8 @@ pub fn responses() -> Vec<Response> {
 }
 
 fn open_vote() -> OpenVote {
-    let (name, operator) = ("ada".to_owned(), "alice".to_owned());
+    let name = "ada".to_owned();
+    let operator = "alice".to_owned();
     let voter = NamedVoter { name, operator, engine: Engine::Cpu, formula: Formula::Direct };
     let support =
         AnswerSupport { ballots: 1, ballots_needed: 2, audits: 0, audits_needed: 1, audits_failed: 0 };

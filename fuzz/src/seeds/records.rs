@@ -116,7 +116,8 @@ pub fn tasks() -> Vec<Task> {
 #[must_use]
 pub fn ballot(replica: ReplicaId, key: &SecretKey, outcome: &Outcome) -> Ballot {
     let operator = format!("operator-{}", key.node_id().short());
-    let (device, build) = ("a processor".to_owned(), "0.1.0".to_owned());
+    let device = "a processor".to_owned();
+    let build = "0.1.0".to_owned();
     let formula = wire::formula::Formula::Direct;
     Ballot {
         replica,
@@ -195,7 +196,8 @@ pub fn recorded_job() -> RecordedJob {
         let task = plan.task(index).map_or(TaskId(Digest([0; 32])), |task| task.id());
         ballot(ReplicaId { job, index, task, number: number.into() }, &worker(number), outcome)
     };
-    let (correct, wrong) = (true_outcome(1), true_outcome(2));
+    let correct = true_outcome(1);
+    let wrong = true_outcome(2);
     let range = Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([3; 16]) });
     let first = (1..=3).map(|number| cast(0, number, &correct).sign(&worker(number))).collect();
     let mut second = vec![cast(1, 1, &wrong).sign(&worker(1))];
@@ -231,8 +233,11 @@ fn submission(file: String) -> Option<(Plan, Submitted)> {
     let job = JobId::of_submission(text, digest, [42; 16]);
     let spec = JobSpec::parse(text).ok()?;
     let plan = Plan::new(&spec, Some(file.into())).ok()?;
-    let (nonce, submitter, policy) = ([42; 16], worker(200).node_id(), spec.policy);
-    let (text, answers) = (text.to_owned(), plan.answer_version());
+    let nonce = [42; 16];
+    let submitter = worker(200).node_id();
+    let policy = spec.policy;
+    let text = text.to_owned();
+    let answers = plan.answer_version();
     Some((plan, Submitted { job, nonce, submitter, policy, text, file: digest, answers }))
 }
 
@@ -270,7 +275,10 @@ fn decided(
     let disputed = ballots.windows(2).any(|pair| pair[0].ballot.digest != pair[1].ballot.digest);
     let mut ballots: Vec<_> = ballots.into_iter().map(counted).collect();
     ballots.sort_by_key(|counted| counted.ballot.ballot.worker);
-    let (quorum, opened_ms, audits, ways) = (2, BEGIN_MS, Vec::new(), None);
+    let quorum = 2;
+    let opened_ms = BEGIN_MS;
+    let audits = Vec::new();
+    let ways = None;
     Decided { job, index, task, verdict, quorum, opened_ms, disputed, ballots, equivocations, audits, ways }
 }
 
@@ -299,7 +307,8 @@ fn retired() -> Vec<Record> {
     let reasons = [QuarantineReason::Lasting(terms), QuarantineReason::Kind { worker, terms }];
     let quarantined = reasons
         .map(|reason| Record::Quarantined(Quarantined { worker, engine, reason, job: Some(replica.job) }));
-    let (salt, commitment) = (Salt([5; 32]), Digest([6; 32]));
+    let salt = Salt([5; 32]);
+    let commitment = Digest([6; 32]);
     let ballot = ballot.sign(&self::worker(3));
     let broken = BrokenSeal { ballot, salt, commitment };
     let mut records = vec![Record::Located(Box::new(fault)), Record::SealBroken(Box::new(broken))];
@@ -311,7 +320,9 @@ fn retired() -> Vec<Record> {
 #[must_use]
 pub fn entries() -> Vec<Entry> {
     let engines = vec![EngineIntroduction { engine: Engine::Gpu, device: "a card".to_owned() }];
-    let (name, operator, build) = ("w".to_owned(), "alice".to_owned(), "0.1.0".to_owned());
+    let name = "w".to_owned();
+    let operator = "alice".to_owned();
+    let build = "0.1.0".to_owned();
     let enrolled = Enrolment { worker: worker(1).node_id(), name, operator, engines, build };
     let mut records = vec![
         Record::Founded { coordinator: coordinator().node_id(), version: LEDGER_VERSION },

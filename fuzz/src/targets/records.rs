@@ -120,7 +120,8 @@ type Paths = (TreeRoot, TreeRoot, AuditPath, ConsistencyPath, Vec<Vec<u8>>);
 
 fn path_seeds() -> Vec<Vec<u8>> {
     let leaves: Vec<Vec<u8>> = (0..13).map(|number| vec![number; 3]).collect();
-    let (old, new) = (MerkleTree::new(leaves[..5].to_vec()), MerkleTree::new(leaves.clone()));
+    let old = MerkleTree::new(leaves[..5].to_vec());
+    let new = MerkleTree::new(leaves.clone());
     let paths = (0..13).filter_map(|position| {
         let path = new.path(position)?;
         let leaf = leaves.get(usize::try_from(position).ok()?)?.clone();

@@ -117,7 +117,8 @@ fn resolve(
     fd: i32,
     (path, length): (i32, i32),
 ) -> Result<Result<DataEntry, i32>> {
-    let (start, length) = (GuestAddress::of(path).0, GuestAddress::of(length).0);
+    let start = GuestAddress::of(path).0;
+    let length = GuestAddress::of(length).0;
     match entry(caller, fd) {
         None => return Ok(Err(BAD_FILE)),
         Some(DataEntry::File(..)) => return Ok(Err(NOT_DIRECTORY)),
@@ -218,7 +219,8 @@ pub(super) fn read(
         Some(DataEntry::Directory) => return Ok(IS_DIRECTORY),
         Some(DataEntry::File(index, offset)) => (index, offset),
     };
-    let (count, start) = (GuestAddress::of(count).0, offset.unwrap_or(own_offset));
+    let count = GuestAddress::of(count).0;
+    let start = offset.unwrap_or(own_offset);
     charge(&mut caller, count)?;
     let mut total = 0;
     for number in 0..count {

@@ -71,7 +71,9 @@ impl FlowGenerator {
         let last = match self.random.gen_range(0..14) {
             0 => format!("(br {}) (drop (i32.const 0))", self.forward_label()),
             1 | 2 => {
-                let (first, second, default) = (self.any_label(), self.any_label(), self.forward_label());
+                let first = self.any_label();
+                let second = self.any_label();
+                let default = self.forward_label();
                 format!("{DRAW} (i32.and (i32.const 3)) (br_table {first} {second} {default})")
             }
             3 if self.function > 0 => format!("(return_call $f{})", self.function - 1),
@@ -320,7 +322,8 @@ fn the_deepest_recursion_that_fuel_allows_still_works() {
     compile(&mut sandboxes.fuel, &program);
     compile(&mut sandboxes.own, &program);
     // The highest limit that stops the program before its stack overflows.
-    let (mut low, mut high) = (1, PLENTY);
+    let mut low = 1;
+    let mut high = PLENTY;
     while high - low > 1 {
         let middle = u64::midpoint(low, high);
         *(if run_until(&mut sandboxes.fuel, &program, None, middle).is_ok() {

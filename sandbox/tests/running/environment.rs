@@ -105,8 +105,8 @@ fn a_program_is_cached_and_its_runs_are_isolated() {
     let program = module_with(
         "(i32.store8 (i32.const 64) (i32.add (i32.load8_u (i32.const 64)) (i32.const 65))) (call $put (i32.const 1))",
     );
-    let (mut sandbox, mut order) =
-        (SandboxChild::start(), request(&program, Bounds::default(), vec![input(&[], ""), input(&[], "")]));
+    let mut sandbox = SandboxChild::start();
+    let mut order = request(&program, Bounds::default(), vec![input(&[], ""), input(&[], "")]);
     for _ in 0..2 {
         let SandboxResponse::Done(report) = sandbox.send(&order) else { panic!("it runs") };
         let a = Run::Ended { code: 0, output: b"A".to_vec() };

@@ -97,7 +97,8 @@ fn one_sandbox_runs_what_another_compiled() {
     let SandboxResponse::Compiled(code) = compiler.send(&order) else {
         panic!("a request without runs returns the compiled program")
     };
-    (order.program, order.runs) = (None, vec![input(&[], "")]);
+    order.program = None;
+    order.runs = vec![input(&[], "")];
     let expected = compiler.send(&order);
     assert!(matches!(expected, SandboxResponse::Done(_)));
     assert_eq!(

@@ -173,7 +173,8 @@ impl WatGenerator {
         let variables: String = [("f64", "d0"), ("f64", "d1"), ("f64", "d2"), ("f32", "s0"), ("f32", "s1")]
             .map(|(kind, name)| format!("({kind}.store (i32.const {}) (local.get ${name}))\n", self.slot()))
             .concat();
-        let (number, result) = (self.function, self.double(3));
+        let number = self.function;
+        let result = self.double(3);
         format!(
             "(func $f{number} (param $d0 f64) (param $s0 f32) (result f64)
                (local $d1 f64) (local $d2 f64) (local $s1 f32) (local $v v128) (local $turn i32)
@@ -189,13 +190,15 @@ impl WatGenerator {
 /// Generates a program that ends by writing its memory to standard output.
 fn program(seed: u64) -> String {
     let mut generator = WatGenerator { random: SmallRng::seed_from_u64(seed), function: 0 };
-    let (mut functions, mut calls) = (String::new(), String::new());
+    let mut functions = String::new();
+    let mut calls = String::new();
     for function in 0..FUNCTIONS {
         generator.function = function;
         functions += &generator.function();
-        let (double, single) = (generator.one_of(&DOUBLES), generator.one_of(&SINGLES));
-        let (offset, call) =
-            (64 + 8 * function, format!("(call $f{function} (f64.const {double}) (f32.const {single}))"));
+        let double = generator.one_of(&DOUBLES);
+        let single = generator.one_of(&SINGLES);
+        let offset = 64 + 8 * function;
+        let call = format!("(call $f{function} (f64.const {double}) (f32.const {single}))");
         calls.extend(["(f64.store (i32.const ", &offset.to_string(), ") ", &call, ")\n"]);
     }
     program_of(&functions, &calls)
@@ -251,7 +254,8 @@ fn a_vector_of_nans_has_canonical_bits_after_any_two_instructions() {
         steps.extend(["add", "pmin", "pmax"].map(|name| format!("(v128.const f64x2 1 2) {shape}.{name}")));
         steps.push(format!("{shape}.extract_lane 1 {}.sqrt {shape}.splat", &shape[..3]));
     }
-    let (mut stores, mut address) = (String::new(), 2048);
+    let mut stores = String::new();
+    let mut address = 2048;
     for shape in shapes {
         for (first, second) in steps.iter().flat_map(|first| steps.iter().map(move |second| (first, second)))
         {

@@ -162,7 +162,8 @@ impl GpuPool {
     /// Opens `adapters`. An unusable adapter is skipped with a warning, and the worker uses the others or
     /// only the CPU.
     pub(crate) fn open(adapters: &[GpuAdapter], options: GpuOptions) -> Self {
-        let (mut slots, mut still_compiling) = (Vec::new(), Vec::new());
+        let mut slots = Vec::new();
+        let mut still_compiling = Vec::new();
         for adapter in adapters {
             match open(adapter, options) {
                 Ok(opened) => {
@@ -287,7 +288,8 @@ impl GpuPool {
                         device = slot.device, kernels = %engine.variant(),
                         "a GPU is in service again: its known-answer tests passed"
                     );
-                    (state.engine, state.factor_words_min) = (Arc::new(engine), factor_words_min);
+                    state.engine = Arc::new(engine);
+                    state.factor_words_min = factor_words_min;
                     state.reopen_delay = None;
                     true
                 }
@@ -336,7 +338,8 @@ impl worker::gpus::Gpus for GpuPool {
             slot.engine().in_service() && slot.with_state(|state| state.factor_words_min.is_some())
         };
         let free = self.slots.iter().filter(multiplies).min_by_key(|slot| Arc::strong_count(slot))?;
-        let (slot, failure) = (Arc::clone(free), Arc::clone(&self.failure));
+        let slot = Arc::clone(free);
+        let failure = Arc::clone(&self.failure);
         let (engine, factor_words_min) = slot
             .with_state(|state| (Arc::clone(&state.engine), state.factor_words_min.unwrap_or(usize::MAX)));
         let device = slot.model.clone();

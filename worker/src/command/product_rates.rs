@@ -38,7 +38,8 @@ pub(crate) fn on_cpu(threads: usize) -> Result<ProductRow, SurveyError> {
         Ok::<_, SurveyError>(true)
     })?;
     let plural = if threads == 1 { "" } else { "s" };
-    let (engine, variant) = (engine::cpu_name(), format!("{threads} thread{plural}"));
+    let engine = engine::cpu_name();
+    let variant = format!("{threads} thread{plural}");
     Ok(ProductRow { engine, variant, products })
 }
 
@@ -59,7 +60,8 @@ pub(crate) fn on_gpu(engine: &GpuEngine, peak_operations_per_s: f64) -> Result<P
 fn measure<E>(multiply: impl Fn(&[u64], &[u64]) -> Result<bool, E>) -> Result<Vec<ProductTiming>, E> {
     let mut all = Vec::new();
     for words in WORDS {
-        let (a, b) = (product::sample(words, 1 << 40), product::sample(words, 1 << 41));
+        let a = product::sample(words, 1 << 40);
+        let b = product::sample(words, 1 << 41);
         // This warm-up run creates the buffers and kernels.
         if !multiply(&a, &b)? {
             break;

@@ -100,7 +100,9 @@ fn run_reference(program: &RangeProgram, last: i128) {
 
 /// Returns the values per second. The range doubles until a run is long enough to measure.
 fn rate<E>(run: impl Fn(i128) -> Result<(), E>) -> Result<f64, E> {
-    let (mut last, mut best, mut runs) = (FIRST_VALUES, 0.0_f64, 0);
+    let mut last = FIRST_VALUES;
+    let mut best = 0.0_f64;
+    let mut runs = 0;
     while runs < RUNS && last < VALUES_MAX {
         let start = Instant::now();
         run(last)?;

@@ -46,7 +46,8 @@ pub(crate) fn on_cpu(engine: String, variant: String) -> Result<ResidueRates, Se
     let residues_per_s = rate(EXPRESSIONS_MAX, |count| {
         residues(&expressions(count), &primes, &control).map(|rows| rows.len() * primes.len())
     })?;
-    let (series, primes) = (HypergeometricSeries::chudnovsky(), &primes[..SERIES_PRIMES]);
+    let series = HypergeometricSeries::chudnovsky();
+    let primes = &primes[..SERIES_PRIMES];
     let terms_per_s = rate(TERMS_MAX, |terms| {
         series_residues(&series, 1..terms + 1, primes, &control).map(|_| term_evaluations(terms))
     })?;
@@ -60,7 +61,8 @@ pub(crate) fn on_gpu(engine: &GpuEngine, peak_operations_per_s: f64) -> Result<R
     let residues_per_s = rate(EXPRESSIONS_MAX, |count| {
         engine.residues(&expressions(count), &primes, &control).map(|rows| rows.len() * primes.len())
     })?;
-    let (series, primes) = (HypergeometricSeries::chudnovsky(), &primes[..SERIES_PRIMES]);
+    let series = HypergeometricSeries::chudnovsky();
+    let primes = &primes[..SERIES_PRIMES];
     let terms_per_s = rate(TERMS_MAX, |terms| {
         engine.series_residues(&series, 1..terms + 1, primes, &control).map(|_| term_evaluations(terms))
     })?;
@@ -95,7 +97,9 @@ fn expressions(count: u64) -> Vec<ResidueProgram> {
 /// Returns the best rate in items per second. The size doubles until a run is long enough to measure or
 /// reaches `size_max`.
 fn rate<E>(size_max: u64, run: impl Fn(u64) -> Result<usize, E>) -> Result<f64, E> {
-    let (mut size, mut best, mut runs) = (1 << 6, 0.0_f64, 0);
+    let mut size = 1 << 6;
+    let mut best = 0.0_f64;
+    let mut runs = 0;
     while runs < RUNS {
         let start = Instant::now();
         let items = run(size)?;
@@ -127,10 +131,13 @@ fn print_column(
     share: impl Fn(&ResidueRates) -> Option<f64>,
 ) {
     println!("{:<44}{:<12}{unit:>12}{:>12}{:>12}{:>8}", "engine", "variant", "/1 thread", "/all", "peak");
-    let (one, all) = (rows.first().map_or(1.0, &rate), rows.get(1).map_or(1.0, &rate));
+    let one = rows.first().map_or(1.0, &rate);
+    let all = rows.get(1).map_or(1.0, &rate);
     for row in rows {
         let share = share(row).map_or_else(String::new, |share| format!("{:.1} %", share * 100.0));
-        let (engine, variant, rate) = (&row.engine, &row.variant, rate(row));
+        let engine = &row.engine;
+        let variant = &row.variant;
+        let rate = rate(row);
         println!(
             "{engine:<44}{variant:<12}{:>12}{:>12.2}{:>12.2}{share:>8}",
             format_si(rate),
@@ -141,7 +148,8 @@ fn print_column(
 }
 
 pub(crate) fn to_json(rows: &[ResidueRates]) -> Vec<Value> {
-    let (one, all) = (rows.first(), rows.get(1));
+    let one = rows.first();
+    let all = rows.get(1);
     let ratio = |row: &ResidueRates, to: Option<&ResidueRates>, rate: fn(&ResidueRates) -> f64| {
         to.map(|to| rate(row) / rate(to))
     };

@@ -206,7 +206,8 @@ struct EngineRates {
 
 pub(crate) fn bench(arguments: &WorkerBenchArguments) -> Result<ExitCode, SurveyError> {
     let threads = arguments.threads.unwrap_or_else(config::threads_available).get();
-    let (after, choices) = (arguments.after, arguments.gpu.clone());
+    let after = arguments.after;
+    let choices = arguments.gpu.clone();
     let (sender, events) = mpsc::sync_channel(1);
     let measuring = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
         // The receiver is gone after the deadline.
@@ -257,7 +258,8 @@ fn measure(
 }
 
 fn measure_cpu(workload: Workload, threads: usize, after: u64) -> Result<WorkloadRates, SurveyError> {
-    let (engine, variant) = (engine::cpu_name(), range_rates::variant_name("", threads));
+    let engine = engine::cpu_name();
+    let variant = range_rates::variant_name("", threads);
     Ok(match workload {
         Workload::Digits => {
             let terms_per_s = cpu_rate(threads, after)?;
@@ -547,7 +549,8 @@ mod tests {
     /// Returns the events of `count` finished workloads.
     fn measured(count: usize) -> impl Iterator<Item = BenchEvent> {
         (0..count).map(|_| {
-            let (engine, variant) = (String::new(), String::new());
+            let engine = String::new();
+            let variant = String::new();
             let row = DigitRateRow { engine, variant, terms_per_s: 5.0, share_of_peak: None };
             BenchEvent::Measured(WorkloadRates::Digits(row))
         })

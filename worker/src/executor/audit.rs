@@ -63,7 +63,9 @@ impl Executor {
         } else {
             None
         };
-        let (weight, engine, control) = (task.weight(), work.method.0, work.control.clone());
+        let weight = task.weight();
+        let engine = work.method.0;
+        let control = work.control.clone();
         let evidence = AuditInput { task, order, outcome, witness };
         let executor = self.clone();
         self.in_slot((weight, memory), engine, control, move || executor.test(&evidence, &work)).await
@@ -92,7 +94,8 @@ impl Executor {
             audit::AuditError::Impossible(reason) => NotComputed::Failed(reason),
         })?;
         let elapsed = start.elapsed();
-        let (prover, index) = (order.prover.short(), work.replica.index);
+        let prover = order.prover.short();
+        let index = work.replica.index;
         let passed = match finding {
             AuditFinding::Passed { .. } => {
                 info!(%prover, index, ?elapsed, "an outcome passed its audit");

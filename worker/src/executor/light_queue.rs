@@ -100,7 +100,8 @@ impl LightQueue {
 fn run(queue: &Arc<LightQueue>, executor: Executor) {
     let began = Instant::now();
     let mut buffered: Vec<Completed> = Vec::new();
-    let (mut flushed_at, mut last_took) = (began, Duration::ZERO);
+    let mut flushed_at = began;
+    let mut last_took = Duration::ZERO;
     while let Some((work, bytes)) = queue.dequeue(&executor) {
         let is_same_job = buffered.last().is_none_or(|last| last.replica.job == work.replica.job);
         let may_hold = is_same_job && last_took < QUICK_TASK_MAX && flushed_at.elapsed() < BUFFER_TIME_MAX;

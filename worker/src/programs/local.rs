@@ -44,7 +44,8 @@ impl LocalPrograms {
         let (Some(files), Some(Task::Program(first))) = (plan.files().cloned(), plan.task(0)) else {
             return Ok(None);
         };
-        let (sandboxes, pieces) = (Sandboxes::next_to_current_exe()?, Arc::clone(pieces));
+        let sandboxes = Sandboxes::next_to_current_exe()?;
+        let pieces = Arc::clone(pieces);
         Ok(Some(Arc::new(Self { sandboxes, files, pieces, first, outcomes: Mutex::default() })))
     }
 
@@ -65,7 +66,8 @@ impl LocalPrograms {
         let Some(ProgramStep::Runs(numbers)) = self.first.step() else {
             return Err("the job has no runs".to_owned());
         };
-        let (first, began) = (self.reports(numbers.clone())?, Instant::now());
+        let first = self.reports(numbers.clone())?;
+        let began = Instant::now();
         Ok(([first, self.reports(numbers)?], began.elapsed()))
     }
 

@@ -154,7 +154,8 @@ impl Sandboxes {
         if runs.is_empty() {
             return Ok(Vec::new());
         }
-        let (digest, count) = (launch.prepared.unwrap_or(launch.code.digest), runs.len());
+        let digest = launch.prepared.unwrap_or(launch.code.digest);
+        let count = runs.len();
         let (mut process, program) =
             if let Some(process) = self.take_idle(|process| process.programs.contains_key(&digest)) {
                 (process, None)
@@ -224,8 +225,9 @@ impl Sandboxes {
             done: Condvar::new(),
             wanted: Mutex::new(Instant::now()),
         };
-        let (compilation, idle, sandbox) =
-            (Arc::new(compilation), Arc::clone(&self.idle), self.program.clone());
+        let compilation = Arc::new(compilation);
+        let idle = Arc::clone(&self.idle);
+        let sandbox = self.program.clone();
         let shared = Arc::clone(&compilation);
         let work = move || {
             let result = compile(&sandbox, request, &|| shared.is_wanted()).map(|(compiled, process)| {

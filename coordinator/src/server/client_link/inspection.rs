@@ -30,7 +30,8 @@ pub(super) fn inspect(
     shared: &ServerContext,
 ) {
     let may_be_lost = context.removed.is_none() && context.state == JobState::Incomplete;
-    let (job, findings) = (context.job, &mut context.outcomes);
+    let job = context.job;
+    let findings = &mut context.outcomes;
     for (index, digest) in &verdicts.accepted {
         if may_be_lost && !shared.outcomes.holds(job, digest) {
             findings.lost.insert(*index);

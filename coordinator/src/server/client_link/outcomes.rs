@@ -26,7 +26,8 @@ pub(super) async fn send(
 ) -> Result<(), ClientRequestError> {
     let mut encoder =
         OutcomeEncoder { stream, shared, job: result.context.job, buffer: Vec::new(), absent: 0 };
-    let (tasks, mut next) = (result.definition.plan.tasks(), 0);
+    let tasks = result.definition.plan.tasks();
+    let mut next = 0;
     // Another job may still hold the outcomes of a removed value.
     for (index, digest) in verdicts.accepted.range(..tasks).filter(|_| result.context.removed.is_none()) {
         encoder.absent += index - next;

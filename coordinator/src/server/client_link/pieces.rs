@@ -25,7 +25,8 @@ pub(super) async fn receive(
         Err(error @ FrameError::OverLimit { .. }) => return Ok(Response::Error(format!("piece: {error}"))),
         bytes => bytes?,
     };
-    let (files, cache) = (shared.ledger.files().clone(), Arc::clone(&shared.pieces));
+    let files = shared.ledger.files().clone();
+    let cache = Arc::clone(&shared.pieces);
     let stored = task::spawn_blocking(move || {
         files.put(digest, bytes.into()).map(|()| {
             let held = cache.hold(&[digest]);

@@ -31,7 +31,8 @@ pub(super) async fn write(
     result: JobResult,
     shared: &ServerContext,
 ) -> Result<ReadyResult, ClientRequestError> {
-    let (job, in_memory) = (result.context.job, is_in_memory(&result));
+    let job = result.context.job;
+    let in_memory = is_in_memory(&result);
     let write = move |shared: &ServerContext| {
         write_now(result, shared)
             .map_err(|error| ClientRequestError::Refused(format!("job {job} has no result: {error}")))
@@ -40,7 +41,9 @@ pub(super) async fn write(
 }
 
 fn write_now(mut result: JobResult, shared: &ServerContext) -> io::Result<ReadyResult> {
-    let (job, entries, mut verdicts) = (result.context.job, result.entries.take(), Verdicts::default());
+    let job = result.context.job;
+    let entries = result.entries.take();
+    let mut verdicts = Verdicts::default();
     let each_entry = |take: &mut dyn FnMut(Entry) -> io::Result<()>| match &entries {
         Some(entries) => entries.iter().cloned().try_for_each(take),
         None => shared
@@ -71,11 +74,9 @@ pub(super) async fn send(
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     let ReadyResult { result, verdicts, written: WrittenReport { brief, report, ballots } } = ready;
-    let (text, file, brief) = (
-        &result.definition.submitted.text,
-        result.definition.file.clone().filter(|_| with_file),
-        brief.filter(|_| with_brief),
-    );
+    let text = &result.definition.submitted.text;
+    let file = result.definition.file.clone().filter(|_| with_file);
+    let brief = brief.filter(|_| with_brief);
     let header = Response::Result {
         job_bytes: text.len() as u64,
         file_bytes: file.as_ref().map(|file| file.len() as u64),

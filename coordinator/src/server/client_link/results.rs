@@ -151,7 +151,8 @@ pub(super) async fn send(
     awaited_by: Option<&Connection>,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
-    let (mut draft, mut sent_work) = (Draft::of(job), None);
+    let mut draft = Draft::of(job);
+    let mut sent_work = None;
     if let Some(connection) = awaited_by {
         let mut waiter = JobWaiter::begin(job, connection, shared).await?;
         while waiter.still_running().await? {
@@ -199,7 +200,8 @@ type Signed = (Vec<u8>, Verdicts);
 
 /// Signs the certificate. Also returns the late entries that the client does not have yet.
 fn sign(job: JobId, mut draft: Draft, shared: &ServerContext) -> Result<(Vec<u8>, Signed), CertificateError> {
-    let (end, mut entries) = (draft.update(&shared.ledger)?, Vec::new());
+    let end = draft.update(&shared.ledger)?;
+    let mut entries = Vec::new();
     while let chunk = draft.take_chunk()?
         && !chunk.is_empty()
     {

@@ -220,7 +220,8 @@ impl Core {
             CoreEvent::EvidenceFetched(fetched) => self.on_evidence_fetched(fetched),
             CoreEvent::Compared { worker, replica, accepted, difference } => {
                 if let Some(text) = difference {
-                    let (job, index) = (replica.job, replica.index);
+                    let job = replica.job;
+                    let index = replica.index;
                     self.record(Record::Noted { job, index, worker, topic: NoteTopic::Difference, text });
                 }
                 self.driver.order(worker, Order::Correct { replica, accepted });
@@ -259,7 +260,8 @@ impl Core {
         }
         let engines = introduction.engines.clone();
         info!(worker = %worker.short(), name = %introduction.name, %operator, "worker joined");
-        let (name, build) = (introduction.name, introduction.build);
+        let name = introduction.name;
+        let build = introduction.build;
         let enrolment =
             Enrolment { worker, name, operator: operator.clone(), engines: introduction.engines, build };
         let members = self.state().members();
@@ -302,7 +304,8 @@ impl Core {
                 let failed = Input::ReplicaFailed { worker, replica, reason: reason.clone() };
                 self.note_failure(worker, &replica, &reason);
                 self.apply_input(failed).inspect(|()| {
-                    let (worker, index) = (worker.short(), replica.index);
+                    let worker = worker.short();
+                    let index = replica.index;
                     warn!(%worker, index, %reason, "a worker cannot run a replica");
                 })
             }
@@ -333,7 +336,8 @@ impl Core {
     /// coordinator hold at most one short outcome per leased replica.
     fn on_ballot(&mut self, worker: NodeId, received: BundleItem<AuthenticBallot>) {
         let BundleItem { ballot, outcome, compute_us } = received;
-        let (replica, digest) = (ballot.ballot().replica, ballot.ballot().digest);
+        let replica = ballot.ballot().replica;
+        let digest = ballot.ballot().digest;
         let input = Input::BallotCast { ballot, outcome_held: outcome.is_some(), compute_us };
         let now_ms = self.now_ms();
         if let Err(rejected) = self.driver.handle(input, now_ms) {

@@ -46,8 +46,10 @@ impl Core {
         shared: &ServerContext,
         events: mpsc::Receiver<CoreEvent>,
     ) -> Result<Self, RestoreError> {
-        let (applied, rows) = (shared.ledger.applied()?, shared.ledger.job_rows()?);
-        let (last_ms, now_ms) = (shared.ledger.head()?.head.at_ms, unix_now_ms());
+        let applied = shared.ledger.applied()?;
+        let rows = shared.ledger.job_rows()?;
+        let last_ms = shared.ledger.head()?.head.at_ms;
+        let now_ms = unix_now_ms();
         shared.admission.set_members((**applied.state.members()).clone());
         let mut core = Self {
             driver: Driver::new(Machine::new(options.vote, seed)),
@@ -98,7 +100,8 @@ impl Core {
         ledger: &LedgerReader,
         rows: &JobRows,
     ) -> Result<Takeover, RestoreError> {
-        let (mut plans, mut missing) = (BTreeMap::<JobId, Box<dyn Tasks>>::new(), BTreeSet::new());
+        let mut plans = BTreeMap::<JobId, Box<dyn Tasks>>::new();
+        let mut missing = BTreeSet::new();
         for (id, job) in applied.state.jobs() {
             if job.end.is_some() && job.task_count().is_none() {
                 self.abandoned_task_counts.insert(id, ledger.task_count(id, job));

@@ -103,7 +103,8 @@ pub(super) fn describe(plan: &Plan, given: &LocalPieces) -> Vec<String> {
         } else {
             "--data FILE compares a file with them"
         };
-        let (name, bytes) = (quoted(name), with_commas(list.length_bytes));
+        let name = quoted(name);
+        let bytes = with_commas(list.length_bytes);
         format!("the program had /data/{name}, whose {bytes} bytes are named by digests; {state}")
     };
     plan.files().into_iter().flat_map(|files| &files.long().data).map(describe).collect()

@@ -72,7 +72,8 @@ impl CertificateCheck {
             }
         }
         if let Some(value) = &self.uncompared_value {
-            let (file, value) = (self.file.display(), value.display());
+            let file = self.file.display();
+            let value = value.display();
             let _ = writeln!(text, "to compare the value: coordinator verify {file} --value {value}");
         }
         text
@@ -229,7 +230,8 @@ fn differences(found: &Findings) -> Vec<String> {
         let axes = found.spread.iter().filter(|spread| (spread.values_min <= 1) == alike);
         axes.map(|spread| spread.axis).collect::<Vec<_>>().join(", ")
     };
-    let (different, alike) = (named(false), named(true));
+    let different = named(false);
+    let alike = named(true);
     let mut sentences = Vec::new();
     if !different.is_empty() {
         sentences

@@ -37,7 +37,9 @@ pub(super) fn compare(file: &mut File, task: &Task, accepted: Digest) -> io::Res
     let mut hasher = DigitsHasher::new(bytes);
     hasher.update(integer_part.as_bytes());
     hasher.update(b".");
-    let (mut found, mut piece, mut has_more) = (0, Vec::with_capacity(1 << 16), false);
+    let mut found = 0;
+    let mut piece = Vec::with_capacity(1 << 16);
+    let mut has_more = false;
     for digit in digits(file, start)? {
         if found == decimals {
             has_more = true;
@@ -75,7 +77,8 @@ fn first_difference(
     decimals: u64,
 ) -> io::Result<Option<Difference>> {
     let mut digits = digits;
-    let (mut number, mut precision) = (0, 1000);
+    let mut number = 0;
+    let mut precision = 1000;
     while number < decimals.min(COMPUTED_DECIMALS_MAX) {
         let Some(computed) = first_decimals(task, decimals.min(precision)) else { return Ok(None) };
         let Some((_, computed)) = computed.split_once('.') else { return Ok(None) };
@@ -85,7 +88,8 @@ fn first_difference(
             };
             number += 1;
             if found != computed {
-                let (found, computed) = (found.into(), computed.into());
+                let found = found.into();
+                let computed = computed.into();
                 return Ok(Some(Difference::Decimal { number, found, computed }));
             }
         }

@@ -256,8 +256,8 @@ impl<R: Read> ValueComparer<R> {
         if let Some(difference) = self.difference {
             return Ok(Compared::Differs(difference));
         }
-        let (bytes, mut is_exact) =
-            (self.bytes + u64::from(self.lacks_final_newline), !self.lacks_final_newline);
+        let bytes = self.bytes + u64::from(self.lacks_final_newline);
+        let mut is_exact = !self.lacks_final_newline;
         for byte in BufReader::new(&mut self.file).bytes() {
             is_exact = false;
             if !byte?.is_ascii_whitespace() {

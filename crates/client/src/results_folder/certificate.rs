@@ -139,7 +139,9 @@ impl<'c> CertificateFile<'c> {
     /// # Errors
     /// If the connection breaks or writing fails.
     pub async fn finish(self) -> Result<(), CommandError> {
-        let (client, job, path) = (self.client, self.job, self.path.clone());
+        let client = self.client;
+        let job = self.job;
+        let path = self.path.clone();
         if self.try_finish()? {
             return Ok(());
         }

@@ -152,7 +152,10 @@ impl<'b> CheckpointReader<'b> {
     }
 
     fn number(&mut self) -> Result<StoredNumber, CheckpointFault> {
-        let (twos, error, form, length) = (self.word()?, self.word()?, self.word()?, self.word()?);
+        let twos = self.word()?;
+        let error = self.word()?;
+        let form = self.word()?;
+        let length = self.word()?;
         let limbs = self.words(length / 2)?;
         let magnitude = Integer::from_digits(limbs, Order::Lsf);
         let value = if length % 2 == 1 { -magnitude } else { magnitude };

@@ -245,7 +245,8 @@ impl CheckpointStage<'_> {
             return None;
         }
         let entries = self.state.entries();
-        let (first, last) = (CheckpointKey { stage: self.id, from: 0, to: 0 }, u64::MAX);
+        let first = CheckpointKey { stage: self.id, from: 0, to: 0 };
+        let last = u64::MAX;
         let stage_entries = entries.range(first..=CheckpointKey { from: 0, to: last, ..first });
         stage_entries.filter(|(_, origin)| **origin == WrittenBy::EarlierRun).map(|(key, _)| key.to).max()
     }

@@ -173,7 +173,8 @@ impl<'c> ResidueChecks<'c> {
         integer: impl Fn(&mut N) -> &mut CheckedInt,
         make: impl Fn(&Self) -> Result<[N; COUNT], Interrupted>,
     ) -> Result<[N; COUNT], Interrupted> {
-        let (control, reducer) = (self.control, &self.reducer);
+        let control = self.control;
+        let reducer = &self.reducer;
         let make = |method| make(&Self { control, reducer: Arc::clone(reducer), deferred: Some(method) });
         let verify = |mut numbers: [N; COUNT]| {
             for number in numbers.iter_mut().map(&integer) {
@@ -263,7 +264,8 @@ impl<'c> ResidueChecks<'c> {
         let form =
             if is_minus { self.prime().subtract(shifted, b.form) } else { self.prime().add(shifted, b.form) };
         self.compute_checked(site, form, |_| {
-            let (a, b) = (&a.value, &b.value);
+            let a = &a.value;
+            let b = &b.value;
             let mut sum = with_room((a.as_limbs().len() + shift(up) / 64 + 1).max(b.as_limbs().len()) + 1);
             if up > 0 {
                 sum.assign(a << shift(up));
@@ -312,7 +314,8 @@ impl<'c> ResidueChecks<'c> {
             (high, low)
         };
         let verify = |(high, low): (Integer, Integer)| {
-            let (high, low) = (self.wrap(high), self.wrap(low));
+            let high = self.wrap(high);
+            let low = self.wrap(low);
             let form = self.prime().add(self.prime().product(high.form, up), low.form);
             self.agree(form, a.form).then_some((high, low))
         };
@@ -390,7 +393,8 @@ impl<'c> ResidueChecks<'c> {
         let make = |method| product::div_rem(&a.value, &b.value, method);
         let verify = |(quotient, remainder): (Integer, Integer)| {
             let is_in_range = remainder >= 0 && remainder < b.value;
-            let (quotient, remainder) = (self.wrap(quotient), self.wrap(remainder));
+            let quotient = self.wrap(quotient);
+            let remainder = self.wrap(remainder);
             let form = self.prime().add(self.prime().product(quotient.form, b.form), remainder.form);
             (self.agree(form, a.form) && (is_in_range || self.control.checks_disabled()))
                 .then_some((quotient, remainder))
@@ -501,7 +505,8 @@ fn take_decimals(fraction: &mut [u64], places: &mut [u8]) {
         let mut carry = 0;
         for limb in &mut *fraction {
             let product = u128::from(*limb) * power + u128::from(carry);
-            (*limb, carry) = (product as u64, (product >> 64) as u64);
+            *limb = product as u64;
+            carry = (product >> 64) as u64;
         }
         for place in places.iter_mut().rev() {
             *place = b'0' + (carry % 10) as u8;
@@ -538,7 +543,8 @@ mod tests {
     fn a_flipped_bit_in_an_exact_quotient_is_detected_and_the_retry_succeeds() {
         let control = drilled(Site::Merge, 5);
         let checks = ResidueChecks::new(&control);
-        let (multiple, factor) = (checks.wrap(-1_001 * 12_345), checks.wrap(1_001));
+        let multiple = checks.wrap(-1_001 * 12_345);
+        let factor = checks.wrap(1_001);
         let divisor = ExactDivisor::new(factor.value(), 64, MulBackend::Fast(&control));
         let quotient = checks.exact_quotient(Site::Merge, &multiple, (&factor, &divisor)).unwrap();
         assert_eq!((quotient.into_value(), control.failed_checks()), (Integer::from(-12_345), 1));

@@ -150,7 +150,8 @@ fn convert_by_gmp(
     let high = checks.sum(SITE, (&width, 0), &low, false)?;
     drop(width);
     let (low, high) = join(|| checks.split(SITE, &low, point), || checks.truncate(SITE, &high, point));
-    let ((low, remainder), high) = (low?, high?);
+    let (low, remainder) = low?;
+    let high = high?;
     let is_proven = low.value() == high.value();
     let for_witness = output == RadixOutput::TextAndTrace;
     if !is_proven || for_witness && !cannot_carry(&remainder, point, (decimals.into(), units)) {
@@ -310,7 +311,8 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
             self.checks.split(Site::RadixConversion, &enclosure.low, u64::from(self.bits()))?;
         drop(enclosure);
         let integer_part = whole.value().to_string_radix(10);
-        let (digits, decimals) = (shift(self.digits()), decimals as usize);
+        let digits = shift(self.digits());
+        let decimals = decimals as usize;
         let mut text = vec![b'0'; integer_part.len() + 1 + digits];
         let (head, places) = text.split_at_mut(integer_part.len() + 1);
         head[..integer_part.len()].copy_from_slice(integer_part.as_bytes());
@@ -417,7 +419,8 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
     ) -> Result<(CheckedInt, CheckedInt, CheckedInt), Interrupted> {
         const SITE: Site = Site::RadixConversion;
         let half_digits = self.leaf_digits << below;
-        let (whole_bits, half_bits) = (self.bits[below + 1], self.bits[below]);
+        let whole_bits = self.bits[below + 1];
+        let half_bits = self.bits[below];
         let upper = self.checks.truncate(SITE, fraction, whole_bits - half_bits)?;
 
         // F * 10^h / 2^B = F * 5^h / 2^(B - h), so the bits of F above B - h affect only the integer part.

@@ -54,7 +54,8 @@ fn factorial_terms(scale: u32, bits: u64) -> u64 {
 /// `q >= 2^K K!` after `K` triples. With `2^K K! >= 2^(bits / 2 + 1)`, the error of the convergent is below
 /// 1/4 ulp. The division rounds down, so the total error is below 2 ulps.
 pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
-    let (checks, control) = (reals.checks, reals.checks.control());
+    let checks = reals.checks;
+    let control = reals.checks.control();
     let triples = factorial_terms(2, reals.bits / 2 + 2);
     let [x_numerator, _, x_denominator, _] = control.phase("product tree", || {
         let progress = PhaseProgress::tree(control, triples, 0, 700);
@@ -99,7 +100,8 @@ impl TripleTree<'_, '_> {
         (from, to): (u64, u64),
         columns: NeededColumns,
     ) -> Result<(Matrix, Duration), Interrupted> {
-        let (checks, triples) = (self.checks, to - from);
+        let checks = self.checks;
+        let triples = to - from;
         let started = Instant::now();
         if triples <= BLOCK_TRIPLES {
             let mut product = triple(from, checks);
@@ -119,7 +121,8 @@ impl TripleTree<'_, '_> {
         let left = || self.product((from, middle), NeededColumns::Both);
         let right = || self.product((middle, to), columns);
         let (left, right) = if parallel { join(left, right) } else { (left(), right()) };
-        let ((left, left_unsaved), (right, right_unsaved)) = (left?, right?);
+        let (left, left_unsaved) = left?;
+        let (right, right_unsaved) = right?;
         let started = Instant::now();
         self.progress.merged(triples)?;
         let product = times(&left, &right, columns, (Site::Merge, checks), parallel)?;
@@ -160,7 +163,8 @@ fn matches_product(loaded: &LoadedCheckpoint, (from, to): (u64, u64), columns: N
         rows = rows.map(|[x, y]| [entry(x, first, y, middle), entry(x, middle, y, last)]);
     }
     if columns == NeededColumns::First {
-        (rows[0][1], rows[1][1]) = (0, 0);
+        rows[0][1] = 0;
+        rows[1][1] = 0;
     }
     loaded.numbers.iter().map(|number| loaded.form(number)).eq(rows.into_iter().flatten())
         && loaded.numbers.iter().all(|number| number.is_exact() && number.exponent == 0)

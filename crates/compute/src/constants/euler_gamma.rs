@@ -120,7 +120,8 @@ pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
 /// that is below `1/10` ulp. The term `K / I^2` is below `4 e^(-4N)`, so it needs only half the precision.
 pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     let n = Argument::at_least((bits_to_nats(reals.bits) / 8 + 1).max(8), &[8, 9, 10, 12, 14, 15]);
-    let (checks, control) = (reals.checks, reals.checks.control());
+    let checks = reals.checks;
+    let control = reals.checks.control();
     let precision = reals.bits + GUARD_BITS;
     let mut terms = n.value() * 4_971 / 1_000 + 64;
     let BesselSums { numerator, denominator, bessel, divisor } = control.phase("binary splitting", || {
@@ -159,7 +160,8 @@ fn correction(
     (bessel, divisor): (&ApproxInt, &ApproxInt),
     reals: &Reals<'_, '_>,
 ) -> Result<Fixed, Interrupted> {
-    let (checks, precision) = (reals.checks, reals.bits / 2 + GUARD_BITS);
+    let checks = reals.checks;
+    let precision = reals.bits / 2 + GUARD_BITS;
     // The ratio of term k to term k - 1 is (2k - 1)^3 / (32 k N^2).
     let odd = PolynomialFactor { coefficients: vec![-1, 2], power: 3 };
     let index = PolynomialFactor { coefficients: vec![0, 1], power: 1 };
@@ -177,7 +179,8 @@ fn correction(
         let square = root.times(&root, checks, Site::Arithmetic, precision)?;
         number.times(&square, checks, Site::Arithmetic, precision)
     };
-    let (numerator, denominator) = (times_square(&numerator, divisor)?, times_square(&denominator, bessel)?);
+    let numerator = times_square(&numerator, divisor)?;
+    let denominator = times_square(&denominator, bessel)?;
     Ok(reals.ratio((numerator, &Integer::from(1)), (denominator, &Integer::from(4 * n.value())))?.0)
 }
 
@@ -256,7 +259,8 @@ impl BesselTree<'_, '_> {
         let left = || self.split(from, middle, true);
         let right = || self.split(middle, to, needs_p);
         let (left, right) = if terms >= PARALLEL_TERMS { join(left, right) } else { (left(), right()) };
-        let (left, right) = (left?, right?);
+        let left = left?;
+        let right = right?;
         let started = Instant::now();
         self.progress.merged(terms)?;
         let mut node = self.merge(&left, &right, needs_p, terms >= PARALLEL_TERMS)?;
@@ -299,9 +303,14 @@ impl BesselTree<'_, '_> {
     /// Computes P, Q, T, C, D and V for a range modulo a prime, term by term.
     fn residues(&self, prime: &Modulus, (from, to): (u64, u64)) -> [u64; 6] {
         let times = |left: u64, right: u64| prime.product(left, right);
-        let (one, square) = (prime.one(), prime.montgomery_form(self.square));
-        let (mut powers, mut divisors, mut total) = (one, one, 0);
-        let (mut harmonic, mut indices, mut weighted) = (0, one, 0);
+        let one = prime.one();
+        let square = prime.montgomery_form(self.square);
+        let mut powers = one;
+        let mut divisors = one;
+        let mut total = 0;
+        let mut harmonic = 0;
+        let mut indices = one;
+        let mut weighted = 0;
         for index in (from..to).map(|k| prime.montgomery_form(k)) {
             powers = times(powers, square);
             let divisor = times(index, index);
@@ -400,8 +409,8 @@ impl BesselTree<'_, '_> {
             Ok::<_, Interrupted>((plus(&t, &product)?, product, q, p))
         };
         let (harmonic, bessel) = if parallel { join(harmonic, bessel) } else { (harmonic(), bessel()) };
-        let ((c1_d2, harmonic_sum, divisors), (total, p1_t2, denominators, numerators)) =
-            (harmonic?, bessel?);
+        let (c1_d2, harmonic_sum, divisors) = harmonic?;
+        let (total, p1_t2, denominators, numerators) = bessel?;
         let on_left = || times(&left.v, &times(&right.d, &right.q)?);
         let on_right = || {
             let carried = times(&c1_d2, &p1_t2)?;

@@ -234,14 +234,19 @@ impl Reals<'_, '_> {
             .fold(false, |is_negative, factor| is_negative ^ (*factor < 0));
         let is_below_zero = (*n.mantissa.value() < 0) ^ (*above < 0);
         let original_exponents = (n.exponent, d.exponent);
-        let (short_n, short_d) = (magnitude(n)?, magnitude(d)?);
+        let short_n = magnitude(n)?;
+        let short_d = magnitude(d)?;
         let cuts = (short_n.exponent - original_exponents.0, short_d.exponent - original_exponents.1);
         let times = |number: ApproxInt, word: &Integer| {
             let word = Integer::from(word.abs_ref());
             if word == 1 { Ok(number) } else { number.times_word(&word, checks, SITE) }
         };
-        let (n, d) = (times(short_n, above)?, times(short_d, below)?);
-        let (n_most, n_error, d_least, d_error) = (n.bits_at_most(), n.error, d.bits_at_least(), d.error);
+        let n = times(short_n, above)?;
+        let d = times(short_d, below)?;
+        let n_most = n.bits_at_most();
+        let n_error = n.error;
+        let d_least = d.bits_at_least();
+        let d_error = d.error;
         let (value, remainder) = self.ratio_of_magnitudes(n, d)?;
         let value = if is_negative { checks.negated(&value) } else { value };
         let remainder = if is_below_zero { checks.negated(&remainder) } else { remainder };

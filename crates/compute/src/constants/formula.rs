@@ -56,10 +56,12 @@ pub(super) fn value_and_trace(
     let control = reals.checks.control();
     let summed = control.phase("binary splitting", || sums(formula, reals))?;
     let (total, root) = control.phase("division and root", || {
-        let (total, root) = (|| total(formula, summed, reals), || root(formula.root, reals));
+        let total = || total(formula, summed, reals);
+        let root = || root(formula.root, reals);
         if reals.bits < SEQUENTIAL_BITS { join(total, root) } else { (total(), root()) }
     });
-    let (Total { value, summands, reciprocal }, root) = (total?, root?);
+    let Total { value, summands, reciprocal } = total?;
+    let root = root?;
     control.check().map_err(Interrupted::from)?;
     control.set_permille(860);
     let (value, root) = match root {
@@ -106,8 +108,8 @@ fn total(
 ) -> Result<Total, Interrupted> {
     let is_single = sums.len() == 1;
     let quotient = |(times, sum): (SeriesRatio, Sum)| {
-        let (mut factor_numerator, mut factor_denominator) =
-            (Integer::from(times.numerator), Integer::from(times.denominator));
+        let mut factor_numerator = Integer::from(times.numerator);
+        let mut factor_denominator = Integer::from(times.denominator);
         if is_single && formula.inverts {
             std::mem::swap(&mut factor_numerator, &mut factor_denominator);
         }

@@ -37,7 +37,8 @@ pub(crate) fn hexadecimal_windows(
     positions: &[u64],
     control: &Control,
 ) -> Result<Vec<u128>, Interrupted> {
-    let (checks, count) = (ResidueChecks::new(control), decimals.count);
+    let checks = ResidueChecks::new(control);
+    let count = decimals.count;
     let last = positions.first().copied().unwrap_or(0);
     let numerator = control.phase("binary integer", || to_integer(decimals, 600, &checks))?;
     // x 2^bits = numerator 2^(bits - count) / 5^count.
@@ -53,7 +54,8 @@ pub(crate) fn hexadecimal_windows(
     let window = |after: &u64| {
         let lowest = bits - 4 * after - 128;
         let limb = |offset| u128::from(limbs.get(shift(lowest / 64) + offset).copied().unwrap_or(0));
-        let (low, high) = (limb(1) << 64 | limb(0), limb(2));
+        let low = limb(1) << 64 | limb(0);
+        let high = limb(2);
         low >> (lowest % 64) | high << 64 << (64 - lowest % 64)
     };
     Ok(positions.iter().map(window).collect())
@@ -78,7 +80,8 @@ pub(crate) fn following_by_squaring(
         Constant::GoldenRatio => (5, 1, 2),
         _ => return Ok(None),
     };
-    let (checks, count) = (ResidueChecks::new(control), decimals.count);
+    let checks = ResidueChecks::new(control);
+    let count = decimals.count;
     let fraction = control.phase("binary integer", || to_integer(decimals, 0, &checks))?;
     let times = |number: &CheckedInt, small: Integer| checks.product(SITE, number, &checks.wrap(small));
     let (root, residual) = control.phase("squaring", || {
@@ -96,7 +99,8 @@ pub(crate) fn following_by_squaring(
         return Ok(None);
     }
     let unit = Integer::from(Integer::u_pow_u(10, following));
-    let (dividend, divisor) = (times(&residual, unit.clone())?, times(&root, (2 * factor).into())?);
+    let dividend = times(&residual, unit.clone())?;
+    let divisor = times(&root, (2 * factor).into())?;
     let (estimate, remainder) = checks.div_rem(Site::Division, &dividend, &divisor)?;
     let square = Integer::from(estimate.value() * factor).square();
     let is_too_large = square > *times(&remainder, unit.clone())?.value();
@@ -140,7 +144,8 @@ impl BlockJoiner<'_, '_> {
         let Some((power, below)) = powers.split_last() else { return self.leaf(words) };
         let low_words = self.leaf_words << below.len();
         let (high, low) = words.split_at(words.len().saturating_sub(low_words));
-        let (high, low) = (|| self.block(high, below), || self.block(low, below));
+        let high = || self.block(high, below);
+        let low = || self.block(low, below);
         let (high, low) =
             if PARALLEL_WORDS.contains(&words.len()) { join(high, low) } else { (high(), low()) };
         let high = self.checks.product(SITE, &high?, power)?;

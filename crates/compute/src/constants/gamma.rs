@@ -61,7 +61,8 @@ pub(super) fn quarter_by_mean(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsErro
             Ok::<_, DigitsError>(mean::mean(&root, &reals.integer(1)?, reals)?)
         },
     );
-    let (pi, mean) = (pi?, mean?);
+    let pi = pi?;
+    let mean = mean?;
     control.phase("roots", || {
         let (lemniscate, root) =
             join(|| reals.quotient(&pi, &mean), || reals.square_root(&reals.scaled(&pi, 1)?));
@@ -79,7 +80,8 @@ pub(super) fn quarter_by_series(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsEr
         || formula::value(&table::ramanujan()?, reals),
         || formula::value(&table::brown_quarter()?, reals),
     );
-    let (pi, sum) = (pi?, sum?);
+    let pi = pi?;
+    let sum = sum?;
     control.phase("roots", || {
         // 1 / sqrt(33) = sqrt(33) / 33.
         let (cube, root) =
@@ -102,7 +104,8 @@ pub(super) fn third_by_mean(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError>
         Ok::<_, DigitsError>(reals.product(&mean, &reals.square_root(&root)?)?)
     };
     let (pi, below) = join(|| formula::value(&table::chudnovsky()?, reals), mean);
-    let (pi, below) = (pi?, below?);
+    let pi = pi?;
+    let below = below?;
     control.phase("roots", || {
         let (ratio, root) =
             join(|| reals.quotient(&reals.square(&pi)?, &below), || reals.cube_root(&reals.integer(16)?));
@@ -120,7 +123,8 @@ pub(super) fn third_by_series(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsErro
         || formula::value(&table::ramanujan()?, reals),
         || formula::value(&table::brown_third()?, reals),
     );
-    let (pi, sum) = (pi?, sum?);
+    let pi = pi?;
+    let sum = sum?;
     control.phase("roots", || {
         let (fourth, root) =
             join(|| reals.square(&reals.square(&pi)?), || reals.square_root(&reals.integer(10)?));

@@ -50,7 +50,8 @@ use crate::{
 ///
 /// So the total error is below 2 units of `2^-bits`.
 pub(super) fn pi(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
-    let (checks, control) = (reals.checks, reals.checks.control());
+    let checks = reals.checks;
+    let control = reals.checks.control();
     let steps = steps(reals.bits);
     let width = reals.bits + 5 * u64::from(steps) + 16;
     let site = Site::Arithmetic;

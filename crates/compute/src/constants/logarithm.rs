@@ -48,7 +48,8 @@ impl Basis {
         }
         let n = u64::from(n);
         if n != smooth {
-            let (numerator, denominator) = (n.abs_diff(smooth), n + smooth);
+            let numerator = n.abs_diff(smooth);
+            let denominator = n + smooth;
             let common = greatest_common_divisor(numerator, denominator);
             let sign = if n > smooth { 2 } else { -2 };
             summands.push(artanh(sign, numerator / common, denominator / common));

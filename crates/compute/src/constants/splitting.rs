@@ -79,7 +79,8 @@ pub(super) fn sum(
     let mut extra_bits = 0;
     loop {
         let count = series.terms(bits + extra_bits)?;
-        let (from, to) = (series.first, series.first + count);
+        let from = series.first;
+        let to = series.first + count;
         let node = splitting_tree(series, (from, to), precision, checks, permille)?;
         let SplitNode { qb: denominator, b, t, p_bits, .. } = node;
         let tail = q_bits_at_least(&denominator, &b)
@@ -122,7 +123,8 @@ fn splitting_tree(
     checks: &ResidueChecks<'_>,
     permille: (u16, u16),
 ) -> Result<SplitNode, Interrupted> {
-    let (terms, count) = (Terms::new(series), to - from);
+    let terms = Terms::new(series);
+    let count = to - from;
     let progress = PhaseProgress::tree(checks.control(), count, permille.0, permille.1);
     let reduced = ReducedSeries::new(&HypergeometricSeries::from(series), checks.prime());
     let key = series_key(series);
@@ -243,9 +245,11 @@ impl SplitTree<'_, '_> {
             }
             Ok::<_, Interrupted>(node)
         };
-        let (left, right) = (|| child(left, true), || child(right, needs_p));
+        let left = || child(left, true);
+        let right = || child(right, needs_p);
         let (left, right) = if parallel { join(left, right) } else { (left(), right()) };
-        let (left, right) = (left?, right?);
+        let left = left?;
+        let right = right?;
         let started = Instant::now();
         self.progress.merged(range.terms())?;
         let unsaved = left.unsaved + right.unsaved;
@@ -262,7 +266,8 @@ impl SplitTree<'_, '_> {
         parallel: bool,
     ) -> Result<SplitNode, Interrupted> {
         let p_bits = left.p_bits.min(left.p.bits_at_most()) + right.p_bits;
-        let (left, right) = ([left.p, left.qb, left.b, left.t], [right.p, right.qb, right.b, right.t]);
+        let left = [left.p, left.qb, left.b, left.t];
+        let right = [right.p, right.qb, right.b, right.t];
         let bits = [&left, &right].map(|node| node.iter().map(ApproxInt::bits_at_most).max().unwrap_or(0));
         let is_short = bits[0].max(bits[1]) < SEQUENTIAL_BITS;
         let parallel = parallel && is_short;
@@ -287,7 +292,9 @@ impl SplitTree<'_, '_> {
         parallel: bool,
         checks: &ResidueChecks<'_>,
     ) -> Result<[ApproxInt; 4], Interrupted> {
-        let (has_b, has_p, precision) = (self.terms.has_b(), self.terms.has_p(), self.precision);
+        let has_b = self.terms.has_b();
+        let has_p = self.terms.has_p();
+        let precision = self.precision;
         let one = || ApproxInt::exact(checks.wrap(1), 0);
         // Q2 and P1 are each a factor of two products.
         let both = |common: &ApproxInt, others: [&ApproxInt; 2]| {
@@ -304,7 +311,8 @@ impl SplitTree<'_, '_> {
             Ok::<_, Interrupted>((b, p))
         };
         let (by_right, by_left) = if parallel { join(by_right, by_left) } else { (by_right(), by_left()) };
-        let ([first, qb], ((second, b), p)) = (by_right?, by_left?);
+        let [first, qb] = by_right?;
+        let ((second, b), p) = by_left?;
         let t = first.plus(&second, checks, Site::Merge, precision)?;
         Ok([p, qb, b, t])
     }

@@ -90,10 +90,12 @@ struct Convergent {
 /// (`divisor`). The recurrence is `a = floor(x)`, `s' = a d - s`, `d' = (n - s'^2) / d`, and `s <= sqrt(n)`
 /// and `d <= 2 sqrt(n)` hold throughout. The only root needed is the single-word `floor(sqrt(n))`.
 fn convergent(n: u32) -> Convergent {
-    let (radicand, floor_root) = (u64::from(n), u64::from(n.isqrt()));
+    let radicand = u64::from(n);
+    let floor_root = u64::from(n.isqrt());
     let mut p = [Integer::from(1), Integer::from(floor_root)];
     let mut q = [Integer::new(), Integer::from(1)];
-    let (mut shift, mut divisor) = (floor_root, radicand - floor_root * floor_root);
+    let mut shift = floor_root;
+    let mut divisor = radicand - floor_root * floor_root;
     while divisor != 0 && p[1].significant_bits() <= CONVERGENT_BITS {
         let quotient = (floor_root + shift) / divisor;
         for pair in [&mut p, &mut q] {
@@ -104,7 +106,8 @@ fn convergent(n: u32) -> Convergent {
         shift = quotient * divisor - shift;
         divisor = (radicand - shift * shift) / divisor;
     }
-    let ([_, p], [_, q]) = (p, q);
+    let [_, p] = p;
+    let [_, q] = q;
     let m = Integer::from(p.square_ref()) - Integer::from(q.square_ref()) * n;
     Convergent { p, q, m }
 }

@@ -100,7 +100,8 @@ impl Terms {
         };
         let mut leaf =
             LeafValues { p: number(1), p_twos: 0, qb: number(1), qb_twos: 0, b: number(1), t: number(0) };
-        let (mut addend, mut words) = (number(0), FactoredValue::default());
+        let mut addend = number(0);
+        let mut words = FactoredValue::default();
         let mut k = from;
         while k < to {
             let run = self.word_run(k, to);
@@ -218,7 +219,9 @@ struct FactoredValue {
 
 impl FactoredValue {
     fn clear(&mut self) {
-        (self.is_negative, self.is_zero, self.twos) = (false, false, 0);
+        self.is_negative = false;
+        self.is_zero = false;
+        self.twos = 0;
         self.narrow.clear();
         self.wide.clear();
     }

@@ -172,7 +172,8 @@ impl IfmaTerms {
     #[inline]
     #[target_feature(enable = "avx512f,avx512cd,avx512ifma")]
     fn add_limbs<const LIMBS: usize>(&self, sums: &mut [__m512i; LIMBS]) {
-        let (zero, one) = (_mm512_setzero_si512(), splat(1));
+        let zero = _mm512_setzero_si512();
+        let one = splat(1);
         let is_above_one = !_mm512_cmpeq_epi64_mask(self.modulus, one);
         let inverse = _mm512_sub_epi64(zero, self.inverse);
         let limb = _mm512_madd52lo_epu64(zero, self.power, inverse);

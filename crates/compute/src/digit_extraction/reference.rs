@@ -77,7 +77,8 @@ fn power_of_two(exponent: u64, modulus: u64) -> u64 {
 /// Adds `sign * coefficient * term` modulo 2^(64 limbs).
 fn accumulate(sum: &mut [u64], term: &[u64], component: &SeriesComponent, k: u64) {
     let factor = u128::from(component.coefficient.unsigned_abs());
-    let (mut carry, mut borrow) = (0, false);
+    let mut carry = 0;
+    let mut borrow = false;
     for (total, limb) in sum.iter_mut().zip(term) {
         let product = factor * u128::from(*limb) + carry;
         carry = product >> 64;

@@ -7,7 +7,8 @@ pub(super) struct Wrapping256(pub(super) [u64; 4]);
 impl Wrapping256 {
     /// Adds `value * 2^shift`.
     pub(super) fn add_shifted(&mut self, value: u128, shift: u32) {
-        let (limb_index, bits) = ((shift / 64) as usize, shift % 64);
+        let limb_index = (shift / 64) as usize;
+        let bits = shift % 64;
         let above = if bits == 0 { 0 } else { low(value >> (128 - bits)) };
         let shifted = value << bits;
         let mut carry = false;
@@ -20,7 +21,8 @@ impl Wrapping256 {
     /// Adds `factor * other`.
     pub(super) fn add_scaled(&mut self, other: &Self, factor: i32) {
         let magnitude = u128::from(factor.unsigned_abs());
-        let (mut carry, mut over) = (0, false);
+        let mut carry = 0;
+        let mut over = false;
         for (total, limb) in self.0.iter_mut().zip(other.0) {
             let product = magnitude * u128::from(limb) + carry;
             carry = product >> 64;

@@ -110,7 +110,8 @@ fn leading_of(interval: &Interval, count: u32, is_last: bool) -> Option<LeadingD
                 .then_some(LeadingDigits::Zero);
         }
     };
-    let (inner, outer) = (Decimal::of_end(inner, count), Decimal::of_end(outer, count));
+    let inner = Decimal::of_end(inner, count);
+    let outer = Decimal::of_end(outer, count);
     if inner == outer {
         return Some(LeadingDigits::Truncated(inner));
     }

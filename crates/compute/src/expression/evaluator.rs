@@ -113,7 +113,8 @@ impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
         left: &TermValue,
         right: &TermValue,
     ) -> Result<Relation, EvalStop> {
-        let (work, bits_max) = (&mut self.work, self.precision_bits_max);
+        let work = &mut self.work;
+        let bits_max = self.precision_bits_max;
         match relate(work, left, right, self.rules.digits(), bits_max)? {
             Relation::Agree if self.rules.answers > Version::First => {
                 // Most sides that are claimed to be equal are equal, so more precision would be wasted on an

@@ -39,7 +39,8 @@ pub(super) fn call(
             logarithm(work, function, x, base.first())
         }
         (Function::Gcd | Function::Lcm, [a, b]) => {
-            let (a, b) = (integer(function, a)?, integer(function, b)?);
+            let a = integer(function, a)?;
+            let b = integer(function, b)?;
             if function == Function::Gcd { gcd(work, a, b) } else { lcm(work, a, b) }
                 .map(|value| Some(value.into()))
         }
@@ -49,7 +50,8 @@ pub(super) fn call(
             binomial(work, integer(function, n)?, integer(function, k)?).map(|value| Some(value.into()))
         }
         (Function::PowMod, [base, exponent, modulus]) => {
-            let (base, exponent) = (integer(function, base)?, integer(function, exponent)?);
+            let base = integer(function, base)?;
+            let exponent = integer(function, exponent)?;
             power_modulo(work, base, exponent, integer(function, modulus)?).map(|value| Some(value.into()))
         }
         (Function::Zeta, [n]) => zeta_argument(n).map(|_| None),

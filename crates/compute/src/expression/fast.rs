@@ -241,7 +241,8 @@ pub(super) fn call(function: Function, arguments: &[i128]) -> Option<i128> {
         }
         Function::Gcd => i128::try_from(gcd(first.unsigned_abs(), second.unsigned_abs())).ok(),
         Function::Lcm => {
-            let (first, second) = (first.unsigned_abs(), second.unsigned_abs());
+            let first = first.unsigned_abs();
+            let second = second.unsigned_abs();
             let divisor = gcd(first, second);
             match first.checked_div(divisor) {
                 Some(factor) => i128::try_from(factor.checked_mul(second)?).ok(),
@@ -254,7 +255,8 @@ pub(super) fn call(function: Function, arguments: &[i128]) -> Option<i128> {
         Function::Binomial => binomial(u64::try_from(first).ok()?, u64::try_from(second).ok()?),
         Function::PowMod => power_modulo(first, second, *arguments.get(2)?),
         Function::Fib => {
-            let (mut value, mut next) = (0_i128, 1_i128);
+            let mut value = 0_i128;
+            let mut next = 1_i128;
             for _ in 0..u8::try_from(first).ok()? {
                 (value, next) = (next, value.checked_add(next)?);
             }

@@ -140,7 +140,8 @@ fn inverse_trigonometric(function: Function, x: Interval) -> Result<Interval> {
             end.asin_round(round);
         }));
     }
-    let (mut low, mut high) = (x.high, x.low);
+    let mut low = x.high;
+    let mut high = x.low;
     low.acos_round(Round::Down);
     high.acos_round(Round::Up);
     Ok(Interval { low, high })
@@ -233,8 +234,10 @@ mod tests {
             let point = |x: &Interval, part: u32| {
                 Float::with_val(REFERENCE_BITS, &x.high - &x.low) * part / 10_u32 + &x.low
             };
-            let (x, y) = (interval(ends[0], ends[1]), interval(ends[2], ends[3]));
-            let (a, b) = (point(&x, inside[0]), point(&y, inside[1]));
+            let x = interval(ends[0], ends[1]);
+            let y = interval(ends[2], ends[3]);
+            let a = point(&x, inside[0]);
+            let b = point(&y, inside[1]);
             let holds = |z: &Interval, value: &Float| z.low <= *value && *value <= z.high;
             prop_assert!(holds(&x.sum(&y), &Float::with_val(REFERENCE_BITS, &a + &b)));
             prop_assert!(holds(&x.difference(&y), &Float::with_val(REFERENCE_BITS, &a - &b)));

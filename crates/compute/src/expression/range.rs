@@ -91,7 +91,8 @@ impl<'e> RangeScanner<'e> {
 
     fn report_progress(&self, first: i128, done: i128, last: i128) {
         // Halving before subtracting avoids an overflow, and is precise enough for permille.
-        let (width, part) = ((last / 2 - first / 2).unsigned_abs(), (done / 2 - first / 2).unsigned_abs());
+        let width = (last / 2 - first / 2).unsigned_abs();
+        let part = (done / 2 - first / 2).unsigned_abs();
         let permille = part / (width / 1000).max(1);
         self.control.set_permille(u16::try_from(permille).unwrap_or(1000));
     }

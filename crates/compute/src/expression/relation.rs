@@ -166,7 +166,8 @@ pub(super) fn enclose_value(
 
 /// Encloses `max(|left|, |right|)`.
 fn larger(left: Interval, right: Interval) -> Interval {
-    let (left, right) = (left.absolute(), right.absolute());
+    let left = left.absolute();
+    let right = right.absolute();
     Interval { low: left.low.max(&right.low), high: left.high.max(&right.high) }
 }
 

@@ -74,7 +74,8 @@ pub(super) fn retry_modulo_primes(
     let right = interleaved_residues(&right, &primes, control)?;
     if left == right {
         let Refusal { kind, message } = refusal;
-        let (primes, bits) = (Message::shown(PRIMES), Message::shown(RANDOM_PRIME_BITS));
+        let primes = Message::shown(PRIMES);
+        let bits = Message::shown(RANDOM_PRIME_BITS);
         let message = Words::SameResidues.of([message, primes, bits]);
         return Ok(Answer::Refused(Refusal { kind, message }));
     }
@@ -190,7 +191,8 @@ impl ResidueCompiler {
         let (Some(right), Some(left)) = (self.starts.pop(), self.starts.last().copied()) else {
             return Err(ResidueCompileError::Unsupported);
         };
-        let (left_small, right_small) = (self.small(left, right), self.small(right, self.steps.len()));
+        let left_small = self.small(left, right);
+        let right_small = self.small(right, self.steps.len());
         if operator == BinaryOperator::Power && right_small.is_none_or(|exponent| *exponent < 0) {
             return Err(ResidueCompileError::Unsupported);
         }

@@ -40,7 +40,8 @@ pub(super) fn evaluate(
     variable: Option<i128>,
     (precision_bits_max, settled_bits_max): (u32, u32),
 ) -> Result<TermValue, EvalStop> {
-    let (items, program) = (Vec::new(), Vec::new());
+    let items = Vec::new();
+    let program = Vec::new();
     let mut folder = TermFolder { work, precision_bits_max, settled_bits_max, held_bits: 0, items, program };
     for step in steps {
         folder.work.charge(5)?;
@@ -136,7 +137,8 @@ impl TermFolder<'_, '_> {
     fn operate(&mut self, operation: IntervalOp, left: Item, right: Item) -> Result<(), EvalStop> {
         match (left, right) {
             (Item::Exact(left), Item::Exact(right)) => {
-                let (left, right) = (self.hold(left)?, self.hold(right)?);
+                let left = self.hold(left)?;
+                let right = self.hold(right)?;
                 self.push_deferred(EnclosedStep::Exact(left));
                 self.program.push(EnclosedStep::ExactRight(operation, right));
             }
@@ -268,7 +270,8 @@ impl TermFolder<'_, '_> {
     /// Returns the floor (or ceiling) of the deferred item whose steps begin at `start`.
     fn round_to_integer(&mut self, name: &str, start: usize, is_ceiling: bool) -> Result<Integer, EvalStop> {
         let program = &self.program[start..];
-        let (bits_max, settled_bits_max) = (self.precision_bits_max, self.settled_bits_max);
+        let bits_max = self.precision_bits_max;
+        let settled_bits_max = self.settled_bits_max;
         let (reason, last_bits) = match round_within(self.work, program, (name, is_ceiling), (0, bits_max))? {
             RoundingResult::Integer(value) => return Ok(value),
             RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),

@@ -92,7 +92,8 @@ impl Radix4Twiddles {
     /// `u`, `u^2` and `u^3`. The last is computed, which keeps the tables small.
     #[inline(always)]
     fn powers<L: Lanes>(&self) -> [ComplexVector<L>; 3] {
-        let (root, square) = (ComplexVector::all(self.root), ComplexVector::all(self.square));
+        let root = ComplexVector::all(self.root);
+        let square = ComplexVector::all(self.square);
         [root, square, root.times(square)]
     }
 }
@@ -103,8 +104,10 @@ impl Butterfly<4> for Radix4Twiddles {
     fn split<L: Lanes>(&self, [a, b, c, d]: [ComplexVector<L>; 4]) -> [ComplexVector<L>; 4] {
         let [root, square, cube] = self.powers();
         let b = b.times(root);
-        let (even_sum, odd_sum) = (a.plus_times(c, square), b.plus_times(d, cube));
-        let (even_difference, odd_difference) = (a.twice_minus(even_sum), b.twice_minus(odd_sum));
+        let even_sum = a.plus_times(c, square);
+        let odd_sum = b.plus_times(d, cube);
+        let even_difference = a.twice_minus(even_sum);
+        let odd_difference = b.twice_minus(odd_sum);
         [
             even_sum.plus(odd_sum),
             even_sum.minus(odd_sum),
@@ -116,8 +119,10 @@ impl Butterfly<4> for Radix4Twiddles {
     #[inline(always)]
     fn combine<L: Lanes>(&self, [a, b, c, d]: [ComplexVector<L>; 4]) -> [ComplexVector<L>; 4] {
         let [root, square, cube] = self.powers();
-        let (sum, difference) = (a.plus(b), a.minus(b));
-        let (other_sum, other_difference) = (c.plus(d), c.minus(d));
+        let sum = a.plus(b);
+        let difference = a.minus(b);
+        let other_sum = c.plus(d);
+        let other_difference = c.minus(d);
         [
             sum.plus(other_sum),
             difference.minus_i_times(other_difference).times_conjugate(root),
@@ -144,8 +149,10 @@ impl<const RADIX: usize> OddRadixTwiddles<RADIX> {
         let mut sums = values;
         let mut j = 1;
         while j <= RADIX / 2 {
-            let (value, opposite) = (values[j], values[RADIX - j]);
-            (values[j], values[RADIX - j]) = (value.plus(opposite), value.minus(opposite));
+            let value = values[j];
+            let opposite = values[RADIX - j];
+            values[j] = value.plus(opposite);
+            values[RADIX - j] = value.minus(opposite);
             sums[0] = sums[0].plus(values[j]);
             j += 1;
         }
@@ -160,7 +167,8 @@ impl<const RADIX: usize> OddRadixTwiddles<RADIX> {
                 sines = sines.plus_scaled(values[RADIX - j], sine);
                 j += 1;
             }
-            (sums[k], sums[RADIX - k]) = (cosines.plus_i_times(sines), cosines.minus_i_times(sines));
+            sums[k] = cosines.plus_i_times(sines);
+            sums[RADIX - k] = cosines.minus_i_times(sines);
             k += 1;
         }
         sums

@@ -169,9 +169,11 @@ mod tests {
     /// The other tests of products would pass if GMP had to stand in for a broken transform.
     #[test]
     fn every_transform_size_multiplies_with_every_vector_width() {
-        let (mut words, mut sizes) = (8, Vec::new());
+        let mut words = 8;
+        let mut sizes = Vec::new();
         while words < 40_000 {
-            let (a, b) = (sample(words, 1 << 40), sample(words + words / 3, 1 << 41));
+            let a = sample(words, 1 << 40);
+            let b = sample(words + words / 3, 1 << 41);
             sizes.push(blocks_for_product([a.len(), b.len()], digit_bits(a.len() + b.len(), false)));
             let expected = [integer(&a) * integer(&b), integer(&a).square()].map(Some);
             for registers in all_registers() {
@@ -189,7 +191,8 @@ mod tests {
         for is_square in [false, true] {
             let bits = |words: usize| digit_bits(2 * words, is_square);
             for words in (100..400_000).filter(|words| bits(*words) > bits(words + 1)) {
-                let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
+                let a = sample(words, 1 << 40);
+                let b = sample(words, 1 << 41);
                 assert!(product(registers, &a, (!is_square).then_some(&b)).is_some(), "{words} words");
             }
         }
@@ -218,7 +221,8 @@ mod tests {
         for (words, radix) in [(2_400_000, 4), (3_000_000, 5), (3_600_000, 3), (4_200_000, 7)] {
             let blocks = blocks_for_product([words; 2], digit_bits(2 * words, false));
             assert_eq!(FftPlan::for_blocks(blocks).parts(blocks).map(<[_]>::len), Some(radix));
-            let (a, b) = (sample(words, 1 << 40), sample(words, 1 << 41));
+            let a = sample(words, 1 << 40);
+            let b = sample(words, 1 << 41);
             let expected = (integer(&a) % PRIME) * (integer(&b) % PRIME) % PRIME;
             for registers in Registers::found() {
                 assert_eq!(

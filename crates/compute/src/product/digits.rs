@@ -122,7 +122,8 @@ impl<const BITS: u32> SimdRoutine for SpreadSum<'_, BITS> {
         let Self { words, factors, length, first, blocks } = self;
         // SAFETY: any `u64` can be read as bytes.
         let (_, bytes, _) = unsafe { words.align_to::<u8>() };
-        let (step, above) = (BITS as usize, factors.len() * length);
+        let step = BITS as usize;
+        let above = factors.len() * length;
         for (index, block) in blocks.iter_mut().enumerate() {
             let mut sums = [ComplexVector::<L>::all([0.0, 0.0]); 2];
             let mut segment = 0;
@@ -130,7 +131,8 @@ impl<const BITS: u32> SimdRoutine for SpreadSum<'_, BITS> {
                 let at = segment * length + first + index;
                 let re = group_of::<L, BITS>(bytes, at * step);
                 let im = group_of::<L, BITS>(bytes, (above + at) * step);
-                let (digits, factor) = (FftBlock { re, im }, ComplexVector::all(factors[segment]));
+                let digits = FftBlock { re, im };
+                let factor = ComplexVector::all(factors[segment]);
                 let mut part = 0;
                 while part < WIDTH / L::COUNT {
                     sums[part] = sums[part].plus_times(ComplexVector::load(&digits, part * L::COUNT), factor);
@@ -221,7 +223,8 @@ fn carry_range(
         || carry_range(registers, (high, scale), bits, [re_high, im_high]),
     );
     // The upper half started without a carry in.
-    let (low, high) = (low?, high?);
+    let low = low?;
+    let high = high?;
     // SAFETY: the call for the upper half has initialized its bytes.
     let (re_high, im_high) = unsafe { (re_high.assume_init_mut(), im_high.assume_init_mut()) };
     Some([high[0] + add_carry(re_high, low[0]), high[1] + add_carry(im_high, low[1])])
@@ -243,19 +246,24 @@ impl<const BITS: u32> SimdRoutine for Carry<'_, BITS> {
     fn call<L: Lanes>(self) -> Self::Output {
         let Self { data, scale, bytes: [re_bytes, im_bytes] } = self;
         let bias = ROUNDING_BITS / ((1 << BITS) - 1);
-        let (rounding, scale) = (L::all(f64::from_bits((bias << BITS) - bias)), L::all(scale));
-        let (mut errors, mut magnitudes) = ([L::all(0.0); 2], [L::all(0.0); 2]);
-        let (mut re_carry, mut im_carry, mut at) = (bias, bias, 0);
+        let rounding = L::all(f64::from_bits((bias << BITS) - bias));
+        let scale = L::all(scale);
+        let mut errors = [L::all(0.0); 2];
+        let mut magnitudes = [L::all(0.0); 2];
+        let mut re_carry = bias;
+        let mut im_carry = bias;
+        let mut at = 0;
         let mut rounded = [FftBlock::ZERO; ROUNDED_BLOCKS];
         for blocks in data.as_chunks::<ROUNDED_BLOCKS>().0 {
             for index in 0..ROUNDED_BLOCKS {
                 let mut from = 0;
                 while from < WIDTH {
                     let value = ComplexVector::<L>::load(&blocks[index], from);
-                    let (re, im) =
-                        (value.re.times_plus(scale, rounding), value.im.times_plus(scale, rounding));
+                    let re = value.re.times_plus(scale, rounding);
+                    let im = value.im.times_plus(scale, rounding);
                     ComplexVector { re, im }.store(&mut rounded[index], from);
-                    let (re, im) = (re.minus(rounding), im.minus(rounding));
+                    let re = re.minus(rounding);
+                    let im = im.minus(rounding);
                     errors[0] = errors[0].largest(value.re.times_minus(scale, re));
                     errors[1] = errors[1].largest(value.im.times_minus(scale, im));
                     magnitudes = [magnitudes[0].largest(re), magnitudes[1].largest(im)];
@@ -296,7 +304,8 @@ fn write_digits<const BITS: u32>(
         let sum = carry.wrapping_add(rounded[index].to_bits());
         let digit = sum & ((1 << BITS) - 1);
         carry = sum >> BITS;
-        let (word, up) = (index * BITS as usize / 64, index * BITS as usize % 64);
+        let word = index * BITS as usize / 64;
+        let up = index * BITS as usize % 64;
         words[word] |= digit << up;
         if up + BITS as usize > 64 {
             words[word + 1] = digit >> (64 - up);

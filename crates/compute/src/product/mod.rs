@@ -68,7 +68,8 @@ pub fn multiply_on_cpu(a: &[u64], b: &[u64]) -> Integer {
 }
 
 pub(crate) fn product(a: &Integer, b: &Integer, backend: MulBackend<'_>) -> Integer {
-    let (words, others) = (a.as_limbs(), b.as_limbs());
+    let words = a.as_limbs();
+    let others = b.as_limbs();
     match backend {
         MulBackend::Fast(control) if words.len().min(others.len()) >= FACTOR_WORDS_MIN => {
             match try_fast_product(control, words, Some(others)) {
@@ -84,7 +85,8 @@ pub(crate) fn product(a: &Integer, b: &Integer, backend: MulBackend<'_>) -> Inte
 /// Computes the products of `common` with both `factors`. Returns `None` unless computing them together is
 /// faster.
 pub(crate) fn products(control: &Control, common: &Integer, factors: [&Integer; 2]) -> Option<[Integer; 2]> {
-    let (words, others) = (common.as_limbs(), factors.map(Integer::as_limbs));
+    let words = common.as_limbs();
+    let others = factors.map(Integer::as_limbs);
     if words.len().min(others[0].len()).min(others[1].len()) < FACTOR_WORDS_MIN {
         return None;
     }
@@ -169,7 +171,8 @@ pub(crate) fn product_minus(
 /// Multiplies the magnitudes modulo `2^N + 1` for some `N >= bits`, and returns the product and N. Squares
 /// `a` if `b` is `None`.
 fn wraparound_product(a: &Integer, b: Option<&Integer>, bits: u64) -> Option<(Integer, usize)> {
-    let (words, others) = (a.as_limbs(), b.map(Integer::as_limbs));
+    let words = a.as_limbs();
+    let others = b.map(Integer::as_limbs);
     if words.len().min(others.unwrap_or(words).len()) < SQUARE_WORDS_MIN {
         return None;
     }

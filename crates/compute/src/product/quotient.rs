@@ -48,7 +48,8 @@ fn by_reciprocal(
     b: &Integer,
     control: &Control,
 ) -> Result<Option<(Integer, Integer)>, Cancelled> {
-    let (dividend, divisor) = (bits(a), bits(b));
+    let dividend = bits(a);
+    let divisor = bits(b);
     let Some(length) = dividend.checked_sub(divisor).map(|more| more + 1) else { return Ok(None) };
     let is_short = length < BITS_MIN || divisor < BITS_MIN;
     if *a < 0 || is_short || length > 2 * divisor || !is_available() {
@@ -59,7 +60,8 @@ fn by_reciprocal(
     let inverse = reciprocal(b, divisor, width, control)?;
     let upper = quotient(a, &inverse, (divisor + low, width), control);
     control.check()?;
-    let (above, below) = (shifted_down(a, shift(low)), low_bits(a, narrow(low)));
+    let above = shifted_down(a, shift(low));
+    let below = low_bits(a, narrow(low));
     let remainder_bits = divisor + REMAINDER_SLACK_BITS;
     let above = product_minus((&upper, Some(b)), &above, remainder_bits, MulBackend::Fast(control));
     let remainder = below - (above << shift(low));

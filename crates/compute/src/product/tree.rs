@@ -66,7 +66,8 @@ impl UnitAngle {
     #[expect(clippy::cast_precision_loss, reason = "each integer is rounded only once")]
     fn root(self) -> Twiddle {
         let quarter = (8 * self.numerator + self.denominator) / (2 * self.denominator);
-        let (ahead, behind) = (4 * self.numerator, quarter * self.denominator);
+        let ahead = 4 * self.numerator;
+        let behind = quarter * self.denominator;
         let rest = ahead.abs_diff(behind) as f64 / self.denominator as f64;
         let (sine, cosine) = (FRAC_PI_2 * if ahead < behind { -rest } else { rest }).sin_cos();
         match quarter % 4 {
@@ -327,7 +328,8 @@ fn for_each_range<const COUNT: usize>(
     if 2 * middle * COUNT < PARALLEL_BLOCKS {
         return visit(parts, first);
     }
-    let (mut upper, mut index) = ([(); COUNT].map(|()| <&mut [FftBlock]>::default()), 0);
+    let mut upper = [(); COUNT].map(|()| <&mut [FftBlock]>::default());
+    let mut index = 0;
     let lower = parts.map(|part| {
         let (low, high) = part.split_at_mut(middle);
         upper[index] = high;
@@ -358,7 +360,8 @@ impl<'d> SmallSubtree<'d> {
         let (nodes, _) = self.data.as_chunks_mut::<LENGTH>();
         for index in 0..roots.len() {
             let (low, high) = nodes[index].split_at_mut(LENGTH / 2);
-            let ((a, b), (c, d)) = (low.split_at_mut(LENGTH / 4), high.split_at_mut(LENGTH / 4));
+            let (a, b) = low.split_at_mut(LENGTH / 4);
+            let (c, d) = high.split_at_mut(LENGTH / 4);
             Butterflies::<_, 4, IS_INVERSE> { parts: [a, b, c, d], butterfly: roots[index] }.call::<L>();
         }
     }
@@ -446,7 +449,8 @@ fn block_product<L: Lanes>(a: &FftBlock, b: &FftBlock, value: Twiddle) -> FftBlo
         // Unrolled, so that every index is a compile-time constant.
         macro_rules! add {
             ($($up:literal)*) => { $({
-                let (at, from) = ((WIDTH - $up) / L::COUNT + part, (WIDTH - $up) % L::COUNT);
+                let at = (WIDTH - $up) / L::COUNT + part;
+                let from = (WIDTH - $up) % L::COUNT;
                 let above = if from == 0 { at } else { at + 1 };
                 let shifted = wide[at].across(wide[above], from);
                 re = shifted.re.times_plus(L::all(a.re[$up]), re);

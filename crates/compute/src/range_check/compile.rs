@@ -144,7 +144,8 @@ impl RangeProgram {
 
     /// Returns the maximum stack depth, or `None` if the program would pop an empty stack.
     pub fn stack_used(&self) -> Option<usize> {
-        let (mut height, mut max_height) = (0_usize, 0);
+        let mut height = 0_usize;
+        let mut max_height = 0;
         for instruction in &self.instructions {
             let (pushed, popped) = match instruction {
                 RangeInstruction::Binary { source: OperandSource::Stack, .. }

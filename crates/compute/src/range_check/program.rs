@@ -136,7 +136,8 @@ impl RangeProgram {
     /// `variable_bits` bits.
     fn magnitude_bits(&self, variable_bits: u64) -> u64 {
         let mut max_bits = variable_bits;
-        let (mut accumulator, mut stack) = (0, Vec::new());
+        let mut accumulator = 0;
+        let mut stack = Vec::new();
         for instruction in &self.instructions {
             accumulator = match *instruction {
                 RangeInstruction::Binary { operation, source, keep } => {

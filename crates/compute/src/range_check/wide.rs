@@ -145,7 +145,8 @@ impl Int256 {
     /// if the divisor is 0.
     pub fn floor_divide(self, divisor: u64, divisor_is_negative: bool) -> Option<(Option<Self>, u64)> {
         let signs_differ = self.is_negative() != divisor_is_negative;
-        let (mut quotient, mut remainder) = ([0; WORDS], 0);
+        let mut quotient = [0; WORDS];
+        let mut remainder = 0;
         for (index, word) in self.magnitude().into_iter().enumerate().rev() {
             let pair = u128::from(remainder) << 64 | u128::from(word);
             quotient[index] = low(pair.checked_div(u128::from(divisor))?);
@@ -159,11 +160,13 @@ impl Int256 {
 
     /// Returns the unsigned greatest common divisor. `gcd(0, 0)` is 0.
     pub fn gcd(self, other: Self) -> [u64; WORDS] {
-        let (mut a, mut b) = (self.magnitude(), other.magnitude());
+        let mut a = self.magnitude();
+        let mut b = other.magnitude();
         if a == [0; WORDS] || b == [0; WORDS] {
             return add(a, b);
         }
-        let (zeros_of_a, zeros_of_b) = (trailing_zeros(a), trailing_zeros(b));
+        let zeros_of_a = trailing_zeros(a);
+        let zeros_of_b = trailing_zeros(b);
         a = shift_right(a, zeros_of_a);
         b = shift_right(b, zeros_of_b);
         while a != b {
@@ -215,7 +218,8 @@ fn multiply(a: [u64; WORDS], b: [u64; WORDS]) -> Option<[u64; WORDS]> {
                 continue;
             }
             let sum = u128::from(word) * u128::from(factor) + u128::from(product[index]) + u128::from(carry);
-            (product[index], carry) = (low(sum), low(sum >> 64));
+            product[index] = low(sum);
+            carry = low(sum >> 64);
         }
         if carry != 0 {
             return None;
@@ -237,7 +241,8 @@ fn trailing_zeros(a: [u64; WORDS]) -> u32 {
 
 /// Logical shift. `count` must be below 256.
 pub fn shift_right(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
-    let (skipped, part) = ((count / 64) as usize, count % 64);
+    let skipped = (count / 64) as usize;
+    let part = count % 64;
     let word = |index: usize| a.get(index).copied().unwrap_or(0);
     std::array::from_fn(|index| {
         let pair = u128::from(word(index + skipped)) | u128::from(word(index + skipped + 1)) << 64;
@@ -247,7 +252,8 @@ pub fn shift_right(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
 
 /// Discards the bits shifted out. `count` must be below 256.
 pub fn shift_left(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
-    let (skipped, part) = ((count / 64) as usize, count % 64);
+    let skipped = (count / 64) as usize;
+    let part = count % 64;
     let word = |index: Option<usize>| index.map_or(0, |index| a[index]);
     std::array::from_fn(|index| {
         let upper = index.checked_sub(skipped);

@@ -58,7 +58,10 @@ impl ResidueProgram {
         if steps.len() > STEPS_MAX {
             return Err(ResidueProgramError::Steps(steps.len()));
         }
-        let (mut stack_len, mut depth, mut products, mut bits) = (0_usize, 0, 0_u64, 0_u64);
+        let mut stack_len = 0_usize;
+        let mut depth = 0;
+        let mut products = 0_u64;
+        let mut bits = 0_u64;
         for (number, step) in steps.iter().enumerate() {
             let operands = match step {
                 ResidueOp::Constant(_) => 0,

@@ -30,7 +30,8 @@ pub fn residues(
     control: &Control,
 ) -> Result<Vec<Vec<u64>>, Cancelled> {
     let groups = moduli.len().div_ceil(LANES) as u64;
-    let (total, done) = (groups * programs.len() as u64, AtomicU64::new(0));
+    let total = groups * programs.len() as u64;
+    let done = AtomicU64::new(0);
     programs
         .par_iter()
         .map(|program| {

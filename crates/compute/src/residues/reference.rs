@@ -38,9 +38,13 @@ pub fn reference_series_residues(
     range: Range<u64>,
     moduli: &[Modulus],
 ) -> Vec<RangeResidues> {
-    let (mut p, mut q, mut b, mut t) = (Integer::from(1), Integer::from(1), Integer::from(1), Integer::new());
+    let mut p = Integer::from(1);
+    let mut q = Integer::from(1);
+    let mut b = Integer::from(1);
+    let mut t = Integer::new();
     for k in range {
-        let (q_at, b_at) = (series.q.at(k), series.b.at(k));
+        let q_at = series.q.at(k);
+        let b_at = series.b.at(k);
         p *= series.p.at(k);
         t *= &q_at;
         t *= &b_at;

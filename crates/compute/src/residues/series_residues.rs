@@ -209,7 +209,8 @@ impl<const N: usize> LaneSums<N> {
         terms: u64,
         [mut p, mut q, mut a, mut b]: [DifferenceTable<N>; 4],
     ) {
-        let (value, inverse) = (modulus.value(), modulus.inverse());
+        let value = modulus.value();
+        let inverse = modulus.inverse();
         let times = |left: u64, right: u64| product(left, right, value, inverse);
         for _ in 0..terms {
             for lane in 0..N {

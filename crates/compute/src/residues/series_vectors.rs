@@ -58,7 +58,9 @@ impl FusedSeries {
         let polynomials = PolynomialRing(modulus);
         let [p, q, a] = [p, q, a].map(|polynomial| polynomials.of(polynomial));
         let single = [p.clone(), q, polynomials.product(&a, &p)];
-        let (mut step, mut next, mut terms) = (single.clone(), single.clone(), 1);
+        let mut step = single.clone();
+        let mut next = single.clone();
+        let mut terms = 1;
         let is_short = |step: &[Vec<u64>; 3]| step.iter().all(|forms| forms.len() <= ROWS_MAX);
         while terms < STEP_TERMS_MAX {
             next = next.map(|forms| polynomials.at_next(&forms));
@@ -66,7 +68,8 @@ impl FusedSeries {
             if !is_short(&longer) {
                 break;
             }
-            (step, terms) = (longer, terms + 1);
+            step = longer;
+            terms = terms + 1;
         }
         let two = modulus.montgomery_form(2);
         let widening = modulus.plain_residue(modulus.power(two, 2 * u64::from(LIMB_BITS)));
@@ -89,7 +92,8 @@ impl FusedSeries {
     /// Builds a polynomial's table of step-to-step differences for each range, in Montgomery form with
     /// `R = 2^104`.
     fn differences(&self, forms: &[u64], first: u64, steps: u64) -> StepDifferences {
-        let (modulus, polynomials) = (&self.modulus, PolynomialRing(&self.modulus));
+        let modulus = &self.modulus;
+        let polynomials = PolynomialRing(&self.modulus);
         let mut rows = [[0; RANGES]; ROWS_MAX];
         for (range, start) in (0..RANGES).zip((0..).map(|index| first + index * steps * self.terms)) {
             let mut values = [0; ROWS_MAX];
@@ -229,7 +233,8 @@ impl Reduction {
     #[target_feature(enable = "avx512f,avx512ifma")]
     fn product(&self, a: __m512i, b: __m512i) -> __m512i {
         let zero = _mm512_setzero_si512();
-        let (a_upper, b_upper) = (_mm512_srli_epi64::<LIMB_BITS>(a), _mm512_srli_epi64::<LIMB_BITS>(b));
+        let a_upper = _mm512_srli_epi64::<LIMB_BITS>(a);
+        let b_upper = _mm512_srli_epi64::<LIMB_BITS>(b);
         let low = _mm512_madd52lo_epu64(zero, a, b);
         let middle = _mm512_madd52hi_epu64(zero, a, b);
         let middle = _mm512_madd52lo_epu64(middle, a, b_upper);

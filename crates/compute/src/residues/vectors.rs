@@ -196,7 +196,8 @@ fn decimal_sums<const N: usize>(powers: [&Powers; N], digits: &[u8; BLOCK_DIGITS
     let mut sums = [[_mm512_setzero_si512(); 3]; N];
     let nibbles = _mm512_set1_epi8(15);
     // Of two adjacent bytes, the lower one holds the more significant digit.
-    let (tens, hundreds) = (_mm512_set1_epi16(0x010A), _mm512_set1_epi32(0x0001_0064));
+    let tens = _mm512_set1_epi16(0x010A);
+    let hundreds = _mm512_set1_epi32(0x0001_0064);
     let ten_thousand = _mm512_set1_epi64(10_000);
     for (register, digits) in registers.iter().enumerate() {
         let ones = _mm512_and_si512(loaded(digits), nibbles);

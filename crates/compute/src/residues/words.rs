@@ -120,7 +120,8 @@ impl WordReducer {
     /// Reduces at most one block of limbs.
     #[inline]
     fn block_form<W: Word>(&self, block: &[W]) -> u64 {
-        let (mut low, mut high) = (0_u64, 0_u128);
+        let mut low = 0_u64;
+        let mut high = 0_u128;
         let mut add = |sum: u128| {
             let half = |half: u128| u64::try_from(half & u128::from(u64::MAX)).unwrap_or(0);
             let halves = [half(sum), half(sum >> 64)];
@@ -295,7 +296,8 @@ mod tests {
             let reducers = reducers(seed);
             let both = reducers.each_ref();
             let plain = both.map(|reducer| {
-                let (modulus, ten) = (reducer.modulus(), reducer.modulus().montgomery_form(10));
+                let modulus = reducer.modulus();
+                let ten = reducer.modulus().montgomery_form(10);
                 digits.iter().fold(0, |form, digit| {
                     modulus.add(modulus.product(form, ten), modulus.montgomery_form(u64::from(digit - b'0')))
                 })

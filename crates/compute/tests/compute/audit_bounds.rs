@@ -39,7 +39,8 @@ fn every_formula_declared_auditable_is_auditable() {
 fn witness_limit_does_not_exceed_the_fetch_limit() {
     for decimals in [1, 1_000, 1_000_000, 1_000_000_000] {
         for (task, formula) in covered(decimals) {
-            let (audit_limit, fetch_limit) = (witness_bytes_max(&task, formula), task.witness_bytes_max());
+            let audit_limit = witness_bytes_max(&task, formula);
+            let fetch_limit = task.witness_bytes_max();
             assert!(
                 audit_limit <= fetch_limit,
                 "{task:?} by {formula}: {audit_limit} bytes, but the fetch limit is {fetch_limit}"
@@ -54,7 +55,8 @@ fn error_probability_is_within_the_bound_stated_in_certificates() {
         for (task, formula) in covered(decimals) {
             let computed = run_on_cpu_with_witness(&task, formula, &Control::default());
             let (outcome, witness) = computed.expect("digits");
-            let (outcome, witness) = (outcome.to_bytes(), witness.map(|witness| witness.to_bytes()));
+            let outcome = outcome.to_bytes();
+            let witness = witness.map(|witness| witness.to_bytes());
             let found = audit(&task, formula, &outcome, witness.as_deref(), &[7; 32], &Control::default());
             let Ok(AuditFinding::Passed { strength: Strength::ErrorBelow { log2 } }) = found else {
                 panic!("{task:?} by {formula}: {found:?}");

@@ -65,7 +65,8 @@ fn a_witness_audits_the_same_in_parts_and_concatenated() {
     let control = Control::default();
     for (task, formula) in auditable(40_000) {
         let (outcome, witness) = run_on_cpu_with_witness(&task, formula, &control).unwrap();
-        let (outcome, witness) = (outcome.to_bytes(), witness.unwrap());
+        let outcome = outcome.to_bytes();
+        let witness = witness.unwrap();
         let pieces = witness.slices();
         assert!(pieces.len() > 1, "{task:?} by {formula}");
         let whole = witness.to_bytes();
@@ -311,8 +312,8 @@ fn digits_and_witness_of_another_task_fail() {
 /// not its bound.
 #[test]
 fn a_wrong_last_digit_with_an_adjusted_remainder_fails_the_bound() {
-    let (task, formula) =
-        (Task::Digits(Digits { constant: Constant::Ln2, decimals: 40 }), Formula::MachinSmall);
+    let task = Task::Digits(Digits { constant: Constant::Ln2, decimals: 40 });
+    let formula = Formula::MachinSmall;
     let (text, witness) = computed(&task, formula);
     let words: Vec<u64> = witness.as_chunks::<8>().0.iter().map(|word| u64::from_le_bytes(*word)).collect();
     let point = words[0] - words[1] - 40;

@@ -271,7 +271,9 @@ fn a_witness_is_the_same_after_an_interruption() {
 /// Only a series of more than 2^18 terms has its common factors removed.
 #[test]
 fn a_series_without_its_common_factors_resumes_with_the_same_witness_and_passes_its_audit() {
-    let (constant, formula, decimals) = (Constant::Pi, Formula::Chudnovsky, 3_800_000);
+    let constant = Constant::Pi;
+    let formula = Formula::Chudnovsky;
+    let decimals = 3_800_000;
     let whole = digits_with_witness(constant, formula, decimals, &Control::default()).unwrap();
     let first = InMemoryCheckpoints::with(BTreeMap::new(), 100);
     let interrupted = digits_with_witness(constant, formula, decimals, &first.control(Duration::ZERO));
@@ -282,7 +284,8 @@ fn a_series_without_its_common_factors_resumes_with_the_same_witness_and_passes_
     assert!(second.count_events("resumed") > 0 && second.count_events("rejected") == 0);
 
     let task = Task::Digits(Digits { constant, decimals });
-    let (outcome, witness) = (Outcome::Digits(whole.0).to_bytes(), whole.1.unwrap().to_bytes());
+    let outcome = Outcome::Digits(whole.0).to_bytes();
+    let witness = whole.1.unwrap().to_bytes();
     let finding = audit(&task, formula, &outcome, Some(&witness), &[7; 32], &Control::default());
     assert!(matches!(finding, Ok(AuditFinding::Passed { .. })), "{finding:?}");
 }

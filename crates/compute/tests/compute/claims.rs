@@ -86,7 +86,8 @@ impl PackedFile {
     }
 
     fn plan(&self, work: Work) -> Plan {
-        let (name, description) = ("claim".to_owned(), String::new());
+        let name = "claim".to_owned();
+        let description = String::new();
         let spec = JobSpec { name, description, priority: Priority::Normal, work, policy: Policy::default() };
         assert_eq!(JobSpec::parse(&spec.to_toml()).as_ref(), Ok(&spec));
         Plan::new(&spec, Some(self.manifest.to_string().into())).expect("a plan")
@@ -167,7 +168,8 @@ proptest! {
     ) {
         let text: String = runs.iter().map(|(run, count)| run.repeat(*count)).collect();
         let text = text + &PI[..400];
-        let (file, decimals) = (PackedFile::of(None, &text), text.len() - cut);
+        let file = PackedFile::of(None, &text);
+        let decimals = text.len() - cut;
         let after = decimals as u64 * 5 / 6;
         let task = Conversion { file: file.packed(), decimals: decimals as u64, after, stride, windows };
         let outcome = file.compute(&task.into(), Formula::Direct, &Control::default()).expect("computed");
@@ -267,7 +269,9 @@ fn missing_extra_and_swapped_digits_are_named() {
         let at = (near..pi.len())
             .find(|at| pi[*at..=*at] != pi[at + 1..=at + 1] && pi[*at..=*at] != pi[at + 3..=at + 3]);
         let at = at.expect("a place");
-        let (before, one, other) = (&pi[..at], &pi[at..=at], &pi[at + 1..=at + 1]);
+        let before = &pi[..at];
+        let one = &pi[at..=at];
+        let other = &pi[at + 1..=at + 1];
         for (text, expected) in [
             ([before, &pi[at + 1..]].concat(), Mistake::Missing(1)),
             ([before, &pi[at + 3..]].concat(), Mistake::Missing(3)),
@@ -360,7 +364,8 @@ fn other_bases_and_twice_the_lemniscate_are_compared_digit_by_digit() {
 
 #[test]
 fn the_head_exposes_an_early_power_of_two_and_only_a_computation_a_late_one() {
-    let (pi, cheapest) = (&PI[..50_000], claim(Constant::Pi, ClaimMethod::Cheapest));
+    let pi = &PI[..50_000];
+    let cheapest = claim(Constant::Pi, ClaimMethod::Cheapest);
     assert_eq!(wrong_at(&PackedFile::of(None, &plus_power_of_two(pi, 20)).verdict(&cheapest)).0, 6);
     assert_eq!(wrong_at(&PackedFile::of(None, &changed(pi, 1, 5)).verdict(&cheapest)).0, 1);
     let forged = PackedFile::of(None, &plus_power_of_two(pi, 40_000));
@@ -461,7 +466,8 @@ fn decimals_are_read_across_pieces() {
     let count = usize::try_from(DECIMALS_PER_PIECE).expect("small") + 12;
     let text = "142857".repeat(count.div_ceil(6));
     let file = PackedFile::of(None, &text[..count]);
-    let (after, decimals) = (count as u64 * 83 / 300 * 3, count as u64 - 2);
+    let after = count as u64 * 83 / 300 * 3;
+    let decimals = count as u64 - 2;
     let task = Conversion { file: file.packed(), decimals, after, stride: after, windows: 2 };
     let outcome = file.compute(&task.into(), Formula::Direct, &Control::default()).expect("computed");
     let Outcome::Converted(converted) = outcome else { panic!("{outcome:?}") };

@@ -128,7 +128,9 @@ fn pi_after_a_million_is_the_same_by_both_formulas_and_by_mpfr() {
 #[test]
 fn pi_after_a_million_digits_matches_the_converted_chudnovsky_decimals() {
     // 16^1,000,020 is below 10^1,204,145, so an error of 10^-1,204,200 is far below the last digit compared.
-    let (after, count, decimals) = (1_000_000, 20, 1_204_200);
+    let after = 1_000_000;
+    let count = 20;
+    let decimals = 1_204_200;
     let text =
         constants::digits(Constant::Pi, Formula::Chudnovsky, decimals, &Control::default()).expect("digits");
     let fraction: Integer = text.strip_prefix("3.").expect("pi").parse().expect("decimals");
@@ -241,7 +243,8 @@ fn task() -> impl Strategy<Value = HexTerms> {
     (component(), edges, 0_u64..200, 1_u64..200, 1_u32..=64, 1_u32..=4, spares).prop_map(
         |(component, edge, back, count, bits_per_term, limbs, spare)| {
             // Find the largest k whose denominator is below 2^edge, then step back a little.
-            let (mut low, mut high) = (0_u64, 1 << 55);
+            let mut low = 0_u64;
+            let mut high = 1 << 55;
             while low < high {
                 let middle = low + (high - low).div_ceil(2);
                 let is_below = component.denominator(middle).is_some_and(|value| value >> edge == 0);

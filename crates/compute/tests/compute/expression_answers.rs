@@ -463,7 +463,8 @@ fn count_agreeing_digits(left: &Rational, right: &Rational) -> u32 {
 proptest! {
     #[test]
     fn exact_sides_diverge_at_the_reference_digit(a in -2000_i64..2000, b in 1_i64..50, c in -2000_i64..2000, d in 1_i64..50) {
-        let (left, right) = (Rational::from((a, b)), Rational::from((c, d)));
+        let left = Rational::from((a, b));
+        let right = Rational::from((c, d));
         match ask(&format!("{a}/{b} == {c}/{d}")) {
             Answer::True { .. } => prop_assert_eq!(left, right),
             Answer::False { equal_digits, .. } => {
@@ -493,7 +494,8 @@ proptest! {
 
     #[test]
     fn exact_arithmetic_is_that_of_rationals(a in -1000_i64..1000, b in 1_i64..100, c in -1000_i64..1000, d in 1_i64..100, e in 0_u32..9) {
-        let (left, right) = (Rational::from((a, b)), Rational::from((c, d)));
+        let left = Rational::from((a, b));
+        let right = Rational::from((c, d));
         let texts = (format!("(({a})/{b})"), format!("(({c})/{d})"));
         let claims = [
             ("+", Some(Rational::from(&left + &right))),

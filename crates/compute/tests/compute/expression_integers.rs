@@ -98,7 +98,8 @@ fn claim() -> impl Strategy<Value = String> {
 /// Asserts that both paths give equal answers and equal bytes. Refusals match too, because they print values
 /// rather than source text.
 fn same_as_by_rationals(text: &str) -> Result<(), TestCaseError> {
-    let (quick, general) = (ask(text), ask(&with_points(text)));
+    let quick = ask(text);
+    let general = ask(&with_points(text));
     prop_assert_eq!(&quick, &general, "{}", text);
     prop_assert_eq!(
         Outcome::Answers(vec![quick]).to_bytes(),

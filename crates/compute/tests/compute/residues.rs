@@ -41,7 +41,8 @@ fn programs() -> impl Strategy<Value = ResidueProgram> {
     ];
     proptest::collection::vec(step, 1..24).prop_map(|steps| {
         // Skip steps with too few operands, and add up the values that remain on the stack.
-        let (mut valid_steps, mut stack_len) = (vec![ResidueOp::Constant(Integer::from(5))], 1);
+        let mut valid_steps = vec![ResidueOp::Constant(Integer::from(5))];
+        let mut stack_len = 1;
         for step in steps {
             let operands = match &step {
                 ResidueOp::Constant(_) => 0,
@@ -79,7 +80,8 @@ proptest! {
     #[test]
     fn arithmetic_modulo_any_odd_number_is_that_of_gmp(modulus in moduli(), a in any::<u64>(), b in any::<u64>(), long in integers(6)) {
         let m = modulus.value();
-        let (a, b) = (a % m, b % m);
+        let a = a % m;
+        let b = b % m;
         let by_gmp = |value: Integer| value.modulo(&Integer::from(m)).to_u64().unwrap();
         prop_assert_eq!(modulus.multiply(a, b), by_gmp(Integer::from(a) * b));
         prop_assert_eq!(modulus.add(a, b), by_gmp(Integer::from(a) + b));
@@ -120,7 +122,8 @@ proptest! {
 
 #[test]
 fn a_long_range_equals_the_merge_of_its_parts() {
-    let (series, primes) = (HypergeometricSeries::chudnovsky(), random_primes(b"long", 2));
+    let series = HypergeometricSeries::chudnovsky();
+    let primes = random_primes(b"long", 2);
     let control = Control::default();
     let whole = series_residues(&series, 1..100_001, &primes, &control).unwrap();
     assert_eq!(control.permille(), 1000);
@@ -185,7 +188,8 @@ fn out_of_bounds_inputs_are_rejected_with_their_value() {
     assert_eq!(DensePolynomial::new([1].into_iter().chain([0; 20])), DensePolynomial::new([1]));
     assert_eq!(DensePolynomial::new([Integer::from(1) << 4096]), Err(SeriesError::CoefficientBits(4097)));
     let beyond = 5..INDEX_END_MAX + 1;
-    let (first, end) = (beyond.start, beyond.end);
+    let first = beyond.start;
+    let end = beyond.end;
     let found = series_residues(&HypergeometricSeries::factorials(), beyond, &[], &Control::default());
     assert_eq!(found, Err(SeriesResiduesError::Series(SeriesError::TermRange { first, end })));
     let one = || ResidueOp::Constant(Integer::from(1));

@@ -139,7 +139,8 @@ proptest! {
         let at = |(slope, constant): (i64, i64), k: u64| Rational::from(slope * i64::try_from(k).unwrap() + constant);
         // Exclude terminating series, whose rational sum may be a terminating decimal.
         prop_assume!((first..first + 300).all(|k| at(p, k) != 0));
-        let (mut factor, mut sum) = (Rational::from(1), Rational::from(plus));
+        let mut factor = Rational::from(1);
+        let mut sum = Rational::from(plus);
         for k in first..first + 300 {
             factor *= at(p, k) / at(q, k);
             if sign == "-" {

@@ -45,13 +45,15 @@ fn a_gpu_audit_matches_a_cpu_audit() {
                 run_on_cpu_with_witness(&task, formula, &Control::default()).expect("computed");
             let Outcome::Digits(text) = outcome else { panic!("{outcome:?}") };
             let witness = witness.expect("a series formula yields a witness");
-            let (whole, pieces) = (witness.to_bytes(), witness.slices());
+            let whole = witness.to_bytes();
+            let pieces = witness.slices();
             let changed =
                 format!("{}{}", &text[..text.len() - 1], if text.ends_with('1') { "2" } else { "1" });
             for (text, is_correct) in [(&text, true), (&changed, false)] {
                 let outcome = Outcome::Digits(text.clone()).to_bytes();
                 let evidence = (outcome.as_slice(), Some(&pieces[..]));
-                let (seed, control) = ([9; 32], Control::default());
+                let seed = [9; 32];
+                let control = Control::default();
                 let finding = audit_with(&GpuSeriesSums(engine), &task, formula, evidence, &seed, &control);
                 let reference = audit(&task, formula, &outcome, Some(&whole), &seed, &control);
                 assert_eq!(finding, reference, "{constant} by {formula}");

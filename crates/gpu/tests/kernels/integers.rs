@@ -67,7 +67,8 @@ fn from_gmp(number: &Integer) -> Int256 {
 /// Computes the expected results with GMP.
 fn by_gmp(operands: &IntegerOperands, width: Width) -> IntegerResults {
     let bits = u32::try_from(64 * width.words()).expect("small");
-    let (a, b) = (to_gmp(operands.a), to_gmp(operands.b));
+    let a = to_gmp(operands.a);
+    let b = to_gmp(operands.b);
     let magnitude = Integer::from(operands.divisor);
     let divisor = if operands.divisor_is_negative { -magnitude.clone() } else { magnitude.clone() };
     let half: Integer = Integer::from(1) << (bits - 1);

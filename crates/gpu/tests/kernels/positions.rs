@@ -62,7 +62,8 @@ fn segments_of_pi_after_a_billion_are_the_same_on_every_path_and_variant() {
     let engines = engines();
     for formula in HexConstant::Pi.formulas() {
         let series = HexConstant::Pi.series(*formula).expect("a formula of pi");
-        let (after, fraction_bits) = (1_000_000_000, 192);
+        let after = 1_000_000_000;
+        let fraction_bits = 192;
         let all = series.terms(after, fraction_bits);
         for first_term in [0, all / 2, all - 500_000] {
             let end_term = first_term + 500_000;

@@ -36,7 +36,8 @@ fn products_at_lengths_around_powers_of_two_are_exact() {
                 if length == 0 {
                     continue;
                 }
-                let (full, mut single) = (vec![u64::MAX; length], vec![0; length]);
+                let full = vec![u64::MAX; length];
+                let mut single = vec![0; length];
                 single[length - 1] = 1 << 63;
                 assert_matches_gmp(engine, &full, &full);
                 assert_matches_gmp(engine, &single, &full);

@@ -57,7 +57,9 @@ fn on_cpu(task: &Task) -> RangeAnswer {
 fn compare(engine: &GpuEngine, body: &str, width: Width, first: i128, values: u32) {
     let program = program(body);
     let found = check_in_one_dispatch(engine, &program, width, first, values).expect("the device works");
-    let (mut sum, mut first_false, mut deferred) = (0_u128, None, Vec::new());
+    let mut sum = 0_u128;
+    let mut first_false = None;
+    let mut deferred = Vec::new();
     for value in first..first + i128::from(values) {
         match range_check(&program, width, value) {
             Some((is_true, term)) => {

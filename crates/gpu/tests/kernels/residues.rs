@@ -49,7 +49,8 @@ fn programs() -> impl Strategy<Value = ResidueProgram> {
         1 => integers(2).prop_map(|exponent| ResidueOp::Power(exponent.abs())),
     ];
     proptest::collection::vec(step, 1..24).prop_map(|steps| {
-        let (mut valid_steps, mut depth) = (vec![ResidueOp::Constant(Integer::from(5))], 1);
+        let mut valid_steps = vec![ResidueOp::Constant(Integer::from(5))];
+        let mut depth = 1;
         for step in steps {
             let operands = match &step {
                 ResidueOp::Constant(_) => 0,
@@ -91,7 +92,8 @@ fn series() -> impl Strategy<Value = HypergeometricSeries> {
 
 #[test]
 fn program_residues_match_gmp() {
-    let (programs, moduli) = (generate(proptest::collection::vec(programs(), 300)), moduli());
+    let programs = generate(proptest::collection::vec(programs(), 300));
+    let moduli = moduli();
     let known: Vec<Vec<u64>> = programs
         .iter()
         .map(|program| moduli.iter().map(|modulus| reference_residue(program, modulus)).collect())
@@ -110,13 +112,14 @@ fn program_residues_match_gmp() {
 
 #[test]
 fn odd_counts_of_programs_and_moduli_are_all_computed() {
-    let (programs, primes) =
-        (generate(proptest::collection::vec(programs(), 65)), random_primes(b"counts", 65));
+    let programs = generate(proptest::collection::vec(programs(), 65));
+    let primes = random_primes(b"counts", 65);
     for engine in engines() {
         for (program_count, modulus_count) in
             [(0, 3), (3, 0), (1, 1), (1, 63), (1, 64), (1, 65), (63, 1), (64, 1), (65, 2)]
         {
-            let (programs, primes) = (&programs[..program_count], &primes[..modulus_count]);
+            let programs = &programs[..program_count];
+            let primes = &primes[..modulus_count];
             let expected = residues(programs, primes, &Control::default()).expect("not cancelled");
             let found = engine.residues(programs, primes, &Control::default()).expect("works");
             assert_eq!(
@@ -182,7 +185,8 @@ fn segments_of_random_series_match_gmp() {
 
 #[test]
 fn unusual_segments_of_the_pi_series_match_the_cpu_reference() {
-    let (series, primes) = (HypergeometricSeries::chudnovsky(), random_primes(b"stretches", 65));
+    let series = HypergeometricSeries::chudnovsky();
+    let primes = random_primes(b"stretches", 65);
     let top = INDEX_END_MAX - 70;
     for engine in engines() {
         for (first, terms, modulus_count) in [
@@ -196,7 +200,8 @@ fn unusual_segments_of_the_pi_series_match_the_cpu_reference() {
             (1, 4097, 3),
             (1, 70_000, 2),
         ] {
-            let (primes, segment) = (&primes[..modulus_count], first..first + terms);
+            let primes = &primes[..modulus_count];
+            let segment = first..first + terms;
             let expected =
                 series_residues(&series, segment.clone(), primes, &Control::default()).expect("in bounds");
             let found = engine.series_residues(&series, segment, primes, &Control::default()).expect("works");
@@ -213,7 +218,8 @@ fn unusual_segments_of_the_pi_series_match_the_cpu_reference() {
 
 #[test]
 fn a_cancelled_series_ends_between_dispatches_and_the_engine_stays_in_service() {
-    let (series, primes) = (HypergeometricSeries::chudnovsky(), random_primes(b"cancelled", 4));
+    let series = HypergeometricSeries::chudnovsky();
+    let primes = random_primes(b"cancelled", 4);
     for engine in engines() {
         let control = Control::default();
         let result = std::thread::scope(|scope| {

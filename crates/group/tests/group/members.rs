@@ -314,7 +314,8 @@ async fn an_older_member_retains_unreadable_entries_until_it_is_upgraded() {
     let (mut members, applied) = group_of(3, &dir).await;
     until_converged(&applied).await;
     let leader = propose(&members, &applied[0], 1).await;
-    let (older, third) = ((leader + 1) % 3, (leader + 2) % 3);
+    let older = (leader + 1) % 3;
+    let third = (leader + 2) % 3;
     let next = applied[leader].all().len();
     applied[older].cannot_read(next);
     propose(&members, &applied[leader], 1).await;
@@ -345,7 +346,8 @@ async fn a_successor_in_a_group_of_five_wins_its_first_election() {
         // A busy machine can delay the successor until another member's timer fires, so the test retries.
         loop {
             let leader = propose(&members, &applied[0], 1).await;
-            let (successor, term) = (group((leader + 1) % 5), group(leader).views().now().term);
+            let successor = group((leader + 1) % 5);
+            let term = group(leader).views().now().term;
             group(leader).hand_over(successor.member(), successor.campaign(term)).await;
             let mut views = successor.views();
             while views.now().leader.is_none() {

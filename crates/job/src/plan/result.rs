@@ -23,7 +23,8 @@ pub struct ResultAssembler<'p> {
 impl<'p> ResultAssembler<'p> {
     #[must_use]
     pub fn new(plan: &'p Plan) -> Self {
-        let (tasks, assembler) = (plan.tasks(), plan.assembler());
+        let tasks = plan.tasks();
+        let assembler = plan.assembler();
         Self { tasks, next_task: 0, outcomes: 0, assembler, counts: AnswerCounts::default() }
     }
 

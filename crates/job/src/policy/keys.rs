@@ -194,7 +194,8 @@ fn duration(key: &PolicyKey, table: &Section<'_>, faults: &mut JobFaults) -> Tom
             return Some(lease_ms);
         }
         let format_ms = |ms| humantime::format_duration(Duration::from_millis(ms)).to_string();
-        let (min, max) = (format_ms(LEASE_MS_MIN), format_ms(LEASE_MS_MAX));
+        let min = format_ms(LEASE_MS_MIN);
+        let max = format_ms(LEASE_MS_MAX);
         faults.push(offset, JobFileFault::DurationBounds { key: key_name, value: quoted(value), min, max });
         None
     })

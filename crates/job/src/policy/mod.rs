@@ -161,8 +161,9 @@ impl Policy {
         policy.retired.sealed = false;
         if let Some(adaptive) = self.retired.adaptive {
             let workers = 1 + adaptive.checkers();
-            (policy.quorum, policy.replicas, policy.max_replicas) =
-                (workers, workers, self.max_replicas.max(workers));
+            policy.quorum = workers;
+            policy.replicas = workers;
+            policy.max_replicas = self.max_replicas.max(workers);
         }
         policy
     }

@@ -283,7 +283,8 @@ impl<'t> Section<'t> {
             if number.is_none() {
                 let value =
                     if radix == 10 { quoted(digits) } else { format!("{} (base {radix})", quoted(digits)) };
-                let (min, max) = (*bounds.start(), *bounds.end());
+                let min = *bounds.start();
+                let max = *bounds.end();
                 faults.push(offset, TomlFault::OutOfBounds { key: key.to_owned(), value, min, max });
             }
             number

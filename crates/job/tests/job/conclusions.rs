@@ -185,7 +185,8 @@ fn a_window_too_near_a_carry_is_undecided_although_every_task_is_accepted() {
 
 #[test]
 fn a_failed_run_leads_also_inside_a_fold_or_a_chain() {
-    let (good, bad) = (ended(0, "7\n"), ended(1, "x"));
+    let good = ended(0, "7\n");
+    let bad = ended(1, "x");
     for (keys, runs, beginning) in [
         ("", vec![bad.clone(), bad.clone()], "failed: all 2 runs of p.wat failed"),
         ("", vec![bad.clone(), good.clone()], "partly failed: 1 of 2 runs of p.wat failed"),

@@ -114,8 +114,8 @@ fn retired_keys_give_an_ordinary_vote() {
     };
     assert_eq!(parsed(&job("sealed = true")), parsed(&job("")));
     for (keys, workers, lead) in [("adaptive = true", 14, 27), ("adaptive = true\nfaulty = 0.01", 4, 4)] {
-        let (policy, recorded) =
-            (parsed(&job(keys)).policy, JobSpec::parse_recorded(&job(keys)).expect("an old job").policy);
+        let policy = parsed(&job(keys)).policy;
+        let recorded = JobSpec::parse_recorded(&job(keys)).expect("an old job").policy;
         assert_eq!((policy.quorum, policy.replicas, policy.retired.lead()), (workers, workers, Some(lead)));
         assert!(recorded.quorum == 1 && recorded.allows(&policy) && !recorded.allows(&Policy::default()));
     }

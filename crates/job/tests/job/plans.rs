@@ -169,7 +169,8 @@ fn the_subranges_of_a_range_lie_between_the_adjacent_batches() {
 
 #[test]
 fn ranges_at_the_i128_limits_are_split_without_overflow() {
-    let (least, most) = ("-(2^126) - 2^126", "2^126 - 1 + 2^126");
+    let least = "-(2^126) - 2^126";
+    let most = "2^126 - 1 + 2^126";
     for (first, last, pieces) in [
         (format!("{most} - 5"), most.to_owned(), 1),
         (format!("{most} - 5000000"), most.to_owned(), 2),

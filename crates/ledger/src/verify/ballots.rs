@@ -25,7 +25,8 @@ pub(super) struct Signatures {
 impl Signatures {
     /// Checks the ballots in these entries. Returns the positions of the entries with a forged ballot.
     pub(super) fn check(&mut self, entries: &[(u64, Entry)]) -> Vec<u64> {
-        let (mut first, mut rest): (Vec<BallotAt<'_>>, Vec<BallotAt<'_>>) = (Vec::new(), Vec::new());
+        let mut first: Vec<BallotAt<'_>> = Vec::new();
+        let mut rest: Vec<BallotAt<'_>> = Vec::new();
         let mut seen = HashSet::new();
         for (position, entry) in entries {
             for ballot in entry.record.ballots() {

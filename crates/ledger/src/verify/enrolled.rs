@@ -62,7 +62,9 @@ impl Enrolled {
             **operator == *domain.operator && engines.iter().any(of)
         };
         if !known.iter().any(is_match) {
-            let (operator, engine, device) = (&domain.operator, domain.engine, &domain.device);
+            let operator = &domain.operator;
+            let engine = domain.engine;
+            let device = &domain.device;
             faults.push(format!(
                 "{what} of worker {who} claims operator `{operator}` and {engine} on `{device}`, but it was never \
                  enrolled with those"

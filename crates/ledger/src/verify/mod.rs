@@ -273,7 +273,8 @@ impl LedgerVerifier<'_> {
             self.heads.pop_front_if(|signed| signed.head.tree.size <= self.frontier.size())
         {
             self.found.heads += 1;
-            let (head, size) = (signed.head, signed.head.tree.size);
+            let head = signed.head;
+            let size = signed.head.tree.size;
             if !signed.is_authentic() || Some(head.coordinator) != self.found.coordinator {
                 self.found.fault(None, format!("the head of {size} entries is not signed by the founder"));
             }

@@ -152,7 +152,8 @@ impl JobRules {
     /// differ in how they computed.
     fn check_quorum(&self, decided: &Decided, accepted: Digest, faults: &mut Vec<String>) {
         if decided.quorum < self.policy.quorum {
-            let (quorum, asked) = (decided.quorum, self.policy.quorum);
+            let quorum = decided.quorum;
+            let asked = self.policy.quorum;
             faults.push(format!(
                 "the verdict took a quorum of {quorum}, and the job's policy asks for {asked}"
             ));
@@ -173,7 +174,8 @@ fn check_accusations(decided: &Decided, faults: &mut Vec<String>) {
     let mut voters: BTreeSet<NodeId> =
         decided.ballots.iter().map(|counted| counted.ballot.ballot.worker).collect();
     for [first, second] in &decided.equivocations {
-        let (first, second) = (&first.ballot, &second.ballot);
+        let first = &first.ballot;
+        let second = &second.ballot;
         let same = (first.worker, first.replica) == (second.worker, second.replica);
         if !same || first.digest == second.digest {
             faults.push("an equivocation is not two ballots of one worker for one replica".to_owned());

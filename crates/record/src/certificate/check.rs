@@ -78,7 +78,8 @@ impl EntryVerifier {
             workers: trust.iter().any(|key| *key != coordinator),
         };
         let cosigned = cosigned.as_ref().map(|cosigned| {
-            let (signed, coordinators) = (cosigned.signers().collect::<Vec<_>>(), cosigned.members.len());
+            let signed = cosigned.signers().collect::<Vec<_>>();
+            let coordinators = cosigned.members.len();
             Cosigners { coordinators, liars_needed: (2 * signed.len()).saturating_sub(coordinators), signed }
         });
         let findings = Findings {
@@ -193,7 +194,8 @@ impl EntryVerifier {
             return Err(CertificateFault::DecidedAfterTheEnd { index });
         }
         if decided.quorum < self.policy.quorum {
-            let (quorum, policy) = (decided.quorum, self.policy.quorum);
+            let quorum = decided.quorum;
+            let policy = self.policy.quorum;
             return Err(CertificateFault::QuorumLowered { index, quorum, policy });
         }
         self.check_ballots(decided)?;
@@ -320,7 +322,8 @@ impl EntryVerifier {
         accepted: Digest,
         task: &Task,
     ) -> Result<(), CertificateFault> {
-        let (index, quorum) = (decided.index, decided.quorum);
+        let index = decided.index;
+        let quorum = decided.quorum;
         let unproven = |shortfall| CertificateFault::Unproven { index, shortfall };
         let ballots = || decided.ballots.iter().map(|counted| &counted.ballot.ballot);
         let audits = || decided.audits.iter().map(|counted| &counted.ballot.ballot);
@@ -374,7 +377,8 @@ impl EntryVerifier {
     /// an equivocation.
     fn check_late(&mut self, counted: &CountedBallot) -> Result<(), CertificateFault> {
         let ballot = &counted.ballot.ballot;
-        let (worker, index) = (ballot.worker, ballot.replica.index);
+        let worker = ballot.worker;
+        let index = ballot.replica.index;
         let task = self.task(index)?;
         let number = self.number(worker);
         let voted = self.decided.get(&index).ok_or(CertificateFault::NotLate { index, worker })?;

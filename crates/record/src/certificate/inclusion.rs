@@ -112,7 +112,8 @@ impl Multiproof {
 
     fn push(&mut self, leaves: u64, digest: Digest) {
         self.done += leaves;
-        let (mut leaves, mut digest) = (leaves, digest);
+        let mut leaves = leaves;
+        let mut digest = digest;
         while let Some((before, left)) = self.peaks.last().copied().filter(|(before, _)| *before == leaves) {
             self.peaks.pop();
             digest = node_digest(&left, &digest);
@@ -154,7 +155,8 @@ mod tests {
     }
 
     fn tree(size: u64) -> (TestTreeNodes, TreeRoot) {
-        let (nodes, mut frontier) = (TestTreeNodes::default(), Frontier::default());
+        let nodes = TestTreeNodes::default();
+        let mut frontier = Frontier::default();
         for number in 0..size {
             let write = |number, digest| {
                 nodes.0.borrow_mut().insert(number, digest);

@@ -61,8 +61,10 @@ pub fn read_head<R: Read>(input: R) -> Result<CertificateHead, CertificateFault>
 /// # Errors
 /// If a part is too long or is not an entry.
 pub fn take_entries(parts: &mut Vec<u8>) -> Result<Vec<Entry>, CertificateFault> {
-    let (part, limit_bytes) = ("an entry of the ledger", LEDGER_ENTRY_BYTES_MAX as u64 + PROOF_BYTES_MAX);
-    let (mut rest, mut entries) = (parts.as_slice(), Vec::new());
+    let part = "an entry of the ledger";
+    let limit_bytes = LEDGER_ENTRY_BYTES_MAX as u64 + PROOF_BYTES_MAX;
+    let mut rest = parts.as_slice();
+    let mut entries = Vec::new();
     while let Some((length, after)) = rest.split_first_chunk() {
         let length = u32::from_be_bytes(*length);
         if u64::from(length) > limit_bytes {

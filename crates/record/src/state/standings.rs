@@ -59,7 +59,8 @@ impl AnswerHistory {
 
     /// Returns the number of wrong answers and the total.
     fn clamped(&self) -> (u128, u128) {
-        let (wrong, right) = (self.wrong.min(ANSWERS_MAX), self.right.min(ANSWERS_MAX));
+        let wrong = self.wrong.min(ANSWERS_MAX);
+        let right = self.right.min(ANSWERS_MAX);
         (u128::from(wrong), u128::from(wrong + right))
     }
 
@@ -322,7 +323,8 @@ mod tests {
         fn a_right_answer_never_raises_the_bound_and_a_wrong_one_never_lowers_it(
             right in 0u64..5000, wrong in 0u64..5000,
         ) {
-            let (found, better) = (answers(right, wrong), answers(right + 1, wrong));
+            let found = answers(right, wrong);
+            let better = answers(right + 1, wrong);
             let worse = answers(right, wrong + 1);
             prop_assert!(better.upper_bound_ppm() <= found.upper_bound_ppm());
             prop_assert!(worse.upper_bound_ppm() >= found.upper_bound_ppm());

@@ -60,7 +60,8 @@ mod tests {
     proptest! {
         #[test]
         fn it_matches_a_set_and_uses_the_fewest_ranges(indices in prop::collection::vec(0u64..40, 0..60)) {
-            let (mut settled, mut plain) = (TaskSet::default(), BTreeSet::new());
+            let mut settled = TaskSet::default();
+            let mut plain = BTreeSet::new();
             for index in indices {
                 settled.insert(index);
                 plain.insert(index);

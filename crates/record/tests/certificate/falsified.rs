@@ -321,7 +321,8 @@ fn the_first_entry_and_no_other_is_the_submission() {
 fn records_about_a_worker_do_not_change_the_findings() {
     let mut scenario = expressions();
     let before = check(&scenario.certificate()).expect("a good certificate");
-    let (job, accepted) = (scenario.job, Outcome::digest_of_bytes(&true_answer(1).to_bytes()));
+    let job = scenario.job;
+    let accepted = Outcome::digest_of_bytes(&true_answer(1).to_bytes());
     let reason = QuarantineReason::WrongInARow(3);
     let quarantined = Quarantined { worker: node(1), engine: Engine::Cpu, reason, job: Some(job) };
     let answer = counted(scenario.ballot(0, 1, &true_answer(1)).sign(&worker(1)));
@@ -471,8 +472,10 @@ fn an_entry_that_the_ledger_does_not_hold_is_refused() {
 #[test]
 fn entries_in_another_order_are_refused() {
     let swapped = check(&with_altered_entries(|entries| {
-        let (first, second) = (entries[1].1.clone(), entries[2].1.clone());
-        (entries[1].1, entries[2].1) = (second, first);
+        let first = entries[1].1.clone();
+        let second = entries[2].1.clone();
+        entries[1].1 = second;
+        entries[2].1 = first;
     }));
     assert!(matches!(swapped, Err(Fault::State { .. })), "{swapped:?}");
 }

@@ -93,7 +93,8 @@ fn completed(
 #[test]
 fn an_abridged_certificate_completes_only_with_the_signed_file_and_outcomes() {
     let scenario = expressions();
-    let (abridged, file) = (scenario.abridged_certificate(), scenario.file.as_deref());
+    let abridged = scenario.abridged_certificate();
+    let file = scenario.file.as_deref();
     let left_out = file.map_or(0, str::len) + scenario.outcomes.iter().flatten().map(Vec::len).sum::<usize>();
     assert!(left_out > 0 && abridged.len() + left_out < scenario.certificate().len());
     assert_eq!(

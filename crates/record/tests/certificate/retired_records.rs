@@ -48,7 +48,8 @@ fn fault() -> LocatedFault {
 fn broken_seal() -> BrokenSeal {
     let key = SecretKey::from_seed(&[9; 32]);
     let replica = ReplicaId { job: JOB, index: 3, task: TaskId(Digest([2; 32])), number: 4 };
-    let (worker, digest) = (key.node_id(), Digest([3; 32]));
+    let worker = key.node_id();
+    let digest = Digest([3; 32]);
     let ballot = Ballot { replica, worker, digest, domain: domain(), audit: None, trace: None };
     // The commitment as the release at commit ce11224 computed it.
     let mut hasher = blake3::Hasher::new_derive_key("quorate 2026 commitment");

@@ -165,7 +165,8 @@ impl JobScenario {
             leaves.push(entry(&other, &leaves));
         }
         let at_ms = BEGIN_MS + leaves.len() as u64;
-        let (mut nodes, mut frontier) = (ScenarioNodes::default(), Frontier::default());
+        let mut nodes = ScenarioNodes::default();
+        let mut frontier = Frontier::default();
         for leaf in &leaves {
             let write = |number, digest| {
                 nodes.0.insert(number, digest);
@@ -268,7 +269,8 @@ pub(crate) fn expressions() -> JobScenario {
 
 pub(crate) fn expressions_with_version(answers: Version) -> JobScenario {
     let mut scenario = JobScenario::with_version(EXPRESSIONS, Some(LINES), answers);
-    let (right, wrong) = (true_answer(1), true_answer(2));
+    let right = true_answer(1);
+    let wrong = true_answer(2);
     let range = Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([3; 16]) });
     // Task 0: three workers sign individually.
     let ballots = (1..=3).map(|number| scenario.ballot(0, number, &right).sign(&worker(number))).collect();

@@ -111,7 +111,8 @@ fn the_page_has_the_series_of_every_formula() {
             let components: Vec<String> = series.components.iter().map(component).collect();
             let first = &series.components[0];
             let alternates = if first.alternates { "yes" } else { "no" };
-            let (bits, power) = (series.bits_per_term, first.power);
+            let bits = series.bits_per_term;
+            let power = first.power;
             let row = format!(
                 "| {constant}, {formula} | {bits} | {power} | {alternates} | {} |",
                 components.join(" ")

@@ -354,7 +354,8 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
 fn python_and_the_specification_know_every_record() {
     let mut scenario = expressions();
     let ballot = scenario.ballot(0, 1, &true_answer(1)).sign(&worker(1));
-    let (job, accepted) = (scenario.job, ballot.ballot.digest);
+    let job = scenario.job;
+    let accepted = ballot.ballot.digest;
     let fault = LocatedFault {
         worker: node(1),
         domain: ballot.ballot.domain.clone(),

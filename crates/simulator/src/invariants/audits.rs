@@ -38,7 +38,9 @@ impl AuditRecount {
         }
         let others = if is_single_prover { quorum - 1 } else { 0 };
         let passes_needed = others.max(auditing.audit as usize);
-        let (mut best, mut signers, mut any_struck) = (None, BTreeSet::new(), false);
+        let mut best = None;
+        let mut signers = BTreeSet::new();
+        let mut any_struck = false;
         for (prover, outcome) in record.ballots() {
             let (passes, failures) = auditors_of(record, prover, &outcome);
             if failures.len() >= quorum && failures.len() > passes.len() {
@@ -85,7 +87,8 @@ fn auditors_of(record: &ObservedTask, prover: u32, outcome: &Digest) -> (BTreeSe
     let about = record.findings().iter().filter(|finding| {
         finding.prover == prover && finding.auditor != prover && finding.outcome == *outcome
     });
-    let (mut passes, mut failures) = (BTreeSet::new(), BTreeSet::new());
+    let mut passes = BTreeSet::new();
+    let mut failures = BTreeSet::new();
     for finding in about {
         if finding.passes {
             passes.insert(finding.auditor)

@@ -22,7 +22,8 @@ pub(super) fn check(
             dissenters.filter(|worker| members.is_present(*worker) && members.accepts_corrections(*worker))
         {
             if members.stored(worker, task) != Some(*accepted) {
-                let (name, index) = (values::worker_name(worker), task.index);
+                let name = values::worker_name(worker);
+                let index = task.index;
                 let detail =
                     format!("{name} dissented on task {index}, is present, and still holds another outcome");
                 return Err(Violation { invariant: "every dissenter is corrected", detail });

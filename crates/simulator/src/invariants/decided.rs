@@ -29,7 +29,8 @@ pub(super) fn check(history: &WorldHistory, machine: &Machine, scenario: &Scenar
     }
     for (task, seen) in history.tasks() {
         let Some(verdict @ (Verdict::Undecided | Verdict::Failed(_))) = seen.verdict() else { continue };
-        let (index, job) = (task.index, task.job);
+        let index = task.index;
+        let job = task.job;
         let detail =
             format!("task {index} of job {job} ended {verdict:?}, although there were enough honest workers");
         return Err(Violation { invariant: INVARIANT, detail });

@@ -103,7 +103,8 @@ pub(super) fn check_counted(
     if history.task(SimTaskKey::of(replica)).is_some_and(|seen| seen.durable_voters.contains(&number)) {
         return Ok(());
     }
-    let (name, index) = (worker_name(number), replica.index);
+    let name = worker_name(number);
+    let index = replica.index;
     fail(format!("the ballot of {name} on task {index} is confirmed, but it is not synced"))
 }
 

@@ -96,7 +96,8 @@ impl WorldHistory {
                 }
                 Record::Late(counted) => {
                     let ballot = &counted.ballot.ballot;
-                    let (voter, number) = (worker_number(&ballot.worker), ballot.replica.number);
+                    let voter = worker_number(&ballot.worker);
+                    let number = ballot.replica.number;
                     // An audit that arrives after the verdict changes nothing.
                     if ballot.audit.is_none() {
                         self.task_mut(SimTaskKey::of(&ballot.replica)).add_ballot(

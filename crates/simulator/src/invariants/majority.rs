@@ -26,7 +26,8 @@ pub(super) fn check(
     let index = task.index;
     // The history has at most one ballot per worker.
     let agreeing = || record.ballots().filter(|(_, digest)| digest == accepted).map(|(worker, _)| worker);
-    let (votes, all) = (agreeing().count(), record.ballots().count());
+    let votes = agreeing().count();
+    let all = record.ballots().count();
     let quorum = scenario.policy.quorum as usize;
     let fail = |detail: String| Err(Violation { invariant: INVARIANT, detail });
     let trial = audits::AuditRecount::of(record, accepted, scenario);
@@ -69,7 +70,8 @@ pub(super) fn check(
     if written != all {
         return fail(format!("the log has {written} ballots on task {index}, and {all} were counted"));
     }
-    let (written, observed) = (decided.audits.len(), record.findings().len());
+    let written = decided.audits.len();
+    let observed = record.findings().len();
     if written != observed {
         return fail(format!("the log has {written} audits on task {index}, and {observed} were counted"));
     }

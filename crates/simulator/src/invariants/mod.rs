@@ -138,7 +138,8 @@ impl Invariants {
         (digest, audited): (Digest, &Audited),
     ) {
         let Audited { outcome, prover, .. } = *audited;
-        let (prover, passes) = (worker_number(&prover), digest == outcome);
+        let prover = worker_number(&prover);
+        let passes = digest == outcome;
         let finding = ObservedAudit { auditor, number, prover, outcome, passes };
         self.history.task_mut(task).add_finding(finding);
     }

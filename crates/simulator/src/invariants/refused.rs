@@ -17,7 +17,8 @@ pub(super) fn check(worker: u32, replica: &ReplicaId, machine: &Machine) -> Resu
     if !was_leased || tally.terms().id != replica.task {
         return Ok(());
     }
-    let (name, index) = (worker_name(worker), replica.index);
+    let name = worker_name(worker);
+    let index = replica.index;
     let detail =
         format!("the ballot of {name} on task {index} is refused, although it was leased that replica");
     Err(Violation { invariant: "a ballot is refused for what it says itself", detail })

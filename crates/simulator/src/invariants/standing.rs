@@ -111,7 +111,8 @@ impl ExpectedStandings {
     /// Counts a late ballot. A different digest for a known replica is an equivocation.
     fn late(&mut self, counted: &CountedBallot) {
         let Ballot { replica, worker, digest, domain, audit, .. } = &counted.ballot.ballot;
-        let (task, worker) = (SimTaskKey::of(replica), worker_number(worker));
+        let task = SimTaskKey::of(replica);
+        let worker = worker_number(worker);
         let Some(accepted) = self.accepted.get_mut(&task) else { return };
         let is_right = *digest == accepted.digest;
         let by = (worker, replica.number);
@@ -143,7 +144,8 @@ impl ExpectedStandings {
                 let worker = worker_number(&quarantined.worker);
                 self.check_grounds(worker, quarantined.engine, quarantined.reason, scenario)?;
                 let standing = self.entry_mut(worker, quarantined.engine);
-                (standing.in_quarantine, standing.has_equivocated) = (true, false);
+                standing.in_quarantine = true;
+                standing.has_equivocated = false;
                 standing.until_ms = at_ms + (FIRST_QUARANTINE_MS << standing.quarantines);
                 standing.quarantines += 1;
             }
@@ -151,13 +153,15 @@ impl ExpectedStandings {
                 let worker = worker_number(worker);
                 let standing = self.entry_mut(worker, *engine);
                 if !standing.in_quarantine || at_ms + CLOCK_ERROR_MS_MAX < standing.until_ms {
-                    let (name, until_ms) = (worker_name(worker), standing.until_ms);
+                    let name = worker_name(worker);
+                    let until_ms = standing.until_ms;
                     let detail = format!(
                         "{name} is readmitted at {at_ms} ms, but its quarantine ends at {until_ms} ms"
                     );
                     return Err(Violation { invariant: INVARIANT, detail });
                 }
-                (standing.in_quarantine, standing.wrong_in_a_row) = (false, 0);
+                standing.in_quarantine = false;
+                standing.wrong_in_a_row = 0;
             }
             _ => {}
         }
@@ -204,7 +208,8 @@ impl ExpectedStandings {
         if self.by_engine.get(&(worker, engine)).is_none_or(|standing| !standing.in_quarantine) {
             return Ok(());
         }
-        let (name, index) = (worker_name(worker), replica.index);
+        let name = worker_name(worker);
+        let index = replica.index;
         let detail = format!("{name} is in quarantine with its {engine}, and is leased task {index}");
         Err(Violation { invariant: NO_LEASE, detail })
     }
@@ -223,7 +228,8 @@ impl ExpectedStandings {
         for ((worker, engine), plain) in &self.by_engine {
             let record = machine.standing(&node_id(*worker)).map(|standing| *standing.engine(*engine));
             let record = record.unwrap_or_default();
-            let (right, wrong) = (record.total.right, record.total.wrong);
+            let right = record.total.right;
+            let wrong = record.total.wrong;
             let known = (right, wrong, record.equivocations, record.quarantine.is_some());
             let expected = (plain.right, plain.wrong, plain.equivocations, plain.in_quarantine);
             let is_due = plain.has_equivocated || plain.wrong_in_a_row >= WRONG_IN_A_ROW;

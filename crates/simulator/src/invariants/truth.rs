@@ -15,7 +15,8 @@ pub(super) fn check(decided: &Decided, scenario: &Scenario) -> Result<(), Violat
     if !scenario.keeps_fault_bound() || !is_wrong(decided) {
         return Ok(());
     }
-    let (faulty, tolerate) = (scenario.faulty(), scenario.policy.tolerate);
+    let faulty = scenario.faulty();
+    let tolerate = scenario.policy.tolerate;
     let detail = format!(
         "task {} is accepted with a wrong value; {faulty} workers are faulty, and the policy tolerates {tolerate}",
         decided.index

@@ -207,7 +207,8 @@ impl<D: Decider> World<D> {
 
     fn receive_ballot(&mut self, from: u32, item: BundleItem<Ballot>) -> Result<(), Stopped> {
         let BundleItem { ballot, compute_us, .. } = item;
-        let (replica, digest) = (ballot.replica, ballot.digest);
+        let replica = ballot.replica;
+        let digest = ballot.digest;
         let audit = ballot.audit;
         if let Some(transcript) = self.transcript.as_mut().filter(|_| audit.is_none()) {
             transcript.ballot(replica, from, digest, self.network.now_us());

@@ -113,7 +113,8 @@ impl<D: Decider> World<D> {
         self.incarnation += 1;
         self.counts.coordinator_crashes += 1;
         self.draw_surviving_outcomes(crash.outcome_survival_per_million);
-        let (synced, appended) = (self.disk.synced(), self.disk.entries().len());
+        let synced = self.disk.synced();
+        let appended = self.disk.entries().len();
         let unsynced = u64::try_from(appended - synced).unwrap_or(u64::MAX);
         let surviving = if crash.loses_all { 0 } else { self.disk_rng.in_range(0..=unsynced) };
         let lost = self.disk.crash(usize::try_from(surviving).unwrap_or(usize::MAX));
@@ -239,7 +240,8 @@ impl<D: Decider> World<D> {
 
     /// Rereads the enrolments from the log, and makes clients resubmit the jobs that the log lacks.
     fn resubmit_jobs(&mut self) {
-        let (mut submitted_jobs, mut finished) = (BTreeSet::new(), 0);
+        let mut submitted_jobs = BTreeSet::new();
+        let mut finished = 0;
         self.enrolled.clear();
         for entry in self.disk.entries() {
             match &entry.record {

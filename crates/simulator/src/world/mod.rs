@@ -329,7 +329,8 @@ impl<D: Decider> World<D> {
         while self.network.now_us() <= end_us && !self.only_heartbeats_remain() && self.step()? {
             self.counts.steps += 1;
             if self.up && self.counts.steps.is_multiple_of(SIZE_CHECK_STEPS) {
-                let (machine, waiting) = (self.driver.machine(), self.driver.waiting());
+                let machine = self.driver.machine();
+                let waiting = self.driver.waiting();
                 self.invariants.step(machine, self.network.scheduled(), waiting)?;
             }
         }

@@ -120,7 +120,8 @@ async fn three_megabytes_arrive_from_memory_and_either_side_may_ask() {
 
 #[tokio::test]
 async fn datagrams_grow_to_the_configured_maximum() {
-    let (many, few) = (ListenerConfig::default(), ConnectionConfig::default());
+    let many = ListenerConfig::default();
+    let few = ConnectionConfig::default();
     let listener = listen(many.clone());
     let address = listener.local_address();
     let pair = pair_through(listener, address, &few).await;
@@ -162,7 +163,8 @@ async fn an_empty_blob_and_one_from_a_file_arrive() {
 #[tokio::test]
 async fn a_missing_blob_is_reported_as_absent() {
     let pair = pair().await;
-    let (name, empty) = (outcome_of(b"lost"), MemoryBlobs::default());
+    let name = outcome_of(b"lost");
+    let empty = MemoryBlobs::default();
     let (fetched, served) = with_timeout(async {
         tokio::join!(blob::fetch(&pair.client, name, LENGTH_MAX), serve_one(&pair.server, &empty))
     })

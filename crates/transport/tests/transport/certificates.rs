@@ -96,7 +96,9 @@ async fn attempt(
     certificates: Option<CertificateFiles>,
     expected: NodeId,
 ) -> Result<(Connection, Connection), ConnectError> {
-    let (address, client, config) = (listener.local_address().to_string(), key(2), with(certificates));
+    let address = listener.local_address().to_string();
+    let client = key(2);
+    let config = with(certificates);
     with_timeout(async {
         let connecting = connect_with(&client, expected, &address, TIMEOUT, &config);
         let mut connecting = std::pin::pin!(connecting);
@@ -132,7 +134,8 @@ async fn both_sides_show_certificates_and_prove_their_keys() {
 
 #[tokio::test]
 async fn an_invalid_certificate_is_refused_on_both_sides_with_the_reason() {
-    let (authority, other) = (Authority::new(), Authority::new());
+    let authority = Authority::new();
+    let other = Authority::new();
     let valid = || authority.issue("sound", &VALID);
     let expired = || authority.issue("expired", &CertificateSpec { until_year: 2020, ..VALID });
     let trusting = |files: CertificateFiles| CertificateFiles { authority: valid().authority, ..files };

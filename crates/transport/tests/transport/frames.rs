@@ -239,7 +239,8 @@ async fn a_cancelled_read_loses_no_bytes() {
 
 #[test]
 fn an_empty_buffer_frees_its_memory_unless_it_was_just_filled() {
-    let (long, short) = (text_of_body(9_000), "a heartbeat".to_owned());
+    let long = text_of_body(9_000);
+    let short = "a heartbeat".to_owned();
     let mut buffer = FrameBuffer::new();
     let receive = |text: &String, buffer: &mut FrameBuffer| {
         let frame = frame_of(&codec::encode(text));
@@ -264,7 +265,9 @@ fn an_empty_buffer_frees_its_memory_unless_it_was_just_filled() {
 /// values, the first error and the peak capacity.
 fn decode_in_pieces(bytes: &[u8], sizes: &[usize]) -> (Vec<String>, Option<String>, usize) {
     let mut buffer = FrameBuffer::new();
-    let (mut values, mut rest, mut capacity_max) = (Vec::new(), bytes, 0);
+    let mut values = Vec::new();
+    let mut rest = bytes;
+    let mut capacity_max = 0;
     for size in sizes.iter().cycle() {
         let count = buffer.push(&rest[..(*size).min(rest.len())]);
         rest = &rest[count..];

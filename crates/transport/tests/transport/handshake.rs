@@ -88,7 +88,8 @@ async fn rejected(alpn: &[u8], shown: &ClientKey<'_>) -> (ConnectionError, Liste
     })
     .await;
     // The listener must still accept an honest node afterwards.
-    let (client_key, text) = (key(2), address.to_string());
+    let client_key = key(2);
+    let text = address.to_string();
     let honest = connect(&client_key, key(1).node_id(), &text, TIMEOUT);
     let (honest, accepted) = with_timeout(async { tokio::join!(honest, listener.accept()) }).await;
     assert_eq!(honest.expect("an honest node connects").peer(), key(1).node_id());
@@ -163,7 +164,8 @@ async fn a_name_with_a_dead_address_is_reached_over_its_other_one() {
 async fn a_full_listener_refuses_until_a_slot_is_free() {
     let mut listener = listen(ListenerConfig { connections_max: 1, ..ListenerConfig::default() });
     let address = listener.local_address().to_string();
-    let (first_key, second_key) = (key(2), key(3));
+    let first_key = key(2);
+    let second_key = key(3);
     let first = connect(&first_key, key(1).node_id(), &address, TIMEOUT);
     let (first, accepted) = with_timeout(async { tokio::join!(first, listener.accept()) }).await;
     let _first = first.expect("one slot is free");

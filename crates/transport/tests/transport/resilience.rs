@@ -81,7 +81,8 @@ async fn nodes_beyond_the_handshake_limit_wait_and_all_connect() {
         connecting
             .spawn(async move { connect(&key(100 + number), key(1).node_id(), &address, TIMEOUT).await });
     }
-    let (mut accepted, mut connected) = (Vec::new(), Vec::new());
+    let mut accepted = Vec::new();
+    let mut connected = Vec::new();
     with_timeout(async {
         while accepted.len() < usize::from(nodes) {
             tokio::select! {

@@ -62,8 +62,8 @@ fn a_node_with_the_same_key_and_another_salt_ends_no_connection() {
 }
 
 fn ends_no_connection(listen: impl FnOnce(SocketAddr) -> Listener) {
-    let (client_runtime, server_runtime) =
-        (Runtime::new().expect("a runtime"), Runtime::new().expect("a runtime"));
+    let client_runtime = Runtime::new().expect("a runtime");
+    let server_runtime = Runtime::new().expect("a runtime");
     let (connection, address) = connect_then_crash_server(&client_runtime);
     let stranger = server_runtime.block_on(async { listen(address) });
     // Wait for several keep-alive packets, which the other node must not answer with a valid reset.

@@ -48,7 +48,8 @@ pub(crate) async fn pair_through(
     address: SocketAddr,
     config: &ConnectionConfig,
 ) -> Pair {
-    let (client_key, address) = (key(2), address.to_string());
+    let client_key = key(2);
+    let address = address.to_string();
     let client = connect_with(&client_key, key(1).node_id(), &address, TIMEOUT, config);
     let (client, server) = with_timeout(async { tokio::join!(client, listener.accept()) }).await;
     Pair {

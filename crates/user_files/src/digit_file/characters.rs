@@ -188,16 +188,21 @@ pub(super) fn has_word(text: &[u8]) -> bool {
 /// Whether a line is meant to be digits, even if it has stray characters. Other lines are text.
 pub(super) fn looks_like_digits(line: &[u8]) -> bool {
     let line = without_ending(unindented(line));
-    let (mut rest, mut digits, mut run, mut others) = (line, 0, 0, 0);
+    let mut rest = line;
+    let mut digits = 0;
+    let mut run = 0;
+    let mut others = 0;
     while let Some(byte) = rest.first() {
         let separator = separator_bytes(rest);
         if byte.is_ascii_digit() {
-            (digits, run) = (digits + 1, run + 1);
+            digits = digits + 1;
+            run = run + 1;
             if run == LONG_RUN_DIGITS {
                 return true;
             }
         } else if separator == 0 && !is_continuation(*byte) {
-            (others, run) = (others + 1, 0);
+            others = others + 1;
+            run = 0;
         }
         rest = &rest[separator.max(1)..];
     }

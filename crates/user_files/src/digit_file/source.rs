@@ -128,7 +128,8 @@ impl<'a> DigitSource<'a> {
             match self.input.by_ref().take(wanted as u64).read_to_end(&mut self.window) {
                 Ok(bytes) => self.has_ended = bytes < wanted,
                 Err(error) if self.is_gzip && error.kind() == ErrorKind::UnexpectedEof => {
-                    (self.has_ended, self.is_cut_short) = (true, true);
+                    self.has_ended = true;
+                    self.is_cut_short = true;
                 }
                 Err(error) if self.is_gzip && error.kind() == ErrorKind::InvalidInput => {
                     return Err(DigitFileError::DamagedGzip(error));

@@ -169,7 +169,8 @@ impl StartSearch<'_> {
         } else {
             take_digits(rest, &mut digits);
         }
-        let (line_digits, mut end) = (digits.len(), index + 1);
+        let line_digits = digits.len();
+        let mut end = index + 1;
         while is_open && end < self.texts.len() && digits.len() < CONVINCING_DIGITS {
             let (text, _) = self.texts[end];
             if !looks_like_digits(text) {

@@ -101,7 +101,8 @@ impl DigitRow {
     fn parse_whole(line: &DigitLine<'_>, text: &[u8], is_first: bool) -> Option<Self> {
         [true, false].into_iter().find_map(|is_marked| {
             let numbered = LineNumbering { is_first, is_marked }.split(text)?;
-            let (written, mut digits) = (&text[numbered.digits], Vec::new());
+            let written = &text[numbered.digits];
+            let mut digits = Vec::new();
             let width = leading_digits(written);
             // Groups of several widths are more columns, not digits.
             let mut others = groups(written).skip_while(|group| group.len() == width);
@@ -120,7 +121,9 @@ impl DigitRow {
     }
 
     fn check(&self) -> Result<(), DigitFileError> {
-        let (line, place, digits) = (self.line, self.place, self.digits.len());
+        let line = self.line;
+        let place = self.place;
+        let digits = self.digits.len();
         if digits > CLAIM_SPOT_DIGITS_MAX {
             Err(DigitFileError::RowTooLong { line, digits })
         } else if place > DECIMALS_MAX {

@@ -59,7 +59,8 @@ fn describe(read: impl FnOnce(&mut DigitSink<'_>) -> Result<DigitFile, DigitFile
 fn assert_all<T: AsRef<[u8]>, U: AsRef<str>>(cases: impl IntoIterator<Item = (T, U)>) {
     let mut failures = Vec::new();
     for (file, expected) in cases {
-        let (file, expected) = (file.as_ref(), expected.as_ref());
+        let file = file.as_ref();
+        let expected = expected.as_ref();
         let found = read(file);
         if !expected.strip_prefix("error: ").map_or(found == expected, |part| found.contains(part)) {
             let file = String::from_utf8_lossy(&file[..file.len().min(400)]);

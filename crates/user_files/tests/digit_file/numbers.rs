@@ -62,7 +62,8 @@ fn a_suffix_belongs_to_its_number() {
 
 #[test]
 fn each_number_of_a_file_is_read() {
-    let (pi, e) = (format!("3.{}", &PI[..50]), format!("2.{}", &E[..50]));
+    let pi = format!("3.{}", &PI[..50]);
+    let e = format!("2.{}", &E[..50]);
     let wrong = pi.replace("2643", "3643");
     let tau = "6.28318530717958647692528676655900576839433879875021164";
     let mut cases = Vec::new();

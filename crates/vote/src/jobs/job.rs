@@ -247,7 +247,8 @@ impl Job {
         if !self.has_unopened() {
             return None;
         }
-        let (next, tasks) = (self.next_unopened, self.tasks.as_ref()?);
+        let next = self.next_unopened;
+        let tasks = self.tasks.as_ref()?;
         let terms = self.next_terms.get_or_insert_with(|| tasks.terms(next));
         if self.is_light_question {
             terms.weight = Weight::Question;
@@ -256,7 +257,8 @@ impl Job {
             return None;
         }
         let terms = self.next_terms.take()?;
-        let (rules, weight) = (self.rules(&terms, workers_live), terms.weight);
+        let rules = self.rules(&terms, workers_live);
+        let weight = terms.weight;
         let mut tally = Box::new(Tally::new(terms, rules, now_ms));
         tally.has_fallback = tasks.has_fallback(next);
         self.tallies.insert(next, tally);
@@ -359,13 +361,15 @@ impl Job {
 
     pub(crate) fn end(&mut self, state: JobState) {
         self.state = state;
-        (self.tasks, self.next_terms) = (None, None);
+        self.tasks = None;
+        self.next_terms = None;
         self.vacancies.clear();
     }
 
     /// Skips the `count` tasks that earlier leaders decided.
     pub(crate) fn restore(&mut self, decided: TaskSet, count: u64) {
-        (self.settled, self.decided) = (decided, count);
+        self.settled = decided;
+        self.decided = count;
         self.skip_opened();
     }
 

@@ -101,7 +101,8 @@ impl Jobs {
         let task = task_of(replica);
         let tally = self.tally_mut(task)?;
         let expires_ms = tally.resume(replica.number, now_ms)?;
-        let (weight, is_filled) = (tally.terms().weight, tally.vacant_seats() == 0);
+        let weight = tally.terms().weight;
+        let is_filled = tally.vacant_seats() == 0;
         if is_filled {
             self.remove_vacancy(task);
         }

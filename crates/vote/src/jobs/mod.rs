@@ -238,7 +238,8 @@ mod tests {
 
     #[test]
     fn a_task_has_a_vacancy_until_every_seat_is_leased_and_a_lease_that_is_renewed_does_not_expire() {
-        let (mut jobs, mut roster) = (fixtures::jobs(2), fixtures::roster(3));
+        let mut jobs = fixtures::jobs(2);
+        let mut roster = fixtures::roster(3);
         let seats = jobs.get(&JOB).unwrap().policy().replicas;
         assert_eq!(seats, 3);
         let replicas: Vec<_> = (0..3)
@@ -262,7 +263,8 @@ mod tests {
 
     #[test]
     fn only_the_lease_holder_may_report_on_a_replica() {
-        let (mut jobs, mut roster) = (fixtures::jobs(1), fixtures::roster(2));
+        let mut jobs = fixtures::jobs(1);
+        let mut roster = fixtures::roster(2);
         let replica = lease(&mut jobs, &mut roster, 0);
         assert!(jobs.leased_tally(&worker(0), &replica).is_ok());
         assert!(jobs.leased_tally(&worker(1), &replica).is_err());

@@ -45,7 +45,8 @@ impl Machine {
         if tally.begin_trial(order) {
             return dispatch::admit_insiders(tally, &self.roster);
         }
-        let ((job, index), witness) = (task, tally.terms().audits.needs_witness());
+        let (job, index) = task;
+        let witness = tally.terms().audits.needs_witness();
         if self.roster.is_present(&order.prover) {
             self.outputs.push_back(Output::FetchEvidence { job, index, order, witness });
         } else {

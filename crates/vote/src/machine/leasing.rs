@@ -86,7 +86,8 @@ impl Machine {
     /// Cancels the outstanding replicas that match the predicate.
     pub(super) fn cancel_where(&mut self, task: TaskKey, should_cancel: impl Fn(&IssuedReplica) -> bool) {
         let Some(tally) = self.jobs.tally(task) else { return };
-        let ((job, index), id) = (task, tally.terms().id);
+        let (job, index) = task;
+        let id = tally.terms().id;
         let cancelled = tally.outstanding().filter(|(_, issued)| should_cancel(issued));
         let cancelled: Vec<_> = cancelled.map(|(number, issued)| (number, issued.worker)).collect();
         for (number, worker) in cancelled {

@@ -374,7 +374,8 @@ impl Machine {
     }
 
     pub fn progress(&self, job: JobId) -> Option<JobProgress> {
-        let (facts, job) = (self.state.job(job)?, self.jobs.get(&job)?);
+        let facts = self.state.job(job)?;
+        let job = self.jobs.get(&job)?;
         Some(job.progress(facts, waiting_reason(job, &self.roster, self.standings())))
     }
 

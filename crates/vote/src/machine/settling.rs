@@ -54,7 +54,9 @@ impl Machine {
     }
 
     pub(super) fn mark_held(&mut self, task: TaskKey, now_ms: u64) {
-        let (jobs, roster, outputs) = (&mut self.jobs, &mut self.roster, &mut self.outputs);
+        let jobs = &mut self.jobs;
+        let roster = &mut self.roster;
+        let outputs = &mut self.outputs;
         if self.settlement.mark_held(task, jobs, roster, outputs, now_ms) {
             // Several workers were recomputing the outcome, and one copy is enough.
             self.cancel_outstanding(task);
@@ -87,7 +89,9 @@ impl Machine {
     ) {
         let Some(decision) = self.jobs.tally(task).and_then(Tally::decision) else { return };
         if decision.accepted != digest {
-            let (jobs, roster, outputs) = (&mut self.jobs, &mut self.roster, &mut self.outputs);
+            let jobs = &mut self.jobs;
+            let roster = &mut self.roster;
+            let outputs = &mut self.outputs;
             self.settlement.dissent(task, worker, jobs, roster, outputs, now_ms);
         } else if !decision.held && outcome_held {
             self.mark_held(task, now_ms);
@@ -105,7 +109,8 @@ impl Machine {
         now_ms: u64,
     ) -> Result<(), Rejected> {
         self.check_known(&worker)?;
-        let (task, ack) = (task_of(&replica), (worker, digest));
+        let task = task_of(&replica);
+        let ack = (worker, digest);
         if self.settlement.acknowledge(task, ack, &mut self.jobs, &mut self.roster, now_ms)? {
             let record = Record::Corrected { job: task.0, index: task.1, worker, accepted: digest };
             self.append(record);
@@ -132,7 +137,9 @@ impl Machine {
     /// Sends a returned worker the corrections that it missed, and requests the missing outcomes and evidence
     /// that it may hold.
     pub(super) fn resync_worker(&mut self, worker: NodeId, now_ms: u64) {
-        let (jobs, roster, outputs) = (&mut self.jobs, &mut self.roster, &mut self.outputs);
+        let jobs = &mut self.jobs;
+        let roster = &mut self.roster;
+        let outputs = &mut self.outputs;
         self.settlement.resend_corrections(worker, jobs, roster, outputs, now_ms);
         for task in self.settlement.held_by(worker) {
             if self.retry_prover(worker, task, now_ms) {

@@ -79,7 +79,9 @@ impl Takeover {
         mut plan: impl FnMut(JobId) -> Result<Box<dyn Tasks>, E>,
         mut entry: impl FnMut(u64) -> Result<Option<Entry>, E>,
     ) -> Result<Self, E> {
-        let (mut plans, mut positions, mut unsettled) = (BTreeMap::new(), unheld.clone(), Vec::new());
+        let mut plans = BTreeMap::new();
+        let mut positions = unheld.clone();
+        let mut unsettled = Vec::new();
         for (id, job) in state.jobs() {
             let Some(votes) = &job.votes else { continue };
             let uncorrected = votes.recent.values().filter(|task| task.uncorrected().next().is_some());
@@ -108,7 +110,8 @@ impl Takeover {
                 }),
             };
             let terms = terms.ok_or(TakeoverError::UnknownTask { job, index })?;
-            let (recent, mut late) = (votes.recent.get(&index), Vec::new());
+            let recent = votes.recent.get(&index);
+            let mut late = Vec::new();
             for position in recent.into_iter().flat_map(RecentTask::late_positions) {
                 if let Some(Entry { record: Record::Late(counted), .. }) = entry(position)? {
                     late.push(counted);
@@ -126,7 +129,8 @@ impl Machine {
     /// Continues an existing ledger. The machine must be newly created.
     pub fn take_over(&mut self, takeover: Takeover, now_ms: u64) {
         let Takeover { state, mut plans, unsettled } = takeover;
-        (self.state, self.now_ms) = (state, now_ms);
+        self.state = state;
+        self.now_ms = now_ms;
         if self.state.members().workers.is_empty() && self.state.jobs().next().is_none() {
             return;
         }

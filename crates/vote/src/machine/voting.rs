@@ -30,7 +30,9 @@ impl Machine {
         now_ms: u64,
     ) -> Result<(), Rejected> {
         let body = ballot.ballot();
-        let (worker, replica, digest) = (body.worker, body.replica, body.digest);
+        let worker = body.worker;
+        let replica = body.replica;
+        let digest = body.digest;
         let task = task_of(&replica);
         let leased = self.leased_tally(&worker, &replica)?.replica(replica.number);
         let age_ms = leased.map(|issued| issued.age_ms(now_ms));
@@ -55,7 +57,8 @@ impl Machine {
         self.end_lease(&replica, &worker);
         let Some(job) = self.jobs.get_mut(&task.0) else { return Ok(()) };
         let Some(tally) = job.tallies.get_mut(&task.1) else { return Ok(()) };
-        let (was_open, was_disputed) = (tally.is_open(), tally.was_disputed());
+        let was_open = tally.is_open();
+        let was_disputed = tally.was_disputed();
         let weight = tally.terms().weight;
         let late = (!was_open).then(|| CountedBallot { ballot: ballot.signed().clone(), compute_us });
         let effect = tally.cast(ballot, outcome_held, compute_us);

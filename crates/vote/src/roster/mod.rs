@@ -143,7 +143,8 @@ impl Roster {
         self.change(&id, |worker| {
             worker.introduce(operator, engines, slots);
             worker.abilities = abilities;
-            (worker.connected, worker.liveness) = (true, Liveness::Alive);
+            worker.connected = true;
+            worker.liveness = Liveness::Alive;
             worker.owes_inventory = false;
             worker.quarantined = quarantined;
         });
@@ -204,7 +205,8 @@ impl Roster {
         let Some(worker) = self.workers.get_mut(&id) else { return false };
         let Some(detector) = &mut worker.detector else { return false };
         detector.record_message(now_ms);
-        let (before, due_ms) = (worker.liveness, detector.suspect_at_ms());
+        let before = worker.liveness;
+        let due_ms = detector.suspect_at_ms();
         if before == Liveness::Alive {
             return false;
         }
@@ -244,7 +246,8 @@ impl Roster {
             // not the worker's fault.
             detector.reset_silence(now_ms);
         }
-        let (suspect_at_ms, standby_at_ms) = (detector.suspect_at_ms(), detector.standby_at_ms());
+        let suspect_at_ms = detector.suspect_at_ms();
+        let standby_at_ms = detector.standby_at_ms();
         match worker.liveness {
             Liveness::Alive if suspect_at_ms > now_ms => self.set_timer(id, suspect_at_ms),
             Liveness::Suspect if standby_at_ms > now_ms => self.set_timer(id, standby_at_ms),
@@ -326,7 +329,8 @@ impl Roster {
     /// engines changed.
     pub(crate) fn sync_standing(&mut self, id: NodeId, standing: &Standing, now_ms: u64) -> bool {
         for engine in ENGINES {
-            let (record, due) = (standing.engine(engine), RosterTimer::Quarantine(id, engine));
+            let record = standing.engine(engine);
+            let due = RosterTimer::Quarantine(id, engine);
             if let Some(quarantine) = record.quarantine {
                 // The clock that began the quarantine may have been ahead.
                 let end_ms = quarantine.until_ms.min(now_ms.saturating_add(record.quarantine_ms()));
@@ -370,7 +374,8 @@ mod tests {
 
     #[test]
     fn a_silent_worker_becomes_suspect_then_standby_and_recovers_on_its_next_message() {
-        let (mut roster, mut outputs) = (joined(Some(LivenessConfig::default())), OutputQueue::new());
+        let mut roster = joined(Some(LivenessConfig::default()));
+        let mut outputs = OutputQueue::new();
         assert_eq!(roster.electors(), 1);
         let mut went_away = false;
         while !went_away {
@@ -390,7 +395,8 @@ mod tests {
 
     #[test]
     fn equivocation_quarantines_each_engine_once_and_a_fully_quarantined_worker_is_no_elector() {
-        let (mut roster, mut standings) = (joined(None), Standings::default());
+        let mut roster = joined(None);
+        let mut standings = Standings::default();
         standings.record_evidence(WORKER, Engine::Cpu, EngineEvidence::Equivocated);
         for engine in ENGINES {
             let reason =
@@ -411,7 +417,8 @@ mod tests {
     #[test]
     fn eviction_spares_connected_workers_and_those_with_pending_corrections() {
         let mut roster = joined(None);
-        let (owed, gone) = (NodeId([1; 32]), NodeId([2; 32]));
+        let owed = NodeId([1; 32]);
+        let gone = NodeId([2; 32]);
         for id in [owed, gone] {
             roster.enrol(id, "bob".to_owned(), introduced());
         }

@@ -303,7 +303,9 @@ impl Schedule {
         jobs: &mut Jobs,
         mut search: Search,
     ) -> Option<(TaskKey, Placement)> {
-        let (mut found, mut opened, mut filled) = (None, Vec::new(), Vec::new());
+        let mut found = None;
+        let mut opened = Vec::new();
+        let mut filled = Vec::new();
         for path in self.queues[queue].waiting() {
             let id = JobId(path[2]);
             let Some(job) = jobs.get_mut(&id).filter(|job| job.wants_workers()) else {
@@ -485,7 +487,8 @@ mod tests {
     /// Runs the schedule until no task fits any worker. Returns the task index and the worker of each
     /// assignment.
     fn seat(schedule: &mut Schedule, jobs: &mut Jobs, roster: &mut Roster) -> Vec<(u64, NodeId)> {
-        let (mut seated, mut outputs) = (Vec::new(), OutputQueue::new());
+        let mut seated = Vec::new();
+        let mut outputs = OutputQueue::new();
         schedule.sync_capacity(roster);
         schedule.begin(jobs);
         loop {
@@ -511,7 +514,9 @@ mod tests {
 
     #[test]
     fn every_seat_is_filled_and_no_worker_has_two_on_one_task() {
-        let (mut schedule, mut jobs, mut roster) = (schedule(false), fixtures::jobs(2), fixtures::roster(5));
+        let mut schedule = schedule(false);
+        let mut jobs = fixtures::jobs(2);
+        let mut roster = fixtures::roster(5);
         let mut voters: BTreeMap<u64, BTreeSet<NodeId>> = BTreeMap::new();
         let seated = seat(&mut schedule, &mut jobs, &mut roster);
         assert_eq!(seated.len(), 6, "two tasks have three seats each");
@@ -523,7 +528,9 @@ mod tests {
 
     #[test]
     fn an_idle_worker_is_offered_a_seat_that_becomes_vacant() {
-        let (mut schedule, mut jobs, mut roster) = (schedule(false), fixtures::jobs(1), fixtures::roster(4));
+        let mut schedule = schedule(false);
+        let mut jobs = fixtures::jobs(1);
+        let mut roster = fixtures::roster(4);
         let seated = seat(&mut schedule, &mut jobs, &mut roster);
         assert_eq!(seated.len(), 3);
         let idle = (0..4).map(worker).find(|id| seated.iter().all(|(_, seated)| seated != id)).unwrap();
@@ -543,8 +550,9 @@ mod tests {
     #[test]
     fn a_seat_is_unfillable_only_in_a_closed_electorate() {
         for is_closed in [false, true] {
-            let (mut schedule, mut jobs, mut roster) =
-                (schedule(is_closed), fixtures::jobs(1), fixtures::roster(2));
+            let mut schedule = schedule(is_closed);
+            let mut jobs = fixtures::jobs(1);
+            let mut roster = fixtures::roster(2);
             assert_eq!(seat(&mut schedule, &mut jobs, &mut roster).len(), 2);
             let unfillable = schedule.take_unfillable(&jobs, &roster);
             assert_eq!(unfillable, if is_closed { vec![(JOB, 0)] } else { vec![] });

@@ -178,7 +178,8 @@ impl WorkerPools {
             let pool = &mut self.pools[number];
             let waiting = pool.members.len() - pool.drawn;
             if drawn < waiting {
-                let (position, next) = (pool.drawn + drawn, pool.drawn);
+                let position = pool.drawn + drawn;
+                let next = pool.drawn;
                 pool.members.swap(position, next);
                 pool.drawn += 1;
                 let id = pool.members[next];

@@ -82,8 +82,10 @@ impl Tally {
         });
         if let Some((issued, number)) = interrupted {
             issued.lease = lease;
-            (issued.leased_ms, issued.charged_us) = (now_ms, 0);
-            (issued.interrupted, issued.declined) = (false, false);
+            issued.leased_ms = now_ms;
+            issued.charged_us = 0;
+            issued.interrupted = false;
+            issued.declined = false;
             return (number, expires_ms);
         }
         let number = first_number.saturating_add(self.issued_count());
@@ -127,7 +129,8 @@ impl Tally {
         let expires_ms = now_ms + self.rules.lease_ms;
         let issued = self.replica_mut(number)?;
         issued.interrupted = false;
-        (issued.leased_ms, issued.charged_us) = (now_ms, 0);
+        issued.leased_ms = now_ms;
+        issued.charged_us = 0;
         issued.lease = Some(ActiveLease::until(expires_ms));
         Some(expires_ms)
     }

@@ -394,7 +394,8 @@ impl Tally {
     pub(crate) fn decline(&mut self, number: u32, reason: String) {
         self.too_large = Some(reason);
         if let Some(issued) = self.replica_mut(number) {
-            (issued.declined, issued.interrupted) = (true, true);
+            issued.declined = true;
+            issued.interrupted = true;
         }
     }
 
@@ -411,7 +412,9 @@ impl Tally {
         compute_us: u64,
     ) -> CastEffect {
         let body = ballot.ballot();
-        let (worker, digest, number) = (body.worker, body.digest, body.replica.number);
+        let worker = body.worker;
+        let digest = body.digest;
+        let number = body.replica.number;
         if self.equivocations.contains_key(&worker) {
             return CastEffect::Repeated;
         }

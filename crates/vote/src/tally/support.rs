@@ -39,8 +39,9 @@ impl Tally {
     }
 
     fn ballots_needed(&self, digest: Digest, agreeing: u32) -> u32 {
-        let (rule, others, (remaining, _)) =
-            (&self.rules.acceptance, self.cast_count() - agreeing, self.remaining());
+        let rule = &self.rules.acceptance;
+        let others = self.cast_count() - agreeing;
+        let (remaining, _) = self.remaining();
         let mut more = match rule.check_diversity(&self.computed().filter(|ballot| ballot.digest == digest)) {
             Err(Shortfall::NotDiverse { values, needed, .. }) => needed - values,
             _ => 0,

@@ -239,7 +239,9 @@ impl Tally {
     /// Counts an audit ballot. The caller has checked that the audit was leased to its worker.
     pub(super) fn cast_as_auditor(&mut self, ballot: AuthenticBallot, compute_us: u64) -> CastEffect {
         let body = ballot.ballot();
-        let (worker, digest, number) = (body.worker, body.digest, body.replica.number);
+        let worker = body.worker;
+        let digest = body.digest;
+        let number = body.replica.number;
         if let Some(earlier) = self.audit_of(&worker, number) {
             if earlier.ballot.ballot().digest == digest {
                 return CastEffect::Repeated;
@@ -364,7 +366,8 @@ impl Tally {
     }
 
     pub(super) fn count_with_audits(&self, trials: &AuditState, audit_tally: &AuditTally) -> CountResult {
-        let (acceptance, (remaining, _)) = (&self.rules.acceptance, self.remaining());
+        let acceptance = &self.rules.acceptance;
+        let (remaining, _) = self.remaining();
         let wins =
             |digest: &Digest| acceptance.winners(digest, self.computed(), self.audited(), remaining).is_ok();
         if let Some((winner, _)) = self.digests().into_iter().find(|(digest, _)| wins(digest)) {

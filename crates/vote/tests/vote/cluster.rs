@@ -241,7 +241,8 @@ impl VoteCluster {
         let worker = self.worker(id);
         let operator = worker.operator.clone();
         let engines = vec![EngineIntroduction { engine: worker.engine, device: worker.device.clone() }];
-        let (name, build) = (id.short(), worker.build.clone());
+        let name = id.short();
+        let build = worker.build.clone();
         self.record(Record::Enrolled(Enrolment { worker: id, name, operator, engines, build }));
         self.handle(input).expect("joining is always possible");
     }
@@ -254,7 +255,8 @@ impl VoteCluster {
     /// coordinator still has the accepted outcomes.
     pub(crate) fn crash(&mut self, holds: bool) {
         self.queue.clear();
-        let (electorate_closed, liveness) = (self.closed, self.liveness);
+        let electorate_closed = self.closed;
+        let liveness = self.liveness;
         let config = Config { electorate_closed, liveness, reassigns_stragglers: false, ..Config::default() };
         self.machine = Machine::new(config, [self.seed.to_le_bytes()[1]; 32]);
         let tasks = self.cluster_tasks();

@@ -173,7 +173,8 @@ fn a_late_light_replica_is_cancelled_while_other_tasks_need_workers() {
     let [cancelled] = cluster.cancelled[..] else { panic!("{:?}", cluster.cancelled) };
     assert!(cluster.verdicts.contains_key(&cancelled.index));
     let lease = cluster.leases.iter().find(|(_, replica, _)| *replica == cancelled).expect("it was leased");
-    let (worker, formula) = (lease.0, lease.2);
+    let worker = lease.0;
+    let formula = lease.2;
     assert_eq!(worker, late);
     answer_wrongly(&mut cluster, late, (cancelled, formula));
     let progress = cluster.machine.progress(JOB).expect("the job is known");

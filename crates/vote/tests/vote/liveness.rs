@@ -41,7 +41,8 @@ fn leases_of(cluster: &VoteCluster, id: NodeId) -> u64 {
 /// The tail probability of the standard normal distribution beyond `z`, by Simpson's rule. It is slow, but
 /// independent of the detector's table.
 fn normal_tail(z: f64) -> f64 {
-    let (steps, end) = (20_000_u32, z + 12.0);
+    let steps = 20_000_u32;
+    let end = z + 12.0;
     let width = (end - z) / f64::from(steps);
     let density = |x: f64| (-x * x / 2.0).exp() / (2.0 * std::f64::consts::PI).sqrt();
     let sum: f64 = (0..=steps)

@@ -106,7 +106,8 @@ fn settled_tasks_have_no_tally_before_or_after_a_restart() {
 fn a_ballot_on_a_settled_task_is_cancelled_and_changes_nothing() {
     let mut cluster = settled_cluster();
     let (worker, replica, formula) = cluster.leases[7];
-    let (cancelled, records) = (cluster.cancelled.len(), cluster.records.len());
+    let cancelled = cluster.cancelled.len();
+    let records = cluster.records.len();
     let ballot = cluster.ballot(worker, replica, formula, truth(replica.index));
     cluster.cast(ballot).expect("a late ballot is not an error");
     assert_eq!(cluster.cancelled[cancelled..], [replica], "the replica is cancelled");

@@ -38,7 +38,8 @@ fn questions_evict_only_questions_before_and_after_a_restart() {
     let mut machine = Machine::new(config, [1; 32]);
     let mut log = Vec::new();
     for number in 0..12 {
-        let (job, policy) = (JobId([number; 16]), Policy::default());
+        let job = JobId([number; 16]);
+        let policy = Policy::default();
         machine.handle(Input::synthetic_job(job, policy, tasks_of(job)), 0).expect("it is new");
         machine.handle(Input::JobAbandoned { job }, 0).expect("it is known");
         while let Some(output) = machine.poll_output() {

@@ -124,7 +124,8 @@ fn a_worker_is_readmitted_with_a_clean_record_after_a_delay_that_doubles() {
 #[test]
 fn an_operator_can_readmit_a_worker_early() {
     let mut cluster = cluster(&FOUR_AND_A_LIAR, 5);
-    let (worker, other) = (id(&cluster, 0), id(&cluster, 1));
+    let worker = id(&cluster, 0);
+    let other = id(&cluster, 1);
     until_quarantine(&mut cluster, 0);
     cluster.worker(worker).behaviour = FakeBehaviour::Honest;
     assert_eq!(

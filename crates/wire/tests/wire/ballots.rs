@@ -57,7 +57,8 @@ fn each_ballot_of_a_bundle_is_authentic_alone() {
 
 #[test]
 fn absent_fields_take_no_bytes_and_each_ballot_has_one_encoding() {
-    let (plain, traced) = (ballot(&key(1), 1), ballot(&key(1), 3));
+    let plain = ballot(&key(1), 1);
+    let traced = ballot(&key(1), 3);
     let audited = Audited { outcome: plain.digest, prover: key(2).node_id(), seed: [5; 32] };
     let audit = Ballot { audit: Some(audited), ..plain.clone() };
     // The first byte is the MessagePack marker of an array of 4, 5 or 6 elements.
@@ -136,7 +137,8 @@ fn a_bundle_opens_to_the_same_ballots_in_order_each_with_a_signature() {
 #[test]
 fn a_bundle_costs_one_signature_and_names_each_failure_domain_once() {
     let bytes = |size| codec::encode(&BallotBundle::sign(items(size), &key(1))).len();
-    let (one, many) = (bytes(1), bytes(101));
+    let one = bytes(1);
+    let many = bytes(101);
     let signature_and_domain = 64 + "alice".len() + "a processor".len();
     assert!((many - one) / 100 < one - signature_and_domain, "{one} bytes for one, {many} for 101");
 }

@@ -89,7 +89,8 @@ fn every_tree_is_provably_a_prefix_of_every_later_one() {
     for size in 0..=40 {
         for old_size in 0..=size {
             let path = consistency_path(old_size, size, &nodes).expect("all nodes are there");
-            let (old, new) = (built(old_size).root(), built(size).root());
+            let old = built(old_size).root();
+            let new = built(size).root();
             assert_eq!(new.check_consistency(&old, &path), Ok(()), "{old_size} to {size}");
             let other = TreeRoot { root: leaf_digest(b"another"), ..old };
             assert!(new.check_consistency(&other, &path).is_err(), "{old_size} to {size}");

@@ -171,7 +171,8 @@ mod tests {
             (from, terms, more) in (0_u64..5_000, 1_u64..200, 0_u64..3),
         ) {
             let series = Hypergeometric { first: 0, plus: 0, p, q, a, b };
-            let (factor, leaf) = (factor(&series, terms), Terms::new(&series).leaf(from, from + terms + more));
+            let factor = factor(&series, terms);
+            let leaf = Terms::new(&series).leaf(from, from + terms + more);
             prop_assert!([leaf.p, leaf.qb, leaf.t].iter().all(|number| number.is_divisible(&factor)));
         }
     }

@@ -120,7 +120,8 @@ impl<'n> Curve<'n> {
     fn sum(&self, a: &CurvePoint, b: &CurvePoint, difference: &CurvePoint) -> CurvePoint {
         let first = self.product(&Integer::from(&a.x - &a.z), &Integer::from(&b.x + &b.z));
         let second = self.product(&Integer::from(&a.x + &a.z), &Integer::from(&b.x - &b.z));
-        let (sum, rest) = (Integer::from(&first + &second), first - second);
+        let sum = Integer::from(&first + &second);
+        let rest = first - second;
         CurvePoint {
             x: self.product(&difference.z, &self.square(&sum)),
             z: self.product(&difference.x, &self.square(&rest)),
@@ -129,13 +130,16 @@ impl<'n> Curve<'n> {
 
     /// Multiplies a point by `times`, which must be at least 1, using the Montgomery ladder.
     fn multiple(&self, point: &CurvePoint, times: usize) -> CurvePoint {
-        let (mut low, mut high) = (point.clone(), self.doubled(point));
+        let mut low = point.clone();
+        let mut high = self.doubled(point);
         for index in (0..times.ilog2()).rev() {
             let middle = self.sum(&low, &high, point);
             if times >> index & 1 == 1 {
-                (low, high) = (middle, self.doubled(&high));
+                low = middle;
+                high = self.doubled(&high);
             } else {
-                (low, high) = (self.doubled(&low), middle);
+                low = self.doubled(&low);
+                high = middle;
             }
         }
         low
@@ -154,7 +158,8 @@ impl<'n> Curve<'n> {
         }
         let stride = self.multiple(point, STRIDE);
         let mut strides = 1;
-        let (mut before, mut at) = (None, stride.clone());
+        let mut before = None;
+        let mut at = stride.clone();
         let mut product = Integer::from(1);
         for prime in primes {
             let nearest = (prime + STRIDE / 2) / STRIDE;

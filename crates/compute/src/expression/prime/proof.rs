@@ -207,7 +207,8 @@ fn check(work: &mut WorkBudget<'_>, n: &Integer, factors: &[PrimePower<'_>]) -> 
 
 /// Returns b, where (base + sqrt(d))^exponent = a + b * sqrt(d) modulo n.
 fn irrational_part(n: &Integer, (base, d): (u32, u32), exponent: &Integer) -> Integer {
-    let (mut a, mut b) = (Integer::from(1), Integer::new());
+    let mut a = Integer::from(1);
+    let mut b = Integer::new();
     for bit in (0..exponent.significant_bits()).rev() {
         let both = Integer::from(&a * &b);
         a = (a.square() + b.square() * d) % n;
@@ -253,7 +254,8 @@ fn has_divisor(
     let products_max = n / s.square_ref().complete();
     // `first` is r / t modulo s, which lies between 1 and s.
     let first = Integer::from(&r * &inverse) % s;
-    let (mut a, mut b) = ((s.clone(), first), (Integer::new(), Integer::from(1)));
+    let mut a = (s.clone(), first);
+    let mut b = (Integer::new(), Integer::from(1));
     let rest = (n - Integer::from(t * &r)) / s;
     let mut c = (Integer::new(), (rest * inverse).modulo(s));
     let mut is_even = true;
@@ -285,7 +287,9 @@ fn has_divisor(
         };
         let next = |pair: &(Integer, Integer)| &pair.0 - Integer::from(&quotient * &pair.1);
         (a, b, c) = {
-            let (next_a, next_b, next_c) = (next(&a), next(&b), next(&c).modulo(s));
+            let next_a = next(&a);
+            let next_b = next(&b);
+            let next_c = next(&c).modulo(s);
             ((a.1, next_a), (b.1, next_b), (c.1, next_c))
         };
         is_even = !is_even;

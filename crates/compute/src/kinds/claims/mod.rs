@@ -52,8 +52,8 @@ impl ComputeKind for Conversion {
 impl ComputeKind for FileComparison {
     /// The formula `integer-root` squares the file's number, and takes the root only to locate an error.
     fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
-        let (file, digits) =
-            (DecimalsReader::new(&self.file, Radix::Decimal, self.decimals, control)?, self.digits());
+        let file = DecimalsReader::new(&self.file, Radix::Decimal, self.decimals, control)?;
+        let digits = self.digits();
         let mut squared = None;
         if formula == Formula::IntegerRoot && self.decimals > HEAD_DECIMALS {
             let following = u32::try_from(digits.decimals - self.decimals).unwrap_or(0);

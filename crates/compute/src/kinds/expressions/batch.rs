@@ -30,7 +30,8 @@ impl ComputeKind for Batch {
         let Outcome::Answers(answers) = challenge.outcome()? else {
             return Err(AuditFault::wrong_kind().into());
         };
-        let (members, claimed) = (self.expressions.len() as u64, answers.len() as u64);
+        let members = self.expressions.len() as u64;
+        let claimed = answers.len() as u64;
         if members != claimed {
             return Err(AuditFault::Count { answers: claimed, expressions: members }.into());
         }
@@ -50,7 +51,8 @@ impl ComputeKind for Batch {
             }
             let computed = expression::answer(text, rules(self), challenge.control)?;
             if computed != *answer {
-                let (claimed, computed) = (answer.to_string(), computed.to_string());
+                let claimed = answer.to_string();
+                let computed = computed.to_string();
                 return Err(AuditFault::Answer { number: number + 1, claimed, computed }.into());
             }
         }
@@ -66,7 +68,8 @@ fn rules(batch: &Batch) -> AnswerRules {
 /// on the calling thread. The remaining expressions run in parallel.
 fn answers(batch: &Batch, control: &Control) -> Result<Vec<Answer>, Cancelled> {
     control.check()?;
-    let (rules, expressions) = (rules(batch), &batch.expressions);
+    let rules = rules(batch);
+    let expressions = &batch.expressions;
     let mut fast_path = IntegerAnswers::default();
     let fast_answers: Vec<Option<Answer>> = expressions.iter().map(|text| fast_path.answer(text)).collect();
     let remaining: Vec<&str> = expressions

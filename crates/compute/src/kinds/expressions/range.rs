@@ -31,7 +31,8 @@ impl ComputeKind for RangeTask {
         let Outcome::Range(claimed) = challenge.outcome()? else {
             return Err(AuditFault::wrong_kind().into());
         };
-        let (rng, control) = (ChallengeRng::new(challenge.seed), challenge.control);
+        let rng = ChallengeRng::new(challenge.seed);
+        let control = challenge.control;
         RangeAuditor { task: self, claimed: &claimed, rng, control }.run()
     }
 }
@@ -105,7 +106,8 @@ impl RangeAuditor<'_> {
     }
 
     fn fault(&self, value: i128, computed: &RangeAnswer) -> AuditAbort {
-        let (claimed, computed) = (self.claimed.to_string(), computed.to_string());
+        let claimed = self.claimed.to_string();
+        let computed = computed.to_string();
         AuditFault::Value { value, claimed, computed }.into()
     }
 

@@ -83,7 +83,8 @@ impl ComputeKind for ProgramTask {
         if numbers.end - numbers.start != claimed.len() as u64 {
             return Err(run_fault(numbers.start, "starts a task whose outcome has the wrong number of runs"));
         }
-        let (mut outputs, mut checks) = (Vec::new(), Vec::new());
+        let mut outputs = Vec::new();
+        let mut checks = Vec::new();
         for (number, run) in numbers.clone().zip(&claimed) {
             let Some(input) = execution.input(number)? else {
                 let is_right = *run == Run::Stopped(Stopped::ChainInput);

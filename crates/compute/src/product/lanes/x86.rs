@@ -172,7 +172,8 @@ fn across_4(below: __m256d, above: __m256d, from: usize) -> __m256d {
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn across_8(below: __m512d, above: __m512d, from: usize) -> __m512d {
-    let (low, high) = (_mm512_castpd_si512(below), _mm512_castpd_si512(above));
+    let low = _mm512_castpd_si512(below);
+    let high = _mm512_castpd_si512(above);
     _mm512_castsi512_pd(match from {
         0 => low,
         1 => _mm512_alignr_epi64::<1>(high, low),
@@ -194,7 +195,8 @@ const fn upper_byte(bits: u32) -> u32 {
 /// For each field of [`digits_8`], the indices of four bytes that hold it and the preceding bit, and the shift
 /// that moves it to the top of these.
 const fn field_places(bits: u32) -> ([u32; 8], [u32; 8]) {
-    let (mut bytes, mut shifts) = ([0; 8], [0; 8]);
+    let mut bytes = [0; 8];
+    let mut shifts = [0; 8];
     let mut field = 0;
     while field < 8 {
         let first = field * bits + 7;
@@ -220,7 +222,8 @@ fn digits_8<const BITS: u32>(window: &[u8; 32]) -> [f64; 8] {
     let on_top = _mm256_sllv_epi32(_mm256_shuffle_epi8(loaded, bytes), shifts);
     let doubled = _mm256_srav_epi32(on_top, _mm256_set1_epi32(31 - BITS.cast_signed()));
     let digits = _mm256_srai_epi32::<1>(_mm256_add_epi32(doubled, _mm256_set1_epi32(1)));
-    let (low, high) = (_mm256_castsi256_si128(digits), _mm256_extracti128_si256::<1>(digits));
+    let low = _mm256_castsi256_si128(digits);
+    let high = _mm256_extracti128_si256::<1>(digits);
     // SAFETY: two vectors are eight doubles.
     unsafe { transmute([_mm256_cvtepi32_pd(low), _mm256_cvtepi32_pd(high)]) }
 }

@@ -35,7 +35,8 @@ struct SimSnapshot {
 impl SimSnapshot {
     fn snapshot(&self) -> Snapshot<Types> {
         let snapshot_id = self.applied.map_or_else(String::new, |applied| applied.to_string());
-        let (last_log_id, last_membership) = (self.applied, self.membership.clone());
+        let last_log_id = self.applied;
+        let last_membership = self.membership.clone();
         let meta = SnapshotMeta { last_log_id, last_membership, snapshot_id };
         Snapshot { meta, snapshot: Box::new(self.state.clone()) }
     }

@@ -220,7 +220,8 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        let (until, timer) = (self.until, self.timer);
+        let until = self.until;
+        let timer = self.timer;
         let timer = with_world(|world| {
             if world.now >= until {
                 return None;

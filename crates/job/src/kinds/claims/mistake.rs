@@ -28,7 +28,8 @@ pub enum Mistake {
 impl Mistake {
     /// Both arguments start at the wrong decimal. `is_end` tells whether `claimed` reaches the end of the file.
     pub(super) fn of(claimed: &[u8], computed: &[u8], is_end: bool, radix: Radix) -> Option<Self> {
-        let (&wrong, &right) = (claimed.first()?, computed.first()?);
+        let &wrong = claimed.first()?;
+        let &right = computed.first()?;
         let value = |digit: &u8| u32::from(digit_value(*digit));
         let rounds_up = |(next, nines): (&u8, &[u8])| {
             2 * value(next) >= radix.base() && nines.iter().all(|digit| value(digit) == radix.base() - 1)

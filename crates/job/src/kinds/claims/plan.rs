@@ -97,7 +97,8 @@ impl ClaimTasks {
 
     /// Returns `None` if the claim uses no window, or if the outcomes do not determine both sides of it.
     pub(super) fn window_pair(&self, outcomes: &[Option<Outcome>]) -> Option<WindowPair> {
-        let (window, outcomes) = (self.window.as_ref()?, outcomes.get(self.first.len()..)?);
+        let window = self.window.as_ref()?;
+        let outcomes = outcomes.get(self.first.len()..)?;
         WindowPair::new(window.computed(outcomes)?, window.converted(outcomes)?.1)
     }
 
@@ -295,7 +296,8 @@ impl ClaimWindow {
 
 /// Adds up the partial sums of a window. Returns `None` if they do not determine it.
 pub(super) fn window_of(tasks: &dyn TaskList, sums: &[Option<Outcome>]) -> Option<u128> {
-    let (mut assembler, mut text) = (tasks.assembler(), Vec::new());
+    let mut assembler = tasks.assembler();
+    let mut text = Vec::new();
     let mut value = ValueWriter { out: &mut text, counts: &mut AnswerCounts::default() };
     sums.iter().try_for_each(|sum| assembler.push(sum.as_ref(), &mut value)).ok()?;
     u128::from_str_radix(str::from_utf8(&text).ok()?, 16).ok()

@@ -64,7 +64,8 @@ pub(super) fn corrected_ending(ending: &str, decimals: u64, difference: i128) ->
         let corrected = claimed.checked_add(if difference < 0 { -magnitude - 1 } else { magnitude })?;
         Some(format!("{corrected:0width$}")).filter(|text| corrected >= 0 && text.len() == width)
     });
-    let (low, high) = (low?, high?);
+    let low = low?;
+    let high = high?;
     Some(low.chars().zip(high.chars()).take_while(|(low, high)| low == high).map(|pair| pair.0).collect())
 }
 
@@ -80,7 +81,8 @@ fn power_of_ten(exponent: u64) -> (u128, i128) {
         let zeros = high.leading_zeros();
         (high << zeros, a_exponent + b_exponent + 128 - i128::from(zeros))
     };
-    let (one, ten) = ((1 << 127, -127), (10 << 124, -124));
+    let one = (1 << 127, -127);
+    let ten = (10 << 124, -124);
     (0..u64::BITS - exponent.leading_zeros()).rev().fold(one, |power, bit| {
         let square = product(power, power);
         if exponent >> bit & 1 == 1 { product(square, ten) } else { square }
@@ -121,7 +123,8 @@ impl FileWindows {
     pub(super) fn at_or_after(&self, after: u64) -> Option<(u64, u128)> {
         let distance = self.after.checked_sub(after)?;
         let index = usize::try_from(distance / self.stride).ok()?.min(self.windows.len().checked_sub(1)?);
-        let (position, window) = (self.after - index as u64 * self.stride, self.windows[index]);
+        let position = self.after - index as u64 * self.stride;
+        let window = self.windows[index];
         match (position - after, self.windows.get(index + 1)) {
             (digits @ 1.., Some(before)) if self.is_contiguous() => {
                 Some((after, before << (128 - 4 * digits) | window >> (4 * digits)))

@@ -60,7 +60,8 @@ impl From<RangeRecord> for RangeTask {
 impl From<RangeTask> for RangeRecord {
     fn from(task: RangeTask) -> Self {
         let RangeTask { agree_digits, body, first, last, answers } = task;
-        let (variable, body) = (body.variable().to_owned(), body.text().to_owned());
+        let variable = body.variable().to_owned();
+        let body = body.text().to_owned();
         Self { agree_digits, variable, body, first, last, answers }
     }
 }

@@ -20,7 +20,8 @@ impl RangeBody {
     /// Creates a body without parsing `text`.
     #[must_use]
     pub fn new(variable: impl Into<String>, text: impl Into<String>) -> Self {
-        let (variable, text) = (variable.into(), text.into());
+        let variable = variable.into();
+        let text = text.into();
         Self(Arc::new(RangeBodyInner { variable, text, expression: OnceLock::new() }))
     }
 

@@ -40,7 +40,8 @@ pub(super) fn normalize(
     };
     let mut respeller = Respeller::default();
     let text = respeller.respell(&typed::normalize(&text)).into_owned();
-    let (mut faults, mut start) = (JobFaults::default(), 0);
+    let mut faults = JobFaults::default();
+    let mut start = 0;
     for (number, line) in (1..).zip(text.split_inclusive('\n')) {
         let expression = line.trim();
         notes.collect_from(number, expression);
@@ -65,7 +66,9 @@ pub(super) fn normalize(
 pub fn respelled_job(text: &str) -> Option<(String, String)> {
     let table = (text.len() <= JOB_FILE_BYTES_MAX).then(|| DeTable::parse(text))?.ok()?;
     let checks = table.get_ref().get("expressions")?.get_ref().get("check")?.get_ref().as_array()?;
-    let (mut respeller, mut job, mut copied) = (Respeller::default(), String::new(), 0);
+    let mut respeller = Respeller::default();
+    let mut job = String::new();
+    let mut copied = 0;
     for check in checks {
         let written = check.get_ref().as_str()?;
         let plain = respeller.respell(written);

@@ -143,7 +143,8 @@ impl TaskList for ExpressionPlan {
             }
             TaskLocation::Range { range, number, .. } => {
                 let (first, last) = range.subrange(number);
-                let (variable, body) = (quoted(range.body.variable()), quoted(range.body.text()));
+                let variable = quoted(range.body.variable());
+                let body = quoted(range.body.text());
                 format!("{variable} = {first} to {last} of `{body}`")
             }
         })
@@ -172,7 +173,8 @@ impl TaskList for ExpressionPlan {
     fn excerpts(&self, one: &Outcome, other: &Outcome) -> Option<[String; 2]> {
         let (Outcome::Answers(one), Outcome::Answers(other)) = (one, other) else { return None };
         let (one, other) = one.iter().zip(other).find(|(one, other)| one != other)?;
-        let (one, other) = (one.to_string(), other.to_string());
+        let one = one.to_string();
+        let other = other.to_string();
         // Answers may differ in a detail that is not printed.
         (one != other).then(|| around_first_difference(&one, &other))
     }

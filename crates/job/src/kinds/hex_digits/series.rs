@@ -154,7 +154,8 @@ impl DigitSeries {
             let last = self.terms(after, super::HexTerms::FRACTION_BITS_MAX);
             self.components.iter().all(|component| component.denominator(last).is_some())
         };
-        let (mut low, mut high) = (0, wire::limits::HEX_AFTER_MAX);
+        let mut low = 0;
+        let mut high = wire::limits::HEX_AFTER_MAX;
         while low < high {
             let middle = low + (high - low).div_ceil(2);
             if fits(middle) {

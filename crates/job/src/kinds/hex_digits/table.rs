@@ -71,7 +71,8 @@ impl Table for HexDigits {
         let guard_bounds = HEX_GUARD_BITS_MIN..=HEX_GUARD_BITS_MAX;
         let guard_bits = section.number("guard_bits", guard_bounds, "`guard_bits = 32`", faults);
         let guard_bits = guard_bits.or(HEX_GUARD_BITS_DEFAULT);
-        let (constant, formula) = (constant?, formula?);
+        let constant = constant?;
+        let formula = formula?;
         let AtOffset { value: after, offset } = after?;
         let reach = constant.series(formula)?.after_max();
         if after > reach {
@@ -174,7 +175,8 @@ impl TaskList for WindowTasks {
 
     fn summary(&self, index: u64) -> Option<String> {
         let HexTerms { first_term, end_term, after, .. } = self.window.task(index)?;
-        let (first, last) = (with_commas(first_term), with_commas(end_term - 1));
+        let first = with_commas(first_term);
+        let last = with_commas(end_term - 1);
         let constant = self.constant;
         Some(format!("terms {first} to {last} of {constant} after {} hexadecimal digits", with_commas(after)))
     }

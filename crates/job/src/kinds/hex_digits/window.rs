@@ -97,7 +97,8 @@ impl HexWindow {
             text.truncate(self.digits as usize);
             text
         };
-        let (low, high) = (text(u64::overflowing_sub), text(u64::overflowing_add));
+        let low = text(u64::overflowing_sub);
+        let high = text(u64::overflowing_add);
         let has_right_width = sum.bits() == self.fraction_bits as usize;
         if has_right_width && low == high { Ok(low) } else { Err(Unsettled { guard_bits: self.guard_bits }) }
     }

@@ -79,7 +79,8 @@ impl ProgramFiles {
         let starts: Vec<u32> =
             std::iter::once(Ok(0)).chain(ends).collect::<Result<_, _>>().map_err(|_| InvalidProgramFiles)?;
         let code = |number| line(&text, &starts, number).map(Code::new).ok_or(InvalidProgramFiles);
-        let (program, check) = (code(0)?, code(1)?);
+        let program = code(0)?;
+        let check = code(1)?;
         if program.bytes.is_empty() || long.inputs.is_some() && starts.len() > PROGRAM_LINES + 1 {
             return Err(InvalidProgramFiles);
         }
@@ -128,7 +129,8 @@ fn line(text: &str, starts: &[u32], number: usize) -> Option<Vec<u8>> {
 }
 
 fn encoded<'t>(text: &'t str, starts: &[u32], number: usize) -> Option<&'t [u8]> {
-    let (start, end) = (*starts.get(number)?, *starts.get(number.checked_add(1)?)?);
+    let start = *starts.get(number)?;
+    let end = *starts.get(number.checked_add(1)?)?;
     text.as_bytes().get(start as usize..end as usize - 1)
 }
 

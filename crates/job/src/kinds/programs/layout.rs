@@ -115,7 +115,8 @@ mod tests {
             folds: bool,
         ) {
             let cut = RunLayout { runs, batch, folds, is_chain: false };
-            let (mut next_run, mut next_folded) = (0, 0);
+            let mut next_run = 0;
+            let mut next_folded = 0;
             for index in 0..cut.tasks() {
                 match cut.step(index).expect("the index is in range") {
                     ProgramStep::Runs(part) => {

@@ -266,7 +266,8 @@ impl Program {
     fn layout(&self, runs: u64) -> Result<RunLayout, ProgramFault> {
         let batch = if self.is_chain { Some(1) } else { self.batch };
         let layout = RunLayout::new(runs, batch, self.folds).ok_or(ProgramFault::TooManyTasks)?;
-        let (layout, output_kib) = (RunLayout { is_chain: self.is_chain, ..layout }, self.output_kib);
+        let layout = RunLayout { is_chain: self.is_chain, ..layout };
+        let output_kib = self.output_kib;
         if layout.batch.saturating_mul(output_kib) > PROGRAM_TASK_OUTPUT_KIB_MAX {
             return Err(ProgramFault::TaskTooLong { batch: layout.batch, output_kib });
         }

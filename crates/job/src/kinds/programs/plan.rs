@@ -134,7 +134,8 @@ fn differing_word(accepted: &[u8], other: &[u8]) -> String {
     let start = accepted[..same].iter().rposition(u8::is_ascii_whitespace).map_or(0, |blank| blank + 1);
     let lines = accepted[..start].split(|byte| *byte == b'\n');
     let words = lines.clone().next_back().unwrap_or_default().split(u8::is_ascii_whitespace);
-    let (line, word) = (lines.count(), words.filter(|word| !word.is_empty()).count() + 1);
+    let line = lines.count();
+    let word = words.filter(|word| !word.is_empty()).count() + 1;
     // Of a long word, only the part around the difference is quoted.
     let start = start.max(same.saturating_sub(QUOTED_BYTES / 2));
     let [accepted, other] = [accepted, other].map(|output| {

@@ -131,7 +131,8 @@ impl Polynomial {
     }
 
     fn plus(&self, right: &Self, sign: i128) -> Result<Self, SeriesFault> {
-        let (mut sum, right) = (self.expanded()?, right.expanded()?);
+        let mut sum = self.expanded()?;
+        let right = right.expanded()?;
         sum.resize(sum.len().max(right.len()), 0);
         for (left, right) in sum.iter_mut().zip(&right) {
             let addend = right.checked_mul(sign).ok_or(SeriesFault::Coefficient)?;

@@ -68,7 +68,8 @@ impl Table for SeriesDigits {
         let decimals = decimals.map(|located| located.value);
         let first = formula(section, &FIRST, decimals, faults);
         let second = formula(section, &SECOND, decimals, faults);
-        let (first, second) = (first?, second?);
+        let first = first?;
+        let second = second?;
         let is_shared =
             |summand: &Summand| second.summands.iter().any(|other| other.series == summand.series);
         if first.summands.iter().any(is_shared) {

@@ -183,7 +183,8 @@ impl Planted {
     /// Decides a task and emits the outputs that the machine would.
     fn decide(&mut self, ballots: Vec<SignedBallot>, accepted: Digest) {
         let Some(replica) = ballots.first().map(|signed| signed.ballot.replica) else { return };
-        let (job, index) = (replica.job, replica.index);
+        let job = replica.job;
+        let index = replica.index;
         let is_open = self.machine.job(job).and_then(|job| job.tally(index)).is_some_and(Tally::is_open);
         if !is_open || !self.decided.insert((job, index)) {
             return;
@@ -233,7 +234,9 @@ impl Planted {
             }
             (Bug::AnnouncesBeforeTheSync, Output::Record(entry)) => {
                 if let Record::Decided(Decided { job, index, verdict, .. }) = &entry.record {
-                    let (job, index, verdict) = (*job, *index, verdict.clone());
+                    let job = *job;
+                    let index = *index;
+                    let verdict = verdict.clone();
                     self.outputs.push_back(Output::Announce { job, index, verdict });
                 }
             }
@@ -253,8 +256,13 @@ impl Planted {
                 Output::Lease { replica, engine, formula, .. },
             ) => {
                 if let Some(worker) = self.standby.take() {
-                    let (replica, engine, formula) = (*replica, *engine, *formula);
-                    let (lease_ms, quorum, audit, witness) = (1000, 1, None, false);
+                    let replica = *replica;
+                    let engine = *engine;
+                    let formula = *formula;
+                    let lease_ms = 1000;
+                    let quorum = 1;
+                    let audit = None;
+                    let witness = false;
                     let lease =
                         Output::Lease { worker, replica, engine, formula, lease_ms, quorum, audit, witness };
                     self.outputs.push_back(lease);
@@ -314,7 +322,8 @@ impl Decider for Planted {
         }
         cast?;
         if let Some(signed) = counted {
-            let (replica, digest) = (signed.ballot.replica, signed.ballot.digest);
+            let replica = signed.ballot.replica;
+            let digest = signed.ballot.digest;
             let ballots = self.counted.entry((replica.job, replica.index)).or_default();
             let is_new = ballots.iter().all(|known| known.ballot.worker != signed.ballot.worker);
             if self.bug == Bug::CountsBundlesTwice && !self.is_replay && !is_new {

@@ -102,9 +102,12 @@ impl PrimePair {
         let Some((low, [middle, high @ ..])) = number.words.split_at_checked(index) else {
             return (zero, self.magnitude(number));
         };
-        let (middle, bits) = (u64::from_le_bytes(*middle), cut % 64);
-        let (above, below) = (middle >> bits, middle & ((1 << bits) - 1));
-        let (high, low) = (self.words(high), self.words(low));
+        let middle = u64::from_le_bytes(*middle);
+        let bits = cut % 64;
+        let above = middle >> bits;
+        let below = middle & ((1 << bits) - 1);
+        let high = self.words(high);
+        let low = self.words(low);
         let up = self.power_of_two(64 - i64::try_from(bits).unwrap_or(0));
         let low_up = self.power_of_two(i64::try_from(cut - bits).unwrap_or(0));
         (

@@ -259,7 +259,8 @@ impl Audit<'_, '_> {
     /// Sums each series modulo the primes. Also returns a bound on the bit length of the numbers in the
     /// recurrences.
     fn sums(&self) -> Result<(Vec<SeriesFraction>, i64), AuditAbort> {
-        let (mut sums, mut longest) = (Vec::new(), 0);
+        let mut sums = Vec::new();
+        let mut longest = 0;
         for (number, (summand, claim)) in (1..).zip(self.formula.summands.iter().zip(&self.claims.series)) {
             let terms = claim.terms;
             let series = &summand.series;
@@ -339,13 +340,15 @@ impl Audit<'_, '_> {
         (claim, sum): (&SeriesClaim<'_>, &SeriesFraction),
         length_max: i64,
     ) -> Result<(ResiduePair, i64), AuditAbort> {
-        let (formula, field) = (self.formula, self.field);
+        let formula = self.formula;
+        let field = self.field;
         let summand = &formula.summands[number - 1];
         let is_single = claim.quotient.is_none();
         let inverts = is_single && formula.inverts;
-        let (mut above, mut below) =
-            (Integer::from(summand.times.numerator), Integer::from(summand.times.denominator));
-        let (mut sum_numerator, mut sum_denominator) = (sum.numerator, sum.denominator);
+        let mut above = Integer::from(summand.times.numerator);
+        let mut below = Integer::from(summand.times.denominator);
+        let mut sum_numerator = sum.numerator;
+        let mut sum_denominator = sum.denominator;
         if inverts {
             std::mem::swap(&mut above, &mut below);
             std::mem::swap(&mut sum_numerator, &mut sum_denominator);
@@ -355,7 +358,8 @@ impl Audit<'_, '_> {
             below *= formula.times.denominator;
         }
         let too_coarse = || AuditAbort::from(AuditFault::TooCoarse { name: "cut before a division" });
-        let (cut, divisor) = (signed(claim.cuts.0), claim.divisor);
+        let cut = signed(claim.cuts.0);
+        let divisor = claim.divisor;
         let d_bits = divisor.mantissa.bits() - signed(claim.cuts.1);
         if d_bits < 1 || (claim.cuts.1 > 0 && d_bits < 4) {
             return Err(too_coarse());
@@ -440,7 +444,8 @@ impl Audit<'_, '_> {
         error: i64,
         division: &ReciprocalClaim<'_>,
     ) -> Result<i64, AuditAbort> {
-        let (field, bits) = (self.field, signed(self.claims.bits));
+        let field = self.field;
+        let bits = signed(self.claims.bits);
         let ReciprocalClaim { quotient, remainder } = division;
         let size = length(total);
         if error > size - 3 {
@@ -462,7 +467,9 @@ impl Audit<'_, '_> {
 
     /// Checks the root, and returns the product of `value` with it.
     fn times_root(&self, claim: &RootClaim<'_>, value: &AuditedValue) -> Result<AuditedValue, AuditAbort> {
-        let (field, bits, width) = (self.field, signed(self.claims.bits), signed(claim.width));
+        let field = self.field;
+        let bits = signed(self.claims.bits);
+        let width = signed(claim.width);
         let n = Integer::from(self.formula.root);
         let truncated_bits = 3 * width + 1 - bits;
         if width > bits || truncated_bits < 0 || claim.inverse.is_zero() {

@@ -187,18 +187,21 @@ fn evaluate(polynomial: &Polynomial, k: u64) -> Integer {
 fn segment_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward) -> Option<Magnitude> {
     let mut bound = Magnitude::of(&polynomial.constant.into(), 0, toward);
     for PolynomialFactor { coefficients, power } in &polynomial.factors {
-        let (mut least, mut most) = (Integer::new(), Integer::new());
+        let mut least = Integer::new();
+        let mut most = Integer::new();
         let mut powers = (Integer::from(1), Integer::from(1));
         for coefficient in coefficients.iter().rev() {
             let scaled = Integer::from(*coefficient) << FRACTION_BITS;
-            let (near, far) = (quotients(&scaled, &powers.0), quotients(&scaled, &powers.1));
+            let near = quotients(&scaled, &powers.0);
+            let far = quotients(&scaled, &powers.1);
             least += near.0.min(far.0);
             most += near.1.max(far.1);
             powers.0 *= from;
             powers.1 *= to;
         }
         let reaches_zero = least <= 0 && most >= 0;
-        let (least, most) = (least.abs(), most.abs());
+        let least = least.abs();
+        let most = most.abs();
         let value = match toward {
             Toward::Infinity => least.max(most),
             Toward::Zero if reaches_zero => return None,

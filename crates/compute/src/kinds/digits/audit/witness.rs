@@ -74,7 +74,8 @@ impl<'w> WitnessReader<'w> {
             let (words, []) = next.as_chunks::<8>() else {
                 return Err(AuditFault::Witness { name: "length" });
             };
-            (self.rest, self.later_slices) = (words, further);
+            self.rest = words;
+            self.later_slices = further;
         }
         Ok(())
     }
