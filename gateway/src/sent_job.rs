@@ -96,7 +96,7 @@ impl SentJob {
                         (Attachment::Text(_), Some(text)) => Ok(AttachmentData::Text(text)),
                         _ => decode_attachment(&files, wanted, pieces),
                     };
-                Ok(CheckedJob::check(&job, "the job", read)?)
+                Ok(CheckedJob::check(&job, "the job", cli::output::tell, read)?)
             }
             Self::OnDisk(files) => {
                 plan_form(&files).map_err(|error| CommandError::Input(files.with_names(&error.to_string())))
@@ -109,7 +109,7 @@ fn plan_form(files: &UploadedFiles) -> Result<CheckedJob, UnusableJob> {
     let job = files.single(JOB).map_err(UnusableJob::Invalid)?;
     let job = job.ok_or_else(|| UnusableJob::Invalid(format!("the form has no `{JOB}`")))?;
     let mut taken: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
-    CheckedJob::read_with(&job, |attachment, pieces| {
+    CheckedJob::read_with(&job, cli::output::tell, |attachment, pieces| {
         let wanted = relative(attachment.path());
         let is_folder = matches!(attachment, Attachment::Directory(_));
         // One file never stands for two.

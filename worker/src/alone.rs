@@ -154,7 +154,7 @@ struct GpuShare {
 /// # Errors
 /// Returns an [`AloneError`], which determines the exit code.
 pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, AloneError> {
-    let CheckedJob { spec, plan, pieces, .. } = CheckedJob::read(&arguments.job)?;
+    let CheckedJob { spec, plan, pieces, .. } = CheckedJob::read(&arguments.job, cli::output::tell)?;
     let mut tasks = (0..plan.tasks()).filter_map(|index| plan.task(index));
     if gpus.is_some() && !tasks.any(|task| task.engines().contains(&Engine::Gpu)) {
         return Err(AloneError::NoKernel);

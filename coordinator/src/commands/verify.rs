@@ -96,7 +96,7 @@ async fn submit_claim(arguments: Verify, named: ClaimedConstant) -> Result<ExitC
     let read = |_: Attachment<'_>, pieces: &mut LocalPieces| {
         read_attachment(path, Attachment::Digits("", constant), pieces)
     };
-    let job = CheckedJob::check(&spec.to_toml(), &path.display().to_string(), read)?;
+    let job = CheckedJob::check(&spec.to_toml(), &path.display().to_string(), cli::output::tell, read)?;
     submit::run_job(job, &arguments.run, submit::Awaiting { is_detached: false, json: arguments.json }).await
 }
 

@@ -32,9 +32,9 @@ pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
         let text = with_path(input, text_file::read_from(io::stdin().lock(), JOB_FILE_BYTES_MAX as u64))?;
         warn_of_digits(digit_list::digits_of(text.as_bytes()));
         if job::expressions::is_list(&text) {
-            return Ok(CheckedJob::from_list(text, "expressions.txt")?);
+            return Ok(CheckedJob::from_list(text, "expressions.txt", cli::output::tell)?);
         }
-        return Ok(CheckedJob::check(&text, "standard input", |wanted, pieces| {
+        return Ok(CheckedJob::check(&text, "standard input", cli::output::tell, |wanted, pieces| {
             read_attachment(Path::new(wanted.path()), wanted, pieces)
         })?);
     }
@@ -44,7 +44,7 @@ pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
         return checked;
     }
     warn_of_digits(digit_list::digits_of_file(given));
-    CheckedJob::read(given).map_err(|error| with_hint(given, error.into()))
+    CheckedJob::read(given, cli::output::tell).map_err(|error| with_hint(given, error.into()))
 }
 
 fn warn_of_digits(constant: Option<Constant>) {

@@ -33,7 +33,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Parses and plans the ready-made job with this name. Returns `None` if there is no such job.
 pub fn checked(name: &str) -> Option<Result<CheckedJob, CommandError>> {
-    let checked = CheckedJob::check(job(name)?, name, |wanted, _| {
+    let checked = CheckedJob::check(job(name)?, name, cli::output::tell, |wanted, _| {
         let needed = wanted.path();
         let missing = || UnusableJob::Invalid(format!("{name} needs {needed}, which is not ready-made"));
         file(needed).map(|text| AttachmentData::Text(text.to_owned())).ok_or_else(missing)

@@ -2,7 +2,7 @@
 //! before submission. The normalized text is what gets submitted, hashed and stored.
 
 use std::{
-    fs, io,
+    fmt, fs, io,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -20,6 +20,9 @@ use crate::{
     local_pieces::LocalPieces,
     text_file::{self, ReadError},
 };
+
+/// Shows the user a note or a warning at once, since it may explain an error that follows.
+pub type Notify = fn(fmt::Arguments<'_>);
 
 /// A validated job file with its attachments and plan.
 #[derive(Debug)]
@@ -43,13 +46,13 @@ pub enum UnusableJob {
 }
 
 impl CheckedJob {
-    /// Reads, parses and plans the job in a file, and prints any warnings.
+    /// Reads, parses and plans the job in a file.
     ///
     /// # Errors
     /// [`UnusableJob`] if a file cannot be read or the job is invalid.
-    pub fn read(path: &Path) -> Result<Self, UnusableJob> {
+    pub fn read(path: &Path, notify: Notify) -> Result<Self, UnusableJob> {
         let directory = path.parent().unwrap_or(Path::new(""));
-        Self::read_with(path, |attachment, pieces| {
+        Self::read_with(path, notify, |attachment, pieces| {
             read_attachment(&directory.join(attachment.path()), attachment, pieces)
         })
     }
@@ -60,6 +63,7 @@ impl CheckedJob {
     /// As [`CheckedJob::read`].
     pub fn read_with(
         path: &Path,
+        notify: Notify,
         read: impl FnMut(Attachment<'_>, &mut LocalPieces) -> Result<AttachmentData, UnusableJob>,
     ) -> Result<Self, UnusableJob> {
         let may_be_list = path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case("toml"))
@@ -67,20 +71,20 @@ impl CheckedJob {
         let limit_bytes = if may_be_list { ATTACHED_FILE_BYTES_MAX } else { JOB_FILE_BYTES_MAX as u64 };
         let text = with_path(path, text_file::read(path, limit_bytes))?;
         if may_be_list && expressions::is_list(&text) {
-            return Self::from_list(text, &path.file_name().unwrap_or_default().to_string_lossy());
+            return Self::from_list(text, &path.file_name().unwrap_or_default().to_string_lossy(), notify);
         }
-        Self::check(&text, &path.display().to_string(), read)
+        Self::check(&text, &path.display().to_string(), notify, read)
     }
 
     /// Builds a job that checks a bare list of expressions with the default policy.
     ///
     /// # Errors
     /// As [`CheckedJob::read`].
-    pub fn from_list(mut list: String, file_name: &str) -> Result<Self, UnusableJob> {
+    pub fn from_list(mut list: String, file_name: &str, notify: Notify) -> Result<Self, UnusableJob> {
         let text = expressions::job_for_list(file_name);
         let indented = text.trim_end().replace('\n', "\n  ");
-        crate::eprintln!("note: this is a list of expressions; it is read as the job file\n  {indented}");
-        Self::check(&text, file_name, |_, _| Ok(AttachmentData::Text(std::mem::take(&mut list))))
+        notify(format_args!("note: this is a list of expressions; it is read as the job file\n  {indented}"));
+        Self::check(&text, file_name, notify, |_, _| Ok(AttachmentData::Text(std::mem::take(&mut list))))
     }
 
     /// Parses and plans a job. `shown` is the file name for messages, and `read` loads the attachments.
@@ -90,6 +94,7 @@ impl CheckedJob {
     pub fn check(
         text: &str,
         shown: &str,
+        notify: Notify,
         mut read: impl FnMut(Attachment<'_>, &mut LocalPieces) -> Result<AttachmentData, UnusableJob>,
     ) -> Result<Self, UnusableJob> {
         let invalid =
@@ -107,7 +112,7 @@ impl CheckedJob {
             && let Some(warning) =
                 JobSpec::parse_recorded(&text).map_err(invalid)?.policy.retirement_warning()
         {
-            crate::eprintln!("warning: {warning}");
+            notify(format_args!("warning: {warning}"));
         }
         let mut pieces = LocalPieces::default();
         let files = spec.attachments().into_iter().map(|wanted| read(wanted, &mut pieces));
@@ -116,7 +121,7 @@ impl CheckedJob {
         let plan = Plan::new(&spec, normalized.file.clone()).map_err(invalid)?;
         pieces.extend(normalized.pieces);
         for note in respelled.into_iter().chain(normalized.notes) {
-            crate::eprintln!("note: {note}");
+            notify(format_args!("note: {note}"));
         }
         Ok(Self { text, spec, file: normalized.file, plan, pieces: Arc::new(pieces) })
     }

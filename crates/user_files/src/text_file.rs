@@ -72,7 +72,10 @@ pub fn parse_leniently<T, E>(text: &str, parse: impl Fn(&str) -> Result<T, E>) -
 }
 
 /// Reads a file of at most `limit` bytes.
-pub(crate) fn read_bytes(path: &Path, limit: u64) -> Result<Vec<u8>, ReadError> {
+///
+/// # Errors
+/// [`ReadError`] if the file cannot be read or is longer.
+pub fn read_bytes(path: &Path, limit: u64) -> Result<Vec<u8>, ReadError> {
     check_size(path, limit)?;
     bytes_from(File::open(path)?, limit)
 }
@@ -97,6 +100,9 @@ fn bytes_from(input: impl Read, limit: u64) -> Result<Vec<u8>, ReadError> {
 
 /// Decodes UTF-8, or UTF-16 with a byte order mark as PowerShell's `>` writes it. Strips the mark and
 /// converts `\r\n` and `\r` to `\n`.
+///
+/// # Errors
+/// [`ReadError`] if the bytes are not text.
 pub fn decode(bytes: Vec<u8>) -> Result<String, ReadError> {
     let wide = |unit: fn([u8; 2]) -> u16| {
         // Ignore a trailing odd byte, which remains when UTF-16 is read up to a `\n` byte.
