@@ -13,7 +13,7 @@ use wire::{
     limits::TASK_BYTES_MAX,
 };
 
-use crate::{answers::Version, policy::TaskCapabilities};
+use crate::{answers::Version, policy::TaskMethods};
 pub use crate::{
     kinds::{Task, Weight},
     policy::AuditMethod,
@@ -86,8 +86,8 @@ impl Task {
     }
 
     #[must_use]
-    pub fn capabilities(&self) -> TaskCapabilities {
-        TaskCapabilities::of(self.formulas(), self.engines(), self.audits())
+    pub fn methods(&self) -> TaskMethods {
+        TaskMethods::of(self.formulas(), self.engines(), self.audits())
     }
 
     /// The number of decimals that the task computes or converts, or `None` if it does neither.

@@ -11,7 +11,7 @@ use job::{
     JobFileErrors, JobSpec, Stage,
     answers::Version,
     plan::Plan,
-    policy::{Policy, TaskCapabilities},
+    policy::{Policy, TaskMethods},
 };
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
 use wire::{
@@ -230,27 +230,27 @@ pub struct Decided {
     /// Set if the policy depends on how many formulas or engines could compute the task. The canonical
     /// encoding omits `None`, which also matches the records of earlier versions.
     #[serde(default)]
-    pub ways: Option<RecordedCapabilities>,
+    pub ways: Option<RecordedMethods>,
 }
 
 /// The numbers of formulas and engines that could compute a task when it was decided. Later versions may
 /// support more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RecordedCapabilities {
+pub struct RecordedMethods {
     pub formulas: usize,
     pub engines: usize,
 }
 
-impl RecordedCapabilities {
+impl RecordedMethods {
     /// Returns whether the current version supports more formulas or more engines than were recorded.
     #[must_use]
-    pub fn are_fewer_than(self, current: TaskCapabilities) -> bool {
+    pub fn are_fewer_than(self, current: TaskMethods) -> bool {
         self.formulas < current.formulas || self.engines < current.engines
     }
 }
 
-impl From<TaskCapabilities> for RecordedCapabilities {
-    fn from(TaskCapabilities { formulas, engines, .. }: TaskCapabilities) -> Self {
+impl From<TaskMethods> for RecordedMethods {
+    fn from(TaskMethods { formulas, engines, .. }: TaskMethods) -> Self {
         Self { formulas, engines }
     }
 }
@@ -271,9 +271,9 @@ impl Decided {
     /// Returns the rule that a digest had to meet under the job's policy. `current` is the current version's
     /// count of formulas and engines, which is used if the record has none.
     #[must_use]
-    pub fn acceptance_rule(&self, policy: &Policy, current: TaskCapabilities) -> AcceptanceRule {
-        let RecordedCapabilities { formulas, engines } = self.ways.unwrap_or_else(|| current.into());
-        AcceptanceRule::new(policy, self.quorum, TaskCapabilities { formulas, engines, ..current })
+    pub fn acceptance_rule(&self, policy: &Policy, current: TaskMethods) -> AcceptanceRule {
+        let RecordedMethods { formulas, engines } = self.ways.unwrap_or_else(|| current.into());
+        AcceptanceRule::new(policy, self.quorum, TaskMethods { formulas, engines, ..current })
     }
 }
 

@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use job::policy::{AuditRule, Policy, TaskCapabilities};
+use job::policy::{AuditRule, Policy, TaskMethods};
 use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId};
 
 use crate::audit::AuditTally;
@@ -50,15 +50,15 @@ impl AcceptanceRule {
     /// Builds the rule for a task from the job's policy. `quorum` is at least the policy's. If every worker
     /// votes, it is more than half of them.
     #[must_use]
-    pub fn new(policy: &Policy, quorum: u32, capabilities: TaskCapabilities) -> Self {
+    pub fn new(policy: &Policy, quorum: u32, methods: TaskMethods) -> Self {
         Self {
             lead: policy.retired.lead().map_or(1, |lead| lead.max(1)),
             spread: policy
                 .distinct
                 .iter()
-                .map(|axis| (*axis, values_needed(*axis, quorum, capabilities)))
+                .map(|axis| (*axis, values_needed(*axis, quorum, methods)))
                 .collect(),
-            audit: policy.audit_rule().filter(|_| capabilities.audited > 0),
+            audit: policy.audit_rule().filter(|_| methods.audited > 0),
             ..Self::of_quorum(quorum)
         }
     }
@@ -170,12 +170,12 @@ impl AcceptanceRule {
 
 /// Returns the number of distinct values that the winners must have on an axis: one per winner, but no more
 /// than the task has engines or formulas.
-fn values_needed(axis: Axis, quorum: u32, capabilities: TaskCapabilities) -> u32 {
+fn values_needed(axis: Axis, quorum: u32, methods: TaskMethods) -> u32 {
     let at_most = |values: usize| quorum.min(u32::try_from(values).unwrap_or(u32::MAX));
     match axis {
         Axis::Operator | Axis::Device => quorum,
-        Axis::Engine => at_most(capabilities.engines),
-        Axis::Formula => at_most(capabilities.formulas),
+        Axis::Engine => at_most(methods.engines),
+        Axis::Formula => at_most(methods.formulas),
     }
 }
 

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use job::{
     Priority, Stage,
     answers::Version,
-    policy::{Policy, TaskCapabilities},
+    policy::{Policy, TaskMethods},
     task::{AuditMethod, Task, Weight},
 };
 use record::{
@@ -113,8 +113,8 @@ impl TaskTerms {
     }
 
     #[must_use]
-    pub fn capabilities(&self) -> TaskCapabilities {
-        TaskCapabilities::of(self.formulas, self.engines, self.audits)
+    pub fn methods(&self) -> TaskMethods {
+        TaskMethods::of(self.formulas, self.engines, self.audits)
     }
 
     #[must_use]

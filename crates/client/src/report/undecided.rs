@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use job::{policy::Policy, policy::TaskCapabilities};
+use job::{policy::Policy, policy::TaskMethods};
 use record::ledger::Decided;
 use wire::{ballot::Ballot, digest::Digest, domain::Axis, identity::NodeId, status::JobState};
 
@@ -84,9 +84,8 @@ impl AxisSplit {
 impl Reporter {
     /// Explains why the answer with the most ballots did not win.
     fn shortfall(&self, task: &FinishedTask) -> String {
-        let capabilities =
-            self.plan.task(task.decided.index).map_or(TaskCapabilities::ONE, |task| task.capabilities());
-        let rule = task.decided.acceptance_rule(&self.policy, capabilities);
+        let methods = self.plan.task(task.decided.index).map_or(TaskMethods::ONE, |task| task.methods());
+        let rule = task.decided.acceptance_rule(&self.policy, methods);
         let audits = || task.audits.iter().filter(|(_, late)| !late).map(|(cast, _)| &cast.ballot.ballot);
         let agreeing =
             |digest: Digest| ballots_before_verdict(task).filter(|ballot| ballot.digest == digest).count();

@@ -28,7 +28,7 @@ use crate::{
     answers::Version,
     file::{JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter},
     pieces::PieceList,
-    policy::{AuditMethod, Policy, TaskCapabilities},
+    policy::{AuditMethod, Policy, TaskMethods},
     value::ValueWriter,
 };
 
@@ -140,8 +140,8 @@ pub(crate) trait Table: Into<Work> {
     const KEYS: JobKeys;
     /// The suggestion shown if the table is missing.
     const EXAMPLE: &'static str;
-    /// The capabilities to assume for the tasks if the table does not determine them.
-    const CAPABILITIES: TaskCapabilities;
+    /// The methods to assume for the tasks if the table does not determine them.
+    const METHODS: TaskMethods;
 
     /// Parses the table and adds any errors to `faults`. `text` is the whole job file.
     fn read(section: &Section<'_>, text: &str, faults: &mut JobFaults) -> Option<Self>;
@@ -160,7 +160,7 @@ pub(crate) trait Table: Into<Work> {
 pub(crate) struct KindEntry {
     pub(crate) keys: JobKeys,
     pub(crate) example: &'static str,
-    pub(crate) capabilities: TaskCapabilities,
+    pub(crate) methods: TaskMethods,
     pub(crate) read: fn(&Section<'_>, &str, &mut JobFaults) -> Option<Work>,
     pub(crate) check_ambiguity: fn(&Section<'_>, &str, &mut JobFaults),
     pub(crate) policy_fault: fn(&Policy) -> Option<JobFileFault>,
@@ -173,7 +173,7 @@ impl KindEntry {
         Self {
             keys: T::KEYS,
             example: T::EXAMPLE,
-            capabilities: T::CAPABILITIES,
+            methods: T::METHODS,
             read,
             check_ambiguity: T::check_ambiguity,
             policy_fault: T::policy_fault,
@@ -246,8 +246,8 @@ pub struct NormalizedInput {
 pub(crate) trait WorkKind {
     /// The value of `kind` in the job file.
     fn name(&self) -> &'static str;
-    /// The capabilities of the tasks, as far as the job file determines them.
-    fn capabilities(&self) -> TaskCapabilities;
+    /// The methods of the tasks, as far as the job file determines them.
+    fn methods(&self) -> TaskMethods;
     /// Returns whether the job's value is the outcome of its only task, byte for byte.
     fn value_is_outcome(&self) -> bool {
         false

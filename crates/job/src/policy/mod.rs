@@ -4,9 +4,9 @@
 //! Tolerating f faulty workers needs a quorum of f + 1, so that they cannot win, and 2f + 1 replicas, so that
 //! they cannot block a verdict. [`PolicyDraft::resolve`] derives the omitted settings from the given ones.
 
-mod capabilities;
 mod fault;
 mod keys;
+mod methods;
 mod read;
 
 use serde::{Deserialize, Serialize};
@@ -16,10 +16,10 @@ use wire::{
     v1::{Adaptive, RetiredPolicy, SEALED_WARNING},
 };
 
-pub use capabilities::{AuditMethod, TaskCapabilities};
 pub use fault::PolicyFault;
 pub(crate) use keys::TABLE;
 pub use keys::{KEYS, PolicyKey};
+pub use methods::{AuditMethod, TaskMethods};
 pub(crate) use read::read;
 
 /// The voting rules of one job, validated by [`PolicyDraft::resolve`].
@@ -197,9 +197,9 @@ impl Policy {
         (passes > 0).then_some(AuditRule { passes, rejections: self.quorum, is_single_prover })
     }
 
-    /// Returns whether the requirements on winning ballots depend on the task's [`TaskCapabilities`].
+    /// Returns whether the requirements on winning ballots depend on the task's [`TaskMethods`].
     #[must_use]
-    pub fn depends_on_capabilities(&self) -> bool {
+    pub fn depends_on_methods(&self) -> bool {
         let is_compute_axis = |axis: &Axis| matches!(axis, Axis::Engine | Axis::Formula);
         self.distinct.iter().any(is_compute_axis)
     }
@@ -284,11 +284,11 @@ pub struct PolicyDraft {
 }
 
 impl PolicyDraft {
-    /// Fills in the defaults and validates the policy for tasks with the given capabilities.
+    /// Fills in the defaults and validates the policy for tasks with the given methods.
     ///
     /// # Errors
     /// Every [`PolicyFault`] that applies.
-    pub fn resolve(self, capabilities: TaskCapabilities) -> Result<Policy, Vec<PolicyFault>> {
+    pub fn resolve(self, methods: TaskMethods) -> Result<Policy, Vec<PolicyFault>> {
         let tolerate = match (self.tolerate, self.quorum, self.replicas) {
             (Some(tolerate), ..) => tolerate,
             (None, None, None) => 1,
@@ -316,8 +316,8 @@ impl PolicyDraft {
             retired: RetiredPolicy::default(),
         };
         let mut faults = policy.count_faults();
-        faults.extend(policy.distinct_faults(capabilities));
-        faults.extend(policy.audit_faults(capabilities));
+        faults.extend(policy.distinct_faults(methods));
+        faults.extend(policy.audit_faults(methods));
         if faults.is_empty() { Ok(policy) } else { Err(faults) }
     }
 }
@@ -345,14 +345,14 @@ impl Policy {
         faults
     }
 
-    fn audit_faults(&self, capabilities: TaskCapabilities) -> Vec<PolicyFault> {
+    fn audit_faults(&self, methods: TaskMethods) -> Vec<PolicyFault> {
         let Auditing { mode, audit } = self.auditing;
         let is_single_prover = mode == Mode::Audited;
         if audit == 0 && !is_single_prover {
             return Vec::new();
         }
         let mut faults = Vec::new();
-        if capabilities.audited == 0 {
+        if methods.audited == 0 {
             faults
                 .push(PolicyFault::AuditImpossible { key: if is_single_prover { "mode" } else { "audit" } });
         }
@@ -374,7 +374,7 @@ impl Policy {
         faults
     }
 
-    fn distinct_faults(&self, capabilities: TaskCapabilities) -> Vec<PolicyFault> {
+    fn distinct_faults(&self, methods: TaskMethods) -> Vec<PolicyFault> {
         let mut faults = Vec::new();
         for axis in Axis::ALL {
             let named = self.distinct.iter().filter(|other| **other == axis).count();
@@ -382,8 +382,8 @@ impl Policy {
                 faults.push(PolicyFault::DistinctTwice { axis });
             }
             let values = match axis {
-                Axis::Formula => capabilities.formulas,
-                Axis::Engine => capabilities.engines,
+                Axis::Formula => methods.formulas,
+                Axis::Engine => methods.engines,
                 Axis::Operator | Axis::Device => usize::MAX,
             };
             if named > 0 && values < 2 {

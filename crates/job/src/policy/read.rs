@@ -2,18 +2,18 @@
 
 use wire::v1::{RETIRED_KEYS, RetiredPolicy};
 
-use super::{Electorate, KEYS, Mode, Policy, PolicyDraft, PolicyFault, TaskCapabilities};
+use super::{Electorate, KEYS, Mode, Policy, PolicyDraft, PolicyFault, TaskMethods};
 use crate::file::{JobFaults, Section};
 
-/// Parses the policy for tasks with the given capabilities. If the job `is_recorded` in a ledger or a
+/// Parses the policy for tasks with the given methods. If the job `is_recorded` in a ledger or a
 /// certificate, retired keys keep their original meaning. A new job gets [`Policy::effective`] instead.
 pub(crate) fn read(
     section: Option<&Section<'_>>,
-    capabilities: TaskCapabilities,
+    methods: TaskMethods,
     is_recorded: bool,
     faults: &mut JobFaults,
 ) -> Option<Policy> {
-    let Some(section) = section else { return PolicyDraft::default().resolve(capabilities).ok() };
+    let Some(section) = section else { return PolicyDraft::default().resolve(methods).ok() };
     for (name, offset, _) in section.unknown_keys().filter(|(name, _, _)| !RETIRED_KEYS.contains(name)) {
         faults.push(offset, section.unknown(name));
     }
@@ -30,7 +30,7 @@ pub(crate) fn read(
         return None;
     }
     let max_replicas = draft.max_replicas;
-    match draft.resolve(capabilities) {
+    match draft.resolve(methods) {
         Ok(policy) if is_recorded => Some(policy.with_retired(retired, max_replicas)),
         Ok(policy) => Some(policy.with_retired(retired, max_replicas).effective()),
         Err(contradictions) => {

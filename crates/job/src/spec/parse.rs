@@ -96,13 +96,13 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut JobFault
     let assumed = kind.unwrap_or(KINDS[0]);
     let work =
         KINDS.iter().zip(works).find(|(kind, _)| kind.name() == assumed.name()).and_then(|(_, work)| work);
-    let capabilities = work.as_ref().map_or(assumed.capabilities, |work| work.kind().capabilities());
+    let methods = work.as_ref().map_or(assumed.methods, |work| work.kind().methods());
     let section = match top.unchecked_table(policy::TABLE, faults) {
         TomlField::Invalid => return None,
         TomlField::Absent => None,
         TomlField::Valid(section) => Some(section.value),
     };
-    let policy = policy::read(section.as_ref(), capabilities, is_recorded, faults)?;
+    let policy = policy::read(section.as_ref(), methods, is_recorded, faults)?;
     if let Some(fault) = (assumed.policy_fault)(&policy) {
         let position = section.as_ref().map_or(top.offset_of(assumed.name()), Section::offset);
         faults.push(position, fault);

@@ -141,11 +141,10 @@ fn program() -> impl Strategy<Value = Work> {
 }
 
 /// One formula and one engine, as for expressions.
-const CAPABILITIES: job::policy::TaskCapabilities =
-    job::policy::TaskCapabilities { formulas: 1, engines: 1, audited: 1 };
+const METHODS: job::policy::TaskMethods = job::policy::TaskMethods { formulas: 1, engines: 1, audited: 1 };
 
-/// Like `CAPABILITIES`, with the number of auditable formulas of `work`.
-fn capabilities(work: &Work) -> job::policy::TaskCapabilities {
+/// Like `METHODS`, with the number of auditable formulas of `work`.
+fn methods(work: &Work) -> job::policy::TaskMethods {
     let audited = match work {
         Work::HexDigits(_) | Work::Claim(_) => 0,
         Work::Digits(Digits { constant, .. }) => {
@@ -154,7 +153,7 @@ fn capabilities(work: &Work) -> job::policy::TaskCapabilities {
         Work::Expressions(_) | Work::Series(_) => 1,
         Work::Program(program) => usize::from(program.check.is_some()),
     };
-    job::policy::TaskCapabilities { audited, ..CAPABILITIES }
+    job::policy::TaskMethods { audited, ..METHODS }
 }
 
 proptest! {
@@ -167,7 +166,7 @@ proptest! {
         work in work(),
         draft in draft(),
     ) {
-        if let Ok(policy) = draft.resolve(capabilities(&work)) {
+        if let Ok(policy) = draft.resolve(methods(&work)) {
             let spec = JobSpec { priority: job::Priority::Normal, name, description, work, policy };
             prop_assert_eq!(JobSpec::parse(&spec.to_toml()), Ok(spec));
         }
@@ -175,7 +174,7 @@ proptest! {
 
     #[test]
     fn a_policy_that_is_accepted_is_safe_and_can_be_met(draft in draft()) {
-        if let Ok(policy) = draft.clone().resolve(CAPABILITIES) {
+        if let Ok(policy) = draft.clone().resolve(METHODS) {
             prop_assert!(policy.quorum > policy.tolerate, "faulty workers cannot decide alone");
             prop_assert!(policy.quorum <= policy.replicas && policy.replicas <= policy.max_replicas);
             prop_assert!(2 * policy.quorum > policy.replicas, "two quorums of the first replicas share a worker");
@@ -195,7 +194,7 @@ proptest! {
             1 => draft.quorum = Some(number),
             _ => draft.replicas = Some(number),
         }
-        prop_assert!(draft.clone().resolve(CAPABILITIES).is_ok(), "{draft:?}");
+        prop_assert!(draft.clone().resolve(METHODS).is_ok(), "{draft:?}");
     }
 
     #[test]

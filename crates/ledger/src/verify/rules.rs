@@ -10,7 +10,7 @@ use std::{
 use job::{
     JobSpec,
     plan::Plan,
-    policy::{Policy, TaskCapabilities},
+    policy::{Policy, TaskMethods},
 };
 use record::{
     ledger::{Decided, Entry, Record, Submitted},
@@ -97,8 +97,7 @@ impl RuleChecker {
 
     /// Plans a submitted job with its expression `file`, if its voting rule depends on the plan.
     pub(super) fn plan(&mut self, submitted: &Submitted, file: Option<&[u8]>) {
-        if let Some(job) =
-            self.jobs.get_mut(&submitted.job).filter(|_| submitted.policy.depends_on_capabilities())
+        if let Some(job) = self.jobs.get_mut(&submitted.job).filter(|_| submitted.policy.depends_on_methods())
         {
             let file = file.and_then(|bytes| str::from_utf8(bytes).ok()).map(Arc::from);
             job.plan = submitted.plan(file).ok().map(|(_, plan)| plan);
@@ -159,8 +158,8 @@ impl JobRules {
             ));
         }
         let task = self.plan.as_ref().and_then(|plan| plan.task(decided.index));
-        let rule = decided
-            .acceptance_rule(&self.policy, task.map_or(TaskCapabilities::ONE, |task| task.capabilities()));
+        let rule =
+            decided.acceptance_rule(&self.policy, task.map_or(TaskMethods::ONE, |task| task.methods()));
         let ballots = decided.ballots.iter().map(|counted| &counted.ballot.ballot);
         let audits = decided.audits.iter().map(|counted| &counted.ballot.ballot);
         if let Err(shortfall) = rule.winners(&accepted, ballots, audits, 0) {

@@ -4,7 +4,7 @@
 use job::outcome::Outcome;
 use record::{
     certificate::{CertificateBuilder, CertificateFault as Fault},
-    ledger::{Decided, Entry, Record, RecordedCapabilities, Submitted},
+    ledger::{Decided, Entry, Record, RecordedMethods, Submitted},
     rule::Shortfall,
     standing::{QuarantineReason, Quarantined},
     verdict::Verdict,
@@ -506,7 +506,7 @@ fn a_formula_added_after_the_verdict_does_not_invalidate_the_certificate() {
     let ballots = [1, 3].map(|number| scenario.ballot(0, number, &value).sign(&worker(number)));
     set_ballots(decided(&mut scenario, 0), ballots.to_vec());
     assert!(check(&scenario.certificate()).is_err(), "both used one formula of two");
-    decided(&mut scenario, 0).ways = Some(RecordedCapabilities { formulas: 1, engines: 1 });
+    decided(&mut scenario, 0).ways = Some(RecordedMethods { formulas: 1, engines: 1 });
     let found = check(&scenario.certificate()).expect("there was one formula then");
     assert_eq!((found.accepted, found.fewer_ways), (1, 1));
 }

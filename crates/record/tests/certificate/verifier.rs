@@ -21,7 +21,7 @@ use job::{
     programs::{LongFiles, ProgramFiles},
 };
 use record::{
-    ledger::{Record, RecordedCapabilities},
+    ledger::{Record, RecordedMethods},
     standing::{QuarantineReason, Quarantined},
     verdict::Verdict,
 };
@@ -407,7 +407,7 @@ fn python_uses_the_formula_count_recorded_in_a_verdict() {
         let value = Outcome::Digits(crate::scenario::DIGITS_VALUE.to_owned());
         let ballots = used.map(|number| scenario.ballot(0, number, &value).sign(&worker(number)));
         let mut decided = scenario.decided(0, Some(&value), ballots.to_vec());
-        decided.ways = Some(RecordedCapabilities { formulas, engines: 1 });
+        decided.ways = Some(RecordedMethods { formulas, engines: 1 });
         scenario.records[1] = Record::Decided(decided);
         scenario.certificate()
     };

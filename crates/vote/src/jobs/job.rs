@@ -427,7 +427,7 @@ impl Job {
                 (policy.quorum.max(seats / 2 + 1), seats, seats)
             }
         };
-        let acceptance = AcceptanceRule::new(policy, quorum, terms.capabilities());
+        let acceptance = AcceptanceRule::new(policy, quorum, terms.methods());
         // If one worker computes and the others audit, the tally starts with a single seat.
         let seats = if acceptance.audit.is_some_and(|rule| rule.is_single_prover) { 1 } else { seats };
         TallyRules {

@@ -29,7 +29,7 @@ impl Tally {
             ballots: self.ballots.values().map(counted).collect(),
             equivocations: self.equivocations.values().cloned().collect(),
             audits: self.audits().iter().filter(|cast| !cast.late).map(counted).collect(),
-            ways: policy.depends_on_capabilities().then(|| self.terms.capabilities().into()),
+            ways: policy.depends_on_methods().then(|| self.terms.methods().into()),
         }
     }
 

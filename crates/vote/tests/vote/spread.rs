@@ -3,7 +3,7 @@
 
 use job::{policy::Policy, task::Weight};
 use record::{
-    ledger::{Record, RecordedCapabilities},
+    ledger::{Record, RecordedMethods},
     verdict::Verdict,
 };
 use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
@@ -146,8 +146,8 @@ fn a_single_engine_task_needs_no_second_engine() {
 
 #[test]
 fn the_verdict_records_the_available_formulas_and_engines_if_the_rule_needs_them() {
-    for (policy, capabilities) in
-        [(Policy::default(), None), (two_formulas(), Some(RecordedCapabilities { formulas: 2, engines: 2 }))]
+    for (policy, methods) in
+        [(Policy::default(), None), (two_formulas(), Some(RecordedMethods { formulas: 2, engines: 2 }))]
     {
         let mut cluster = VoteCluster::new(false, 1);
         for operator in ["alice", "bob", "carol"] {
@@ -159,7 +159,7 @@ fn the_verdict_records_the_available_formulas_and_engines_if_the_rule_needs_them
             Record::Decided(decided) => Some(decided.ways),
             _ => None,
         });
-        assert_eq!(recorded, Some(capabilities));
+        assert_eq!(recorded, Some(methods));
     }
 }
 

@@ -55,7 +55,7 @@ use crate::{
         JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableFault, TableWriter, did_you_mean,
         quoted,
     },
-    policy::TaskCapabilities,
+    policy::TaskMethods,
 };
 
 /// The number of leading decimals that are always computed and compared. A window misses a difference that is
@@ -147,7 +147,7 @@ impl Table for DigitsTable {
         known: &["constant", "decimals", "claim", "method", "strict", "search_from"],
     };
     const EXAMPLE: &'static str = "a table [digits] with `constant` and `decimals`";
-    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 2, engines: 2, audited: 1 };
+    const METHODS: TaskMethods = TaskMethods { formulas: 2, engines: 2, audited: 1 };
 
     fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
         if section.has("claim") {
@@ -218,8 +218,8 @@ impl WorkKind for Claim {
         DigitsTable::KEYS.table
     }
 
-    fn capabilities(&self) -> TaskCapabilities {
-        TaskCapabilities { formulas: self.constant.formulas().len(), engines: 2, audited: 0 }
+    fn methods(&self) -> TaskMethods {
+        TaskMethods { formulas: self.constant.formulas().len(), engines: 2, audited: 0 }
     }
 
     fn attachments(&self) -> Vec<Attachment<'_>> {

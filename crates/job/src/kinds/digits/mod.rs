@@ -16,7 +16,7 @@ use super::{Outcome, OutcomeKind, Task, TaskKind, TaskList, Weight, WorkKind};
 use crate::{
     answers::Version,
     file::{AtOffset, JobFaults, JobFileErrors, Section, TableFault, TableWriter, nearest, quoted},
-    policy::{AuditMethod, TaskCapabilities},
+    policy::{AuditMethod, TaskMethods},
 };
 
 /// The first `decimals` decimals of a constant, truncated.
@@ -81,8 +81,8 @@ impl WorkKind for Digits {
         "digits"
     }
 
-    fn capabilities(&self) -> TaskCapabilities {
-        TaskCapabilities::of(self.formulas(), self.engines(), self.audits())
+    fn methods(&self) -> TaskMethods {
+        TaskMethods::of(self.formulas(), self.engines(), self.audits())
     }
 
     fn value_is_outcome(&self) -> bool {

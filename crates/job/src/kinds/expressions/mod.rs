@@ -34,7 +34,7 @@ use crate::{
     file::{
         AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlString, TomlStrings as Strings,
     },
-    policy::TaskCapabilities,
+    policy::TaskMethods,
 };
 use classify::classify;
 use fault::ExpressionsFault;
@@ -68,7 +68,7 @@ impl Table for Expressions {
     const EXAMPLE: &'static str = "a table [expressions] with `check` or `file`";
     // The expression file has not been read yet, so assume both engines. If a task supports only one engine,
     // the policy requires only that engine for the task.
-    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 1, engines: 2, audited: 1 };
+    const METHODS: TaskMethods = TaskMethods { formulas: 1, engines: 2, audited: 1 };
 
     fn read(section: &Section<'_>, text: &str, faults: &mut JobFaults) -> Option<Self> {
         let check = section.strings("check", CHECK_EXAMPLE, faults);
@@ -150,12 +150,12 @@ impl WorkKind for Expressions {
         Self::KEYS.table
     }
 
-    fn capabilities(&self) -> TaskCapabilities {
+    fn methods(&self) -> TaskMethods {
         match &self.source {
             ExpressionSource::Inline(checks) if !checks.has_kernel() => {
-                TaskCapabilities { engines: 1, ..Self::CAPABILITIES }
+                TaskMethods { engines: 1, ..Self::METHODS }
             }
-            _ => Self::CAPABILITIES,
+            _ => Self::METHODS,
         }
     }
 

@@ -18,7 +18,7 @@ use crate::{
         AtOffset, JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableFault, TableWriter,
         TomlField, did_you_mean, quoted,
     },
-    policy::TaskCapabilities,
+    policy::TaskMethods,
     value::{AnswerClass, ValueWriter},
 };
 
@@ -56,7 +56,7 @@ impl Table for HexDigits {
         JobKeys { table: "hex-digits", known: &["constant", "formula", "after", "digits", "guard_bits"] };
     const EXAMPLE: &'static str = "a table [hex-digits] with `constant`, `after` and `digits`";
     // A job uses exactly one formula, and a GPU kernel exists.
-    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 1, engines: 2, audited: 0 };
+    const METHODS: TaskMethods = TaskMethods { formulas: 1, engines: 2, audited: 0 };
 
     fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
         let constant = constant(section, faults);
@@ -140,8 +140,8 @@ impl WorkKind for HexDigits {
         Self::KEYS.table
     }
 
-    fn capabilities(&self) -> TaskCapabilities {
-        Self::CAPABILITIES
+    fn methods(&self) -> TaskMethods {
+        Self::METHODS
     }
 
     fn write(&self, table: &mut TableWriter) {

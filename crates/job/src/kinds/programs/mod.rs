@@ -39,7 +39,7 @@ use super::{Attachment, AttachmentData, NormalizedInput, Table, TaskList, WorkKi
 use crate::{
     answers::Version,
     file::{AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlField, relative_path},
-    policy::{AuditMethod, TaskCapabilities},
+    policy::{AuditMethod, TaskMethods},
 };
 use fault::ProgramFault;
 
@@ -145,7 +145,7 @@ impl Table for Program {
         ],
     };
     const EXAMPLE: &'static str = "a table [program] with `file`";
-    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 1, engines: 1, audited: 1 };
+    const METHODS: TaskMethods = TaskMethods { formulas: 1, engines: 1, audited: 1 };
 
     fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
         let file = section.required("file", FILE_EXAMPLE, faults, Section::relative_path);
@@ -300,8 +300,8 @@ impl WorkKind for Program {
         Self::KEYS.table
     }
 
-    fn capabilities(&self) -> TaskCapabilities {
-        TaskCapabilities::of(&[Formula::Direct], &[Engine::Cpu], self.audits())
+    fn methods(&self) -> TaskMethods {
+        TaskMethods::of(&[Formula::Direct], &[Engine::Cpu], self.audits())
     }
 
     fn attachments(&self) -> Vec<Attachment<'_>> {

@@ -22,7 +22,7 @@ use super::{
 use crate::{
     answers::Version,
     file::{AtOffset, JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter, quoted},
-    policy::{AuditMethod, Policy, TaskCapabilities},
+    policy::{AuditMethod, Policy, TaskMethods},
 };
 
 /// The first decimals of a positive number defined by two formulas of the job, truncated.
@@ -58,7 +58,7 @@ impl Table for SeriesDigits {
     const KEYS: JobKeys = JobKeys { table: "series", known: &["decimals", "first", "second"] };
     const EXAMPLE: &'static str =
         "a table [series] with `decimals`, and [series.first] and [series.second] with a formula each";
-    const CAPABILITIES: TaskCapabilities = TaskCapabilities { formulas: 2, engines: 2, audited: 2 };
+    const METHODS: TaskMethods = TaskMethods { formulas: 2, engines: 2, audited: 2 };
 
     fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
         let example = "`decimals = 100_000`";
@@ -89,8 +89,8 @@ impl WorkKind for SeriesDigits {
         Self::KEYS.table
     }
 
-    fn capabilities(&self) -> TaskCapabilities {
-        TaskCapabilities::of(self.formulas(), self.engines(), self.audits())
+    fn methods(&self) -> TaskMethods {
+        TaskMethods::of(self.formulas(), self.engines(), self.audits())
     }
 
     fn value_is_outcome(&self) -> bool {

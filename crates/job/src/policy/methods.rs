@@ -5,15 +5,15 @@ use wire::{domain::Engine, formula::Formula};
 
 /// The number of formulas and engines available for a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct TaskCapabilities {
+pub struct TaskMethods {
     pub formulas: usize,
     pub engines: usize,
     /// The number of formulas whose outcomes can be audited.
     pub audited: usize,
 }
 
-impl TaskCapabilities {
-    /// The capabilities assumed for an unknown task: one formula, one engine, and auditable.
+impl TaskMethods {
+    /// The methods assumed for an unknown task: one formula, one engine, and auditable.
     pub const ONE: Self = Self { formulas: 1, engines: 1, audited: 1 };
 
     #[must_use]
