@@ -14,7 +14,7 @@ use wire::{
     token::{Credential, Token},
 };
 
-use crate::{gpus::Gpus, programs::Sandboxes};
+use crate::{machine::gpus::Gpus, programs::Sandboxes};
 
 /// The coordinator that a worker joins.
 #[derive(Debug, Clone)]

@@ -25,8 +25,8 @@ use wire::{
     message::BlobName,
 };
 use worker::{
-    correction,
-    store::{OutcomeClass, OutcomeLabel, OutcomeStore},
+    service::correction,
+    state::store::{OutcomeClass, OutcomeLabel, OutcomeStore},
 };
 
 /// A mock coordinator that serves this certificate and this outcome for every request.

@@ -20,7 +20,8 @@ use wire::{
     token::{Grant, Role, Token},
 };
 use worker::{
-    checkpoints::CHECKPOINT_EVERY_DEFAULT, config::WorkerConfig, gpus::NoGpus, programs::Sandboxes,
+    config::WorkerConfig, machine::gpus::NoGpus, programs::Sandboxes,
+    state::checkpoints::CHECKPOINT_EVERY_DEFAULT,
 };
 
 use crate::{

@@ -43,7 +43,9 @@ use wire::{
     status::JobState,
     token::{Credential, Grant, Role, Token},
 };
-use worker::{checkpoints::CHECKPOINT_EVERY_DEFAULT, config::WorkerConfig, gpus::NoGpus, service};
+use worker::{
+    config::WorkerConfig, machine::gpus::NoGpus, service, state::checkpoints::CHECKPOINT_EVERY_DEFAULT,
+};
 
 /// The number of questions that a coordinator retains.
 const QUESTIONS_RETAINED: usize = 256;

@@ -12,7 +12,7 @@ use wire::{
     status::format_estimate,
     thousands::with_commas,
 };
-use worker::{estimate, programs::LocalPrograms};
+use worker::{alone::estimate, programs::LocalPrograms};
 
 /// The maximum number of bytes shown of a program's output or errors.
 const SHOWN_BYTES: usize = 400;

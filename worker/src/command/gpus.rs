@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use transport::task;
 use wire::{domain::Engine, message::EngineIntroduction};
-use worker::gpus::{GpuAnswer, GpuRecovery};
+use worker::machine::gpus::{GpuAnswer, GpuRecovery};
 
 /// The maximum number of times that a GPU is reopened in one run of the worker.
 const REOPENINGS_MAX: u32 = 5;
@@ -308,7 +308,7 @@ impl GpuPool {
     }
 }
 
-impl worker::gpus::Gpus for GpuPool {
+impl worker::machine::gpus::Gpus for GpuPool {
     fn introductions(&self) -> Vec<EngineIntroduction> {
         let in_service = self.slots.iter().filter(|slot| slot.engine().in_service());
         let introduction =
@@ -425,7 +425,7 @@ fn open(adapter: &GpuAdapter, options: GpuOptions) -> Result<(GpuEngine, Option<
 #[cfg(test)]
 mod tests {
     use job::digits::{Constant, Digits};
-    use worker::gpus::Gpus as _;
+    use worker::machine::gpus::Gpus as _;
 
     use super::*;
 

@@ -20,8 +20,10 @@ use wire::token::{Role, Token, TokenError};
 use worker::{
     alone::{self, AloneError},
     config::{self, WorkerConfig},
-    gpus::Gpus as _,
-    memory::{self, AddressSpaceTooSmall},
+    machine::{
+        gpus::Gpus as _,
+        memory::{self, AddressSpaceTooSmall},
+    },
     programs::{NoSandbox, Sandboxes},
     service::{self, WorkerError},
 };

@@ -13,7 +13,7 @@ mod survey;
 
 use std::process::ExitCode;
 
-use worker::memory;
+use worker::machine::memory;
 
 use join::PROGRAM;
 

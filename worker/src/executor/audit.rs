@@ -29,7 +29,7 @@ use wire::{
 };
 
 use super::{Computed, Executor, NotComputed, ReplicaWork, obtain_task};
-use crate::gpus::Gpus;
+use crate::machine::gpus::Gpus;
 
 /// The outcome under audit, with everything needed to test it.
 struct AuditInput {

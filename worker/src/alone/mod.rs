@@ -7,6 +7,8 @@
 //! With a GPU, each task that has a kernel runs there, and a fault of the GPU ends the job. The report counts
 //! the tasks that the CPU computed for lack of a kernel.
 
+pub mod estimate;
+
 use std::{
     fs::File,
     io::{BufWriter, Write},
@@ -36,11 +38,13 @@ use user_files::{
 use wire::{domain::Engine, formula::Formula, limits::REFUSED_RUNS_NAMED_MAX, memory::TooLarge};
 
 use crate::{
-    checkpoints::CheckpointStore,
     config,
-    gpus::Gpus,
-    memory::{self, Reservation},
+    machine::{
+        gpus::Gpus,
+        memory::{self, Reservation},
+    },
     programs::{LocalPrograms, NoSandbox},
+    state::checkpoints::CheckpointStore,
 };
 
 /// The arguments of `worker compute`.

@@ -4,6 +4,11 @@
 //! Computations continue while the connection is down, and their ballots are buffered. After reconnecting,
 //! the worker reports the replicas that it resumes and resends the uncounted ballots.
 
+mod ballot_batcher;
+mod ballot_cache;
+pub mod correction;
+mod quorums;
+
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use compute::control::{Control, FaultDrill, HardwareFault, Site};
@@ -28,16 +33,17 @@ use wire::{
     message::{CoordinatorMessage, EngineIntroduction, Lease, RunStderr, WorkerMessage},
 };
 
-use crate::{
+use self::{
     ballot_batcher::BallotBatcher,
-    ballot_cache::{self, BallotCache, ComputationKey},
-    config::{self, WorkerConfig},
-    correction,
-    executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed},
-    gpus::Gpus,
-    link::{self, LinkEvent},
+    ballot_cache::{BallotCache, ComputationKey},
     quorums::Quorums,
-    store::{OutcomeStore, StoreError},
+};
+use crate::{
+    config::{self, WorkerConfig},
+    executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed},
+    link::{self, LinkEvent},
+    machine::gpus::Gpus,
+    state::store::{OutcomeStore, StoreError},
 };
 
 /// The maximum number of replicas in progress: twice the number that a coordinator may lease.

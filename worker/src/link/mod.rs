@@ -4,6 +4,8 @@
 //! serves blob requests, and notifies the service when it goes up or down. In a coordinator group, it
 //! connects to the leader and follows leadership changes.
 
+mod known_coordinator;
+
 use std::{sync::Arc, time::Duration};
 
 use job::answers::Version;
@@ -25,8 +27,8 @@ use wire::{
 
 use crate::{
     config::{WorkerConfig, threads_available},
-    known_coordinator, memory,
-    store::OutcomeStore,
+    machine::memory,
+    state::store::OutcomeStore,
 };
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);

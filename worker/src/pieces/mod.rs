@@ -5,6 +5,8 @@
 //! finds the pieces that it had. Beyond [`PIECES_CACHED_MAX`], the least recently used pieces that no task holds
 //! are deleted.
 
+mod peers;
+
 use std::{
     collections::BTreeSet,
     fs, io,
@@ -31,7 +33,7 @@ use wire::{
     message::BlobName,
 };
 
-use crate::peers::{PeerExchange, PieceOffer};
+use self::peers::{PeerExchange, PieceOffer};
 
 /// How long a broken fetch waits for a new connection before it tries the old one again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);

@@ -3,7 +3,7 @@
 //!
 //! Light tasks and questions each have a queue with its own threads (`light_queue`), so they run alongside heavy
 //! tasks. Heavy tasks, GPU tasks and tasks too large to fit in a lease each get a tokio task, which waits for
-//! a slot and for memory ([`crate::memory`]). A cancelled computation that does not stop is abandoned with
+//! a slot and for memory ([`crate::machine::memory`]). A cancelled computation that does not stop is abandoned with
 //! its thread pool (`pools`).
 
 mod audit;
@@ -49,13 +49,17 @@ use wire::{
 };
 
 use crate::{
-    checkpoints::CheckpointStore,
     config::WorkerConfig,
-    gpus::Gpus,
-    memory::{self, NoMemory, Reservation},
+    machine::{
+        gpus::Gpus,
+        memory::{self, NoMemory, Reservation},
+    },
     pieces::PieceCache,
     programs,
-    store::{OutcomeClass, OutcomeLabel, OutcomeStore, StoreError},
+    state::{
+        checkpoints::CheckpointStore,
+        store::{OutcomeClass, OutcomeLabel, OutcomeStore, StoreError},
+    },
 };
 use light_queue::LightQueue;
 use pools::{ComputePool, ComputePools};

@@ -10,7 +10,7 @@ use wire::{
     message::BlobName,
 };
 
-use crate::store::{OutcomeLabel, OutcomeStore, StoreError};
+use crate::state::store::{OutcomeLabel, OutcomeStore, StoreError};
 
 /// Why a correction was not applied.
 #[derive(Debug, thiserror::Error)]

@@ -1,0 +1,4 @@
+//! Describes what this machine has for computing tasks: GPUs and memory.
+
+pub mod gpus;
+pub mod memory;

@@ -1,0 +1,4 @@
+//! Holds what a worker keeps in its state directory: the outcomes that it voted for, and checkpoints.
+
+pub mod checkpoints;
+pub mod store;
