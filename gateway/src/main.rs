@@ -1,6 +1,6 @@
 //! The `quorate-gateway` binary: a client of the cluster that serves HTTP.
 //!
-//! The gateway holds no cluster state, so it can be restarted at any time. [`auth`] checks the access key,
+//! The gateway holds no cluster state, so it can be restarted at any time. [`http::auth`] checks the access key,
 //! [`api`] defines the routes, [`cluster`] holds the connection to the coordinator, [`results`] caches the
 //! files of finished jobs, and [`inspection`] checks jobs and certificates.
 #![forbid(unsafe_code)]
@@ -8,30 +8,14 @@
 #[macro_use]
 extern crate cli;
 
-mod acceptor;
 mod api;
-mod auth;
-mod body;
 mod cluster;
-mod conditions;
-mod counts;
-mod error;
-mod events;
-mod inspection;
-mod metrics;
+mod http;
 mod notifications;
 mod page;
-mod questions;
-mod report_index;
-mod report_parts;
+mod request;
 mod results;
-mod sent_job;
-mod submit_body;
 mod top;
-mod traces;
-mod upload;
-mod values;
-mod votes;
 
 use std::{fs, io, net::SocketAddr, path::PathBuf, process::ExitCode, sync::Arc, thread, time::Duration};
 
@@ -45,14 +29,14 @@ use futures_util::FutureExt;
 use tokio::sync::oneshot;
 use transport::CertificateFiles;
 
-use api::ApiState;
-use auth::GatewayAuth;
-use cluster::ClusterHandle;
-use counts::ActivityHistory;
-use inspection::Inspector;
-use notifications::EventSinks;
+use api::{
+    ApiState,
+    inspection::{self, Inspector},
+};
+use cluster::{ClusterHandle, counts::ActivityHistory};
+use http::{acceptor, auth::GatewayAuth};
+use notifications::{EventSinks, traces::Traces};
 use results::ResultCache;
-use traces::Traces;
 
 /// How long in-flight responses may take at shutdown.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(2);

@@ -24,11 +24,12 @@ use wire::{
 };
 
 use crate::{
-    body,
     cluster::ClusterHandle,
-    conditions::{self, WriteCondition},
-    error::ApiError,
-    events::event_stream,
+    http::{error::ApiError, events::event_stream},
+    request::{
+        body,
+        conditions::{self, WriteCondition},
+    },
 };
 
 /// The maximum number of streams of changes. It fits within one connection's stream limit.

@@ -2,7 +2,7 @@
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 
-use crate::error::ApiError;
+use crate::http::error::ApiError;
 
 /// The versions that a header names. A key without a value has version 0.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,6 +1,8 @@
 //! Caches the result files of finished jobs on disk, so that repeated and partial downloads need only one
 //! fetch from the coordinator.
 
+pub(crate) mod report_index;
+
 use std::{
     collections::BTreeMap,
     io,
@@ -19,7 +21,8 @@ use tokio::sync::OnceCell;
 use transport::task;
 use wire::{conclusion::Conclusion, ids::JobId};
 
-use crate::{cluster::ClusterHandle, error::ApiError, report_index::ReportIndex};
+use self::report_index::ReportIndex;
+use crate::{cluster::ClusterHandle, http::error::ApiError};
 
 /// The maximum number of cached jobs.
 const JOBS_MAX: usize = 256;

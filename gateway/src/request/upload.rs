@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use tokio::{io::AsyncWriteExt as _, time::timeout};
 
-use crate::{body::SILENCE_MAX, error::ApiError};
+use crate::{http::error::ApiError, request::body::SILENCE_MAX};
 
 /// The maximum size of a body: room for a thousand million digits in groups, and a certificate.
 const UPLOAD_BYTES_MAX: u64 = 2 << 30;

@@ -1,6 +1,12 @@
 //! Defines the HTTP routes. Responses use the same fields as the commands' `--json` output, and
 //! `openapi.json` next to this file describes them.
 
+pub(crate) mod inspection;
+mod metrics;
+mod questions;
+mod report_parts;
+mod values;
+
 use std::{
     pin::pin,
     sync::Arc,
@@ -34,24 +40,21 @@ use wire::{
     status::{JobState, JobStatus},
 };
 
+use self::{inspection::Inspector, metrics::ExtraMetrics, questions::QuestionLimiter};
 use crate::{
-    auth::{GatewayAuth, User, check_origin, require_key},
-    body,
-    cluster::ClusterHandle,
-    conditions,
-    counts::{ActivityHistory, ActivitySample},
-    error::{self, ApiError},
-    events::event_stream,
-    inspection::{self, Inspector},
-    metrics::{self, ExtraMetrics},
+    cluster::{
+        ClusterHandle,
+        counts::{ActivityHistory, ActivitySample},
+        votes::{RecentVote, RecentVotes},
+    },
+    http::{
+        auth::{GatewayAuth, User, check_origin, require_key},
+        error::{self, ApiError},
+        events::event_stream,
+    },
     page,
-    questions::QuestionLimiter,
-    report_index::is_right,
-    report_parts,
-    results::{FILES, ResultCache},
-    sent_job::SentJob,
-    values,
-    votes::{RecentVote, RecentVotes},
+    request::{body, conditions, sent_job::SentJob},
+    results::{FILES, ResultCache, report_index::is_right},
 };
 
 /// The maximum time that the coordinator may take to respond to a readiness check.
@@ -420,5 +423,5 @@ async fn warnings(State(shared): State<ApiState>) -> ApiResult<Json<Vec<Value>>>
 }
 
 async fn openapi() -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, "application/json")], include_str!("openapi.json"))
+    ([(header::CONTENT_TYPE, "application/json")], include_str!("../openapi.json"))
 }

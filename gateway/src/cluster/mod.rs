@@ -1,5 +1,8 @@
 //! Holds the connections to the coordinator, and caches the most recent view of the cluster.
 
+pub(crate) mod counts;
+pub(crate) mod votes;
+
 use std::{
     sync::{Arc, PoisonError, RwLock},
     time::{Duration, Instant},
@@ -14,7 +17,7 @@ use wire::{
     status::{JobStatus, MemberStatus, WorkerStatus},
 };
 
-use crate::error::ApiError;
+use crate::http::error::ApiError;
 
 /// A cached view is fresh for this long, so any number of viewers cause one request to the coordinator.
 const FRESH_FOR: Duration = Duration::from_millis(400);

@@ -8,7 +8,7 @@ use serde::{
 };
 use wire::limits::JOB_FILE_BYTES_MAX;
 
-use crate::body::{BODY_BYTES_MAX, json_parser};
+use crate::request::body::{BODY_BYTES_MAX, json_parser};
 
 /// The room for everything but the files: a job file in which every byte is escaped, and some blanks.
 const SHORT_FIELD_BYTES_MAX: u64 = 7 * JOB_FILE_BYTES_MAX as u64;

@@ -3,6 +3,8 @@
 //! The program runs when a job ends or is first disputed. It receives the details in environment variables,
 //! so none of them is interpreted as a command.
 
+pub(crate) mod traces;
+
 use std::{collections::BTreeMap, path::PathBuf, process::Stdio, sync::Arc, time::Duration};
 
 use tokio::{
@@ -12,10 +14,8 @@ use tokio::{
 };
 use wire::{ids::JobId, status::JobStatus};
 
-use crate::{
-    cluster::{ClusterHandle, ClusterView},
-    traces::Traces,
-};
+use self::traces::Traces;
+use crate::cluster::{ClusterHandle, ClusterView};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The program is killed after this long, and the next notification is delivered.

@@ -23,7 +23,7 @@ use wire::{
 
 use crate::{
     cluster::{ClusterHandle, ClusterView},
-    error::ApiError,
+    http::error::ApiError,
 };
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

@@ -24,7 +24,7 @@ use client::{exit::CommandError, nonce::nonce};
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use transport::identity;
 
-use crate::error::ApiError;
+use crate::http::error::ApiError;
 
 /// The header by which scripts on the same machine identify themselves as different users.
 const USER_HEADER: &str = "quorate-user";

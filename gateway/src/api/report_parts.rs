@@ -15,9 +15,11 @@ use transport::task;
 
 use crate::{
     cluster::ClusterHandle,
-    error::ApiError,
-    report_index::{BallotKind, IndexedTask, ReportIndex, TASKS_INDEXED_MAX},
-    results::{FILES, ResultCache},
+    http::error::ApiError,
+    results::{
+        FILES, ResultCache,
+        report_index::{BallotKind, IndexedTask, ReportIndex, TASKS_INDEXED_MAX},
+    },
 };
 
 const PAGE_ROWS_DEFAULT: usize = 25;

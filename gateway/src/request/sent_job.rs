@@ -23,10 +23,12 @@ use user_files::{
 use wire::limits::JOB_FILE_BYTES_MAX;
 
 use crate::{
-    body,
-    error::ApiError,
-    submit_body::SubmitBody,
-    upload::{Upload, UploadedFiles, form_boundary, relative},
+    http::error::ApiError,
+    request::{
+        body,
+        submit_body::SubmitBody,
+        upload::{Upload, UploadedFiles, form_boundary, relative},
+    },
 };
 
 /// The field of a form that has the job file, or a list of expressions.

@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 use axum::http::StatusCode;
 
-use crate::{auth::User, error::ApiError};
+use crate::http::{auth::User, error::ApiError};
 
 /// The number of slots that any user may take.
 const SHARED: usize = 32;

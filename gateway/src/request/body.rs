@@ -14,7 +14,7 @@ use futures_util::StreamExt as _;
 use tokio::{runtime::Handle, time::timeout};
 use wire::limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX};
 
-use crate::error::ApiError;
+use crate::http::error::ApiError;
 
 /// The maximum size of a body: twice the limits on the files, to leave space for JSON escapes.
 pub(crate) const BODY_BYTES_MAX: u64 = 2 * (ATTACHED_FILE_BYTES_MAX + JOB_FILE_BYTES_MAX as u64);

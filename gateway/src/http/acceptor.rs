@@ -32,7 +32,7 @@ use tokio_rustls::TlsAcceptor;
 use tower::ServiceExt;
 use transport::CertificateFiles;
 
-use crate::error::ApiError;
+use crate::http::error::ApiError;
 
 /// The maximum number of connections that are served at once.
 const CONNECTIONS_MAX: usize = 1024;

@@ -30,9 +30,11 @@ use user_files::{job_file::with_path, text_file};
 use wire::identity::NodeId;
 
 use crate::{
-    error::ApiError,
-    sent_job::SentJob,
-    upload::{Upload, UploadedFiles, form_boundary},
+    http::error::ApiError,
+    request::{
+        sent_job::SentJob,
+        upload::{Upload, UploadedFiles, form_boundary},
+    },
 };
 
 /// The hidden subcommand that calls [`run_as_child`].
