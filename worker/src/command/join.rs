@@ -32,8 +32,9 @@ use crate::{
     arguments::{
         EmbeddedGpuKind, WorkerArguments, WorkerCommand, WorkerComputeArguments, WorkerJoinArguments,
     },
+    bench::{self, measure::MeasureError},
     gpus::{self, GpuOptions, GpuPool},
-    survey::{self, SurveyError},
+    survey,
 };
 
 /// The program's settings table and log level, and the defaults that are computed at run time.
@@ -81,7 +82,7 @@ pub(crate) enum WorkerExitError {
     #[error(transparent)]
     Alone(#[from] AloneError),
     #[error(transparent)]
-    Survey(#[from] SurveyError),
+    Measure(#[from] MeasureError),
     /// The async runtime cannot be started.
     #[error("cannot start: {0}")]
     Runtime(std::io::Error),
@@ -97,14 +98,14 @@ impl WorkerExitError {
             | Self::Gpu(_)
             | Self::DrillNeedsGpu
             | Self::Programs(_)
-            | Self::Survey(SurveyError::Gpu(_) | SurveyError::OutOfReach(_)) => NEITHER,
+            | Self::Measure(MeasureError::Gpu(_) | MeasureError::OutOfReach(_)) => NEITHER,
             Self::Alone(error) => error.exit_code(),
             Self::Worker(WorkerError::Refused(_)) => REFUSED,
             Self::Worker(WorkerError::Hardware(_)) => BROKEN,
             Self::Secret(_)
             | Self::Worker(_)
             | Self::AddressSpace(_)
-            | Self::Survey(_)
+            | Self::Measure(_)
             | Self::Runtime(_) => FILES,
         })
     }
@@ -120,7 +121,7 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
     match arguments.command {
         Some(WorkerCommand::Compute(compute)) => compute_alone(&compute),
         Some(WorkerCommand::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),
-        Some(WorkerCommand::Bench(bench)) => Ok(survey::bench(&bench)?),
+        Some(WorkerCommand::Bench(arguments)) => Ok(bench::run(&arguments)?),
         Some(WorkerCommand::Completions { shell }) => {
             print!("{}", PROGRAM.completions::<WorkerArguments>(shell));
             Ok(ExitCode::SUCCESS)

@@ -4,11 +4,9 @@
 extern crate cli;
 
 mod arguments;
+mod bench;
 mod gpus;
 mod join;
-mod product_rates;
-mod range_rates;
-mod residue_rates;
 mod survey;
 
 use std::process::ExitCode;
