@@ -1,0 +1,292 @@
+//! Lays out the tables of jobs, workers and coordinators as lines of text.
+
+use std::iter;
+
+use client::job_table::{JOB_COLUMNS, is_listed, job_cells};
+use unicode_width::UnicodeWidthChar;
+use wire::{
+    conclusion::ConclusionKind,
+    status::{JobStatus, Liveness, MemberStatus, WorkerStatus},
+};
+
+use super::terminal::ScreenSize;
+use crate::{cluster::ClusterView, http::error::ApiError};
+
+/// The lines of a table beside its rows: the title, the names of the columns, and a blank line after it.
+const FRAME_LINES: usize = 3;
+/// The rows of jobs that are shown however many workers there are.
+const JOB_ROWS_MIN: usize = 3;
+/// The columns of the job table that a narrow terminal drops, first to last.
+const DROPPED_COLUMNS: [&str; 6] = ["id", "age", "accepted", "disputes", "time left", "done"];
+
+/// The style of a line. Each has the number of its escape sequence.
+#[derive(Clone, Copy)]
+enum LineStyle {
+    Plain = 0,
+    Bold = 1,
+    Dim = 2,
+    Red = 31,
+    Green = 32,
+    Yellow = 33,
+    Cyan = 36,
+}
+
+struct ScreenLine {
+    text: String,
+    style: LineStyle,
+    is_selected: bool,
+}
+
+impl ScreenLine {
+    fn new(text: impl Into<String>, style: LineStyle) -> Self {
+        Self { text: text.into(), style, is_selected: false }
+    }
+
+    fn blank() -> Self {
+        Self::new("", LineStyle::Plain)
+    }
+
+    fn render(&self, columns: usize) -> String {
+        let reversed = if self.is_selected { ";7" } else { "" };
+        format!("\x1b[{}{reversed}m{}\x1b[0m", self.style as u8, fitted(&self.text, columns))
+    }
+}
+
+/// Cuts or pads `text` to `columns`, and drops its control characters: other machines choose these texts.
+fn fitted(text: &str, columns: usize) -> String {
+    let mut cell = String::new();
+    let mut left = columns;
+    for character in text.chars().filter(|character| !character.is_control()) {
+        let Some(rest) = left.checked_sub(character.width().unwrap_or(0)) else { break };
+        cell.push(character);
+        left = rest;
+    }
+    cell + &" ".repeat(left)
+}
+
+/// The selected row of the job table, and the first one that is visible.
+#[derive(Default)]
+pub(super) struct JobCursor {
+    selected: usize,
+    first: usize,
+}
+
+impl JobCursor {
+    pub(super) fn move_by(&mut self, rows: isize) {
+        self.selected = self.selected.saturating_add_signed(rows);
+    }
+
+    /// Keeps the selection among `count` rows, and scrolls as little as needed to show it among `visible` ones.
+    fn settle(&mut self, count: usize, visible: usize) {
+        self.selected = self.selected.min(count.saturating_sub(1));
+        self.first = self.first.clamp(self.selected.saturating_sub(visible.saturating_sub(1)), self.selected);
+    }
+}
+
+#[derive(Clone, Copy)]
+struct ScreenColumn {
+    name: &'static str,
+    width: usize,
+}
+
+const fn column(name: &'static str, width: usize) -> ScreenColumn {
+    ScreenColumn { name, width }
+}
+
+struct ScreenTable {
+    title: String,
+    columns: Vec<ScreenColumn>,
+    rows: Vec<ScreenLine>,
+}
+
+impl ScreenTable {
+    fn row(&self, cells: impl IntoIterator<Item = impl AsRef<str>>, style: LineStyle) -> ScreenLine {
+        let cells = self.columns.iter().zip(cells).map(|(column, cell)| fitted(cell.as_ref(), column.width));
+        ScreenLine::new(cells.collect::<Vec<_>>().join(" "), style)
+    }
+
+    fn push(&mut self, cells: impl IntoIterator<Item = impl AsRef<str>>, style: LineStyle) {
+        self.rows.push(self.row(cells, style));
+    }
+
+    /// Returns exactly `height` lines, with the rows from `first` on.
+    fn into_lines(self, first: usize, height: usize) -> impl Iterator<Item = ScreenLine> {
+        let names = self.row(self.columns.iter().map(|column| column.name), LineStyle::Bold);
+        let rows = self.rows.into_iter().skip(first).take(height.saturating_sub(FRAME_LINES));
+        let head = [ScreenLine::new(self.title, LineStyle::Plain), names];
+        head.into_iter().chain(rows).chain(iter::repeat_with(ScreenLine::blank)).take(height)
+    }
+}
+
+/// Returns a line for each row of the screen.
+pub(super) fn lines(
+    view: Result<&ClusterView, &ApiError>,
+    cursor: &mut JobCursor,
+    size: ScreenSize,
+) -> Vec<String> {
+    let mut lines = match view {
+        Ok(view) => cluster_lines(view, cursor, size),
+        Err(error) => vec![ScreenLine::new(error.to_string(), LineStyle::Red)],
+    };
+    lines.resize_with(size.rows, ScreenLine::blank);
+    lines.iter().map(|line| line.render(size.columns)).collect()
+}
+
+fn cluster_lines(view: &ClusterView, cursor: &mut JobCursor, size: ScreenSize) -> Vec<ScreenLine> {
+    let ClusterView { jobs, workers, members, .. } = view;
+    let tables_height = size.rows.saturating_sub(1);
+    let spare = tables_height.saturating_sub(FRAME_LINES + JOB_ROWS_MIN);
+    let members_height = if members.is_empty() { 0 } else { spare.min(FRAME_LINES + members.len()) };
+    let workers_height = (spare - members_height).min(FRAME_LINES + workers.len());
+    let jobs_height = tables_height - workers_height - members_height;
+    let mut jobs = jobs_table(jobs, size.columns);
+    cursor.settle(jobs.rows.len(), jobs_height.saturating_sub(FRAME_LINES));
+    if let Some(row) = jobs.rows.get_mut(cursor.selected) {
+        row.is_selected = true;
+    }
+    jobs.into_lines(cursor.first, jobs_height)
+        .chain(workers_table(workers, size.columns).into_lines(0, workers_height))
+        .chain(members_table(members, size.columns).into_lines(0, members_height))
+        .chain([ScreenLine::new("q quits, arrows scroll", LineStyle::Dim)])
+        .collect()
+}
+
+/// Returns the columns of the job table that fit in the terminal.
+fn job_columns(jobs: &[&JobStatus], screen_width: usize) -> Vec<ScreenColumn> {
+    let name_width = jobs.iter().map(|job| job.name.len()).fold("name".len(), usize::max);
+    let widths = [12, name_width, 13, 10, 4, 11, 15, 8, 11];
+    let mut columns: Vec<_> =
+        iter::zip(JOB_COLUMNS, widths).map(|(name, width)| column(name, width)).collect();
+    if jobs.iter().any(|job| !job.outvoted.is_empty()) {
+        columns.push(column("outvoted", 16));
+    }
+    for dropped in DROPPED_COLUMNS {
+        if columns.iter().map(|column| column.width + 1).sum::<usize>() >= screen_width {
+            columns.retain(|column| column.name != dropped);
+        }
+    }
+    columns
+}
+
+fn jobs_table(jobs: &[JobStatus], screen_width: usize) -> ScreenTable {
+    let mut jobs: Vec<&JobStatus> = jobs.iter().filter(|job| is_listed(job)).collect();
+    jobs.sort_by_key(|job| (job.progress.state.is_over(), job.age_ms));
+    let running = jobs.iter().filter(|job| !job.progress.state.is_over()).count();
+    let columns = job_columns(&jobs, screen_width);
+    let title = format!("jobs: {running} running, {} in all", jobs.len());
+    let mut table = ScreenTable { title, columns: columns.clone(), rows: Vec::new() };
+    for job in jobs {
+        let style = match job.conclusion.as_ref().map(|conclusion| conclusion.kind) {
+            Some(ConclusionKind::DoesNotHold | ConclusionKind::PartlyFailed) => LineStyle::Red,
+            Some(ConclusionKind::Undecided) => LineStyle::Yellow,
+            _ if job.progress.disputes > 0 => LineStyle::Yellow,
+            Some(ConclusionKind::Holds) => LineStyle::Green,
+            Some(ConclusionKind::Value) => LineStyle::Cyan,
+            None => LineStyle::Plain,
+        };
+        let cells = iter::zip(JOB_COLUMNS, job_cells(job)).chain([("outvoted", job.outvoted.join(", "))]);
+        let shown = cells.filter(|(name, _)| columns.iter().any(|column| column.name == *name));
+        table.push(shown.map(|(_, cell)| cell), style);
+    }
+    table
+}
+
+fn workers_table(workers: &[WorkerStatus], screen_width: usize) -> ScreenTable {
+    let alive = workers.iter().filter(|worker| worker.liveness == Liveness::Alive).count();
+    let mut table = ScreenTable {
+        title: format!("workers: {alive} of {} are alive", workers.len()),
+        columns: vec![
+            column("worker", 20),
+            column("operator", 16),
+            column("state", 10),
+            column("leases", 8),
+            column("ballots", 10),
+            column("dissents", 9),
+            column("engines", screen_width),
+        ],
+        rows: Vec::new(),
+    };
+    for worker in workers {
+        let cells = [
+            worker.name.clone(),
+            worker.operator.clone(),
+            worker.state().to_owned(),
+            worker.leases.to_string(),
+            worker.ballots.to_string(),
+            worker.dissents.to_string(),
+            worker.engines.join(", "),
+        ];
+        let style = match worker.liveness {
+            _ if worker.dissents > 0 => LineStyle::Yellow,
+            Liveness::Alive => LineStyle::Plain,
+            _ => LineStyle::Dim,
+        };
+        table.push(cells, style);
+    }
+    table
+}
+
+fn members_table(members: &[MemberStatus], screen_width: usize) -> ScreenTable {
+    let term = members.iter().map(|member| member.term).max().unwrap_or(0);
+    let mut table = ScreenTable {
+        title: format!("coordinators: term {term}"),
+        columns: vec![column("coordinator", 32), column("state", 12), column("behind", screen_width)],
+        rows: Vec::new(),
+    };
+    for member in members {
+        let style = if member.reached { LineStyle::Plain } else { LineStyle::Red };
+        table.push([&*member.address, member.state(), &member.behind.to_string()], style);
+    }
+    table
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::{ids::JobId, status::JobProgress};
+
+    use super::*;
+
+    fn job(name: &str, outvoted: &str) -> JobStatus {
+        JobStatus {
+            job: JobId([1; 16]),
+            name: name.to_owned(),
+            owner: "ada".to_owned(),
+            conclusion: None,
+            progress: JobProgress::starting(),
+            age_ms: 5,
+            outvoted: vec![outvoted.to_owned()],
+        }
+    }
+
+    fn screen_of(jobs: Vec<JobStatus>, cursor: &mut JobCursor, rows: usize) -> Vec<String> {
+        lines(Ok(&ClusterView { jobs, ..ClusterView::default() }), cursor, ScreenSize { columns: 80, rows })
+    }
+
+    #[test]
+    fn eighty_columns_show_the_name_of_a_job_and_who_was_outvoted() {
+        let name = "a-conjecture-on-twin-primes";
+        let screen = screen_of(vec![job(name, "liar")], &mut JobCursor::default(), 24).concat();
+        assert!([name, "running", "liar"].iter().all(|text| screen.contains(text)), "{screen}");
+    }
+
+    #[test]
+    fn the_selected_job_stays_visible_on_a_screen_of_any_height() {
+        let jobs: Vec<_> = (0..40).map(|number| job(&format!("job-{number}"), "liar")).collect();
+        for rows in 1..50 {
+            let mut cursor = JobCursor::default();
+            for (step, name) in [(0, "job-0 "), (100, "job-39 "), (-30, "job-9 ")] {
+                cursor.move_by(step);
+                let screen = screen_of(jobs.clone(), &mut cursor, rows);
+                assert_eq!(screen.len(), rows);
+                let is_visible = screen.iter().any(|line| line.contains(";7m") && line.contains(name));
+                assert_eq!(is_visible, rows > FRAME_LINES + 1, "{screen:#?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_cell_has_its_width_and_no_control_character() {
+        assert_eq!(fitted("a\x1b[2J\n", 6), "a[2J  ");
+        assert_eq!(fitted("計算機", 5), "計算 ");
+    }
+}
