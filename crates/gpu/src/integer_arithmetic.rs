@@ -35,25 +35,56 @@ pub struct IntegerOperands {
     pub shift: u32,
 }
 
+/// The words of an integer, least significant first. Those above the width are zero.
+pub type IntegerWords = [u64; 4];
+
+/// A result that can overflow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CheckedWords {
+    pub fits: bool,
+    /// Zero after an overflow.
+    pub words: IntegerWords,
+}
+
 /// The output of one invocation. The field order matches the shader's output struct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is the result of another routine")]
 pub struct IntegerResults {
-    /// In order: `a + b`, `a - b`, `a * b`, `-a`, `a^exponent` and the floor of `a` over the signed divisor,
-    /// each zero on overflow; then `gcd(a, b)`, and the logical left and right shifts of `a`. Words above the
-    /// width are zero.
-    pub integers: [[u64; 4]; 9],
-    /// In order: the magnitude of `a` modulo the signed divisor, `b^word` modulo the divisor, and the
-    /// divisor's reciprocal.
-    pub words: [u64; 3],
-    /// From bit 0: six bits for whether each of the first six results fits, then `a < b`, `a == b`, `a < 0`,
-    /// and whether `word` is prime.
-    pub flags: u32,
+    pub sum: CheckedWords,
+    pub difference: CheckedWords,
+    pub product: CheckedWords,
+    /// `-a`.
+    pub opposite: CheckedWords,
+    /// `a^exponent`.
+    pub power: CheckedWords,
+    /// The floor of `a` over the signed divisor.
+    pub quotient: CheckedWords,
+    pub gcd: IntegerWords,
+    /// The logical shifts of `a`.
+    pub shifted_left: IntegerWords,
+    pub shifted_right: IntegerWords,
+    /// The magnitude of `a` modulo the signed divisor.
+    pub remainder: u64,
+    /// `b^word` modulo the divisor.
+    pub power_residue: u64,
+    /// The divisor's reciprocal.
+    pub reciprocal: u64,
+    /// `a < b`.
+    pub is_less: bool,
+    /// `a == b`.
+    pub is_equal: bool,
+    /// `a < 0`.
+    pub is_negative: bool,
+    /// Whether `word` is prime.
+    pub is_prime: bool,
 }
 
 /// The size of the operands in the shader's layout, in 32-bit words.
 pub const INTEGER_OPERANDS_WORDS: usize = 24;
 /// The size of the results in the shader's layout, in 32-bit words.
 pub const INTEGER_RESULTS_WORDS: usize = 80;
+/// The position of the flags among those words.
+const FLAGS_WORD: usize = 78;
 
 /// Returns values that tend to expose bugs: range boundaries, long carry chains, and their negations.
 fn edges(width: Width) -> Vec<Int256> {
@@ -112,35 +143,34 @@ pub fn integer_edge_cases(width: Width) -> Vec<IntegerOperands> {
 pub fn integer_arithmetic(operands: &IntegerOperands, width: Width) -> IntegerResults {
     let IntegerOperands { a, b, divisor, word, exponent, divisor_is_negative, shift } = *operands;
     let divided = a.floor_divide(divisor, divisor_is_negative);
-    let checked = [
-        a.plus(b),
-        a.subtract(b),
-        a.multiply(b),
-        Int256::ZERO.subtract(a),
-        a.power(exponent),
-        divided.and_then(|(quotient, _)| quotient),
-    ]
-    .map(|value| value.filter(|value| value.fits(width)));
-    let truncate = |mut words: [u64; 4]| {
+    let truncate = |mut words: IntegerWords| {
         words[width.words()..].fill(0);
         words
     };
-    let results = checked.map(|value| truncate(value.unwrap_or(Int256::ZERO).0));
+    let checked = |value: Option<Int256>| {
+        let value = value.filter(|value| value.fits(width));
+        CheckedWords { fits: value.is_some(), words: truncate(value.unwrap_or(Int256::ZERO).0) }
+    };
     let bits = truncate(a.0);
-    let more = [truncate(a.gcd(b)), truncate(shift_left(bits, shift)), shift_right(bits, shift)];
-    let mut integers = [[0; 4]; 9];
-    for (slot, value) in integers.iter_mut().zip(results.into_iter().chain(more)) {
-        *slot = value;
-    }
     let residue = b.floor_divide(divisor, false).map_or(0, |(_, remainder)| remainder);
-    let normal = divisor << divisor.leading_zeros();
-    let words =
-        [divided.map_or(0, |(_, remainder)| remainder), power(residue, word, divisor), reciprocal(normal)];
-    let order = [a.order(b).is_lt(), a.order(b).is_eq(), a.is_negative(), is_prime_u64(word)];
-    let flags = checked.map(|value| value.is_some());
-    let flags =
-        flags.into_iter().chain(order).enumerate().map(|(slot, is_set)| u32::from(is_set) << slot).sum();
-    IntegerResults { integers, words, flags }
+    IntegerResults {
+        sum: checked(a.plus(b)),
+        difference: checked(a.subtract(b)),
+        product: checked(a.multiply(b)),
+        opposite: checked(Int256::ZERO.subtract(a)),
+        power: checked(a.power(exponent)),
+        quotient: checked(divided.and_then(|(quotient, _)| quotient)),
+        gcd: truncate(a.gcd(b)),
+        shifted_left: truncate(shift_left(bits, shift)),
+        shifted_right: shift_right(bits, shift),
+        remainder: divided.map_or(0, |(_, remainder)| remainder),
+        power_residue: power(residue, word, divisor),
+        reciprocal: reciprocal(divisor << divisor.leading_zeros()),
+        is_less: a.order(b).is_lt(),
+        is_equal: a.order(b).is_eq(),
+        is_negative: a.is_negative(),
+        is_prime: is_prime_u64(word),
+    }
 }
 
 /// Computes a modular power by right-to-left binary exponentiation.
@@ -169,13 +199,30 @@ fn encoded(operands: &[IntegerOperands]) -> Vec<u8> {
     words.iter().flat_map(|word| word.to_le_bytes()).collect()
 }
 
+/// Decodes the shader's struct `Results`.
 fn decoded(words: &[u32]) -> IntegerResults {
     let at = |slot: usize| words.get(slot).copied().unwrap_or_default();
     let pair = |slot: usize| u64::from(at(2 * slot)) | u64::from(at(2 * slot + 1)) << 32;
+    let integer = |row: usize| std::array::from_fn(|word| pair(4 * row + word));
+    let flag = |bit: usize| at(FLAGS_WORD) >> bit & 1 == 1;
+    let checked = |row: usize| CheckedWords { fits: flag(row), words: integer(row) };
     IntegerResults {
-        integers: std::array::from_fn(|row| std::array::from_fn(|word| pair(4 * row + word))),
-        words: std::array::from_fn(|slot| pair(36 + slot)),
-        flags: at(78),
+        sum: checked(0),
+        difference: checked(1),
+        product: checked(2),
+        opposite: checked(3),
+        power: checked(4),
+        quotient: checked(5),
+        gcd: integer(6),
+        shifted_left: integer(7),
+        shifted_right: integer(8),
+        remainder: pair(36),
+        power_residue: pair(37),
+        reciprocal: pair(38),
+        is_less: flag(6),
+        is_equal: flag(7),
+        is_negative: flag(8),
+        is_prime: flag(9),
     }
 }
 

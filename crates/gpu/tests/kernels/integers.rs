@@ -2,7 +2,9 @@
 //! random operands.
 
 use compute::range_check::{Int256, Width};
-use gpu::integer_arithmetic::{IntegerOperands, IntegerResults, integer_arithmetic, integer_edge_cases};
+use gpu::integer_arithmetic::{
+    CheckedWords, IntegerOperands, IntegerResults, integer_arithmetic, integer_edge_cases,
+};
 use proptest::{
     prelude::*,
     strategy::ValueTree,
@@ -77,37 +79,32 @@ fn by_gmp(operands: &IntegerOperands, width: Width) -> IntegerResults {
     let too_large = u64::from(operands.exponent) * u64::from(a.significant_bits().max(1) - 1) > 256;
     let is_unit = a.clone().abs() <= 1;
     let power = if too_large && !is_unit { half.clone() } else { pow(&a, operands.exponent) };
-    let checked = [
-        Integer::from(&a + &b),
-        Integer::from(&a - &b),
-        Integer::from(&a * &b),
-        Integer::from(-&a),
-        power,
-        a.clone().div_floor(&divisor),
-    ];
-    let results = checked.each_ref().map(|value| if fits(value) { truncate(value) } else { [0; 4] });
+    let checked = |value: Integer| {
+        let fits = fits(&value);
+        CheckedWords { fits, words: if fits { truncate(&value) } else { [0; 4] } }
+    };
     let unsigned = Integer::from(a.keep_bits_ref(bits));
-    let more = [
-        truncate(&a.clone().gcd(&b)),
-        truncate(&Integer::from(&unsigned << operands.shift)),
-        truncate(&Integer::from(&unsigned >> operands.shift)),
-    ];
-    let integers: Vec<[u64; 4]> = results.into_iter().chain(more).collect();
     let normal = Integer::from(operands.divisor << operands.divisor.leading_zeros());
     let all_ones: Integer = (Integer::from(1) << 128) - 1_u32;
     let residue = b.clone().pow_mod(&Integer::from(operands.word), &magnitude).expect("no inverse is needed");
-    let words = [
-        a.clone().rem_floor(&divisor).abs(),
-        residue % &magnitude,
-        all_ones / normal - (Integer::from(1) << 64),
-    ];
-    let is_prime = Integer::from(operands.word).is_probably_prime(30) != IsPrime::No;
-    let fit_flags = checked.each_ref().map(fits);
-    let flags = fit_flags.into_iter().chain([a < b, a == b, a < 0, is_prime]).enumerate();
+    let word = |value: Integer| value.to_u64().expect("a word");
     IntegerResults {
-        integers: integers.try_into().expect("nine"),
-        words: words.map(|word| word.to_u64().expect("a word")),
-        flags: flags.map(|(index, is_set)| u32::from(is_set) << index).sum(),
+        sum: checked(Integer::from(&a + &b)),
+        difference: checked(Integer::from(&a - &b)),
+        product: checked(Integer::from(&a * &b)),
+        opposite: checked(Integer::from(-&a)),
+        power: checked(power),
+        quotient: checked(a.clone().div_floor(&divisor)),
+        gcd: truncate(&a.clone().gcd(&b)),
+        shifted_left: truncate(&Integer::from(&unsigned << operands.shift)),
+        shifted_right: truncate(&Integer::from(&unsigned >> operands.shift)),
+        remainder: word(a.clone().rem_floor(&divisor).abs()),
+        power_residue: word(residue % &magnitude),
+        reciprocal: word(all_ones / normal - (Integer::from(1) << 64)),
+        is_less: a < b,
+        is_equal: a == b,
+        is_negative: a < 0,
+        is_prime: Integer::from(operands.word).is_probably_prime(30) != IsPrime::No,
     }
 }
 
