@@ -7,6 +7,8 @@ use job::programs::DataFile;
 use memmap2::{Mmap, MmapOptions};
 use wire::limits::PIECE_BYTES_MAX;
 
+use crate::failure::SandboxFailure;
+
 #[derive(Default)]
 pub(crate) struct MappedFiles {
     pub(crate) files: Vec<MappedFile>,
@@ -21,8 +23,7 @@ pub(crate) struct MappedFile {
 }
 
 impl MappedFiles {
-    /// The error is a sentence.
-    pub(crate) fn map(request: Vec<DataFile>) -> Result<Self, String> {
+    pub(crate) fn map(request: Vec<DataFile>) -> Result<Self, SandboxFailure> {
         let map_file = |file: &DataFile| {
             let pieces = file
                 .extents
@@ -30,10 +31,10 @@ impl MappedFiles {
                 .map(|extent| map(&File::open(&extent.path)?, extent.offset, extent.length_bytes));
             let pieces = pieces.collect::<Result<_, _>>();
             let pieces =
-                pieces.map_err(|error| format!("the data file {} cannot be read: {error}", file.name))?;
+                pieces.map_err(|error| SandboxFailure::DataFile { name: file.name.clone(), error })?;
             Ok(MappedFile { name: file.name.clone(), pieces })
         };
-        Ok(Self { files: request.iter().map(map_file).collect::<Result<_, String>>()?, request })
+        Ok(Self { files: request.iter().map(map_file).collect::<Result<_, SandboxFailure>>()?, request })
     }
 }
 

@@ -9,6 +9,7 @@
 mod counter_globals;
 mod counter_insertion;
 mod data_files;
+mod failure;
 mod machine_code;
 mod meter;
 mod nan_canonicalization;
@@ -85,7 +86,9 @@ fn serve(
     let mut responses = io::stdout().lock();
     let mut sandbox = Sandbox::new(target, counting).map_err(io::Error::other)?;
     for request in requests {
-        let response = codec::encode(&sandbox.execute(request).unwrap_or_else(SandboxResponse::Failed));
+        let response =
+            sandbox.execute(request).unwrap_or_else(|failure| SandboxResponse::Failed(failure.to_string()));
+        let response = codec::encode(&response);
         let length = u32::try_from(response.len()).map_err(io::Error::other)?;
         responses.write_all(&length.to_be_bytes())?;
         responses.write_all(&response)?;

@@ -19,6 +19,7 @@ use wasmtime::{Config, Engine, Instance, InstancePre, Module, PoolingAllocationC
 use wire::digest::Digest;
 
 use crate::data_files::MappedFiles;
+use crate::failure::SandboxFailure;
 use crate::machine_code::{CountingMode, EnginePair, MachineCode};
 use crate::meter::Meter;
 use crate::nan_canonicalization::COSTS;
@@ -67,7 +68,7 @@ pub(crate) struct Sandbox {
 }
 
 impl Sandbox {
-    pub(crate) fn new(target: CodegenTarget, counting: CountingMode) -> Result<Self, String> {
+    pub(crate) fn new(target: CodegenTarget, counting: CountingMode) -> Result<Self, SandboxFailure> {
         let mut config = Config::new();
         config
             .operator_cost(COSTS.clone())
@@ -79,12 +80,10 @@ impl Sandbox {
             .max_wasm_stack(STACK_BYTES);
         if target == CodegenTarget::Baseline {
             // An explicit target disables CPU feature detection.
-            config.target(&target_lexicon::HOST.to_string()).map_err(|error| error.to_string())?;
+            config.target(&target_lexicon::HOST.to_string()).map_err(SandboxFailure::Runtime)?;
         }
-        let mut engine = |has_fuel| {
-            Engine::new(config.consume_fuel(has_fuel))
-                .map_err(|error| format!("cannot start the compiler: {error}"))
-        };
+        let mut engine =
+            |has_fuel| Engine::new(config.consume_fuel(has_fuel)).map_err(SandboxFailure::NoCompiler);
         let engines = EnginePair { with_fuel: engine(true)?, without_fuel: engine(false)? };
         Ok(Self { engines, counting, compiled: BTreeMap::new(), data: Arc::default(), is_poisoned: false })
     }
@@ -97,8 +96,8 @@ impl Sandbox {
     /// Runs a program on each input, or returns the compiled program if there are no inputs.
     ///
     /// # Errors
-    /// A sentence that explains why the program cannot run on this machine.
-    pub(crate) fn execute(&mut self, request: SandboxRequest) -> Result<SandboxResponse, String> {
+    /// Returns why the program cannot run on this machine.
+    pub(crate) fn execute(&mut self, request: SandboxRequest) -> Result<SandboxResponse, SandboxFailure> {
         let SandboxRequest { digest, program, bounds, runs, data } = request;
         limit_memory(&bounds);
         if self.data.request != data {
@@ -115,23 +114,19 @@ impl Sandbox {
             }
             self.compiled.insert(digest, compiled);
         }
-        let program = self.compiled.get_mut(&digest).ok_or("the sandbox does not have this program")?;
+        let program = self.compiled.get_mut(&digest).ok_or(SandboxFailure::UnknownProgram)?;
         if runs.is_empty() {
-            return program
-                .code
-                .serialize()
-                .map(SandboxResponse::Compiled)
-                .map_err(|error| error.to_string());
+            return program.code.serialize().map(SandboxResponse::Compiled).map_err(SandboxFailure::Runtime);
         }
         let run = |input| {
-            program.run(&self.engines, &mut self.is_poisoned, (&bounds, &self.data), input, &mut |_, _| {})
+            program.run(&self.engines, &mut self.is_poisoned, &bounds, &self.data, input, &mut |_, _| {})
         };
         runs.into_iter().map(run).collect::<Result<_, _>>().map(SandboxResponse::Done)
     }
 
     /// Runs the program's `prepare`, and returns the program that starts where it ended.
-    fn prepare(&mut self, source: &[u8], bounds: &Bounds) -> Result<SandboxResponse, String> {
-        let failed = |error: wasmtime::Error| format!("the program cannot be prepared: {error:#}");
+    fn prepare(&mut self, source: &[u8], bounds: &Bounds) -> Result<SandboxResponse, SandboxFailure> {
+        let failed = SandboxFailure::Prepare;
         let binary = wat::parse_bytes(source).map_err(|error| failed(error.into()))?;
         let Some(prepared) = PreparedProgram::of(&binary).map_err(failed)? else {
             let run = Run::Ended { code: 0, output: Vec::new() };
@@ -144,26 +139,26 @@ impl Sandbox {
         let mut save =
             |store: &mut Store<WasiState>, instance| snapshot = Some(prepared.with_state(store, instance));
         let report =
-            program.run(&self.engines, &mut self.is_poisoned, (bounds, &self.data), input, &mut save)?;
+            program.run(&self.engines, &mut self.is_poisoned, bounds, &self.data, input, &mut save)?;
         // A `prepare` that returned may still turn out to have exceeded its instructions.
         let snapshot = snapshot.filter(|_| report.run.result().is_some());
         Ok(SandboxResponse::Prepared { report, program: snapshot.transpose().map_err(failed)? })
     }
 
-    fn compile(&mut self, source: Vec<u8>) -> Result<MachineCode, String> {
+    fn compile(&mut self, source: Vec<u8>) -> Result<MachineCode, SandboxFailure> {
         let engines = self.engines.clone();
         let counting = self.counting;
         compile_in_time(&mut self.is_poisoned, move || MachineCode::compile(&engines, counting, source))
     }
 
     #[expect(unsafe_code, reason = "wasmtime cannot check machine code")]
-    fn load(&self, code: &[u8]) -> Result<MachineCode, String> {
+    fn load(&self, code: &[u8]) -> Result<MachineCode, SandboxFailure> {
         // SAFETY: the worker sends only the unchanged output of `Module::serialize`, from a sandbox that had
         // not yet run a program. The bytes pass only through pipes and the worker's memory. Wasmtime rejects
         // the output of another version or configuration.
         let load = |engine: &Engine, code: &[u8]| unsafe { Module::deserialize(engine, code) };
         let code = MachineCode::deserialize(&self.engines, code, load);
-        code.map_err(|error| format!("the compiled program cannot be loaded: {error:#}"))
+        code.map_err(SandboxFailure::Load)
     }
 }
 
@@ -171,7 +166,7 @@ impl Sandbox {
 type OnReturn<'f> = &'f mut dyn FnMut(&mut Store<WasiState>, Instance);
 
 impl LinkedProgram {
-    fn of(code: MachineCode) -> Result<Self, String> {
+    fn of(code: MachineCode) -> Result<Self, SandboxFailure> {
         Ok(Self { linked: link(&code.module)?, code, with_fuel: None })
     }
 
@@ -180,26 +175,23 @@ impl LinkedProgram {
         &mut self,
         engines: &EnginePair,
         is_poisoned: &mut bool,
-        shared: (&Bounds, &Arc<MappedFiles>),
+        bounds: &Bounds,
+        data: &Arc<MappedFiles>,
         input: RunInput,
         on_return: OnReturn<'_>,
-    ) -> Result<RunReport, String> {
-        if let Some(report) = run(&self.linked, self.code.meter(), shared, input.clone(), on_return)? {
+    ) -> Result<RunReport, SandboxFailure> {
+        if let Some(report) = run(&self.linked, self.code.meter(), bounds, data, input.clone(), on_return)? {
             return Ok(report);
         }
         let with_fuel = if let Some(linked) = &self.with_fuel {
             linked
         } else {
-            let source = self
-                .code
-                .without_counter()
-                .map_err(|error| format!("the run cannot be repeated: {error:#}"))?;
+            let source = self.code.without_counter().map_err(SandboxFailure::Unrepeatable)?;
             let engine = engines.with_fuel.clone();
             let module = compile_in_time(is_poisoned, move || Module::from_binary(&engine, &source))?;
             self.with_fuel.insert(link(&module)?)
         };
-        run(with_fuel, Meter::Fuel, shared, input, on_return)?
-            .ok_or_else(|| "fuel did not settle the run".to_owned())
+        run(with_fuel, Meter::Fuel, bounds, data, input, on_return)?.ok_or(SandboxFailure::Unsettled)
     }
 }
 
@@ -207,40 +199,34 @@ impl LinkedProgram {
 fn compile_in_time<T: Send + 'static>(
     is_poisoned: &mut bool,
     compile: impl FnOnce() -> wasmtime::Result<T> + Send + 'static,
-) -> Result<T, String> {
+) -> Result<T, SandboxFailure> {
     let (done, compiled) = mpsc::sync_channel(1);
     thread::spawn(move || {
         // The receiver is gone after a timeout.
         let _ = done.send(compile());
     });
     match compiled.recv_timeout(COMPILE_TIMEOUT) {
-        Ok(module) => module.map_err(|error| format!("the program cannot be compiled: {error:#}")),
+        Ok(module) => module.map_err(SandboxFailure::Compile),
         Err(RecvTimeoutError::Timeout) => {
             *is_poisoned = true;
-            Err(format!("the program was not compiled within {} s", COMPILE_TIMEOUT.as_secs()))
+            Err(SandboxFailure::CompileTimeout { limit_s: COMPILE_TIMEOUT.as_secs() })
         }
-        Err(RecvTimeoutError::Disconnected) => {
-            Err("the compiler failed; please report this program".to_owned())
-        }
+        Err(RecvTimeoutError::Disconnected) => Err(SandboxFailure::CompilerPanicked),
     }
 }
 
-fn link(module: &Module) -> Result<InstancePre<WasiState>, String> {
+fn link(module: &Module) -> Result<InstancePre<WasiState>, SandboxFailure> {
     let missing = wasi::unsupported_imports(module);
     if !missing.is_empty() {
         let remedy = remedy_for(&missing);
-        let missing = missing.join(", ");
-        return Err(format!("the sandbox does not provide the program's imports {missing}; {remedy}"));
+        return Err(SandboxFailure::MissingImports { missing, remedy });
     }
     if module.get_export("_start").is_none() {
-        return Err(
-            "the program has no function `_start`; build it as a command for wasm32-wasip1, not as a library"
-                .to_owned(),
-        );
+        return Err(SandboxFailure::NoStart);
     }
-    let mut linker = wasi::linker(module.engine()).map_err(|error| error.to_string())?;
+    let mut linker = wasi::linker(module.engine()).map_err(SandboxFailure::Runtime)?;
     wasi::stub_remaining_imports(&mut linker, module);
-    linker.instantiate_pre(module).map_err(|error| format!("the program cannot be used: {error:#}"))
+    linker.instantiate_pre(module).map_err(SandboxFailure::Unusable)
 }
 
 /// Recognises the toolchain by the imports that it leaves, and says how to build instead.
@@ -298,10 +284,11 @@ fn limit_memory(_: &Bounds) {}
 fn run(
     program: &InstancePre<WasiState>,
     meter: Meter,
-    (bounds, data): (&Bounds, &Arc<MappedFiles>),
+    bounds: &Bounds,
+    data: &Arc<MappedFiles>,
     input: RunInput,
     on_return: OnReturn<'_>,
-) -> Result<Option<RunReport>, String> {
+) -> Result<Option<RunReport>, SandboxFailure> {
     let pages = program.module().resources_required().max_initial_memory_size.unwrap_or(0);
     if pages > u64::from(bounds.memory_mib) * PAGES_PER_MIB {
         // Check before instantiating, because the allocation could fail on some machines only.
@@ -324,12 +311,12 @@ fn run(
     let run = match (end, ended) {
         (Some(RunEnd::Exit(code)), _) => Run::Ended { code, output },
         (Some(RunEnd::Stop(stop)), _) => Run::Stopped(stop),
-        (Some(RunEnd::Failure(reason)), _) => return Err(reason),
+        (Some(RunEnd::NoMemory(cause)), _) => return Err(SandboxFailure::NoMemory(cause)),
         (None, Ok(())) => Run::Ended { code: 0, output },
         (None, Err(error)) => match error.downcast_ref::<Trap>().copied().map(abort_reason) {
             Some(Some(stop)) => Run::Stopped(stop),
-            Some(None) => return Err(format!("the program failed here, and may not elsewhere: {error:#}")),
-            None => return Err(format!("the program cannot be used: {error:#}")),
+            Some(None) => return Err(SandboxFailure::LocalTrap(error)),
+            None => return Err(SandboxFailure::Unusable(error)),
         },
     };
     Ok(Some(RunReport {

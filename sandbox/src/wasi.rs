@@ -60,8 +60,8 @@ pub(crate) enum RunEnd {
     /// The program called `proc_exit`.
     Exit(u32),
     Stop(RunAbort),
-    /// A local failure, which is not an outcome.
-    Failure(String),
+    /// This machine cannot give the run its memory, which is not an outcome.
+    NoMemory(String),
 }
 
 impl WasiState {
@@ -106,9 +106,7 @@ impl ResourceLimiter for WasiState {
     fn memory_grow_failed(&mut self, error: wasmtime::Error) -> Result<()> {
         // The growth was within the limit, but the system is out of memory.
         if self.end.is_none() {
-            return Err(
-                self.end(RunEnd::Failure(format!("this machine has too little memory for a run: {error}")))
-            );
+            return Err(self.end(RunEnd::NoMemory(error.to_string())));
         }
         Ok(())
     }
@@ -226,11 +224,7 @@ pub(crate) fn linker(engine: &Engine) -> Result<Linker<WasiState>> {
             WASI,
             "fd_seek",
             |caller: GuestCaller<'_>, fd: i32, distance: i64, whence: i32, at: i32| {
-                if is_standard(fd) {
-                    Ok(NOT_SEEKABLE)
-                } else {
-                    files::seek(caller, fd, (distance, whence), at)
-                }
+                if is_standard(fd) { Ok(NOT_SEEKABLE) } else { files::seek(caller, fd, distance, whence, at) }
             },
         )?
         .func_wrap(WASI, "fd_fdstat_get", |mut caller: GuestCaller<'_>, fd: i32, at: i32| {
@@ -313,7 +307,7 @@ fn read_iovec(caller: &mut GuestCaller<'_>, iovecs: i32, number: usize) -> Resul
 
 fn fd_read(mut caller: GuestCaller<'_>, fd: i32, iovecs: i32, count: i32, read: i32) -> Result<i32> {
     if fd != 0 {
-        return files::read(caller, (fd, None), (iovecs, count), read);
+        return files::read(caller, fd, None, iovecs, count, read);
     }
     let count = GuestAddress::of(count).0;
     charge(&mut caller, count)?;

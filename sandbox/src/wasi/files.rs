@@ -93,12 +93,12 @@ pub(super) fn define(linker: &mut Linker<WasiState>) -> Result<()> {
         .func_wrap(WASI, "path_open", path_open)?
         .func_wrap(WASI, "path_filestat_get", path_filestat_get)?
         .func_wrap(WASI, "fd_readdir", fd_readdir)?
-        .func_wrap(WASI, "fd_tell", |caller: GuestCaller<'_>, fd: i32, at: i32| seek(caller, fd, (0, 1), at))?
+        .func_wrap(WASI, "fd_tell", |caller: GuestCaller<'_>, fd: i32, at: i32| seek(caller, fd, 0, 1, at))?
         .func_wrap(
             WASI,
             "fd_pread",
             |caller: GuestCaller<'_>, fd: i32, iovecs: i32, count: i32, offset: i64, at: i32| {
-                read(caller, (fd, Some(offset.cast_unsigned())), (iovecs, count), at)
+                read(caller, fd, Some(offset.cast_unsigned()), iovecs, count, at)
             },
         )?;
     Ok(())
@@ -112,11 +112,7 @@ fn write_if_preopened(caller: &mut GuestCaller<'_>, fd: i32, at: i32, bytes: &[u
 }
 
 /// Looks a path up in the directory `fd`. The inner error is an `errno`.
-fn resolve(
-    caller: &mut GuestCaller<'_>,
-    fd: i32,
-    (path, length): (i32, i32),
-) -> Result<Result<DataEntry, i32>> {
+fn resolve(caller: &mut GuestCaller<'_>, fd: i32, path: i32, length: i32) -> Result<Result<DataEntry, i32>> {
     let start = GuestAddress::of(path).0;
     let length = GuestAddress::of(length).0;
     match entry(caller, fd) {
@@ -145,7 +141,7 @@ fn path_open(
     _descriptor_flags: i32,
     at: i32,
 ) -> Result<i32> {
-    let entry = match resolve(&mut caller, directory, (path, length))? {
+    let entry = match resolve(&mut caller, directory, path, length)? {
         Ok(_) | Err(NO_ENTRY) if flags & CREATE_OR_TRUNCATE != 0 => return Ok(READ_ONLY),
         Ok(DataEntry::File(..)) if rights & RIGHT_TO_WRITE != 0 => return Ok(READ_ONLY),
         Ok(DataEntry::File(..)) if flags & MUST_BE_DIRECTORY != 0 => return Ok(NOT_DIRECTORY),
@@ -168,7 +164,7 @@ fn path_filestat_get(
     length: i32,
     at: i32,
 ) -> Result<i32> {
-    match resolve(&mut caller, fd, (path, length))? {
+    match resolve(&mut caller, fd, path, length)? {
         Ok(entry) => {
             let status = caller.data().files.status(entry);
             GuestAddress::of(at).write(&mut caller, &status)
@@ -210,8 +206,10 @@ fn fd_readdir(
 /// Reads at `offset`, or else at the descriptor's own offset, which then advances. A byte costs one instruction.
 pub(super) fn read(
     mut caller: GuestCaller<'_>,
-    (fd, offset): (i32, Option<u64>),
-    (iovecs, count): (i32, i32),
+    fd: i32,
+    offset: Option<u64>,
+    iovecs: i32,
+    count: i32,
     at: i32,
 ) -> Result<i32> {
     let (index, own_offset) = match entry(&caller, fd) {
@@ -239,12 +237,7 @@ pub(super) fn read(
     GuestAddress::of(at).write(&mut caller, &u32_bytes(total))
 }
 
-pub(super) fn seek(
-    mut caller: GuestCaller<'_>,
-    fd: i32,
-    (distance, whence): (i64, i32),
-    at: i32,
-) -> Result<i32> {
+pub(super) fn seek(mut caller: GuestCaller<'_>, fd: i32, distance: i64, whence: i32, at: i32) -> Result<i32> {
     let Some(DataEntry::File(index, offset)) = entry(&caller, fd) else { return Ok(BAD_FILE) };
     let files = &mut caller.data_mut().files;
     let origin = match whence {
