@@ -3,7 +3,7 @@
 use std::{ffi::c_int, io::Write as _};
 
 /// Suppresses a driver warning about the environment on standard error. Has no effect unless it is called
-/// before the program starts a second thread.
+/// before the process starts a second thread.
 ///
 /// Mesa's Vulkan layer asks a Wayland server which GPU drives the display. If the session has no runtime
 /// directory (a service, a container, an SSH login), the Wayland library prints that `XDG_RUNTIME_DIR` is

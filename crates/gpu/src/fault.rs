@@ -56,7 +56,7 @@ pub enum GpuError {
         "{device} did not compile its kernels within {waited_s} s; update its driver, or choose another with --gpu=NAME"
     )]
     SlowCompiler { device: String, waited_s: u64 },
-    #[error("{device} is out of memory; stop other programs that use it")]
+    #[error("{device} is out of memory; stop other processes that use it")]
     OutOfMemory { device: String },
     /// wgpu or the driver rejected a kernel.
     #[error(

@@ -339,23 +339,23 @@ impl LongMultiplier {
         let Some(product_buffers) = product_buffers else { return Ok(None) };
         let mut products = [const { Vec::new() }; COUNT];
         for (index, (product, factor)) in products.iter_mut().zip(factors).enumerate() {
-            let common = common.map(|common| (common, index > 0));
-            *product = self.product(device, (product_buffers, points_log2), factor, common)?;
+            *product = self.product(device, product_buffers, points_log2, factor, common, index > 0)?;
         }
         Ok(Some(products))
     }
 
-    /// Returns `a * b`, or `a^2` if `b` is `None`. The flag in `b` means that the buffers already hold its
-    /// transform.
+    /// Returns `a * b`, or `a^2` if `b` is `None`. `holds_b` means that the buffers already hold the transform of `b`.
     fn product(
         &self,
         device: &Device,
-        (product_buffers, points_log2): (&ProductBuffers, u32),
+        product_buffers: &ProductBuffers,
+        points_log2: u32,
         a: &[u64],
-        b: Option<(&[u64], bool)>,
+        b: Option<&[u64]>,
+        holds_b: bool,
     ) -> Result<Vec<u64>, GpuError> {
-        let words = a.len() + b.map_or(a, |(b, _)| b).len();
-        let new = b.and_then(|(b, is_uploaded)| (!is_uploaded).then_some(b));
+        let words = a.len() + b.unwrap_or(a).len();
+        let new = b.filter(|_| !holds_b);
         write(device, &product_buffers.product, a);
         if let Some(b) = new {
             write(device, &product_buffers.second_factor, b);

@@ -153,8 +153,14 @@ impl GpuEngine {
         check_term_range(segment.start, segment.end).map_err(|_| GpuError::NoKernel)?;
         let mut sums = Vec::with_capacity(moduli.len());
         for batch in moduli.chunks(MODULI_AT_ONCE_MAX) {
-            let all = (sums.len(), moduli.len());
-            sums.extend(self.segment_residues(series, segment.clone(), batch, control, all)?);
+            sums.extend(self.segment_residues(
+                series,
+                segment.clone(),
+                batch,
+                control,
+                sums.len(),
+                moduli.len(),
+            )?);
         }
         self.apply_bit_flip(sums.first_mut().map(|sum| &mut sum.t));
         control.set_permille(1000);
@@ -167,7 +173,8 @@ impl GpuEngine {
         segment: Range<u64>,
         moduli: &[Modulus],
         control: &Control,
-        (moduli_done, moduli_all): (usize, usize),
+        moduli_done: usize,
+        moduli_all: usize,
     ) -> Result<Vec<RangeResidues>, GpuError> {
         let table = SeriesTable::new(series, moduli);
         let mut sums = vec![RangeResidues::EMPTY; moduli.len()];

@@ -14,9 +14,9 @@ fn the_usual_kernels_spill_nothing_and_a_short_stack_saves_registers() {
     if env::var(FAMILY_VARIABLE).as_deref() != Ok(FAMILY) {
         // The other tests must not see a card that cannot run kernels, so this one runs in a second process.
         let name = std::thread::current().name().expect("the test's name").to_owned();
-        let mut child = Command::new(env::current_exe().expect("this program"));
+        let mut child = Command::new(env::current_exe().expect("this executable"));
         let output = child.args(["--exact", &name, "--nocapture"]).env(FAMILY_VARIABLE, FAMILY).output();
-        let output = output.expect("this program starts");
+        let output = output.expect("this executable starts");
         let printed = String::from_utf8_lossy(&output.stdout);
         println!("{printed}{}", String::from_utf8_lossy(&output.stderr));
         assert!(output.status.success() && printed.contains("1 passed"));
