@@ -24,6 +24,8 @@ use wire::{
     message::BlobName,
 };
 
+use super::history;
+
 /// The maximum number of outcomes on disk.
 const FILES_MAX: usize = 256;
 /// The maximum number of outcomes in memory.
@@ -35,8 +37,6 @@ const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 const WITNESSES_MAX: usize = 8;
 /// The maximum total size of the witnesses in memory. The others spill to disk.
 const WITNESS_MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// The quorum of a file for which none is stored, as older versions left them: that of the default policy.
-const UNKNOWN_QUORUM: u32 = 2;
 
 #[derive(Debug)]
 pub struct OutcomeStore {
@@ -150,7 +150,7 @@ impl OutcomeStore {
         let mut index = OutcomeIndex::default();
         for task in files.on_disk() {
             if let Some(bytes) = files.get(&task, u64::MAX).map_err(failed_in(&files))? {
-                let quorum = read_quorum(&quorums, &task).unwrap_or(UNKNOWN_QUORUM);
+                let quorum = read_quorum(&quorums, &task).unwrap_or(history::UNSTORED_QUORUM);
                 let digest = Outcome::digest_of_bytes(&bytes);
                 index.insert(OutcomeLabel { task: TaskId(task), digest, quorum }, OutcomeLocation::File);
             }
