@@ -2,9 +2,19 @@
 //! valid certificate.
 //!
 //! [`service::run`] runs a worker in a cluster; the coordinator also uses it for its embedded cluster.
-//! [`service`] owns all state, [`link`] maintains the connection, [`executor`] computes, and [`service::correction`]
-//! fetches and checks accepted outcomes. The binary supplies the [`machine::gpus`]. [`alone`] computes a job without a
-//! cluster, and [`machine::memory`] decides whether a task fits.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`service`] | owns the running replicas and their ballots, and applies corrections |
+//! | [`link`] | maintains the connection to the coordinator |
+//! | [`executor`] | computes leased tasks and audits |
+//! | [`state`] | keeps outcomes and checkpoints on the disk |
+//! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
+//! | `pieces` | fetches the pieces of a job's files, from the coordinator and from other workers |
+//! | [`programs`] | runs users' programs in sandboxes |
+//! | [`alone`] | computes a job without a cluster, or estimates its cost |
+//!
+//! The folder `command` is the executable `worker`, which supplies the GPUs.
 #![forbid(unsafe_code)]
 
 // Replaces `println!` and related macros, because the standard library's versions panic on a closed pipe.

@@ -121,17 +121,22 @@ impl AloneError {
     /// Returns the exit code, from the table in `cli::exit`.
     pub fn exit_code(&self) -> u8 {
         match self {
-            Self::Job(UnusableJob::Invalid(_)) | Self::Formula { .. } | Self::Exists(_) | Self::NoKernel => 2,
+            Self::Job(UnusableJob::Invalid(_)) | Self::Formula { .. } | Self::Exists(_) | Self::NoKernel => {
+                exit::NEITHER
+            }
             Self::GpuFailed { .. } => exit::BROKEN,
-            Self::Engine { .. } => 3,
+            Self::Engine { .. } => exit::INCOMPLETE,
             Self::Job(UnusableJob::Unreadable { .. })
             | Self::File { .. }
             | Self::TooLarge { .. }
             | Self::Threads(_)
-            | Self::NoSandbox(_) => 6,
+            | Self::NoSandbox(_) => exit::FILES,
         }
     }
 }
+
+/// The report lists the digests of at most this many tasks.
+const DIGESTS_LISTED_MAX: usize = 1000;
 
 /// The timings and the summary of a computed job.
 struct ComputeReport {
@@ -165,7 +170,7 @@ pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, Alo
     }
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads.get()).build()?;
-    let report = compute_all((&plan, &pieces), arguments, (&pool, threads), gpus)?;
+    let report = compute_all(&plan, &pieces, arguments, &pool, threads, gpus)?;
     if arguments.json {
         println!("{}", to_json(&spec, &plan, &report, threads.get()));
     } else {
@@ -192,7 +197,7 @@ pub fn outcome_of(
     pieces: &Arc<LocalPieces>,
 ) -> Result<Vec<u8>, AloneError> {
     let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
-    let _memory = reserve(0, (task, formula), config::threads_available())?;
+    let _memory = reserve(0, task, formula, config::threads_available())?;
     let outcome = engine::run_on_cpu(task, formula, &control_with(programs, pieces));
     let outcome = outcome.map_err(|error| AloneError::Engine { index: 0, reason: error.to_string() })?;
     Ok(outcome.to_bytes())
@@ -212,7 +217,8 @@ fn control_with(programs: Option<&Arc<LocalPrograms>>, pieces: &Arc<LocalPieces>
 /// Reserves the task's memory before the task starts.
 fn reserve(
     index: u64,
-    (task, formula): (&Task, Formula),
+    task: &Task,
+    formula: Formula,
     threads: NonZeroUsize,
 ) -> Result<Option<Reservation>, AloneError> {
     let bytes = engine::memory_bytes(task, formula, false, threads);
@@ -220,9 +226,11 @@ fn reserve(
 }
 
 fn compute_all(
-    (plan, pieces): (&Plan, &Arc<LocalPieces>),
+    plan: &Plan,
+    pieces: &Arc<LocalPieces>,
     arguments: &Compute,
-    (pool, threads): (&rayon::ThreadPool, NonZeroUsize),
+    pool: &rayon::ThreadPool,
+    threads: NonZeroUsize,
     gpus: Option<&dyn Gpus>,
 ) -> Result<ComputeReport, AloneError> {
     let checkpoints = open_checkpoints(arguments)?;
@@ -254,7 +262,7 @@ fn compute_all(
             let known: Vec<&str> = formulas.iter().map(|formula| formula.name()).collect();
             return Err(AloneError::Formula { formula, known: known.join(" or ") });
         }
-        let _memory = reserve(index, (&task, formula), threads)?;
+        let _memory = reserve(index, &task, formula, threads)?;
         let control = control_with(programs.as_ref(), pieces);
         let _checkpoint_guard = checkpoints.as_ref().map(|store| store.attach(&control, &task.id(), formula));
         let (outcome, engine) = pool.install(|| compute_task(index, &task, formula, &control, gpus))?;
@@ -270,7 +278,7 @@ fn compute_all(
             first_refused.extend(plan.refused_runs(index, &outcome));
             first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
         }
-        if digests.len() < 1000 {
+        if digests.len() < DIGESTS_LISTED_MAX {
             digests.push(Outcome::digest_of_bytes(&outcome.to_bytes()).to_string());
         }
         assembler.push(Some(&outcome), &mut out).map_err(failed)?;

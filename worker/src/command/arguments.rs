@@ -51,7 +51,7 @@ pub(crate) struct WorkerJoinArguments {
     #[arg(long, hide = true, requires = "gpu")]
     pub gpu_always: bool,
     /// Also run the programs that jobs supply. They run in quorate-sandbox, which must be installed next to
-    /// this program, without network access or this machine's files, and within the job's memory limit
+    /// this executable, without network access or this machine's files, and within the job's memory limit
     #[arg(long, env = "QUORATE_WORKER_PROGRAMS")]
     pub programs: bool,
     /// With --programs, fetch data files only from the coordinator, and open no port for other workers
@@ -89,7 +89,7 @@ pub(crate) struct WorkerJoinArguments {
     /// For load tests: run N workers in this process, each with its own key and connection
     #[arg(long, value_name = "N", hide = true)]
     pub copies: Option<NonZeroUsize>,
-    /// Run as part of an embedded cluster, with these GPUs. The program exits if there are none, or when
+    /// Run as part of an embedded cluster, with these GPUs. The worker exits if there are none, or when
     /// standard input closes
     #[arg(long, value_name = "GPUS", value_enum, hide = true, conflicts_with = "gpu")]
     pub embedded: Option<EmbeddedGpuKind>,

@@ -83,8 +83,15 @@ struct GpuSlotState {
     reopen_delay: Option<Duration>,
 }
 
+/// A GPU that has passed its known-answer tests.
+struct OpenedGpu {
+    engine: GpuEngine,
+    /// See [`GpuSlotState::factor_words_min`].
+    factor_words_min: Option<usize>,
+}
+
 impl GpuSlot {
-    fn new(adapter: &GpuAdapter, (engine, factor_words_min): (GpuEngine, Option<usize>)) -> Self {
+    fn new(adapter: &GpuAdapter, OpenedGpu { engine, factor_words_min }: OpenedGpu) -> Self {
         let engine = Arc::new(engine);
         let state = Mutex::new(GpuSlotState { engine, factor_words_min, reopenings: 0, reopen_delay: None });
         Self {
@@ -168,8 +175,8 @@ impl GpuPool {
             match open(adapter, options) {
                 Ok(opened) => {
                     info!(
-                        device = opened.0.device_name(), driver = adapter.driver(), kernels = %opened.0.variant(),
-                        long_products = if opened.1.is_some() { "gpu" } else { "cpu, which is faster" },
+                        device = opened.engine.device_name(), driver = adapter.driver(), kernels = %opened.engine.variant(),
+                        long_products = if opened.factor_words_min.is_some() { "gpu" } else { "cpu, which is faster" },
                         "a GPU is in service: its known-answer tests passed"
                     );
                     slots.push(Arc::new(GpuSlot::new(adapter, opened)));
@@ -283,7 +290,7 @@ impl GpuPool {
         slot.with_state(|state| {
             state.reopenings += 1;
             match opened {
-                Ok((engine, factor_words_min)) => {
+                Ok(OpenedGpu { engine, factor_words_min }) => {
                     info!(
                         device = slot.device, kernels = %engine.variant(),
                         "a GPU is in service again: its known-answer tests passed"
@@ -407,9 +414,8 @@ impl Multiplier for GpuMultiplier {
     }
 }
 
-/// Opens a GPU. Also returns the minimum factor length, in words, for multiplying on this GPU, or `None` if
-/// the CPU should do all multiplications.
-fn open(adapter: &GpuAdapter, options: GpuOptions) -> Result<(GpuEngine, Option<usize>), GpuError> {
+/// Opens a GPU, and decides which products it computes.
+fn open(adapter: &GpuAdapter, options: GpuOptions) -> Result<OpenedGpu, GpuError> {
     let engine = GpuEngine::open(adapter)?;
     let factor_words_min = if options.always_multiplies {
         Some(FORCED_FACTOR_WORDS_MIN)
@@ -419,7 +425,8 @@ fn open(adapter: &GpuAdapter, options: GpuOptions) -> Result<(GpuEngine, Option<
         None
     };
     let is_drilled = options.drill == Some(MachineFault::GpuBitFlip);
-    Ok((if is_drilled { engine.with_bit_flip() } else { engine }, factor_words_min))
+    let engine = if is_drilled { engine.with_bit_flip() } else { engine };
+    Ok(OpenedGpu { engine, factor_words_min })
 }
 
 #[cfg(test)]

@@ -37,7 +37,7 @@ use crate::{
     survey,
 };
 
-/// The program's settings table and log level, and the defaults that are computed at run time.
+/// The worker's settings table and log level, and the defaults that are computed at run time.
 pub(crate) const PROGRAM: ProgramInfo = ProgramInfo {
     table: "worker",
     log: "info",
@@ -49,7 +49,7 @@ pub(crate) const PROGRAM: ProgramInfo = ProgramInfo {
     },
 };
 
-/// An error that ends the program.
+/// An error that ends the process.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum WorkerExitError {
     /// There is no token, and no coordinator has admitted the worker before.
@@ -111,7 +111,7 @@ impl WorkerExitError {
     }
 }
 
-/// Runs the program.
+/// Runs the command.
 ///
 /// # Errors
 /// Returns a [`WorkerExitError`], which determines the exit code.

@@ -64,11 +64,11 @@ impl Executor {
             None
         };
         let weight = task.weight();
-        let engine = work.method.0;
+        let engine = work.engine;
         let control = work.control.clone();
         let evidence = AuditInput { task, order, outcome, witness };
         let executor = self.clone();
-        self.in_slot((weight, memory), engine, control, move || executor.test(&evidence, &work)).await
+        self.in_slot(weight, memory, engine, control, move || executor.test(&evidence, &work)).await
     }
 
     fn test(&self, evidence: &AuditInput, work: &ReplicaWork) -> Result<Computed, NotComputed> {
@@ -81,10 +81,8 @@ impl Executor {
             NotComputed::Failed(format!("no random bytes for the challenge of an audit: {error}"))
         })?;
         self.attach_programs(task, work);
-        let sums = AuditSummer {
-            gpus: (work.method.0 == Engine::Gpu).then_some(&*self.gpus),
-            used: Mutex::default(),
-        };
+        let sums =
+            AuditSummer { gpus: (work.engine == Engine::Gpu).then_some(&*self.gpus), used: Mutex::default() };
         let witness: Option<&[u8]> = witness.as_deref();
         let evidence = (&**outcome, witness.as_ref().map(std::slice::from_ref));
         let finding =

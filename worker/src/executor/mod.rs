@@ -118,7 +118,8 @@ pub enum NotComputed {
 #[derive(Debug)]
 struct ReplicaWork {
     replica: ReplicaId,
-    method: (Engine, Formula),
+    engine: Engine,
+    formula: Formula,
     /// Whether to store a witness for audits.
     witness: bool,
     /// The number of agreeing ballots that a verdict needs.
@@ -186,7 +187,8 @@ impl Executor {
     /// # Errors
     /// Fails if the threads cannot be started.
     pub fn new(
-        (config, key): (&WorkerConfig, &SecretKey),
+        config: &WorkerConfig,
+        key: &SecretKey,
         store: Arc<OutcomeStore>,
         completed: mpsc::Sender<Vec<Completed>>,
         runtime: Handle,
@@ -216,7 +218,8 @@ impl Executor {
             programs,
             pieces: Arc::new(PieceCache::open(
                 config.state_dir.join("pieces"),
-                config.has_peers.then_some((key, &config.connection)),
+                key,
+                config.has_peers.then_some(&config.connection),
             )),
             behaviour,
             outcomes,
@@ -244,7 +247,7 @@ impl Executor {
         let is_delayed = !self.behaviour.delay.is_zero();
         for (lease, control) in leases {
             let Lease { replica, engine, formula, task, audit, witness, quorum, question, .. } = lease;
-            let work = ReplicaWork { replica, method: (engine, formula), witness, quorum, control };
+            let work = ReplicaWork { replica, engine, formula, witness, quorum, control };
             if let Some(order) = audit {
                 let executor = self.clone();
                 let connection = connection.clone();
@@ -306,17 +309,17 @@ impl Executor {
         if !task.pieces().is_empty() {
             let pieces = self.pieces.obtain(task.pieces(), &|| work.control.check().is_ok()).await;
             work.control.check().map_err(|_| NotComputed::Cancelled)?;
-            work.control.set_pieces(pieces.map_err(NotComputed::Failed)?);
+            work.control.set_pieces(pieces.map_err(|error| NotComputed::Failed(error.to_string()))?);
         }
         let executor = self.clone();
         // For decimals, a GPU only does the multiplications. The computation itself runs on the CPU and is
         // supervised as usual.
-        let engine = if task.decimals().is_some() { Engine::Cpu } else { work.method.0 };
+        let engine = if task.decimals().is_some() { Engine::Cpu } else { work.engine };
         let weight = task.weight();
         let control = work.control.clone();
-        let bytes = engine::memory_bytes(&task, work.method.1, work.witness, self.threads);
+        let bytes = engine::memory_bytes(&task, work.formula, work.witness, self.threads);
         let memory = self.reserve(bytes, &control).await?;
-        self.in_slot((weight, memory), engine, control, move || executor.compute(&task, &work)).await
+        self.in_slot(weight, memory, engine, control, move || executor.compute(&task, &work)).await
     }
 
     /// Returns whether a task that was too large, needing `bytes`, would fit now.
@@ -335,7 +338,8 @@ impl Executor {
     /// Calls `run` as soon as a slot is free. The caller has already reserved the task's `memory`.
     async fn in_slot(
         &self,
-        (weight, memory): (Weight, Option<Reservation>),
+        weight: Weight,
+        memory: Option<Reservation>,
         engine: Engine,
         control: Control,
         run: impl FnOnce() -> Result<Computed, NotComputed> + Send + 'static,
@@ -421,8 +425,7 @@ impl Executor {
     }
 
     fn compute(&self, task: &Task, work: &ReplicaWork) -> Result<Computed, NotComputed> {
-        let ReplicaWork { replica, method: (engine, formula), witness: wants_witness, ref control, .. } =
-            *work;
+        let ReplicaWork { replica, engine, formula, witness: wants_witness, ref control, .. } = *work;
         let id = replica.task;
         control.check().map_err(|_| NotComputed::Cancelled)?;
         let programs = self.attach_programs(task, work);
@@ -487,7 +490,7 @@ impl Executor {
         engine: EngineIntroduction,
         elapsed: Duration,
     ) -> Result<Computed, NotComputed> {
-        let ReplicaWork { replica: ReplicaId { task, .. }, method: (_, formula), quorum, .. } = *work;
+        let ReplicaWork { replica: ReplicaId { task, .. }, formula, quorum, .. } = *work;
         let earlier_outcomes = self.outcomes.fetch_add(1, Ordering::Relaxed);
         let lies = self.behaviour.lies_about(&task, formula, earlier_outcomes);
         let outcome = if lies { correct.falsified() } else { correct };

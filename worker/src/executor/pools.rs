@@ -133,9 +133,10 @@ fn this_thread() -> OsThreadId {}
 /// Gives a thread the lowest priority. On Linux, priorities are per thread.
 #[cfg(target_os = "linux")]
 fn set_lowest_priority(thread_id: OsThreadId) {
+    const NICEST: i32 = 19;
     // An error is harmless, because the thread may have exited.
-    let _ = rustix::process::setpriority_process(Some(thread_id), 19);
+    let _ = rustix::process::setpriority_process(Some(thread_id), NICEST);
 }
 
 #[cfg(not(target_os = "linux"))]
-fn set_lowest_priority((): OsThreadId) {}
+fn set_lowest_priority(_: OsThreadId) {}

@@ -190,11 +190,12 @@ impl LeaderTracker {
         self.0.as_ref().map(LeaderWatch::coordinators)
     }
 
-    /// Returns the leader's address and term. The term is `None` for a single coordinator.
-    async fn leader(&mut self, config: &WorkerConfig) -> Result<(String, Option<u64>), SessionEnd> {
-        let Some(watch) = &mut self.0 else { return Ok((config.coordinator.address.clone(), None)) };
+    async fn leader(&mut self, config: &WorkerConfig) -> Result<LeaderAddress, SessionEnd> {
+        let Some(watch) = &mut self.0 else {
+            return Ok(LeaderAddress { address: config.coordinator.address.clone(), term: None });
+        };
         match watch.leader_within(CONNECT_TIMEOUT).await {
-            Ok(KnownLeader { term, address }) => Ok((address, Some(term))),
+            Ok(KnownLeader { term, address }) => Ok(LeaderAddress { address, term: Some(term) }),
             Err(Some(error)) => {
                 Err(SessionEnd::Failed { reason: error.to_string(), kind: JoinFailure::of(&error) })
             }
@@ -212,6 +213,12 @@ impl LeaderTracker {
             None => std::future::pending().await,
         }
     }
+}
+
+struct LeaderAddress {
+    address: String,
+    /// `None` for a single coordinator.
+    term: Option<u64>,
 }
 
 /// A connection on which the coordinator has admitted the worker.
@@ -233,7 +240,7 @@ async fn run_session(
     events: &mpsc::Sender<LinkEvent>,
     stop: &CancellationToken,
 ) -> SessionEnd {
-    let (address, term) = match group.leader(config).await {
+    let LeaderAddress { address, term } = match group.leader(config).await {
         Ok(found) => found,
         Err(failed) => return failed,
     };

@@ -65,6 +65,20 @@ struct Bound {
     own: u64,
 }
 
+/// What limits the memory of tasks. A limit that the system does not report is `None`.
+#[derive(Clone, Copy)]
+struct MemoryLimits {
+    memory: Option<Bound>,
+    /// The bytes that were free before the first task.
+    address_space: Option<u64>,
+}
+
+impl MemoryLimits {
+    fn now() -> Self {
+        Self { memory: memory(), address_space: *ADDRESS_SPACE }
+    }
+}
+
 impl MemoryBudget {
     fn lock(&self) -> MutexGuard<'_, ReservedMemory> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
@@ -76,13 +90,13 @@ impl MemoryBudget {
         &self,
         needed_bytes: u64,
         threads: NonZeroUsize,
-        (memory, address_space): (Option<Bound>, Option<u64>),
+        limits: MemoryLimits,
     ) -> Result<Option<Reservation>, TooLarge> {
         let mut state = self.lock();
         if state.reserved == 0 {
-            state.idle = memory.map_or(0, |memory| memory.own);
+            state.idle = limits.memory.map_or(0, |memory| memory.own);
         }
-        let available_bytes = state.available(threads, (memory, address_space));
+        let available_bytes = state.available(threads, limits);
         let reserved = state.reserved;
         if needed_bytes > available_bytes {
             return Err(TooLarge { needed_bytes, available_bytes });
@@ -97,11 +111,12 @@ impl MemoryBudget {
 
 impl ReservedMemory {
     /// Returns the bytes that would be available for tasks if none were running.
-    fn available(&self, threads: NonZeroUsize, (memory, address_space): (Option<Bound>, Option<u64>)) -> u64 {
+    fn available(&self, threads: NonZeroUsize, limits: MemoryLimits) -> u64 {
         let total = |Bound { free, own }: Bound| {
             free.saturating_add(own.saturating_sub(self.idle).min(self.reserved))
         };
-        let total = memory.map(total).into_iter().chain(address_space).min().unwrap_or(u64::MAX);
+        let total =
+            limits.memory.map(total).into_iter().chain(limits.address_space).min().unwrap_or(u64::MAX);
         // Expressions reserve nothing, so leave space for one on each thread, up to half of the total.
         let headroom = EXPRESSION_BYTES.saturating_mul(threads.get() as u64).min(total / 2);
         total - headroom
@@ -119,20 +134,20 @@ pub(crate) fn reserve_now(bytes: u64, threads: NonZeroUsize) -> Result<Option<Re
     if bytes == 0 {
         return Ok(None);
     }
-    MEMORY.try_reserve(bytes, threads, (memory(), *ADDRESS_SPACE))
+    MEMORY.try_reserve(bytes, threads, MemoryLimits::now())
 }
 
 /// Returns the bytes available for tasks when none is running, or `None` if the system does not report it.
 pub(crate) fn available_bytes(threads: NonZeroUsize) -> Option<u64> {
-    let available = MEMORY.lock().available(threads, (memory(), *ADDRESS_SPACE));
+    let available = MEMORY.lock().available(threads, MemoryLimits::now());
     (available < u64::MAX).then_some(available)
 }
 
 /// Returns whether a task that was too large would fit now. Requires a margin of one eighth, because other
 /// processes' usage fluctuates.
 pub(crate) fn fits_again(bytes: u64, threads: NonZeroUsize) -> bool {
-    let bounds = (memory(), *ADDRESS_SPACE);
-    MEMORY.lock().available(threads, bounds) > bytes.saturating_add(bytes / 8)
+    let limits = MemoryLimits::now();
+    MEMORY.lock().available(threads, limits) > bytes.saturating_add(bytes / 8)
 }
 
 /// Waits until other tasks have released enough memory, and reserves it. Smaller tasks may overtake this one.
@@ -205,9 +220,9 @@ pub fn reexec_if_memory_limited() {
 pub fn reexec<'v>(variables: impl Iterator<Item = (&'v str, &'v str)>) {
     use std::os::unix::process::CommandExt;
 
-    let Ok(program) = std::env::current_exe() else { return };
+    let Ok(executable) = std::env::current_exe() else { return };
     let mut arguments = std::env::args_os();
-    let _ = std::process::Command::new(program)
+    let _ = std::process::Command::new(executable)
         .arg0(arguments.next().unwrap_or_default())
         .args(arguments)
         .envs(variables)
@@ -269,8 +284,8 @@ fn address_space() -> Option<Bound> {
 /// of `/proc/self/cgroup`.
 fn cgroups_free_bytes(groups: &str, mount_point: &Path) -> Option<u64> {
     let free_bytes_of = |line: &str| {
-        let mut parts = line.splitn(3, ':');
-        let (_, controllers, path) = (parts.next()?, parts.next()?, parts.next()?);
+        let (_hierarchy, rest) = line.split_once(':')?;
+        let (controllers, path) = rest.split_once(':')?;
         let is_v2 = controllers.is_empty();
         if !is_v2 && !controllers.split(',').any(|controller| controller == "memory") {
             return None;
@@ -355,7 +370,8 @@ mod tests {
         let memory = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
         let request = |megabytes: u64, free: u64, own: u64| {
             let bound = Bound { free: free * MEGABYTE, own: own * MEGABYTE };
-            let reserved = memory.try_reserve(megabytes * MEGABYTE, NonZeroUsize::MIN, (Some(bound), None));
+            let limits = MemoryLimits { memory: Some(bound), address_space: None };
+            let reserved = memory.try_reserve(megabytes * MEGABYTE, NonZeroUsize::MIN, limits);
             // Dropping the reservation would release it from the global `MEMORY` instead of this instance.
             reserved.map(|reserved| reserved.map(std::mem::forget).is_some())
         };

@@ -22,7 +22,7 @@ use tokio::sync::{Mutex, watch};
 use tracing::{debug, info};
 use transport::{
     Connection, ConnectionConfig,
-    blob::{BlobCache, BlobStore, HeldBlobs, PartialBlob},
+    blob::{BlobCache, BlobError, BlobStore, HeldBlobs, PartialBlob},
     connection::FETCHES_MAX,
     task,
 };
@@ -37,6 +37,16 @@ use self::peers::{PeerExchange, PieceOffer};
 
 /// How long a broken fetch waits for a new connection before it tries the old one again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PieceFetchError {
+    #[error("the task was cancelled")]
+    Cancelled,
+    #[error("a piece of the job's files did not arrive: {0}")]
+    Transfer(BlobError),
+    #[error("a piece of the job's files cannot be stored: {0}")]
+    Store(io::Error),
+}
 
 #[derive(Debug)]
 pub(crate) struct PieceCache {
@@ -73,7 +83,7 @@ impl Drop for ArrivingPiece<'_> {
 
 impl PieceCache {
     /// `peers` is `None` if this worker exchanges no pieces with others.
-    pub(crate) fn open(directory: PathBuf, peers: Option<(&SecretKey, &ConnectionConfig)>) -> Self {
+    pub(crate) fn open(directory: PathBuf, key: &SecretKey, peers: Option<&ConnectionConfig>) -> Self {
         let store = Arc::new(BlobStore::spilling(directory, 0));
         let cache = BlobCache::new(Arc::clone(&store), PIECES_CACHED_MAX);
         let unchecked = store.on_disk();
@@ -86,8 +96,7 @@ impl PieceCache {
             arriving: watch::Sender::default(),
             coordinator: watch::Sender::new(None),
         });
-        let peers =
-            peers.map(|(key, config)| PeerExchange::new(key.clone(), config.clone(), Arc::clone(&offer)));
+        let peers = peers.map(|config| PeerExchange::new(key.clone(), config.clone(), Arc::clone(&offer)));
         Self { cache, unchecked: unchecked.into(), offer, peers, fetching: Mutex::default() }
     }
 
@@ -99,12 +108,12 @@ impl PieceCache {
         self.unchecked.lock().unwrap_or_else(PoisonError::into_inner).contains(digest)
     }
 
-    /// Fetches the missing pieces, and returns all. The error is a sentence.
+    /// Fetches the missing pieces, and returns all.
     pub(crate) async fn obtain(
         &self,
         digests: &[Digest],
         is_wanted: &(dyn Fn() -> bool + Sync),
-    ) -> Result<Arc<TaskPieces>, String> {
+    ) -> Result<Arc<TaskPieces>, PieceFetchError> {
         let pieces = Arc::new(TaskPieces(self.cache.hold(digests)));
         let is_missing = |digest: &Digest| self.is_unchecked(digest) || !self.cache.store().contains(digest);
         let wanted: BTreeSet<Digest> = digests.iter().copied().filter(is_missing).collect();
@@ -132,7 +141,7 @@ impl PieceCache {
         digest: Digest,
         pieces: &Arc<TaskPieces>,
         is_wanted: &(dyn Fn() -> bool + Sync),
-    ) -> Result<PieceOrigin, String> {
+    ) -> Result<PieceOrigin, PieceFetchError> {
         if self.is_unchecked(&digest) {
             let held = Arc::clone(pieces);
             // Reading deletes a damaged piece.
@@ -148,7 +157,7 @@ impl PieceCache {
         let held = Arc::clone(pieces);
         let stored = task::spawn_blocking(move || held.0.fill(digest, bytes)).await;
         let stored = stored.map_err(io::Error::other).flatten();
-        stored.map_err(|error| format!("a piece of the job's files cannot be stored: {error}"))?;
+        stored.map_err(PieceFetchError::Store)?;
         self.cache.touch(digest);
         debug!(piece = %digest.short(), ?origin, "a piece has arrived");
         Ok(origin)
@@ -158,12 +167,12 @@ impl PieceCache {
         &self,
         digest: Digest,
         is_wanted: &(dyn Fn() -> bool + Sync),
-    ) -> Result<(Bytes, PieceOrigin), String> {
+    ) -> Result<(Bytes, PieceOrigin), PieceFetchError> {
         let mut blob = PartialBlob::new(BlobName::AttachedFile(digest), PIECE_BYTES_MAX as u64);
         let mut connections = self.offer.coordinator.subscribe();
         loop {
             if !is_wanted() {
-                return Err("the task was cancelled".to_owned());
+                return Err(PieceFetchError::Cancelled);
             }
             let connection = connections.borrow_and_update().clone();
             if let Some(connection) = connection {
@@ -175,7 +184,7 @@ impl PieceCache {
                 match blob.resume(&connection).await {
                     Ok(bytes) => return Ok((bytes.into(), PieceOrigin::Coordinator)),
                     Err(error) if error.is_resumable() => {}
-                    Err(error) => return Err(format!("a piece of the job's files did not arrive: {error}")),
+                    Err(error) => return Err(PieceFetchError::Transfer(error)),
                 }
             }
             let _ = tokio::time::timeout(RETRY_INTERVAL, connections.changed()).await;

@@ -56,12 +56,18 @@ pub(crate) struct PieceOffer {
 }
 
 #[derive(Debug)]
+struct PieceServer {
+    port: u16,
+    _task: AbortOnDropHandle<()>,
+}
+
+#[derive(Debug)]
 pub(crate) struct PeerExchange {
     key: SecretKey,
     config: ConnectionConfig,
     offer: Arc<PieceOffer>,
-    /// The port and the task that serves it, or `None` if no port could be opened.
-    server: OnceLock<Option<(u16, AbortOnDropHandle<()>)>>,
+    /// `None` if no port could be opened.
+    server: OnceLock<Option<PieceServer>>,
     /// The connection to each peer, or the time at which it failed.
     links: Mutex<BTreeMap<SocketAddr, Result<Connection, Instant>>>,
 }
@@ -74,7 +80,7 @@ impl PeerExchange {
     /// Returns `None` if no peer supplies the piece.
     pub(crate) async fn fetch(&self, piece: Digest, coordinator: &Connection) -> Option<Bytes> {
         let server = self.server.get_or_init(|| self.listen(coordinator.remote_address().ip()));
-        let port = server.as_ref().map_or(0, |(port, _)| *port);
+        let port = server.as_ref().map_or(0, |server| server.port);
         let holders =
             blob::fetch(coordinator, BlobName::Holders { piece, port }, TEXT_BYTES_MAX as u64).await.ok()?;
         let holders: Vec<(NodeId, SocketAddr)> = codec::decode("holders", &holders, TEXT_BYTES_MAX).ok()?;
@@ -118,7 +124,7 @@ impl PeerExchange {
     }
 
     /// Listens on loopback if the coordinator is there, and otherwise on all addresses of its family.
-    fn listen(&self, coordinator: IpAddr) -> Option<(u16, AbortOnDropHandle<()>)> {
+    fn listen(&self, coordinator: IpAddr) -> Option<PieceServer> {
         let address: IpAddr = match coordinator.to_canonical() {
             IpAddr::V4(address) if address.is_loopback() => Ipv4Addr::LOCALHOST.into(),
             IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
@@ -138,7 +144,7 @@ impl PeerExchange {
                 task::spawn(serve(peer, Arc::clone(&offer)));
             }
         }));
-        Some((address.port(), AbortOnDropHandle::new(server)))
+        Some(PieceServer { port: address.port(), _task: AbortOnDropHandle::new(server) })
     }
 }
 

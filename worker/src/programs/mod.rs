@@ -3,6 +3,7 @@
 //! A job's files are fetched from the coordinator by digest. So are the outcomes that a fold or a stage of a chain
 //! reads: the task names them, and the ballot signs the task.
 
+mod history;
 mod local;
 mod sandboxes;
 
@@ -17,16 +18,12 @@ use job::{
     pieces::PieceSource,
     programs::{ProgramFiles, RunInput, RunReport},
 };
-use record::verdict::TaskCertificate;
 use tokio::runtime::Handle;
 use transport::{Connection, blob};
 use wire::{
     digest::Digest,
     ids::JobId,
-    limits::{
-        ATTACHED_FILE_BYTES_MAX, CERTIFICATE_BYTES_MAX, OUTCOME_BYTES_MAX, REFUSED_RUNS_NAMED_MAX,
-        TEXT_BYTES_MAX,
-    },
+    limits::{ATTACHED_FILE_BYTES_MAX, OUTCOME_BYTES_MAX, REFUSED_RUNS_NAMED_MAX, TEXT_BYTES_MAX},
     message::BlobName,
 };
 
@@ -72,7 +69,7 @@ pub(crate) struct JobPrograms {
     pub(crate) cache: Arc<ProgramCache>,
     pub(crate) pieces: Arc<PieceCache>,
     pub(crate) job: JobId,
-    /// The quorum of the lease, for inputs that the task does not name.
+    /// The quorum of the lease.
     pub(crate) quorum: u32,
     /// The tail of standard error for each of the task's first few failed runs, by run index.
     pub(crate) stderr: Mutex<Vec<(u32, String)>>,
@@ -91,19 +88,6 @@ fn stderr_of_failed(runs: &[RunReport]) -> Vec<(u32, String)> {
 
 fn bad_input(index: u64, reason: impl std::fmt::Display) -> NotRun {
     NotRun::Failed(format!("task {index}, on which this task depends: {reason}"))
-}
-
-impl JobPrograms {
-    /// Asks the coordinator for the accepted digest of a task, for jobs of answer versions 1 and 2. A worker knows no
-    /// other worker's key, so the certificate guards against accidents, but not against the coordinator.
-    fn certified_digest(&self, index: u64) -> Result<Digest, NotRun> {
-        let proof = self.cache.fetch(BlobName::Certificate(self.job, index), CERTIFICATE_BYTES_MAX as u64)?;
-        let proof = TaskCertificate::check(&proof, self.quorum).map_err(|error| bad_input(index, error))?;
-        if (proof.job, proof.index) != (self.job, index) {
-            return Err(bad_input(index, "its certificate is about another task"));
-        }
-        Ok(proof.accepted)
-    }
 }
 
 impl ProgramRunner for JobPrograms {
@@ -130,12 +114,12 @@ impl ProgramRunner for JobPrograms {
         match self.cache.runtime.block_on(self.pieces.obtain(digests, is_wanted)) {
             Ok(pieces) => Ok(pieces),
             Err(_) if !is_wanted() => Err(NotRun::Cancelled),
-            Err(reason) => Err(NotRun::Failed(reason)),
+            Err(error) => Err(NotRun::Failed(error.to_string())),
         }
     }
 
     fn outcome(&self, index: u64, digest: Option<Digest>) -> Result<Outcome, NotRun> {
-        let digest = digest.map_or_else(|| self.certified_digest(index), Ok)?;
+        let digest = digest.map_or_else(|| history::certified_digest(self, index), Ok)?;
         let bytes = self.cache.fetch(BlobName::Outcome(digest), OUTCOME_BYTES_MAX)?;
         Outcome::from_bytes(&bytes, bytes.len()).map_err(|error| bad_input(index, error))
     }

@@ -50,7 +50,7 @@ pub struct NoSandbox(PathBuf);
 /// A pool of idle sandbox processes, with a cache of compiled programs.
 #[derive(Debug)]
 pub struct Sandboxes {
-    program: PathBuf,
+    executable: PathBuf,
     idle: Arc<Mutex<Vec<SandboxProcess>>>,
     /// The most recent compilations, newest first.
     compilations: Mutex<VecDeque<(Digest, Arc<Compilation>)>>,
@@ -114,15 +114,15 @@ impl Sandboxes {
         Self::of(own.with_file_name(name))
     }
 
-    /// Uses the sandbox binary at `program`.
+    /// Uses the sandbox binary at `executable`.
     ///
     /// # Errors
     /// Returns [`NoSandbox`] if the binary is missing.
-    pub fn of(program: PathBuf) -> Result<Self, NoSandbox> {
-        if program.is_file() {
-            Ok(Self { program, idle: Arc::default(), compilations: Mutex::default() })
+    pub fn of(executable: PathBuf) -> Result<Self, NoSandbox> {
+        if executable.is_file() {
+            Ok(Self { executable, idle: Arc::default(), compilations: Mutex::default() })
         } else {
-            Err(NoSandbox(program))
+            Err(NoSandbox(executable))
         }
     }
 
@@ -165,7 +165,7 @@ impl Sandboxes {
                     return Ok(compiled.preparation.iter().cycle().take(count).cloned().collect());
                 };
                 let mut process =
-                    self.take_idle(|_| true).map_or_else(|| SandboxProcess::start(&self.program), Ok)?;
+                    self.take_idle(|_| true).map_or_else(|| SandboxProcess::start(&self.executable), Ok)?;
                 let program = process.record(digest, &compiled).then(|| ProgramImage::Compiled(code.clone()));
                 (process, program)
             };
@@ -227,7 +227,7 @@ impl Sandboxes {
         };
         let compilation = Arc::new(compilation);
         let idle = Arc::clone(&self.idle);
-        let sandbox = self.program.clone();
+        let sandbox = self.executable.clone();
         let shared = Arc::clone(&compilation);
         let work = move || {
             let result = compile(&sandbox, request, &|| shared.is_wanted()).map(|(compiled, process)| {

@@ -87,7 +87,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     let store = Arc::new(OutcomeStore::open(&config.state_dir, config.persistent)?);
     let (completed, completions) = mpsc::channel(PEER_QUEUE_MAX);
     let runtime = tokio::runtime::Handle::current();
-    let executor = Executor::new((&config, &key), Arc::clone(&store), completed, runtime)?;
+    let executor = Executor::new(&config, &key, Arc::clone(&store), completed, runtime)?;
     if let Some(kind) = &config.misbehaviour {
         warn!(%kind, "this worker misbehaves on purpose (a drill)");
     }
@@ -125,9 +125,8 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         hardware_fault: None,
         drain: Drain::No,
     };
-    let result = service
-        .event_loop(link_events, completions, corrections, gpu_recoveries, (&config.drain, &stop))
-        .await;
+    let result =
+        service.event_loop(link_events, completions, corrections, gpu_recoveries, &config.drain, &stop).await;
     stop.cancel();
     // The link exits once `stop` is cancelled. The panic hook has already printed any panic.
     let _ = link_task.await;
@@ -216,7 +215,8 @@ impl Service {
         mut completions: mpsc::Receiver<Vec<Completed>>,
         mut corrections: mpsc::Receiver<(ReplicaId, Digest)>,
         mut gpu_recoveries: mpsc::Receiver<()>,
-        (drain, stop): (&CancellationToken, &CancellationToken),
+        drain: &CancellationToken,
+        stop: &CancellationToken,
     ) -> Result<(), WorkerError> {
         let mut drain = std::pin::pin!(drain.cancelled());
         let mut heartbeat = tokio::time::interval(Duration::from_secs(1));
