@@ -1,4 +1,4 @@
-// Evaluates the body of `for n in A..=B: …` at every n of a dispatch. The body is compiled to a small program
+// Evaluates the body of `for n in A..=B: …` at every n of a dispatch. The body is compiled to code
 // for an accumulator and a stack.
 //
 // Values are integers of 64 * WORDS bits. If a value overflows or an operand is out of this kernel's bounds,
@@ -13,16 +13,16 @@
 //!include shared/integer_division.wgsl
 //!include shared/receipt.wgsl
 
-// Whether the program divides by a non-constant or uses gcd, powmod or is_prime. These cost registers and
+// Whether the code divides by a non-constant or uses gcd, powmod or is_prime. These cost registers and
 // compile time.
 override NUMBER_THEORY: bool = true;
-// The number of stack entries that the program may use, up to STACK_MAX. Unused entries cost no registers.
+// The number of stack entries that the code may use, up to STACK_MAX. Unused entries cost no registers.
 override STACK: u32 = 8u;
 
 const STACK_MAX: u32 = 8u;
 const WORKGROUP: u32 = 64u;
 const LISTED: u32 = 10u;
-// A jump target beyond every program, for a value that is deferred to the CPU.
+// A jump target beyond the end of any code, for a value that is deferred to the CPU.
 const DEFERRED: u32 = 0xffffffffu;
 
 const LOAD: u32 = 0u;
@@ -268,7 +268,7 @@ fn compare(left: Integer, right: Integer, accepted: u32) -> u32 {
     return (accepted >> order) & 1u;
 }
 
-// Runs the program for the n at `offset`. The host guarantees that no program overflows or underflows the stack,
+// Runs the code for the n at `offset`. The host guarantees that the stack never overflows or underflows,
 // and that jumps go forwards and skip as many pushes as pops.
 //
 // All invocations step through every instruction together, and one that has jumped idles until its target. The

@@ -1,5 +1,5 @@
-// Evaluates integer expressions modulo many odd numbers. Each invocation runs one stack program for one
-// modulus, in Montgomery form. Adjacent invocations run the same program.
+// Evaluates integer expressions modulo many odd numbers. Each invocation evaluates one postfix expression for one
+// modulus, in Montgomery form. Adjacent invocations evaluate the same expression.
 //
 // The CPU reference is `residues::residues` in crates/compute.
 //!include shared/word64.wgsl
@@ -7,10 +7,10 @@
 //!include shared/modulus.wgsl
 //!include shared/receipt.wgsl
 
-// The stack capacity. The host evaluates deeper programs on the CPU.
+// The stack capacity. The host evaluates deeper expressions on the CPU.
 const DEPTH_MAX: u32 = 32u;
 const SHALLOW_DEPTH_MAX: u32 = 4u;
-// Whether any program is deeper than SHALLOW_DEPTH_MAX. The full stack takes most of the kernel's registers.
+// Whether any expression is deeper than SHALLOW_DEPTH_MAX. The full stack takes most of the kernel's registers.
 override DEEP: bool = true;
 
 const CONSTANT: u32 = 0u;
@@ -21,16 +21,16 @@ const NEGATE: u32 = 4u;
 const POWER: u32 = 5u;
 
 struct Batch {
-    programs: u32,
+    expressions: u32,
     moduli: u32,
     // The offsets of these sections in `pairs`. The moduli start at 0.
-    programs_at: u32,
+    expressions_at: u32,
     steps_at: u32,
     words_at: u32,
     unused: u32,
     // Four sections:
     // - For each modulus m: m, its inverse, and R^2 mod m.
-    // - For each program: its range of steps, with an exclusive end.
+    // - For each expression: its range of steps, with an exclusive end.
     // - For each step: its opcode and 1 if its constant is negative, then its range of words, with an
     //   exclusive end.
     // - The words of the constants and exponents, most significant first.
@@ -38,7 +38,7 @@ struct Batch {
 }
 
 @group(0) @binding(0) var<storage, read> batch: Batch;
-// Indexed by program, then by modulus.
+// Indexed by expression, then by modulus.
 @group(0) @binding(1) var<storage, read_write> residues: array<vec2<u32>>;
 
 // A pipeline uses only one of them.
@@ -94,7 +94,7 @@ fn compute_residue(invocation: u32) {
         batch.pairs[offset + 1u].x,
         from_pair(batch.pairs[offset + 2u]),
     );
-    let steps = batch.pairs[batch.programs_at + invocation / batch.moduli];
+    let steps = batch.pairs[batch.expressions_at + invocation / batch.moduli];
     // The number of stack values below the top one, which is held in `top`.
     var below = 0u;
     var top = word(0u, 0u);
@@ -117,7 +117,7 @@ fn compute_residue(invocation: u32) {
                 top = power(top, words, m);
             }
             default: {
-                // A validated program never pops an empty stack.
+                // A validated expression never pops an empty stack.
                 below = max(below, 1u) - 1u;
                 let left = load(below);
                 if step.x == ADD {

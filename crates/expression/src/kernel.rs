@@ -2,7 +2,7 @@
 //! must agree on this.
 //!
 //! The decision is a pure function of the expression, so it lives here and not in the GPU crate. It considers
-//! only the operations and the program size. A value that overflows the kernel's integers is detected at run
+//! only the operations and the size of the code. A value that overflows the kernel's integers is detected at run
 //! time and evaluated on the CPU.
 
 use super::{BinaryOperator, Expression, Function, LogicFormula, Number, PostfixStep};

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use compute::{
-    range_check::{RangeProgram, Width},
+    range_check::{RangeCode, Width},
     residues::{COEFFICIENTS_MAX, HypergeometricSeries},
 };
 
@@ -12,9 +12,9 @@ use super::shader::Shader;
 /// Whether wgpu zeroes workgroup memory. Every kernel writes that memory before reading it. Before Vulkan 1.3,
 /// the zeroing code is compiled into the kernel, and compiling it can take minutes.
 pub(super) const ZERO_WORKGROUP_MEMORY: bool = false;
-/// The stack entries of `range_check` for most programs. Each entry costs two registers a word.
+/// The stack entries of `range_check` for most bodies. Each entry costs two registers a word.
 const SHALLOW_STACK: u8 = 3;
-/// The stack entries of `range_check` for all other programs.
+/// The stack entries of `range_check` for all other bodies.
 const FULL_STACK: u8 = 8;
 
 /// A shader and its pipeline constants, which together identify a compiled kernel.
@@ -34,19 +34,19 @@ pub(super) struct RangeConstants {
 }
 
 impl RangeConstants {
-    /// The kernels of each width, from the fewest registers to the most. The last runs every program.
+    /// The kernels of each width, from the fewest registers to the most. The last runs any code.
     pub(super) const ALL: [Self; 3] = [
         Self { number_theory: false, stack: SHALLOW_STACK },
         Self { number_theory: true, stack: SHALLOW_STACK },
         Self { number_theory: true, stack: FULL_STACK },
     ];
 
-    /// Returns the smallest kernel that runs `program`.
-    pub(super) fn of(program: &RangeProgram) -> Self {
+    /// Returns the smallest kernel that runs `code`.
+    pub(super) fn of(code: &RangeCode) -> Self {
         let [small, number_theory, full] = Self::ALL;
-        if program.stack_used().is_none_or(|entries| entries > usize::from(SHALLOW_STACK)) {
+        if code.stack_used().is_none_or(|entries| entries > usize::from(SHALLOW_STACK)) {
             full
-        } else if program.uses_number_theory() {
+        } else if code.uses_number_theory() {
             number_theory
         } else {
             small

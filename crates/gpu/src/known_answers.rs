@@ -7,7 +7,7 @@ use compute::{
     control::Control,
     digit_extraction::reference_sum,
     residues::{
-        COEFFICIENTS_MAX, DensePolynomial, HypergeometricSeries, Modulus, ResidueOp, ResidueProgram,
+        COEFFICIENTS_MAX, DensePolynomial, HypergeometricSeries, Modulus, ResidueExpression, ResidueOp,
         reference_residue, reference_series_residues,
     },
 };
@@ -99,15 +99,15 @@ impl GpuEngine {
     fn check_residues(&self) -> Result<(), GpuError> {
         let moduli = known_moduli();
         let control = Control::default();
-        // The deepest program of a dispatch selects its kernel.
-        for programs in [SHALLOW_DEPTH_MAX, DEPTH_MAX].map(known_programs) {
-            let rows = self.residues(&programs, &moduli, &control)?;
-            for (program, row) in programs.iter().zip(&rows) {
+        // The deepest expression of a dispatch selects its kernel.
+        for expressions in [SHALLOW_DEPTH_MAX, DEPTH_MAX].map(known_expressions) {
+            let rows = self.residues(&expressions, &moduli, &control)?;
+            for (expression, row) in expressions.iter().zip(&rows) {
                 let expected: Vec<u64> =
-                    moduli.iter().map(|modulus| reference_residue(program, modulus)).collect();
+                    moduli.iter().map(|modulus| reference_residue(expression, modulus)).collect();
                 if *row != expected {
                     let difference =
-                        format!("{:?} gave {row:?}, and should give {expected:?}", program.steps());
+                        format!("{:?} gave {row:?}, and should give {expected:?}", expression.steps());
                     return Err(self.wrong_answer(Shader::Residues, difference));
                 }
             }
@@ -146,8 +146,8 @@ fn known_moduli() -> Vec<Modulus> {
     values.into_iter().filter_map(|value| Modulus::new(value).ok()).collect()
 }
 
-/// Returns programs that cover every step, long constants and exponents, and a stack of `depth` values.
-fn known_programs(depth: usize) -> Vec<ResidueProgram> {
+/// Returns expressions that cover every step, long constants and exponents, and a stack of `depth` values.
+fn known_expressions(depth: usize) -> Vec<ResidueExpression> {
     let tower = |exponent: Integer| vec![ResidueOp::Constant(Integer::from(-7)), ResidueOp::Power(exponent)];
     let long: Integer = (Integer::from(1) << 700) - 12_345_u32;
     let mut deep: Vec<ResidueOp> =
@@ -168,7 +168,7 @@ fn known_programs(depth: usize) -> Vec<ResidueProgram> {
         tower(long),
         deep,
     ];
-    all.into_iter().filter_map(|steps| ResidueProgram::new(steps).ok()).collect()
+    all.into_iter().filter_map(|steps| ResidueExpression::new(steps).ok()).collect()
 }
 
 /// Returns the Chudnovsky series and a series whose four polynomials have the most coefficients that the kernel takes.
@@ -196,7 +196,7 @@ mod tests {
     #[test]
     fn known_answers_fill_both_stacks_and_use_every_coefficient() {
         for depth in [SHALLOW_DEPTH_MAX, DEPTH_MAX] {
-            assert_eq!(known_programs(depth).iter().map(ResidueProgram::depth).max(), Some(depth));
+            assert_eq!(known_expressions(depth).iter().map(ResidueExpression::depth).max(), Some(depth));
         }
         let counts =
             |series: &HypergeometricSeries| series.polynomials().map(|each| each.coefficients().len());

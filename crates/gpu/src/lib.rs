@@ -25,7 +25,7 @@
 //! |---|---|
 //! | `word_arithmetic`, `integer_arithmetic` | every routine of the shared arithmetic on edge cases, in each width |
 //! | `digit_extraction` | 70 terms from the middle of every series, after 20, 12,345,678 and 10^11 digits |
-//! | `residues`, `series_residues` | programs with every step and two series, modulo primes from 3 to below 2^63 |
+//! | `residues`, `series_residues` | expressions with every step and two series, modulo primes from 3 to below 2^63 |
 //! | `range_check` | 130 values at three positions, for three bodies that use every instruction, in each width |
 //! | `integer_peak` | chains of `a = a * x + b`, whose rate is the baseline for the other kernels |
 //!

@@ -19,7 +19,7 @@ use std::{
 use compute::{
     control::Control,
     expression::{AnswerRules, RangeScanner, ScanEnd, SegmentResult},
-    range_check::{LISTED_MAX, RangeProgram, Width},
+    range_check::{LISTED_MAX, RangeCode, Width},
 };
 use job::expressions::{RangeAnswer, RangeTask};
 
@@ -42,7 +42,7 @@ const WORKGROUPS_TARGET: u32 = 8192;
 const VALUES_PER_INVOCATION_MIN: u32 = 16;
 /// The engine gives up on a task if the CPU evaluates more than `1 / DEFERRED_RATIO_MAX` of a dispatch.
 const DEFERRED_RATIO_MAX: u64 = 4;
-/// The size of the input header that precedes the program, in 32-bit words.
+/// The size of the input header that precedes the code, in 32-bit words.
 pub(super) const HEADER_WORDS: usize = 8;
 /// The size of one workgroup's output, in 32-bit words.
 pub(super) const OUTPUT_WORDS: usize = 6 + LISTED_MAX;
@@ -63,12 +63,12 @@ impl Dispatch {
     /// Returns [`GpuError::NoKernel`] if a single value may exceed that bound.
     fn new(
         device: &Device,
-        program: &RangeProgram,
+        code: &RangeCode,
         width: Width,
         first: i128,
         values: u32,
     ) -> Result<Self, GpuError> {
-        let values_per_invocation_max = device.items_per_invocation_max(program.loop_turns_max(width));
+        let values_per_invocation_max = device.items_per_invocation_max(code.loop_turns_max(width));
         if values_per_invocation_max == 0 {
             return Err(GpuError::NoKernel);
         }
@@ -131,8 +131,8 @@ impl WorkgroupOutput {
 /// The state of scanning one range on the GPU.
 struct GpuRangeScan<'a> {
     engine: &'a GpuEngine,
-    program: &'a RangeProgram,
-    code: Vec<u32>,
+    code: &'a RangeCode,
+    encoded: Vec<u32>,
     scanner: RangeScanner<'a>,
     control: &'a Control,
     /// The number of values of the last dispatch that the CPU evaluated.
@@ -152,10 +152,10 @@ pub(super) fn answer(
     let RangeTask { agree_digits, body, first, last, answers } = task;
     let rules = AnswerRules { agree_digits: *agree_digits, answers: *answers };
     let expression = body.expression().map_err(|_| GpuError::NoKernel)?;
-    let program = RangeProgram::compile(expression).ok_or(GpuError::NoKernel)?;
+    let code = RangeCode::compile(expression).ok_or(GpuError::NoKernel)?;
     let scanner = RangeScanner::new(expression, rules, control);
-    let code = program.to_words();
-    let mut run = GpuRangeScan { engine, program: &program, code, scanner, control, deferred: 0 };
+    let encoded = code.to_words();
+    let mut run = GpuRangeScan { engine, code: &code, encoded, scanner, control, deferred: 0 };
     let mut total = run.scan(*first, *last)?;
     if engine.bit_flip {
         // The fault drill: flip one bit of the kernel's result.
@@ -182,8 +182,8 @@ impl GpuRangeScan<'_> {
                 }
                 let remaining = u64::try_from(last.abs_diff(start)).unwrap_or(u64::MAX);
                 let values = u32::try_from(remaining).unwrap_or(u32::MAX).saturating_add(1).min(pace.items());
-                let width = self.program.width(start, start + i128::from(values - 1));
-                let dispatch = Dispatch::new(&self.engine.device, self.program, width, start, values)?;
+                let width = self.code.width(start, start + i128::from(values - 1));
+                let dispatch = Dispatch::new(&self.engine.device, self.code, width, start, values)?;
                 in_flight.push_back((dispatch, self.launch(dispatch)?));
                 next = Some(dispatch.value(dispatch.values - 1))
                     .filter(|done| *done < last)
@@ -217,7 +217,7 @@ impl GpuRangeScan<'_> {
     }
 
     fn launch(&self, dispatch: Dispatch) -> Result<PendingDispatch, GpuError> {
-        launch(self.engine, self.program, &self.code, dispatch)
+        launch(self.engine, self.code, &self.encoded, dispatch)
     }
 
     /// Merges the output of a dispatch that took `elapsed`, evaluating its deferred values on the CPU.
@@ -345,16 +345,16 @@ impl GpuRangeScan<'_> {
 
 fn launch(
     engine: &GpuEngine,
-    program: &RangeProgram,
-    code: &[u32],
+    code: &RangeCode,
+    encoded: &[u32],
     dispatch: Dispatch,
 ) -> Result<PendingDispatch, GpuError> {
-    let constants = Constants::Ranges(dispatch.width, RangeConstants::of(program));
+    let constants = Constants::Ranges(dispatch.width, RangeConstants::of(code));
     let kernel = KernelKey { shader: Shader::RangeCheck, constants };
-    let mut input = Vec::with_capacity(4 * (HEADER_WORDS + code.len()));
+    let mut input = Vec::with_capacity(4 * (HEADER_WORDS + encoded.len()));
     input.extend(dispatch.first.to_le_bytes());
-    let head = [dispatch.values, dispatch.values_per_invocation, program.instruction_count(), 0];
-    input.extend(head.iter().chain(code).flat_map(|word| word.to_le_bytes()));
+    let head = [dispatch.values, dispatch.values_per_invocation, code.instruction_count(), 0];
+    input.extend(head.iter().chain(encoded).flat_map(|word| word.to_le_bytes()));
     let workgroups = dispatch.workgroups();
     let output_bytes = u64::from(workgroups) * OUTPUT_WORDS as u64 * 4;
     engine.device.launch(kernel, &input, output_bytes, workgroups)
@@ -373,8 +373,8 @@ pub struct DispatchOutput {
     pub listed: Vec<i128>,
 }
 
-/// Runs a program on `values` values starting at `first`, in a single dispatch. Used by the known-answer
-/// tests and to test unusual sizes and every width. `width` must be at least [`RangeProgram::least_width`] for the
+/// Runs the code on `values` values starting at `first`, in a single dispatch. Used by the known-answer
+/// tests and to test unusual sizes and every width. `width` must be at least [`RangeCode::least_width`] for the
 /// values.
 ///
 /// # Errors
@@ -382,16 +382,16 @@ pub struct DispatchOutput {
 /// fails.
 pub fn check_in_one_dispatch(
     engine: &GpuEngine,
-    program: &RangeProgram,
+    code: &RangeCode,
     width: Width,
     first: i128,
     values: u32,
 ) -> Result<DispatchOutput, GpuError> {
-    let dispatch = Dispatch::new(&engine.device, program, width, first, values)?;
+    let dispatch = Dispatch::new(&engine.device, code, width, first, values)?;
     if dispatch.values < values {
         return Err(GpuError::NoKernel);
     }
-    let pending = launch(engine, program, &program.to_words(), dispatch)?;
+    let pending = launch(engine, code, &code.to_words(), dispatch)?;
     let words = engine.device.read_output(pending)?;
     let mut all = DispatchOutput { sum: 0, first_false: None, left: 0, listed: Vec::new() };
     for output in words.chunks_exact(OUTPUT_WORDS).map(WorkgroupOutput::read) {

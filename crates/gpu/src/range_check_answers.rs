@@ -2,7 +2,7 @@
 //! `range_check` kernel on a body of its own. Together the bodies use every instruction. Results are compared with the CPU
 //! reference.
 
-use compute::range_check::{RangeProgram, Width, range_check};
+use compute::range_check::{RangeCode, Width, range_check};
 use expression::parse_body;
 
 use super::{
@@ -37,32 +37,26 @@ impl GpuEngine {
             }
             for body in BODIES {
                 // A unit test checks that all bodies compile.
-                let program = parse_body(body, "n").ok().and_then(|body| RangeProgram::compile(&body));
-                let Some(program) = program else { continue };
+                let code = parse_body(body, "n").ok().and_then(|body| RangeCode::compile(&body));
+                let Some(code) = code else { continue };
                 for first in FIRSTS {
-                    self.check_range(body, &program, width, first)?;
+                    self.check_range(body, &code, width, first)?;
                 }
             }
         }
         Ok(())
     }
 
-    fn check_range(
-        &self,
-        body: &str,
-        program: &RangeProgram,
-        width: Width,
-        first: i128,
-    ) -> Result<(), GpuError> {
-        if width < program.least_width(first, first + i128::from(VALUES - 1)) {
+    fn check_range(&self, body: &str, code: &RangeCode, width: Width, first: i128) -> Result<(), GpuError> {
+        if width < code.least_width(first, first + i128::from(VALUES - 1)) {
             return Ok(());
         }
-        let answer = check_in_one_dispatch(self, program, width, first, VALUES)?;
+        let answer = check_in_one_dispatch(self, code, width, first, VALUES)?;
         let mut sum = 0_u128;
         let mut first_false = None;
         let mut left = 0;
         for value in first..=first + i128::from(VALUES - 1) {
-            match range_check(program, width, value) {
+            match range_check(code, width, value) {
                 Some((is_true, term)) => {
                     sum = sum.wrapping_add(term);
                     first_false = first_false.or(Some(value).filter(|_| !is_true));
@@ -89,16 +83,16 @@ mod tests {
 
     #[test]
     fn known_answers_cover_every_kernel_and_true_false_and_deferred_values() {
-        let programs = BODIES.map(|body| {
-            RangeProgram::compile(&parse_body(body, "n").expect("a body")).expect("a body that has a kernel")
+        let compiled = BODIES.map(|body| {
+            RangeCode::compile(&parse_body(body, "n").expect("a body")).expect("a body that has a kernel")
         });
-        assert_eq!(programs.each_ref().map(RangeConstants::of), RangeConstants::ALL);
-        assert_eq!(programs.each_ref().map(RangeProgram::stack_used), [2, 3, 8].map(Some));
-        for program in &programs {
+        assert_eq!(compiled.each_ref().map(RangeConstants::of), RangeConstants::ALL);
+        assert_eq!(compiled.each_ref().map(RangeCode::stack_used), [2, 3, 8].map(Some));
+        for code in &compiled {
             let answers: Vec<_> = FIRSTS
                 .into_iter()
                 .flat_map(|first| first..=first + i128::from(VALUES - 1))
-                .map(|value| range_check(program, Width::Four, value).map(|(is_true, _)| is_true))
+                .map(|value| range_check(code, Width::Four, value).map(|(is_true, _)| is_true))
                 .collect();
             for kind in [None, Some(true), Some(false)] {
                 assert!(answers.contains(&kind), "{kind:?}");

@@ -1,8 +1,8 @@
-//! Drives the `residues` and `series_residues` kernels, which evaluate integer programs and segments of a
+//! Drives the `residues` and `series_residues` kernels, which evaluate integer expressions and segments of a
 //! series modulo many numbers.
 //!
 //! Each kernel has its own dispatch pacing. A segment is split across invocations and the pieces are joined
-//! in order, so the split does not affect the residues. The CPU evaluates programs that exceed the kernel's
+//! in order, so the split does not affect the residues. The CPU evaluates expressions that exceed the kernel's
 //! limits. It also computes some random residues and pieces of each dispatch, and compares them.
 
 use std::{
@@ -16,7 +16,7 @@ use std::{
 use compute::{
     control::Control,
     residues::{
-        self, HypergeometricSeries, Modulus, RangeResidues, ResidueOp, ResidueProgram, check_term_range,
+        self, HypergeometricSeries, Modulus, RangeResidues, ResidueExpression, ResidueOp, check_term_range,
     },
 };
 use rayon::prelude::*;
@@ -40,18 +40,18 @@ const WORKGROUPS_TARGET: u32 = 4096;
 const TERMS_PER_INVOCATION_MIN: u32 = 64;
 /// The maximum number of moduli in one series dispatch.
 const MODULI_AT_ONCE_MAX: usize = 4096;
-/// The maximum number of residues in one program dispatch.
+/// The maximum number of residues in one dispatch of expressions.
 const RESIDUES_AT_ONCE_MAX: usize = 1 << 20;
-/// The maximum input size of a program dispatch, in pairs of 32-bit words.
+/// The maximum input size of a dispatch of expressions, in pairs of 32-bit words.
 const PAIRS_MAX: usize = 1 << 20;
 /// The capacity of the kernel's stack. Must match the shader.
 pub(super) const DEPTH_MAX: usize = 32;
 /// The capacity of the smaller stack, which saves most of the registers. Must match the shader.
 pub(super) const SHALLOW_DEPTH_MAX: usize = 4;
-/// The maximum number of multiplications in a program. One invocation runs a whole program, so a longer one
+/// The maximum number of multiplications in an expression. One invocation evaluates a whole expression, so a longer one
 /// could not be split across dispatches.
 const PRODUCTS_MAX: u64 = 1 << 15;
-/// An upper bound on the turns of loops for one step of a program, beside those for its words and bits.
+/// An upper bound on the turns of loops for one step of an expression, beside those for its words and bits.
 const STEP_TURNS: u64 = 8;
 /// The size of a [`RangeResidues`] in 32-bit words.
 const SUM_WORDS: usize = 8;
@@ -60,60 +60,61 @@ const SUM_WORDS: usize = 8;
 // `WORKGROUPS_MIN` workgroups.
 const _: () = assert!(ITEMS_MAX / (WORKGROUPS_MIN * WORKGROUP_INVOCATIONS / 2) <= WORK_TURNS_MAX);
 
-/// The dispatch size of each kernel, counted in multiplications for programs and in terms times moduli for
+/// The dispatch size of each kernel, counted in multiplications for expressions and in terms times moduli for
 /// series.
 #[derive(Debug, Default)]
 pub(super) struct ResiduePaces {
-    programs: Pace,
+    expressions: Pace,
     series: Pace,
 }
 
 impl GpuEngine {
-    /// Returns the residue of each program modulo each of `moduli`, like [`residues::residues`].
+    /// Returns the residue of each expression modulo each of `moduli`, like [`residues::residues`].
     ///
     /// # Errors
     /// [`GpuError::Cancelled`] leaves the engine usable. After any other error it is out of service.
     pub fn residues(
         &self,
-        programs: &[ResidueProgram],
+        expressions: &[ResidueExpression],
         moduli: &[Modulus],
         control: &Control,
     ) -> Result<Vec<Vec<u64>>, GpuError> {
         self.ready(control)?;
-        let mut rows = vec![vec![0; moduli.len()]; programs.len()];
+        let mut rows = vec![vec![0; moduli.len()]; expressions.len()];
         let (gpu_indices, cpu_indices): (Vec<usize>, Vec<usize>) =
-            (0..programs.len()).partition(|number| fits(&programs[*number], moduli.len()));
-        let gpu_programs: Vec<&ResidueProgram> =
-            gpu_indices.iter().filter_map(|number| programs.get(*number)).collect();
-        let mut next = BlockStart { program: 0, modulus: 0 };
-        let mut in_flight: VecDeque<(ProgramBlock, PendingDispatch)> = VecDeque::new();
+            (0..expressions.len()).partition(|number| fits(&expressions[*number], moduli.len()));
+        let gpu_expressions: Vec<&ResidueExpression> =
+            gpu_indices.iter().filter_map(|number| expressions.get(*number)).collect();
+        let mut next = BlockStart { expression: 0, modulus: 0 };
+        let mut in_flight: VecDeque<(ExpressionBlock, PendingDispatch)> = VecDeque::new();
         let mut last_completion = Instant::now();
-        while (next.program < gpu_programs.len() && !moduli.is_empty()) || !in_flight.is_empty() {
+        while (next.expression < gpu_expressions.len() && !moduli.is_empty()) || !in_flight.is_empty() {
             control.check()?;
-            if next.program < gpu_programs.len() && in_flight.len() < IN_FLIGHT_MAX {
+            if next.expression < gpu_expressions.len() && in_flight.len() < IN_FLIGHT_MAX {
                 if in_flight.is_empty() {
                     last_completion = Instant::now();
                 }
-                let block = ProgramBlock::next(
-                    &gpu_programs,
+                let block = ExpressionBlock::next(
+                    &gpu_expressions,
                     moduli.len(),
                     next,
-                    self.residue_pace(|paces| paces.programs),
+                    self.residue_pace(|paces| paces.expressions),
                 );
-                in_flight.push_back((block.clone(), self.launch_programs(&gpu_programs, moduli, &block)?));
+                in_flight
+                    .push_back((block.clone(), self.launch_expressions(&gpu_expressions, moduli, &block)?));
                 next = block.end(moduli.len());
             } else if let Some((block, pending)) = in_flight.pop_front() {
                 let words = self.device.read_output(pending)?;
                 let elapsed = last_completion.elapsed();
-                self.record_residue_dispatch(|paces| &mut paces.programs, block.products, elapsed);
+                self.record_residue_dispatch(|paces| &mut paces.expressions, block.products, elapsed);
                 last_completion = Instant::now();
                 let (found, _) = words.as_chunks::<2>();
                 self.sampler.check(elapsed, found.len(), |position| {
-                    let program = gpu_programs[block.programs.start + position / block.moduli.len()];
+                    let expression = gpu_expressions[block.expressions.start + position / block.moduli.len()];
                     let modulus = moduli[block.moduli.start + position % block.moduli.len()];
-                    self.check_residue(program, modulus, joined_pair(found[position]))
+                    self.check_residue(expression, modulus, joined_pair(found[position]))
                 })?;
-                for (number, residues) in gpu_indices[block.programs.clone()]
+                for (number, residues) in gpu_indices[block.expressions.clone()]
                     .iter()
                     .zip(words.chunks_exact(2 * block.moduli.len().max(1)))
                 {
@@ -122,11 +123,11 @@ impl GpuEngine {
                         *residue = joined_pair(*pair);
                     }
                 }
-                control.set_permille(permille(block.programs.end, gpu_programs.len()).min(999));
+                control.set_permille(permille(block.expressions.end, gpu_expressions.len()).min(999));
             }
         }
-        let left: Vec<ResidueProgram> =
-            cpu_indices.iter().filter_map(|number| programs.get(*number).cloned()).collect();
+        let left: Vec<ResidueExpression> =
+            cpu_indices.iter().filter_map(|number| expressions.get(*number).cloned()).collect();
         if !left.is_empty() {
             for (number, row) in cpu_indices.iter().zip(residues::residues(&left, moduli, control)?) {
                 rows[*number] = row;
@@ -221,14 +222,20 @@ impl GpuEngine {
         Ok(sums)
     }
 
-    /// Compares one residue of a program with the CPU's.
-    fn check_residue(&self, program: &ResidueProgram, modulus: Modulus, found: u64) -> Result<(), GpuError> {
-        let expected = residues::residues(slice::from_ref(program), &[modulus], &Control::default())?[0][0];
+    /// Compares one residue of an expression with the CPU's.
+    fn check_residue(
+        &self,
+        expression: &ResidueExpression,
+        modulus: Modulus,
+        found: u64,
+    ) -> Result<(), GpuError> {
+        let expected =
+            residues::residues(slice::from_ref(expression), &[modulus], &Control::default())?[0][0];
         if found == expected {
             return Ok(());
         }
         let difference =
-            format!("a program modulo {} gave {found}, and the CPU gives {expected}", modulus.value());
+            format!("an expression modulo {} gave {found}, and the CPU gives {expected}", modulus.value());
         Err(self.device.mismatch(Shader::Residues, difference))
     }
 
@@ -259,16 +266,16 @@ impl GpuEngine {
         self.device.check().map_err(|_| GpuError::OutOfService { device: self.device_name().to_owned() })
     }
 
-    fn launch_programs(
+    fn launch_expressions(
         &self,
-        programs: &[&ResidueProgram],
+        expressions: &[&ResidueExpression],
         moduli: &[Modulus],
-        block: &ProgramBlock,
+        block: &ExpressionBlock,
     ) -> Result<PendingDispatch, GpuError> {
-        let programs = &programs[block.programs.clone()];
-        let is_deep = programs.iter().any(|program| program.depth() > SHALLOW_DEPTH_MAX);
-        let input = batch_bytes(programs, &moduli[block.moduli.clone()]);
-        let count = block.programs.len() * block.moduli.len();
+        let expressions = &expressions[block.expressions.clone()];
+        let is_deep = expressions.iter().any(|expression| expression.depth() > SHALLOW_DEPTH_MAX);
+        let input = batch_bytes(expressions, &moduli[block.moduli.clone()]);
+        let count = block.expressions.len() * block.moduli.len();
         let kernel = KernelKey { shader: Shader::Residues, constants: Constants::Deep(is_deep) };
         self.device.launch(kernel, &input, 8 * count as u64, workgroups(count))
     }
@@ -321,90 +328,96 @@ fn joined_pair([low, high]: [u32; 2]) -> u64 {
     u64::from(low) | u64::from(high) << 32
 }
 
-/// Returns whether a program is within the kernel's limits, if each program has `moduli` invocations.
-fn fits(program: &ResidueProgram, moduli: usize) -> bool {
-    // The invocations of a workgroup may take their turns together, so the turns of its programs add up.
+/// Returns whether an expression is within the kernel's limits, if each expression has `moduli` invocations.
+fn fits(expression: &ResidueExpression, moduli: usize) -> bool {
+    // The invocations of a workgroup may take their turns together, so the turns of its expressions add up.
     let invocations = WORKGROUP_INVOCATIONS as usize;
-    let programs_per_workgroup = (invocations - 1).div_ceil(moduli.max(1)) + 1;
-    let turns = program.products() + STEP_TURNS * program.steps().len() as u64;
-    program.depth() <= DEPTH_MAX
-        && program.products() <= PRODUCTS_MAX
-        && turns * programs_per_workgroup as u64 <= u64::from(WORK_TURNS_MAX)
-        && pairs(program) <= PAIRS_MAX / 4
+    let expressions_per_workgroup = (invocations - 1).div_ceil(moduli.max(1)) + 1;
+    let turns = expression.products() + STEP_TURNS * expression.steps().len() as u64;
+    expression.depth() <= DEPTH_MAX
+        && expression.products() <= PRODUCTS_MAX
+        && turns * expressions_per_workgroup as u64 <= u64::from(WORK_TURNS_MAX)
+        && pairs(expression) <= PAIRS_MAX / 4
 }
 
-/// Returns the encoded size of a program in pairs of 32-bit words.
-fn pairs(program: &ResidueProgram) -> usize {
-    let words = program.steps().iter().map(|step| match step {
+/// Returns the encoded size of an expression in pairs of 32-bit words.
+fn pairs(expression: &ResidueExpression) -> usize {
+    let words = expression.steps().iter().map(|step| match step {
         ResidueOp::Constant(value) | ResidueOp::Power(value) => value.significant_digits::<u64>(),
         _ => 0,
     });
-    1 + 2 * program.steps().len() + words.sum::<usize>()
+    1 + 2 * expression.steps().len() + words.sum::<usize>()
 }
 
 #[derive(Debug, Clone, Copy)]
 struct BlockStart {
-    program: usize,
+    expression: usize,
     modulus: usize,
 }
 
-/// The work of one program dispatch: either several programs with all moduli, or one program with some of
+/// The work of one dispatch of `residues`: either several expressions with all moduli, or one expression with some of
 /// them.
 #[derive(Debug, Clone)]
-struct ProgramBlock {
-    programs: Range<usize>,
+struct ExpressionBlock {
+    expressions: Range<usize>,
     moduli: Range<usize>,
     products: u64,
 }
 
-impl ProgramBlock {
+impl ExpressionBlock {
     /// Returns the block that starts at `from`. It has at least one residue.
-    fn next(programs: &[&ResidueProgram], moduli: usize, from: BlockStart, pace: Pace) -> Self {
+    fn next(expressions: &[&ResidueExpression], moduli: usize, from: BlockStart, pace: Pace) -> Self {
         let products_max = u64::from(pace.items());
-        let cost = |program: usize| programs.get(program).map_or(1, |program| program.products().max(1));
-        let first = cost(from.program);
+        let cost = |expression: usize| {
+            expressions.get(expression).map_or(1, |expression| expression.products().max(1))
+        };
+        let first = cost(from.expression);
         if from.modulus > 0 || first * moduli as u64 > products_max || moduli > RESIDUES_AT_ONCE_MAX {
             let batch = usize::try_from(products_max / first).unwrap_or(1).clamp(1, RESIDUES_AT_ONCE_MAX);
             let end = moduli.min(from.modulus + batch);
             let products = first * (end - from.modulus) as u64;
-            return Self { programs: from.program..from.program + 1, moduli: from.modulus..end, products };
+            return Self {
+                expressions: from.expression..from.expression + 1,
+                moduli: from.modulus..end,
+                products,
+            };
         }
-        let mut end = from.program;
+        let mut end = from.expression;
         let mut products = 0;
         let mut input_pairs = 0;
-        while let Some(program) = programs.get(end) {
+        while let Some(expression) = expressions.get(end) {
             let more = cost(end) * moduli as u64;
-            input_pairs += pairs(program);
+            input_pairs += pairs(expression);
             let is_full = products + more > products_max
                 || input_pairs > PAIRS_MAX
-                || (end + 1 - from.program) * moduli > RESIDUES_AT_ONCE_MAX;
-            if is_full && end > from.program {
+                || (end + 1 - from.expression) * moduli > RESIDUES_AT_ONCE_MAX;
+            if is_full && end > from.expression {
                 break;
             }
             products += more;
             end += 1;
         }
-        Self { programs: from.program..end, moduli: 0..moduli, products }
+        Self { expressions: from.expression..end, moduli: 0..moduli, products }
     }
 
     /// Returns the start of the following block.
     fn end(&self, moduli: usize) -> BlockStart {
         if self.moduli.end < moduli {
-            BlockStart { program: self.programs.start, modulus: self.moduli.end }
+            BlockStart { expression: self.expressions.start, modulus: self.moduli.end }
         } else {
-            BlockStart { program: self.programs.end, modulus: 0 }
+            BlockStart { expression: self.expressions.end, modulus: 0 }
         }
     }
 }
 
-/// Encodes programs and moduli as the shader's input struct.
-fn batch_bytes(programs: &[&ResidueProgram], moduli: &[Modulus]) -> Vec<u8> {
+/// Encodes expressions and moduli as the shader's input struct.
+fn batch_bytes(expressions: &[&ResidueExpression], moduli: &[Modulus]) -> Vec<u8> {
     let mut table: Vec<[u32; 2]> = Vec::new();
     let mut steps: Vec<[u32; 2]> = Vec::new();
     let mut words: Vec<u64> = Vec::new();
-    for program in programs {
+    for expression in expressions {
         let first = index(steps.len() / 2);
-        for step in program.steps() {
+        for step in expression.steps() {
             let from = index(words.len());
             let mut take = |value: &Integer| words.extend(value.to_digits::<u64>(Order::Msf));
             let opcode = match step {
@@ -425,10 +438,10 @@ fn batch_bytes(programs: &[&ResidueProgram], moduli: &[Modulus]) -> Vec<u8> {
         }
         table.push([first, index(steps.len() / 2)]);
     }
-    let programs_at = 3 * moduli.len();
-    let steps_at = programs_at + table.len();
+    let expressions_at = 3 * moduli.len();
+    let steps_at = expressions_at + table.len();
     let words_at = steps_at + steps.len();
-    let header = [programs.len(), moduli.len(), programs_at, steps_at, words_at, 0].map(index);
+    let header = [expressions.len(), moduli.len(), expressions_at, steps_at, words_at, 0].map(index);
     let mut bytes: Vec<u8> = header.iter().flat_map(|word| word.to_le_bytes()).collect();
     bytes.extend(moduli.iter().flat_map(modulus_words).flat_map(u64::to_le_bytes));
     bytes.extend(table.iter().chain(&steps).flatten().flat_map(|word| word.to_le_bytes()));

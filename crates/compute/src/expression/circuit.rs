@@ -1,4 +1,4 @@
-//! Compiles the logic of an expression to a short stack program, with jumps that short-circuit `and` and
+//! Compiles the logic of an expression to short stack code, with jumps that short-circuit `and` and
 //! `or`.
 //!
 //! A circuit is compiled once and runs without recursion for every value of a range. The caller evaluates the

@@ -1,7 +1,7 @@
-//! Evaluates a term that has no exact value. The term is a small stack program that yields an enclosing
+//! Evaluates a term that has no exact value. The term is compiled to stack code that yields an enclosing
 //! interval at any precision.
 //!
-//! [`super::term`] has already folded the exact subterms. Callers rerun the program at twice the precision
+//! [`super::term`] has already folded the exact subterms. Callers rerun the code at twice the precision
 //! until their question is decided or the precision limit is reached. The limit depends only on the requested
 //! digits, so every machine stops at the same precision.
 
@@ -23,7 +23,7 @@ pub(super) fn precision_bits_max(digits: u32) -> u32 {
     4096 + 4 * (digits.saturating_mul(10) / 3 + 1)
 }
 
-/// A step of the program, which operates on a stack of intervals.
+/// A step of the code, which operates on a stack of intervals.
 #[derive(Debug)]
 pub(super) enum EnclosedStep {
     /// Pushes an exact value.
@@ -96,7 +96,7 @@ pub(super) enum EnclosureResult {
     Unclear(Words),
 }
 
-/// Runs the program at one precision.
+/// Runs the code at one precision.
 pub(super) fn enclose(
     work: &mut WorkBudget<'_>,
     steps: &[EnclosedStep],

@@ -1,7 +1,7 @@
 //! Evaluates the body of a range in checked 128-bit arithmetic without allocating. This is the fast path for
 //! ranges, which evaluate one body for millions of values.
 //!
-//! A body is compiled once to small programs over `i128`. A program gives up on a value of the variable if it
+//! A body is compiled once to stack code over `i128`. The code gives up on a value of the variable if it
 //! meets an overflow, an inexact quotient, a non-integer function result or an undefined operation. The
 //! general evaluator then handles that value. Any answer from the fast path equals the general evaluator's.
 
@@ -28,12 +28,12 @@ enum FastOp {
 }
 
 #[derive(Debug)]
-struct FastProgram(Vec<FastOp>);
+struct FastTerm(Vec<FastOp>);
 
 #[derive(Debug)]
 enum FastAtom {
-    Compare { operator: Comparison, left: FastProgram, right: FastProgram },
-    IsPrime(FastProgram),
+    Compare { operator: Comparison, left: FastTerm, right: FastTerm },
+    IsPrime(FastTerm),
 }
 
 /// A body compiled to checked 128-bit arithmetic.
@@ -49,12 +49,12 @@ impl FastBody {
         let mut atoms: Vec<Option<FastAtom>> = Vec::new();
         atoms.resize_with(expression.formulas().len(), || None);
         for (formula, atom) in circuit.atoms() {
-            let program = |term: Term| FastProgram::compile(expression.term(term));
+            let compile = |term: Term| FastTerm::compile(expression.term(term));
             atoms[formula as usize] = Some(match atom {
                 Atom::Compare { operator, left, right } => {
-                    FastAtom::Compare { operator, left: program(left)?, right: program(right)? }
+                    FastAtom::Compare { operator, left: compile(left)?, right: compile(right)? }
                 }
-                Atom::IsPrime(term) => FastAtom::IsPrime(program(term)?),
+                Atom::IsPrime(term) => FastAtom::IsPrime(compile(term)?),
             });
         }
         Some(Self { atoms })
@@ -94,8 +94,8 @@ impl FastAtom {
                 evidence.integer(right);
                 Some(operator.accepts(left.cmp(&right)))
             }
-            Self::IsPrime(program) => {
-                let value = program.run(variable)?;
+            Self::IsPrime(term) => {
+                let value = term.run(variable)?;
                 evidence.integer(value);
                 let is_prime = value > 1 && is_prime_u64(u64::try_from(value).ok()?);
                 evidence.prime(is_prime);
@@ -105,7 +105,7 @@ impl FastAtom {
     }
 }
 
-impl FastProgram {
+impl FastTerm {
     fn compile(steps: &[PostfixStep]) -> Option<Self> {
         let mut operations: Vec<FastOp> = Vec::with_capacity(steps.len());
         let mut depth = 0;

@@ -2,7 +2,7 @@
 //! proven to differ or reported to agree to a number of digits.
 //!
 //! The input is parsed by [`expression`]. Rational terms are evaluated exactly, and other terms are compiled
-//! to programs that compute enclosures (`term`, `enclosed`). Two sides are compared until they are proven to
+//! to code that computes enclosures (`term`, `enclosed`). Two sides are compared until they are proven to
 //! differ or agree to the requested number of digits (`relation`). Checksums depend on which values are
 //! *exact*, so this list is part of the language:
 //!

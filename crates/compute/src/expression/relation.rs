@@ -160,7 +160,7 @@ pub(super) fn enclose_value(
             work.charge(linear_units(bits(value)))?;
             Ok(EnclosureResult::Within(Interval::of_rational(precision_bits, value)))
         }
-        TermValue::Enclosed(program) => enclose(work, program, precision_bits),
+        TermValue::Enclosed(code) => enclose(work, code, precision_bits),
     }
 }
 

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     control::Control,
-    residues::{self, RANDOM_PRIME_BITS, ResidueProgram, interleaved_residues, random_primes},
+    residues::{self, RANDOM_PRIME_BITS, ResidueExpression, interleaved_residues, random_primes},
 };
 
 /// The number of primes used for one equation.
@@ -56,13 +56,13 @@ pub(super) fn retry_modulo_primes(
         return Ok(Answer::Refused(refusal));
     }
     let mut work = WorkBudget::new(RESIDUE_WORK_UNITS_MAX, control);
-    let programs = compile_side(&mut work, expression.term(*left)).and_then(|left| {
+    let sides = compile_side(&mut work, expression.term(*left)).and_then(|left| {
         let right = compile_side(&mut work, expression.term(*right))?;
         work.charge((left.products() + right.products()) * PRODUCT_UNITS + PRIMES_UNITS)?;
         Ok((left, right))
     });
-    let (left, right) = match programs {
-        Ok(programs) => programs,
+    let (left, right) = match sides {
+        Ok(sides) => sides,
         Err(ResidueCompileError::Stop(EvalStop::Cancelled(cancelled))) => return Err(cancelled.into()),
         Err(ResidueCompileError::Unsupported | ResidueCompileError::Stop(EvalStop::Refused(_))) => {
             return Ok(Answer::Refused(refusal));
@@ -89,7 +89,7 @@ pub(super) fn retry_modulo_primes(
     })
 }
 
-/// The reason that a side cannot be compiled to a residue program.
+/// The reason that a side cannot be compiled to a residue expression.
 enum ResidueCompileError {
     /// The side uses an unsupported operation.
     Unsupported,
@@ -103,11 +103,11 @@ impl From<EvalStop> for ResidueCompileError {
     }
 }
 
-/// Compiles a side to a residue program.
+/// Compiles a side to a residue expression.
 fn compile_side(
     work: &mut WorkBudget<'_>,
     steps: &[PostfixStep],
-) -> Result<ResidueProgram, ResidueCompileError> {
+) -> Result<ResidueExpression, ResidueCompileError> {
     let mut compiler = ResidueCompiler { steps: Vec::new(), starts: Vec::new() };
     for step in steps {
         work.charge(5)?;
@@ -121,10 +121,10 @@ fn compile_side(
             }
         }
     }
-    ResidueProgram::new(compiler.steps).map_err(|_| ResidueCompileError::Unsupported)
+    ResidueExpression::new(compiler.steps).map_err(|_| ResidueCompileError::Unsupported)
 }
 
-/// Emits a residue program and folds small constants.
+/// Emits a residue expression and folds small constants.
 struct ResidueCompiler {
     steps: Vec<residues::ResidueOp>,
     /// The index of the first step of each value on the stack.

@@ -1,8 +1,8 @@
-//! Evaluates a term to either an exact number or a program that encloses it.
+//! Evaluates a term to either an exact number or code that encloses it.
 //!
 //! The postfix steps run on a stack whose items are either exact or deferred. Exact operands give an exact
 //! result if it is found to be rational. Otherwise the item becomes deferred, and every later operation on it
-//! is appended to the program instead of executed. `floor`, `ceil`, `//` and `%` of a deferred item are
+//! is appended to the code instead of executed. `floor`, `ceil`, `//` and `%` of a deferred item are
 //! resolved immediately, by narrowing its enclosure until only one integer is possible.
 
 use expression::{BinaryOperator, Function, Number, PostfixStep};
@@ -20,11 +20,11 @@ use super::{
 #[derive(Debug)]
 pub(super) enum TermValue {
     Exact(Rational),
-    /// A program that encloses the value.
+    /// Code that encloses the value.
     Enclosed(Vec<EnclosedStep>),
 }
 
-/// An operand on the stack. A deferred operand consists of the program steps from `start` up to the start of
+/// An operand on the stack. A deferred operand consists of the steps of the code from `start` up to the start of
 /// the next deferred operand.
 enum Item {
     Exact(Rational),
@@ -41,8 +41,8 @@ pub(super) fn evaluate(
     (precision_bits_max, settled_bits_max): (u32, u32),
 ) -> Result<TermValue, EvalStop> {
     let items = Vec::new();
-    let program = Vec::new();
-    let mut folder = TermFolder { work, precision_bits_max, settled_bits_max, held_bits: 0, items, program };
+    let code = Vec::new();
+    let mut folder = TermFolder { work, precision_bits_max, settled_bits_max, held_bits: 0, items, code };
     for step in steps {
         folder.work.charge(5)?;
         match step {
@@ -62,7 +62,7 @@ pub(super) fn evaluate(
     }
     match folder.items.pop() {
         Some(Item::Exact(value)) => Ok(TermValue::Exact(value)),
-        Some(Item::Deferred { .. }) => Ok(TermValue::Enclosed(folder.program)),
+        Some(Item::Deferred { .. }) => Ok(TermValue::Enclosed(folder.code)),
         None => Err(refuse(RefusalKind::Syntax, Words::Malformed)),
     }
 }
@@ -86,17 +86,17 @@ struct TermFolder<'w, 'c> {
     settled_bits_max: u32,
     held_bits: u64,
     items: Vec<Item>,
-    program: Vec<EnclosedStep>,
+    code: Vec<EnclosedStep>,
 }
 
 impl TermFolder<'_, '_> {
     /// Pushes a deferred item that starts with `step`.
     fn push_deferred(&mut self, step: EnclosedStep) {
-        self.items.push(Item::Deferred { start: self.program.len() });
-        self.program.push(step);
+        self.items.push(Item::Deferred { start: self.code.len() });
+        self.code.push(step);
     }
 
-    /// Counts an exact value that the program retains against `EXACT_HELD_BITS_MAX`.
+    /// Counts an exact value that the code retains against `EXACT_HELD_BITS_MAX`.
     fn hold(&mut self, value: Rational) -> Result<Rational, EvalStop> {
         self.held_bits += bits(&value);
         if self.held_bits > EXACT_HELD_BITS_MAX {
@@ -114,7 +114,7 @@ impl TermFolder<'_, '_> {
     fn negate(&mut self) {
         match self.items.last_mut() {
             Some(Item::Exact(value)) => *value = -std::mem::take(value),
-            _ => self.program.push(EnclosedStep::Negate),
+            _ => self.code.push(EnclosedStep::Negate),
         }
     }
 
@@ -140,11 +140,11 @@ impl TermFolder<'_, '_> {
                 let left = self.hold(left)?;
                 let right = self.hold(right)?;
                 self.push_deferred(EnclosedStep::Exact(left));
-                self.program.push(EnclosedStep::ExactRight(operation, right));
+                self.code.push(EnclosedStep::ExactRight(operation, right));
             }
             (Item::Exact(left), Item::Deferred { start }) => {
                 let left = self.hold(left)?;
-                self.program.push(EnclosedStep::ExactLeft(operation, left));
+                self.code.push(EnclosedStep::ExactLeft(operation, left));
                 self.items.push(Item::Deferred { start });
             }
             (Item::Deferred { start }, Item::Exact(right)) => {
@@ -155,11 +155,11 @@ impl TermFolder<'_, '_> {
                     ));
                 }
                 let right = self.hold(right)?;
-                self.program.push(EnclosedStep::ExactRight(operation, right));
+                self.code.push(EnclosedStep::ExactRight(operation, right));
                 self.items.push(Item::Deferred { start });
             }
             (Item::Deferred { start }, Item::Deferred { .. }) => {
-                self.program.push(EnclosedStep::Binary(operation));
+                self.code.push(EnclosedStep::Binary(operation));
                 self.items.push(Item::Deferred { start });
             }
         }
@@ -174,14 +174,14 @@ impl TermFolder<'_, '_> {
         let exact_right = if let Item::Exact(right) = &right { Some(right.clone()) } else { None };
         let start = match (&left, &right) {
             (Item::Deferred { start }, _) | (_, Item::Deferred { start }) => *start,
-            (Item::Exact(_), Item::Exact(_)) => self.program.len(),
+            (Item::Exact(_), Item::Exact(_)) => self.code.len(),
         };
         self.operate(IntervalOp::Divide, left, right)?;
         let quotient = self.round_to_integer(operator.symbol(), start, false)?;
         self.items.pop();
-        self.program.pop();
+        self.code.pop();
         if !is_modulo {
-            self.program.truncate(start);
+            self.code.truncate(start);
             self.items.push(Item::Exact(quotient.into()));
             return Ok(());
         }
@@ -190,15 +190,15 @@ impl TermFolder<'_, '_> {
             let multiple =
                 exact::binary(self.work, BinaryOperator::Multiply, &right, &quotient)?.unwrap_or_default();
             let multiple = self.hold(multiple)?;
-            self.program.push(EnclosedStep::ExactRight(IntervalOp::Subtract, multiple));
+            self.code.push(EnclosedStep::ExactRight(IntervalOp::Subtract, multiple));
         } else {
             let quotient = self.hold(quotient)?;
-            self.program.push(EnclosedStep::ExactRight(IntervalOp::Multiply, quotient));
+            self.code.push(EnclosedStep::ExactRight(IntervalOp::Multiply, quotient));
             let subtraction = match exact_left {
                 Some(left) => EnclosedStep::ExactLeft(IntervalOp::Subtract, self.hold(left)?),
                 None => EnclosedStep::Binary(IntervalOp::Subtract),
             };
-            self.program.push(subtraction);
+            self.code.push(subtraction);
         }
         self.items.push(Item::Deferred { start });
         Ok(())
@@ -224,7 +224,7 @@ impl TermFolder<'_, '_> {
             }
             (Function::Floor | Function::Ceil, Some(Item::Deferred { start }), None) => {
                 let value = self.round_to_integer(function.name(), start, function == Function::Ceil)?;
-                self.program.truncate(start);
+                self.code.truncate(start);
                 self.items.push(Item::Exact(value.into()));
                 Ok(())
             }
@@ -263,22 +263,22 @@ impl TermFolder<'_, '_> {
             }
             deferred @ Item::Deferred { .. } => self.items.push(deferred),
         }
-        self.program.push(EnclosedStep::Function(function, degree));
+        self.code.push(EnclosedStep::Function(function, degree));
         Ok(())
     }
 
     /// Returns the floor (or ceiling) of the deferred item whose steps begin at `start`.
     fn round_to_integer(&mut self, name: &str, start: usize, is_ceiling: bool) -> Result<Integer, EvalStop> {
-        let program = &self.program[start..];
+        let code = &self.code[start..];
         let bits_max = self.precision_bits_max;
         let settled_bits_max = self.settled_bits_max;
-        let (reason, last_bits) = match round_within(self.work, program, (name, is_ceiling), (0, bits_max))? {
+        let (reason, last_bits) = match round_within(self.work, code, (name, is_ceiling), (0, bits_max))? {
             RoundingResult::Integer(value) => return Ok(value),
             RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
         };
         let extended_range = (last_bits, settled_bits_max);
         let further =
-            self.work.attempt(4, |work| round_within(work, program, (name, is_ceiling), extended_range))?;
+            self.work.attempt(4, |work| round_within(work, code, (name, is_ceiling), extended_range))?;
         match further {
             Some(RoundingResult::Integer(value)) => Ok(value),
             _ => Err(unsettled(Words::Within.of([name.into(), reason.into()]), last_bits)),
@@ -296,7 +296,7 @@ enum RoundingResult {
 /// at `bits_max` fractional bits.
 fn round_within(
     work: &mut WorkBudget<'_>,
-    program: &[EnclosedStep],
+    code: &[EnclosedStep],
     (name, is_ceiling): (&str, bool),
     (mut bits, bits_max): (u32, u32),
 ) -> Result<RoundingResult, EvalStop> {
@@ -305,7 +305,7 @@ fn round_within(
     while bits < last_bits {
         // Follows `precisions`, except that the limit rises once a large value's magnitude is known.
         bits = precisions(last_bits).map(|(next, _)| next).find(|next| *next > bits).unwrap_or(last_bits);
-        let interval = match enclose(work, program, bits)? {
+        let interval = match enclose(work, code, bits)? {
             EnclosureResult::Within(interval) => interval,
             EnclosureResult::Unclear(cause) => {
                 reason = cause;

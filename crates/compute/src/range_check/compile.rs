@@ -1,61 +1,60 @@
-//! Compiles the body of a range to a kernel program, in one pass over its formulas.
+//! Compiles the body of a range to code for the kernel, in one pass over its formulas.
 
 use expression::{BinaryOperator, Comparison, Expression, Function, PostfixStep};
 
-use super::program::{ConstantDivisor, OperandSource, RangeInstruction, RangeOp, RangeProgram, STACK_MAX};
+use super::code::{ConstantDivisor, OperandSource, RangeCode, RangeInstruction, RangeOp, STACK_MAX};
 use crate::expression::circuit::{Atom, Circuit, CircuitOp as Gate};
 
 /// The largest constant exponent for which `x^e % m` with a constant m is fused into a modular power. The
 /// general evaluator never refuses such a power of a 256-bit number for its size, so the answers match.
 const FUSED_EXPONENT_MAX: i128 = 64;
 
-impl RangeProgram {
+impl RangeCode {
     /// Returns `None` if the kernel does not support the body ([`Expression::has_kernel`]).
     pub fn compile(expression: &Expression) -> Option<Self> {
         if !expression.has_kernel() {
             return None;
         }
         let circuit = Circuit::compile(expression);
-        let mut program = Self::default();
+        let mut code = Self::default();
         let mut starts = Vec::with_capacity(circuit.instructions().len() + 1);
         for gate in circuit.instructions() {
-            starts.push(program.instructions.len());
+            starts.push(code.instructions.len());
             match *gate {
                 Gate::Evaluate { atom: Atom::Compare { operator, left, right }, .. } => {
-                    program.term(expression.term(left), false)?;
-                    program.instructions.push(RangeInstruction::AbsorbSide);
-                    program.term(expression.term(right), true)?;
+                    code.term(expression.term(left), false)?;
+                    code.instructions.push(RangeInstruction::AbsorbSide);
+                    code.term(expression.term(right), true)?;
                     let accepted = accepted(operator);
-                    program
-                        .instructions
+                    code.instructions
                         .extend([RangeInstruction::AbsorbSide, RangeInstruction::Compare { accepted }]);
                 }
                 Gate::Evaluate { atom: Atom::IsPrime(term), .. } => {
-                    program.term(expression.term(term), false)?;
-                    program.instructions.extend([RangeInstruction::AbsorbSide, RangeInstruction::IsPrime]);
+                    code.term(expression.term(term), false)?;
+                    code.instructions.extend([RangeInstruction::AbsorbSide, RangeInstruction::IsPrime]);
                 }
-                Gate::Not { .. } => program.instructions.push(RangeInstruction::Not),
-                Gate::And => program.instructions.push(RangeInstruction::And),
-                Gate::Or => program.instructions.push(RangeInstruction::Or),
-                // These targets index the circuit's instructions. They are translated to program indices
+                Gate::Not { .. } => code.instructions.push(RangeInstruction::Not),
+                Gate::And => code.instructions.push(RangeInstruction::And),
+                Gate::Or => code.instructions.push(RangeInstruction::Or),
+                // These targets index the circuit's instructions. They are translated to indices of the code
                 // below.
                 Gate::SkipIfFalse { target } => {
-                    program.instructions.push(RangeInstruction::SkipIfFalse { target });
+                    code.instructions.push(RangeInstruction::SkipIfFalse { target });
                 }
                 Gate::SkipIfTrue { target } => {
-                    program.instructions.push(RangeInstruction::SkipIfTrue { target });
+                    code.instructions.push(RangeInstruction::SkipIfTrue { target });
                 }
             }
         }
-        starts.push(program.instructions.len());
-        for instruction in &mut program.instructions {
+        starts.push(code.instructions.len());
+        for instruction in &mut code.instructions {
             if let RangeInstruction::SkipIfFalse { target } | RangeInstruction::SkipIfTrue { target } =
                 instruction
             {
                 *target = *starts.get(*target)?;
             }
         }
-        (program.stack_used()? <= STACK_MAX).then_some(program)
+        (code.stack_used()? <= STACK_MAX).then_some(code)
     }
 
     /// Appends instructions that leave the term's value in the accumulator. `must_save` means that the
@@ -142,7 +141,7 @@ impl RangeProgram {
         Some(exponent)
     }
 
-    /// Returns the maximum stack depth, or `None` if the program would pop an empty stack.
+    /// Returns the maximum stack depth, or `None` if the code would pop an empty stack.
     pub fn stack_used(&self) -> Option<usize> {
         let mut height = 0_usize;
         let mut max_height = 0;

@@ -1,13 +1,13 @@
-//! Compiles the body of a range to a small program on fixed-width integers for the GPU, and provides the CPU
+//! Compiles the body of a range to code on fixed-width integers for the GPU, and provides the CPU
 //! reference of the kernel that runs it.
 //!
-//! [`RangeProgram::compile`] turns the body of `for n in A..=B: BODY` into instructions for an accumulator and a
+//! [`RangeCode::compile`] turns the body of `for n in A..=B: BODY` into instructions for an accumulator and a
 //! stack. Whether the kernel supports a body is a pure function of the expression
 //! ([`Expression::has_kernel`](expression::Expression::has_kernel)), so the planner, the dispatcher and the
 //! worker agree.
 //!
-//! Running a program at one value of the variable yields the boolean result and the value's contribution to
-//! the checksum, exactly as [`crate::expression`] does. The program instead *defers* the value to that module
+//! Running the code at one value of the variable yields the boolean result and the value's contribution to
+//! the checksum, exactly as [`crate::expression`] does. The code instead *defers* the value to that module
 //! if:
 //!
 //! - an integer overflows the width of 64, 128 or 256 bits;
@@ -20,15 +20,15 @@
 //! constant, is computed as a modular power: `x^e` may overflow 256 bits, but only the remainder is compared.
 //!
 //! `and` and `or` short-circuit as in `crate::expression`, so the same sides enter the checksum. All jumps go
-//! forwards, so a program runs each instruction at most once.
+//! forwards, so each instruction runs at most once.
 //!
 //! The kernel is `shaders/range_check.wgsl`.
 
+mod code;
 mod compile;
-mod program;
 mod reference;
 mod wide;
 
-pub use program::{LISTED_MAX, RangeProgram, halves, reciprocal};
+pub use code::{LISTED_MAX, RangeCode, halves, reciprocal};
 pub use reference::range_check;
 pub use wide::{Int256, Width, shift_left, shift_right};

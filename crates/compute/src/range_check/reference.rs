@@ -1,8 +1,8 @@
-//! Runs a range program at one value of the variable on the CPU. This is the CPU reference of the
+//! Runs the code of a range at one value of the variable on the CPU. This is the CPU reference of the
 //! `range_check` kernel.
 
 use super::{
-    program::{OperandSource, RangeInstruction, RangeOp, RangeProgram, STACK_MAX},
+    code::{OperandSource, RangeCode, RangeInstruction, RangeOp, STACK_MAX},
     wide::{Int256, Width},
 };
 use crate::{expression::MixedEvidence, residues::is_prime as is_prime_u64};
@@ -22,8 +22,8 @@ struct RangeInterpreter {
 
 /// Returns whether the body holds at `variable`, and the value's contribution to the range's sum. Returns
 /// `None` if the value is deferred to the general evaluator. `width` must be at least
-/// [`RangeProgram::least_width`] for the value.
-pub fn range_check(program: &RangeProgram, width: Width, variable: i128) -> Option<(bool, u128)> {
+/// [`RangeCode::least_width`] for the value.
+pub fn range_check(code: &RangeCode, width: Width, variable: i128) -> Option<(bool, u128)> {
     let mut interpreter = RangeInterpreter {
         width,
         accumulator: Int256::ZERO,
@@ -34,25 +34,20 @@ pub fn range_check(program: &RangeProgram, width: Width, variable: i128) -> Opti
     };
     let wide_variable = Int256::from(variable);
     let mut next = 0;
-    while let Some(instruction) = program.instructions.get(next) {
+    while let Some(instruction) = code.instructions.get(next) {
         next += 1;
         match *instruction {
             RangeInstruction::SkipIfFalse { target } if interpreter.booleans & 1 == 0 => next = target,
             RangeInstruction::SkipIfTrue { target } if interpreter.booleans & 1 == 1 => next = target,
             RangeInstruction::SkipIfFalse { .. } | RangeInstruction::SkipIfTrue { .. } => {}
-            other => interpreter.step(program, other, wide_variable)?,
+            other => interpreter.step(code, other, wide_variable)?,
         }
     }
     Some((interpreter.booleans & 1 == 1, interpreter.evidence.term()))
 }
 
 impl RangeInterpreter {
-    fn step(
-        &mut self,
-        program: &RangeProgram,
-        instruction: RangeInstruction,
-        variable: Int256,
-    ) -> Option<()> {
+    fn step(&mut self, code: &RangeCode, instruction: RangeInstruction, variable: Int256) -> Option<()> {
         match instruction {
             RangeInstruction::Binary { operation, source, keep } => {
                 if keep {
@@ -61,18 +56,18 @@ impl RangeInterpreter {
                 let (left, right) = match source {
                     OperandSource::Stack => (self.pop()?, self.accumulator),
                     OperandSource::Constant(index) => {
-                        (self.accumulator, Int256::from(*program.constants.get(index)?))
+                        (self.accumulator, Int256::from(*code.constants.get(index)?))
                     }
                     OperandSource::Variable => (self.accumulator, variable),
                 };
                 self.set(binary(operation, left, right)?)?;
             }
             RangeInstruction::DivideBy { operation, divisor } => {
-                let divisor = program.divisors.get(divisor)?.value;
+                let divisor = code.divisors.get(divisor)?.value;
                 self.set(divided(operation, self.accumulator, divisor, false)?)?;
             }
             RangeInstruction::PowerModuloBy { divisor } => {
-                let divisor = program.divisors.get(divisor)?;
+                let divisor = code.divisors.get(divisor)?;
                 let exponent = u64::from(divisor.exponent);
                 self.set(power_modulo(self.accumulator, exponent, divisor.value)?)?;
             }

@@ -16,7 +16,7 @@
 
 use std::cmp::Ordering;
 
-/// The integer width at which a program runs, named by its number of 64-bit words.
+/// The integer width at which the code runs, named by its number of 64-bit words.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Width {
     /// 64 bits.

@@ -25,11 +25,11 @@
 //! T with a probability below 2^-32.
 
 mod differences;
+mod expression_residues;
 mod mersenne;
 mod modulus;
+mod postfix;
 mod prime;
-mod program;
-mod program_residues;
 mod range_residues;
 mod reference;
 mod series;
@@ -41,11 +41,11 @@ mod vectors;
 mod word;
 mod words;
 
+pub(crate) use expression_residues::interleaved_residues;
+pub use expression_residues::residues;
 pub use modulus::{MODULUS_MAX, Modulus, ModulusError};
+pub use postfix::{EXPRESSION_BITS_MAX, ResidueExpression, ResidueExpressionError, ResidueOp, STEPS_MAX};
 pub use prime::{RANDOM_PRIME_BITS, RANDOM_PRIMES_MAX, is_prime, random_primes};
-pub use program::{PROGRAM_BITS_MAX, ResidueOp, ResidueProgram, ResidueProgramError, STEPS_MAX};
-pub(crate) use program_residues::interleaved_residues;
-pub use program_residues::residues;
 pub use range_residues::RangeResidues;
 pub use reference::{reference_residue, reference_series_residues};
 pub use series::check_term_range;

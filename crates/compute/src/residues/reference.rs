@@ -7,17 +7,17 @@ use rug::Integer;
 
 use super::{
     modulus::Modulus,
-    program::{ResidueOp, ResidueProgram},
+    postfix::{ResidueExpression, ResidueOp},
     range_residues::RangeResidues,
     series::HypergeometricSeries,
 };
 
-/// Evaluates a program, reducing by division after each step.
-pub fn reference_residue(program: &ResidueProgram, modulus: &Modulus) -> u64 {
+/// Evaluates an expression, reducing by division after each step.
+pub fn reference_residue(expression: &ResidueExpression, modulus: &Modulus) -> u64 {
     let m = Integer::from(modulus.value());
     let mut stack: Vec<Integer> = Vec::new();
-    for step in program.steps() {
-        // A validated program always has its operands.
+    for step in expression.steps() {
+        // A validated expression always has its operands.
         let mut operand = || stack.pop().unwrap_or_default();
         let value = match step {
             ResidueOp::Constant(value) => value.clone(),

@@ -1,11 +1,12 @@
-//! Tests the CPU residues of programs and series against GMP, for arbitrary moduli, sizes and splits.
+//! Tests the CPU residues of expressions and series against GMP, for arbitrary moduli, sizes and splits.
 
 use compute::{
     control::Control,
     residues::{
         COEFFICIENTS_MAX, DensePolynomial, HypergeometricSeries, INDEX_END_MAX, Modulus, ModulusError,
-        RangeResidues, ResidueOp, ResidueProgram, ResidueProgramError, SeriesError, SeriesResiduesError,
-        is_prime, random_primes, reference_residue, reference_series_residues, residues, series_residues,
+        RangeResidues, ResidueExpression, ResidueExpressionError, ResidueOp, SeriesError,
+        SeriesResiduesError, is_prime, random_primes, reference_residue, reference_series_residues, residues,
+        series_residues,
     },
 };
 use proptest::prelude::*;
@@ -30,7 +31,7 @@ fn moduli() -> impl Strategy<Value = Modulus> {
     value.prop_map(|value| Modulus::new(value).unwrap())
 }
 
-fn programs() -> impl Strategy<Value = ResidueProgram> {
+fn expressions() -> impl Strategy<Value = ResidueExpression> {
     let step = prop_oneof![
         3 => integers(4).prop_map(ResidueOp::Constant),
         1 => Just(ResidueOp::Add),
@@ -55,7 +56,7 @@ fn programs() -> impl Strategy<Value = ResidueProgram> {
             }
         }
         valid_steps.extend(std::iter::repeat_n(ResidueOp::Add, stack_len - 1));
-        ResidueProgram::new(valid_steps).unwrap()
+        ResidueExpression::new(valid_steps).unwrap()
     })
 }
 
@@ -90,14 +91,14 @@ proptest! {
     }
 
     #[test]
-    fn programs_have_the_residues_that_gmp_gives(
-        programs in proptest::collection::vec(programs(), 0..4),
+    fn expressions_have_the_residues_that_gmp_gives(
+        expressions in proptest::collection::vec(expressions(), 0..4),
         moduli in proptest::collection::vec(moduli(), 0..20),
     ) {
-        let rows = residues(&programs, &moduli, &Control::default()).unwrap();
-        prop_assert_eq!(rows.len(), programs.len());
-        for (program, row) in programs.iter().zip(&rows) {
-            let known: Vec<u64> = moduli.iter().map(|modulus| reference_residue(program, modulus)).collect();
+        let rows = residues(&expressions, &moduli, &Control::default()).unwrap();
+        prop_assert_eq!(rows.len(), expressions.len());
+        for (expression, row) in expressions.iter().zip(&rows) {
+            let known: Vec<u64> = moduli.iter().map(|modulus| reference_residue(expression, modulus)).collect();
             prop_assert_eq!(row, &known);
         }
     }
@@ -151,13 +152,13 @@ fn huge_powers_are_distinguished_by_their_residues() {
     let power =
         |base: u32, exponent: u64| [ResidueOp::Constant(base.into()), ResidueOp::Power(exponent.into())];
     let difference = |left: [ResidueOp; 2], right: [ResidueOp; 2]| {
-        ResidueProgram::new(left.into_iter().chain(right).chain([ResidueOp::Subtract]).collect()).unwrap()
+        ResidueExpression::new(left.into_iter().chain(right).chain([ResidueOp::Subtract]).collect()).unwrap()
     };
-    let programs = [
+    let expressions = [
         difference(power(2, 1_000_000_000_000_000), power(3, 630_929_753_571_457)),
         difference(power(4, u64::MAX / 2), power(2, u64::MAX - 1)),
     ];
-    let rows = residues(&programs, &random_primes(b"towers", 10), &Control::default()).unwrap();
+    let rows = residues(&expressions, &random_primes(b"towers", 10), &Control::default()).unwrap();
     assert!(rows[0].iter().all(|residue| *residue != 0));
     assert_eq!(rows[1], [0; 10]);
 }
@@ -193,16 +194,16 @@ fn out_of_bounds_inputs_are_rejected_with_their_value() {
     let found = series_residues(&HypergeometricSeries::factorials(), beyond, &[], &Control::default());
     assert_eq!(found, Err(SeriesResiduesError::Series(SeriesError::TermRange { first, end })));
     let one = || ResidueOp::Constant(Integer::from(1));
-    assert_eq!(ResidueProgram::new(vec![one(), ResidueOp::Add]), Err(ResidueProgramError::Operands(1)));
-    assert_eq!(ResidueProgram::new(vec![one(), one()]), Err(ResidueProgramError::Results(2)));
-    assert_eq!(ResidueProgram::new(Vec::new()), Err(ResidueProgramError::Results(0)));
+    assert_eq!(ResidueExpression::new(vec![one(), ResidueOp::Add]), Err(ResidueExpressionError::Operands(1)));
+    assert_eq!(ResidueExpression::new(vec![one(), one()]), Err(ResidueExpressionError::Results(2)));
+    assert_eq!(ResidueExpression::new(Vec::new()), Err(ResidueExpressionError::Results(0)));
     assert_eq!(
-        ResidueProgram::new(vec![one(), ResidueOp::Power(Integer::from(-1))]),
-        Err(ResidueProgramError::Exponent(1))
+        ResidueExpression::new(vec![one(), ResidueOp::Power(Integer::from(-1))]),
+        Err(ResidueExpressionError::Exponent(1))
     );
-    assert_eq!(ResidueProgram::new(vec![one(); 70_000]), Err(ResidueProgramError::Steps(70_000)));
+    assert_eq!(ResidueExpression::new(vec![one(); 70_000]), Err(ResidueExpressionError::Steps(70_000)));
     let long = ResidueOp::Constant(Integer::from(1) << (1 << 26));
-    assert_eq!(ResidueProgram::new(vec![long]), Err(ResidueProgramError::Bits((1 << 26) + 1)));
+    assert_eq!(ResidueExpression::new(vec![long]), Err(ResidueExpressionError::Bits((1 << 26) + 1)));
 }
 
 #[test]
@@ -213,5 +214,5 @@ fn a_cancelled_computation_stops() {
     let found = series_residues(&HypergeometricSeries::chudnovsky(), 1..INDEX_END_MAX, &primes, &control);
     assert!(matches!(found, Err(SeriesResiduesError::Cancelled(_))));
     let long = vec![ResidueOp::Constant(Integer::from(3)), ResidueOp::Power(Integer::from(1) << 10_000_000)];
-    assert!(residues(&[ResidueProgram::new(long).unwrap()], &primes, &control).is_err());
+    assert!(residues(&[ResidueExpression::new(long).unwrap()], &primes, &control).is_err());
 }

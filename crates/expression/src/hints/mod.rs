@@ -1,4 +1,4 @@
-//! Suggests corrections for notation from other programs, spreadsheets and books. One catalogue serves
+//! Suggests corrections for notation from other software, spreadsheets and books. One catalogue serves
 //! expressions, job files and settings.
 //!
 //! The grammar does not depend on the hints. After a syntax error the input is examined again, and a matching

@@ -1,4 +1,4 @@
-//! Suggests corrections for the names that other programs use for functions, constants and operators.
+//! Suggests corrections for the names that other software uses for functions, constants and operators.
 
 use std::ops::Range;
 

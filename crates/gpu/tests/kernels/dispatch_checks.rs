@@ -3,7 +3,7 @@
 
 use compute::{
     control::Control,
-    residues::{HypergeometricSeries, ResidueOp, ResidueProgram, random_primes},
+    residues::{HypergeometricSeries, ResidueExpression, ResidueOp, random_primes},
 };
 use gpu::{DeviceDrill, GpuAdapter, GpuEngine, GpuError, ReceiptFault, Variant};
 use job::{
@@ -33,10 +33,11 @@ fn true_range(engine: &GpuEngine) -> Result<(), GpuError> {
     run(engine, &range("n > 0", 1, 1000))
 }
 
-fn programs(engine: &GpuEngine) -> Result<(), GpuError> {
-    let program = ResidueProgram::new(vec![ResidueOp::Constant(3.into()), ResidueOp::Power(999.into())]);
+fn expressions(engine: &GpuEngine) -> Result<(), GpuError> {
+    let expression =
+        ResidueExpression::new(vec![ResidueOp::Constant(3.into()), ResidueOp::Power(999.into())]);
     engine
-        .residues(&[program.expect("a program")], &random_primes(b"drill", 3), &Control::default())
+        .residues(&[expression.expect("an expression")], &random_primes(b"drill", 3), &Control::default())
         .map(drop)
 }
 
@@ -72,7 +73,7 @@ fn assert_mismatch(change: fn(&mut [u32]), call: KernelCall, kernel: &str, words
 
 #[test]
 fn the_output_of_an_earlier_dispatch_is_not_taken_for_that_of_a_skipped_one() {
-    for call in [digits, true_range, programs, series, product] {
+    for call in [digits, true_range, expressions, series, product] {
         for (_, engine) in drilled(DeviceDrill::SkippedSubmission(2)) {
             call(&engine).expect("the first submission runs");
             let error = call(&engine).expect_err("the second is skipped");
@@ -117,6 +118,6 @@ fn a_sample_finds_wrong_sums_and_residues() {
     let in_each_residue = |words: &mut [u32]| words.iter_mut().step_by(2).for_each(|word| *word ^= 1);
     assert_mismatch(in_each_sum, digits, "digit_extraction", "the CPU gives");
     assert_mismatch(in_each_sum, series, "series_residues", "the CPU gives");
-    assert_mismatch(in_each_residue, programs, "residues", "the CPU gives");
+    assert_mismatch(in_each_residue, expressions, "residues", "the CPU gives");
     assert_mismatch(|words| words[0] ^= 1, true_range, "range_check", "the CPU gives");
 }

@@ -4,7 +4,7 @@
 use compute::{
     control::Control,
     engine,
-    range_check::{RangeProgram, Width, range_check},
+    range_check::{RangeCode, Width, range_check},
 };
 use expression::parse_body;
 use gpu::{GpuEngine, GpuError, check_in_one_dispatch};
@@ -23,8 +23,8 @@ use wire::formula::Formula;
 
 use crate::adapters::engines;
 
-fn program(body: &str) -> RangeProgram {
-    RangeProgram::compile(&parse_body(body, "n").expect("a body")).expect("a kernel")
+fn code(body: &str) -> RangeCode {
+    RangeCode::compile(&parse_body(body, "n").expect("a body")).expect("a kernel")
 }
 
 pub(crate) fn range(body: &str, first: i128, last: i128) -> Task {
@@ -55,13 +55,13 @@ fn on_cpu(task: &Task) -> RangeAnswer {
 
 /// Compares one dispatch of the kernel with the CPU reference.
 fn compare(engine: &GpuEngine, body: &str, width: Width, first: i128, values: u32) {
-    let program = program(body);
-    let found = check_in_one_dispatch(engine, &program, width, first, values).expect("the device works");
+    let code = code(body);
+    let found = check_in_one_dispatch(engine, &code, width, first, values).expect("the device works");
     let mut sum = 0_u128;
     let mut first_false = None;
     let mut deferred = Vec::new();
     for value in first..first + i128::from(values) {
-        match range_check(&program, width, value) {
+        match range_check(&code, width, value) {
             Some((is_true, term)) => {
                 sum = sum.wrapping_add(term);
                 first_false = first_false.or(Some(value).filter(|_| !is_true));
@@ -141,12 +141,12 @@ fn random_bodies(count: usize) -> Vec<(String, i128)> {
 fn the_cpu_reference_matches_the_general_evaluator_or_defers() {
     let mut settled = 0;
     for (body, first) in random_bodies(3000) {
-        let program = program(&body);
+        let code = code(&body);
         for value in first..first + 3 {
             let known = on_cpu(&range(&body, value, value));
             let mut sums = Vec::new();
-            for width in Width::ALL.into_iter().filter(|width| *width >= program.least_width(value, value)) {
-                let Some((is_true, term)) = range_check(&program, width, value) else {
+            for width in Width::ALL.into_iter().filter(|width| *width >= code.least_width(value, value)) {
+                let Some((is_true, term)) = range_check(&code, width, value) else {
                     continue;
                 };
                 settled += 1;
@@ -168,7 +168,7 @@ fn every_kernel_matches_the_cpu_reference() {
     for engine in engines() {
         for (body, first) in &bodies {
             let last = first.checked_add(70).expect("no overflow");
-            let narrowest = program(body).least_width(*first, last);
+            let narrowest = code(body).least_width(*first, last);
             for width in Width::ALL.into_iter().filter(|width| *width >= narrowest) {
                 compare(engine, body, width, *first, 70);
             }

@@ -4,9 +4,8 @@
 use compute::{
     control::Control,
     residues::{
-        DensePolynomial, HypergeometricSeries, INDEX_END_MAX, Modulus, RangeResidues, ResidueOp,
-        ResidueProgram, random_primes, reference_residue, reference_series_residues, residues,
-        series_residues,
+        DensePolynomial, HypergeometricSeries, INDEX_END_MAX, Modulus, RangeResidues, ResidueExpression,
+        ResidueOp, random_primes, reference_residue, reference_series_residues, residues, series_residues,
     },
 };
 use gpu::GpuError;
@@ -37,9 +36,9 @@ fn integers(words: usize) -> impl Strategy<Value = Integer> {
         .prop_map(|(magnitude, is_negative)| if is_negative { -magnitude } else { magnitude })
 }
 
-/// Generates random programs. Steps without enough operands are dropped, and the values left on the stack are
+/// Generates random expressions. Steps without enough operands are dropped, and the values left on the stack are
 /// added up.
-fn programs() -> impl Strategy<Value = ResidueProgram> {
+fn expressions() -> impl Strategy<Value = ResidueExpression> {
     let step = prop_oneof![
         3 => integers(4).prop_map(ResidueOp::Constant),
         1 => Just(ResidueOp::Add),
@@ -63,7 +62,7 @@ fn programs() -> impl Strategy<Value = ResidueProgram> {
             }
         }
         valid_steps.extend(std::iter::repeat_n(ResidueOp::Add, depth - 1));
-        ResidueProgram::new(valid_steps).expect("a program")
+        ResidueExpression::new(valid_steps).expect("an expression")
     })
 }
 
@@ -91,17 +90,17 @@ fn series() -> impl Strategy<Value = HypergeometricSeries> {
 }
 
 #[test]
-fn program_residues_match_gmp() {
-    let programs = generate(proptest::collection::vec(programs(), 300));
+fn expression_residues_match_gmp() {
+    let expressions = generate(proptest::collection::vec(expressions(), 300));
     let moduli = moduli();
-    let known: Vec<Vec<u64>> = programs
+    let known: Vec<Vec<u64>> = expressions
         .iter()
-        .map(|program| moduli.iter().map(|modulus| reference_residue(program, modulus)).collect())
+        .map(|expression| moduli.iter().map(|modulus| reference_residue(expression, modulus)).collect())
         .collect();
     for engine in engines() {
         let control = Control::default();
         assert_eq!(
-            engine.residues(&programs, &moduli, &control).expect("works"),
+            engine.residues(&expressions, &moduli, &control).expect("works"),
             known,
             "{}",
             engine.variant()
@@ -111,21 +110,21 @@ fn program_residues_match_gmp() {
 }
 
 #[test]
-fn odd_counts_of_programs_and_moduli_are_all_computed() {
-    let programs = generate(proptest::collection::vec(programs(), 65));
+fn odd_counts_of_expressions_and_moduli_are_all_computed() {
+    let expressions = generate(proptest::collection::vec(expressions(), 65));
     let primes = random_primes(b"counts", 65);
     for engine in engines() {
-        for (program_count, modulus_count) in
+        for (expression_count, modulus_count) in
             [(0, 3), (3, 0), (1, 1), (1, 63), (1, 64), (1, 65), (63, 1), (64, 1), (65, 2)]
         {
-            let programs = &programs[..program_count];
+            let expressions = &expressions[..expression_count];
             let primes = &primes[..modulus_count];
-            let expected = residues(programs, primes, &Control::default()).expect("not cancelled");
-            let found = engine.residues(programs, primes, &Control::default()).expect("works");
+            let expected = residues(expressions, primes, &Control::default()).expect("not cancelled");
+            let found = engine.residues(expressions, primes, &Control::default()).expect("works");
             assert_eq!(
                 found,
                 expected,
-                "{program_count} programs, {modulus_count} moduli, {}",
+                "{expression_count} expressions, {modulus_count} moduli, {}",
                 engine.variant()
             );
         }
@@ -133,22 +132,23 @@ fn odd_counts_of_programs_and_moduli_are_all_computed() {
 }
 
 #[test]
-fn programs_beyond_the_kernel_limits_are_computed_correctly() {
+fn expressions_beyond_the_kernel_limits_are_computed_correctly() {
     let one = || ResidueOp::Constant(Integer::from(1));
     let deep: Vec<ResidueOp> =
         (0..40).map(|_| one()).chain(std::iter::repeat_n(ResidueOp::Add, 39)).collect();
     let costly = vec![ResidueOp::Constant(Integer::from(3)), ResidueOp::Power(Integer::from(1) << 20_000)];
-    let programs = [deep, vec![one()], costly].map(|steps| ResidueProgram::new(steps).expect("a program"));
+    let expressions =
+        [deep, vec![one()], costly].map(|steps| ResidueExpression::new(steps).expect("an expression"));
     let primes = random_primes(b"room", 3);
-    let expected = residues(&programs, &primes, &Control::default()).expect("not cancelled");
+    let expected = residues(&expressions, &primes, &Control::default()).expect("not cancelled");
     assert_eq!(expected[0], [40, 40, 40]);
     for engine in engines() {
-        assert_eq!(engine.residues(&programs, &primes, &Control::default()).expect("works"), expected);
+        assert_eq!(engine.residues(&expressions, &primes, &Control::default()).expect("works"), expected);
     }
 }
 
 #[test]
-fn programs_with_the_longest_loops_match_gmp() {
+fn expressions_with_the_longest_loops_match_gmp() {
     let constant = || ResidueOp::Constant(Integer::from(3));
     let many_steps = |count| std::iter::once(constant()).chain(vec![ResidueOp::Negate; count]).collect();
     let long_power = |bits: u32| vec![constant(), ResidueOp::Power(Integer::from(1) << bits)];
@@ -157,11 +157,12 @@ fn programs_with_the_longest_loops_match_gmp() {
         |steps, bits: u32| [many_steps(steps), vec![ResidueOp::Power(Integer::from(1) << bits)]].concat();
     let steps = [many_steps(3400), many_steps(30_000), long_power(15_000)];
     let steps = steps.into_iter().chain((0..8).map(|steps| late_power(steps, 15_000)));
-    let programs: Vec<_> = steps.map(|steps| ResidueProgram::new(steps).expect("a program")).collect();
+    let expressions: Vec<_> =
+        steps.map(|steps| ResidueExpression::new(steps).expect("an expression")).collect();
     for primes in [1, 64].map(|count| random_primes(b"loops", count)) {
-        let expected = residues(&programs, &primes, &Control::default()).expect("not cancelled");
+        let expected = residues(&expressions, &primes, &Control::default()).expect("not cancelled");
         for engine in engines() {
-            assert_eq!(engine.residues(&programs, &primes, &Control::default()).expect("works"), expected);
+            assert_eq!(engine.residues(&expressions, &primes, &Control::default()).expect("works"), expected);
         }
     }
 }

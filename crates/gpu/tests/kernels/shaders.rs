@@ -121,9 +121,9 @@ fn struct_layouts_match_the_host() {
         assert_eq!(layout(&words, "Results").0, 128);
         let residues = parsed(Shader::Residues, variant);
         let batch = [
-            ("programs", 0),
+            ("expressions", 0),
             ("moduli", 4),
-            ("programs_at", 8),
+            ("expressions_at", 8),
             ("steps_at", 12),
             ("words_at", 16),
             ("unused", 20),

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use compute::{
     control::Control,
     product,
-    range_check::{RangeProgram, Width, range_check},
+    range_check::{RangeCode, Width, range_check},
     residues::{
-        self, HypergeometricSeries, Modulus, ResidueOp, ResidueProgram, SeriesResiduesError, random_primes,
+        self, HypergeometricSeries, Modulus, ResidueExpression, ResidueOp, SeriesResiduesError, random_primes,
     },
 };
 use expression::parse_body;
@@ -163,7 +163,7 @@ fn expression_residues(engine: MeasuredEngine<'_>) -> Result<KernelRate, Measure
     let primes = primes();
     let power_plus_one = |base: u64| {
         let power = ResidueOp::Power(1_000_000_000_000_000_u64.into());
-        ResidueProgram::new(vec![
+        ResidueExpression::new(vec![
             ResidueOp::Constant(base.into()),
             power,
             ResidueOp::Constant(1.into()),
@@ -213,7 +213,7 @@ fn ranges(engine: MeasuredEngine<'_>) -> Result<Vec<KernelRate>, MeasureError> {
     })?;
     let mut measurements = vec![KernelRate::new(rate, None)];
     if let MeasuredEngine::Cpu(pool) = engine
-        && let Some(code) = parse_body(RANGE_BODY, "n").ok().and_then(|body| RangeProgram::compile(&body))
+        && let Some(code) = parse_body(RANGE_BODY, "n").ok().and_then(|body| RangeCode::compile(&body))
     {
         let items_per_s = best_rate(sizes, |last| {
             pool.install(|| run_twin(&code, last));
@@ -224,7 +224,7 @@ fn ranges(engine: MeasuredEngine<'_>) -> Result<Vec<KernelRate>, MeasureError> {
     Ok(measurements)
 }
 
-fn run_twin(code: &RangeProgram, last: u64) {
+fn run_twin(code: &RangeCode, last: u64) {
     let sums = (0..=last / CHUNK_VALUES).into_par_iter().map(|chunk| {
         let first = 1 + chunk * CHUNK_VALUES;
         let values = i128::from(first)..=last.min(first + CHUNK_VALUES - 1).into();

@@ -1,11 +1,11 @@
-//! Represents an integer expression as a stack program, which is validated once and can then be evaluated
+//! Represents an integer expression in postfix form, which is validated once and can then be evaluated
 //! modulo any number of moduli.
 
 use rug::Integer;
 
 pub const STEPS_MAX: usize = 1 << 16;
-/// The maximum total bit length of a program's constants and exponents.
-pub const PROGRAM_BITS_MAX: u64 = 1 << 26;
+/// The maximum total bit length of an expression's constants and exponents.
+pub const EXPRESSION_BITS_MAX: u64 = 1 << 26;
 
 /// An instruction. It pops its operands from the stack and pushes its result. With two operands, b is the top
 /// of the stack and a is below it.
@@ -25,38 +25,38 @@ pub enum ResidueOp {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ResidueProgramError {
-    #[error("step {0} of the program has too few operands; push them in earlier steps")]
+pub enum ResidueExpressionError {
+    #[error("step {0} of the expression has too few operands; push them in earlier steps")]
     Operands(usize),
-    /// The program does not leave exactly one value on the stack.
-    #[error("the program leaves {0} values but must leave one; combine them or remove steps")]
+    /// The expression does not leave exactly one value on the stack.
+    #[error("the expression leaves {0} values but must leave one; combine them or remove steps")]
     Results(usize),
-    #[error("step {0} of the program has a negative exponent; use an exponent of at least 0")]
+    #[error("step {0} of the expression has a negative exponent; use an exponent of at least 0")]
     Exponent(usize),
-    #[error("the program has {0} steps, more than the limit of {STEPS_MAX}; split it")]
+    #[error("the expression has {0} steps, more than the limit of {STEPS_MAX}; split it")]
     Steps(usize),
     #[error(
-        "the constants of the program total {0} bits, more than the limit of {PROGRAM_BITS_MAX}; split it"
+        "the constants of the expression total {0} bits, more than the limit of {EXPRESSION_BITS_MAX}; split it"
     )]
     Bits(u64),
 }
 
-/// A validated program: every step has its operands, and exactly one value remains.
+/// A validated expression: every step has its operands, and exactly one value remains.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ResidueProgram {
+pub struct ResidueExpression {
     steps: Vec<ResidueOp>,
     depth: usize,
     products: u64,
 }
 
-impl ResidueProgram {
+impl ResidueExpression {
     /// Validates the steps.
     ///
     /// # Errors
-    /// [`ResidueProgramError`] for the first violation.
-    pub fn new(steps: Vec<ResidueOp>) -> Result<Self, ResidueProgramError> {
+    /// [`ResidueExpressionError`] for the first violation.
+    pub fn new(steps: Vec<ResidueOp>) -> Result<Self, ResidueExpressionError> {
         if steps.len() > STEPS_MAX {
-            return Err(ResidueProgramError::Steps(steps.len()));
+            return Err(ResidueExpressionError::Steps(steps.len()));
         }
         let mut stack_len = 0_usize;
         let mut depth = 0;
@@ -68,23 +68,23 @@ impl ResidueProgram {
                 ResidueOp::Negate | ResidueOp::Power(_) => 1,
                 ResidueOp::Add | ResidueOp::Subtract | ResidueOp::Multiply => 2,
             };
-            stack_len = stack_len.checked_sub(operands).ok_or(ResidueProgramError::Operands(number))? + 1;
+            stack_len = stack_len.checked_sub(operands).ok_or(ResidueExpressionError::Operands(number))? + 1;
             depth = depth.max(stack_len);
             match step {
                 ResidueOp::Constant(value) => bits += u64::from(value.significant_bits()),
                 ResidueOp::Power(exponent) if *exponent < 0 => {
-                    return Err(ResidueProgramError::Exponent(number));
+                    return Err(ResidueExpressionError::Exponent(number));
                 }
                 ResidueOp::Power(exponent) => bits += u64::from(exponent.significant_bits()),
                 _ => {}
             }
-            if bits > PROGRAM_BITS_MAX {
-                return Err(ResidueProgramError::Bits(bits));
+            if bits > EXPRESSION_BITS_MAX {
+                return Err(ResidueExpressionError::Bits(bits));
             }
             products += step_products(step);
         }
         if stack_len != 1 {
-            return Err(ResidueProgramError::Results(stack_len));
+            return Err(ResidueExpressionError::Results(stack_len));
         }
         Ok(Self { steps, depth, products })
     }

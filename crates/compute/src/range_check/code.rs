@@ -1,4 +1,4 @@
-//! Defines the kernel's programs, which use one accumulator and a stack, and their encoding for the GPU.
+//! Defines the kernel's code, which uses one accumulator and a stack, and its encoding for the GPU.
 //!
 //! A binary instruction has one of two forms. In the first, the left operand is in the accumulator and the
 //! right one is a constant or the variable. In the second, the right operand is in the accumulator and the
@@ -36,7 +36,7 @@ pub(super) enum RangeOp {
 pub(super) enum OperandSource {
     /// The right operand is in the accumulator, and the left one is popped from the stack.
     Stack,
-    /// An index into the program's constants.
+    /// An index into the code's constants.
     Constant(usize),
     Variable,
 }
@@ -92,7 +92,7 @@ pub(super) struct ConstantDivisor {
 
 /// The compiled body of a range.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct RangeProgram {
+pub struct RangeCode {
     pub(super) instructions: Vec<RangeInstruction>,
     pub(super) constants: Vec<i128>,
     pub(super) divisors: Vec<ConstantDivisor>,
@@ -101,8 +101,8 @@ pub struct RangeProgram {
 /// The bit length assumed for a value that has no known bound.
 const UNBOUNDED_BITS: u64 = 1 << 32;
 
-impl RangeProgram {
-    /// Returns whether the program needs more than sums, products, powers and division by constants. If not,
+impl RangeCode {
+    /// Returns whether the code needs more than sums, products, powers and division by constants. If not,
     /// a smaller kernel without the other operations is used.
     pub fn uses_number_theory(&self) -> bool {
         self.instructions.iter().any(|instruction| {
@@ -125,7 +125,7 @@ impl RangeProgram {
         Width::of_bits(bits).max(self.least_width(first, last))
     }
 
-    /// Returns the narrowest width that fits the constants and a variable in `first..=last`. The program must
+    /// Returns the narrowest width that fits the constants and a variable in `first..=last`. The code must
     /// not run at a narrower width.
     pub fn least_width(&self, first: i128, last: i128) -> Width {
         let numbers = self.constants.iter().copied().chain([first, last]);
@@ -209,7 +209,7 @@ impl RangeProgram {
         u32::try_from(self.instructions.len()).unwrap_or(u32::MAX)
     }
 
-    /// Encodes the program for the kernel: instructions, then constants, then divisors.
+    /// Encodes the code for the kernel: instructions, then constants, then divisors.
     pub fn to_words(&self) -> Vec<u32> {
         let mut words = Vec::with_capacity(2 * self.instructions.len() + 8 * self.constants.len());
         for instruction in &self.instructions {

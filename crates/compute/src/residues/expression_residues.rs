@@ -10,7 +10,7 @@ use rug::{Integer, integer::Order};
 
 use super::{
     modulus::{Modulus, product, sum},
-    program::{ResidueOp, ResidueProgram},
+    postfix::{ResidueExpression, ResidueOp},
 };
 use crate::control::{Cancelled, Control};
 
@@ -19,23 +19,23 @@ const LANES: usize = 8;
 /// The maximum number of products between cancellation checks, which takes a few milliseconds.
 const PRODUCTS_PER_CHECK: u64 = 1 << 18;
 
-/// Evaluates each program modulo each of `moduli`, on the caller's rayon pool. Returns one row per program,
+/// Evaluates each expression modulo each of `moduli`, on the caller's rayon pool. Returns one row per expression,
 /// in the order of `moduli`.
 ///
 /// # Errors
 /// [`Cancelled`] if `control` is cancelled.
 pub fn residues(
-    programs: &[ResidueProgram],
+    expressions: &[ResidueExpression],
     moduli: &[Modulus],
     control: &Control,
 ) -> Result<Vec<Vec<u64>>, Cancelled> {
     let groups = moduli.len().div_ceil(LANES) as u64;
-    let total = groups * programs.len() as u64;
+    let total = groups * expressions.len() as u64;
     let done = AtomicU64::new(0);
-    programs
+    expressions
         .par_iter()
-        .map(|program| {
-            let limbs = LimbProgram::of(program);
+        .map(|expression| {
+            let limbs = LimbExpression::of(expression);
             let rows: Result<Vec<Vec<u64>>, Cancelled> = moduli
                 .par_chunks(LANES)
                 .map(|moduli| {
@@ -55,20 +55,20 @@ pub fn residues(
         .collect()
 }
 
-/// Evaluates one program modulo a few interleaved moduli on the calling thread, without reporting progress.
+/// Evaluates one expression modulo a few interleaved moduli on the calling thread, without reporting progress.
 ///
 /// # Errors
 /// [`Cancelled`] if `control` is cancelled.
 pub(crate) fn interleaved_residues<const N: usize>(
-    program: &ResidueProgram,
+    expression: &ResidueExpression,
     moduli: &[Modulus; N],
     control: &Control,
 ) -> Result<[u64; N], Cancelled> {
-    LimbProgram::of(program).run(moduli, control)
+    LimbExpression::of(expression).run(moduli, control)
 }
 
-/// A program whose constants and exponents are split into limbs.
-struct LimbProgram<'p>(Vec<WordStep<'p>>);
+/// An expression whose constants and exponents are split into limbs.
+struct LimbExpression<'p>(Vec<WordStep<'p>>);
 
 enum WordStep<'p> {
     /// The limbs of the magnitude, most significant first.
@@ -85,9 +85,9 @@ fn words(value: &Integer) -> Vec<u64> {
     value.to_digits(Order::Msf)
 }
 
-impl<'p> LimbProgram<'p> {
-    fn of(program: &'p ResidueProgram) -> Self {
-        let steps = program.steps().iter().map(|step| match step {
+impl<'p> LimbExpression<'p> {
+    fn of(expression: &'p ResidueExpression) -> Self {
+        let steps = expression.steps().iter().map(|step| match step {
             ResidueOp::Constant(value) => WordStep::Constant { words: words(value), is_negative: *value < 0 },
             ResidueOp::Power(exponent) => WordStep::Power(words(exponent)),
             other => WordStep::Other(other),
@@ -113,7 +113,7 @@ impl<'p> LimbProgram<'p> {
                     stack.push(lanes.difference(&[0; N], &value));
                 }
                 WordStep::Other(step) => {
-                    // A validated program always has its operands.
+                    // A validated expression always has its operands.
                     let right = stack.pop().unwrap_or([0; N]);
                     let left = stack.pop().unwrap_or([0; N]);
                     stack.push(match step {
