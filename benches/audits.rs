@@ -123,8 +123,8 @@ fn measure(name: &str, arguments: &AuditBenchArgs) -> Result<Measurement, Box<dy
         let pieces = witness.slices();
         for number in 0..AUDITS {
             let start = own_cpu_s()?;
-            let evidence = (&outcome[..], Some(&pieces[..]));
-            let finding = audit_with(&CpuSeriesSums, &task, formula, evidence, &[number; 32], &control)?;
+            let finding =
+                audit_with(&CpuSeriesSums, &task, formula, &outcome, Some(&pieces), &[number; 32], &control)?;
             audits.push(own_cpu_s()? - start);
             match finding {
                 AuditFinding::Passed { strength: Strength::ErrorBelow { log2 } } => {

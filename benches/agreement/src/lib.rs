@@ -163,10 +163,17 @@ fn wire(before: &[WorkerStatus], after: &[WorkerStatus], verdicts: u32) -> WireT
     }
 }
 
-/// Returns the points of a plot as pairs of batch size and worker count. Each point needs its own cluster.
-pub fn sweep() -> impl Iterator<Item = (u32, u32)> {
-    let of_batches = SWEEP_BATCHES.map(|batch| (batch, SWEEP_WORKERS[0]));
-    let of_workers = SWEEP_WORKERS.map(|workers| (1, workers));
+/// What one point of a plot is measured with.
+#[derive(Debug, Clone, Copy)]
+pub struct SweepSetting {
+    pub batch: u32,
+    pub workers: u32,
+}
+
+/// Returns the points of a plot. Each point needs its own cluster.
+pub fn sweep() -> impl Iterator<Item = SweepSetting> {
+    let of_batches = SWEEP_BATCHES.map(|batch| SweepSetting { batch, workers: SWEEP_WORKERS[0] });
+    let of_workers = SWEEP_WORKERS.map(|workers| SweepSetting { batch: 1, workers });
     of_batches.into_iter().chain(of_workers.into_iter().skip(1))
 }
 
@@ -177,7 +184,7 @@ pub fn sweep() -> impl Iterator<Item = (u32, u32)> {
 pub async fn point<C: BenchTarget>(
     cluster: &C,
     load: &Load,
-    (batch, workers): (u32, u32),
+    SweepSetting { batch, workers }: SweepSetting,
 ) -> Result<SweepPoint, C::Error> {
     let checks = (load.items.get() / SWEEP_DIVISOR).max(1).saturating_mul(batch.min(BATCHED_FACTOR));
     load::rate(cluster, (checks / 10).max(1), batch).await?;

@@ -143,9 +143,9 @@ async fn on_embedded(arguments: &BenchAgreement) -> Result<BenchReport, CommandE
     let stages = stages.map_err(BenchError::from)?;
     let mut sweep = Vec::new();
     if let Some(path) = &arguments.plot {
-        for parameters in agreement::sweep() {
-            let cluster = start(parameters.1).await?;
-            let point = point(&cluster.target(), arguments, parameters).await;
+        for setting in agreement::sweep() {
+            let cluster = start(setting.workers).await?;
+            let point = point(&cluster.target(), arguments, setting).await;
             cluster.stop().await;
             sweep.push(point?);
         }
@@ -158,10 +158,10 @@ async fn on_embedded(arguments: &BenchAgreement) -> Result<BenchReport, CommandE
 async fn point(
     target: &Target,
     arguments: &BenchAgreement,
-    parameters: (u32, u32),
+    setting: agreement::SweepSetting,
 ) -> Result<SweepPoint, CommandError> {
     let client = Client::connect(target).await?;
-    let point = agreement::point(&BenchClient(&client), &arguments.load, parameters).await?;
+    let point = agreement::point(&BenchClient(&client), &arguments.load, setting).await?;
     client.close().await;
     Ok(point)
 }

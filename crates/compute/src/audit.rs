@@ -78,7 +78,8 @@ pub fn audit(
         &CpuSeriesSums,
         task,
         formula,
-        (outcome, witness.as_ref().map(std::slice::from_ref)),
+        outcome,
+        witness.as_ref().map(std::slice::from_ref),
         seed,
         control,
     )
@@ -93,7 +94,8 @@ pub fn audit_with(
     sums: &dyn SeriesSums,
     task: &Task,
     formula: Formula,
-    (outcome, witness): (&[u8], Option<&[&[u8]]>),
+    outcome: &[u8],
+    witness: Option<&[&[u8]]>,
     seed: &[u8; 32],
     control: &Control,
 ) -> Result<AuditFinding, AuditError> {

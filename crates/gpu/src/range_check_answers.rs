@@ -2,7 +2,10 @@
 //! `range_check` kernel on a body of its own. Together the bodies use every instruction. Results are compared with the CPU
 //! reference.
 
-use compute::range_check::{RangeCode, Width, range_check};
+use compute::{
+    expression::BodyValue,
+    range_check::{RangeCode, Width, range_check},
+};
 use expression::parse_body;
 
 use super::{
@@ -57,7 +60,7 @@ impl GpuEngine {
         let mut left = 0;
         for value in first..=first + i128::from(VALUES - 1) {
             match range_check(code, width, value) {
-                Some((is_true, term)) => {
+                Some(BodyValue { is_true, term }) => {
                     sum = sum.wrapping_add(term);
                     first_false = first_false.or(Some(value).filter(|_| !is_true));
                 }
@@ -92,7 +95,7 @@ mod tests {
             let answers: Vec<_> = FIRSTS
                 .into_iter()
                 .flat_map(|first| first..=first + i128::from(VALUES - 1))
-                .map(|value| range_check(code, Width::Four, value).map(|(is_true, _)| is_true))
+                .map(|value| range_check(code, Width::Four, value).map(|body| body.is_true))
                 .collect();
             for kind in [None, Some(true), Some(false)] {
                 assert!(answers.contains(&kind), "{kind:?}");

@@ -84,9 +84,9 @@ impl Executor {
         let sums =
             AuditSummer { gpus: (work.engine == Engine::Gpu).then_some(&*self.gpus), used: Mutex::default() };
         let witness: Option<&[u8]> = witness.as_deref();
-        let evidence = (&**outcome, witness.as_ref().map(std::slice::from_ref));
-        let finding =
-            self.on_pool(|| audit::audit_with(&sums, task, order.formula, evidence, &seed, &work.control));
+        let slices = witness.as_ref().map(std::slice::from_ref);
+        let finding = self
+            .on_pool(|| audit::audit_with(&sums, task, order.formula, outcome, slices, &seed, &work.control));
         let finding = finding.map_err(|error| match error {
             audit::AuditError::Cancelled(_) => NotComputed::Cancelled,
             audit::AuditError::Impossible(reason) => NotComputed::Failed(reason),

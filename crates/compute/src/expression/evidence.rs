@@ -108,6 +108,14 @@ impl EvidenceSink for DigestEvidence {
     }
 }
 
+/// The result of a range's body at one value of its variable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BodyValue {
+    pub is_true: bool,
+    /// The contribution to the range's sum.
+    pub term: u128,
+}
+
 /// The checksum state of a range body at one value of the variable.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MixedEvidence(u64);

@@ -9,7 +9,7 @@ use expression::{BinaryOperator, Comparison, Expression, Function, PostfixStep, 
 
 use super::{
     circuit::{Atom, Circuit, Truth},
-    evidence::MixedEvidence,
+    evidence::{BodyValue, MixedEvidence},
     prime::is_prime_u64,
 };
 
@@ -60,14 +60,13 @@ impl FastBody {
         Some(Self { atoms })
     }
 
-    /// Returns the body's result at `variable` and its contribution to the range's sum, or `None` if the fast
-    /// path gives up.
+    /// Evaluates the body at `variable`. Returns `None` if the fast path gives up.
     pub(super) fn answer(
         &self,
         circuit: &Circuit,
         stack: &mut Vec<Truth>,
         variable: i128,
-    ) -> Option<(bool, u128)> {
+    ) -> Option<BodyValue> {
         let mut evidence = MixedEvidence::new(variable);
         let is_true = if let [Some(atom)] = self.atoms.as_slice() {
             atom.evaluate(variable, &mut evidence)?
@@ -80,7 +79,7 @@ impl FastBody {
             circuit.run(stack, evaluate).ok().filter(|truth: &Truth| !matches!(truth, Truth::Unknown(_)))?
                 == Truth::True
         };
-        Some((is_true, evidence.term()))
+        Some(BodyValue { is_true, term: evidence.term() })
     }
 }
 

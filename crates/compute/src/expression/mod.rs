@@ -74,7 +74,10 @@ use self::{
 };
 use crate::control::{Cancelled, Control};
 
-pub use self::range::{RangeScanner, ScanEnd, SegmentResult};
+pub use self::{
+    evidence::BodyValue,
+    range::{RangeScanner, ScanEnd, SegmentResult},
+};
 pub(crate) use self::{evidence::MixedEvidence, integers::IntegerAnswers, work::EvalStop};
 
 /// The evaluation settings of a task.

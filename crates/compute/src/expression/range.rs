@@ -17,7 +17,7 @@ use super::{
     AnswerRules,
     circuit::{Circuit, Truth, Uncertainty},
     evaluator::Evaluator,
-    evidence::{MixedEvidence, range_checksum},
+    evidence::{BodyValue, MixedEvidence, range_checksum},
     fast::FastBody,
     work::{EvalStop, WorkBudget},
 };
@@ -136,7 +136,9 @@ impl<'e> RangeScanner<'e> {
             let fast_result =
                 self.fast.as_ref().and_then(|fast| fast.answer(&self.circuit, &mut stack, value));
             let (truth, term) = match fast_result {
-                Some((is_true, term)) => (if is_true { Truth::True } else { Truth::False(None) }, term),
+                Some(BodyValue { is_true, term }) => {
+                    (if is_true { Truth::True } else { Truth::False(None) }, term)
+                }
                 None => match self.general(&mut stack, value) {
                     Ok(answer) => answer,
                     Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),

@@ -5,7 +5,10 @@ use super::{
     code::{OperandSource, RangeCode, RangeInstruction, RangeOp, STACK_MAX},
     wide::{Int256, Width},
 };
-use crate::{expression::MixedEvidence, residues::is_prime as is_prime_u64};
+use crate::{
+    expression::{BodyValue, MixedEvidence},
+    residues::is_prime as is_prime_u64,
+};
 
 /// The largest modulus of `powmod`.
 const MODULUS_MAX: u64 = u64::MAX >> 1;
@@ -20,10 +23,9 @@ struct RangeInterpreter {
     evidence: MixedEvidence,
 }
 
-/// Returns whether the body holds at `variable`, and the value's contribution to the range's sum. Returns
-/// `None` if the value is deferred to the general evaluator. `width` must be at least
-/// [`RangeCode::least_width`] for the value.
-pub fn range_check(code: &RangeCode, width: Width, variable: i128) -> Option<(bool, u128)> {
+/// Evaluates the body at `variable`. Returns `None` if the value is deferred to the general evaluator. `width` must be
+/// at least [`RangeCode::least_width`] for the value.
+pub fn range_check(code: &RangeCode, width: Width, variable: i128) -> Option<BodyValue> {
     let mut interpreter = RangeInterpreter {
         width,
         accumulator: Int256::ZERO,
@@ -43,7 +45,7 @@ pub fn range_check(code: &RangeCode, width: Width, variable: i128) -> Option<(bo
             other => interpreter.step(code, other, wide_variable)?,
         }
     }
-    Some((interpreter.booleans & 1 == 1, interpreter.evidence.term()))
+    Some(BodyValue { is_true: interpreter.booleans & 1 == 1, term: interpreter.evidence.term() })
 }
 
 impl RangeInterpreter {

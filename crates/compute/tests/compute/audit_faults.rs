@@ -143,8 +143,9 @@ fn trial(number: u64, computations: &[((Task, Formula), FaultFreeRun)]) -> (&'st
         ("stored outcome", outcome, witness)
     };
     let slices = witness.as_ref().map(Witness::slices);
-    let evidence = (&outcome[..], slices.as_deref());
-    let finding = audit_with(&CpuSeriesSums, task, *formula, evidence, &seed, &Control::default()).unwrap();
+    let finding =
+        audit_with(&CpuSeriesSums, task, *formula, &outcome, slices.as_deref(), &seed, &Control::default())
+            .unwrap();
     let result = match (outcome == baseline.outcome.to_bytes(), finding) {
         (true, AuditFinding::Passed { .. }) => TrialResult::RightAndPassed,
         (true, AuditFinding::Failed(_)) => TrialResult::RightAndFailed,

@@ -72,7 +72,7 @@ fn a_witness_audits_the_same_in_parts_and_concatenated() {
         let whole = witness.to_bytes();
         assert_eq!(witness.length_bytes(), whole.len() as u64);
         let by_parts = |outcome: &[u8], pieces: &[&[u8]]| {
-            audit_with(&CpuSeriesSums, &task, formula, (outcome, Some(pieces)), &[7; 32], &control).unwrap()
+            audit_with(&CpuSeriesSums, &task, formula, outcome, Some(pieces), &[7; 32], &control).unwrap()
         };
         let in_one = audit(&task, formula, &outcome, Some(&whole), &[7; 32], &control).unwrap();
         assert!(matches!(in_one, AuditFinding::Passed { .. }), "{in_one:?}");

@@ -51,10 +51,17 @@ fn a_gpu_audit_matches_a_cpu_audit() {
                 format!("{}{}", &text[..text.len() - 1], if text.ends_with('1') { "2" } else { "1" });
             for (text, is_correct) in [(&text, true), (&changed, false)] {
                 let outcome = Outcome::Digits(text.clone()).to_bytes();
-                let evidence = (outcome.as_slice(), Some(&pieces[..]));
                 let seed = [9; 32];
                 let control = Control::default();
-                let finding = audit_with(&GpuSeriesSums(engine), &task, formula, evidence, &seed, &control);
+                let finding = audit_with(
+                    &GpuSeriesSums(engine),
+                    &task,
+                    formula,
+                    &outcome,
+                    Some(&pieces),
+                    &seed,
+                    &control,
+                );
                 let reference = audit(&task, formula, &outcome, Some(&whole), &seed, &control);
                 assert_eq!(finding, reference, "{constant} by {formula}");
                 assert_eq!(matches!(finding, Ok(AuditFinding::Passed { .. })), is_correct);

@@ -4,6 +4,7 @@
 use compute::{
     control::Control,
     engine,
+    expression::BodyValue,
     range_check::{RangeCode, Width, range_check},
 };
 use expression::parse_body;
@@ -62,7 +63,7 @@ fn compare(engine: &GpuEngine, body: &str, width: Width, first: i128, values: u3
     let mut deferred = Vec::new();
     for value in first..first + i128::from(values) {
         match range_check(&code, width, value) {
-            Some((is_true, term)) => {
+            Some(BodyValue { is_true, term }) => {
                 sum = sum.wrapping_add(term);
                 first_false = first_false.or(Some(value).filter(|_| !is_true));
             }
@@ -146,7 +147,7 @@ fn the_cpu_reference_matches_the_general_evaluator_or_defers() {
             let known = on_cpu(&range(&body, value, value));
             let mut sums = Vec::new();
             for width in Width::ALL.into_iter().filter(|width| *width >= code.least_width(value, value)) {
-                let Some((is_true, term)) = range_check(&code, width, value) else {
+                let Some(BodyValue { is_true, term }) = range_check(&code, width, value) else {
                     continue;
                 };
                 settled += 1;

@@ -229,7 +229,7 @@ fn run_twin(code: &RangeCode, last: u64) {
         let first = 1 + chunk * CHUNK_VALUES;
         let values = i128::from(first)..=last.min(first + CHUNK_VALUES - 1).into();
         let terms = values.filter_map(|value| range_check(code, Width::One, value));
-        terms.fold(0_u128, |sum, (_, term)| sum.wrapping_add(term))
+        terms.fold(0_u128, |sum, body| sum.wrapping_add(body.term))
     });
     // Keeps the compiler from optimising the computation away.
     std::hint::black_box(sums.reduce(|| 0, u128::wrapping_add));
