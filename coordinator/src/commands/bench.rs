@@ -9,9 +9,9 @@ use ledger::{Durability, Ledger, LedgerBatch, LedgerError};
 use serde::Serialize;
 use transport::task;
 use wire::{
+    history::{RETIRED_BENCH_FIELD, SEALED_WARNING},
     identity::SecretKey,
     status::{JobProgress, WorkerStatus},
-    v1::{RETIRED_BENCH_FIELD, SEALED_WARNING},
 };
 
 use crate::{

@@ -11,7 +11,7 @@ use simulator::{
     transcript::{Election, Round, RoundBallot, SimTranscript},
     values::worker_name,
 };
-use wire::{thousands::with_commas, v1::RETIRED_CAMPAIGN_FIELDS};
+use wire::{history::RETIRED_CAMPAIGN_FIELDS, thousands::with_commas};
 
 /// The width of the label column.
 const NAME_WIDTH: usize = 12;

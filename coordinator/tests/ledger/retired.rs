@@ -10,9 +10,9 @@ use wire::{
     ballot::CountedBallot,
     digest::Digest,
     domain::Engine,
+    history::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange, Tested},
     identity::NodeId,
     ids::JobId,
-    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange, Tested},
 };
 
 use crate::{

@@ -9,7 +9,7 @@ use job::{
 };
 use record::report::{AuditsReport, DissenterReport};
 use serde_json::{Value, json};
-use wire::{conclusion::Conclusion, ids::JobId, v1::RETIRED_RESULT_FIELD};
+use wire::{conclusion::Conclusion, history::RETIRED_RESULT_FIELD, ids::JobId};
 
 use super::{
     headline::{conclusion_text, remark_line},

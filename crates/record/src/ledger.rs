@@ -19,12 +19,12 @@ use wire::{
     codec::{self, DecodeError},
     digest::Digest,
     domain::Engine,
+    history::{BrokenSeal, LocatedFault, Tested},
     identity::NodeId,
     ids::{JobId, TaskId},
     limits::LEDGER_ENTRY_BYTES_MAX,
     message::EngineIntroduction,
     status::JobState,
-    v1::{BrokenSeal, LocatedFault, Tested},
 };
 
 use crate::{

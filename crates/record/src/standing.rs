@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 use wire::{domain::Engine, identity::NodeId, ids::JobId};
 
-pub use wire::v1::QuarantineReason;
+pub use wire::history::QuarantineReason;
 
 /// Records that a worker's engine gets no leases until it is readmitted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -22,9 +22,9 @@ use rustls::{
     sign::CertifiedKey,
 };
 use wire::{
+    history,
     identity::{NodeId, SecretKey},
     limits::ALPN,
-    v1,
 };
 
 /// The bytes before the seed in the PKCS#8 encoding of an Ed25519 key (RFC 8410, section 7).
@@ -94,7 +94,7 @@ pub(crate) fn client_config(
 /// Returns the ALPNs of the current and the previous protocol. The previous one is accepted so that an old
 /// peer gets a message that names the version to install.
 pub(crate) fn protocols() -> Vec<Vec<u8>> {
-    vec![ALPN.to_vec(), v1::ALPN.to_vec()]
+    vec![ALPN.to_vec(), history::ALPN.to_vec()]
 }
 
 /// Returns the peer's key after a completed handshake.

@@ -10,8 +10,8 @@ use std::{
 use job::{Attachment, AttachmentData, JobFileErrors, JobSpec, Work, expressions, plan::Plan};
 use wire::{
     domain::Axis,
+    history::RETIRED_KEYS,
     limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, PROGRAM_DATA_BYTES_MAX},
-    v1::RETIRED_KEYS,
 };
 
 use crate::{

@@ -26,12 +26,12 @@ use wire::{
     digest::{Digest, Domain},
     domain::{Engine, FailureDomain},
     head::{Head, SignedHead},
+    history::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange, Tested},
     identity::SecretKey,
     ids::{JobId, TaskId},
     merkle::MerkleTree,
     message::EngineIntroduction,
     status::JobState,
-    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange, Tested},
 };
 
 use super::{coordinator, texts, worker};

@@ -12,8 +12,8 @@ mod read;
 use serde::{Deserialize, Serialize};
 use wire::{
     domain::Axis,
+    history::{Adaptive, RetiredPolicy, SEALED_WARNING},
     limits::REPLICAS_MAX,
-    v1::{Adaptive, RetiredPolicy, SEALED_WARNING},
 };
 
 pub use fault::PolicyFault;

@@ -1,6 +1,6 @@
 //! Parses the `[policy]` table: first each value, then the consistency of the whole.
 
-use wire::v1::{RETIRED_KEYS, RetiredPolicy};
+use wire::history::{RETIRED_KEYS, RetiredPolicy};
 
 use super::{Electorate, KEYS, Mode, Policy, PolicyDraft, PolicyFault, TaskMethods};
 use crate::file::{JobFaults, Section};

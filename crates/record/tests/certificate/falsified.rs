@@ -13,9 +13,9 @@ use wire::{
     ballot::SignedBallot,
     digest::{Digest, Domain},
     domain::{Axis, Engine},
+    history::Tested,
     ids::{JobId, TaskId},
     status::JobState,
-    v1::Tested,
 };
 
 use crate::{

@@ -10,9 +10,9 @@ use wire::{
     digest::Digest,
     domain::{Engine, FailureDomain},
     formula::Formula,
+    history::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange},
     identity::{NodeId, SecretKey},
     ids::{JobId, TaskId},
-    v1::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange},
 };
 
 const JOB: JobId = JobId([7; 16]);

@@ -29,8 +29,8 @@ use wire::{
     digest::Digest,
     domain::Engine,
     formula::Formula,
+    history::{BrokenSeal, FaultLocation, LocatedFault, Salt, Tested},
     status::JobState,
-    v1::{BrokenSeal, FaultLocation, LocatedFault, Salt, Tested},
 };
 
 use crate::{

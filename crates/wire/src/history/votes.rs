@@ -24,10 +24,6 @@ use crate::{
     thousands::with_commas,
 };
 
-/// The ALPN of the first protocol version. Its connections are accepted so that the response to their hello
-/// can name the version to install.
-pub const ALPN: &[u8] = b"quorate/1";
-
 /// The warning for `sealed = true` and `--sealed`.
 pub const SEALED_WARNING: &str =
     "sealed ballots are retired: this is an ordinary vote, in which no worker sees another's ballot";
