@@ -20,12 +20,11 @@ use std::{
 };
 
 use job::{
-    answers::Version,
     policy::Policy,
     task::{AuditMethod, Weight},
 };
 use simulator::{Campaign, Options, options::FaultLevel};
-use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
+use vote::{Config, Input, Machine, Output, TaskTerms, Tasks};
 use wire::{
     ballot::{Ballot, ReplicaId},
     digest::{Digest, Domain},
@@ -61,8 +60,7 @@ impl Tasks for SyntheticTasks {
             engines: &[Engine::Cpu],
             weight: Weight::Light,
             audits: AuditMethod::Nothing,
-            answers: Version::First,
-            rules: 0,
+            needs: Vec::new(),
         }
     }
 }
@@ -131,7 +129,7 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
             operator: "operator".to_owned(),
             engines,
             slots: SLOTS,
-            abilities: Abilities::default(),
+            capabilities: job::task::worker_capabilities(&[]),
             resumes: Vec::new(),
         });
     }

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use job::answers::Version;
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec, last_json},
     process::{TIMEOUT, command, run},
@@ -107,8 +106,7 @@ async fn join_and_read_nothing(
             slots: 4,
             resumes: Vec::new(),
             memory_bytes: None,
-            answers: Version::NEWEST.number(),
-            programs: 0,
+            capabilities: job::task::worker_capabilities(&[]),
         }),
     };
     let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");

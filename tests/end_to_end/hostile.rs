@@ -1,7 +1,6 @@
 //! Tests malicious peers that speak the protocol. Each is told why it is rejected, and other nodes are not
 //! affected.
 
-use job::answers::Version;
 use quorate_tests::{
     cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
     process::{TIMEOUT, command},
@@ -106,8 +105,7 @@ fn worker() -> Introduction {
         slots: 1,
         resumes: Vec::new(),
         memory_bytes: None,
-        answers: Version::NEWEST.number(),
-        programs: 0,
+        capabilities: job::task::worker_capabilities(&[]),
     })
 }
 

@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use job::{JobSpec, plan::Plan};
 use record::ledger::{Entry, Record};
 use serde::Serialize;
-use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
+use vote::{Config, Input, Machine, Output, TaskTerms, Tasks};
 use wire::{
     ballot::{AuthenticBallot, Ballot, ReplicaId},
     bundle::{BallotBundle, BundleItem},
@@ -165,7 +165,7 @@ impl StageHarness {
                 operator: domain.operator.to_string(),
                 engines: vec![engine],
                 slots: 8,
-                abilities: Abilities::default(),
+                capabilities: job::task::worker_capabilities(&[]),
                 resumes: Vec::new(),
             };
             machine.handle(joined, 0)?;

@@ -14,7 +14,7 @@ use std::{
 use record::{ledger::Entry, state::Members};
 use wire::{
     identity::{NodeId, SecretKey},
-    limits::{NAME_BYTES_MAX, PROTOCOL_VERSION, RESUMES_MAX},
+    limits::{CAPABILITIES_MAX, NAME_BYTES_MAX, PROTOCOL_VERSION, RESUMES_MAX},
     message::{Hello, Introduction},
     token::{Role, TokenError},
 };
@@ -90,13 +90,17 @@ impl Admission {
             Introduction::Worker(worker) => {
                 let names = [&worker.name, &worker.build];
                 let devices = worker.engines.iter().map(|engine| &engine.device);
-                if !names.into_iter().chain(devices).all(|name| is_printable_name(name)) {
+                let capabilities = worker.capabilities.names();
+                if !names.into_iter().chain(devices).chain(capabilities).all(|name| is_printable_name(name)) {
                     return Err(AdmissionError::Introduction(
                         "a name has more than 64 bytes, or a control character",
                     ));
                 }
                 if worker.engines.is_empty() || worker.engines.len() > 64 {
                     return Err(AdmissionError::Introduction("a worker needs from 1 to 64 engines"));
+                }
+                if worker.capabilities.names().len() > CAPABILITIES_MAX {
+                    return Err(AdmissionError::Introduction("the worker lists too many capabilities"));
                 }
                 if worker.resumes.len() > RESUMES_MAX {
                     return Err(AdmissionError::Introduction("the worker resumes too many replicas"));
@@ -206,8 +210,7 @@ mod tests {
             slots: 1,
             resumes: Vec::new(),
             memory_bytes: None,
-            answers: 1,
-            programs: 0,
+            capabilities: job::task::worker_capabilities(&[]),
         }
     }
 
@@ -244,6 +247,22 @@ mod tests {
             admission.check(key(2).node_id(), &client(Some(credential))),
             Err(AdmissionError::Token(TokenError::Foreign))
         );
+    }
+
+    #[test]
+    fn a_worker_may_list_unknown_capabilities_up_to_a_limit() {
+        let check = |count: usize| {
+            let names: Vec<String> = (0..count).map(|number| format!("future-{number}")).collect();
+            let capabilities = names.iter().map(|name| (name.as_str(), 1)).collect();
+            let worker = WorkerIntroduction { capabilities, ..introduction("Ada's", "a CPU", "1.0") };
+            let hello = Hello {
+                introduction: Introduction::Worker(worker),
+                ..client(Some(token(&key(1), Role::Worker, unix_now_s() + 60)))
+            };
+            Admission::new(key(1)).check(key(2).node_id(), &hello)
+        };
+        assert_eq!(check(CAPABILITIES_MAX), Ok("alice".to_owned()));
+        assert!(matches!(check(CAPABILITIES_MAX + 1), Err(AdmissionError::Introduction(_))));
     }
 
     #[test]

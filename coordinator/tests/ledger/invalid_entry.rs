@@ -59,8 +59,7 @@ async fn a_leader_neither_writes_an_invalid_entry_nor_answers_after_it() {
         slots: 1,
         resumes: Vec::new(),
         memory_bytes: None,
-        answers: 1,
-        programs: 0,
+        capabilities: job::task::worker_capabilities(&[]),
     };
     let admitted = AdmittedWorker {
         worker: revoked.worker,

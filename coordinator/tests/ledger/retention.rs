@@ -488,8 +488,7 @@ impl SlowWorker {
             slots: 1,
             resumes: Vec::new(),
             memory_bytes: None,
-            answers: Version::NEWEST.number(),
-            programs: 0,
+            capabilities: job::task::worker_capabilities(&[]),
         });
         let credential = Some(Credential::from(&token));
         let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction };

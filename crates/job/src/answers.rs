@@ -4,6 +4,12 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::capability::{Capability, Need};
+
+/// The capability to answer by the rules of a [`Version`].
+pub static CAPABILITY: Capability =
+    Capability { name: "answers", newest: Version::HIGHEST.number(), switch: None };
+
 /// The version of the rules by which a task is answered.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "u32", into = "u32")]
@@ -39,6 +45,12 @@ impl Version {
             Self::Second => 2,
             Self::Third => 3,
         }
+    }
+
+    /// Returns what a task of this version needs of a worker. Every worker knows the first version.
+    #[must_use]
+    pub fn need(self) -> Option<Need> {
+        (!self.is_first()).then(|| CAPABILITY.at_least(self.number()))
     }
 
     /// Returns whether this is the first version, which the canonical encoding omits.

@@ -6,6 +6,7 @@
 #![forbid(unsafe_code)]
 
 pub mod answers;
+pub mod capability;
 pub mod drill;
 mod file;
 mod kinds;

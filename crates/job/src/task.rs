@@ -5,6 +5,7 @@
 //! formula are not part of the task, because all of them must yield the same bytes.
 
 use wire::{
+    capability::Capabilities,
     codec::{self, DecodeError},
     digest::Digest,
     domain::Engine,
@@ -13,11 +14,22 @@ use wire::{
     limits::TASK_BYTES_MAX,
 };
 
-use crate::{answers::Version, policy::TaskMethods};
+use crate::{
+    answers::{self, Version},
+    capability::{self, Need},
+    kinds::programs,
+    policy::TaskMethods,
+};
 pub use crate::{
     kinds::{Task, Weight},
     policy::AuditMethod,
 };
+
+/// Returns the capabilities of a worker of this release that was started with `flags`.
+#[must_use]
+pub fn worker_capabilities(flags: &[&str]) -> Capabilities {
+    capability::enabled(&[&answers::CAPABILITY, &programs::CAPABILITY], flags)
+}
 
 impl Task {
     /// Returns the canonical encoding.
@@ -83,6 +95,13 @@ impl Task {
     #[must_use]
     pub fn sandbox_rules(&self) -> u32 {
         self.kind().sandbox_rules()
+    }
+
+    /// The capabilities that a worker must have to compute the task.
+    #[must_use]
+    pub fn needs(&self) -> Vec<Need> {
+        let rules = (self.sandbox_rules() > 0).then(|| programs::CAPABILITY.at_least(self.sandbox_rules()));
+        self.answer_version().need().into_iter().chain(rules).collect()
     }
 
     #[must_use]

@@ -9,6 +9,7 @@
 use std::sync::Arc;
 
 use job::task::Weight;
+use job::capability::Lack;
 use wire::{
     domain::{Axis, Engine},
     formula::Formula,
@@ -29,10 +30,8 @@ pub(crate) enum Unfit {
     NotDistinct(Axis),
     /// The worker reported too little memory for this task.
     OutOfMemory,
-    /// The worker does not support the task's answer version.
-    TooOld,
-    /// The worker runs no user programs, or runs them under older rules.
-    WithoutPrograms,
+    /// The worker lacks a capability that the task needs.
+    Lacks(Lack),
     /// All of the worker's suitable engines are quarantined.
     Quarantined,
     Draining,
@@ -50,11 +49,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     if worker.too_large.contains(&tally.terms().id) && !tally.has_fallback {
         return Err(Unfit::OutOfMemory);
     }
-    if worker.abilities.answers < tally.terms().answers.number() {
-        return Err(Unfit::TooOld);
-    }
-    if worker.abilities.programs < tally.terms().rules {
-        return Err(Unfit::WithoutPrograms);
+    if let Some(lack) = tally.terms().needs.iter().find_map(|need| need.lack(&worker.capabilities)) {
+        return Err(Unfit::Lacks(lack));
     }
     if let Some(trial) = tally.trial().filter(|_| tally.is_open()) {
         return place_auditor(tally, trial, id, worker);

@@ -19,9 +19,9 @@ use wire::{
 
 use crate::{
     dispatch,
-    input::{Abilities, Output, OutputQueue, TaskTerms, Tasks},
+    input::{Output, OutputQueue, TaskTerms, Tasks},
     jobs::{Jobs, Search},
-    roster::Roster,
+    roster::{Offer, Roster},
 };
 
 pub(crate) const JOB: JobId = JobId([7; 16]);
@@ -50,13 +50,8 @@ pub(crate) fn roster(workers: u8) -> Roster {
     let mut roster = Roster::new(None);
     for number in 0..workers {
         let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: format!("processor {number}") }];
-        roster.join(
-            worker(number),
-            format!("operator {number}"),
-            engines,
-            (2, Abilities::default(), QuarantinedEngines::default()),
-            0,
-        );
+        let offer = Offer { operator: format!("operator {number}"), engines, slots: 2, capabilities: job::task::worker_capabilities(&[]) };
+        roster.join(worker(number), offer, QuarantinedEngines::default(), 0);
     }
     roster
 }

@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use job::{
     Priority, Stage,
     answers::Version,
+    capability::Need,
     policy::{Policy, TaskMethods},
     task::{AuditMethod, Task, Weight},
 };
@@ -17,6 +18,7 @@ use record::{
 use wire::{
     ballot::{AuthenticBallot, ReplicaId},
     digest::Digest,
+    capability::Capabilities,
     domain::Engine,
     formula::Formula,
     identity::NodeId,
@@ -92,9 +94,8 @@ pub struct TaskTerms {
     /// A coarse estimate of the running time.
     pub weight: Weight,
     pub audits: AuditMethod,
-    pub answers: Version,
-    /// The version of the rules under which the task runs a user program, or 0 if it runs none.
-    pub rules: u32,
+    /// What a worker must be capable of.
+    pub needs: Vec<Need>,
 }
 
 impl TaskTerms {
@@ -107,8 +108,7 @@ impl TaskTerms {
             engines: &[Engine::Cpu],
             weight: Weight::Light,
             audits: AuditMethod::Nothing,
-            answers: Version::First,
-            rules: 0,
+            needs: Vec::new(),
         }
     }
 
@@ -125,25 +125,8 @@ impl TaskTerms {
             engines: task.engines(),
             weight: task.weight(),
             audits: task.audits(),
-            answers: task.answer_version(),
-            rules: task.sandbox_rules(),
+            needs: task.needs(),
         }
-    }
-}
-
-/// The capabilities of a worker other than its engines.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Abilities {
-    /// The number of the newest answer [`Version`] that the worker supports.
-    pub answers: u32,
-    /// The version of the rules under which the worker runs user programs, or 0 if it runs none.
-    pub programs: u32,
-}
-
-/// A worker of the current version that runs no user programs.
-impl Default for Abilities {
-    fn default() -> Self {
-        Self { answers: Version::HIGHEST.number(), programs: 0 }
     }
 }
 
@@ -158,7 +141,7 @@ pub enum Input {
         engines: Vec<EngineIntroduction>,
         /// How many heavy tasks the worker computes at once, at least 1.
         slots: u32,
-        abilities: Abilities,
+        capabilities: Capabilities,
         /// Replicas from earlier leases that the worker is still computing or has ballots for.
         resumes: Vec<ReplicaId>,
     },

@@ -28,7 +28,7 @@ mod settlement;
 pub mod tally;
 mod waiting;
 
-pub use input::{Abilities, Input, Output, Rejected, Submitter, TaskTerms, Tasks};
+pub use input::{Input, Output, Rejected, Submitter, TaskTerms, Tasks};
 pub use jobs::Job;
 pub use machine::{Config, Machine, Takeover, TakeoverError};
 pub use roster::WorkerRecord;

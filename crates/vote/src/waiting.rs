@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use job::capability::{Capability, Lack, Switch};
 use record::{standing::QuarantineReason, state::standings::Standings};
 use wire::{
     domain::{Axis, Engine},
@@ -86,27 +87,27 @@ pub(crate) fn waiting_reason(job: &Job, roster: &Roster, standings: &Standings) 
     let mut missing = None;
     let mut quarantined = Vec::new();
     let mut small = 0;
-    let mut old = 0;
-    let mut without = 0;
+    let mut lacks = Vec::new();
     for (id, worker) in &alive {
         match dispatch::place(tally, id, worker) {
             Ok(_) => return None,
             Err(Unfit::NotDistinct(axis)) => missing = missing.or(Some(axis)),
             Err(Unfit::Quarantined) => quarantined.push(**id),
             Err(Unfit::OutOfMemory) => small += 1,
-            Err(Unfit::TooOld) => old += 1,
-            Err(Unfit::WithoutPrograms) => without += 1,
+            Err(Unfit::Lacks(lack)) => lacks.push(lack),
             Err(Unfit::AlreadyAsked | Unfit::Draining) => {}
         }
     }
     if let Some(reason) = tally.too_large().filter(|_| small > 0) {
         return Some(waits_for_memory(index, small, alive.len(), reason));
     }
-    if old > 0 {
-        return Some(waits_for_newer(index, old, alive.len()));
-    }
-    if without > 0 {
-        return Some(waits_for_programs(index, without, alive.len()));
+    // A flag does not help a worker that is also too old, so age is named first.
+    if let Some(lack) = lacks.iter().min_by_key(|lack| matches!(lack, Lack::SwitchedOff(_))) {
+        let lacking = lacks.iter().filter(|other| *other == lack).count();
+        return Some(match lack {
+            Lack::TooOld(capability) => waits_for_newer(index, lacking, alive.len(), capability),
+            Lack::SwitchedOff(switch) => waits_for_switch(index, lacking, alive.len(), switch),
+        });
     }
     if draining > 0 {
         // The outstanding replicas may decide the task without a drained worker.
@@ -143,7 +144,7 @@ fn waits_for_memory(index: u64, small: usize, workers: usize, reason: &str) -> S
     )
 }
 
-fn waits_for_newer(index: u64, old: usize, workers: usize) -> String {
+fn waits_for_newer(index: u64, old: usize, workers: usize, capability: &Capability) -> String {
     let subject = match (old, workers) {
         (1, 1) => "the one here is".to_owned(),
         (old, workers) if old == workers => format!("all {workers} here are"),
@@ -151,17 +152,18 @@ fn waits_for_newer(index: u64, old: usize, workers: usize) -> String {
         (old, workers) => format!("{old} of the {workers} here are"),
     };
     format!(
-        "task {index} waits for a newer worker: {subject} too old for its answers; install the coordinator's version there"
+        "task {index} waits for a newer worker: {subject} too old for its {}; install the coordinator's version there", capability.name
     )
 }
 
-fn waits_for_programs(index: u64, without: usize, workers: usize) -> String {
+fn waits_for_switch(index: u64, without: usize, workers: usize, switch: &Switch) -> String {
     let subject = match (without, workers) {
         (1, 1) => "the one here does not".to_owned(),
         (without, workers) if without == workers => format!("none of the {workers} here does"),
         (without, workers) => format!("{without} of the {workers} here do not"),
     };
-    format!("task {index} waits for a worker that runs programs: {subject}; start workers with --programs")
+    let Switch { flag, effect } = switch;
+    format!("task {index} waits for a worker that {effect}: {subject}; start workers with {flag}")
 }
 
 fn waits_for_readmission(

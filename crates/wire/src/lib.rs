@@ -9,6 +9,7 @@ pub mod agreed;
 pub mod audited;
 pub mod ballot;
 pub mod bundle;
+pub mod capability;
 pub mod codec;
 pub mod conclusion;
 pub mod cosigned;

@@ -255,6 +255,8 @@ pub const JOBS_OPEN_MAX: usize = JOBS_OPEN.total();
 pub const SHARE_MAX: u32 = 1000;
 /// The maximum number of replicas that a worker may resume when it reconnects.
 pub const RESUMES_MAX: usize = 512;
+/// The maximum number of capabilities that a worker may list.
+pub const CAPABILITIES_MAX: usize = 64;
 /// The maximum number of heavy tasks that a worker computes at once.
 pub const SLOTS_MAX: u32 = 64;
 pub const TOKEN_CHARS_MAX: usize = 1024;

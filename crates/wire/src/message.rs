@@ -8,6 +8,8 @@
 //! if the field has a default. A new enum variant needs a new [`crate::limits::PROTOCOL_VERSION`], unless it
 //! is sent only to peers that have announced support for it.
 
+mod history;
+
 use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
@@ -16,6 +18,7 @@ use crate::{
     agreed::{AgreedChange, AgreedValue, ChangeScope, Deletion},
     ballot::ReplicaId,
     bundle::BallotBundle,
+    capability::Capabilities,
     digest::Digest,
     domain::Engine,
     formula::Formula,
@@ -58,12 +61,13 @@ pub enum Introduction {
 
 /// A worker's name and capabilities.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "history::SentIntroduction", into = "history::SentIntroduction")]
 pub struct WorkerIntroduction {
     /// The display name.
     pub name: String,
     /// The engines that are in service.
     pub engines: Vec<EngineIntroduction>,
-    /// The version of the worker program.
+    /// The version of the worker.
     pub build: String,
     /// The number of heavy tasks that the worker computes at once.
     pub slots: u32,
@@ -71,19 +75,9 @@ pub struct WorkerIntroduction {
     /// resend. At most [`crate::limits::RESUMES_MAX`].
     pub resumes: Vec<ReplicaId>,
     /// The memory available for tasks, or `None` if the operating system does not report it.
-    #[serde(default)]
     pub memory_bytes: Option<u64>,
-    /// The newest answer version that the worker supports. It gets no tasks that need a later one.
-    #[serde(default = "default_answer_version")]
-    pub answers: u32,
-    /// The newest version of the rules by which the worker runs users' programs, or 0 if it cannot run them.
-    #[serde(default)]
-    pub programs: u32,
-}
-
-/// The answer version of a worker that does not announce one.
-const fn default_answer_version() -> u32 {
-    1
+    /// At most [`crate::limits::CAPABILITIES_MAX`].
+    pub capabilities: Capabilities,
 }
 
 /// One of a worker's engines.

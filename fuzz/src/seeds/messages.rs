@@ -46,8 +46,7 @@ pub fn hellos() -> Vec<Hello> {
         slots: 4,
         resumes: vec![records::replica(); 2],
         memory_bytes: Some(1 << 30),
-        answers: 1,
-        programs: 0,
+        capabilities: job::task::worker_capabilities(&[]),
     };
     let credential = Some(Credential::from(&token(Role::Worker)));
     vec![

@@ -8,7 +8,6 @@ mod known_coordinator;
 
 use std::{sync::Arc, time::Duration};
 
-use job::answers::Version;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -337,8 +336,11 @@ async fn join(
             slots: config.slots(),
             resumes: resumes.await.unwrap_or_default(),
             memory_bytes: memory::available_bytes(threads_available()),
-            answers: Version::HIGHEST.number(),
-            programs: if config.sandboxes.is_some() { job::programs::SANDBOX_RULES } else { 0 },
+            capabilities: job::task::worker_capabilities(if config.sandboxes.is_some() {
+                &["--programs"]
+            } else {
+                &[]
+            }),
         }),
     };
     let mut stream = match connection.open_stream(&Opening::Control(hello)).await {

@@ -42,7 +42,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use transport::{CloseCode, Connection};
-use vote::{Abilities, Input, Machine, Output, Rejected};
+use vote::{Input, Machine, Output, Rejected};
 use wire::{
     ballot::AuthenticBallot,
     bundle::BundleItem,
@@ -287,7 +287,7 @@ impl Core {
             operator,
             engines,
             slots: introduction.slots,
-            abilities: Abilities { answers: introduction.answers, programs: introduction.programs },
+            capabilities: introduction.capabilities,
             resumes: introduction.resumes,
         });
     }

@@ -1,6 +1,7 @@
 //! Records the details of a report that ballots do not contain: why replicas failed, and the standard error
 //! of failed runs. They are ledger entries, so they survive a restart.
 
+use job::capability::Need;
 use record::{
     ledger::{Decided, NoteTopic, Record},
     state::NOTES_MAX,
@@ -47,7 +48,9 @@ impl Core {
     /// Holds the standard error of a run until the verdict shows whether its worker is in the majority.
     pub(super) fn hold_stderr(&mut self, worker: NodeId, RunStderr { replica, run, text }: RunStderr) {
         let tally = self.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
-        if tally.is_some_and(|tally| tally.decision().is_none() && tally.terms().rules > 0)
+        let runs_programs = |need: &Need| *need.capability == job::programs::CAPABILITY;
+        if tally
+            .is_some_and(|tally| tally.decision().is_none() && tally.terms().needs.iter().any(runs_programs))
             && self.leased_formula(worker, &replica).is_some()
             && self.is_among_first_failures(replica.job, (replica.index, run))
             && let Some(job) = self.jobs.get_mut(&replica.job)

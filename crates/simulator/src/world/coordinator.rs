@@ -2,7 +2,7 @@
 //! coordinator does. Any output that reveals a decision waits for the disk.
 
 use driver::{Decider, DriverStep, Order, Orders, Peers};
-use vote::{Abilities, Input, Output};
+use vote::{Input, Output};
 use wire::{
     ballot::{AuthenticBallot, Ballot, SignedBallot},
     bundle::BundleItem,
@@ -97,7 +97,7 @@ impl<D: Decider> World<D> {
             operator: worker.member.operator.clone(),
             engines: worker.engines(),
             slots: self.scenario.slots,
-            abilities: Abilities::default(),
+            capabilities: job::task::worker_capabilities(&[]),
             resumes: worker.resumes(),
         };
         self.handle_input(joined)?;

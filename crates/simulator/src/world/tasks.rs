@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use job::{
-    answers::Version,
-    task::{AuditMethod, Weight},
-};
+use job::task::{AuditMethod, Weight};
 use record::ledger::{Entry, Record};
 use vote::{TaskTerms, Tasks};
 use wire::{digest::Digest, domain::Engine, formula::Formula, ids::JobId};
@@ -45,8 +42,7 @@ impl Tasks for SimulatedTasks {
             engines: ENGINES,
             weight: Weight::Light,
             audits: self.audits,
-            answers: Version::First,
-            rules: 0,
+            needs: Vec::new(),
         }
     }
 

@@ -36,7 +36,7 @@ use crate::{
     jobs::{self, Job, Jobs},
     liveness::LivenessConfig,
     rng::ScheduleRng,
-    roster::{self, Roster, WorkerRecord},
+    roster::{self, Offer, Roster, WorkerRecord},
     schedule::Schedule,
     settlement::{self, Settlement},
     waiting::{Busy, busy_with, waiting_reason},
@@ -217,8 +217,8 @@ impl Machine {
 
     fn apply_input(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         match input {
-            Input::WorkerJoined { worker, operator, engines, slots, abilities, resumes } => {
-                self.worker_joined(worker, operator, engines, (slots, abilities), now_ms);
+            Input::WorkerJoined { worker, operator, engines, slots, capabilities, resumes } => {
+                self.worker_joined(worker, Offer { operator, engines, slots, capabilities }, now_ms);
                 self.resume_leases(worker, &resumes, now_ms);
             }
             Input::WorkerLost { worker } => {

@@ -4,36 +4,23 @@
 //! behaviour again.
 
 use record::{ledger::Record, standing::Quarantined};
-use wire::{domain::Engine, identity::NodeId, message::EngineIntroduction};
+use wire::{domain::Engine, identity::NodeId};
 
 use super::Machine;
 use crate::{
-    input::{Abilities, Output, Rejected},
-    roster::ENGINES,
+    input::{Output, Rejected},
+    roster::{ENGINES, Offer},
 };
 
 impl Machine {
-    pub(super) fn worker_joined(
-        &mut self,
-        id: NodeId,
-        operator: String,
-        engines: Vec<EngineIntroduction>,
-        (slots, abilities): (u32, Abilities),
-        now_ms: u64,
-    ) {
+    pub(super) fn worker_joined(&mut self, id: NodeId, offer: Offer, now_ms: u64) {
         // The leases of the previous connection do not carry over.
         self.free_leases_of(id, now_ms);
         if self.roster.get(&id).is_none() {
             self.roster
                 .evict_absent(self.config.workers_known_max, |worker| self.settlement.has_pending(worker));
         }
-        self.roster.join(
-            id,
-            operator,
-            engines,
-            (slots, abilities, self.state.standings().quarantined_engines(&id)),
-            now_ms,
-        );
+        self.roster.join(id, offer, self.state.standings().quarantined_engines(&id), now_ms);
         self.resync_worker(id, now_ms);
         self.schedule.restart_search(id, &mut self.jobs, &self.roster);
     }

@@ -16,13 +16,13 @@ use record::state::{
     State,
     standings::{QuarantinedEngines, Standing},
 };
-use wire::{
+use wire::{capability::Capabilities,
     ballot::ReplicaId, domain::Engine, identity::NodeId, ids::TaskId, message::EngineIntroduction,
     status::Liveness,
 };
 
 use crate::{
-    input::{Abilities, Output, OutputQueue, Rejected, TaskKey},
+    input::{Output, OutputQueue, Rejected, TaskKey},
     liveness::{FailureDetector, LivenessConfig},
 };
 pub use worker::WorkerRecord;
@@ -52,6 +52,14 @@ pub(crate) struct Roster {
     quarantine_ends: BTreeMap<(NodeId, Engine), u64>,
     /// Workers whose free capacity may have changed.
     changed: Vec<NodeId>,
+}
+
+/// What a worker offers on one connection.
+pub(crate) struct Offer {
+    pub(crate) operator: String,
+    pub(crate) engines: Vec<EngineIntroduction>,
+    pub(crate) slots: u32,
+    pub(crate) capabilities: Capabilities,
 }
 
 impl Roster {
@@ -131,18 +139,12 @@ impl Roster {
     }
 
     /// Marks a worker as connected. Its engines may differ from those of its last connection.
-    pub(crate) fn join(
-        &mut self,
-        id: NodeId,
-        operator: String,
-        engines: Vec<EngineIntroduction>,
-        (slots, abilities, quarantined): (u32, Abilities, QuarantinedEngines),
-        now_ms: u64,
-    ) {
+    pub(crate) fn join(&mut self, id: NodeId, offer: Offer, quarantined: QuarantinedEngines, now_ms: u64) {
+        let Offer { operator, engines, slots, capabilities } = offer;
         self.workers.entry(id).or_insert_with(Worker::unknown);
         self.change(&id, |worker| {
             worker.introduce(operator, engines, slots);
-            worker.abilities = abilities;
+            worker.capabilities = capabilities;
             worker.connected = true;
             worker.liveness = Liveness::Alive;
             worker.owes_inventory = false;
@@ -362,13 +364,8 @@ mod tests {
 
     fn joined(config: Option<LivenessConfig>) -> Roster {
         let mut roster = Roster::new(config);
-        roster.join(
-            WORKER,
-            "alice".to_owned(),
-            introduced(),
-            (2, Abilities::default(), QuarantinedEngines::default()),
-            0,
-        );
+        let offer = Offer { operator: "alice".to_owned(), engines: introduced(), slots: 2, capabilities: Capabilities::default() };
+        roster.join(WORKER, offer, QuarantinedEngines::default(), 0);
         roster
     }
 

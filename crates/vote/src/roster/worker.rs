@@ -5,13 +5,13 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use job::task::Weight;
 use record::state::standings::{QuarantinedEngines, Standing};
-use wire::{
+use wire::{capability::Capabilities,
     ballot::ReplicaId, domain::Engine, ids::TaskId, limits::SLOTS_MAX, message::EngineIntroduction,
     status::Liveness,
 };
 
 use crate::{
-    input::{Abilities, TaskKey},
+    input::TaskKey,
     liveness::FailureDetector,
 };
 
@@ -63,7 +63,7 @@ pub(crate) struct Worker {
     pub(crate) leases: BTreeSet<ReplicaId>,
     /// Tasks that the worker has declined for lack of memory since it last joined.
     pub(crate) too_large: BTreeSet<TaskId>,
-    pub(crate) abilities: Abilities,
+    pub(crate) capabilities: Capabilities,
     slots: u32,
     /// The number of leases of each weight.
     heavy: u32,
@@ -116,7 +116,7 @@ impl Worker {
             catching_up: BTreeSet::new(),
             leases: BTreeSet::new(),
             too_large: BTreeSet::new(),
-            abilities: Abilities { answers: 1, programs: 0 },
+            capabilities: Capabilities::default(),
             slots: 1,
             heavy: 0,
             questions: 0,

@@ -18,7 +18,7 @@ use record::{
     verdict::{TaskCertificate, Verdict},
 };
 use vote::{
-    Abilities, Config, Input, Machine, Output, Rejected, Takeover, TakeoverError, TaskTerms, Tasks,
+    Config, Input, Machine, Output, Rejected, Takeover, TakeoverError, TaskTerms, Tasks,
     liveness::LivenessConfig,
 };
 use wire::{
@@ -70,7 +70,11 @@ impl Tasks for ClusterTasks {
         self.tasks
     }
     fn terms(&self, index: u64) -> TaskTerms {
-        TaskTerms { engines: self.engines, answers: self.answers, ..TaskTerms::of(&task(index)) }
+        TaskTerms {
+            engines: self.engines,
+            needs: self.answers.need().into_iter().collect(),
+            ..TaskTerms::of(&task(index))
+        }
     }
     fn prerequisites(&self, index: u64) -> u64 {
         if index < self.first_stage { 0 } else { self.first_stage }
@@ -235,7 +239,7 @@ impl VoteCluster {
             operator: worker.operator.clone(),
             engines: vec![EngineIntroduction { engine: worker.engine, device: worker.device.clone() }],
             slots: 2,
-            abilities: Abilities { answers: worker.answers, ..Abilities::default() },
+            capabilities: [("answers", worker.answers)].into_iter().collect(),
             resumes,
         };
         let worker = self.worker(id);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use job::{Priority, policy::Policy, task::Weight};
-use vote::{Abilities, Config, Input, Machine, Output, Submitter, TaskTerms, Tasks};
+use vote::{Config, Input, Machine, Output, Submitter, TaskTerms, Tasks};
 use wire::{
     ballot::{Ballot, ReplicaId},
     domain::{Engine, FailureDomain},
@@ -92,7 +92,7 @@ impl FairnessCluster {
                 operator: "o".to_owned(),
                 engines,
                 slots,
-                abilities: Abilities::default(),
+                capabilities: job::task::worker_capabilities(&[]),
                 resumes: Vec::new(),
             });
         }

@@ -1,7 +1,7 @@
 //! Tests that the machine rejects invalid inputs and bounds the number of workers that it tracks.
 
 use job::policy::Policy;
-use vote::{Abilities, Input, Rejected};
+use vote::{Input, Rejected};
 use wire::{ballot::ReplicaId, domain::Engine, formula::Formula};
 
 use crate::cluster::{FakeBehaviour, JOB, VoteCluster, truth};
@@ -43,7 +43,7 @@ fn disconnected_workers_are_evicted_when_too_many_are_known() {
             operator: "x".to_owned(),
             engines: vec![wire::message::EngineIntroduction { engine: Engine::Cpu, device: String::new() }],
             slots: 1,
-            abilities: Abilities::default(),
+            capabilities: job::task::worker_capabilities(&[]),
             resumes: Vec::new(),
         };
         machine.handle(joined, 0).expect("joining is always possible");

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use job::{policy::Policy, task::Weight};
-use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
+use vote::{Config, Input, Machine, Output, TaskTerms, Tasks};
 use wire::{
     ballot::{Ballot, ReplicaId},
     domain::{Engine, FailureDomain},
@@ -55,7 +55,7 @@ impl PaceCluster {
             operator: "o".to_owned(),
             engines: vec![EngineIntroduction { engine: Engine::Cpu, device: "d".to_owned() }],
             slots,
-            abilities: Abilities::default(),
+            capabilities: job::task::worker_capabilities(&[]),
             resumes: Vec::new(),
         };
         self.handle(joined, 0);

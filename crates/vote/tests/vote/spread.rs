@@ -6,7 +6,7 @@ use record::{
     ledger::{Record, RecordedMethods},
     verdict::Verdict,
 };
-use vote::{Abilities, Config, Input, Machine, Output, TaskTerms, Tasks};
+use vote::{Config, Input, Machine, Output, TaskTerms, Tasks};
 use wire::{
     domain::{Axis, Engine},
     formula::Formula,
@@ -188,7 +188,7 @@ fn a_light_task_avoids_a_busy_gpu_unless_the_policy_needs_its_ballot() {
             operator: "alice".to_owned(),
             engines: engines.into(),
             slots: 1,
-            abilities: Abilities::default(),
+            capabilities: job::task::worker_capabilities(&[]),
             resumes: Vec::new(),
         };
         machine.handle(joined, 0).expect("a new worker");

@@ -21,8 +21,7 @@ fn hello(protocol_version: u32) -> Hello {
         slots: 2,
         resumes: Vec::new(),
         memory_bytes: None,
-        answers: 1,
-        programs: 0,
+        capabilities: [("answers", 1)].into_iter().collect(),
     };
     Hello { protocol_version, credential: None, introduction: Introduction::Worker(introduction) }
 }
@@ -61,6 +60,38 @@ fn a_missing_answer_version_defaults_to_the_first() {
     let read: WorkerIntroduction =
         codec::decode("introduction", &bytes, FRAME_BYTES_MAX).expect("an introduction");
     assert_eq!(Introduction::Worker(read), hello(2).introduction);
+}
+
+#[test]
+fn capabilities_pass_between_this_version_and_one_with_a_field_for_each() {
+    #[derive(Debug, PartialEq, Serialize, serde::Deserialize)]
+    struct WithFields {
+        name: String,
+        engines: Vec<EngineIntroduction>,
+        build: String,
+        slots: u32,
+        resumes: [(); 0],
+        answers: u32,
+        programs: u32,
+    }
+    let earlier = WithFields {
+        name: "ada".to_owned(),
+        engines: engines(),
+        build: "1".to_owned(),
+        slots: 2,
+        resumes: [],
+        answers: 3,
+        programs: 2,
+    };
+    let mut worker: WorkerIntroduction =
+        codec::decode("introduction", &codec::encode_message(&earlier), FRAME_BYTES_MAX)
+            .expect("an introduction");
+    assert_eq!(worker.capabilities, [("answers", 3), ("programs", 2)].into_iter().collect());
+
+    worker.capabilities = [("answers", 3), ("programs", 2), ("future", 7)].into_iter().collect();
+    let bytes = codec::encode_message(&worker);
+    assert_eq!(codec::decode("introduction", &bytes, FRAME_BYTES_MAX), Ok(earlier));
+    assert_eq!(codec::decode("introduction", &bytes, FRAME_BYTES_MAX), Ok(worker));
 }
 
 /// `quorate/1` encoded fields by position.

@@ -30,7 +30,8 @@ pub use layout::{ProgramStep, RunLayout};
 pub use long_files::LongFiles;
 pub use packing::inputs_of;
 pub use protocol::{
-    DataFile, FileExtent, ProgramImage, RunInput, RunReport, SANDBOX_RULES, SandboxRequest, SandboxResponse,
+    CAPABILITY, DataFile, FileExtent, ProgramImage, RunInput, RunReport, SANDBOX_RULES, SandboxRequest,
+    SandboxResponse,
 };
 pub use run::{RefusedRun, Run, RunAbort, Trap};
 pub use task::ProgramTask;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
 use super::{Bounds, Run};
+use crate::capability::{Capability, Switch};
 
 /// The newest version of the sandbox rules: the environment that a program sees, the cost of each instruction and
 /// the points at which a run is stopped. A task names its version and runs only on workers that support it.
@@ -14,6 +15,13 @@ use super::{Bounds, Run};
 /// Version 2 adds data files, inputs in pieces, chains and `prepare`. A task that needs none of them names
 /// version 1, so that older workers can run it.
 pub const SANDBOX_RULES: u32 = 2;
+
+/// The capability to run programs under a version of these rules.
+pub static CAPABILITY: Capability = Capability {
+    name: "programs",
+    newest: SANDBOX_RULES,
+    switch: Some(Switch { flag: "--programs", effect: "runs programs" }),
+};
 
 /// A request to execute runs of one program.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
