@@ -220,6 +220,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
         let claims = [
             (
                 Request::Submit {
+                    is_question: None,
                     user: 0,
                     job_bytes: 1 << 60,
                     file_bytes: None,
@@ -230,6 +231,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
             ),
             (
                 Request::Submit {
+                    is_question: None,
                     user: 0,
                     job_bytes: 0,
                     file_bytes: Some(1 << 60),
@@ -254,6 +256,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
         }
         let text = "name = \"x\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\n";
         let submit = Request::Submit {
+            is_question: None,
             user: 0,
             job_bytes: text.len() as u64,
             file_bytes: None,
@@ -267,8 +270,14 @@ fn a_client_with_bogus_requests_gets_error_messages() {
         // Submissions that never complete do not block other requests.
         let mut stalled = Vec::new();
         for _ in 0..32 {
-            let submit =
-                Request::Submit { user: 0, job_bytes: 1000, file_bytes: None, follow: false, nonce: [1; 16] };
+            let submit = Request::Submit {
+                is_question: None,
+                user: 0,
+                job_bytes: 1000,
+                file_bytes: None,
+                follow: false,
+                nonce: [1; 16],
+            };
             stalled.push(mallory.connection.open_stream(&Opening::Request(submit)).await.expect("a stream"));
         }
         assert!(matches!(mallory.request(Request::Status).await, Response::Status(_)));

@@ -57,3 +57,23 @@ fn without_a_coordinator_an_embedded_cluster_answers() {
     let errors = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(errors.contains("embedded cluster of 3 workers"), "{errors}");
 }
+
+#[test]
+fn a_job_with_the_text_of_a_question_is_still_a_job() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let file = folder.path().join("ask.toml");
+    std::fs::write(&file, job::ask_job_text("2 + 2 == 4")).expect("a job file");
+    assert!(run(cluster.client(&["submit"]).arg(&file).current_dir(folder.path())).status.success());
+    assert_eq!(exit_code(&cluster, "3 + 3 == 6").0, Some(0));
+
+    let jobs: Vec<serde_json::Value> =
+        serde_json::from_slice(&cluster.run_client(&["status", "--json"]).stdout).expect("JSON");
+    let id_of = |is_question: bool| {
+        let job = jobs.iter().find(|job| job["question"] == is_question).expect("one of each");
+        job["job"].as_str().expect("an id")[..8].to_owned()
+    };
+    let table = String::from_utf8(cluster.run_client(&["status"]).stdout).expect("text");
+    assert!(table.contains(&id_of(false)) && !table.contains(&id_of(true)), "{table}");
+}

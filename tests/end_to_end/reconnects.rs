@@ -93,7 +93,14 @@ async fn connect_client(token: &Token, protocol_version: u32) -> (Connection, We
 /// Submits a job. Returns all responses until the job is finished if `follow` is set, and otherwise only the
 /// first.
 async fn submit(connection: &Connection, text: &str, nonce: [u8; 16], follow: bool) -> Vec<Response> {
-    let submit = Request::Submit { user: 0, job_bytes: text.len() as u64, file_bytes: None, follow, nonce };
+    let submit = Request::Submit {
+        is_question: None,
+        user: 0,
+        job_bytes: text.len() as u64,
+        file_bytes: None,
+        follow,
+        nonce,
+    };
     let mut stream = connection.open_stream(&Opening::Request(submit)).await.expect("a stream");
     stream.writer.send_bytes(text.to_owned().into()).await.expect("it is sent");
     let mut answers = Vec::new();

@@ -17,7 +17,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use job::{JobSpec, is_question, plan::Plan};
+use job::{JobSpec, history::reads_as_question, plan::Plan};
 use ledger::{
     LedgerError, LedgerReader,
     certificate::{CertificateError, Extent},
@@ -167,8 +167,9 @@ async fn handle_request(
         request if shared.read_only && !is_read_only(&request) => {
             Response::Error("this coordinator is not the leader and serves only read requests".to_owned())
         }
-        Request::Submit { job_bytes, file_bytes, follow, nonce, user } => {
-            match submit(stream, (job_bytes, file_bytes), follow, (client, user, nonce), shared).await? {
+        Request::Submit { job_bytes, file_bytes, follow, nonce, user, is_question } => {
+            let origin = Origin { client, user, nonce, is_question };
+            match submit(stream, job_bytes, file_bytes, follow, origin, shared).await? {
                 Ok(SubmitResult::New(admitted)) if follow && admitted.is_question => {
                     return follow_question(stream, admitted, shared).await;
                 }
@@ -399,12 +400,22 @@ async fn send_list<T: Serialize>(
     Ok(stream.writer.finish().await?)
 }
 
+/// The sender of a [`Request::Submit`], and the fields that say how it is meant.
+#[derive(Clone, Copy)]
+struct Origin {
+    client: NodeId,
+    user: u64,
+    nonce: [u8; 16],
+    is_question: Option<bool>,
+}
+
 /// Receives a job within the size limits, plans it outside the core's task, and submits it to the core.
 async fn submit(
     stream: &mut Stream,
-    (job_bytes, file_bytes): (u64, Option<u64>),
+    job_bytes: u64,
+    file_bytes: Option<u64>,
     follow: bool,
-    by: (NodeId, u64, [u8; 16]),
+    origin: Origin,
     shared: &ServerContext,
 ) -> Result<Result<SubmitResult, String>, ClientRequestError> {
     // Limits concurrent long uploads, so that many clients cannot exhaust the memory.
@@ -432,9 +443,9 @@ async fn submit(
         },
     };
     let planned = if file.is_none() && text.len() <= PLAN_INLINE_BYTES_MAX {
-        plan(text, file, by)
+        plan(text, file, origin)
     } else {
-        let planned = task::spawn_blocking(move || plan(text, file, by)).await;
+        let planned = task::spawn_blocking(move || plan(text, file, origin)).await;
         planned.map_err(|_| ClientRequestError::Stopping)?
     };
     let mut submission = match planned {
@@ -456,7 +467,7 @@ async fn submit(
     let job = submission.submitted.job;
     // The core knows the jobs that have retired too recently to be found here.
     let is_past = move |shared: &ServerContext| Ok(shared.ledger.is_past_job(job)?);
-    let admitted = if !is_question(&submission.submitted.text) && results::blocking(shared, is_past).await? {
+    let admitted = if !submission.submitted.is_question && results::blocking(shared, is_past).await? {
         Ok(SubmitResult::Duplicate(job))
     } else {
         call_core(shared, |reply| CoreRequest::Submit { submission, follow, reply }).await?
@@ -467,11 +478,8 @@ async fn submit(
     Ok(admitted)
 }
 
-fn plan(
-    text: Vec<u8>,
-    file: Option<Vec<u8>>,
-    (client, user, nonce): (NodeId, u64, [u8; 16]),
-) -> Result<Submission, String> {
+fn plan(text: Vec<u8>, file: Option<Vec<u8>>, origin: Origin) -> Result<Submission, String> {
+    let Origin { client, user, nonce, is_question } = origin;
     let text = String::from_utf8(text).map_err(|_| "the job file is not UTF-8".to_owned())?;
     let spec = JobSpec::parse(&text).map_err(|errors| errors.to_string())?;
     let file_digest = file.as_ref().map(|bytes| Digest::of(Domain::AttachedFile, bytes));
@@ -483,9 +491,10 @@ fn plan(
     };
     let file: Option<Arc<str>> = file.map(Into::into);
     let plan = Plan::new(&spec, file.clone()).map_err(|errors| errors.to_string())?;
+    let is_question = is_question.unwrap_or_else(|| reads_as_question(&text));
     // The coordinator drops finished questions and cannot detect a resubmission, so each question gets a
     // fresh nonce.
-    let nonce = if is_question(&text) {
+    let nonce = if is_question {
         crate::nonce::nonce().map_err(|error| format!("the OS supplied no random bytes: {error}"))?
     } else {
         nonce
@@ -493,7 +502,8 @@ fn plan(
     let job = JobId::of_submission(&text, file_digest, nonce);
     let policy = spec.policy.clone();
     let answers = plan.answer_version();
-    let submitted = Submitted { job, nonce, submitter: client, policy, text, file: file_digest, answers };
+    let submitted =
+        Submitted { job, nonce, submitter: client, policy, text, file: file_digest, answers, is_question };
     Ok(Submission { submitted, file, spec, plan: Arc::new(plan), pieces: None, user })
 }
 

@@ -75,6 +75,7 @@ fn job_status(state: &State, id: JobId, job: &JobFacts, progress: JobProgress, n
         progress,
         age_ms: now_ms.saturating_sub(job.submitted_ms),
         outvoted: job.notes.outvoted.iter().map(|worker| state.name_of(worker)).collect(),
+        question: Some(job.is_question),
     }
 }
 

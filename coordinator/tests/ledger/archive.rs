@@ -29,7 +29,7 @@ fn append(ledger: &mut Ledger, entries: &[Entry]) {
 
 fn question(number: u32) -> Submitted {
     let text = job::ask_job_text(&format!("{number} + 1"));
-    Submitted { job: JobId::of_submission(&text, None, [0; 16]), text, ..submitted(0) }
+    Submitted { job: JobId::of_submission(&text, None, [0; 16]), text, is_question: true, ..submitted(0) }
 }
 
 /// Writes a job of 200 tasks, then 600 questions. Question `n` has a timestamp `n` seconds after the returned

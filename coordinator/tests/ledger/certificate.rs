@@ -46,6 +46,7 @@ fn job() -> (JobId, Vec<Record>, Vec<u8>) {
         text: TEXT.to_owned(),
         file: Some(file),
         answers: plan.answer_version(),
+        is_question: false,
     })];
     for index in 0..plan.tasks() {
         let task = plan.task(index).expect("a task").id();

@@ -63,6 +63,7 @@ pub(crate) fn submitted(number: u8) -> Submitted {
         text,
         file: None,
         answers: Version::First,
+        is_question: false,
     }
 }
 

@@ -13,7 +13,7 @@ use std::{
 
 use client::{Client, Target, exit::CommandError};
 use coordinator::server::{self, Server, ServerOptions};
-use job::{JobSpec, answers::Version, ask_job_text, is_question};
+use job::{JobSpec, answers::Version};
 use ledger::{Durability, FILES_DIR, Ledger, LedgerBatch, LedgerReader, verify};
 use record::{
     ledger::{Entry, Record, Submitted},
@@ -207,9 +207,8 @@ async fn a_result_outlives_more_questions_than_are_kept_and_a_restart() {
     assert!(before.iter().all(|outcomes| outcomes.len() == 1));
     let mut questions = Vec::new();
     for number in 0..QUESTIONS_RETAINED + 4 {
-        let text = ask_job_text(&format!("{number} == {number}"));
-        assert!(is_question(&text));
-        questions.push(run(&client, &text, None).await);
+        let answered = client::question::ask(&client, 0, &format!("{number} == {number}"), |_| {}).await;
+        questions.push(JobId::from_hex(&answered.expect("an answer").report.job).expect("a job id"));
     }
     let retained: BTreeSet<JobId> = questions.split_off(4).into_iter().chain(jobs).collect();
     for _ in 0..2 {
@@ -297,8 +296,16 @@ fn write_past_jobs(cluster: &RestartableCluster, jobs: u16) {
         let job = JobId::of_submission(&text, None, nonce);
         let policy = policy.clone();
         let text = text.clone();
-        let submitted =
-            Submitted { job, nonce, submitter: client, policy, text, file: None, answers: Version::First };
+        let submitted = Submitted {
+            job,
+            nonce,
+            submitter: client,
+            policy,
+            text,
+            file: None,
+            answers: Version::First,
+            is_question: false,
+        };
         let over = Record::Over { job, state: JobState::Abandoned };
         entries.extend([Record::Submitted(submitted), over].map(|record| Entry { at_ms, record }));
     }

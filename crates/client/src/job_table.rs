@@ -48,11 +48,11 @@ fn details(conclusion: &Conclusion) -> Vec<String> {
     (!is_good).then_some(sentence).into_iter().chain(remarks).collect()
 }
 
-/// Returns whether tables list a job by default. A question, named `ask`, is listed only while it is running
+/// Returns whether tables list a job by default. A question is listed only while it is running
 /// and older than a second.
 #[must_use]
 pub fn is_listed(job: &JobStatus) -> bool {
-    job.name != "ask" || !job.progress.state.is_over() && job.age_ms > 1000
+    !job.is_question() || !job.progress.state.is_over() && job.age_ms > 1000
 }
 
 pub const JOB_COLUMNS: [&str; 9] =
@@ -129,6 +129,7 @@ mod tests {
         let progress = JobProgress { state, permille, tasks: 8, ..JobProgress::starting() };
         let job = JobId::of_submission(name, None, [0; 16]);
         JobStatus {
+            question: None,
             conclusion: None,
             outvoted: Vec::new(),
             job,

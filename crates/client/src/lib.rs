@@ -213,6 +213,17 @@ pub struct Client {
     verified_head: RwLock<Option<Box<wire::head::SignedHead>>>,
 }
 
+/// What a client does after it has submitted a job.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Attendance {
+    /// It may fetch the result later.
+    Leaves,
+    /// It waits for the result, and may fetch it again later.
+    Follows,
+    /// It waits for the answer, and never fetches it later. The job is a question.
+    Asks,
+}
+
 impl Client {
     /// Connects and sends the hello. The first request is sent without waiting for the welcome, which saves a
     /// round trip, so a refusal appears as that request's error.
@@ -515,7 +526,7 @@ impl Client {
         file: Option<Bytes>,
         nonce: [u8; 16],
     ) -> Result<JobId, CommandError> {
-        Ok(self.submit_with(0, text, file, nonce, false).await?.0)
+        Ok(self.submit_with(0, text, file, nonce, Attendance::Leaves).await?.0)
     }
 
     /// Runs `operation`, and runs it again on a new connection whenever the connection breaks. Calls
@@ -551,7 +562,7 @@ impl Client {
         file: Option<Bytes>,
         show: impl FnMut(&JobProgress),
     ) -> Result<(JobId, JobProgress, ResultStream), CommandError> {
-        self.run_for(0, text, file, show).await
+        self.run_for(0, text, file, Attendance::Follows, show).await
     }
 
     async fn run_for(
@@ -559,10 +570,11 @@ impl Client {
         user: u64,
         text: &str,
         file: Option<Bytes>,
+        attendance: Attendance,
         show: impl FnMut(&JobProgress),
     ) -> Result<(JobId, JobProgress, ResultStream), CommandError> {
         let (job, stream) =
-            self.submit_with(user, text, file, nonce().map_err(CommandError::Runtime)?, true).await?;
+            self.submit_with(user, text, file, nonce().map_err(CommandError::Runtime)?, attendance).await?;
         let mut updates = ProgressStream { stream };
         let progress = updates.until_finished(show).await?;
         Ok((
@@ -578,9 +590,9 @@ impl Client {
         text: &str,
         file: Option<Bytes>,
         nonce: [u8; 16],
-        follow: bool,
+        attendance: Attendance,
     ) -> Result<(JobId, Stream), CommandError> {
-        match self.send_submission(user, text, file, nonce, follow).await? {
+        match self.send_submission(user, text, file, nonce, attendance).await? {
             (Response::Submitted(job), stream) => Ok((job, stream)),
             (other, _) => Err(unexpected(&other)),
         }
@@ -593,14 +605,15 @@ impl Client {
         text: &str,
         file: Option<Bytes>,
         nonce: [u8; 16],
-        follow: bool,
+        attendance: Attendance,
     ) -> Result<(Response, Stream), CommandError> {
         let request = Request::Submit {
             job_bytes: text.len() as u64,
             file_bytes: file.as_ref().map(|bytes| bytes.len() as u64),
-            follow,
+            follow: attendance != Attendance::Leaves,
             nonce,
             user,
+            is_question: Some(attendance == Attendance::Asks),
         };
         let mut parts = vec![Bytes::copy_from_slice(text.as_bytes())];
         parts.extend(file);

@@ -10,7 +10,7 @@ use record::report::{BallotReport, JobReport};
 use serde_json::{Value, json};
 use wire::{conclusion::Conclusion, status::JobProgress};
 
-use super::Client;
+use super::{Attendance, Client};
 use crate::exit::CommandError;
 
 /// The maximum size of the report on one expression. A ballot takes about a kilobyte.
@@ -82,7 +82,7 @@ pub async fn ask(
     show: impl FnMut(&JobProgress),
 ) -> Result<Answered, CommandError> {
     let text = ask_job_text(expression);
-    let (_, _, mut stream) = client.run_for(user, &text, None, show).await?;
+    let (_, _, mut stream) = client.run_for(user, &text, None, Attendance::Asks, show).await?;
     let mut report = Vec::new();
     while let Some(chunk) = stream.next_report_chunk().await? {
         report.extend(chunk);

@@ -9,6 +9,7 @@ pub mod answers;
 pub mod capability;
 pub mod drill;
 mod file;
+pub mod history;
 mod kinds;
 pub mod outcome;
 pub mod pieces;
@@ -21,4 +22,4 @@ mod value;
 
 pub use file::{JobFileError, JobFileErrors, JobFileFault};
 pub use kinds::*;
-pub use spec::{JobSpec, Priority, ask_job_text, is_question};
+pub use spec::{JobSpec, Priority, ask_job_text};

@@ -5,6 +5,8 @@
 //! far, and two heads can be checked for consistency. An entry holds an event and the signatures that prove
 //! it. [`crate::state`] derives the state from the entries.
 
+mod history;
+
 use std::sync::Arc;
 
 use job::{
@@ -13,7 +15,7 @@ use job::{
     plan::Plan,
     policy::{Policy, TaskMethods},
 };
-use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
+use serde::{Deserialize, Serialize};
 use wire::{
     ballot::{CountedBallot, SignedBallot},
     codec::{self, DecodeError},
@@ -34,7 +36,7 @@ use crate::{
     verdict::{TaskCertificate, Verdict},
 };
 
-/// The version of the entry format. A program refuses a ledger whose version it does not know.
+/// The version of the entry format. A ledger of an unknown version is refused.
 pub const LEDGER_VERSION: u32 = 1;
 
 /// A backward step in time of at least this size is assumed to correct a wrong clock.
@@ -158,12 +160,13 @@ pub struct Enrolment {
     pub name: String,
     pub operator: String,
     pub engines: Vec<EngineIntroduction>,
-    /// The version of the worker program.
+    /// The version of the worker.
     pub build: String,
 }
 
 /// A job as it was submitted.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(from = "history::StoredSubmission")]
 pub struct Submitted {
     /// [`JobId::of_submission`] of the text, the file's digest and the nonce.
     pub job: JobId,
@@ -174,16 +177,18 @@ pub struct Submitted {
     pub text: String,
     /// The digest of the attached file, if the job has one. The file is stored outside the ledger.
     pub file: Option<Digest>,
-    /// The answer version of the job's tasks. The canonical encoding omits the first version.
-    #[serde(default, skip_serializing_if = "Version::is_first")]
+    /// The answer version of the job's tasks.
     pub answers: Version,
+    /// Whether the client waits for the answer and never fetches it later. A question goes before other jobs, is
+    /// abandoned when its client leaves, and is soon forgotten.
+    pub is_question: bool,
 }
 
 impl Submitted {
     /// Returns the name from the job file, or `None` if the text does not parse.
     pub fn name(&self) -> Option<String> {
-        // Most jobs are questions, which need no parsing.
-        if job::is_question(&self.text) {
+        // Most jobs have this text, which needs no parsing.
+        if job::history::reads_as_question(&self.text) {
             return Some("ask".to_owned());
         }
         JobSpec::parse_recorded(&self.text).ok().map(|spec| spec.name)
@@ -223,12 +228,10 @@ pub struct Decided {
     pub ballots: Vec<CountedBallot>,
     /// Pairs of different ballots that one worker signed for one replica.
     pub equivocations: Vec<[SignedBallot; 2]>,
-    /// The counted audits, in order of arrival. The canonical encoding omits this field if it is empty and
-    /// `ways` is `None`.
+    /// The counted audits, in order of arrival.
     #[serde(default)]
     pub audits: Vec<CountedBallot>,
-    /// Set if the policy depends on how many formulas or engines could compute the task. The canonical
-    /// encoding omits `None`, which also matches the records of earlier versions.
+    /// Set if the policy depends on how many formulas or engines could compute the task.
     #[serde(default)]
     pub ways: Option<RecordedMethods>,
 }
@@ -274,33 +277,6 @@ impl Decided {
     pub fn acceptance_rule(&self, policy: &Policy, current: TaskMethods) -> AcceptanceRule {
         let RecordedMethods { formulas, engines } = self.ways.unwrap_or_else(|| current.into());
         AcceptanceRule::new(policy, self.quorum, TaskMethods { formulas, engines, ..current })
-    }
-}
-
-/// The canonical encoding identifies fields by position, so only trailing fields can be omitted.
-impl Serialize for Decided {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { job, index, task, verdict, quorum, opened_ms, disputed, .. } = self;
-        let Self { ballots, equivocations, audits, ways, .. } = self;
-        let with_audits = !audits.is_empty() || ways.is_some();
-        let fields = 9 + usize::from(with_audits) + usize::from(ways.is_some());
-        let mut decided = serializer.serialize_struct("Decided", fields)?;
-        decided.serialize_field("job", job)?;
-        decided.serialize_field("index", index)?;
-        decided.serialize_field("task", task)?;
-        decided.serialize_field("verdict", verdict)?;
-        decided.serialize_field("quorum", quorum)?;
-        decided.serialize_field("opened_ms", opened_ms)?;
-        decided.serialize_field("disputed", disputed)?;
-        decided.serialize_field("ballots", ballots)?;
-        decided.serialize_field("equivocations", equivocations)?;
-        if with_audits {
-            decided.serialize_field("audits", audits)?;
-        }
-        if ways.is_some() {
-            decided.serialize_field("ways", ways)?;
-        }
-        decided.end()
     }
 }
 

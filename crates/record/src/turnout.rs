@@ -43,7 +43,7 @@ impl Turnout {
     pub fn add(&mut self, record: &Record) {
         let ballots = match record {
             Record::Submitted(submitted) => {
-                self.is_question = job::is_question(&submitted.text);
+                self.is_question = submitted.is_question;
                 return;
             }
             Record::Decided(decided) if matches!(decided.verdict, Verdict::Failed(_)) => {

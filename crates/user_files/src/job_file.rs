@@ -123,6 +123,7 @@ impl CheckedJob {
         for note in respelled.into_iter().chain(normalized.notes) {
             notify(format_args!("note: {note}"));
         }
+        let text = job::history::unlike_a_question(text);
         Ok(Self { text, spec, file: normalized.file, plan, pieces: Arc::new(pieces) })
     }
 

@@ -8,8 +8,8 @@
 
 use std::sync::Arc;
 
-use job::task::Weight;
 use job::capability::Lack;
+use job::task::Weight;
 use wire::{
     domain::{Axis, Engine},
     formula::Formula,

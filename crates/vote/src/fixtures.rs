@@ -50,7 +50,12 @@ pub(crate) fn roster(workers: u8) -> Roster {
     let mut roster = Roster::new(None);
     for number in 0..workers {
         let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: format!("processor {number}") }];
-        let offer = Offer { operator: format!("operator {number}"), engines, slots: 2, capabilities: job::task::worker_capabilities(&[]) };
+        let offer = Offer {
+            operator: format!("operator {number}"),
+            engines,
+            slots: 2,
+            capabilities: job::task::worker_capabilities(&[]),
+        };
         roster.join(worker(number), offer, QuarantinedEngines::default(), 0);
     }
     roster

@@ -17,8 +17,8 @@ use record::{
 };
 use wire::{
     ballot::{AuthenticBallot, ReplicaId},
-    digest::Digest,
     capability::Capabilities,
+    digest::Digest,
     domain::Engine,
     formula::Formula,
     identity::NodeId,
@@ -240,15 +240,15 @@ pub enum Input {
 impl Input {
     /// Submits a job without a job file, for simulations and benchmarks.
     pub fn synthetic_job(job: JobId, policy: Policy, tasks: Box<dyn Tasks>) -> Self {
-        let text = if tasks.is_question() { job::ask_job_text("0") } else { String::new() };
         let submitted = Submitted {
             job,
             nonce: [0; 16],
             submitter: NodeId([0; 32]),
             policy,
-            text,
+            text: String::new(),
             file: None,
             answers: Version::First,
+            is_question: tasks.is_question(),
         };
         Self::JobSubmitted { submitted: Box::new(submitted), tasks }
     }

@@ -152,7 +152,8 @@ fn waits_for_newer(index: u64, old: usize, workers: usize, capability: &Capabili
         (old, workers) => format!("{old} of the {workers} here are"),
     };
     format!(
-        "task {index} waits for a newer worker: {subject} too old for its {}; install the coordinator's version there", capability.name
+        "task {index} waits for a newer worker: {subject} too old for its {}; install the coordinator's version there",
+        capability.name
     )
 }
 

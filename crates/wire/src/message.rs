@@ -261,6 +261,9 @@ pub enum Request {
         /// client's share.
         #[serde(default)]
         user: u64,
+        /// Whether the job is a question. `None` leaves that to the text of the job file.
+        #[serde(default)]
+        is_question: Option<bool>,
     },
     /// Streams a job's progress until the job is finished.
     Watch(JobId),

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{conclusion::Conclusion, domain::Engine, identity::NodeId, ids::JobId};
+use crate::{conclusion::Conclusion, domain::Engine, history, identity::NodeId, ids::JobId};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -83,6 +83,16 @@ pub struct JobStatus {
     /// The names of the first few workers that were outvoted in this job.
     #[serde(default)]
     pub outvoted: Vec<String>,
+    /// `None` if the coordinator is too old to tell. See [`JobStatus::is_question`].
+    #[serde(default)]
+    pub question: Option<bool>,
+}
+
+impl JobStatus {
+    #[must_use]
+    pub fn is_question(&self) -> bool {
+        self.question.unwrap_or_else(|| history::is_name_of_a_question(&self.name))
+    }
 }
 
 /// The disk usage of a coordinator's results.

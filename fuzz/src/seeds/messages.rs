@@ -135,7 +135,14 @@ pub fn coordinator_messages() -> Vec<CoordinatorMessage> {
 pub fn requests() -> Vec<Request> {
     let job = JobId([1; 16]);
     vec![
-        Request::Submit { user: 0, job_bytes: 100, file_bytes: Some(200), follow: true, nonce: [5; 16] },
+        Request::Submit {
+            is_question: Some(true),
+            user: 0,
+            job_bytes: 100,
+            file_bytes: Some(200),
+            follow: true,
+            nonce: [5; 16],
+        },
         Request::Watch(job),
         Request::Abandon(job),
         Request::Status,
@@ -222,6 +229,7 @@ pub fn responses() -> Vec<Response> {
     let job = JobId([1; 16]);
     let progress = JobProgress { waiting: Some("for a worker".to_owned()), ..JobProgress::starting() };
     let status = JobStatus {
+        question: Some(false),
         conclusion: Some(job::plan::unknown_conclusion("the value was removed")),
         outvoted: Vec::new(),
         job,

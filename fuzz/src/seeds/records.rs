@@ -238,7 +238,7 @@ fn submission(file: String) -> Option<(Plan, Submitted)> {
     let policy = spec.policy;
     let text = text.to_owned();
     let answers = plan.answer_version();
-    Some((plan, Submitted { job, nonce, submitter, policy, text, file: digest, answers }))
+    Some((plan, Submitted { job, nonce, submitter, policy, text, file: digest, answers, is_question: false }))
 }
 
 /// Records a job with one long expression whose range splits into thousands of tasks. The first `undecided`

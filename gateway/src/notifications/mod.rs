@@ -77,7 +77,7 @@ fn new_events<'s>(
 ) -> Vec<(NoticeKind, &'s JobStatus)> {
     let mut events = Vec::new();
     // Questions are skipped, because their answers go directly to the client.
-    let now = view.jobs.iter().filter(|job| job.name != "ask").map(|job| {
+    let now = view.jobs.iter().filter(|job| !job.is_question()).map(|job| {
         let now =
             ReportedEvents { is_over: job.progress.state.is_over(), is_disputed: job.progress.disputes > 0 };
         let before = match &*reported {

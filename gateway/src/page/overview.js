@@ -116,7 +116,7 @@ function lastVotes({ votes, jobs }) {
 }
 
 // A question is listed only while it is slow.
-const isListed = (job) => job.name !== "ask" || (!isOver(job.progress) && job.age_ms > 1000);
+const isListed = (job) => !(job.question ?? job.name === "ask") || (!isOver(job.progress) && job.age_ms > 1000);
 
 // Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its checks.
 export function openOverview(closed) {

@@ -248,6 +248,7 @@ mod tests {
 
     fn job(name: &str, outvoted: &str) -> JobStatus {
         JobStatus {
+            question: None,
             job: JobId([1; 16]),
             name: name.to_owned(),
             owner: "ada".to_owned(),

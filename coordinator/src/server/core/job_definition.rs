@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use job::{Priority, is_question, plan::Plan};
+use job::{Priority, plan::Plan};
 use ledger::{LedgerError, LedgerReader};
 use record::ledger::{Record, Submitted};
 use vote::{Submitter, TaskTerms, Tasks};
@@ -82,7 +82,7 @@ impl PlannedTasks {
         Self {
             plan: Arc::clone(&definition.plan),
             accepted: BTreeMap::new(),
-            is_question: is_question(&definition.submitted.text),
+            is_question: definition.submitted.is_question,
             submitter,
             priority: definition.priority,
         }

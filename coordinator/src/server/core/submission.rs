@@ -54,7 +54,7 @@ impl Core {
         self.check_room(&submission)?;
         let Submission { submitted, file, spec, plan, pieces, user } = submission;
         info!(%job, name = %spec.name, tasks = plan.tasks(), "job submitted");
-        let is_question = job::is_question(&submitted.text);
+        let is_question = submitted.is_question;
         let few_tasks = plan.tasks() <= SHORT_TASKS_MAX;
         let definition = JobDefinition { submitted: submitted.clone(), file, plan, priority: spec.priority };
         let tasks =
@@ -97,8 +97,8 @@ impl Core {
         // The count of own jobs takes a pass over all, which a question should not pay for without need.
         if open >= JOBS_OPEN.shared {
             // Questions are counted apart, because a gateway asks and submits for many users.
-            let is_question = job::is_question(&submission.submitted.text);
-            let alike = own().filter(|job| job::is_question(&job.submitted.text) == is_question).count();
+            let is_question = submission.submitted.is_question;
+            let alike = own().filter(|job| job.submitted.is_question == is_question).count();
             if !JOBS_OPEN.allows(open + 1, alike + 1) {
                 return Err(format!(
                     "{open} jobs are open, which is the limit for `{operator}`, who has {} of them; {REMEDY}",

@@ -14,7 +14,7 @@ use crate::{
 };
 
 pub use priority::Priority;
-pub use write::{ask_job_text, is_question};
+pub use write::ask_job_text;
 
 /// A parsed, valid job file.
 #[derive(Debug, Clone, PartialEq, Eq)]

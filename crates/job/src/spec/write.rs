@@ -31,19 +31,9 @@ impl JobSpec {
     }
 }
 
-/// The start of every job file that [`ask_job_text`] writes.
-const QUESTION_PREFIX: &str = "name = \"ask\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [";
-
-/// Returns whether `text` is a question, as written by [`ask_job_text`]. The client of a question waits for
-/// the answer and never fetches it later.
-#[must_use]
-pub fn is_question(text: &str) -> bool {
-    text.starts_with(QUESTION_PREFIX)
-}
-
 /// Builds a job file named `ask` that checks one expression with the default policy. The result is valid TOML
 /// for any input. [`JobSpec::parse`] then validates the expression.
 #[must_use]
 pub fn ask_job_text(expression: &str) -> String {
-    format!("{QUESTION_PREFIX}{}]\n", string(expression))
+    format!("name = \"ask\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [{}]\n", string(expression))
 }

@@ -5,7 +5,7 @@ use job::{
     JobFileErrors, JobSpec, Work, ask_job_text,
     digits::{Constant, Digits},
     expressions::{ExpressionSource, Expressions},
-    is_question,
+    history::{reads_as_question, unlike_a_question},
     policy::{Electorate, Policy},
 };
 use wire::{domain::Axis, limits::JOB_FILE_BYTES_MAX};
@@ -249,8 +249,10 @@ fn omitted_policy_keys_are_derived_from_the_given_ones() {
 fn ask_makes_a_valid_job_of_any_expression() {
     for expression in ["2 * 2 * 2 * 2 == 16", "1 <\n\t2", "for n in 1..=9: n == n"] {
         let text = ask_job_text(expression);
-        assert!(is_question(&text) && !is_question(&text.replace("\"ask\"", "\"asked\"")));
+        assert!(reads_as_question(&text) && !reads_as_question(&text.replace("\"ask\"", "\"asked\"")));
         let spec = parsed(&text);
+        let as_job = unlike_a_question(text);
+        assert!(!reads_as_question(&as_job) && parsed(&as_job) == spec);
         assert_eq!(spec.name, "ask");
         assert_eq!(spec.policy, Policy::default());
         let source = ExpressionSource::Inline(vec![expression.to_owned()].into());

@@ -166,7 +166,7 @@ impl JobFacts {
             position,
             submitter: submitted.submitter,
             name: submitted.name().unwrap_or_else(|| submitted.job.to_string()),
-            is_question: job::is_question(&submitted.text),
+            is_question: submitted.is_question,
             submitted_ms: at_ms,
             entries: 0,
             last_entry_ms: at_ms,

@@ -66,6 +66,7 @@ impl JobScenario {
         let digest = file.map(|file| Digest::of(Domain::AttachedFile, file.as_bytes()));
         let job = JobId::of_submission(text, digest, nonce);
         let submitted = Record::Submitted(Submitted {
+            is_question: job::history::reads_as_question(text),
             job,
             nonce,
             submitter: worker(200).node_id(),

@@ -16,9 +16,9 @@ use record::state::{
     State,
     standings::{QuarantinedEngines, Standing},
 };
-use wire::{capability::Capabilities,
-    ballot::ReplicaId, domain::Engine, identity::NodeId, ids::TaskId, message::EngineIntroduction,
-    status::Liveness,
+use wire::{
+    ballot::ReplicaId, capability::Capabilities, domain::Engine, identity::NodeId, ids::TaskId,
+    message::EngineIntroduction, status::Liveness,
 };
 
 use crate::{
@@ -364,7 +364,12 @@ mod tests {
 
     fn joined(config: Option<LivenessConfig>) -> Roster {
         let mut roster = Roster::new(config);
-        let offer = Offer { operator: "alice".to_owned(), engines: introduced(), slots: 2, capabilities: Capabilities::default() };
+        let offer = Offer {
+            operator: "alice".to_owned(),
+            engines: introduced(),
+            slots: 2,
+            capabilities: Capabilities::default(),
+        };
         roster.join(WORKER, offer, QuarantinedEngines::default(), 0);
         roster
     }

@@ -5,15 +5,12 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use job::task::Weight;
 use record::state::standings::{QuarantinedEngines, Standing};
-use wire::{capability::Capabilities,
-    ballot::ReplicaId, domain::Engine, ids::TaskId, limits::SLOTS_MAX, message::EngineIntroduction,
-    status::Liveness,
+use wire::{
+    ballot::ReplicaId, capability::Capabilities, domain::Engine, ids::TaskId, limits::SLOTS_MAX,
+    message::EngineIntroduction, status::Liveness,
 };
 
-use crate::{
-    input::TaskKey,
-    liveness::FailureDetector,
-};
+use crate::{input::TaskKey, liveness::FailureDetector};
 
 /// The maximum number of light leases per slot. One heavy lease fills a slot.
 const LIGHT_PER_HEAVY: u32 = 64;
