@@ -8,8 +8,7 @@ use std::{
 };
 
 use cli::{interrupted, interrupted_again};
-use job::plan::Plan;
-use wire::{domain::Axis, ids::JobId, thousands::counted};
+use wire::{domain::Axis, ids::JobId};
 
 use super::{
     abandon::abandon,
@@ -100,7 +99,7 @@ async fn run_embedded(
         () if policy_needs_gpu => GpuUse::Any,
         () => GpuUse::Hardware,
     };
-    let programs = job.plan.files().is_some();
+    let programs = job.plan.runs_programs();
     let config =
         EmbeddedConfig { liar: arguments.embedded_liar, gpus, programs, ..EmbeddedConfig::of(workers) };
     if !awaiting.json {
@@ -155,7 +154,7 @@ async fn run_on(
         summary::print_detached(&name, id, awaiting.json);
         return Ok(ExitCode::from(DONE));
     }
-    let described = format!("job {name} ({id}): {}", describe_plan(&job.plan));
+    let described = format!("job {name} ({id}): {}", job.plan.description());
     let ballot_files = if arguments.brief { BallotFiles::CertificateOnly } else { BallotFiles::All };
     let mut follower = Follower::new(id, Some((job, started)), arguments.out.clone(), awaiting.json)
         .with_ballots_in(ballot_files);
@@ -168,24 +167,20 @@ async fn run_on(
     if on_interrupt == OnInterrupt::Abandon {
         abandon(Client::connect(target).await?, id).await?;
     }
-    match written {
-        None if on_interrupt == OnInterrupt::Abandon && follower.is_searching() => {
-            // The embedded cluster is about to take the proof that the file is wrong with it.
+    match (written, follower.growth()) {
+        (None, Some(wording)) if on_interrupt == OnInterrupt::Abandon => {
+            // The embedded cluster is about to take with it what the job had found before it added stages.
             let dir = arguments.out.clone().unwrap_or_else(|| default_dir(&name));
             Box::pin(Client::connect(target).await?.results_into(id, &dir)).await?;
-            eprintln!(
-                "interrupted; the file is wrong, and the search for its first wrong decimal has stopped; {} holds what \
-                 was decided",
-                dir.display()
-            );
+            eprintln!("interrupted; {}; {} holds what was decided", wording.interruption, dir.display());
             Ok(ExitCode::from(INTERRUPTED))
         }
-        Some(dir) => {
+        (Some(dir), _) => {
             eprintln!("interrupted; {} holds what was decided, without the last votes", dir.display());
             Ok(ExitCode::from(INTERRUPTED))
         }
-        None if on_interrupt == OnInterrupt::Detach => detach(target, id, &name).await,
-        None => Err(CommandError::Interrupted),
+        (None, _) if on_interrupt == OnInterrupt::Detach => detach(target, id, &name).await,
+        (None, _) => Err(CommandError::Interrupted),
     }
 }
 
@@ -202,14 +197,4 @@ async fn detach(target: &Target, id: JobId, name: &str) -> Result<ExitCode, Comm
         eprintln!("{}", abandon(Client::connect(target).await?, id).await?);
     }
     Ok(ExitCode::from(INTERRUPTED))
-}
-
-fn describe_plan(plan: &Plan) -> String {
-    match plan.tasks() {
-        count if plan.claim_manifest().is_some() => {
-            format!("the verification of a file, in {}", counted(count, "task"))
-        }
-        1 => plan.summary(0),
-        count => format!("{count} tasks"),
-    }
 }

@@ -93,9 +93,7 @@ async fn submit_claim(arguments: Verify, named: ClaimedConstant) -> Result<ExitC
         .into(),
         policy: Policy::default(),
     };
-    let read = |_: Attachment<'_>, pieces: &mut LocalPieces| {
-        read_attachment(path, Attachment::Digits("", constant), pieces)
-    };
+    let read = |wanted: Attachment<'_>, pieces: &mut LocalPieces| read_attachment(path, wanted, pieces);
     let job = CheckedJob::check(&spec.to_toml(), &path.display().to_string(), cli::output::tell, read)?;
     submit::run_job(job, &arguments.run, submit::Awaiting { is_detached: false, json: arguments.json }).await
 }

@@ -186,7 +186,7 @@ impl Conclusions {
             self.check_running()?;
             assembler.skip(index.saturating_sub(assembler.next_task()), nowhere)?;
             if definition.plan.value_is_outcome() && self.outcomes.holds(job, digest) {
-                assembler.push_unread_digits();
+                assembler.push_unread_value();
                 continue;
             }
             let bytes = self.outcomes.get(job, digest);

@@ -2,6 +2,8 @@
 //! and without a cluster. The coordinator's commands and the gateway show the same sentences, which are here.
 #![forbid(unsafe_code)]
 
+mod comparison;
 pub mod job_check;
+mod kinds;
 mod recheck;
 pub mod verification;

@@ -37,10 +37,3 @@ impl Recheck {
         Ok(bytes)
     }
 }
-
-/// Computes the integer part and the first `decimals` decimals of a task's value. Returns `None` if the task
-/// does not ask for decimals or cannot be computed here.
-pub(crate) fn first_decimals(task: &Task, decimals: u64) -> Option<String> {
-    let bytes = worker::alone::outcome_of(&task.prefix(decimals)?, None, &Arc::default()).ok()?;
-    Outcome::digits_in(&bytes).map(str::to_owned)
-}

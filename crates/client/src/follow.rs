@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use job::claims::ClaimVerdict;
+use job::{Assessment, GrowthWording};
 use record::report::JobReport;
 use transport::Backoff;
 use wire::{
@@ -23,7 +23,6 @@ use super::{
     job_file::{self, CheckedJob},
     report::BallotFiles,
     results_folder::{self, JobPhase, PendingCertificate, ValueSummary, WrittenResults},
-    search::SearchReport,
     summary,
 };
 use crate::exit::{CommandError, DONE, FALSE, INCOMPLETE};
@@ -55,8 +54,8 @@ pub struct Follower {
     told: Option<Conclusion>,
     /// Whether to try to fetch the results before the job is finished.
     is_early_possible: bool,
-    /// Whether this command submitted a claim, and has seen the search for its first wrong decimal begin.
-    is_searching: bool,
+    /// Set once this command has seen the job that it submitted add a stage.
+    growth: Option<&'static GrowthWording>,
 }
 
 impl Follower {
@@ -84,7 +83,7 @@ impl Follower {
             folder,
             told: None,
             is_early_possible: true,
-            is_searching: false,
+            growth: None,
         }
     }
 
@@ -105,9 +104,9 @@ impl Follower {
         self.folder.as_deref()
     }
 
-    /// Returns whether the claim that this command submitted is wrong, and has begun its search.
-    pub fn is_searching(&self) -> bool {
-        self.is_searching
+    /// Returns the words for the stages, if the job that this command submitted has begun to add some.
+    pub fn growth(&self) -> Option<&'static GrowthWording> {
+        self.growth
     }
 
     /// Follows the job until it is finished and writes its results. Reconnects if the connection breaks.
@@ -132,11 +131,11 @@ impl Follower {
             print!("{}", summary::to_text(&written, self.told.as_ref(), after));
         }
         client.close().await;
-        let search_report = SearchReport::of(&written);
+
         if self.quiet {
-            println!("{}", summary::to_json(&written, after, search_report.as_ref()));
+            println!("{}", summary::to_json(&written, after));
         } else {
-            print!("{}", summary::search_text(&written, search_report.as_ref()));
+            print!("{}", summary::closing_text(&written));
         }
         let is_removed = matches!(written.value, ValueSummary::Removed(_));
         let JobReport { accepted, tasks, status, .. } = &written.report;
@@ -146,18 +145,20 @@ impl Follower {
             JobState::Correcting => accepted == tasks,
             JobState::Running | JobState::Incomplete | JobState::Abandoned => false,
         };
-        Ok(ExitCode::from(match written.claim.as_ref().map(ClaimVerdict::is_right) {
+        Ok(ExitCode::from(match written.assessment.as_deref().map(Assessment::is_right) {
             Some(Some(false)) => FALSE,
-            None | Some(Some(true)) if is_accepted && !written.has_refused_runs => DONE,
+            None | Some(Some(true)) if is_accepted && !written.has_failed_items => DONE,
             _ => INCOMPLETE,
         }))
     }
 
     fn show(&mut self, progress: &JobProgress) {
-        let plan = self.job.as_ref().map(|job| &job.plan).filter(|plan| plan.claim_manifest().is_some());
-        if !self.is_searching && plan.is_some_and(|plan| progress.tasks > plan.tasks()) {
-            self.is_searching = true;
-            self.print_note("the file is wrong; searching for its first wrong decimal");
+        if self.growth.is_none()
+            && let Some(job) = self.job.as_ref().filter(|job| progress.tasks > job.plan.tasks())
+            && let Some(wording) = job.plan.growth_wording()
+        {
+            self.growth = Some(wording);
+            self.print_note(wording.beginning);
         }
         self.display.show(progress);
     }

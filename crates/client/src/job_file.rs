@@ -2,7 +2,7 @@
 
 use std::{io, path::Path, sync::Arc};
 
-use job::{JobFileErrors, JobSpec, digits::Constant, plan::Plan};
+use job::{JobFileErrors, JobSpec, plan::Plan};
 pub use user_files::job_file::CheckedJob;
 use user_files::{
     job_file::{UnusableJob, read_attachment, with_path},
@@ -10,8 +10,11 @@ use user_files::{
 };
 use wire::limits::JOB_FILE_BYTES_MAX;
 
-use super::{ResultStream, digit_list, ready_made};
-use crate::exit::CommandError;
+use super::{ResultStream, ready_made};
+use crate::{
+    exit::CommandError,
+    kinds::digit_list::{self, ListedConstant},
+};
 
 impl From<UnusableJob> for CommandError {
     fn from(error: UnusableJob) -> Self {
@@ -31,8 +34,8 @@ pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
         let input = Path::new("standard input");
         let text = with_path(input, text_file::read_from(io::stdin().lock(), JOB_FILE_BYTES_MAX as u64))?;
         warn_of_digits(digit_list::digits_of(text.as_bytes()));
-        if job::expressions::is_list(&text) {
-            return Ok(CheckedJob::from_list(text, "expressions.txt", cli::output::tell)?);
+        if let Some(job) = JobSpec::for_bare_file(&text, None) {
+            return Ok(CheckedJob::of_bare_file(&job, text, cli::output::tell)?);
         }
         return Ok(CheckedJob::check(&text, "standard input", cli::output::tell, |wanted, pieces| {
             read_attachment(Path::new(wanted.path()), wanted, pieces)
@@ -47,7 +50,7 @@ pub fn read(given: &Path) -> Result<CheckedJob, CommandError> {
     CheckedJob::read(given, cli::output::tell).map_err(|error| with_hint(given, error.into()))
 }
 
-fn warn_of_digits(constant: Option<Constant>) {
+fn warn_of_digits(constant: Option<ListedConstant>) {
     if let Some(constant) = constant {
         eprintln!("warning: {}", digit_list::advice(constant));
     }

@@ -8,14 +8,16 @@ extern crate cli as _;
 pub mod agreed;
 mod certificate;
 mod certified;
-pub mod digit_list;
+
 pub mod display;
 pub mod exit;
 pub mod follow;
+mod growth;
 pub mod headline;
 pub mod job_file;
 pub mod job_name;
 pub mod job_table;
+mod kinds;
 mod link;
 mod listing;
 pub mod nonce;
@@ -26,10 +28,12 @@ mod recorder;
 pub mod report;
 mod result;
 pub mod results_folder;
-pub mod search;
+
 mod standby;
 mod submission;
 pub mod summary;
+
+pub use kinds::digit_list;
 
 use std::{
     path::{Path, PathBuf},

@@ -17,9 +17,9 @@ use std::{
 };
 
 use job::{
-    claims::ClaimVerdict,
+    Assessment, GrowthWording,
     outcome::Outcome,
-    plan::{AnswerCounts, OutcomeReading, Plan, ResultAssembler, unknown_conclusion},
+    plan::{AnswerCounts, OutcomeReading, Plan, PushError, ResultAssembler, ValueForm, unknown_conclusion},
 };
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
 use wire::{conclusion::Conclusion, ids::JobId};
@@ -28,7 +28,7 @@ use super::{Client, ResultStream, certificate::CertificateStream};
 use crate::exit::CommandError;
 use certificate::CertificateFile;
 use report_file::PendingReport;
-pub use stages::stage_dir;
+pub(crate) use stages::stage_dir;
 
 /// A directory counts as a results directory only if it contains this file.
 pub const REPORT_FILE: &str = "report.json";
@@ -38,7 +38,7 @@ const JOB_FILE: &str = "job.toml";
 
 /// The maximum size of a value that is printed in full: a few terminal lines.
 const VALUE_SHOWN_BYTES_MAX: u64 = 240;
-/// A program's output is printed up to this number of lines, and as many times that size.
+/// The output of a user's code is printed up to this number of lines, and as many times that size.
 const OUTPUT_SHOWN_LINES_MAX: usize = 10;
 /// A report contains its job's id within this number of bytes from the start, after the conclusion.
 const REPORT_HEAD_BYTES: u64 = 128 * 1024;
@@ -57,15 +57,17 @@ pub struct WrittenResults {
     reading: OutcomeReading,
     /// The report. A long report has only its first few verdicts here.
     pub report: JobReport,
-    /// The number of answers of each kind. All zero for digits.
+    pub value_form: ValueForm,
+    /// The number of answers of each class. All zero unless the value is a list of answers.
     pub counts: AnswerCounts,
-    /// Whether a run of the job's program failed.
-    pub has_refused_runs: bool,
-    /// The first expressions that are false or refused, each with its number and its line in the value.
+    /// Whether a part of the output of the user's code was refused.
+    pub has_failed_items: bool,
+    /// The first answers that are false or refused, each with its number and its line in the value.
     pub first_failing: Vec<(u64, String)>,
     pub value: ValueSummary,
-    /// The verdict, if the job is a claim.
-    pub claim: Option<ClaimVerdict>,
+    pub assessment: Option<Box<dyn Assessment>>,
+    /// `None` if the job cannot add stages.
+    pub growth_wording: Option<&'static GrowthWording>,
     /// The report of each stage that the job has added.
     pub stages: Vec<JobReport>,
     /// What the outcomes of each stage say.
@@ -162,16 +164,18 @@ pub async fn collect(
         receive_outcomes(&mut stream, plan, certificate.as_mut(), (&mut assembler, &mut value), folder)
             .await?;
     let reading = assembler.reading(&mut value).map_err(failed)?;
-    let claim = assembler.take_claim_verdict();
+    let assessment = assembler.assessment();
     let counts = assembler.finish(&mut value).map_err(failed)?;
-    let has_refused_runs = plan.files().is_some() && counts.refused > 0;
-    let counts = plan.expressions().map_or_else(AnswerCounts::default, |_| counts);
+    let value_form = plan.value_form();
+    let has_failed_items = plan.may_have_failed_items() && counts.refused > 0;
+    let counts =
+        if matches!(value_form, ValueForm::Answers { .. }) { counts } else { AnswerCounts::default() };
     value.flush().map_err(failed)?;
     drop(value);
     let path = partial.path().join(VALUE_FILE);
     let first_failing = first_failing(&path, counts.false_count + counts.refused).map_err(failed)?;
     let value = if is_anything_accepted {
-        ValueSummary::read(&path, plan.files().is_some()).map_err(failed)?
+        ValueSummary::read(&path, value_form).map_err(failed)?
     } else {
         // An empty file would look like a value.
         fs::remove_file(path).map_err(failed)?;
@@ -186,8 +190,8 @@ pub async fn collect(
     if let Some(certificate) = certificate {
         certificate.finish().await?;
     }
-    let stage_readings = stages::write_values(partial.path(), (&stream.text, plan, file), &of_stages)?;
-    let stages = stages::write_votes(partial.path(), stream.stage_reports, &stage_readings, &value)?;
+    let stage_readings = stages::write_values(partial.path(), &stream.text, plan, &of_stages)?;
+    let stages = stages::write_votes(partial.path(), plan, stream.stage_reports, &stage_readings, &value)?;
     let moved_aside = move_aside(folder).map_err(failed)?;
     fs::rename(partial.keep(), folder).map_err(failed)?;
     Ok(WrittenResults {
@@ -197,10 +201,12 @@ pub async fn collect(
         reading,
         report,
         counts,
-        has_refused_runs,
+        has_failed_items,
         first_failing,
         value,
-        claim,
+        value_form,
+        assessment,
+        growth_wording: plan.growth_wording(),
         stages,
         stage_readings,
         outcomes_at,
@@ -224,9 +230,9 @@ async fn receive_outcomes(
     folder: &Path,
 ) -> Result<ReceivedOutcomes, CommandError> {
     let failed = |source| CommandError::File { action: "write", path: folder.to_owned(), source };
-    let decode = |bytes: &[u8]| {
-        Outcome::decode_for_display(bytes, bytes.len())
-            .map_err(|error| CommandError::Broken(format!("the {error} is damaged")))
+    let not_pushed = |error| match error {
+        PushError::Write(source) => failed(source),
+        damaged @ PushError::Damaged(_) => CommandError::Broken(damaged.to_string()),
     };
     let mut received = ReceivedOutcomes::default();
     // Without the entries of a certificate, the plan lacks the job's stages.
@@ -240,15 +246,13 @@ async fn receive_outcomes(
             certificate.absent(absent);
         }
         if let Some(bytes) = bytes.as_deref().filter(|_| !plan.stages().is_empty()) {
-            received.of_stages.insert(index, decode(bytes)?);
+            let outcome = Outcome::decode_for_display(bytes, bytes.len());
+            received.of_stages.insert(index, outcome.map_err(|error| not_pushed(error.into()))?);
         }
-        let pushed = match bytes.as_deref().map(|bytes| (bytes, Outcome::digits_in(bytes))) {
-            None => assembler.push(None, value),
-            // Digits can be as large as everything else together, so write them without a copy.
-            Some((_, Some(digits))) => assembler.push_digits(digits, value),
-            Some((bytes, None)) => assembler.push(Some(&decode(bytes)?), value),
-        };
-        pushed.map_err(failed)?;
+        match &bytes {
+            Some(bytes) => assembler.push_encoded(bytes, value).map_err(not_pushed)?,
+            None => assembler.push(None, value).map_err(failed)?,
+        }
         assembler.skip(absent, value).map_err(failed)?;
     }
     Ok(received)
@@ -311,9 +315,10 @@ pub async fn finalise(
     if report.accepted != written.report.accepted || !certificate.try_finish()? {
         return Ok(None);
     }
-    let stages = stages::write_votes(partial.path(), stage_reports, &written.stage_readings, &written.value)?;
+    let stages =
+        stages::write_votes(partial.path(), plan, stage_reports, &written.stage_readings, &written.value)?;
     // Each rename is atomic, and both the old and the new files are valid for the value.
-    for dir in (1..=stages.len()).map(|number| stage_dir(Path::new(""), number)).chain([PathBuf::new()]) {
+    for dir in stages::dirs(Path::new(""), plan).take(stages.len()).chain([PathBuf::new()]) {
         let files = [CERTIFICATE_FILE, BALLOTS_FILE, REPORT_FILE].map(|name| dir.join(name));
         for file in files.iter().filter(|file| partial.path().join(file).exists()) {
             fs::rename(partial.path().join(file), folder.join(file)).map_err(failed)?;
@@ -331,8 +336,8 @@ fn is_report_of(folder: &Path, report: &JobReport) -> bool {
 }
 
 impl ValueSummary {
-    fn read(path: &Path, is_output: bool) -> std::io::Result<Self> {
-        let lines_max = if is_output { OUTPUT_SHOWN_LINES_MAX } else { 1 };
+    fn read(path: &Path, form: ValueForm) -> std::io::Result<Self> {
+        let lines_max = if form == ValueForm::Output { OUTPUT_SHOWN_LINES_MAX } else { 1 };
         if fs::metadata(path)?.len() > VALUE_SHOWN_BYTES_MAX * lines_max as u64 {
             return Ok(Self::Long);
         }

@@ -3,19 +3,16 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use job::{
-    claims::{ClaimFinding, ClaimVerdict},
-    strict_toml::quoted,
-};
+use job::{Assessment, plan::ValueForm, strict_toml::quoted};
 use record::report::{AuditsReport, DissenterReport};
 use serde_json::{Value, json};
 use wire::{conclusion::Conclusion, history::RETIRED_RESULT_FIELD, ids::JobId};
 
 use super::{
+    growth::GrowthReport,
     headline::{conclusion_text, remark_line},
     job_name::short,
     results_folder::{REPORT_FILE, VALUE_FILE, ValueSummary, WrittenResults},
-    search::SearchReport,
 };
 
 pub fn print_detached(name: &str, id: JobId, as_json: bool) {
@@ -27,7 +24,7 @@ pub fn print_detached(name: &str, id: JobId, as_json: bool) {
     }
 }
 
-pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration, search: Option<&SearchReport>) -> Value {
+pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration) -> Value {
     let report = &written.report;
     let mut summary = json!({
         "conclusion": written.conclusion,
@@ -52,55 +49,33 @@ pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration, search: Optio
         "moved_aside": written.moved_aside,
         "no_value": if let ValueSummary::Removed(why) = &written.value { Some(why) } else { None },
     });
-    if let Some(verdict) = &written.claim {
-        summary["claim"] = claim_json(verdict);
+    if let Some(assessment) = written.assessment.as_deref() {
+        summary[assessment.json_key()] = assessment_json(assessment);
     }
-    if let Some(SearchReport { output, jobs, elapsed, dissenters, error }) = search {
-        summary["search"] = json!({
-            "jobs": jobs,
-            "elapsed_s": elapsed.as_secs_f64(),
-            "dissenters": dissenters,
-            "output": output,
-            "error": error,
-        });
+    if let Some(growth) = GrowthReport::of(written) {
+        summary[growth.wording.noun] = growth.to_json();
     }
     summary
 }
 
-/// Formats a verdict with its sentences.
-pub fn claim_json(verdict: &ClaimVerdict) -> Value {
-    let mut claim = json!(verdict);
-    claim["right"] = json!(verdict.is_right());
-    claim["verdict"] = json!(verdict.sentence());
-    claim["worth"] = json!(verdict.worth());
-    claim
+/// Formats an assessment with its sentences.
+#[must_use]
+pub fn assessment_json(assessment: &dyn Assessment) -> Value {
+    let mut object = assessment.details();
+    object["right"] = json!(assessment.is_right());
+    object["verdict"] = json!(assessment.sentence());
+    object["worth"] = json!(assessment.worth());
+    object
 }
 
-/// Says how the search for a claim's first wrong decimal has ended, or how to start one. Empty if the claim needed
-/// none.
-pub(crate) fn search_text(written: &WrittenResults, search: Option<&SearchReport>) -> String {
-    let Some(verdict) = &written.claim else { return String::new() };
-    match search {
-        Some(SearchReport { output: Some(folder), elapsed, .. }) => {
-            format!(
-                "searched for {:.1} s; the last stage is in {}\n",
-                elapsed.as_secs_f64(),
-                folder.display()
-            )
-        }
-        Some(SearchReport { error, .. }) => {
-            let reason = error.as_deref().unwrap_or("one of its tasks has no outcome");
-            format!("the search has stopped: {reason}\n")
-        }
-        None if verdict.finding == ClaimFinding::WrongAfterHead => {
-            format!("to find the decimal: coordinator verify FILE --constant '{}'\n", verdict.constant)
-        }
-        None => String::new(),
-    }
+/// Says how the stages of the job have ended, or else how to find out more. Empty if there is nothing to say.
+pub(crate) fn closing_text(written: &WrittenResults) -> String {
+    let ending = GrowthReport::of(written).map(|growth| growth.sentence());
+    ending.or_else(|| written.assessment.as_ref()?.advice()).map(|line| line + "\n").unwrap_or_default()
 }
 
-fn proof_text(verdict: &ClaimVerdict) -> String {
-    format!("method: {}\nproof: {}\n", verdict.method(), verdict.worth())
+fn proof_text(assessment: &dyn Assessment) -> String {
+    format!("method: {}\nproof: {}\n", assessment.method(), assessment.worth())
 }
 
 /// Formats the vote. `told` is the conclusion that was printed before the last ballots had arrived.
@@ -126,8 +101,8 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
         report.compute_s
     );
     if let (1, [verdict]) = (report.tasks, &report.verdicts[..]) {
-        // The task of a claim computes more decimals than the file has, which the verdict does not count.
-        if written.claim.is_none() {
+        // An assessment has already said what was tested, and its task may compute more than that.
+        if written.assessment.is_none() {
             let _ = writeln!(text, "{}", verdict.summary);
         }
         for ballot in &verdict.ballots {
@@ -163,13 +138,15 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
     text
 }
 
-/// Lists the first expressions that are false or refused, and the first runs that were refused.
+/// Lists the first answers that are false or refused, and the first runs that were refused.
 fn write_failures(text: &mut String, written: &WrittenResults) {
     const STDERR_LINES: usize = 5;
     let WrittenResults { report, counts, first_failing, .. } = written;
-    for (number, line) in first_failing {
-        let (answer, expression) = line.split_once('\t').unwrap_or((line, ""));
-        let _ = writeln!(text, "  expression {number}, `{}`: {answer}", quoted(expression));
+    if let ValueForm::Answers { item } = written.value_form {
+        for (number, line) in first_failing {
+            let (answer, asked) = line.split_once('\t').unwrap_or((line, ""));
+            let _ = writeln!(text, "  {item} {number}, `{}`: {answer}", quoted(asked));
+        }
     }
     for run in &report.first_refused {
         let _ = writeln!(text, "refused: {run}");
@@ -186,7 +163,7 @@ fn write_failures(text: &mut String, written: &WrittenResults) {
 
 /// Formats the conclusion, the value and its location. This is printed as soon as the value is written.
 pub(crate) fn answer_text(written: &WrittenResults) -> String {
-    let proof = written.claim.as_ref().map(proof_text).unwrap_or_default();
+    let proof = written.assessment.as_deref().map(proof_text).unwrap_or_default();
     conclusion_text(&written.conclusion) + &proof + &value_text(written)
 }
 

@@ -55,6 +55,7 @@ pub mod estimates;
 mod fault;
 pub mod integer_arithmetic;
 mod kernel;
+mod kinds;
 mod known_answers;
 mod long_product;
 mod pace;
@@ -220,11 +221,7 @@ impl GpuEngine {
     pub fn run(&self, task: &Task, control: &Control) -> Result<Outcome, GpuError> {
         control.check()?;
         self.device.check().map_err(|_| GpuError::OutOfService { device: self.device_name().to_owned() })?;
-        match task {
-            Task::HexTerms(terms) => Ok(Outcome::HexSum(digit_extraction::sum(self, terms, control)?)),
-            Task::Range(piece) => Ok(Outcome::Range(range_check::answer(self, piece, control)?)),
-            _ => Err(GpuError::NoKernel),
-        }
+        kinds::run(self, task, control)
     }
 
     /// Runs every routine of the shared word arithmetic. [`word_arithmetic::word_arithmetic`] is the CPU

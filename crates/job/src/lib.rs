@@ -8,6 +8,7 @@
 pub mod answers;
 pub mod capability;
 pub mod drill;
+mod failure;
 mod file;
 pub mod history;
 mod kinds;
@@ -20,6 +21,7 @@ pub mod strict_toml;
 pub mod task;
 mod value;
 
+pub use failure::FailedItem;
 pub use file::{JobFileError, JobFileErrors, JobFileFault};
 pub use kinds::*;
 pub use spec::{JobSpec, Priority, ask_job_text};

@@ -11,43 +11,20 @@ use wire::{
 };
 
 pub use crate::kinds::Outcome;
-use crate::kinds::expressions::{decode_all_true, encode_all_true};
+use crate::kinds::shortcuts;
 
 impl Outcome {
-    /// The prefix of an encoded `Digits` outcome.
-    const DIGITS_PREFIX: &[u8] = b"\x81\xa6Digits";
-
     /// Returns the canonical encoding.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        if let Self::Answers(answers) = self
-            && let Some(bytes) = encode_all_true(answers)
-        {
-            return bytes;
-        }
-        codec::encode_with_capacity(self, self.kind().capacity_hint())
+        shortcuts::encode(self)
+            .unwrap_or_else(|| codec::encode_with_capacity(self, self.kind().capacity_hint()))
     }
 
-    /// Returns the canonical encoding. Digits reuse their allocation if it has spare capacity for the header.
+    /// Returns the canonical encoding, in the outcome's own allocation where that is possible.
     #[must_use]
     pub fn into_bytes(self) -> Vec<u8> {
-        let Self::Digits(text) = self else { return self.to_bytes() };
-        let mut header = Self::DIGITS_PREFIX.to_vec();
-        let Ok(length) = u32::try_from(text.len()) else { return Self::Digits(text).to_bytes() };
-        let [_, _, high, low] = length.to_be_bytes();
-        // The canonical encoding uses the shortest string header.
-        match length {
-            0..32 => header.push(0xa0 + low),
-            32..0x100 => header.extend([0xd9, low]),
-            0x100..0x1_0000 => header.extend([0xda, high, low]),
-            _ => {
-                header.push(0xdb);
-                header.extend(length.to_be_bytes());
-            }
-        }
-        let mut bytes = text.into_bytes();
-        bytes.splice(0..0, header);
-        bytes
+        shortcuts::encode_in_place(self).unwrap_or_else(|outcome| outcome.to_bytes())
     }
 
     /// Decodes a canonical encoding of at most `limit_bytes`.
@@ -58,30 +35,14 @@ impl Outcome {
         codec::decode_canonical("outcome", bytes, limit_bytes)
     }
 
-    /// Borrows the digits from a canonically encoded `Digits` outcome. Returns `None` for any other bytes.
-    #[must_use]
-    pub fn digits_in(bytes: &[u8]) -> Option<&str> {
-        let text = bytes.strip_prefix(Self::DIGITS_PREFIX)?;
-        // The canonical encoding uses the shortest string header.
-        let (length, least, text) = match text {
-            [short @ 0xa0..=0xbf, text @ ..] => (u32::from(*short - 0xa0), 0, text),
-            [0xd9, length, text @ ..] => (u32::from(*length), 32, text),
-            [0xda, high, low, text @ ..] => (u32::from_be_bytes([0, 0, *high, *low]), 1 << 8, text),
-            [0xdb, a, b, c, d, text @ ..] => (u32::from_be_bytes([*a, *b, *c, *d]), 1 << 16, text),
-            _ => return None,
-        };
-        let is_canonical = length >= least && usize::try_from(length) == Ok(text.len());
-        if is_canonical { std::str::from_utf8(text).ok() } else { None }
-    }
-
     /// Decodes an outcome of at most `limit_bytes` for display only. Skips the check for canonical form, so
     /// the result must not be hashed.
     ///
     /// # Errors
     /// [`DecodeError`] if the bytes are not an outcome.
     pub fn decode_for_display(bytes: &[u8], limit_bytes: usize) -> Result<Self, DecodeError> {
-        match decode_all_true(bytes) {
-            Some(answers) if bytes.len() <= limit_bytes => Ok(Self::Answers(answers)),
+        match shortcuts::decode(bytes) {
+            Some(outcome) if bytes.len() <= limit_bytes => Ok(outcome),
             _ => codec::decode("outcome", bytes, limit_bytes),
         }
     }
@@ -96,108 +57,5 @@ impl Outcome {
     #[must_use]
     pub fn digest_of_bytes(bytes: &[u8]) -> Digest {
         Digest::of(Domain::Outcome, bytes)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-    use crate::kinds::{
-        expressions::{Answer, Checksum, RangeAnswer},
-        hex_digits::Fraction,
-    };
-
-    fn answer(kind: u8, byte: u8) -> Answer {
-        let checksum = Checksum([byte; 16]);
-        match kind {
-            0 => Answer::False { equal_digits: None, checksum },
-            1 => Answer::Agrees { digits: 1, checksum },
-            2 => Answer::Value { text: "True".to_owned(), exact: true },
-            _ => Answer::True { checksum },
-        }
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig::with_cases(2000))]
-
-        #[test]
-        fn borrowed_digits_match_the_decoded_ones(
-            length in prop_oneof![0..40_usize, 250..260_usize, 65_530..65_540_usize],
-            letter in prop_oneof![6 => Just('7'), 1 => Just('\u{664}')],
-            damages in prop::collection::vec((0..16_usize, any::<u8>()), 0..3),
-            (cut, more) in (prop_oneof![4 => Just(0_usize), 1 => 0..9_usize], 0..2_usize),
-        ) {
-            let mut bytes = Outcome::Digits(letter.to_string().repeat(length)).to_bytes();
-            for (place, byte) in damages {
-                let last = bytes.len() - 1;
-                bytes[place.min(last)] = byte;
-            }
-            bytes.truncate(bytes.len() - cut.min(bytes.len()));
-            bytes.extend(vec![b'1'; more]);
-            let plain = match Outcome::from_bytes(&bytes, bytes.len()) {
-                Ok(Outcome::Digits(text)) => Some(text),
-                _ => None,
-            };
-            prop_assert_eq!(Outcome::digits_in(&bytes).map(str::to_owned), plain);
-        }
-
-        #[test]
-        fn into_bytes_matches_to_bytes(
-            length in prop_oneof![0..40_usize, 250..260_usize, 65_530..65_540_usize],
-            room in 0..20_usize,
-            kinds in prop::collection::vec(0..4_u8, 0..9),
-        ) {
-            let mut text = String::with_capacity(length + room);
-            text.push_str(&"7".repeat(length));
-            let answers = kinds.into_iter().map(|kind| answer(kind, 3)).collect();
-            for outcome in [Outcome::Digits(text), Outcome::Answers(answers)] {
-                prop_assert_eq!(outcome.to_bytes(), outcome.into_bytes());
-            }
-        }
-
-        #[test]
-        fn all_true_outcomes_are_encoded_and_decoded_as_serde_does(
-            others in prop::collection::vec((0..4_u8, any::<u8>()), 0..2),
-            (count, byte) in (prop_oneof![40 => 0..40_usize, 1 => 65_530..65_540_usize], any::<u8>()),
-            damage in prop::option::of((0..3000_usize, any::<u8>())),
-            cut in prop_oneof![4 => Just(0_usize), 1 => 0..60_usize],
-        ) {
-            let others = others.into_iter().map(|(kind, byte)| answer(kind, byte));
-            let answers = std::iter::repeat_n(answer(9, byte), count).chain(others).collect();
-            let outcome = Outcome::Answers(answers);
-            let mut bytes = outcome.to_bytes();
-            prop_assert_eq!(&bytes, &codec::encode(&outcome));
-            if let Some((place, byte)) = damage {
-                let place = place % bytes.len();
-                bytes[place] = byte;
-            }
-            bytes.truncate(bytes.len().saturating_sub(cut));
-            let plain = codec::decode::<Outcome>("outcome", &bytes, bytes.len());
-            prop_assert_eq!(Outcome::decode_for_display(&bytes, bytes.len()), plain);
-            prop_assert!(bytes.is_empty() || Outcome::decode_for_display(&bytes, bytes.len() - 1).is_err());
-        }
-    }
-
-    #[test]
-    fn a_falsified_outcome_is_well_formed_and_different() {
-        let checksum = Checksum([1; 16]);
-        for outcome in [
-            Outcome::Digits("3.14159".to_owned()),
-            Outcome::HexSum(Fraction::from_limbs(&[1, 2])),
-            Outcome::Answers(vec![Answer::True { checksum }, Answer::False { equal_digits: None, checksum }]),
-            Outcome::Range(RangeAnswer::AllTrue { checksum }),
-        ] {
-            let wrong = outcome.falsified();
-            assert_ne!(wrong, outcome);
-            assert_eq!(Outcome::from_bytes(&wrong.to_bytes(), 1 << 20), Ok(wrong));
-        }
-    }
-
-    #[test]
-    fn a_long_all_true_outcome_takes_the_fast_path() {
-        let bytes = |kind| Outcome::Answers(vec![answer(kind, 7); 16]).to_bytes();
-        assert!(decode_all_true(&bytes(9)).is_some() && decode_all_true(&bytes(0)).is_none());
     }
 }

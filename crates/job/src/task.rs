@@ -21,7 +21,10 @@ use crate::{
     policy::TaskMethods,
 };
 pub use crate::{
-    kinds::{Task, Weight},
+    kinds::{
+        Task,
+        traits::{Execution, TaskSample, Weight},
+    },
     policy::AuditMethod,
 };
 
@@ -109,16 +112,22 @@ impl Task {
         TaskMethods::of(self.formulas(), self.engines(), self.audits())
     }
 
-    /// The number of decimals that the task computes or converts, or `None` if it does neither.
+    /// Returns log2 of a proven bound on the probability that a wrong outcome passes one audit, if there is one.
     #[must_use]
-    pub fn decimals(&self) -> Option<u64> {
-        self.kind().decimals()
+    pub fn audit_error_log2(&self) -> Option<i32> {
+        self.kind().audit_error_log2()
     }
 
-    /// Returns the task that computes only the first `decimals` decimals, or `None` if this task computes none.
     #[must_use]
-    pub fn prefix(&self, decimals: u64) -> Option<Self> {
-        self.kind().prefix(decimals)
+    pub fn execution(&self) -> Execution {
+        self.kind().execution()
+    }
+
+    /// Returns smaller tasks of growing size, from which the time of this one with `formula` can be extrapolated.
+    /// Empty if only its own progress tells its time.
+    #[must_use]
+    pub fn samples(&self, formula: Formula) -> Vec<TaskSample> {
+        self.kind().samples(formula)
     }
 
     /// The pieces that a worker needs before it can compute the task.

@@ -1,7 +1,4 @@
-//! Writes the final value of a job and counts its answers.
-//!
-//! Digits and program output are written verbatim, without a trailing newline. Each expression gets one line,
-//! in job order: the answer, a tab, the expression.
+//! Writes the final value of a job, in one of a few forms, and counts its answers.
 
 use std::{
     fmt::{self, Write as _},
@@ -12,6 +9,26 @@ pub use wire::conclusion::AnswerCounts;
 
 /// Written in place of an answer whose task was not accepted.
 const UNDECIDED: &str = "undecided";
+
+/// The form of a job's value, which determines how it is stored, shown and judged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ValueForm {
+    /// The text in the outcome of the only task, byte for byte, and encoded as digits are. It may take gigabytes, so
+    /// the certificate omits it, and the conclusion depends only on whether it exists.
+    Outcome,
+    /// A text that is derived from the outcomes.
+    Text,
+    /// A line for each item, in job order: the answer, a tab, the item. Summaries count the answers, and list the
+    /// first that are false or refused.
+    Answers {
+        /// What summaries call an item, such as "expression".
+        item: &'static str,
+    },
+    /// What the user's own code wrote. A part that was refused makes the job incomplete, and the report names it.
+    Output,
+    /// The sentences of an [`Assessment`](crate::Assessment). A verifier holds all outcomes in memory.
+    Assessment,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AnswerClass {

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use job::{plan::VoteEnding, policy::Policy, programs::RefusedRun};
+use job::{FailedItem, plan::VoteEnding, policy::Policy};
 use serde::{Deserialize, Serialize};
 use wire::{audited::Audited, domain::FailureDomain, identity::NodeId, ids::JobId, status::JobState};
 
@@ -47,12 +47,12 @@ pub struct JobReport {
     /// `None` if there were no audits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audits: Option<AuditsReport>,
-    /// The number of failed runs of the job's program.
+    /// The number of items that have failed, such as runs of a program.
     #[serde(default)]
     pub refused_runs: u64,
-    /// The first few failed runs.
+    /// The first few of them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub first_refused: Vec<RefusedRun>,
+    pub first_refused: Vec<FailedItem>,
     pub verdicts: Vec<TaskReport>,
 }
 
@@ -205,7 +205,7 @@ pub struct OutcomeFindings {
     #[serde(rename = "partings")]
     pub differences: BTreeMap<u64, String>,
     pub refused_runs: u64,
-    pub first_refused: Vec<RefusedRun>,
+    pub first_refused: Vec<FailedItem>,
     /// For some of the differences in the job's notes, both answers.
     #[serde(default)]
     pub excerpts: BTreeMap<(NodeId, u64), AnswerExcerpts>,

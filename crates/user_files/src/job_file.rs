@@ -7,16 +7,14 @@ use std::{
     sync::Arc,
 };
 
-use job::{Attachment, AttachmentData, JobFileErrors, JobSpec, Work, expressions, plan::Plan};
+use job::{Attachment, AttachmentData, BareFileJob, JobFileErrors, JobSpec, RepairedJob, plan::Plan};
 use wire::{
-    domain::Axis,
     history::RETIRED_KEYS,
-    limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, NAME_BYTES_MAX, PROGRAM_DATA_BYTES_MAX},
+    limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, PROGRAM_DATA_BYTES_MAX},
 };
 
 use crate::{
-    claim_file,
-    digit_file::DigitFileError,
+    kinds::{self, FormatError},
     local_pieces::LocalPieces,
     text_file::{self, ReadError},
 };
@@ -66,25 +64,27 @@ impl CheckedJob {
         notify: Notify,
         read: impl FnMut(Attachment<'_>, &mut LocalPieces) -> Result<AttachmentData, UnusableJob>,
     ) -> Result<Self, UnusableJob> {
-        let may_be_list = path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case("toml"))
+        let may_be_bare = path.extension().is_none_or(|extension| !extension.eq_ignore_ascii_case("toml"))
             && path.is_file();
-        let limit_bytes = if may_be_list { ATTACHED_FILE_BYTES_MAX } else { JOB_FILE_BYTES_MAX as u64 };
+        let limit_bytes = if may_be_bare { ATTACHED_FILE_BYTES_MAX } else { JOB_FILE_BYTES_MAX as u64 };
         let text = with_path(path, text_file::read(path, limit_bytes))?;
-        if may_be_list && expressions::is_list(&text) {
-            return Self::from_list(text, &path.file_name().unwrap_or_default().to_string_lossy(), notify);
+        let file_name = path.file_name().unwrap_or_default().to_string_lossy();
+        if may_be_bare && let Some(job) = JobSpec::for_bare_file(&text, Some(&file_name)) {
+            return Self::of_bare_file(&job, text, notify);
         }
         Self::check(&text, &path.display().to_string(), notify, read)
     }
 
-    /// Builds a job that checks a bare list of expressions with the default policy.
+    /// Checks the job that a file with this content stands for, and shows its job file.
     ///
     /// # Errors
     /// As [`CheckedJob::read`].
-    pub fn from_list(mut list: String, file_name: &str, notify: Notify) -> Result<Self, UnusableJob> {
-        let text = expressions::job_for_list(file_name);
-        let indented = text.trim_end().replace('\n', "\n  ");
-        notify(format_args!("note: this is a list of expressions; it is read as the job file\n  {indented}"));
-        Self::check(&text, file_name, notify, |_, _| Ok(AttachmentData::Text(std::mem::take(&mut list))))
+    pub fn of_bare_file(job: &BareFileJob, mut content: String, notify: Notify) -> Result<Self, UnusableJob> {
+        let indented = job.text.trim_end().replace('\n', "\n  ");
+        notify(format_args!("note: this is {}; it is read as the job file\n  {indented}", job.content));
+        Self::check(&job.text, &job.file_name, notify, |_, _| {
+            Ok(AttachmentData::Text(std::mem::take(&mut content)))
+        })
     }
 
     /// Parses and plans a job. `shown` is the file name for messages, and `read` loads the attachments.
@@ -102,11 +102,11 @@ impl CheckedJob {
         let parse = |text: &str| match JobSpec::parse(text) {
             Ok(spec) => Ok((text.to_owned(), spec, None)),
             Err(errors) => {
-                let (text, note) = expressions::respelled_job(text).ok_or(errors)?;
+                let RepairedJob { text, note } = JobSpec::repair(text).ok_or(errors)?;
                 JobSpec::parse(&text).map(|spec| (text, spec, Some(note)))
             }
         };
-        let (text, spec, respelled) = text_file::parse_leniently(text, parse).map_err(invalid)?;
+        let (text, spec, repair_note) = text_file::parse_leniently(text, parse).map_err(invalid)?;
         let may_be_retired = RETIRED_KEYS.iter().any(|key| text.contains(key));
         if may_be_retired
             && let Some(warning) =
@@ -120,30 +120,11 @@ impl CheckedJob {
         let normalized = spec.normalize(files).map_err(invalid)?;
         let plan = Plan::new(&spec, normalized.file.clone()).map_err(invalid)?;
         pieces.extend(normalized.pieces);
-        for note in respelled.into_iter().chain(normalized.notes) {
+        for note in repair_note.into_iter().chain(normalized.notes) {
             notify(format_args!("note: {note}"));
         }
         let text = job::history::unlike_a_question(text);
         Ok(Self { text, spec, file: normalized.file, plan, pieces: Arc::new(pieces) })
-    }
-
-    /// Builds a job that does `work` with this job's files and policy. `number` is appended to the name.
-    ///
-    /// # Errors
-    /// If `work` does not fit the files.
-    pub fn follow_up(&self, work: Work, number: u32) -> Result<Self, UnusableJob> {
-        let mut spec = JobSpec { work, ..self.spec.clone() };
-        let suffix = format!("-{number}");
-        spec.name.truncate(NAME_BYTES_MAX - suffix.len());
-        spec.name.push_str(&suffix);
-        if matches!(spec.work, Work::HexDigits(_)) {
-            // A window has only one formula.
-            spec.policy.distinct.retain(|axis| *axis != Axis::Formula);
-        }
-        let file = self.file.clone().filter(|_| !spec.attachments().is_empty());
-        let plan =
-            Plan::new(&spec, file.clone()).map_err(|errors| UnusableJob::Invalid(errors.to_string()))?;
-        Ok(Self { text: spec.to_toml(), spec, file, plan, pieces: Arc::clone(&self.pieces) })
     }
 }
 
@@ -172,13 +153,9 @@ pub fn read_attachment(
             });
             with_path(path, list).map(AttachmentData::Pieces)
         }
-        Attachment::Digits(_, constant) => match claim_file::read(path, constant, pieces) {
-            Ok(manifest) => Ok(AttachmentData::Digits(manifest)),
-            Err(DigitFileError::System(source)) => {
-                Err(UnusableJob::Unreadable { path: path.to_owned(), source })
-            }
-            Err(error) => Err(UnusableJob::Invalid(format!("{} {error}", path.display()))),
-        },
+        Attachment::Formatted(_, format) => {
+            with_format_path(path, kinds::read(path, format, pieces)).map(AttachmentData::Text)
+        }
     }
 }
 
@@ -221,5 +198,16 @@ pub fn with_path<T>(path: &Path, read: Result<T, ReadError>) -> Result<T, Unusab
             UnusableJob::Invalid(format!("{} {error}; split it into several jobs", path.display()))
         }
         ReadError::NotText(error) => UnusableJob::Invalid(format!("{} {error}", path.display())),
+    })
+}
+
+/// Like [`with_path`], for a file that was read in its kind's format.
+///
+/// # Errors
+/// [`UnusableJob`] if `read` is an error.
+pub fn with_format_path<T>(path: &Path, read: Result<T, FormatError>) -> Result<T, UnusableJob> {
+    read.map_err(|error| match error {
+        FormatError::System(source) => UnusableJob::Unreadable { path: path.to_owned(), source },
+        FormatError::Content(error) => UnusableJob::Invalid(format!("{} {error}", path.display())),
     })
 }

@@ -10,13 +10,17 @@ use axum::{
     body::Body,
     http::{HeaderMap, header},
 };
-use client::{digit_list, exit::CommandError, ready_made};
+use client::{
+    digit_list::{self, ListedConstant},
+    exit::CommandError,
+    ready_made,
+};
 use data_encoding::BASE64;
-use job::{Attachment, AttachmentData, digits::Constant, expressions};
+use job::{Attachment, AttachmentData, JobSpec};
 use serde::{Deserialize, Serialize};
 use user_files::{
-    claim_file,
     job_file::{CheckedJob, UnusableJob, read_attachment},
+    kinds,
     local_pieces::LocalPieces,
     text_file,
 };
@@ -59,25 +63,18 @@ impl SentJob {
                     .map_err(|error| format!("the job file {error}"))
             };
             let job = body::parse(body, decode).await?;
-            if expressions::is_list(&job) {
-                let list = job;
-                let job = expressions::job_for_list("expressions.txt");
-                return Ok((
-                    Self::InMemory(SubmitBody::Custom {
-                        job,
-                        expressions: Some(list),
-                        files: BTreeMap::new(),
-                    }),
-                    None,
-                ));
+            match JobSpec::for_bare_file(&job, None) {
+                Some(bare) => {
+                    SubmitBody::Custom { job: bare.text, expressions: Some(job), files: BTreeMap::new() }
+                }
+                None => SubmitBody::Custom { job, expressions: None, files: BTreeMap::new() },
             }
-            SubmitBody::Custom { job, expressions: None, files: BTreeMap::new() }
         };
         Ok((Self::InMemory(sent), None))
     }
 
     /// Names the constant if a file of its digits was sent in place of a list or a job file. Blocks.
-    pub(crate) fn digits_of(&self) -> Option<Constant> {
+    pub(crate) fn digits_of(&self) -> Option<ListedConstant> {
         match self {
             Self::InMemory(SubmitBody::ReadyMade { .. }) => None,
             Self::InMemory(SubmitBody::Custom { job, expressions, .. }) => {
@@ -171,9 +168,9 @@ fn decode_attachment(
             pieces.extend(cut);
             AttachmentData::Pieces(list)
         }
-        Attachment::Digits(name, constant) => {
-            let manifest = claim_file::read_from(&file(name)?[..], constant, pieces);
-            AttachmentData::Digits(manifest.map_err(|error| invalid(format!("the file {name} {error}")))?)
+        Attachment::Formatted(name, format) => {
+            let description = kinds::read_from(&file(name)?[..], format, pieces);
+            AttachmentData::Text(description.map_err(|error| invalid(format!("the file {name} {error}")))?)
         }
         Attachment::Directory(name) => {
             let is_within = |path: &str| path.strip_prefix(name).is_some_and(|rest| rest.starts_with('/'));

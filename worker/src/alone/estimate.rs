@@ -9,19 +9,18 @@ use std::{
 
 use compute::{control::Control, engine};
 use job::{
-    digits::{Constant, Digits},
     outcome::Outcome,
     plan::Plan,
     policy::Policy,
-    task::Task,
+    task::{Task, TaskSample},
 };
 use wire::{domain::Axis, formula::Formula};
 
 use crate::config::threads_available;
 
-/// A sample of decimals grows until computing it takes at least this long.
+/// A task's samples are computed until one takes at least this long.
 const SAMPLE_MIN: Duration = Duration::from_millis(250);
-/// A sampled task that does not compute decimals is cancelled after this time, and its duration is
+/// A task without samples is cancelled after this time, and its duration is
 /// extrapolated from its progress.
 const SAMPLE_MAX: Duration = Duration::from_secs(1);
 /// The maximum number of sampled tasks. They are spread evenly over the job.
@@ -43,7 +42,7 @@ pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
         };
         formulas(&task, policy).map(bytes).max()
     };
-    // Only the last task of a claim differs in size from the others.
+    // The largest task is the first or the last.
     let tasks = [0, plan.tasks() - 1].into_iter().filter_map(|index| plan.task(index));
     tasks.filter_map(of_task).max().filter(|bytes| *bytes > 0).unwrap_or(engine::EXPRESSION_BYTES)
 }
@@ -63,14 +62,9 @@ pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
     {
         let task = plan.task(position * plan.tasks() / sample_count)?;
         samples += 1;
-        let time = |formula| match (&task, task.decimals()) {
-            // Converting decimals takes about as long as computing those of a square root.
-            (Task::Conversion(_), Some(decimals)) => {
-                let root = Digits { constant: Constant::Sqrt(2), decimals }.into();
-                seconds_of_decimals(&root, Formula::IntegerRoot, decimals)
-            }
-            (_, Some(decimals)) => seconds_of_decimals(&task, formula, decimals),
-            (_, None) => seconds_by_progress(task.clone(), formula),
+        let time = |formula| match &task.samples(formula)[..] {
+            [] => seconds_by_progress(task.clone(), formula),
+            smaller => seconds_by_samples(smaller),
         };
         total_s +=
             formulas(&task, policy).try_fold(0.0, |slowest, formula| Some(time(formula)?.max(slowest)))?;
@@ -78,20 +72,19 @@ pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
     Some(total_s * plan.tasks() as f64 / samples as f64)
 }
 
-/// Extrapolates by n log³ n, the cost of binary splitting.
-#[expect(clippy::cast_precision_loss, reason = "an estimate")]
-fn seconds_of_decimals(task: &Task, formula: Formula, decimals: u64) -> Option<f64> {
-    let cost = |decimals: u64| decimals as f64 * (decimals as f64).ln_1p().powi(3);
-    let mut sample = decimals.min(1000);
-    loop {
+/// Extrapolates from the first sample that takes long enough, or else from the last.
+fn seconds_by_samples(samples: &[TaskSample]) -> Option<f64> {
+    let mut seconds = None;
+    for sample in samples {
         let began = Instant::now();
-        engine::run_on_cpu(&task.prefix(sample)?, formula, &Control::default()).ok()?;
+        engine::run_on_cpu(&sample.task, sample.formula, &Control::default()).ok()?;
         let elapsed = began.elapsed();
-        if sample == decimals || elapsed >= SAMPLE_MIN {
-            return Some(elapsed.as_secs_f64() * cost(decimals) / cost(sample));
+        seconds = Some(elapsed.as_secs_f64() * sample.time_factor);
+        if elapsed >= SAMPLE_MIN {
+            break;
         }
-        sample = decimals.min(3 * sample);
     }
+    seconds
 }
 
 fn seconds_by_progress(task: Task, formula: Formula) -> Option<f64> {
@@ -109,14 +102,14 @@ fn seconds_by_progress(task: Task, formula: Formula) -> Option<f64> {
     (permille > 0).then(|| began.elapsed().as_secs_f64() * 1000.0 / f64::from(permille))
 }
 
-/// Describes where the leading decimals from the job's first two formulas differ. Returns `None` if they
+/// Describes where the first two formulas of the job's first task differ on its smallest sample. Returns `None` if they
 /// agree.
 pub fn disagreement(plan: &Plan) -> Option<String> {
-    const DECIMALS: u64 = 200;
     let task = plan.task(0)?;
-    let task = task.prefix(task.decimals()?.min(DECIMALS))?;
-    let compute =
-        |formula| -> Option<Outcome> { engine::run_on_cpu(&task, formula, &Control::default()).ok() };
+    let compute = |formula| -> Option<Outcome> {
+        let sample = task.samples(formula).into_iter().next()?;
+        engine::run_on_cpu(&sample.task, sample.formula, &Control::default()).ok()
+    };
     let [one, other] = *task.formulas().first_chunk()?;
     plan.describe_dispute(0, [&compute(one)?, &compute(other)?])
 }

@@ -1,47 +1,25 @@
 //! Reads the files given with `--data`, and compares them with the digests in a certificate.
 
-use std::{
-    io::Read,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{path::PathBuf, sync::Arc};
 
 use client::exit::CommandError;
-use job::{
-    Attachment, AttachmentData, Work,
-    claims::ClaimManifest,
-    digits::Constant,
-    pieces::PieceList,
-    plan::Plan,
-    programs::{Inputs, LongFiles, Program, inputs_of},
-    strict_toml::quoted,
-};
-use record::certificate::CertificateReader;
-use user_files::{claim_file, job_file::read_attachment, local_pieces::LocalPieces};
-use wire::thousands::with_commas;
+use job::{JobSpec, plan::Plan};
+use user_files::local_pieces::LocalPieces;
+
+use crate::kinds;
 
 /// Returns the pieces of the files at `paths`.
-pub(super) fn read<R: Read>(
-    paths: &[PathBuf],
-    reader: &CertificateReader<R>,
-) -> Result<Arc<LocalPieces>, CommandError> {
+pub(super) fn read(paths: &[PathBuf], spec: &JobSpec, plan: &Plan) -> Result<Arc<LocalPieces>, CommandError> {
+    let checks = kinds::of(&spec.work);
     let mut pieces = LocalPieces::default();
     for path in paths {
-        let long =
-            reader.plan().files().map(|files| files.long()).filter(|long| **long != LongFiles::default());
-        let (is_named, content) = match (&reader.spec().work, long) {
-            (Work::Claim(claim), _) => {
-                (has_digits(path, claim.constant, reader.plan(), &mut pieces)?, "digits")
-            }
-            (Work::Program(program), Some(long)) => (is_long_file(path, program, long, &mut pieces)?, "data"),
-            _ => {
-                let name = &reader.spec().name;
-                return Err(CommandError::Input(format!(
-                    "job {name} has no file that --data could stand for"
-                )));
-            }
+        let Some(content) = checks.data_noun(plan) else {
+            return Err(CommandError::Input(format!(
+                "job {} has no file that --data could stand for",
+                spec.name
+            )));
         };
-        if !is_named {
+        if !checks.check_data(path, plan, &mut pieces)? {
             let shown = path.display();
             return Err(CommandError::Unproven(format!(
                 "{shown} does not have the {content} that the certificate is about"
@@ -51,61 +29,11 @@ pub(super) fn read<R: Read>(
     Ok(Arc::new(pieces))
 }
 
-/// Returns whether `path` has the digits of the claim that `plan` verifies.
-fn has_digits(
-    path: &Path,
-    constant: Constant,
-    plan: &Plan,
-    pieces: &mut LocalPieces,
-) -> Result<bool, CommandError> {
-    let Some(recorded) = plan.claim_manifest() else { return Ok(false) };
-    let is_recorded = |found: &ClaimManifest| found.has_digits_of(recorded, constant);
-    let found = read_attachment(path, Attachment::Digits("", constant), pieces);
-    if matches!(&found, Ok(AttachmentData::Digits(found)) if is_recorded(found))
-        || recorded.account.is_none()
-            && claim_file::read_as_decimals(path, constant, pieces).is_ok_and(|it| is_recorded(&it))
-    {
-        return Ok(true);
+/// Checks that `given` has every piece that the tasks read.
+pub(super) fn require_all(spec: &JobSpec, plan: &Plan, given: &LocalPieces) -> Result<(), CommandError> {
+    if plan.pieces().iter().all(|piece| given.contains(piece)) {
+        return Ok(());
     }
-    found?;
-    Ok(false)
-}
-
-/// Returns whether `path` has a data file of the job, under any name, or all its inputs.
-fn is_long_file(
-    path: &Path,
-    program: &Program,
-    long: &LongFiles,
-    pieces: &mut LocalPieces,
-) -> Result<bool, CommandError> {
-    if !path.is_dir()
-        && let AttachmentData::Pieces(found) = read_attachment(path, Attachment::Data(""), pieces)?
-        && long.data.iter().any(|(_, list)| *list == found)
-    {
-        return Ok(true);
-    }
-    let (attachment, list) = match (&program.inputs, &long.inputs) {
-        (Inputs::Directory(_), Some((list, _))) if path.is_dir() => (Attachment::Directory(""), list),
-        (Inputs::Lines(_), Some((list, _))) => (Attachment::Text(""), list),
-        _ => return Ok(false),
-    };
-    let (found, cut) = PieceList::cut(inputs_of(read_attachment(path, attachment, pieces)?));
-    pieces.extend(cut);
-    Ok(found == *list)
-}
-
-/// Describes each data file of the job's program, and whether it is among `given`.
-pub(super) fn describe(plan: &Plan, given: &LocalPieces) -> Vec<String> {
-    let describe = |(name, list): &(String, PieceList)| {
-        let is_given = list.digests.iter().all(|piece| given.contains(piece));
-        let state = if is_given {
-            "the file given with --data has them"
-        } else {
-            "--data FILE compares a file with them"
-        };
-        let name = quoted(name);
-        let bytes = with_commas(list.length_bytes);
-        format!("the program had /data/{name}, whose {bytes} bytes are named by digests; {state}")
-    };
-    plan.files().into_iter().flat_map(|files| &files.long().data).map(describe).collect()
+    let names = kinds::of(&spec.work).data_paths(plan).join(", ");
+    Err(CommandError::Input(format!("the certificate names {names} only by digests; give each with --data")))
 }

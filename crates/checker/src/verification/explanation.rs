@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 use wire::identity::NodeId;
 
-use super::{CertificateCheck, Compared, ProvenClaim, VersionChanges};
+use super::{CertificateCheck, Compared, ProvenAssessment, VersionChanges};
 
 /// The maximum number of workers listed individually.
 const WORKERS_SHOWN_MAX: usize = 50;
@@ -32,17 +32,21 @@ impl CertificateCheck {
             };
             json!({ "file": path, "bytes": bytes, "exact": is_exact, "stage": self.value_stage })
         });
-        json!({
+        let mut object = json!({
             "conclusion": self.conclusion,
             "holds": true,
             "findings": self.findings,
             "value": value,
-            "claim": self.claim.as_ref().map(claim_to_json),
+            "claim": null,
             "rechecked_tasks": self.rechecked.as_ref().map(|rechecked| rechecked.tasks),
             "newer_answers": self.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(versions_to_json),
             "assumes": assumptions(self),
             "does_not_prove": LIMITS,
-        })
+        });
+        if let Some(proven) = &self.assessment {
+            object[proven.assessment.json_key()] = assessment_to_json(proven);
+        }
+        object
     }
 
     pub fn headline(&self) -> String {
@@ -51,15 +55,16 @@ impl CertificateCheck {
 
     pub fn sections(&self) -> Vec<ExplanationSection> {
         let section = |title: &str, sentences| ExplanationSection { title: title.to_owned(), sentences };
-        let verdict =
-            |claim: &ProvenClaim| section(&format!("the verdict on {}", claim.file), claim_sentences(claim));
+        let verdict = |proven: &ProvenAssessment| {
+            section(&format!("the verdict on {}", proven.assessment.subject()), assessment_sentences(proven))
+        };
         let others = [
             section("proven", proven(self)),
             section("by", signers(&self.findings)),
             section("if", assumptions(self)),
             section("not proven", LIMITS.map(str::to_owned).into()),
         ];
-        self.claim.iter().map(verdict).chain(others).collect()
+        self.assessment.iter().map(verdict).chain(others).collect()
     }
 
     pub fn to_text(&self) -> String {
@@ -85,25 +90,25 @@ pub fn unproven_to_json(reason: &str) -> serde_json::Value {
     json!({ "holds": false, "reason": reason })
 }
 
-fn claim_to_json(claim: &ProvenClaim) -> serde_json::Value {
-    let mut json = summary::claim_json(&claim.verdict);
-    json["file"] = json!(claim.file);
-    json["data"] = json!(claim.data);
-    json["parts"] = json!(claim.parts);
+fn assessment_to_json(proven: &ProvenAssessment) -> serde_json::Value {
+    let mut json = summary::assessment_json(&*proven.assessment);
+    json["file"] = json!(proven.assessment.subject());
+    json["data"] = json!(proven.data);
+    json["parts"] = json!(proven.parts);
     json
 }
 
-fn claim_sentences(claim: &ProvenClaim) -> Vec<String> {
-    let identity = match &claim.data {
-        Some(path) => format!("{} has the digits that were verified", path.display()),
-        None => "--data FILE checks that a file has the digits that were verified".to_owned(),
-    };
-    let verdict = &claim.verdict;
-    [verdict.sentence(), verdict.method()]
-        .into_iter()
-        .chain(claim.parts.clone())
-        .chain([verdict.worth(), identity])
-        .collect()
+fn assessment_sentences(proven: &ProvenAssessment) -> Vec<String> {
+    let identity = proven.data_noun.map(|content| match &proven.data {
+        Some(path) => format!("{} has the {content} that were verified", path.display()),
+        None => format!("--data FILE checks that a file has the {content} that were verified"),
+    });
+    let assessment = &proven.assessment;
+    let mut sentences = vec![assessment.sentence(), assessment.method()];
+    sentences.extend(proven.parts.iter().cloned());
+    sentences.push(assessment.worth());
+    sentences.extend(identity);
+    sentences
 }
 
 fn proven(verified: &CertificateCheck) -> Vec<String> {

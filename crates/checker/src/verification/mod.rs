@@ -1,10 +1,9 @@
 //! Checks a job's certificate, and explains what it does and does not prove.
 
-mod claim;
-mod comparison;
+mod assessment;
 mod data;
 mod explanation;
-mod layout;
+
 mod value;
 
 use std::{
@@ -17,7 +16,6 @@ use std::{
 use client::exit::CommandError;
 use indicatif::{ProgressBar, ProgressStyle};
 use job::{
-    Attachment,
     outcome::Outcome,
     plan::{Plan, ResultAssembler, VoteEnding},
     policy::Electorate,
@@ -26,8 +24,8 @@ use record::certificate::{CertificateFault, CertificateReader, Findings};
 use user_files::local_pieces::LocalPieces;
 use wire::{conclusion::Conclusion, digest::Digest, identity::NodeId, status::JobState};
 
-use self::{claim::ProvenClaim, comparison::Compared};
-use crate::recheck::Recheck;
+use self::assessment::ProvenAssessment;
+use crate::{comparison::Compared, kinds, recheck::Recheck};
 
 pub use explanation::{ExplanationSection, unproven_to_json};
 
@@ -52,9 +50,8 @@ pub struct CertificateCheck {
     file: PathBuf,
     findings: Findings,
     conclusion: Conclusion,
-    /// Present if the job is a claim.
-    claim: Option<ProvenClaim>,
-    /// A sentence on each data file of the job's program.
+    assessment: Option<ProvenAssessment>,
+    /// Sentences on the files that the certificate holds only by digests.
     data: Vec<String>,
     /// The file given with `--value` and the result of comparing it.
     value: Option<(PathBuf, Compared)>,
@@ -100,21 +97,11 @@ impl CertificateCheck {
         };
         let mut reader = CertificateReader::open(input, &options.trust).map_err(to_error)?;
         let plan = reader.plan().clone();
-        let pieces = data::read(&options.data, &reader)?;
-        if options.recheck && !plan.pieces().iter().all(|piece| pieces.contains(piece)) {
-            let attachments = reader.spec().attachments();
-            let long = attachments
-                .iter()
-                .filter(|file| matches!(file, Attachment::Data(_) | Attachment::Digits(..)));
-            let has_long_inputs = plan.files().is_some_and(|files| files.long().inputs.is_some());
-            let names: Vec<&str> =
-                long.chain(attachments.last().filter(|_| has_long_inputs)).map(|file| file.path()).collect();
-            let names = names.join(", ");
-            return Err(CommandError::Input(format!(
-                "the certificate names {names} only by digests; give each with --data"
-            )));
+        let pieces = data::read(&options.data, reader.spec(), &plan)?;
+        if options.recheck {
+            data::require_all(reader.spec(), &plan, &pieces)?;
         }
-        let data = data::describe(&plan, &pieces);
+        let data = kinds::of(&reader.spec().work).describe_data(&plan, &pieces);
         let compare_error = |error: value::CompareError, path: &Path| match error {
             value::CompareError::Certificate(fault) => to_error(fault),
             value::CompareError::File(source) => {
@@ -122,14 +109,14 @@ impl CertificateCheck {
             }
         };
         let mut assembler = ResultAssembler::new(&plan);
-        let claim =
-            claim::read(&mut reader, &mut assembler, options.data.first().cloned()).map_err(to_error)?;
+        let assessment =
+            assessment::read(&mut reader, &mut assembler, options.data.first().cloned()).map_err(to_error)?;
         let mut value_stage = None;
-        let compared = match (&options.value, &claim) {
-            (Some(path), Some(claim)) => {
+        let compared = match (&options.value, &assessment) {
+            (Some(path), Some(assessment)) => {
                 let unreadable = |source| CommandError::File { action: "read", path: path.clone(), source };
                 let compared;
-                (compared, value_stage) = claim.compare(path).map_err(unreadable)?;
+                (compared, value_stage) = assessment.compare(path).map_err(unreadable)?;
                 Some((path.clone(), compared))
             }
             (Some(path), None) => {
@@ -155,14 +142,14 @@ impl CertificateCheck {
         let rechecked = options.recheck.then(|| recheck((&plan, pieces), &tasks, options.is_quiet));
         let rechecked = rechecked.transpose()?;
         let uncompared_value =
-            sibling_value_file(&options.file).filter(|_| compared.is_none() && claim.is_none());
+            sibling_value_file(&options.file).filter(|_| compared.is_none() && assessment.is_none());
         let file = options.file.clone();
         let conclusion = reading.conclude(&vote_ending(&findings));
         Ok(Self {
             file,
             findings,
             conclusion,
-            claim,
+            assessment,
             data,
             value: compared,
             value_stage,

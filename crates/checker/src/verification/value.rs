@@ -2,11 +2,10 @@
 //! string of digits, it is the task's outcome, so the file's digest is compared. Any other value is
 //! reassembled from the outcomes in the certificate and compared as a stream.
 //!
-//! Programs, editors and web pages lay out the same value differently. [`layout`] recognises
-//! other layouts of digits, and this module recognises other layouts of lines.
+//! Editors, web pages and other tools lay out the same value differently. This module recognises other layouts of
+//! lines, and the job's kind may know more.
 
 use std::{
-    fmt,
     fs::File,
     io::{self, BufRead, BufReader, Read, Write},
     path::Path,
@@ -16,9 +15,9 @@ use job::plan::{OutcomeReading, Plan, ResultAssembler};
 use record::certificate::{CertificateFault, CertificateReader, DigitsHasher};
 use wire::digest::Digest;
 
-use super::{
+use crate::{
     comparison::{Compared, Difference},
-    layout,
+    kinds,
 };
 
 /// The maximum number of bytes per digit in any layout: two for UTF-16, and two more for spaces and line
@@ -36,49 +35,6 @@ pub(super) enum CompareError {
 impl From<io::Error> for CompareError {
     fn from(error: io::Error) -> Self {
         Self::File(error)
-    }
-}
-
-impl fmt::Display for Difference {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::At { byte, line } => write!(f, "they part at byte {byte}, in line {line}"),
-            Self::TooShort { bytes } => write!(f, "it ends after {bytes} bytes, before the end of the value"),
-            Self::TooLong { bytes } => {
-                write!(f, "it continues after the {bytes} bytes of the value")
-            }
-            Self::Decimal { number, found, computed } => {
-                write!(f, "decimal {number} is {found} in it, and {computed} as this machine computes it")
-            }
-            Self::FewDecimals { found, of, before } => {
-                let bytes = |decimals: &u64| decimals + before;
-                write!(
-                    f,
-                    "it ends after decimal {found} of {of}, with {} bytes of {}",
-                    bytes(found),
-                    bytes(of)
-                )
-            }
-            Self::MoreDecimals { accepted } => {
-                write!(
-                    f,
-                    "its first {accepted} decimals are the accepted ones, and more follow; remove those"
-                )
-            }
-            Self::After { decimals } => {
-                write!(
-                    f,
-                    "its first {decimals} decimals are what this machine computes, but a later one is wrong"
-                )
-            }
-            Self::Digest { found, accepted } => {
-                write!(f, "its digest is {found}, but {accepted} was accepted")
-            }
-            Self::Empty => write!(f, "it is empty"),
-            Self::Oversized { bytes, limit } => {
-                write!(f, "it has {bytes} bytes, but no layout of the value exceeds {limit}")
-            }
-        }
     }
 }
 
@@ -108,11 +64,12 @@ pub(super) fn compare<R: Read>(
                 return Ok(Compared::Differs(Difference::Oversized { bytes, limit }));
             }
             let compared = compare_digits(&file, bytes, accepted)?;
-            let (Compared::Differs(Difference::Digest { .. }), Some(task)) = (&compared, plan.task(0)) else {
+            if !matches!(compared, Compared::Differs(Difference::Digest { .. })) {
                 return Ok(compared);
-            };
+            }
             // If the file cannot be read twice, such as a pipe, report only the digest mismatch.
-            Ok(layout::compare(&mut file, &task, accepted).ok().flatten().unwrap_or(compared))
+            let loosely = kinds::of(&reader.spec().work).compare_loosely(&mut file, accepted);
+            Ok(loosely.ok().flatten().unwrap_or(compared))
         }
         _ => compare_outcomes(reader, assembler, BufReader::with_capacity(1 << 16, file)),
     }
@@ -166,7 +123,7 @@ pub(super) fn assemble<R: Read>(
     out: &mut impl Write,
 ) -> Result<OutcomeReading, CompareError> {
     if !reader.holds_outcomes() && reader.accepted(0).is_some() {
-        assembler.push_unread_digits();
+        assembler.push_unread_value();
     }
     while let Some((_, outcome)) = reader.next_outcome().map_err(CompareError::Certificate)? {
         assembler.push(outcome.as_ref(), out)?;

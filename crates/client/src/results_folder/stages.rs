@@ -6,16 +6,14 @@ use std::{
     fs,
     io::{self, Write as _},
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 use job::{
-    JobSpec,
+    GrowthWording, JobSpec,
     outcome::Outcome,
     plan::{OutcomeReading, Plan},
 };
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
-use user_files::job_file::CheckedJob;
 
 use super::{
     BALLOTS_FILE, JOB_FILE, REPORT_FILE, VALUE_FILE, ValueSummary, create,
@@ -23,34 +21,35 @@ use super::{
 };
 use crate::{exit::CommandError, report::WrittenReport};
 
-/// Only a search adds stages.
-const STAGES_DIR: &str = "search";
-
 /// Returns the directory of the stage with this number, counted from 1, within a results directory.
-#[must_use]
-pub fn stage_dir(folder: &Path, number: usize) -> PathBuf {
-    folder.join(STAGES_DIR).join(number.to_string())
+pub(crate) fn stage_dir(folder: &Path, wording: &GrowthWording, number: usize) -> PathBuf {
+    folder.join(wording.noun).join(number.to_string())
+}
+
+/// Returns the directories of the first stage, the second and so on, without end. Empty if the plan cannot grow.
+pub(super) fn dirs(folder: &Path, plan: &Plan) -> impl Iterator<Item = PathBuf> {
+    let numbered = move |wording| (1..).map(move |number| stage_dir(folder, wording, number));
+    plan.growth_wording().into_iter().flat_map(numbered)
 }
 
 /// Writes the job file and the value of each stage, and returns what the outcomes of each say. `text` is the job
 /// file.
 pub(super) fn write_values(
     folder: &Path,
-    (text, plan, file): (&str, &Plan, Option<&str>),
+    text: &str,
+    plan: &Plan,
     outcomes: &BTreeMap<u64, Outcome>,
 ) -> Result<Vec<OutcomeReading>, CommandError> {
     if plan.stages().is_empty() {
         return Ok(Vec::new());
     }
     let spec = JobSpec::parse_recorded(text).map_err(|errors| CommandError::Broken(errors.to_string()))?;
-    let file = file.map(Arc::from);
-    let job = CheckedJob { text: text.to_owned(), spec, file, plan: plan.clone(), pieces: Arc::default() };
+
     let mut readings = Vec::new();
-    for (number, stage) in (1..).zip(plan.stages()) {
-        let dir = stage_dir(folder, number as usize);
+    for ((number, stage), dir) in (1..).zip(plan.stages()).zip(dirs(folder, plan)) {
         let failed = |source| CommandError::File { action: "write", path: dir.clone(), source };
         fs::create_dir_all(&dir).map_err(failed)?;
-        fs::write(dir.join(JOB_FILE), job.follow_up(stage.work.clone(), number)?.text).map_err(failed)?;
+        fs::write(dir.join(JOB_FILE), spec.of_stage(stage.work.clone(), number).to_toml()).map_err(failed)?;
         let mut value = Vec::new();
         readings.push(stage.write_value(|index| outcomes.get(&index), &mut value).map_err(failed)?);
         if outcomes.range(stage.indices.clone()).next().is_some() {
@@ -64,15 +63,15 @@ pub(super) fn write_values(
 /// whole job's. Returns the reports.
 pub(super) fn write_votes(
     folder: &Path,
+    plan: &Plan,
     reports: Vec<WrittenReport>,
     readings: &[OutcomeReading],
     value: &ValueSummary,
 ) -> Result<Vec<JobReport>, CommandError> {
     let mut written = Vec::new();
-    for (number, (WrittenReport { brief, report, ballots }, reading)) in
-        (1..).zip(reports.into_iter().zip(readings))
+    for (dir, (WrittenReport { brief, report, ballots }, reading)) in
+        dirs(folder, plan).zip(reports.into_iter().zip(readings))
     {
-        let dir = stage_dir(folder, number);
         let failed = |source| CommandError::File { action: "write", path: dir.clone(), source };
         fs::create_dir_all(&dir).map_err(failed)?;
         let pending = PendingReport::of(report, brief)?;

@@ -1,8 +1,7 @@
-//! Implements the compute side of each kind of job: how its tasks are computed, how much memory they need,
-//! and how their outcomes are audited. The tasks and outcomes themselves are defined in
-//! `crates/job/src/kinds/`.
+//! Registers the compute side of each kind of job. `traits.rs` says what a kind implements, and
+//! `crates/job/src/kinds/` defines its tasks and outcomes.
 //!
-//! Each kind has a module here. [`of`] is the only place that dispatches on the kind of a task.
+//! A new kind gets a module here, and a line in [`of`] for each of its tasks.
 
 mod challenge;
 mod claims;
@@ -13,22 +12,17 @@ mod hex_digits;
 mod programs;
 mod rng;
 mod series;
+mod traits;
 
-use std::{error::Error, num::NonZeroUsize};
-
-use job::{outcome::Outcome, task::Task};
-use wire::formula::Formula;
-
-use crate::{
-    constants::Witness,
-    control::{Cancelled, Control, HardwareFault},
-};
+use job::task::Task;
+use traits::ComputeKind;
 
 pub(crate) use challenge::{AuditAbort, Challenge};
 pub use challenge::{CpuSeriesSums, SeriesSums, Strength};
 pub use expressions::EXPRESSION_BYTES;
 pub use fault::AuditFault;
 pub use programs::run_reports;
+pub use traits::EngineError;
 
 /// Returns the implementation that computes and audits `task`.
 pub(crate) fn of(task: &Task) -> &dyn ComputeKind {
@@ -43,56 +37,5 @@ pub(crate) fn of(task: &Task) -> &dyn ComputeKind {
         Task::Comparison(task) => task,
         Task::Excerpts(task) => task,
         Task::RadixComparison(task) => task,
-    }
-}
-
-/// Why a task has no outcome on this machine.
-#[derive(Debug, thiserror::Error)]
-pub enum EngineError {
-    #[error(transparent)]
-    Cancelled(#[from] Cancelled),
-    /// This machine is faulty and must not compute anything else.
-    #[error(transparent)]
-    Hardware(#[from] HardwareFault),
-    /// The task cannot be computed. The error is specific to its kind.
-    #[error(transparent)]
-    Impossible(Box<dyn Error + Send + Sync>),
-}
-
-/// Computes and audits tasks of one kind. All methods run on the caller's rayon pool.
-pub(crate) trait ComputeKind {
-    /// Computes the task on the CPU. Every formula yields the same outcome.
-    fn compute(&self, formula: Formula, control: &Control) -> Result<Outcome, EngineError>;
-
-    /// Like [`ComputeKind::compute`], but also returns the witness if an audit needs one.
-    fn compute_with_witness(
-        &self,
-        formula: Formula,
-        control: &Control,
-    ) -> Result<(Outcome, Option<Witness>), EngineError> {
-        Ok((self.compute(formula, control)?, None))
-    }
-
-    /// An upper bound on the memory for the computation, including outcome and witness, or 0 if negligible.
-    fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
-        0
-    }
-
-    /// An upper bound on the memory for an audit, including the fetched data, or 0 if negligible.
-    fn audit_memory_bytes(&self) -> u64 {
-        0
-    }
-
-    fn is_auditable(&self, _formula: Formula) -> bool {
-        false
-    }
-
-    /// The maximum size of a witness, or 0 if the audit needs none.
-    fn witness_bytes_max(&self, _formula: Formula) -> u64 {
-        0
-    }
-
-    fn audit(&self, _challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
-        Err(AuditFault::NotAuditable.into())
     }
 }

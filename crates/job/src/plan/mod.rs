@@ -8,23 +8,26 @@ mod conclusion;
 mod result;
 mod stages;
 
-use std::{ops::Range, sync::Arc};
+use std::{any::Any, ops::Range, sync::Arc};
 
 use wire::digest::Digest;
 
 use crate::{
     answers::Version,
+    failure::FailedItem,
     file::JobFileErrors,
-    kinds::{Assembler, GrowthRule, TaskList, Work},
+    kinds::{
+        Work,
+        traits::{Assembler, GrowthRule, TaskList},
+    },
     outcome::Outcome,
-    programs::{ProgramFiles, RefusedRun},
     spec::JobSpec,
     task::Task,
 };
 
-pub use crate::value::AnswerCounts;
+pub use crate::value::{AnswerCounts, ValueForm};
 pub use conclusion::{OutcomeReading, VoteEnding, unknown_conclusion};
-pub use result::ResultAssembler;
+pub use result::{PushError, ResultAssembler};
 pub use stages::{PlannedStage, UnplannableStage};
 
 /// The tasks of one job, numbered from 0. Cheap to clone, because the text is shared.
@@ -35,7 +38,7 @@ pub struct Plan {
     /// `None` if the plan cannot grow.
     growth_rule: Option<Arc<dyn GrowthRule>>,
     stages: Vec<PlannedStage>,
-    value_is_outcome: bool,
+    value_form: ValueForm,
     answer_version: Version,
 }
 
@@ -70,8 +73,8 @@ impl Plan {
     }
 
     fn of(work: &Work, tasks: Arc<dyn TaskList>, answer_version: Version) -> Self {
-        let value_is_outcome = work.kind().value_is_outcome();
-        Self { tasks, growth_rule: None, stages: Vec::new(), value_is_outcome, answer_version }
+        let value_form = work.kind().value_form();
+        Self { tasks, growth_rule: None, stages: Vec::new(), value_form, answer_version }
     }
 
     #[must_use]
@@ -85,16 +88,21 @@ impl Plan {
         self.stages.last().map_or_else(|| self.tasks.count(), |last| last.indices.end)
     }
 
-    /// The number of expressions, or `None` for other kinds of job.
+    /// Returns the tasks before any stage, if they have this type. Only code of that type's kind calls it.
     #[must_use]
-    pub fn expressions(&self) -> Option<u64> {
-        self.tasks.expressions()
+    pub fn task_list<T: Any>(&self) -> Option<&T> {
+        (&*self.tasks as &dyn Any).downcast_ref()
+    }
+
+    #[must_use]
+    pub fn value_form(&self) -> ValueForm {
+        self.value_form
     }
 
     /// See [`JobSpec::value_is_outcome`].
     #[must_use]
     pub fn value_is_outcome(&self) -> bool {
-        self.value_is_outcome
+        self.value_form == ValueForm::Outcome
     }
 
     /// Returns a task without the digests of its inputs, or `None` if `index` is past the last task. A vote is on
@@ -153,10 +161,10 @@ impl Plan {
         index - within + tasks.prerequisites(within)
     }
 
-    /// The program and its inputs, if the job supplies them.
+    /// Returns whether the tasks run a program of the user's, so that a worker needs the sandbox.
     #[must_use]
-    pub fn files(&self) -> Option<&Arc<ProgramFiles>> {
-        self.tasks.files()
+    pub fn runs_programs(&self) -> bool {
+        self.task(0).is_some_and(|task| task.sandbox_rules() > 0)
     }
 
     /// The pieces that the tasks read. The coordinator needs them before it admits the job.
@@ -165,23 +173,32 @@ impl Plan {
         self.tasks.pieces()
     }
 
-    /// The description of the file, if the job is a claim.
+    /// Returns whether an accepted outcome can have [`Plan::failed_items`].
     #[must_use]
-    pub fn claim_manifest(&self) -> Option<&crate::claims::ClaimManifest> {
-        self.tasks.claim_manifest()
+    pub fn may_have_failed_items(&self) -> bool {
+        self.value_form == ValueForm::Output
     }
 
-    /// Returns the program runs that failed in the outcome of task `index`.
+    /// Returns the items that have failed in the outcome of task `index`.
     #[must_use]
-    pub fn refused_runs(&self, index: u64, outcome: &Outcome) -> Vec<RefusedRun> {
+    pub fn failed_items(&self, index: u64, outcome: &Outcome) -> Vec<FailedItem> {
         let (tasks, index) = self.locate(index);
-        tasks.refused_runs(index, outcome)
+        tasks.failed_items(index, outcome)
     }
 
     /// Returns whether a GPU kernel can compute some of the tasks.
     #[must_use]
     pub fn has_kernel(&self) -> bool {
         self.tasks.has_kernel()
+    }
+
+    /// Describes the whole job for display.
+    #[must_use]
+    pub fn description(&self) -> String {
+        self.tasks.description().unwrap_or_else(|| match self.tasks() {
+            1 => self.summary(0),
+            count => format!("{count} tasks"),
+        })
     }
 
     /// Describes a task for display. Returns an empty string if `index` is past the last task.

@@ -2,12 +2,23 @@
 
 use std::io::{self, Write};
 
+use wire::codec::DecodeError;
+
 use super::{OutcomeReading, Plan};
 use crate::{
-    kinds::{Assembler, claims::ClaimVerdict},
+    kinds::traits::{Assembler, Assessment},
     outcome::Outcome,
-    value::{AnswerCounts, ValueWriter},
+    value::{AnswerClass, AnswerCounts, ValueWriter},
 };
+
+/// Why an encoded outcome did not go into the value.
+#[derive(Debug, thiserror::Error)]
+pub enum PushError {
+    #[error("the {0} is damaged")]
+    Damaged(#[from] DecodeError),
+    #[error(transparent)]
+    Write(#[from] io::Error),
+}
 
 /// Streams a job's result to a writer, one task at a time.
 #[derive(Debug)]
@@ -18,14 +29,20 @@ pub struct ResultAssembler<'p> {
     outcomes: u64,
     assembler: Box<dyn Assembler + Send + 'p>,
     counts: AnswerCounts,
+    value_is_outcome: bool,
 }
 
 impl<'p> ResultAssembler<'p> {
     #[must_use]
     pub fn new(plan: &'p Plan) -> Self {
-        let tasks = plan.tasks();
-        let assembler = plan.assembler();
-        Self { tasks, next_task: 0, outcomes: 0, assembler, counts: AnswerCounts::default() }
+        Self {
+            tasks: plan.tasks(),
+            next_task: 0,
+            outcomes: 0,
+            assembler: plan.assembler(),
+            counts: AnswerCounts::default(),
+            value_is_outcome: plan.value_is_outcome(),
+        }
     }
 
     /// The index of the task whose outcome must be pushed next.
@@ -48,24 +65,35 @@ impl<'p> ResultAssembler<'p> {
         self.assembler.push(outcome, &mut ValueWriter { out, counts: &mut self.counts })
     }
 
-    /// Like [`ResultAssembler::push`] for a `Digits` outcome, given as a borrowed string.
+    /// Like [`ResultAssembler::push`] for an encoded outcome. One that [is the value](Plan::value_is_outcome) can be
+    /// as large as everything else together, so it is written without a copy.
     ///
     /// # Errors
-    /// Any error from writing to `out`.
-    pub fn push_digits(&mut self, digits: &str, out: &mut impl Write) -> io::Result<()> {
+    /// [`PushError`] if the bytes are no outcome, or if writing to `out` fails.
+    pub fn push_encoded(&mut self, bytes: &[u8], out: &mut impl Write) -> Result<(), PushError> {
+        if self.value_is_outcome
+            && let Some(text) = Outcome::digits_in(bytes)
+        {
+            return Ok(self.push_whole_value(text, out)?);
+        }
+        Ok(self.push(Some(&Outcome::decode_for_display(bytes, bytes.len())?), out)?)
+    }
+
+    /// Records that the only task of a job whose [value is its outcome](Plan::value_is_outcome) has one. The
+    /// conclusion does not depend on the value, which may be gigabytes or elsewhere.
+    pub fn push_unread_value(&mut self) {
+        // Writing to a sink cannot fail.
+        let _ = self.push_whole_value("", &mut io::sink());
+    }
+
+    fn push_whole_value(&mut self, text: &str, out: &mut impl Write) -> io::Result<()> {
+        assert!(self.value_is_outcome, "only a job's one outcome can be its whole value");
         if self.next_task >= self.tasks {
             return Ok(());
         }
         self.next_task += 1;
         self.outcomes += 1;
-        self.assembler.push_digits(digits, &mut ValueWriter { out, counts: &mut self.counts })
-    }
-
-    /// Records that the only task of a job whose [value is its outcome](Plan::value_is_outcome) has one. The
-    /// conclusion does not depend on the digits, which may be gigabytes or elsewhere.
-    pub fn push_unread_digits(&mut self) {
-        // Writing to a sink cannot fail.
-        let _ = self.push_digits("", &mut io::sink());
+        ValueWriter { out, counts: &mut self.counts }.bytes(AnswerClass::Value, text.as_bytes())
     }
 
     /// Records that the next `count` tasks have no accepted outcome.
@@ -83,9 +111,10 @@ impl<'p> ResultAssembler<'p> {
         Ok(())
     }
 
-    /// Returns the verdict if the job is a claim and every task has been pushed or skipped.
-    pub fn take_claim_verdict(&mut self) -> Option<ClaimVerdict> {
-        self.assembler.take_claim_verdict()
+    /// Returns the assessment, if the job makes one and every task has been pushed or skipped.
+    #[must_use]
+    pub fn assessment(&self) -> Option<Box<dyn Assessment>> {
+        self.assembler.assessment()
     }
 
     /// Writes the rest of the value, and returns what the outcomes say. The remaining tasks count as undecided.

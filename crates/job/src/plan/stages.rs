@@ -9,7 +9,10 @@ use std::{io, ops::Range};
 use super::{OutcomeReading, Plan, ResultAssembler};
 use crate::{
     answers::Version,
-    kinds::{Stage, TaskList, Work},
+    kinds::{
+        Stage, Work,
+        traits::{GrowthWording, TaskList},
+    },
     outcome::Outcome,
 };
 
@@ -58,6 +61,12 @@ impl Plan {
     #[must_use]
     pub fn may_grow(&self) -> bool {
         self.growth_rule.is_some()
+    }
+
+    /// The words for the stages, or `None` if the plan cannot grow.
+    #[must_use]
+    pub fn growth_wording(&self) -> Option<&'static GrowthWording> {
+        self.growth_rule.as_ref().map(|rule| rule.wording())
     }
 
     /// The stages that were added so far.

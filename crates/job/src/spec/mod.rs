@@ -7,10 +7,13 @@ mod parse;
 mod priority;
 mod write;
 
+use wire::{domain::Axis, limits::NAME_BYTES_MAX};
+
 use crate::{
     file::JobFileErrors,
     kinds::{Attachment, AttachmentData, NormalizedInput, Work},
     policy::Policy,
+    value::ValueForm,
 };
 
 pub use priority::Priority;
@@ -19,7 +22,7 @@ pub use write::ask_job_text;
 /// A parsed, valid job file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JobSpec {
-    /// Lowercase letters, digits and `-`, at most [`wire::limits::NAME_BYTES_MAX`] bytes. Also names the
+    /// Lowercase letters, digits and `-`, at most [`NAME_BYTES_MAX`] bytes. Also names the
     /// results directory.
     pub name: String,
     /// One line, possibly empty.
@@ -56,10 +59,22 @@ impl JobSpec {
         self.work.kind().flaw()
     }
 
-    /// Returns whether the job's value is the outcome of its only task, byte for byte. This holds for
-    /// decimals.
+    /// Returns whether the job's value has the form [`ValueForm::Outcome`].
     #[must_use]
     pub fn value_is_outcome(&self) -> bool {
-        self.work.kind().value_is_outcome()
+        self.work.kind().value_form() == ValueForm::Outcome
+    }
+
+    /// Returns the job that does only the `work` of this job's stage `number`. The number is appended to the name.
+    #[must_use]
+    pub fn of_stage(&self, work: Work, number: usize) -> Self {
+        let mut spec = Self { work, ..self.clone() };
+        let suffix = format!("-{number}");
+        spec.name.truncate(NAME_BYTES_MAX - suffix.len());
+        spec.name.push_str(&suffix);
+        if spec.work.kind().methods().formulas == 1 {
+            spec.policy.distinct.retain(|axis| *axis != Axis::Formula);
+        }
+        spec
     }
 }

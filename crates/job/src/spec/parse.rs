@@ -10,7 +10,7 @@ use crate::{
     file::{
         AtOffset, JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TomlField, did_you_mean, quoted,
     },
-    kinds::{KINDS, KindEntry},
+    kinds::{BareFileJob, KINDS, KindEntry, RepairedJob},
     policy, strict_toml,
 };
 
@@ -33,7 +33,7 @@ const TOP_KEYS: [&str; KINDS.len() + 5] = {
 
 /// The suggestion shown if `kind` is missing or has the wrong type.
 static KIND_EXAMPLE: LazyLock<String> = LazyLock::new(|| {
-    let mut names = KINDS.map(|kind| format!("`\"{}\"`", kind.name()));
+    let mut names: Vec<String> = KINDS.iter().map(|kind| format!("`\"{}\"`", kind.name())).collect();
     names[0].insert_str(1, "kind = ");
     let (last, others) = names.split_last().expect("there are kinds");
     format!("{} or {last}", others.join(", "))
@@ -54,6 +54,19 @@ impl JobSpec {
     /// As [`JobSpec::parse`], except that retired keys and ambiguous expressions are accepted.
     pub fn parse_recorded(text: &str) -> Result<Self, JobFileErrors> {
         Self::read(text, true)
+    }
+
+    /// Rewrites a job file that [`JobSpec::parse`] has refused, if its author's intent is certain.
+    #[must_use]
+    pub fn repair(text: &str) -> Option<RepairedJob> {
+        KINDS.iter().find_map(|kind| (kind.repair)(text))
+    }
+
+    /// Writes the job file that `text` stands for, if that is no job file but the input of some kind of job.
+    /// `file_name` is `None` if the text came from a stream.
+    #[must_use]
+    pub fn for_bare_file(text: &str, file_name: Option<&str>) -> Option<BareFileJob> {
+        KINDS.iter().find_map(|kind| (kind.job_for_bare_file)(text, file_name))
     }
 
     fn read(text: &str, is_recorded: bool) -> Result<Self, JobFileErrors> {
@@ -83,15 +96,14 @@ fn job(text: &str, table: &DeTable<'_>, is_recorded: bool, faults: &mut JobFault
         check_kind_tables(&top, kind, faults);
     }
     // Parse the tables of all kinds, including misplaced ones, so that their errors are reported too.
-    let works = KINDS.map(|kind| {
-        let section = top.table(kind.keys, faults).valid();
-        section.and_then(|section| {
-            if !is_recorded {
-                (kind.check_ambiguity)(&section.value, text, faults);
-            }
-            (kind.read)(&section.value, text, faults)
-        })
-    });
+    let read = |kind: &KindEntry| {
+        let section = top.table(kind.keys, faults).valid()?;
+        if !is_recorded {
+            (kind.check_ambiguity)(&section.value, text, faults);
+        }
+        (kind.read)(&section.value, text, faults)
+    };
+    let works: Vec<_> = KINDS.iter().map(read).collect();
     // If the kind is unknown, check the policy against the first kind.
     let assumed = kind.unwrap_or(KINDS[0]);
     let work =
@@ -149,9 +161,10 @@ fn description(top: &Section<'_>, faults: &mut JobFaults) -> Option<String> {
 
 fn kind(top: &Section<'_>, faults: &mut JobFaults) -> Option<KindEntry> {
     let AtOffset { value, offset } = top.required("kind", &KIND_EXAMPLE, faults, Section::string)?;
-    let known = KINDS.into_iter().find(|known| known.name() == value);
+    let known = KINDS.iter().copied().find(|known| known.name() == value);
     if known.is_none() {
-        let help = did_you_mean(value, &KINDS.map(|kind| kind.name()));
+        let names: Vec<&str> = KINDS.iter().map(KindEntry::name).collect();
+        let help = did_you_mean(value, &names);
         faults.push(offset, JobFileFault::UnknownValue { key: "kind", value: quoted(value), help });
     }
     known

@@ -7,6 +7,8 @@ use job::{
     series::SeriesDigits,
 };
 
+use crate::expression_count;
+
 fn repository() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
@@ -65,7 +67,7 @@ fn every_bundled_job_has_an_expected_result() {
                 assert!(expected.starts_with(&format!("after {after}\ndigits {digits}\nvalue ")), "{name}");
             }
             Work::Expressions(_) => {
-                assert_eq!(Some(expected.lines().count() as u64), plan.expressions(), "{name}");
+                assert_eq!(Some(expected.lines().count() as u64), expression_count(&plan), "{name}");
             }
             Work::Program(_) | Work::Claim(_) => {
                 assert!(expected.ends_with('\n'), "{name} must end with a newline");

@@ -10,3 +10,12 @@ mod plan_results;
 mod plans;
 mod series_jobs;
 mod typed_jobs;
+
+use job::plan::{Plan, ResultAssembler, ValueForm};
+
+/// Counts the lines in the value of a list of expressions. Returns `None` for another kind of job.
+fn expression_count(plan: &Plan) -> Option<u64> {
+    let count =
+        || ResultAssembler::new(plan).finish(&mut std::io::sink()).expect("a sink takes everything").total();
+    matches!(plan.value_form(), ValueForm::Answers { .. }).then(count)
+}

@@ -77,14 +77,15 @@ fn digits_are_written_verbatim() {
 }
 
 #[test]
-fn push_digits_matches_push_of_a_digits_outcome() {
+fn an_encoded_outcome_gives_the_same_value_as_a_decoded_one() {
     let digits = "3.14159265";
     for plan in [plan_of_digits(), plan_of_lines("1 < 2\n3 < 4\n"), plan_of_range(2)] {
         let mut text = Vec::new();
         let mut assembler = ResultAssembler::new(&plan);
         // Push one more outcome than there are tasks.
         for _ in 0..=plan.tasks() {
-            assembler.push_digits(digits, &mut text).expect("writing to a Vec cannot fail");
+            let bytes = Outcome::Digits(digits.to_owned()).to_bytes();
+            assembler.push_encoded(&bytes, &mut text).expect("the outcome is intact");
         }
         let counts = assembler.finish(&mut text).expect("writing to a Vec cannot fail");
         let outcomes =

@@ -20,6 +20,8 @@ use wire::{
     },
 };
 
+use crate::expression_count;
+
 /// The maximum number of expressions per task, as a `usize`.
 const EXPRESSIONS_PER_TASK: usize = wire::limits::TASK_EXPRESSIONS_MAX as usize;
 const QUICK_PER_TASK: usize = EXPRESSIONS_PER_TASK * wire::limits::QUICK_PER_EXPRESSION as usize;
@@ -60,7 +62,7 @@ fn batch(expressions: &[&str]) -> Task {
 #[test]
 fn digits_are_one_task() {
     let plan = plan_of("name='x'\nkind='digits'\n[digits]\nconstant='golden-ratio'\ndecimals=1234567");
-    assert_eq!((plan.tasks(), plan.expressions()), (1, None));
+    assert_eq!((plan.tasks(), expression_count(&plan)), (1, None));
     assert_eq!(plan.summary(0), "1,234,567 decimals of golden-ratio");
     assert_eq!((plan.task(1), plan.summary(1)), (None, String::new()));
 }
@@ -116,7 +118,7 @@ fn task_ids_are_the_same_on_every_machine_and_in_every_version() {
 fn blank_lines_and_comments_do_not_count_and_line_ends_may_be_anything() {
     let plan = plan_of_file("\u{feff}# first\r\n\r\n  1 == 1\t\r\n#2 == 2\n\n\n3 == 3").expect("valid");
     assert_eq!(tasks(&plan), [batch(&["1 == 1", "3 == 3"])]);
-    assert_eq!(plan.expressions(), Some(2));
+    assert_eq!(expression_count(&plan), Some(2));
 }
 
 #[test]
@@ -156,7 +158,7 @@ fn the_subranges_of_a_range_lie_between_the_adjacent_batches() {
         batch(&["3 == 3"]),
     ];
     assert_eq!(tasks(&plan), expected);
-    assert_eq!(plan.expressions(), Some(4));
+    assert_eq!(expression_count(&plan), Some(4));
     let summaries: Vec<String> = (0..4).map(|index| plan.summary(index)).collect();
     let expected = [
         "expressions 1 to 2",
@@ -322,7 +324,7 @@ fn a_million_lines_are_planned() {
     let lines: Vec<String> = (0..1_000_000).map(|n| format!("{n} + 1 == {}", n + 1)).collect();
     let text = lines.join("\n");
     let plan = plan_of_file(&text).expect("valid");
-    assert_eq!(plan.expressions(), Some(1_000_000));
+    assert_eq!(expression_count(&plan), Some(1_000_000));
     assert_eq!(plan.tasks(), 123);
     let Some(Task::Expressions(Batch { expressions, .. })) = plan.task(122) else {
         panic!("the last task is a batch")
@@ -352,7 +354,7 @@ proptest! {
         prop_assume!(!kept.is_empty());
         let plan = plan_of_file(&lines.join("\n")).expect("valid lines");
         let again = plan_of_file(&lines.join("\r\n")).expect("valid lines");
-        prop_assert_eq!(plan.expressions(), Some(kept.len() as u64));
+        prop_assert_eq!(expression_count(&plan), Some(kept.len() as u64));
         let mut seen: Vec<String> = Vec::new();
         let mut open_range: Option<(String, i128)> = None;
         for index in 0..plan.tasks() {

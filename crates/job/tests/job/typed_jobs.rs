@@ -6,6 +6,8 @@ use std::sync::Arc;
 use job::{Attachment, AttachmentData, JobSpec, plan::Plan};
 use proptest::prelude::*;
 
+use crate::expression_count;
+
 fn digits(constant: &str, decimals: &str) -> String {
     format!("name = \"a\"\nkind = \"digits\"\n[digits]\nconstant = {constant}\ndecimals = {decimals}\n")
 }
@@ -71,7 +73,7 @@ fn ambiguous_expressions_are_rejected_only_in_new_jobs() {
     // A recorded expression file is not normalized, whatever its line endings.
     let recorded =
         Plan::new(&JobSpec::parse(FILE).expect("a job"), Some(Arc::from("5!=121\r\n7!! > 105 \r\n")));
-    assert_eq!(recorded.expect("a recorded job is accepted").expressions(), Some(2));
+    assert_eq!(expression_count(&recorded.expect("a recorded job is accepted")), Some(2));
 }
 
 #[test]

@@ -20,10 +20,10 @@ use wire::{
 };
 
 use self::file::{ClaimTaskError, DecimalsReader};
-use super::{ComputeKind, EngineError};
 use crate::{
     constants::{self, DigitsError, from_decimals},
     control::Control,
+    kinds::traits::{ComputeKind, EngineError},
 };
 
 impl ComputeKind for Conversion {

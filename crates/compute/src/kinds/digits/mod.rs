@@ -11,10 +11,13 @@ use std::num::NonZeroUsize;
 use job::{digits::Digits, outcome::Outcome};
 use wire::formula::Formula;
 
-use super::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength};
 use crate::{
     constants::{self, DigitsError, Witness},
     control::Control,
+    kinds::{
+        AuditAbort, AuditFault, Challenge, Strength,
+        traits::{ComputeKind, EngineError},
+    },
 };
 
 pub(super) use audit::{audit, witness_bytes_max};

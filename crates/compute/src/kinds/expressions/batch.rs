@@ -11,7 +11,11 @@ use wire::formula::Formula;
 use crate::{
     control::{Cancelled, Control},
     expression::{self, AnswerRules, IntegerAnswers},
-    kinds::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength, rng::ChallengeRng},
+    kinds::{
+        AuditAbort, AuditFault, Challenge, Strength,
+        rng::ChallengeRng,
+        traits::{ComputeKind, EngineError},
+    },
 };
 
 /// The number of expressions that an audit recomputes.

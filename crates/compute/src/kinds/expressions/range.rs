@@ -11,7 +11,11 @@ use wire::formula::Formula;
 use crate::{
     control::{Cancelled, Control},
     expression::{self, AnswerRules},
-    kinds::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength, rng::ChallengeRng},
+    kinds::{
+        AuditAbort, AuditFault, Challenge, Strength,
+        rng::ChallengeRng,
+        traits::{ComputeKind, EngineError},
+    },
 };
 
 /// The number of random values to recompute, in addition to the ends of the range and the value that the

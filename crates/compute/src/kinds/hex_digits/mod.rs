@@ -4,10 +4,10 @@
 use job::{hex_digits::HexTerms, outcome::Outcome};
 use wire::formula::Formula;
 
-use super::{ComputeKind, EngineError};
 use crate::{
     control::Control,
     digit_extraction::{HexSumError, partial_sum},
+    kinds::traits::{ComputeKind, EngineError},
 };
 
 impl ComputeKind for HexTerms {

@@ -21,9 +21,12 @@ use wire::{
     limits::PROGRAM_INPUT_BYTES_MAX,
 };
 
-use super::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength};
 use crate::{
     control::{Cancelled, Control},
+    kinds::{
+        AuditAbort, AuditFault, Challenge, Strength,
+        traits::{ComputeKind, EngineError},
+    },
     programs::{NotRun, ProgramLaunch, ProgramRunner},
 };
 

@@ -9,10 +9,13 @@ use job::{
 };
 use wire::formula::Formula;
 
-use super::{AuditAbort, AuditFault, Challenge, ComputeKind, EngineError, Strength, digits};
 use crate::{
     constants::{self, Witness},
     control::Control,
+    kinds::{
+        AuditAbort, AuditFault, Challenge, Strength, digits,
+        traits::{ComputeKind, EngineError},
+    },
 };
 
 impl ComputeKind for SeriesDigits {

@@ -4,11 +4,14 @@ use std::{fmt, io};
 
 use wire::conclusion::Conclusion;
 
-use super::{
-    super::{Assembler, Outcome},
-    ClaimVerdict, conclusion,
+use super::{ClaimVerdict, conclusion};
+use crate::{
+    kinds::{
+        Outcome,
+        traits::{Assembler, Assessment},
+    },
+    value::{AnswerClass, AnswerCounts, ValueWriter},
 };
-use crate::value::{AnswerClass, AnswerCounts, ValueWriter};
 
 /// Says what the outcomes of a claim's tasks mean.
 pub(super) trait Judge: fmt::Debug {
@@ -52,7 +55,7 @@ impl<J: Judge> Assembler for VerdictAssembler<J> {
         self.judge.conclusion(&self.outcomes)
     }
 
-    fn take_claim_verdict(&mut self) -> Option<ClaimVerdict> {
-        self.verdict.take()
+    fn assessment(&self) -> Option<Box<dyn Assessment>> {
+        Some(Box::new(self.verdict.clone()?))
     }
 }

@@ -3,6 +3,7 @@
 use wire::conclusion::{Conclusion, ConclusionKind};
 
 use super::ClaimVerdict;
+use crate::kinds::traits::Assessment;
 
 pub(super) fn of(verdict: &ClaimVerdict) -> Conclusion {
     let kind = match verdict.is_right() {

@@ -7,16 +7,17 @@ use std::sync::Arc;
 use wire::conclusion::Conclusion;
 
 use super::{
-    super::{
-        Assembler, GrowthRule, Outcome, Stage, TaskList, Work,
-        hex_digits::{HexConstant, HexDigits},
-    },
     Claim, ClaimFinding, ClaimMethod, ClaimVerdict, NumberVerdict, SearchStage,
     assembler::{Judge, VerdictAssembler},
     conclusion,
     plan::{ClaimTasks, window_of},
     search::ClaimSearch,
     window::{self, WINDOW_DIGITS},
+};
+use crate::kinds::{
+    Outcome, Stage, Work,
+    hex_digits::{HexConstant, HexDigits},
+    traits::{Assembler, GrowthRule, GrowthWording, TaskList},
 };
 
 /// The rule of a claim that uses a window.
@@ -113,6 +114,15 @@ impl SearchRule {
 }
 
 impl GrowthRule for SearchRule {
+    fn wording(&self) -> &'static GrowthWording {
+        &GrowthWording {
+            noun: "search",
+            past_tense: "searched",
+            beginning: "the file is wrong; searching for its first wrong decimal",
+            interruption: "the file is wrong, and the search for its first wrong decimal has stopped",
+        }
+    }
+
     fn next_stage(&self, stages: &[Stage], outcomes: &[Option<Outcome>]) -> Option<Stage> {
         self.replay(stages, outcomes).search?.next_stage().map(Stage::Search)
     }

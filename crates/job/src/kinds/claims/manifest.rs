@@ -11,9 +11,10 @@ use wire::{
 };
 
 use super::{
-    super::digits::Constant, BlocksRead, FileAccount, FractionDigits, LineSpan, PackedDecimals, Radius,
-    Radix, SetEnd, SkipReason, SkippedLines, packing::HEAD_LENGTH,
+    BlocksRead, FileAccount, FractionDigits, LineSpan, PackedDecimals, Radius, Radix, SetEnd, SkipReason,
+    SkippedLines, packing::HEAD_LENGTH,
 };
+use crate::kinds::digits::Constant;
 
 /// The content of a file of digits. It has a number or a spot check.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

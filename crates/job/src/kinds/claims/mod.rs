@@ -34,28 +34,30 @@ pub use account::{BlocksRead, FileAccount, LineSpan, SetEnd, SkipReason, Skipped
 pub use manifest::{ClaimManifest, ClaimedNumber, NumberForm, SpotCheck};
 pub use mistake::Mistake;
 pub use number_verdict::{ClaimFinding, ClaimProof, NumberEnding, NumberVerdict};
-pub use packing::{DECIMALS_PER_PIECE, DECIMALS_PER_WORD, DigitPacker, FractionDigits, PackedDecimals};
+pub use packing::{
+    DECIMALS_PER_PIECE, DECIMALS_PER_WORD, DigitPacker, FOLLOWING_DECIMALS, FractionDigits, PackedDecimals,
+};
+pub use plan::ClaimTasks;
 pub use radius::Radius;
 pub use radix::{Radix, digit_value};
 pub use stage::SearchStage;
-pub use task::{
-    CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FOLLOWING_DECIMALS, FileComparison,
-    RadixComparison,
-};
+pub use task::{CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FileComparison, RadixComparison};
 pub use verdict::ClaimVerdict;
 pub use window::ENDING_DECIMALS;
 
-use super::{
-    Attachment, AttachmentData, GrowthRule, NormalizedInput, Table, TaskList, Work, WorkKind,
-    digits::{ClaimedConstant, Constant, Digits, read_constant},
-};
 use crate::{
     answers::Version,
     file::{
         JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableFault, TableWriter, did_you_mean,
         quoted,
     },
+    kinds::{
+        Attachment, AttachmentData, FileFormat, NormalizedInput, Work,
+        digits::{ClaimedConstant, Constant, Digits, read_constant},
+        traits::{GrowthRule, Table, TaskList, WorkKind},
+    },
     policy::TaskMethods,
+    value::ValueForm,
 };
 
 /// The number of leading decimals that are always computed and compared. A window misses a difference that is
@@ -201,9 +203,9 @@ impl Claim {
     }
 
     /// `file` is the text of the manifest.
-    fn tasks(&self, file: Option<&str>) -> Result<plan::ClaimTasks, ClaimFault> {
+    fn tasks(&self, file: Option<&str>) -> Result<ClaimTasks, ClaimFault> {
         let manifest = file.and_then(ClaimManifest::parse).ok_or(ClaimFault::Manifest)?;
-        plan::ClaimTasks::new(self, Arc::new(manifest))
+        ClaimTasks::new(self, Arc::new(manifest))
     }
 
     fn error(&self, fault: ClaimFault) -> JobFileErrors {
@@ -222,8 +224,12 @@ impl WorkKind for Claim {
         TaskMethods { formulas: self.constant.formulas().len(), engines: 2, audited: 0 }
     }
 
+    fn value_form(&self) -> ValueForm {
+        ValueForm::Assessment
+    }
+
     fn attachments(&self) -> Vec<Attachment<'_>> {
-        vec![Attachment::Digits(&self.file, self.constant)]
+        vec![Attachment::Formatted(&self.file, FileFormat::Digits(self.constant))]
     }
 
     fn may_read_pieces(&self) -> bool {
@@ -231,10 +237,10 @@ impl WorkKind for Claim {
     }
 
     fn normalize(&self, mut files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
-        let Some(AttachmentData::Digits(manifest)) = files.pop() else {
+        let Some(AttachmentData::Text(manifest)) = files.pop() else {
             return Err(self.error(ClaimFault::Manifest));
         };
-        Ok(NormalizedInput { file: Some(manifest.to_string().into()), ..NormalizedInput::default() })
+        Ok(NormalizedInput { file: Some(manifest.into()), ..NormalizedInput::default() })
     }
 
     fn write(&self, table: &mut TableWriter) {

@@ -3,11 +3,8 @@
 use serde::{Serialize, Serializer};
 use wire::thousands::with_commas;
 
-use super::{
-    super::{digits::Constant, hex_digits::HexFormula},
-    HEAD_DECIMALS, LineSpan, Mistake, Radix,
-    window::AGREEING_BITS,
-};
+use super::{HEAD_DECIMALS, LineSpan, Mistake, Radix, window::AGREEING_BITS};
+use crate::kinds::{digits::Constant, hex_digits::HexFormula};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct NumberVerdict {

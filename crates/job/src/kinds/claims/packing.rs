@@ -6,7 +6,7 @@ use wire::{
     limits::{DECIMALS_MAX, PIECE_BYTES_MAX},
 };
 
-use super::{FOLLOWING_DECIMALS, HEAD_DECIMALS, Radix, digit_value};
+use super::{HEAD_DECIMALS, Radix, digit_value};
 use crate::pieces::digest_of_piece;
 
 pub const DECIMALS_PER_WORD: usize = Radix::Decimal.digits_per_word();
@@ -14,6 +14,10 @@ pub const DECIMALS_PER_PIECE: u64 = Radix::Decimal.digits_per_piece();
 
 /// The number of leading digits that a manifest spells out.
 pub(super) const HEAD_LENGTH: u64 = HEAD_DECIMALS + FOLLOWING_DECIMALS;
+
+/// The number of decimals that an outcome quotes after a difference or after the last verified decimal. They
+/// show whether digits were changed, swapped, left out or added.
+pub const FOLLOWING_DECIMALS: u64 = 256;
 
 /// The pieces that hold a number's digits after the point.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

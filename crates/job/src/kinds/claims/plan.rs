@@ -11,15 +11,10 @@ use std::sync::Arc;
 use wire::{
     digest::Digest,
     limits::{CLAIM_WINDOWS_MAX, DECIMALS_MAX},
-    thousands::with_commas,
+    thousands::{counted, with_commas},
 };
 
 use super::{
-    super::{
-        Assembler, Outcome, Task, TaskList,
-        digits::{Constant, Digits, OneTask},
-        hex_digits::HexDigits,
-    },
     Claim, ClaimFault, ClaimFinding, ClaimManifest, ClaimMethod, ClaimProof, ClaimVerdict, ClaimedNumber,
     CommonPrefix, Conversion, ENDING_DECIMALS, FOLLOWING_DECIMALS, FileComparison, HEAD_DECIMALS, LineSpan,
     NumberVerdict, RadixComparison, SkipReason, SkippedLines,
@@ -29,14 +24,23 @@ use super::{
     spots::SpotTable,
     window::{self, FileWindows, WINDOW_DIGITS, WindowPair},
 };
-use crate::value::{AnswerCounts, ValueWriter};
+use crate::{
+    kinds::{
+        Outcome, Task,
+        digits::{Constant, Digits, OneTask},
+        hex_digits::HexDigits,
+        traits::{Assembler, TaskList},
+    },
+    value::{AnswerCounts, ValueWriter},
+};
 
 /// Without `search_from`, a conversion yields up to this many windows besides the last one. They serve the
 /// first seven steps of a search, and still fit in the frame of a ballot.
 const SPARSE_WINDOWS: u64 = 128;
 
+/// The tasks of a claim, before any search.
 #[derive(Debug)]
-pub(super) struct ClaimTasks {
+pub struct ClaimTasks {
     pub(super) claim: Claim,
     manifest: Arc<ClaimManifest>,
     /// The index of the longest number that is compared with the job's constant.
@@ -83,6 +87,12 @@ impl ClaimTasks {
         let conversion = tasks.window.as_ref().map(|window| Task::from(window.conversion.clone()));
         let pieces = first.iter().chain(&conversion).flat_map(Task::pieces).copied().collect();
         Ok(Self { first, pieces, ..tasks })
+    }
+
+    /// The description of the file.
+    #[must_use]
+    pub fn manifest(&self) -> &ClaimManifest {
+        &self.manifest
     }
 
     /// Plans another claim on the same file.
@@ -324,8 +334,8 @@ impl TaskList for ClaimTasks {
         &self.pieces
     }
 
-    fn claim_manifest(&self) -> Option<&ClaimManifest> {
-        Some(&self.manifest)
+    fn description(&self) -> Option<String> {
+        Some(format!("the verification of a file, in {}", counted(self.count(), "task")))
     }
 
     fn summary(&self, index: u64) -> Option<String> {

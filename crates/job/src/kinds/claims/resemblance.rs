@@ -1,6 +1,6 @@
 //! Recognises a constant by its first decimals, to tell a user which one a file holds.
 
-use super::super::digits::Constant;
+use crate::kinds::digits::Constant;
 
 /// The number of decimals that must agree. A double resolves them in every number below 2^16.
 const DECIMALS: usize = 10;

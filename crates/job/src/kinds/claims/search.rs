@@ -7,10 +7,10 @@
 //! decimals, which works at any point. The search takes the way that it counts as less work.
 
 use super::{
-    super::hex_digits::HexConstant,
     ClaimMethod, SearchStage,
     window::{self, FileWindows, WINDOW_DIGITS, WindowPair},
 };
+use crate::kinds::hex_digits::HexConstant;
 
 /// A difference of windows with this many bits is far above their rounding error and the truncation of the
 /// file, so its size locates the error.

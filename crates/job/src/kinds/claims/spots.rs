@@ -3,9 +3,10 @@
 use wire::limits::{CLAIM_SPOT_DIGITS_MAX, DECIMALS_MAX};
 
 use super::{
-    super::digits::Constant, ClaimFinding, ClaimProof, Excerpts, LineSpan, NumberForm, NumberVerdict,
-    SpotCheck, comparer::DigitComparer,
+    ClaimFinding, ClaimProof, Excerpts, LineSpan, NumberForm, NumberVerdict, SpotCheck,
+    comparer::DigitComparer,
 };
+use crate::kinds::digits::Constant;
 
 /// The spot checks that a job verifies.
 #[derive(Debug)]

@@ -4,17 +4,12 @@
 use serde::{Deserialize, Serialize};
 use wire::{digest::Digest, domain::Engine, formula::Formula, limits::OUTCOME_OVERHEAD_BYTES_MAX};
 
-use super::{
-    super::{
-        Outcome, OutcomeKind, Task, TaskKind, Weight,
-        digits::{Constant, Digits, engines},
-    },
-    PackedDecimals, Radix,
+use super::{FOLLOWING_DECIMALS, PackedDecimals, Radix};
+use crate::kinds::{
+    Outcome,
+    digits::{Constant, Digits, EXECUTION, engines},
+    traits::{Execution, OutcomeKind, TaskKind, TaskSample, Weight},
 };
-
-/// The number of decimals that an outcome quotes after a difference or after the last verified decimal. They
-/// show whether digits were changed, swapped, left out or added.
-pub const FOLLOWING_DECIMALS: u64 = 256;
 
 /// Converts the first `decimals` decimals of a file to a binary fraction x, and yields windows of 32
 /// hexadecimal digits. Window i, from 0, is `floor(x 16^(after - i stride + 32))` modulo 2^128.
@@ -110,8 +105,13 @@ impl TaskKind for Conversion {
         engines(self.decimals)
     }
 
-    fn decimals(&self) -> Option<u64> {
-        Some(self.decimals)
+    fn execution(&self) -> Execution {
+        EXECUTION
+    }
+
+    /// Converting decimals takes about as long as computing those of a square root.
+    fn samples(&self, _formula: Formula) -> Vec<TaskSample> {
+        Digits { constant: Constant::Sqrt(2), decimals: self.decimals }.samples(Formula::IntegerRoot)
     }
 
     fn pieces(&self) -> &[Digest] {
@@ -132,12 +132,12 @@ impl TaskKind for FileComparison {
         engines(self.decimals)
     }
 
-    fn decimals(&self) -> Option<u64> {
-        Some(self.decimals)
+    fn execution(&self) -> Execution {
+        EXECUTION
     }
 
-    fn prefix(&self, decimals: u64) -> Option<Task> {
-        self.digits().prefix(decimals)
+    fn samples(&self, formula: Formula) -> Vec<TaskSample> {
+        Digits { constant: self.constant, decimals: self.decimals }.samples(formula)
     }
 
     fn pieces(&self) -> &[Digest] {
@@ -158,12 +158,12 @@ impl TaskKind for RadixComparison {
         self.computation().engines()
     }
 
-    fn decimals(&self) -> Option<u64> {
-        self.computation().decimals()
+    fn execution(&self) -> Execution {
+        EXECUTION
     }
 
-    fn prefix(&self, decimals: u64) -> Option<Task> {
-        self.computation().prefix(decimals)
+    fn samples(&self, formula: Formula) -> Vec<TaskSample> {
+        self.computation().samples(formula)
     }
 
     fn pieces(&self) -> &[Digest] {
@@ -184,12 +184,12 @@ impl TaskKind for Excerpts {
         self.digits().engines()
     }
 
-    fn decimals(&self) -> Option<u64> {
-        self.digits().decimals()
+    fn execution(&self) -> Execution {
+        EXECUTION
     }
 
-    fn prefix(&self, decimals: u64) -> Option<Task> {
-        self.digits().prefix(decimals)
+    fn samples(&self, formula: Formula) -> Vec<TaskSample> {
+        self.digits().samples(formula)
     }
 
     fn outcome_bytes_max(&self) -> u64 {

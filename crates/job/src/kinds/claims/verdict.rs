@@ -1,11 +1,12 @@
 //! Joins the verdicts on the numbers of a file into the verdict on the claim. Its sentences are the value of the job.
 
-use std::{fmt, ops::Deref};
+use std::{any::Any, fmt, ops::Deref};
 
 use serde::Serialize;
 use wire::limits::DECIMALS_MAX;
 
-use super::{BlocksRead, Claim, ClaimProof, FileAccount, LineSpan, NumberVerdict};
+use super::{BlocksRead, Claim, ClaimFinding, ClaimProof, FileAccount, LineSpan, NumberVerdict};
+use crate::kinds::traits::Assessment;
 
 /// What the accepted outcomes of a job say about its claim. It dereferences to the verdict that it leads with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -20,6 +21,9 @@ pub struct ClaimVerdict {
     remarks: Vec<String>,
     #[serde(skip)]
     has_unchecked_digits: bool,
+    /// The file's name in the job.
+    #[serde(skip)]
+    file: String,
 }
 
 impl Deref for ClaimVerdict {
@@ -67,18 +71,48 @@ impl ClaimVerdict {
                 claim.constant
             ));
         }
-        Self { lead, numbers, account: account.unwrap_or_default(), remarks, has_unchecked_digits }
+        Self {
+            lead,
+            numbers,
+            account: account.unwrap_or_default(),
+            remarks,
+            has_unchecked_digits,
+            file: claim.file.clone(),
+        }
     }
 
-    /// Returns whether every number in the file is what it claims to be, or `None` if that is undecided.
+    /// Returns the verdict that an assessment is, if its job is a claim.
     #[must_use]
-    pub fn is_right(&self) -> Option<bool> {
+    pub fn of(assessment: &dyn Assessment) -> Option<&Self> {
+        (assessment as &dyn Any).downcast_ref()
+    }
+
+    /// Lists what was passed over, rounded or not checked, a sentence each. If the file has several numbers, the
+    /// verdict on each comes first.
+    #[must_use]
+    pub fn remarks(&self) -> Vec<String> {
+        self.remarks.clone()
+    }
+}
+
+impl Assessment for ClaimVerdict {
+    fn json_key(&self) -> &'static str {
+        "claim"
+    }
+
+    fn details(&self) -> serde_json::Value {
+        serde_json::json!(self)
+    }
+
+    fn subject(&self) -> &str {
+        &self.file
+    }
+
+    fn is_right(&self) -> Option<bool> {
         self.lead.is_right()
     }
 
-    /// States the finding in one sentence.
-    #[must_use]
-    pub fn sentence(&self) -> String {
+    fn sentence(&self) -> String {
         let count = self.numbers.len();
         let subject = match self.lead.lines {
             Some(lines) if count > 1 => format!("the number in {lines}"),
@@ -99,16 +133,8 @@ impl ClaimVerdict {
         sentence
     }
 
-    /// Lists what was passed over, rounded or not checked, a sentence each. If the file has several numbers, the
-    /// verdict on each comes first.
-    #[must_use]
-    pub fn remarks(&self) -> Vec<String> {
-        self.remarks.clone()
-    }
-
     /// States in one sentence how the digits were checked, and where they were read.
-    #[must_use]
-    pub fn method(&self) -> String {
+    fn method(&self) -> String {
         let method = self.lead.method();
         let lines: Vec<LineSpan> = self.numbers.iter().filter_map(|number| number.lines).collect();
         match self.account.blocks {
@@ -121,10 +147,17 @@ impl ClaimVerdict {
         }
     }
 
-    /// States in one sentence what the verdict is worth.
-    #[must_use]
-    pub fn worth(&self) -> String {
+    fn worth(&self) -> String {
         self.lead.worth(!self.has_unchecked_digits && self.numbers.len() == 1)
+    }
+
+    fn is_fault_located(&self) -> bool {
+        matches!(self.finding, ClaimFinding::WrongAt { .. })
+    }
+
+    fn advice(&self) -> Option<String> {
+        (self.finding == ClaimFinding::WrongAfterHead)
+            .then(|| format!("to find the decimal: coordinator verify FILE --constant '{}'", self.constant))
     }
 }
 

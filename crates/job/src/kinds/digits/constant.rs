@@ -11,7 +11,7 @@ use wire::{
     limits::{LN_ARGUMENT_MAX, SQRT_RADICAND_MAX},
 };
 
-use super::super::hex_digits::HexConstant;
+use crate::kinds::hex_digits::HexConstant;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Constant {

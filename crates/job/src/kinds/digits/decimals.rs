@@ -1,22 +1,26 @@
 //! Plans jobs that consist of a single task yielding decimals. The task's outcome is the job's value, byte
 //! for byte.
 
-use std::{fmt, io};
+use std::{fmt, io, iter};
 
 use wire::{
     conclusion::{AnswerCounts, Conclusion, ConclusionKind},
     domain::Engine,
+    formula::Formula,
     limits::{OUTCOME_OVERHEAD_BYTES_MAX, WITNESS_BYTES_PER_DIGIT_MAX, WITNESS_OVERHEAD_BYTES_MAX},
 };
 
-use super::super::{
-    Assembler, Outcome, Task, TaskList,
-    excerpts::{around_first_difference, common_prefix_len},
+use crate::{
+    kinds::{
+        Outcome, Task,
+        excerpts::{around_first_difference, common_prefix_len},
+        traits::{Assembler, Execution, TaskList, TaskSample},
+    },
+    value::{AnswerClass, ValueWriter},
 };
-use crate::value::{AnswerClass, ValueWriter};
 
 /// A task that yields decimals and is the only task of its job.
-pub(crate) trait Decimals: Clone + Into<Task> + fmt::Debug + Send + Sync {
+pub(crate) trait Decimals: Clone + Into<Task> + fmt::Debug + Send + Sync + 'static {
     /// Describes the task for display.
     fn summary(&self) -> String;
 }
@@ -35,6 +39,43 @@ pub(crate) fn outcome_bytes_max(decimals: u64) -> u64 {
 
 pub(crate) fn witness_bytes_max(decimals: u64) -> u64 {
     decimals.saturating_mul(WITNESS_BYTES_PER_DIGIT_MAX).saturating_add(WITNESS_OVERHEAD_BYTES_MAX)
+}
+
+/// Returns log2 of an upper bound on the probability that wrong digits pass one audit, for any outcome and
+/// witness.
+///
+/// The auditor draws two of the more than 2^54 primes of 61 bits. Wrong digits violate an equation between
+/// integers. Because witnesses are bounded, these integers have at most B = `2^12 (decimals + 2048)` bits in
+/// total. A nonzero integer of B bits has at most B / 60 prime divisors of 61 bits, and the audit passes only
+/// if both primes are among them. The equations are in `crates/compute/src/kinds/digits/audit/mod.rs`.
+#[must_use]
+pub fn audit_error_log2(decimals: u64) -> i32 {
+    let bits = u128::from(decimals.saturating_add(2048)) << 12;
+    let divisors_log2 = i32::try_from((bits / 60 + 1).ilog2() + 1).unwrap_or(128);
+    2 * (divisors_log2 - PRIMES_LOG2).min(0)
+}
+
+/// log2 of a lower bound on the number of 61-bit primes.
+const PRIMES_LOG2: i32 = 54;
+
+/// How every task runs whose work is long arithmetic.
+pub(crate) const EXECUTION: Execution = Execution { is_resumable: true, gpu_only_multiplies: true };
+
+/// The number of decimals in the first sample.
+const SAMPLE_DECIMALS_MIN: u64 = 200;
+/// Each sample has this many times the decimals of the one before.
+const SAMPLE_GROWTH: u64 = 3;
+
+/// Returns samples of up to `decimals` decimals, which `task_of` builds. Extrapolates by n log³ n, the cost of binary
+/// splitting.
+#[expect(clippy::cast_precision_loss, reason = "an estimate")]
+pub(crate) fn samples(decimals: u64, formula: Formula, task_of: impl Fn(u64) -> Task) -> Vec<TaskSample> {
+    let cost = |decimals: u64| decimals as f64 * (decimals as f64).ln_1p().powi(3);
+    let next = |size: &u64| (*size < decimals).then(|| decimals.min(size.saturating_mul(SAMPLE_GROWTH)));
+    let sizes = iter::successors(Some(decimals.min(SAMPLE_DECIMALS_MIN)), next);
+    sizes
+        .map(|size| TaskSample { task: task_of(size), formula, time_factor: cost(decimals) / cost(size) })
+        .collect()
 }
 
 #[derive(Debug)]
@@ -78,13 +119,9 @@ struct Verbatim {
 impl Assembler for Verbatim {
     fn push(&mut self, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()> {
         match outcome {
-            Some(Outcome::Digits(digits)) => self.push_digits(digits, value),
+            Some(Outcome::Digits(digits)) => value.bytes(AnswerClass::Value, digits.as_bytes()),
             _ => value.undecided(None),
         }
-    }
-
-    fn push_digits(&mut self, digits: &str, value: &mut ValueWriter<'_>) -> io::Result<()> {
-        value.bytes(AnswerClass::Value, digits.as_bytes())
     }
 
     fn conclusion(&self, counts: &AnswerCounts) -> Conclusion {

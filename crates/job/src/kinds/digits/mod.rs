@@ -10,14 +10,24 @@ use serde::{Deserialize, Serialize};
 use wire::{domain::Engine, formula::Formula, limits::DECIMALS_MAX, thousands::with_commas};
 
 pub use constant::{ClaimedConstant, Constant, ConstantError};
-pub(super) use decimals::{Decimals, OneTask, engines, outcome_bytes_max, witness_bytes_max};
+pub use decimals::audit_error_log2;
+pub(super) use decimals::{
+    Decimals, EXECUTION, OneTask, engines, outcome_bytes_max, samples, witness_bytes_max,
+};
 
-use super::{Outcome, OutcomeKind, Task, TaskKind, TaskList, Weight, WorkKind};
 use crate::{
     answers::Version,
     file::{AtOffset, JobFaults, JobFileErrors, Section, TableFault, TableWriter, nearest, quoted},
+    kinds::{
+        Outcome,
+        traits::{Execution, OutcomeKind, TaskKind, TaskList, TaskSample, Weight, WorkKind},
+    },
     policy::{AuditMethod, TaskMethods},
+    value::ValueForm,
 };
+
+/// Up to this number of decimals, a task takes milliseconds.
+const LIGHT_DECIMALS_MAX: u64 = 20_000;
 
 /// The first `decimals` decimals of a constant, truncated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,8 +95,8 @@ impl WorkKind for Digits {
         TaskMethods::of(self.formulas(), self.engines(), self.audits())
     }
 
-    fn value_is_outcome(&self) -> bool {
-        true
+    fn value_form(&self) -> ValueForm {
+        ValueForm::Outcome
     }
 
     fn write(&self, table: &mut TableWriter) {
@@ -112,12 +122,16 @@ impl TaskKind for Digits {
         AuditMethod::Residues
     }
 
-    fn decimals(&self) -> Option<u64> {
-        Some(self.decimals)
+    fn audit_error_log2(&self) -> Option<i32> {
+        Some(audit_error_log2(self.decimals))
     }
 
-    fn prefix(&self, decimals: u64) -> Option<Task> {
-        Some(Self { decimals, ..*self }.into())
+    fn execution(&self) -> Execution {
+        EXECUTION
+    }
+
+    fn samples(&self, formula: Formula) -> Vec<TaskSample> {
+        samples(self.decimals, formula, |decimals| Self { decimals, ..*self }.into())
     }
 
     fn outcome_bytes_max(&self) -> u64 {
@@ -129,7 +143,7 @@ impl TaskKind for Digits {
     }
 
     fn weight(&self) -> Weight {
-        if self.decimals > 20_000 { Weight::Heavy } else { Weight::Light }
+        if self.decimals > LIGHT_DECIMALS_MAX { Weight::Heavy } else { Weight::Light }
     }
 }
 

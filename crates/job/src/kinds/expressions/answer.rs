@@ -6,10 +6,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
-use super::{
-    super::{Outcome, OutcomeKind},
-    Message, Refusal,
-};
+use super::{Message, Refusal};
+use crate::kinds::{Outcome, traits::OutcomeKind};
 
 /// A checksum of the values evaluated for an answer: a truncated digest in
 /// [`Domain::Values`](wire::digest::Domain::Values).

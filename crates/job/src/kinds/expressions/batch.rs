@@ -5,13 +5,15 @@ use expression::Expression;
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
 use wire::{codec, domain::Engine, limits::OUTCOME_OVERHEAD_BYTES_MAX};
 
-use super::{
-    super::{Task, TaskKind, Weight},
-    PackedStrings, RangeBody,
-    source::ExpressionStore,
-    split::Unit,
+use super::{PackedStrings, RangeBody, source::ExpressionStore, split::Unit};
+use crate::{
+    answers::Version,
+    kinds::{
+        Task,
+        traits::{TaskKind, Weight},
+    },
+    policy::AuditMethod,
 };
-use crate::{answers::Version, policy::AuditMethod};
 
 /// A batch of independent expressions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

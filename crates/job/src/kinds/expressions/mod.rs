@@ -23,18 +23,21 @@ pub use answer::{Answer, Checksum, RangeAnswer};
 pub(crate) use answer::{decode_all_true, encode_all_true};
 pub use batch::{Batch, RangeTask};
 pub use body::RangeBody;
-pub use normalize::{is_list, job_for_list, respelled_job};
 pub use packed_strings::PackedStrings;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
 pub use source::InlineChecks;
 
-use super::{Attachment, AttachmentData, NormalizedInput, Table, TaskList, WorkKind};
 use crate::{
     answers::Version,
     file::{
         AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlString, TomlStrings as Strings,
     },
+    kinds::{
+        Attachment, AttachmentData, NormalizedInput,
+        traits::{BareFileJob, RepairedJob, Table, TaskList, WorkKind},
+    },
     policy::TaskMethods,
+    value::ValueForm,
 };
 use classify::classify;
 use fault::ExpressionsFault;
@@ -100,6 +103,19 @@ impl Table for Expressions {
             }
         }
     }
+
+    fn repair(text: &str) -> Option<RepairedJob> {
+        normalize::respelled_job(text)
+    }
+
+    fn job_for_bare_file(text: &str, file_name: Option<&str>) -> Option<BareFileJob> {
+        let file_name = file_name.unwrap_or("expressions.txt");
+        normalize::is_list(text).then(|| BareFileJob {
+            text: normalize::job_for_list(file_name),
+            file_name: file_name.to_owned(),
+            content: "a list of expressions",
+        })
+    }
 }
 
 fn parse_inline(text: &str, check: &AtOffset<Strings<'_>>, faults: &mut JobFaults) -> Option<InlineChecks> {
@@ -157,6 +173,10 @@ impl WorkKind for Expressions {
             }
             _ => Self::METHODS,
         }
+    }
+
+    fn value_form(&self) -> ValueForm {
+        ValueForm::Answers { item: "expression" }
     }
 
     fn attachments(&self) -> Vec<Attachment<'_>> {

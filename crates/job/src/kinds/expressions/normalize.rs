@@ -10,8 +10,11 @@ use expression::{
 use toml::de::DeTable;
 use wire::limits::{JOB_FILE_BYTES_MAX, NAME_BYTES_MAX};
 
-use super::{ExpressionSource, NormalizedInput, classify::excerpt, fault::ExpressionsFault};
-use crate::file::{JobFaults, JobFileErrors, string};
+use super::{ExpressionSource, classify::excerpt, fault::ExpressionsFault};
+use crate::{
+    file::{JobFaults, JobFileErrors, string},
+    kinds::{NormalizedInput, traits::RepairedJob},
+};
 
 /// Returns the byte offset and the error if `text` is ambiguous.
 pub(super) fn find_ambiguity(text: &str) -> Option<(usize, ExpressionsFault)> {
@@ -60,10 +63,8 @@ pub(super) fn normalize(
     Ok(NormalizedInput { pieces: Vec::new(), file: Some(text.into()), notes })
 }
 
-/// Normalizes the symbols in a job file's `check` list. Returns the new job file and a note about the change,
-/// or `None` if nothing changes.
-#[must_use]
-pub fn respelled_job(text: &str) -> Option<(String, String)> {
+/// Normalizes the symbols in a job file's `check` list. Returns `None` if nothing changes.
+pub(super) fn respelled_job(text: &str) -> Option<RepairedJob> {
     let table = (text.len() <= JOB_FILE_BYTES_MAX).then(|| DeTable::parse(text))?.ok()?;
     let checks = table.get_ref().get("expressions")?.get_ref().get("check")?.get_ref().as_array()?;
     let mut respeller = Respeller::default();
@@ -77,13 +78,12 @@ pub fn respelled_job(text: &str) -> Option<(String, String)> {
             copied = check.span().end;
         }
     }
-    Some((job + &text[copied..], respeller.note()?))
+    Some(RepairedJob { text: job + &text[copied..], note: respeller.note()? })
 }
 
 /// Returns whether `text` is a bare list of expressions: its first lines include an expression and nothing
 /// that looks like a job file.
-#[must_use]
-pub fn is_list(text: &str) -> bool {
+pub(super) fn is_list(text: &str) -> bool {
     const LINES: usize = 20;
     let mut lines =
         text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).take(LINES);
@@ -96,8 +96,7 @@ pub fn is_list(text: &str) -> bool {
 }
 
 /// Generates a job file that checks the expressions in `file_name`.
-#[must_use]
-pub fn job_for_list(file_name: &str) -> String {
+pub(super) fn job_for_list(file_name: &str) -> String {
     let stem = file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem).to_ascii_lowercase();
     let words: Vec<&str> = stem
         .split(|character: char| !character.is_ascii_alphanumeric())

@@ -8,7 +8,6 @@ use wire::{
 };
 
 use super::{
-    super::{Assembler, Outcome, Task, TaskList, excerpts::around_first_difference},
     Answer, Batch, ExpressionSource, Expressions, RangeAnswer, RangeTask,
     batch::{answers_bytes_max, batch_bytes},
     classify::{ExpressionClass, ParsedRange},
@@ -21,6 +20,11 @@ use super::{
 use crate::{
     answers::Version,
     file::{JobFaults, JobFileErrors, quoted},
+    kinds::{
+        Outcome, Task,
+        excerpts::around_first_difference,
+        traits::{Assembler, TaskList},
+    },
     value::{AnswerClass, ValueWriter},
 };
 
@@ -177,11 +181,6 @@ impl TaskList for ExpressionPlan {
         let other = other.to_string();
         // Answers may differ in a detail that is not printed.
         (one != other).then(|| around_first_difference(&one, &other))
-    }
-
-    fn expressions(&self) -> Option<u64> {
-        let end = |last: &Unit| u64::from(last.first_expression) + u64::from(last.expressions());
-        Some(self.units.last().map_or(0, end))
     }
 
     fn has_kernel(&self) -> bool {

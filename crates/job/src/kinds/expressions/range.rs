@@ -5,8 +5,8 @@
 
 use std::fmt;
 
-use super::{super::Outcome, RangeAnswer};
-use crate::value::AnswerClass;
+use super::RangeAnswer;
+use crate::{kinds::Outcome, value::AnswerClass};
 
 /// The combined answer for the subranges seen so far.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -17,7 +17,10 @@ use wire::{
     limits::{HEX_AFTER_MAX, HEX_TERMS_MAX, OUTCOME_OVERHEAD_BYTES_MAX},
 };
 
-use super::{Outcome, OutcomeKind, TaskKind};
+use crate::kinds::{
+    Outcome,
+    traits::{OutcomeKind, TaskKind},
+};
 pub use fraction::Fraction;
 pub use series::{DigitSeries, HexConstant, HexFormula, SeriesComponent, UnknownName};
 pub use table::{HEX_GUARD_BITS_DEFAULT, HexDigits};

@@ -8,18 +8,19 @@ use wire::{
     thousands::with_commas,
 };
 
-use super::{
-    super::{Assembler, Outcome, Table, Task, TaskList, WorkKind},
-    Fraction, HexConstant, HexFormula, HexTerms, HexWindow,
-};
+use super::{Fraction, HexConstant, HexFormula, HexTerms, HexWindow};
 use crate::{
     answers::Version,
     file::{
         AtOffset, JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableFault, TableWriter,
         TomlField, did_you_mean, quoted,
     },
+    kinds::{
+        Outcome, Task,
+        traits::{Assembler, Table, TaskList, WorkKind},
+    },
     policy::TaskMethods,
-    value::{AnswerClass, ValueWriter},
+    value::{AnswerClass, ValueForm, ValueWriter},
 };
 
 /// The default for `guard_bits`.
@@ -142,6 +143,10 @@ impl WorkKind for HexDigits {
 
     fn methods(&self) -> TaskMethods {
         Self::METHODS
+    }
+
+    fn value_form(&self) -> ValueForm {
+        ValueForm::Text
     }
 
     fn write(&self, table: &mut TableWriter) {

@@ -5,8 +5,8 @@ use wire::{
     thousands::{counted, with_commas},
 };
 
-use super::{RefusedRun, RunLayout};
-use crate::file::quoted;
+use super::RunLayout;
+use crate::{failure::FailedItem, file::quoted};
 
 /// A value of one line is quoted up to this size.
 const QUOTED_VALUE_BYTES_MAX: usize = 60;
@@ -15,7 +15,7 @@ const QUOTED_VALUE_BYTES_MAX: usize = 60;
 #[derive(Debug, Default)]
 pub(super) struct RunTotals {
     failed: u64,
-    first_failed: Option<RefusedRun>,
+    first_failed: Option<FailedItem>,
     /// Whether a fold or a stage got no input.
     lacks_input: bool,
     /// Whether a task has no outcome.
@@ -28,7 +28,7 @@ pub(super) struct RunTotals {
 }
 
 impl RunTotals {
-    pub(super) fn add_failures(&mut self, runs: Vec<RefusedRun>) {
+    pub(super) fn add_failures(&mut self, runs: Vec<FailedItem>) {
         self.failed += runs.len() as u64;
         if self.first_failed.is_none() {
             self.first_failed = runs.into_iter().next();
@@ -70,7 +70,7 @@ impl RunTotals {
         conclusion
     }
 
-    fn describe_failure(&self, first: &RefusedRun, program: &str, layout: RunLayout) -> String {
+    fn describe_failure(&self, first: &FailedItem, program: &str, layout: RunLayout) -> String {
         let failed = with_commas(self.failed);
         let runs = with_commas(layout.runs);
         if layout.runs == 1 {

@@ -29,18 +29,23 @@ pub use files::{Code, InvalidProgramFiles, ProgramFiles};
 pub use layout::{ProgramStep, RunLayout};
 pub use long_files::LongFiles;
 pub use packing::inputs_of;
+pub use plan::ProgramTasks;
 pub use protocol::{
     CAPABILITY, DataFile, FileExtent, ProgramImage, RunInput, RunReport, SANDBOX_RULES, SandboxRequest,
     SandboxResponse,
 };
-pub use run::{RefusedRun, Run, RunAbort, Trap};
+pub use run::{Run, RunAbort, Trap};
 pub use task::ProgramTask;
 
-use super::{Attachment, AttachmentData, NormalizedInput, Table, TaskList, WorkKind};
 use crate::{
     answers::Version,
     file::{AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlField, relative_path},
+    kinds::{
+        Attachment, AttachmentData, NormalizedInput,
+        traits::{Table, TaskList, WorkKind},
+    },
     policy::{AuditMethod, TaskMethods},
+    value::ValueForm,
 };
 use fault::ProgramFault;
 
@@ -305,6 +310,10 @@ impl WorkKind for Program {
         TaskMethods::of(&[Formula::Direct], &[Engine::Cpu], self.audits())
     }
 
+    fn value_form(&self) -> ValueForm {
+        ValueForm::Output
+    }
+
     fn attachments(&self) -> Vec<Attachment<'_>> {
         let mut files = vec![Self::attachment(&self.file)];
         files.extend(self.check.as_deref().map(Self::attachment));
@@ -363,9 +372,7 @@ impl WorkKind for Program {
     }
 
     fn plan(&self, file: Option<Arc<str>>, version: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
-        Ok(Arc::new(
-            plan::ProgramTasks::new(self, file, version).map_err(|fault| error_in(fault, &self.file))?,
-        ))
+        Ok(Arc::new(ProgramTasks::new(self, file, version).map_err(|fault| error_in(fault, &self.file))?))
     }
 }
 

@@ -4,12 +4,11 @@ use wire::limits::{
     ATTACHED_FILE_BYTES_MAX, PROGRAM_BYTES_MAX, PROGRAM_DATA_BYTES_MAX, PROGRAM_INPUT_BYTES_MAX,
 };
 
-use super::{
-    super::{AttachmentData, NormalizedInput},
-    Inputs, LongFiles, Program, ProgramFiles,
-    fault::ProgramFault,
+use super::{Inputs, LongFiles, Program, ProgramFiles, fault::ProgramFault};
+use crate::{
+    kinds::{AttachmentData, NormalizedInput},
+    pieces::PieceList,
 };
-use crate::pieces::PieceList;
 
 /// An error, and the path of the file that it is about.
 type FaultIn<'p> = (ProgramFault, &'p str);

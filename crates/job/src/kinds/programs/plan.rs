@@ -10,26 +10,26 @@ use wire::{
 };
 
 use super::{
-    super::{Assembler, Outcome, Task, TaskList},
-    Code, Inputs, LongFiles, Program, ProgramFiles, ProgramStep, ProgramTask, RefusedRun, Run, RunAbort,
-    SANDBOX_RULES,
-    conclusion::RunTotals,
-    fault::ProgramFault,
-    files::InvalidProgramFiles,
-    packing::data_name,
+    Code, Inputs, LongFiles, Program, ProgramFiles, ProgramStep, ProgramTask, Run, RunAbort, SANDBOX_RULES,
+    conclusion::RunTotals, fault::ProgramFault, files::InvalidProgramFiles, packing::data_name,
 };
 use crate::{
     answers::Version,
+    failure::FailedItem,
     file::quoted,
+    kinds::{
+        Outcome, Task,
+        traits::{Assembler, TaskList},
+    },
     value::{AnswerClass, ValueWriter},
 };
 
 /// The maximum length of a quoted input or output.
 const QUOTED_BYTES: usize = 40;
 
+/// The tasks of a `program` job.
 #[derive(Debug)]
-pub(super) struct ProgramTasks {
-    /// The first task. The others differ only in their index.
+pub struct ProgramTasks {
     first: ProgramTask,
     /// The program's file name.
     name: String,
@@ -92,6 +92,18 @@ impl ProgramTasks {
             files: Arc::new(files),
             inputs: program.inputs.clone(),
         })
+    }
+
+    /// The program and its inputs.
+    #[must_use]
+    pub fn files(&self) -> &Arc<ProgramFiles> {
+        &self.files
+    }
+
+    /// The first task. The others differ only in their index and their inputs.
+    #[must_use]
+    pub fn first(&self) -> &ProgramTask {
+        &self.first
     }
 
     /// Describes a run and quotes the start of its input.
@@ -172,10 +184,6 @@ impl TaskList for ProgramTasks {
         self.first.layout.prerequisites(index)
     }
 
-    fn files(&self) -> Option<&Arc<ProgramFiles>> {
-        Some(&self.files)
-    }
-
     fn pieces(&self) -> &[Digest] {
         &self.pieces
     }
@@ -211,7 +219,7 @@ impl TaskList for ProgramTasks {
         Some([run].into_iter().chain(word).collect::<Vec<_>>().join(", "))
     }
 
-    fn refused_runs(&self, index: u64, outcome: &Outcome) -> Vec<RefusedRun> {
+    fn failed_items(&self, index: u64, outcome: &Outcome) -> Vec<FailedItem> {
         let (Outcome::Runs(runs), Some(step)) = (outcome, self.first.layout.step(index)) else {
             return Vec::new();
         };
@@ -221,7 +229,7 @@ impl TaskList for ProgramTasks {
                 ProgramStep::Runs(runs) => self.describe_run_with_input(runs.start + u64::from(position)),
                 ProgramStep::Fold(tasks) => format!("the fold of tasks {} to {}", tasks.start, tasks.end - 1),
             };
-            Some(RefusedRun { task_index: index, position, run, reason, stderr: None })
+            Some(FailedItem { task_index: index, position, item: run, reason, stderr: None })
         };
         // A fold or a stage with a missing input never ran. Report only the failed run that caused it.
         (0..)
@@ -255,7 +263,7 @@ impl Assembler for OutputAssembler<'_> {
         self.next += 1;
         match outcome {
             Some(outcome @ Outcome::Runs(_)) => {
-                self.totals.add_failures(self.tasks.refused_runs(index, outcome));
+                self.totals.add_failures(self.tasks.failed_items(index, outcome));
             }
             _ => self.totals.add_missing_task(),
         }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::super::{Outcome, OutcomeKind};
+use crate::kinds::{Outcome, traits::OutcomeKind};
 
 /// How a run ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,25 +52,6 @@ pub enum Trap {
     DivisionByZero,
     /// An integer overflow, or a float that cannot be converted to an integer.
     Overflow,
-}
-
-/// A run that failed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RefusedRun {
-    pub task_index: u64,
-    /// The run's index within the task.
-    pub position: u32,
-    /// The run and its input, as in `run 3 (21 to 30)`.
-    pub run: String,
-    pub reason: String,
-    /// The tail of the run's standard error, as reported by one worker of the majority.
-    pub stderr: Option<String>,
-}
-
-impl fmt::Display for RefusedRun {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.run, self.reason)
-    }
 }
 
 impl Run {

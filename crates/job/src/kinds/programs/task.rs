@@ -8,12 +8,11 @@ use wire::{
 };
 
 use super::{
-    super::TaskKind,
     Bounds, IntegerRange,
     layout::{ProgramStep, RunLayout},
     protocol::RunInput,
 };
-use crate::{answers::Version, policy::AuditMethod};
+use crate::{answers::Version, kinds::traits::TaskKind, policy::AuditMethod};
 
 /// A batch of runs of the job's program, or one run that folds the outputs of other tasks. It names their outcomes by
 /// digest, so a fold is also a pure function of its bytes.

@@ -12,17 +12,20 @@ use wire::{
 };
 
 use super::{
-    super::{
-        Table, Task, TaskKind, TaskList, WorkKind,
-        digits::{Decimals, OneTask, engines, outcome_bytes_max, witness_bytes_max},
-    },
-    Hypergeometric, Polynomial, SeriesFault, SeriesFormula, SeriesRatio, Summand,
-    fault::SeriesTableFault,
+    Hypergeometric, Polynomial, SeriesFault, SeriesFormula, SeriesRatio, Summand, fault::SeriesTableFault,
 };
 use crate::{
     answers::Version,
     file::{AtOffset, JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter, quoted},
+    kinds::{
+        digits::{
+            Decimals, EXECUTION, OneTask, audit_error_log2, engines, outcome_bytes_max, samples,
+            witness_bytes_max,
+        },
+        traits::{Execution, Table, TaskKind, TaskList, TaskSample, WorkKind},
+    },
     policy::{AuditMethod, Policy, TaskMethods},
+    value::ValueForm,
 };
 
 /// The first decimals of a positive number defined by two formulas of the job, truncated.
@@ -93,8 +96,8 @@ impl WorkKind for SeriesDigits {
         TaskMethods::of(self.formulas(), self.engines(), self.audits())
     }
 
-    fn value_is_outcome(&self) -> bool {
-        true
+    fn value_form(&self) -> ValueForm {
+        ValueForm::Outcome
     }
 
     fn flaw(&self) -> Option<String> {
@@ -148,12 +151,16 @@ impl TaskKind for SeriesDigits {
         AuditMethod::Residues
     }
 
-    fn decimals(&self) -> Option<u64> {
-        Some(self.decimals)
+    fn audit_error_log2(&self) -> Option<i32> {
+        Some(audit_error_log2(self.decimals))
     }
 
-    fn prefix(&self, decimals: u64) -> Option<Task> {
-        Some(Self { decimals, ..self.clone() }.into())
+    fn execution(&self) -> Execution {
+        EXECUTION
+    }
+
+    fn samples(&self, formula: Formula) -> Vec<TaskSample> {
+        samples(self.decimals, formula, |decimals| Self { decimals, ..self.clone() }.into())
     }
 
     fn outcome_bytes_max(&self) -> u64 {

@@ -1,5 +1,7 @@
 //! Reads the file of a claim into its manifest and pieces.
 
+pub mod history;
+
 use std::{io::Read, path::Path};
 
 use job::{
@@ -37,18 +39,6 @@ pub fn read_from(
     pieces: &mut LocalPieces,
 ) -> Result<ClaimManifest, DigitFileError> {
     pack(pieces, |sink| digit_file::read_from(input, constant, sink))
-}
-
-/// Like [`read`], but takes the file for one run of decimals or one table, as a manifest of version 1 does.
-///
-/// # Errors
-/// As [`read`].
-pub fn read_as_decimals(
-    path: &Path,
-    constant: Constant,
-    pieces: &mut LocalPieces,
-) -> Result<ClaimManifest, DigitFileError> {
-    pack(pieces, |sink| digit_file::read_as_decimals(path, constant, sink))
 }
 
 /// Names the known constant with whose first 20 digits the content of a file begins. The first 14 or so decide,

@@ -6,14 +6,15 @@ use std::{
     collections::VecDeque,
     fs::File,
     io::{self, BufReader, Bytes, Read, Seek as _},
+    sync::Arc,
 };
 
-use job::task::Task;
+use job::{digits::Digits, outcome::Outcome, series::SeriesDigits, task::Task};
 use record::certificate::DigitsHasher;
 use wire::digest::Digest;
 
-use super::comparison::{Compared, Difference};
-use crate::recheck::first_decimals;
+use super::traits::LocalChecks;
+use crate::comparison::{Compared, Difference};
 
 /// The number of leading decimals used to find where the value starts after a header.
 const PREFIX_DECIMALS: u64 = 20;
@@ -24,10 +25,49 @@ const COMPUTED_DECIMALS_MAX: u64 = 1_000_000;
 /// The maximum length of the count at the end of a line.
 const COUNT_DIGITS_MAX: usize = 16;
 
-/// Compares the decimals in a file with the accepted value of `task`. Returns `None` if the task does not
-/// compute decimals, or if they cannot be computed here.
-pub(super) fn compare(file: &mut File, task: &Task, accepted: Digest) -> io::Result<Option<Compared>> {
-    let Some(decimals) = task.decimals() else { return Ok(None) };
+/// A task whose value is a number with decimals.
+trait DecimalTask {
+    fn decimals(&self) -> u64;
+
+    /// Returns the task that computes the same number to this many decimals.
+    fn with_decimals(&self, decimals: u64) -> Task;
+}
+
+impl DecimalTask for Digits {
+    fn decimals(&self) -> u64 {
+        self.decimals
+    }
+
+    fn with_decimals(&self, decimals: u64) -> Task {
+        Self { decimals, ..*self }.into()
+    }
+}
+
+impl DecimalTask for SeriesDigits {
+    fn decimals(&self) -> u64 {
+        self.decimals
+    }
+
+    fn with_decimals(&self, decimals: u64) -> Task {
+        Self { decimals, ..self.clone() }.into()
+    }
+}
+
+impl<T: DecimalTask> LocalChecks for T {
+    fn compare_loosely(&self, file: &mut File, accepted: Digest) -> io::Result<Option<Compared>> {
+        compare(file, self, accepted)
+    }
+}
+
+/// Computes the integer part and the first `decimals` decimals. Returns `None` if they cannot be computed here.
+fn first_decimals(task: &dyn DecimalTask, decimals: u64) -> Option<String> {
+    let bytes = worker::alone::outcome_of(&task.with_decimals(decimals), None, &Arc::default()).ok()?;
+    Outcome::digits_in(&bytes).map(str::to_owned)
+}
+
+/// Compares the decimals in a file with the accepted value of `task`. Returns `None` if they cannot be computed here.
+fn compare(file: &mut File, task: &dyn DecimalTask, accepted: Digest) -> io::Result<Option<Compared>> {
+    let decimals = task.decimals();
     let Some(beginning) = first_decimals(task, decimals.min(PREFIX_DECIMALS)) else { return Ok(None) };
     let Some((integer_part, first)) = beginning.split_once('.') else { return Ok(None) };
     let start = start(digits(file, 0)?, integer_part.as_bytes(), first.as_bytes())?;
@@ -73,7 +113,7 @@ pub(super) fn compare(file: &mut File, task: &Task, accepted: Digest) -> io::Res
 /// difference is found quickly.
 fn first_difference(
     digits: impl Iterator<Item = io::Result<u8>>,
-    task: &Task,
+    task: &dyn DecimalTask,
     decimals: u64,
 ) -> io::Result<Option<Difference>> {
     let mut digits = digits;
@@ -168,17 +208,14 @@ impl<R: Read> Iterator for DigitReader<R> {
 mod tests {
     use std::io::Write as _;
 
-    use job::{
-        digits::{Constant, Digits as Asked},
-        outcome::Outcome,
-    };
+    use job::digits::Constant;
 
     use super::*;
 
     const PI: &str = "3.14159265358979323846264338327950288419716939937510";
 
     fn against_pi(file: &str) -> Compared {
-        let task = Task::from(Asked { constant: Constant::Pi, decimals: 50 });
+        let task = Digits { constant: Constant::Pi, decimals: 50 };
         let accepted = Outcome::digest_of_bytes(&Outcome::Digits(PI.to_owned()).to_bytes());
         let mut temp_file = tempfile::tempfile().expect("a temporary file");
         temp_file.write_all(file.as_bytes()).expect("writable");

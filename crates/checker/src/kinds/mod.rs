@@ -1,0 +1,27 @@
+//! Registers the checks that belong to one kind of job, because they read users' files or start an engine. A kind that
+//! needs none has no line here.
+
+mod claims;
+mod digits;
+mod programs;
+mod traits;
+
+use job::Work;
+
+pub use programs::SingleRun;
+pub(crate) use traits::{JobPart, LocalChecks, Trial};
+
+/// Returns the checks of a job's kind.
+pub(crate) fn of(work: &Work) -> &dyn LocalChecks {
+    match work {
+        Work::Digits(digits) => digits,
+        Work::Series(series) => series,
+        Work::Claim(claim) => claim,
+        Work::Program(program) => program,
+        _ => &NoChecks,
+    }
+}
+
+struct NoChecks;
+
+impl LocalChecks for NoChecks {}

@@ -1,0 +1,79 @@
+//! Defines what a kind of job can add to `coordinator check` and `coordinator verify`. Every method is optional.
+
+use std::{fs::File, io, path::Path, time::Duration};
+
+use client::exit::CommandError;
+use job::plan::Plan;
+use serde_json::Value;
+use user_files::{job_file::CheckedJob, local_pieces::LocalPieces};
+use wire::digest::Digest;
+
+use crate::comparison::Compared;
+
+/// Implemented by the work of a job. `plan` is always the plan of that work.
+pub(crate) trait LocalChecks {
+    /// Tries the job out on this machine. Without a trial, its tasks are sampled for their time.
+    fn trial(&self, _job: &CheckedJob) -> Result<Option<Box<dyn Trial>>, CommandError> {
+        Ok(None)
+    }
+
+    /// Names the content of the files that a certificate holds only by digests, such as "digits". Returns `None` if
+    /// the job has no such file.
+    fn data_noun(&self, _plan: &Plan) -> Option<&'static str> {
+        None
+    }
+
+    /// The paths of those files, as the job file names them.
+    fn data_paths(&self, _plan: &Plan) -> Vec<&str> {
+        Vec::new()
+    }
+
+    /// Returns whether `path` is one of those files, and adds its pieces to `pieces`. It must compare digests:
+    /// the user is told that the certificate is about this file.
+    fn check_data(
+        &self,
+        _path: &Path,
+        _plan: &Plan,
+        _pieces: &mut LocalPieces,
+    ) -> Result<bool, CommandError> {
+        Ok(false)
+    }
+
+    /// Returns sentences on those files for the list of what is proven. `given` has the pieces of the checked ones.
+    fn describe_data(&self, _plan: &Plan, _given: &LocalPieces) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Names the part of a job with an assessment that a task belongs to.
+    fn part_of(&self, plan: &Plan, index: u64) -> JobPart {
+        JobPart { name: plan.summary(index), formula: None }
+    }
+
+    /// Compares a file with a value that the certificate does not hold, after their digests have turned out to
+    /// differ. Returns `None` if it can say no more than that.
+    fn compare_loosely(&self, _file: &mut File, _accepted: Digest) -> io::Result<Option<Compared>> {
+        Ok(None)
+    }
+}
+
+/// Consecutive tasks that an explanation names together.
+pub(crate) struct JobPart {
+    pub(crate) name: String,
+    /// The formula, if the tasks fix it. Their ballots then name none.
+    pub(crate) formula: Option<&'static str>,
+}
+
+/// The result of computing a job's first task on one thread of this machine.
+pub(crate) trait Trial: Send {
+    /// The time of that task.
+    fn elapsed(&self) -> Duration;
+
+    /// Returns whether the job is likely to give a value.
+    fn is_sound(&self) -> bool;
+
+    /// Returns whole lines for the output of `coordinator check`.
+    fn to_text(&self) -> String;
+
+    /// Sets fields of the object that `coordinator check --json` prints.
+    fn add_to_json(&self, object: &mut Value);
+}

@@ -1,0 +1,433 @@
+//! Defines the traits that a kind of job implements, in the order in which a job meets them.
+//!
+//! | trait | implemented by | says |
+//! |---|---|---|
+//! | [`Table`] | the kind's table in the job file | how it is read |
+//! | [`WorkKind`] | the work that the table requests | which files it needs, and how it is planned |
+//! | [`TaskList`] | the plan of one job | which tasks there are, and how to describe them |
+//! | [`TaskKind`] | a task | what is known before it is computed |
+//! | [`OutcomeKind`] | an outcome | how a drill falsifies it |
+//! | [`Assembler`] | a reader of the outcomes | what the value and the conclusion are |
+//! | [`Assessment`] | the result of a job that tests something | whether it is right, and on which grounds |
+//! | [`GrowthRule`] | a job that adds tasks as it goes | which tasks follow from accepted outcomes |
+//!
+//! The last two are optional, and so is every method with a body.
+//!
+//! Three rules hold for all of them:
+//!
+//! - **Pure.** Client, coordinator, workers and verifiers call them on their own, and must get the same results.
+//! - **Total.** Job files, tasks, stages and outcomes may come from an adversary. No method panics, and an outcome of
+//!   another kind than expected counts as missing.
+//! - **Frozen.** Ledgers and certificates hold a job's text, and derive its tasks again. A change to the bytes of a
+//!   task or an outcome needs a new [`Version`].
+
+use std::{any::Any, fmt, io, ops::Range, sync::Arc};
+
+use wire::{
+    conclusion::{AnswerCounts, Conclusion},
+    digest::Digest,
+    domain::Engine,
+    formula::Formula,
+};
+
+use super::{
+    Outcome, Stage, Task, Work,
+    attachment::{Attachment, AttachmentData, NormalizedInput},
+};
+use crate::{
+    answers::Version,
+    failure::FailedItem,
+    file::{JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter},
+    policy::{AuditMethod, Policy, TaskMethods},
+    value::{ValueForm, ValueWriter},
+};
+
+/// The job file table of one kind. The table has the same name as the kind.
+///
+/// The parser checks the keys against [`Table::KEYS`] and then calls [`Table::read`], also if the job names another
+/// kind, so that the user sees all errors at once.
+pub(crate) trait Table: Into<Work> {
+    const KEYS: JobKeys;
+    /// The suggestion shown if the table is missing.
+    const EXAMPLE: &'static str;
+    /// The methods to assume for the tasks if the table does not determine them.
+    const METHODS: TaskMethods;
+
+    /// Parses the table, and adds every error to `faults`. Returns `None` only if there is one. `text` is the whole
+    /// job file.
+    fn read(section: &Section<'_>, text: &str, faults: &mut JobFaults) -> Option<Self>;
+
+    /// Reports ambiguous input. Applies only to new jobs: an accepted job keeps its interpretation.
+    fn check_ambiguity(_section: &Section<'_>, _text: &str, _faults: &mut JobFaults) {}
+
+    /// Returns an error if the policy lacks a setting that this kind of job depends on.
+    fn policy_fault(_policy: &Policy) -> Option<JobFileFault> {
+        None
+    }
+
+    /// Rewrites a job file that did not parse, if its author's intent is certain.
+    fn repair(_text: &str) -> Option<RepairedJob> {
+        None
+    }
+
+    /// Writes a job file for a text that the user gave in place of one, if the text is input of this kind. It must
+    /// never take a job file for such input. `file_name` is `None` if the text came from a stream.
+    fn job_for_bare_file(_text: &str, _file_name: Option<&str>) -> Option<BareFileJob> {
+        None
+    }
+}
+
+/// A job file that was rewritten so that it may parse.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RepairedJob {
+    pub text: String,
+    /// Tells the user what has changed.
+    pub note: String,
+}
+
+/// The job that a file stands for which was given without a job file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BareFileJob {
+    /// The job file. Its only attachment is the given file, as [`Attachment::Text`].
+    pub text: String,
+    /// The name by which messages call the given file.
+    pub file_name: String,
+    /// What the file was taken for, such as "a list of expressions".
+    pub content: &'static str,
+}
+
+/// The work that one kind of job requests.
+///
+/// The client loads the [`attachments`](WorkKind::attachments), and submits what [`normalize`](WorkKind::normalize)
+/// makes of them. Everybody then calls [`plan`](WorkKind::plan) with that text, without access to the files.
+pub(crate) trait WorkKind {
+    /// The value of `kind` in the job file.
+    fn name(&self) -> &'static str;
+
+    /// The methods of the tasks, as far as the job file determines them.
+    fn methods(&self) -> TaskMethods;
+
+    fn value_form(&self) -> ValueForm;
+
+    /// Writes the keys of this kind's table, so that [`Table::read`] returns the same work.
+    fn write(&self, table: &mut TableWriter);
+
+    /// Splits the work into tasks with the given answer version. `file` comes from [`NormalizedInput`], but a peer
+    /// may have sent any text in its place.
+    fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors>;
+
+    /// The files that the table names.
+    fn attachments(&self) -> Vec<Attachment<'_>> {
+        Vec::new()
+    }
+
+    /// Checks the contents of the attachments, in their order, and collects warnings for the user.
+    fn normalize(&self, _files: Vec<AttachmentData>) -> Result<NormalizedInput, JobFileErrors> {
+        Ok(NormalizedInput::default())
+    }
+
+    /// Must return `true` if [`TaskList::pieces`] can be nonempty. Otherwise a coordinator deletes the pieces.
+    fn may_read_pieces(&self) -> bool {
+        false
+    }
+
+    /// Describes a mistake that leaves the job valid but almost certainly makes it useless.
+    fn flaw(&self) -> Option<String> {
+        None
+    }
+
+    /// The answer version for a new submission.
+    fn answer_version(&self) -> Version {
+        Version::First
+    }
+
+    /// Returns the rule by which the plan grows, or `None` if it cannot.
+    fn growth_rule(&self, _file: Option<&str>) -> Option<Arc<dyn GrowthRule>> {
+        None
+    }
+}
+
+/// The tasks of a job, numbered from 0.
+///
+/// A job may have millions, so a list builds each on demand. Lookups past the last task return `None`. A kind's own
+/// code in another package gets the list back with [`Plan::task_list`](crate::plan::Plan::task_list).
+pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
+    /// Always at least 1.
+    fn count(&self) -> u64;
+
+    fn task(&self, index: u64) -> Option<Task>;
+
+    /// Describes a task for display.
+    fn summary(&self, index: u64) -> Option<String>;
+
+    /// Describes where `other` first differs from `accepted`. Returns `None` if an outcome has the wrong kind
+    /// for the task.
+    fn difference(&self, index: u64, accepted: &Outcome, other: &Outcome) -> Option<String>;
+
+    fn assembler(&self) -> Box<dyn Assembler + Send + '_>;
+
+    /// Describes the whole job for display, if its number of tasks or its only task would say too little.
+    fn description(&self) -> Option<String> {
+        None
+    }
+
+    /// Quotes both outcomes around their first difference, if they can be quoted.
+    fn excerpts(&self, _one: &Outcome, _other: &Outcome) -> Option<[String; 2]> {
+        None
+    }
+
+    /// Returns the canonical encoding of [`TaskList::task`]. A list may have a faster way to it.
+    fn task_bytes(&self, index: u64) -> Option<Vec<u8>> {
+        self.task(index).map(|task| task.to_bytes())
+    }
+
+    /// Returns [`TaskKind::outcome_bytes_max`] of a task. A list may have a faster way to it.
+    fn outcome_bytes_max(&self, index: u64) -> u64 {
+        self.task(index).map_or(0, |task| task.outcome_bytes_max())
+    }
+
+    /// The number of leading tasks that must be decided before task `index` can start. At most `index`.
+    fn prerequisites(&self, _index: u64) -> u64 {
+        0
+    }
+
+    /// The tasks whose outcomes task `index` reads. They are among its prerequisites.
+    fn inputs(&self, _index: u64) -> Range<u64> {
+        0..0
+    }
+
+    /// Returns the task that names these digests, one for each of its [`TaskList::inputs`].
+    fn task_on(&self, index: u64, _inputs: Vec<Option<Digest>>) -> Option<Task> {
+        self.task(index)
+    }
+
+    /// Every piece that some task reads.
+    fn pieces(&self) -> &[Digest] {
+        &[]
+    }
+
+    /// Returns whether the GPU is among the [`TaskKind::engines`] of some task. An embedded cluster looks for a GPU
+    /// only then.
+    fn has_kernel(&self) -> bool {
+        false
+    }
+
+    /// Returns the items of a task that have failed, by its accepted outcome. The report counts them and names the
+    /// first few. It costs a pass over all outcomes, so only a job with [`ValueForm::Output`] is asked.
+    fn failed_items(&self, _index: u64, _outcome: &Outcome) -> Vec<FailedItem> {
+        Vec::new()
+    }
+}
+
+/// The properties of a task that are known before it is computed.
+///
+/// A task's bytes hold everything that its outcome depends on, or its digest. Every formula on every engine must
+/// yield the same outcome.
+pub(crate) trait TaskKind {
+    /// The maximum size of a correct outcome. A larger one is wrong without a vote.
+    fn outcome_bytes_max(&self) -> u64;
+
+    /// The formulas that can compute the task, fastest first.
+    fn formulas(&self) -> &'static [Formula] {
+        &[Formula::Direct]
+    }
+
+    /// The engines that can compute the task: always the CPU, and the GPU if a kernel exists.
+    fn engines(&self) -> &'static [Engine] {
+        &[Engine::Cpu]
+    }
+
+    fn execution(&self) -> Execution {
+        Execution::default()
+    }
+
+    fn weight(&self) -> Weight {
+        Weight::Heavy
+    }
+
+    /// Returns smaller tasks of growing size, from which the time of this one with `formula` is extrapolated. The
+    /// first takes a moment, and also shows whether two formulas agree. Without samples, the task itself runs for a
+    /// second, and its progress is extrapolated.
+    fn samples(&self, _formula: Formula) -> Vec<TaskSample> {
+        Vec::new()
+    }
+
+    fn audits(&self) -> AuditMethod {
+        AuditMethod::Nothing
+    }
+
+    /// Returns log2 of a proven bound on the probability that a wrong outcome passes one audit, if there is one.
+    fn audit_error_log2(&self) -> Option<i32> {
+        None
+    }
+
+    /// The maximum size of the witness that an audit needs.
+    fn witness_bytes_max(&self) -> u64 {
+        0
+    }
+
+    /// The version of the sandbox rules, or 0 if the task runs no user program.
+    fn sandbox_rules(&self) -> u32 {
+        0
+    }
+
+    fn answer_version(&self) -> Version {
+        Version::First
+    }
+
+    /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.
+    fn upgraded(&self) -> Option<Task> {
+        None
+    }
+
+    /// The pieces that the task reads.
+    fn pieces(&self) -> &[Digest] {
+        &[]
+    }
+
+    /// Returns whether the task is one of many and quick to recompute.
+    fn is_cheap_to_recompute(&self) -> bool {
+        false
+    }
+}
+
+/// What a worker provides while it computes a task.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Execution {
+    /// Whether the computation writes checkpoints, and resumes from them.
+    pub is_resumable: bool,
+    /// Whether a GPU only does the long multiplications, while the CPU runs the computation. Otherwise a lease for
+    /// the GPU runs the whole task there.
+    pub gpu_only_multiplies: bool,
+}
+
+/// A coarse estimate of a task's duration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Weight {
+    /// A light task that makes up a whole question. The coordinator assigns this weight, and workers reserve
+    /// slots for it.
+    Question,
+    /// Takes milliseconds. A worker holds many such leases.
+    Light,
+    /// Takes longer. A worker holds only as many as it can compute at once.
+    Heavy,
+}
+
+/// A small task that stands in for a large one in an estimate. It needs no files.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TaskSample {
+    pub task: Task,
+    pub formula: Formula,
+    /// The time of the large task divided by the time of this one.
+    pub time_factor: f64,
+}
+
+/// The canonical result of a task. Equal results must have equal bytes, so it holds no float, time or address.
+pub(crate) trait OutcomeKind {
+    /// Returns the message to show if a task expects another kind of outcome than this one.
+    fn mismatch_message(&self) -> &'static str;
+
+    /// Returns a well-formed outcome with different content, for drills.
+    fn falsified(&self) -> Outcome;
+
+    /// The initial buffer capacity for encoding.
+    fn capacity_hint(&self) -> usize {
+        0
+    }
+}
+
+/// Builds the value of a job from the outcomes of its tasks.
+///
+/// It gets each task once, in order, and writes the value as it goes: all outcomes together may not fit in memory.
+pub(crate) trait Assembler: fmt::Debug {
+    /// Consumes the accepted outcome of the next task, or `None` if the task has none.
+    fn push(&mut self, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()>;
+
+    /// Says what the outcomes mean, after the last task. `counts` is what was written to the value. The caller
+    /// explains why any outcomes are missing, and withholds good news then.
+    fn conclusion(&self, counts: &AnswerCounts) -> Conclusion;
+
+    /// Skips tasks in bulk when the next `absent` tasks have no outcome. Returns a count n from 1 to
+    /// `absent`, after advancing past n - 1 tasks. The caller must then call `push(None)` once for the last
+    /// of the n tasks.
+    fn skip_missing(&mut self, _absent: u64) -> u64 {
+        1
+    }
+
+    /// Returns the assessment after the last task. A job has one if and only if it has [`ValueForm::Assessment`].
+    fn assessment(&self) -> Option<Box<dyn Assessment>> {
+        None
+    }
+}
+
+/// What a job has found out about the thing that it tests. It displays as the job's value.
+///
+/// The commands print it, put it in their JSON and derive their exit code from it. `coordinator verify` derives it
+/// again from a certificate.
+pub trait Assessment: Any + fmt::Debug + fmt::Display + Send + Sync {
+    /// The key under which `--json` prints the assessment.
+    fn json_key(&self) -> &'static str;
+
+    /// The facts behind the sentences, as a JSON object.
+    fn details(&self) -> serde_json::Value;
+
+    /// Names the thing that was tested.
+    fn subject(&self) -> &str;
+
+    /// Returns whether that thing passed, or `None` if that is undecided.
+    fn is_right(&self) -> Option<bool>;
+
+    /// States the finding in one sentence.
+    fn sentence(&self) -> String;
+
+    /// States in one sentence how the thing was tested.
+    fn method(&self) -> String;
+
+    /// States in one sentence what the test proves, and what it does not.
+    fn worth(&self) -> String;
+
+    /// Returns whether a fault was found and narrowed down to its place.
+    fn is_fault_located(&self) -> bool;
+
+    /// Says how the user can find out more, if the job has added no stages to do so.
+    fn advice(&self) -> Option<String> {
+        None
+    }
+}
+
+/// Derives a job's further stages from its accepted outcomes.
+///
+/// The coordinator and every verifier derive the same stages. The rule must end after finitely many. All of them hold
+/// every outcome in memory, so a job that grows needs few and short outcomes. A stage's tasks read no outcome: their
+/// own bytes hold whatever the rule derived, so their ids cover it.
+///
+/// `stages` are the stages so far. `outcomes` has an entry for each task so far, which is `None` if the task has no
+/// outcome.
+pub(crate) trait GrowthRule: fmt::Debug + Send + Sync {
+    fn wording(&self) -> &'static GrowthWording;
+
+    /// Returns the stage that follows, or `None` if the job is complete.
+    fn next_stage(&self, stages: &[Stage], outcomes: &[Option<Outcome>]) -> Option<Stage>;
+
+    /// Returns the work of a stage and its tasks, or `None` if no outcomes can lead to that stage.
+    fn plan(&self, stage: Stage) -> Option<(Work, Arc<dyn TaskList>)>;
+
+    /// Returns whether the rule has another way if the tasks of this stage cannot be computed.
+    fn has_fallback(&self, stage: Stage) -> bool;
+
+    /// Returns the assembler of all `tasks` tasks. It must ignore a stage that does not follow from its outcomes.
+    fn assembler(&self, stages: Vec<Stage>, tasks: u64) -> Box<dyn Assembler + Send + '_>;
+}
+
+/// The words in which the commands speak of the stages that a job adds.
+#[derive(Debug, PartialEq, Eq)]
+pub struct GrowthWording {
+    /// Names all stages together, such as "search". Also names their directory and their key in `--json`.
+    pub noun: &'static str,
+    /// Precedes the time that they took, such as "searched".
+    pub past_tense: &'static str,
+    /// Printed when the first stage begins.
+    pub beginning: &'static str,
+    /// Printed if the user interrupts the stages.
+    pub interruption: &'static str,
+}
