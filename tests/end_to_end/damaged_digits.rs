@@ -5,14 +5,14 @@ use std::{collections::HashMap, io, sync::Arc};
 
 use compute::{constants, control::Control, engine};
 use job::{
-    JobSpec,
+    Assessment as _, JobSpec,
     claims::{ClaimManifest, ClaimVerdict, NumberEnding, SkipReason},
     digits::Constant,
     outcome::Outcome,
     plan::{Plan, ResultAssembler},
 };
 use quorate_tests::digit_layouts::{layouts, radix_layouts, wrapped_layouts};
-use user_files::{claim_file, local_pieces::LocalPieces};
+use user_files::{kinds::claim_file, local_pieces::LocalPieces};
 
 const HEXADECIMAL: &str = "243f6a8885a308d313198a2e03707344a4093822299f31d0082efa98ec4e6c89452821e638d01377";
 
@@ -36,7 +36,10 @@ impl FileVerifier {
             let outcome = self.0.entry(task.to_bytes()).or_insert_with(compute);
             assembler.push(Some(outcome), &mut io::sink()).expect("written");
         }
-        Some((manifest, assembler.take_claim_verdict().expect("a verdict")))
+        Some((
+            manifest,
+            ClaimVerdict::of(&*assembler.assessment().expect("an assessment")).expect("a verdict").clone(),
+        ))
     }
 }
 

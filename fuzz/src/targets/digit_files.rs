@@ -1,7 +1,7 @@
 //! Fuzzes the reader of files of digits.
 
 use job::{claims::ClaimManifest, digits::Constant};
-use user_files::{claim_file, local_pieces::LocalPieces};
+use user_files::{kinds::claim_file, local_pieces::LocalPieces};
 
 use super::{FuzzResult, FuzzTarget, MemoryBound, refused, seeds};
 

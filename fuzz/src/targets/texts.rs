@@ -178,7 +178,8 @@ fn expression_file(text: &str) -> FuzzResult {
         Err(errors) => return check_file_errors(&errors),
     };
     let tasks = plan.tasks();
-    assert!(tasks >= 1 && plan.expressions().is_some_and(|count| count >= 1));
+    let answers = ResultAssembler::new(&plan).finish(&mut io::sink());
+    assert!(tasks >= 1 && answers.is_ok_and(|counts| counts.total() >= 1));
     for index in [0, tasks / 2, tasks - 1] {
         assert!(plan.task(index).is_some() && !plan.summary(index).is_empty(), "task {index} of {tasks}");
     }
@@ -213,7 +214,7 @@ fn claim_manifest(text: &str) -> FuzzResult {
                 assembler.push(if index == 0 { outcomes.first() } else { Some(later) }, &mut io::sink());
             assert!(pushed.is_ok());
         }
-        assert!(assembler.take_claim_verdict().is_some());
+        assert!(assembler.assessment().is_some());
     }
     FuzzResult::Valid
 }

@@ -160,7 +160,7 @@ fn check_job(sent: SentJob, runs_programs: bool) -> Result<Value, CommandError> 
 
 fn check_as_sent(sent: SentJob, runs_programs: bool) -> Result<Value, CommandError> {
     let job = Arc::new(sent.plan()?);
-    let check = if job.plan.files().is_some() && !runs_programs {
+    let check = if job.plan.runs_programs() && !runs_programs {
         JobCheck::untimed(&job, "this gateway runs no programs")
     } else if job_check::lacks_sandbox(&job) {
         JobCheck::untimed(&job, "quorate-sandbox is not installed beside this gateway")

@@ -92,8 +92,8 @@ fn reads_cross_pieces_and_stop_at_the_end() {
     let offsets = [0..3, 1000..1002, 3..4, LENGTH - 13..LENGTH - 8, LENGTH - 6..LENGTH];
     let expected: Vec<u8> = offsets.into_iter().flatten().map(byte_at).collect();
     assert_eq!(data.output(&format!("{OPEN} {}", steps.concat()), "./big.bin"), expected);
-    assert_eq!(data.output(&format!("{OPEN} {}{}", seek(1 << 40, 0), take(9)), "big.bin"), []);
-    assert_eq!(data.output(&format!("{OPEN} {}", take(9)), "empty"), []);
+    assert_eq!(data.output(&format!("{OPEN} {}{}", seek(1 << 40, 0), take(9)), "big.bin"), b"");
+    assert_eq!(data.output(&format!("{OPEN} {}", take(9)), "empty"), b"");
 }
 
 #[test]

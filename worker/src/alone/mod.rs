@@ -23,11 +23,9 @@ use clap::Args;
 use cli::exit;
 use compute::{control::Control, engine};
 use job::{
-    JobSpec,
-    claims::ClaimVerdict,
+    Assessment, FailedItem, JobSpec,
     outcome::Outcome,
     plan::{AnswerCounts, Plan, ResultAssembler},
-    programs::RefusedRun,
     task::Task,
 };
 use serde_json::json;
@@ -144,8 +142,8 @@ struct ComputeReport {
     elapsed: Duration,
     counts: AnswerCounts,
     digests: Vec<String>,
-    first_refused: Vec<RefusedRun>,
-    claim: Option<ClaimVerdict>,
+    first_refused: Vec<FailedItem>,
+    assessment: Option<Box<dyn Assessment>>,
     /// `None` unless a GPU was asked for.
     gpu: Option<GpuShare>,
 }
@@ -177,8 +175,8 @@ pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, Alo
         print(&spec, &plan, &report, arguments.out.as_deref());
     }
     report.first_refused.iter().for_each(|run| eprintln!("refused: {run}"));
-    let has_failed = plan.files().is_some() && report.counts.refused > 0;
-    Ok(ExitCode::from(match report.claim.as_ref().map(ClaimVerdict::is_right) {
+    let has_failed = plan.may_have_failed_items() && report.counts.refused > 0;
+    Ok(ExitCode::from(match report.assessment.as_deref().map(Assessment::is_right) {
         Some(Some(false)) => exit::FALSE,
         None | Some(Some(true)) if !has_failed => exit::DONE,
         _ => exit::INCOMPLETE,
@@ -275,19 +273,19 @@ fn compute_all(
         }
         if let Some(programs) = &programs {
             programs.record(index, &outcome);
-            first_refused.extend(plan.refused_runs(index, &outcome));
-            first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
         }
+        first_refused.extend(plan.failed_items(index, &outcome));
+        first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
         if digests.len() < DIGESTS_LISTED_MAX {
             digests.push(Outcome::digest_of_bytes(&outcome.to_bytes()).to_string());
         }
         assembler.push(Some(&outcome), &mut out).map_err(failed)?;
     }
-    let claim = assembler.take_claim_verdict();
+    let assessment = assembler.assessment();
     let counts = assembler.finish(&mut out).map_err(failed)?;
     out.flush().map_err(failed)?;
     let gpu = device.map(|device| GpuShare { device, tasks: gpu_tasks });
-    Ok(ComputeReport { phases, elapsed: started.elapsed(), counts, digests, first_refused, claim, gpu })
+    Ok(ComputeReport { phases, elapsed: started.elapsed(), counts, digests, first_refused, assessment, gpu })
 }
 
 /// Computes one task, and returns the engine that a ballot would name.
@@ -349,8 +347,8 @@ fn print(spec: &JobSpec, plan: &Plan, report: &ComputeReport, out: Option<&Path>
     if let Some(out) = out {
         println!("  written: {}", out.display());
     }
-    if let Some(verdict) = &report.claim {
-        print!("{verdict}");
+    if let Some(assessment) = &report.assessment {
+        print!("{assessment}");
     }
 }
 
@@ -360,16 +358,20 @@ fn to_json(spec: &JobSpec, plan: &Plan, report: &ComputeReport, threads: usize) 
         .iter()
         .map(|(name, elapsed)| json!({ "name": name, "elapsed_s": elapsed.as_secs_f64() }))
         .collect();
-    json!({
+    let mut object = json!({
         "job": spec.name,
         "tasks": plan.tasks(),
         "threads": threads,
         "elapsed_s": report.elapsed.as_secs_f64(),
         "phases": phases,
         "digests": report.digests,
-        "claim": report.claim,
+        "claim": null,
         "gpu": report.gpu,
-    })
+    });
+    if let Some(assessment) = &report.assessment {
+        object[assessment.json_key()] = assessment.details();
+    }
+    object
 }
 
 fn parse_formula(text: &str) -> Result<Formula, String> {

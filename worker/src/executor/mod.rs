@@ -312,9 +312,8 @@ impl Executor {
             work.control.set_pieces(pieces.map_err(|error| NotComputed::Failed(error.to_string()))?);
         }
         let executor = self.clone();
-        // For decimals, a GPU only does the multiplications. The computation itself runs on the CPU and is
-        // supervised as usual.
-        let engine = if task.decimals().is_some() { Engine::Cpu } else { work.engine };
+        // If a GPU only does the multiplications, the computation itself runs on the CPU and is supervised as usual.
+        let engine = if task.execution().gpu_only_multiplies { Engine::Cpu } else { work.engine };
         let weight = task.weight();
         let control = work.control.clone();
         let bytes = engine::memory_bytes(&task, work.formula, work.witness, self.threads);
@@ -429,7 +428,7 @@ impl Executor {
         let id = replica.task;
         control.check().map_err(|_| NotComputed::Cancelled)?;
         let programs = self.attach_programs(task, work);
-        let is_long = task.decimals().is_some() && task.weight() == Weight::Heavy;
+        let is_long = task.execution().is_resumable && task.weight() == Weight::Heavy;
         // The checkpoints are removed when the task finishes. They survive a cancellation, because the task
         // may be leased again.
         let _checkpoint_guard = is_long.then(|| self.checkpoints.attach(control, &id, formula));
@@ -438,7 +437,11 @@ impl Executor {
             Engine::Gpu => self.gpus.run(task, control).map_err(|_| NotComputed::Cancelled)?,
             Engine::Cpu => None,
         };
-        let multiplier = if engine == Engine::Gpu && is_long { self.gpus.multiplier() } else { None };
+        let multiplier = if engine == Engine::Gpu && task.execution().gpu_only_multiplies {
+            self.gpus.multiplier()
+        } else {
+            None
+        };
         let (correct, witness, engine) = if let Some((outcome, device)) = on_gpu {
             (outcome, None, EngineIntroduction { engine: Engine::Gpu, device })
         } else {

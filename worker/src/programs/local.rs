@@ -16,8 +16,7 @@ use job::{
     outcome::Outcome,
     pieces::PieceSource,
     plan::Plan,
-    programs::{ProgramFiles, ProgramStep, ProgramTask, RunInput, RunReport},
-    task::Task,
+    programs::{ProgramFiles, ProgramStep, ProgramTask, ProgramTasks, RunInput, RunReport},
 };
 use user_files::local_pieces::LocalPieces;
 use wire::digest::Digest;
@@ -41,9 +40,9 @@ impl LocalPrograms {
     /// # Errors
     /// Returns [`NoSandbox`] if the sandbox binary is missing.
     pub fn of(plan: &Plan, pieces: &Arc<LocalPieces>) -> Result<Option<Arc<Self>>, NoSandbox> {
-        let (Some(files), Some(Task::Program(first))) = (plan.files().cloned(), plan.task(0)) else {
-            return Ok(None);
-        };
+        let Some(tasks) = plan.task_list::<ProgramTasks>() else { return Ok(None) };
+        let files = Arc::clone(tasks.files());
+        let first = tasks.first().clone();
         let sandboxes = Sandboxes::next_to_current_exe()?;
         let pieces = Arc::clone(pieces);
         Ok(Some(Arc::new(Self { sandboxes, files, pieces, first, outcomes: Mutex::default() })))
@@ -85,7 +84,7 @@ impl LocalPrograms {
             if let Some(reason) = runs.first().and_then(job::programs::Run::refusal) {
                 return Err(format!("the chain stops at run {}: {reason}", stage + 1));
             }
-            self.record(stage, &Outcome::Runs(runs));
+            self.record(stage, &runs.into());
         }
         self.reports(number - 1..number)?.pop().ok_or_else(|| "the sandbox returned no run".to_owned())
     }

@@ -36,11 +36,11 @@ pub(super) fn inspect(
         if may_be_lost && !shared.outcomes.holds(job, digest) {
             findings.lost.insert(*index);
         }
-        if definition.plan.files().is_some()
+        if definition.plan.may_have_failed_items()
             && let Some(bytes) = shared.outcomes.get(job, digest)
             && let Ok(outcome) = Outcome::decode_for_display(&bytes, bytes.len())
         {
-            let runs = definition.plan.refused_runs(*index, &outcome);
+            let runs = definition.plan.failed_items(*index, &outcome);
             findings.refused_runs += runs.len() as u64;
             findings.first_refused.extend(runs);
             findings.first_refused.truncate(REFUSED_RUNS_NAMED_MAX);

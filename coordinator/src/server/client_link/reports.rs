@@ -23,7 +23,7 @@ pub(super) struct ReadyResult {
 /// verdict is being committed.
 pub(super) fn is_in_memory(result: &JobResult) -> bool {
     result.entries.is_some()
-        && result.definition.plan.files().is_none()
+        && !result.definition.plan.may_have_failed_items()
         && result.context.state == JobState::Reconciled
 }
 

@@ -7,10 +7,9 @@ use compute::{
     engine::run_on_cpu_with_witness,
 };
 use job::{
-    digits::{Constant, Digits},
+    digits::{Constant, Digits, audit_error_log2},
     task::Task,
 };
-use record::audit::error_log2;
 use wire::formula::Formula;
 
 /// One constant of each kind.
@@ -61,7 +60,7 @@ fn error_probability_is_within_the_bound_stated_in_certificates() {
             let Ok(AuditFinding::Passed { strength: Strength::ErrorBelow { log2 } }) = found else {
                 panic!("{task:?} by {formula}: {found:?}");
             };
-            let declared = error_log2(decimals);
+            let declared = audit_error_log2(decimals);
             assert!(
                 log2 <= i64::from(declared),
                 "{task:?} by {formula}: 2^{log2}, but 2^{declared} is declared"

@@ -12,7 +12,7 @@ use compute::{
     engine::{self, EngineError},
 };
 use job::{
-    JobSpec, Priority, Stage, Work,
+    Assessment as _, JobSpec, Priority, Stage, Work,
     answers::Version,
     claims::{
         Claim, ClaimFinding, ClaimManifest, ClaimMethod, ClaimVerdict, ClaimedNumber, Conversion,
@@ -123,7 +123,10 @@ impl PackedFile {
         for outcome in &outcomes {
             assembler.push(outcome.as_ref(), &mut io::sink()).expect("written");
         }
-        (assembler.take_claim_verdict().expect("a verdict"), stages)
+        (
+            ClaimVerdict::of(&*assembler.assessment().expect("an assessment")).expect("a verdict").clone(),
+            stages,
+        )
     }
 }
 

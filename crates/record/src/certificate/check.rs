@@ -3,7 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use job::{Stage, plan::Plan, policy::Policy, task::Task};
+use job::{
+    Stage,
+    plan::{Plan, ValueForm},
+    policy::Policy,
+    task::Task,
+};
 use wire::{
     ballot::{Ballot, CountedBallot, SignedBallot},
     digest::Digest,
@@ -19,7 +24,7 @@ use super::{
     findings::{AxisSpread, Cosigners, TrustedKeys, WorkerFindings},
 };
 use crate::{
-    audit::{AuditTally, error_log2},
+    audit::AuditTally,
     ledger::{Decided, Entry, Record, Submitted},
     rule::signers,
     verdict::Verdict,
@@ -347,7 +352,7 @@ impl EntryVerifier {
         } else {
             self.findings.alone += u64::from(decided.ballots.len() == 1);
         }
-        if self.plan.claim_manifest().is_some() {
+        if self.plan.value_form() == ValueForm::Assessment {
             self.methods
                 .extend(winners.iter().map(|ballot| (index, ballot.domain.formula, ballot.domain.engine)));
         }
@@ -358,8 +363,10 @@ impl EntryVerifier {
     /// Updates the findings' minimums over all accepted tasks.
     fn count_accepted(&mut self, task: &Task, winners: &[&Ballot], quorum: u32) {
         self.findings.accepted += 1;
-        if let (Some(_), Some(decimals)) = (self.findings.audits_min, task.decimals()) {
-            self.findings.audit_error_log2 = Some(error_log2(decimals));
+        if self.findings.audits_min.is_some()
+            && let Some(log2) = task.audit_error_log2()
+        {
+            self.findings.audit_error_log2 = Some(log2);
         }
         self.findings.quorum_min = Some(least(self.findings.quorum_min, quorum));
         self.findings.wrong_together_min = Some(least(self.findings.wrong_together_min, signers(winners)));

@@ -119,7 +119,7 @@ impl<R: Read> CertificateReader<R> {
         self.verifier.accepted(index)
     }
 
-    /// Returns the formulas and engines of the winning ballots of a claim's task.
+    /// Returns the formulas and engines of the winning ballots of a task, if the job makes an assessment.
     pub fn winning_methods(&self, index: u64) -> impl Iterator<Item = (Formula, Engine)> {
         let methods = self.verifier.methods.iter().filter(move |method| method.0 == index);
         methods.map(|(_, formula, engine)| (*formula, *engine))

@@ -6,8 +6,8 @@ use job::{
     Stage,
     answers::Version,
     claims::{
-        ClaimFinding, ClaimManifest, ClaimedNumber, CommonPrefix, ConvertedDecimals, DECIMALS_PER_PIECE,
-        FileAccount, FractionDigits, NumberForm, PackedDecimals, SearchStage,
+        ClaimFinding, ClaimManifest, ClaimVerdict, ClaimedNumber, CommonPrefix, ConvertedDecimals,
+        DECIMALS_PER_PIECE, FileAccount, FractionDigits, NumberForm, PackedDecimals, SearchStage,
     },
     hex_digits::Fraction,
     outcome::Outcome,
@@ -153,7 +153,7 @@ fn finding_in(certificate: &[u8]) -> ClaimFinding {
     while let Some((_, outcome)) = reader.next_outcome().expect("it holds") {
         assembler.push(outcome.as_ref(), &mut Vec::new()).expect("written");
     }
-    assembler.take_claim_verdict().expect("a verdict").finding.clone()
+    ClaimVerdict::of(&*assembler.assessment().expect("an assessment")).expect("a verdict").finding.clone()
 }
 
 #[track_caller]

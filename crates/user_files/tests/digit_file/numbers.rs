@@ -1,7 +1,7 @@
 //! Numbers within other text, several in one file, and the lines that are passed over.
 
 use job::{claims::SkipReason, digits::Constant};
-use user_files::{claim_file, digit_file};
+use user_files::{digit_file, kinds::claim_file};
 
 use crate::{
     E, PI, assert_all, describe, random_decimals, read_text,
