@@ -38,7 +38,23 @@ pub(crate) struct Exception {
 }
 
 /// The granted exceptions. Keep this list short: most violations should be fixed instead.
-pub(crate) const EXCEPTIONS: &[Exception] = &[];
+pub(crate) const EXCEPTIONS: &[Exception] = &[
+    Exception {
+        rule: "kinds",
+        location: "coordinator/src/arguments.rs",
+        reason: "the flags of `coordinator verify FILE` are the keys of a claim",
+    },
+    Exception {
+        rule: "kinds",
+        location: "coordinator/src/commands/verify.rs",
+        reason: "`coordinator verify FILE` writes a claim's job from those flags",
+    },
+    Exception {
+        rule: "kinds",
+        location: "worker/src/link/mod.rs",
+        reason: "a worker introduces itself with the version of its sandbox's rules",
+    },
+];
 
 /// Fails the test if a violation has no exception for `rule`, or if an exception is unused.
 pub(crate) fn assert_no_violations(rule: &'static str, violations: impl IntoIterator<Item = LintViolation>) {
