@@ -33,7 +33,7 @@ use crate::{
     agreed::Agreed,
     rule::AcceptanceRule,
     standing::Quarantined,
-    verdict::{TaskCertificate, Verdict},
+    verdict::{AcceptedTask, TaskCertificate, Verdict},
 };
 
 /// The version of the entry format. A ledger of an unknown version is refused.
@@ -264,8 +264,13 @@ impl Decided {
         let [ballots, audits] =
             [&self.ballots, &self.audits].map(|list| list.iter().map(|counted| counted.ballot.clone()));
         Some(TaskCertificate::of(
-            (self.job, self.index, self.task),
-            (self.verdict.accepted()?, self.quorum),
+            AcceptedTask {
+                job: self.job,
+                index: self.index,
+                task: self.task,
+                accepted: self.verdict.accepted()?,
+                quorum: self.quorum,
+            },
             ballots,
             audits,
         ))

@@ -117,7 +117,11 @@ impl AcceptanceRule {
         let mut agreeing = 0;
         let mut others = 0;
         for ballot in ballots.clone() {
-            *(if ballot.digest == *digest { &mut agreeing } else { &mut others }) += 1;
+            if ballot.digest == *digest {
+                agreeing += 1;
+            } else {
+                others += 1;
+            }
         }
         self.check_counts(agreeing, others, open)?;
         self.check_diversity(&ballots.filter(|ballot| ballot.digest == *digest))

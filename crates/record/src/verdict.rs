@@ -71,16 +71,26 @@ pub enum TaskCertificateError {
     },
 }
 
+/// What a [`TaskCertificate`] proves: that `quorum` ballots have accepted a digest for a task.
+#[derive(Debug, Clone, Copy)]
+pub struct AcceptedTask {
+    pub job: JobId,
+    pub index: u64,
+    pub task: TaskId,
+    pub accepted: Digest,
+    pub quorum: u32,
+}
+
 impl TaskCertificate {
     /// Sorts the ballots and audits that were counted before the verdict into winning, dissenting and
     /// rejecting ones. A passed audit is left out if its worker is already among the winners.
     #[must_use]
     pub fn of(
-        (job, index, task): (JobId, u64, TaskId),
-        (accepted, quorum): (Digest, u32),
+        decided: AcceptedTask,
         ballots: impl Iterator<Item = SignedBallot>,
         audits: impl Iterator<Item = SignedBallot>,
     ) -> Self {
+        let AcceptedTask { job, index, task, accepted, quorum } = decided;
         let (mut winning, dissenting): (Vec<_>, Vec<_>) =
             ballots.partition(|signed| signed.ballot.digest == accepted);
         let (passes, rejections): (Vec<_>, Vec<_>) =

@@ -123,15 +123,19 @@ pub(crate) fn place_auditor(
     if usable.is_empty() {
         return Err(if able > 0 { Unfit::Quarantined } else { Unfit::AlreadyAsked });
     }
-    let engine = usable
+    let (engine, device) = usable
         .into_iter()
         .filter(|(_, device)| {
             !is_named(Axis::Device) || !tally.trial_has_value_on(trial, Axis::Device, device)
         })
         .min_by_key(|(engine, _)| (tally.auditors_on(trial, *engine), *engine == Engine::Cpu))
         .ok_or(Unfit::NotDistinct(Axis::Device))?;
-    let (engine, device) = (engine.0, Arc::clone(&engine.1));
-    Ok(Placement { engine, device, formula: Formula::Audit, audit: Some(trial.order) })
+    Ok(Placement {
+        engine: *engine,
+        device: Arc::clone(device),
+        formula: Formula::Audit,
+        audit: Some(trial.order),
+    })
 }
 
 /// Lets the workers that computed the outcome on trial audit it, but only if no other present worker can.

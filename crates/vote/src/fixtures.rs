@@ -19,7 +19,7 @@ use wire::{
 
 use crate::{
     dispatch,
-    input::{Output, OutputQueue, TaskTerms, Tasks},
+    input::{Output, OutputQueue, TaskKey, TaskTerms, Tasks},
     jobs::{Jobs, Search},
     roster::{Offer, Roster},
 };
@@ -77,22 +77,24 @@ pub(crate) fn lease(jobs: &mut Jobs, roster: &mut Roster, number: u8) -> Replica
     let id = worker(number);
     let mut outputs = OutputQueue::new();
     let known = roster.get(&id).expect("the worker has joined");
-    if jobs.tally((JOB, 0)).is_none() {
+    if jobs.tally(TaskKey { job: JOB, index: 0 }).is_none() {
         let rng = &mut crate::rng::ScheduleRng::new([0; 32]);
         let job = jobs.get_mut(&JOB).expect("the job exists");
         job.find(
-            (&id, known),
+            &id,
+            known,
             Search { electors: roster.electors(), ahead_max: 1, may_open: true, now_ms: 0 },
             rng,
             &mut Vec::new(),
         )
         .expect("the first task is open to all");
     }
-    let tally = jobs.tally((JOB, 0)).expect("it was opened");
+    let tally = jobs.tally(TaskKey { job: JOB, index: 0 }).expect("it was opened");
     let placement = dispatch::place(tally, &id, known).expect("a seat is vacant");
-    let seat = (id, Arc::clone(&known.operator));
-    let (replica, weight) =
-        jobs.lease((JOB, 0), seat, placement, 0, &mut outputs).expect("the task is known");
+    let operator = Arc::clone(&known.operator);
+    let (replica, weight) = jobs
+        .lease(TaskKey { job: JOB, index: 0 }, id, operator, placement, 0, &mut outputs)
+        .expect("the task is known");
     roster.add_lease(&id, replica, weight);
     assert!(matches!(outputs.pop_front(), Some(Output::Lease { worker, .. }) if worker == id));
     replica
@@ -102,7 +104,7 @@ pub(crate) fn lease(jobs: &mut Jobs, roster: &mut Roster, number: u8) -> Replica
 pub(crate) fn cast(jobs: &mut Jobs, roster: &mut Roster, number: u8, replica: ReplicaId, digest: Digest) {
     let weight = jobs.end_lease(&replica).expect("the task is known");
     roster.end_lease(&worker(number), &replica, weight);
-    let tally = jobs.tally_mut((JOB, 0)).expect("it was leased");
+    let tally = jobs.tally_mut(TaskKey { job: JOB, index: 0 }).expect("it was leased");
     let issued = tally.replica(replica.number).expect("it was leased");
     let domain = FailureDomain {
         operator: issued.operator.to_string().into(),

@@ -27,8 +27,12 @@ use wire::{
     status::{JobState, Liveness},
 };
 
-/// A job and the index of a task in it.
-pub(crate) type TaskKey = (JobId, u64);
+/// Names a task by its job and its index in that job.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct TaskKey {
+    pub(crate) job: JobId,
+    pub(crate) index: u64,
+}
 
 /// Commands that the driver has not polled yet.
 pub(crate) type OutputQueue = VecDeque<Output>;

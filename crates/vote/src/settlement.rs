@@ -74,7 +74,7 @@ impl Settlement {
         roster: &Roster,
         outputs: &mut OutputQueue,
     ) -> bool {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(tally) = jobs.tally_mut(task) else { return true };
         let winners: Vec<NodeId> = tally.winners().collect();
         let Some(decision) = tally.decision_mut() else { return true };
@@ -91,7 +91,7 @@ impl Settlement {
     }
 
     /// Notes that a worker may hold a task's outcome or evidence, so that it is asked when it reconnects.
-    pub(crate) fn add_holder(&mut self, worker: NodeId, (id, index): TaskKey) {
+    pub(crate) fn add_holder(&mut self, worker: NodeId, TaskKey { job: id, index }: TaskKey) {
         self.holders.insert((worker, id, index));
     }
 
@@ -99,10 +99,10 @@ impl Settlement {
     pub(crate) fn held_by(&self, worker: NodeId) -> Vec<TaskKey> {
         let first = (worker, JobId([0; 16]), 0);
         let expected = self.holders.range(first..).take_while(|(holder, ..)| *holder == worker);
-        expected.map(|(_, id, index)| (*id, *index)).collect()
+        expected.map(|(_, id, index)| TaskKey { job: *id, index: *index }).collect()
     }
 
-    pub(crate) fn remove_holder(&mut self, worker: NodeId, (id, index): TaskKey) {
+    pub(crate) fn remove_holder(&mut self, worker: NodeId, TaskKey { job: id, index }: TaskKey) {
         self.holders.remove(&(worker, id, index));
     }
 
@@ -122,7 +122,7 @@ impl Settlement {
         outputs: &mut OutputQueue,
         now_ms: u64,
     ) -> bool {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(job) = jobs.get_mut(&id) else { return false };
         job.unheld.remove(&index);
         job.lost.remove(&index);
@@ -142,7 +142,7 @@ impl Settlement {
 
     /// Marks the accepted outcome as lost, because no worker can deliver it.
     pub(crate) fn mark_lost(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster) {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(job) = jobs.get_mut(&id) else { return };
         job.vacancies.remove(index);
         if job.unheld.remove(&index) {
@@ -169,7 +169,7 @@ impl Settlement {
         outputs: &mut OutputQueue,
         now_ms: u64,
     ) {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(job) = jobs.get(&id) else { return };
         let deadline_ms = now_ms + job.policy.lease_ms;
         let Some(tally) = job.tally(index) else { return };
@@ -227,7 +227,7 @@ impl Settlement {
         outputs: &mut OutputQueue,
         now_ms: u64,
     ) {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(job) = jobs.get_mut(&id) else { return };
         let Some(decision) = job.tallies.get_mut(&index).and_then(|tally| tally.decision_mut()) else {
             return;
@@ -250,12 +250,13 @@ impl Settlement {
     pub(crate) fn acknowledge(
         &mut self,
         task: TaskKey,
-        (worker, digest): (NodeId, Digest),
+        worker: NodeId,
+        digest: Digest,
         jobs: &mut Jobs,
         roster: &mut Roster,
         now_ms: u64,
     ) -> Result<bool, Rejected> {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         // The leases are unknown after a restart, so check only that the worker dissented.
         let job = jobs.get(&id).ok_or(Rejected::UnknownJob(id))?;
         let tally = job.tally(index).ok_or(Rejected::UnknownTask { job: id, index })?;
@@ -324,7 +325,7 @@ impl Settlement {
     /// Resumes a decided task after a restart, and sets deadlines for a missing outcome and for
     /// unacknowledged corrections.
     pub(crate) fn resume(&mut self, task: TaskKey, jobs: &mut Jobs, roster: &mut Roster, now_ms: u64) {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(job) = jobs.get_mut(&id) else { return };
         let is_over = job.state.is_over();
         let deadline_ms = now_ms.saturating_add(job.policy.lease_ms);
@@ -359,7 +360,7 @@ impl Settlement {
     /// Drops all pending fetches and corrections of an evicted job.
     pub(crate) fn remove_job(&mut self, id: JobId, job: &Job, roster: &mut Roster) {
         for (index, tally) in &job.tallies {
-            let task = (id, *index);
+            let task = TaskKey { job: id, index: *index };
             for worker in tally.decision().into_iter().flat_map(|decision| decision.corrections.keys()) {
                 self.remove_pending(worker, &task);
                 roster.caught_up(worker, task);
@@ -377,7 +378,7 @@ mod tests {
         tally::{Decision, TallyState},
     };
 
-    const TASK: TaskKey = (JOB, 0);
+    const TASK: TaskKey = TaskKey { job: JOB, index: 0 };
 
     /// Workers 0 and 1 have outvoted worker 2. The outcome has not been fetched yet.
     fn decided() -> (Settlement, Jobs, Roster) {
@@ -431,8 +432,7 @@ mod tests {
         assert!(outputs.is_empty() && settlement.has_pending(&worker(2)));
 
         let mut answer = |number, text| {
-            let answer = (worker(number), digest(text));
-            settlement.acknowledge(TASK, answer, &mut jobs, &mut roster, 9)
+            settlement.acknowledge(TASK, worker(number), digest(text), &mut jobs, &mut roster, 9)
         };
         assert!(
             answer(2, "wrong").is_err() && answer(0, "right").is_err(),

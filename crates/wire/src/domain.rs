@@ -37,7 +37,7 @@ pub struct FailureDomain {
     pub formula: Formula,
     /// The model of the CPU, or that of the GPU and its driver.
     pub device: Arc<str>,
-    /// The version of the worker program.
+    /// The version of the worker.
     pub build: Arc<str>,
 }
 

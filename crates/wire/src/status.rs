@@ -140,7 +140,7 @@ pub struct WorkerStatus {
     pub operator: String,
     /// Each engine as `cpu (device)` or `gpu (device)`.
     pub engines: Vec<String>,
-    /// The version of the worker program.
+    /// The version of the worker.
     pub build: String,
     /// The memory available for tasks. `None` if the worker is disconnected or its operating system does not
     /// report it.

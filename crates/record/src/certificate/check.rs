@@ -71,8 +71,10 @@ impl EntryVerifier {
     /// Starts from the job's submission and the plan derived from its text.
     pub(super) fn new(
         Preamble { head, cosigned, .. }: &Preamble,
-        (submitted, at_ms): (Submitted, u64),
-        (name, plan): (String, Plan),
+        submitted: Submitted,
+        at_ms: u64,
+        name: String,
+        plan: Plan,
         trust: &[NodeId],
     ) -> Self {
         let Submitted { job, submitter, policy, .. } = submitted;

@@ -18,7 +18,7 @@ pub enum CertificateFault {
     #[error("this is not a Quorate certificate: it does not begin with `QUORCERT`")]
     NotACertificate,
     #[error(
-        "the certificate has version {found} and this program knows versions up to {CERTIFICATE_VERSION}; use a newer program"
+        "the certificate has version {found} and this release knows versions up to {CERTIFICATE_VERSION}; use a newer release"
     )]
     Version { found: u32 },
     #[error("the certificate ends inside {part}: it is cut short")]

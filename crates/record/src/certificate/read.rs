@@ -327,8 +327,8 @@ impl<R: Read> HashingReader<R> {
                 return Err(CertificateFault::Submission { position, first: true });
             };
             let (spec, plan) = check_submission(&submitted, file.take())?;
-            let named = (spec.name.clone(), plan);
-            verifier = Some((spec, EntryVerifier::new(preamble, (submitted, entry.at_ms), named, trust)));
+            let name = spec.name.clone();
+            verifier = Some((spec, EntryVerifier::new(preamble, submitted, entry.at_ms, name, plan, trust)));
         }
         let rest: Vec<Digest> = self.value("the rest of the ledger", PROOF_BYTES_MAX)?;
         proof.finish(&rest).map_err(|error| fault(error, size, size))?;

@@ -135,6 +135,7 @@ impl RecentTask {
         is_disqualified: bool,
         standings: &mut Standings,
     ) -> bool {
+        assert!(position >= self.position, "a ballot is recorded with its verdict or after it");
         self.ballots.push((ballot.replica.number, position - self.position));
         let agrees =
             self.accepted.filter(|_| ballot.audit.is_none()).map(|accepted| accepted == ballot.digest);
@@ -197,7 +198,10 @@ impl JobFacts {
             violations.push(RuleViolation::DecidedAfterEnd(decided.index));
         }
         let accepted = decided.verdict.accepted();
-        *(if accepted.is_some() { &mut self.accepted } else { &mut self.unaccepted }) += 1;
+        match accepted {
+            Some(_) => self.accepted += 1,
+            None => self.unaccepted += 1,
+        }
         self.disputes += u64::from(decided.disputed);
 
         let ballots = || decided.ballots.iter().map(|counted| &counted.ballot.ballot);

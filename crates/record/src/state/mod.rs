@@ -10,6 +10,7 @@
 //! The state holds the open jobs and the most recently finished ones, so its size does not grow with the
 //! cluster's age. An older job *retires*: it leaves the state, and the caller may store it.
 
+mod history;
 mod job;
 mod members;
 pub mod standings;
@@ -17,15 +18,16 @@ mod task_set;
 mod violation;
 
 use std::{
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeMap, VecDeque},
     sync::Arc,
 };
 
 use serde::{Deserialize, Serialize};
-use wire::{digest::Digest, identity::NodeId, ids::JobId, status::JobState};
+use wire::{identity::NodeId, ids::JobId, status::JobState};
 
 use self::standings::Standings;
 pub use self::{
+    history::SnapshotHistory,
     job::{JobEnd, JobFacts, JobNotes, JobVotes, NOTES_MAX, RecentTask, Removal},
     members::{EnrolledClient, Members},
     task_set::TaskSet,
@@ -33,7 +35,7 @@ pub use self::{
 };
 use crate::{
     agreed::AgreedValues,
-    ledger::{Entry, Record, Submitted, may_follow},
+    ledger::{Decided, Entry, Record, Submitted, may_follow},
     setting::ClusterSetting,
     standing::Quarantined,
 };
@@ -53,8 +55,7 @@ pub struct State {
     standings: Standings,
     agreed: AgreedValues,
     jobs: BTreeMap<JobId, Box<JobFacts>>,
-    /// Filled only in a snapshot of version 1. See [`State::upgrade`].
-    files: BTreeSet<Digest>,
+    files: history::SnapshotFiles,
     #[serde(rename = "removed_for_room")]
     evicted_values: u64,
     /// These four queues bound the memory. The oldest item is first.
@@ -79,14 +80,6 @@ pub struct EntryEffects {
 pub struct RetiredJob {
     pub id: JobId,
     pub facts: JobFacts,
-}
-
-/// The part of a snapshot of version 1 that the state does not hold.
-#[derive(Debug)]
-pub struct SnapshotHistory {
-    pub retired: Vec<RetiredJob>,
-    /// The digests of all files that were submitted with jobs.
-    pub files: BTreeSet<Digest>,
 }
 
 impl State {
@@ -118,7 +111,7 @@ impl State {
             Record::Decided(decided) => {
                 if let Some(job) = self.jobs.get_mut(&decided.job) {
                     job.decide(decided, position, &mut self.standings, &mut violations);
-                    self.retire_oldest_task((decided.job, decided.index));
+                    self.retire_oldest_task(decided);
                 }
             }
             Record::Late(counted) => {
@@ -161,7 +154,6 @@ impl State {
             Record::Agreed(agreed) => {
                 violations.extend(self.agreed.apply(agreed, position, at_ms).err().map(Into::into));
             }
-            // `Tested`, `Located` and `SealBroken` occur only in old ledgers.
             Record::Founded { .. } | Record::Tested(_) | Record::Located(_) | Record::SealBroken(_) => {}
         }
 
@@ -170,21 +162,17 @@ impl State {
             // left the state.
             let needs_job = matches!(entry.record, Record::Decided(_) | Record::Over { .. });
             match self.jobs.get_mut(&id) {
-                Some(job) => (job.entries, job.last_entry_ms) = (job.entries + 1, at_ms),
+                Some(job) => {
+                    job.entries += 1;
+                    job.last_entry_ms = at_ms;
+                }
                 None if needs_job || self.is_unbounded => violations.push(RuleViolation::UnknownJob(id)),
                 None => {}
             }
         }
+        assert!(self.ended_jobs.len().max(self.ended_questions.len()) <= RECENT_JOBS_MAX);
+        assert!(self.recent_tasks.len().max(self.uncorrected_tasks.len()) <= RECENT_TASKS_MAX);
         EntryEffects { violations, retired }
-    }
-
-    /// Takes the old jobs and the list of files out of a state that was read from a snapshot of version 1.
-    pub fn upgrade(&mut self) -> SnapshotHistory {
-        let old = self.jobs.extract_if(.., |_, job| job.votes.is_none());
-        SnapshotHistory {
-            retired: old.map(|(id, facts)| RetiredJob { id, facts: *facts }).collect(),
-            files: std::mem::take(&mut self.files),
-        }
     }
 
     fn submit(&mut self, submitted: &Submitted, position: u64, at_ms: u64) -> Result<(), RuleViolation> {
@@ -216,14 +204,16 @@ impl State {
             while tasks.pop_front_if(|(job, _)| !self.jobs.contains_key(job)).is_some() {}
         }
         let facts = facts.filter(|facts| !facts.is_question)?;
+        assert!(facts.end.is_some(), "only a finished job retires");
         Some(RetiredJob { id: oldest, facts: JobFacts { votes: None, ..*facts } })
     }
 
-    fn retire_oldest_task(&mut self, newest: (JobId, u64)) -> Option<RecentTask> {
+    fn retire_oldest_task(&mut self, newest: &Decided) -> Option<RecentTask> {
         if self.is_unbounded {
             return None;
         }
-        let (mut job, mut index) = push_bounded(&mut self.recent_tasks, newest, RECENT_TASKS_MAX)?;
+        let (mut job, mut index) =
+            push_bounded(&mut self.recent_tasks, (newest.job, newest.index), RECENT_TASKS_MAX)?;
         if self.jobs.get(&job)?.votes.as_ref()?.recent.get(&index)?.uncorrected().next().is_some() {
             (job, index) = push_bounded(&mut self.uncorrected_tasks, (job, index), RECENT_TASKS_MAX)?;
         }

@@ -1,7 +1,7 @@
 //! Pins the canonical encoding of entries that existing ledgers contain, including retired records.
 
 use record::{
-    ledger::{Entry, Record},
+    ledger::{Entry, Record, Submitted},
     standing::{QuarantineReason, Quarantined},
 };
 use wire::{
@@ -102,17 +102,17 @@ fn entry_encodings_match_those_in_existing_ledgers() {
 #[test]
 fn a_submission_is_read_as_the_question_or_job_that_it_was_whatever_its_text() {
     let entry = |text: &str, is_question| {
-        let submitted = record::ledger::Submitted {
-            job: wire::ids::JobId([1; 16]),
+        let submitted = Submitted {
+            job: JOB,
             nonce: [2; 16],
-            submitter: wire::identity::NodeId([3; 32]),
+            submitter: NodeId([3; 32]),
             policy: job::policy::Policy::default(),
             text: text.to_owned(),
             file: None,
             answers: job::answers::Version::First,
             is_question,
         };
-        record::ledger::Entry { at_ms: 0, record: Record::Submitted(submitted) }
+        Entry { at_ms: 0, record: Record::Submitted(submitted) }
     };
     for (text, unmarked_is_question) in [(job::ask_job_text("1").as_str(), true), ("name = \"other\"", false)]
     {
@@ -121,7 +121,7 @@ fn a_submission_is_read_as_the_question_or_job_that_it_was_whatever_its_text() {
         // The mark takes a byte, and so does the version of the answers, which must stand before it.
         assert_eq!(marked.to_bytes().len(), unmarked.to_bytes().len() + 2);
         for written in [unmarked, marked] {
-            assert_eq!(record::ledger::Entry::from_bytes(&written.to_bytes()), Ok(written));
+            assert_eq!(Entry::from_bytes(&written.to_bytes()), Ok(written));
         }
     }
 }

@@ -41,10 +41,10 @@ struct WrongClaim {
 impl WrongClaim {
     /// Returns the job once its first tasks are decided.
     fn begin(keys: &str, decimals: u64, wrong_from: u64) -> Self {
-        Self::begin_with(keys, decimals, wrong_from, (NumberForm::default(), Version::Third))
+        Self::begin_with(keys, decimals, wrong_from, NumberForm::default(), Version::Third)
     }
 
-    fn begin_with(keys: &str, count: u64, wrong_from: u64, (form, answers): (NumberForm, Version)) -> Self {
+    fn begin_with(keys: &str, count: u64, wrong_from: u64, form: NumberForm, answers: Version) -> Self {
         let pieces = (0..count.div_ceil(DECIMALS_PER_PIECE)).map(|_| Digest([1; 32])).collect();
         let digits =
             FractionDigits { head: "1".repeat(HEAD_LENGTH), packed: PackedDecimals { count, pieces } };
@@ -237,7 +237,7 @@ fn no_stage_follows_a_right_window_a_wrong_head_or_an_older_submission() {
         (NumberForm { exponent: 1, ..NumberForm::default() }, Version::Third),
         (NumberForm::default(), Version::First),
     ] {
-        assert_eq!(assert_derived(WrongClaim::begin_with(pi, 30_000, 20_000, (form, answers))), 0);
+        assert_eq!(assert_derived(WrongClaim::begin_with(pi, 30_000, 20_000, form, answers)), 0);
     }
 }
 

@@ -35,7 +35,7 @@ fn compare(name: &str, bytes: &[u8]) {
         fs::write(&path, bytes).expect("the directory exists");
     }
     let committed = fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    assert!(committed == bytes, "{name} is not what this program writes; see the top of this file");
+    assert!(committed == bytes, "{name} is not what this release writes; see the top of this file");
 }
 
 /// Asserts that `docs/certificate.md` contains every quote, and lists all missing ones.

@@ -60,7 +60,7 @@ impl Jobs {
         (self.eviction.tasks.len() > CHECKS_MAX).then_some(self.eviction.checked_ms)
     }
 
-    fn try_evict(&mut self, (id, index): TaskKey, now_ms: u64) -> bool {
+    fn try_evict(&mut self, TaskKey { job: id, index }: TaskKey, now_ms: u64) -> bool {
         let Some(job) = self.known.get_mut(&id) else { return false };
         let is_lost = job.lost.contains(&index);
         let Some(tally) = job.tallies.get_mut(&index) else { return false };
@@ -69,13 +69,13 @@ impl Jobs {
         }
         if !tally.is_answered() && !tally.is_closed {
             let ended_ms = tally.decision().map_or(now_ms, |decision| decision.decided_ms);
-            self.set_close_timer((id, index), ended_ms);
+            self.set_close_timer(TaskKey { job: id, index }, ended_ms);
             return false;
         }
         let closes_ms = tally.closes_ms;
         job.settle(index);
         if let Some(closes_ms) = closes_ms {
-            self.timers.remove(&(closes_ms, JobTimer::Close((id, index))));
+            self.timers.remove(&(closes_ms, JobTimer::Close(TaskKey { job: id, index })));
         }
         true
     }

@@ -272,7 +272,8 @@ impl Job {
     /// answering at the same moment. Newly opened tasks are appended to `opened`.
     pub(crate) fn find(
         &mut self,
-        (id, worker): (&NodeId, &Worker),
+        id: &NodeId,
+        worker: &Worker,
         search: Search,
         rng: &mut ScheduleRng,
         opened: &mut Vec<u64>,

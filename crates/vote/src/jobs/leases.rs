@@ -27,7 +27,7 @@ impl LeaseTimer {
 }
 
 pub(crate) fn task_of(replica: &ReplicaId) -> TaskKey {
-    (replica.job, replica.index)
+    TaskKey { job: replica.job, index: replica.index }
 }
 
 impl Jobs {
@@ -49,8 +49,9 @@ impl Jobs {
     /// Leases a new replica of a task. Returns its id and the task's weight.
     pub(crate) fn lease(
         &mut self,
-        (id, index): TaskKey,
-        (worker, operator): (NodeId, Arc<str>),
+        TaskKey { job: id, index }: TaskKey,
+        worker: NodeId,
+        operator: Arc<str>,
         placement: Placement,
         now_ms: u64,
         outputs: &mut OutputQueue,
@@ -114,7 +115,7 @@ impl Jobs {
     /// was renewed or has ended.
     pub(crate) fn on_lease_timer(&mut self, end: LeaseTimer, now_ms: u64) -> Option<(ReplicaId, NodeId)> {
         let LeaseTimer { job, index, number, .. } = end;
-        let tally = self.tally_mut((job, index))?;
+        let tally = self.tally_mut(TaskKey { job, index })?;
         let replica = ReplicaId { job, index, task: tally.terms().id, number };
         let expires_ms = tally.lease_expires_ms(number)?;
         if expires_ms > now_ms {

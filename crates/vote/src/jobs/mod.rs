@@ -121,31 +121,33 @@ impl Jobs {
         self.known.values().map(|job| job.tallies.len()).sum()
     }
 
-    pub(crate) fn tally(&self, (id, index): TaskKey) -> Option<&Tally> {
+    pub(crate) fn tally(&self, TaskKey { job: id, index }: TaskKey) -> Option<&Tally> {
         self.known.get(&id)?.tally(index)
     }
 
-    pub(crate) fn tally_mut(&mut self, (id, index): TaskKey) -> Option<&mut Tally> {
+    pub(crate) fn tally_mut(&mut self, TaskKey { job: id, index }: TaskKey) -> Option<&mut Tally> {
         self.known.get_mut(&id)?.tallies.get_mut(&index).map(|tally| &mut **tally)
     }
 
     /// Returns whether a task is decided and needs no further work.
-    pub(crate) fn is_settled(&self, (id, index): TaskKey) -> bool {
+    pub(crate) fn is_settled(&self, TaskKey { job: id, index }: TaskKey) -> bool {
         self.known.get(&id).is_some_and(|job| job.is_settled(index))
     }
 
-    pub(crate) fn has_vacancy(&self, (id, index): TaskKey) -> bool {
+    pub(crate) fn has_vacancy(&self, TaskKey { job: id, index }: TaskKey) -> bool {
         self.known.get(&id).is_some_and(|job| job.vacancies.contains(index))
     }
 
-    pub(crate) fn remove_vacancy(&mut self, (id, index): TaskKey) {
+    pub(crate) fn remove_vacancy(&mut self, TaskKey { job: id, index }: TaskKey) {
         if let Some(job) = self.known.get_mut(&id) {
             job.vacancies.remove(index);
         }
     }
 
     pub(crate) fn vacancies(&self) -> impl Iterator<Item = TaskKey> {
-        self.known.iter().flat_map(|(id, job)| job.vacancies.indices().map(move |index| (*id, index)))
+        self.known
+            .iter()
+            .flat_map(|(id, job)| job.vacancies.indices().map(move |index| TaskKey { job: *id, index }))
     }
 
     pub(crate) fn timers(&self) -> usize {
@@ -177,7 +179,12 @@ impl Jobs {
 
     /// Updates a correction and the job's count of pending corrections. Returns whether the job has stopped
     /// waiting for this one.
-    pub(crate) fn set_correction(&mut self, (id, index): TaskKey, worker: &NodeId, next: Correction) -> bool {
+    pub(crate) fn set_correction(
+        &mut self,
+        TaskKey { job: id, index }: TaskKey,
+        worker: &NodeId,
+        next: Correction,
+    ) -> bool {
         let is_pending =
             |correction: &Correction| matches!(correction, Correction::Waiting | Correction::Sent { .. });
         let Some(job) = self.known.get_mut(&id) else { return false };
@@ -222,7 +229,7 @@ impl Jobs {
         self.queue.retain(|queued| queued != id);
         for (index, tally) in &job.tallies {
             if let Some(closes_ms) = tally.closes_ms {
-                self.timers.remove(&(closes_ms, JobTimer::Close((*id, *index))));
+                self.timers.remove(&(closes_ms, JobTimer::Close(TaskKey { job: *id, index: *index })));
             }
         }
         Some(job)
@@ -234,7 +241,7 @@ mod tests {
     use super::*;
     use crate::fixtures::{self, JOB, cast, digest, lease, worker};
 
-    const TASK: TaskKey = (JOB, 0);
+    const TASK: TaskKey = TaskKey { job: JOB, index: 0 };
 
     #[test]
     fn a_task_has_a_vacancy_until_every_seat_is_leased_and_a_lease_that_is_renewed_does_not_expire() {

@@ -45,7 +45,7 @@ impl Machine {
         if tally.begin_trial(order) {
             return dispatch::admit_insiders(tally, &self.roster);
         }
-        let (job, index) = task;
+        let TaskKey { job, index } = task;
         let witness = tally.terms().audits.needs_witness();
         if self.roster.is_present(&order.prover) {
             self.outputs.push_back(Output::FetchEvidence { job, index, order, witness });
@@ -108,7 +108,7 @@ impl Machine {
         Ok(())
     }
 
-    fn check_opened(&self, (id, index): TaskKey) -> Result<(), Rejected> {
+    fn check_opened(&self, TaskKey { job: id, index }: TaskKey) -> Result<(), Rejected> {
         let job = self.jobs.get(&id).ok_or(Rejected::UnknownJob(id))?;
         job.tally(index).map(|_| ()).ok_or(Rejected::UnknownTask { job: id, index })
     }

@@ -40,7 +40,7 @@ impl Machine {
         let Some(operator) = self.roster.get(&worker).map(|known| Arc::clone(&known.operator)) else {
             return;
         };
-        let leased = self.jobs.lease(task, (worker, operator), placement, now_ms, &mut self.outputs);
+        let leased = self.jobs.lease(task, worker, operator, placement, now_ms, &mut self.outputs);
         let Some((replica, weight)) = leased else { return };
         self.roster.add_lease(&worker, replica, weight);
         self.charge(&replica, Usage::Leased, now_ms);
@@ -86,7 +86,7 @@ impl Machine {
     /// Cancels the outstanding replicas that match the predicate.
     pub(super) fn cancel_where(&mut self, task: TaskKey, should_cancel: impl Fn(&IssuedReplica) -> bool) {
         let Some(tally) = self.jobs.tally(task) else { return };
-        let (job, index) = task;
+        let TaskKey { job, index } = task;
         let id = tally.terms().id;
         let cancelled = tally.outstanding().filter(|(_, issued)| should_cancel(issued));
         let cancelled: Vec<_> = cancelled.map(|(number, issued)| (number, issued.worker)).collect();
@@ -255,7 +255,7 @@ impl Machine {
         if is_answered && !is_won {
             let verdict = tally.exhausted_verdict();
             self.exhaust(task, verdict);
-            return self.end_if_done(task.0);
+            return self.end_if_done(task.job);
         }
         self.jobs.remove_vacancy(task);
         if is_won {

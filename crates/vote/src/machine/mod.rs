@@ -32,7 +32,7 @@ use record::{
 use wire::{ballot::ReplicaId, identity::NodeId, ids::JobId, limits::WORKERS_MAX, status::JobProgress};
 
 use crate::{
-    input::{Input, Output, OutputQueue, Rejected},
+    input::{Input, Output, OutputQueue, Rejected, TaskKey},
     jobs::{self, Job, Jobs},
     liveness::LivenessConfig,
     rng::ScheduleRng,
@@ -247,13 +247,15 @@ impl Machine {
                 self.replica_failed(worker, replica, reason, now_ms)?;
             }
             Input::Heartbeat { worker, in_progress } => self.heartbeat(worker, &in_progress, now_ms)?,
-            Input::OutcomeHeld { job, index } => self.outcome_held((job, index), now_ms)?,
+            Input::OutcomeHeld { job, index } => self.outcome_held(TaskKey { job, index }, now_ms)?,
             Input::OutcomeWithheld { job, index, worker } => {
-                self.outcome_withheld((job, index), worker)?;
+                self.outcome_withheld(TaskKey { job, index }, worker)?;
             }
-            Input::EvidenceHeld { job, index, prover } => self.evidence_held((job, index), prover, now_ms)?,
+            Input::EvidenceHeld { job, index, prover } => {
+                self.evidence_held(TaskKey { job, index }, prover, now_ms)?
+            }
             Input::EvidenceWithheld { job, index, prover } => {
-                self.evidence_withheld((job, index), prover, now_ms)?;
+                self.evidence_withheld(TaskKey { job, index }, prover, now_ms)?;
             }
             Input::CorrectionAcknowledged { worker, replica, digest } => {
                 self.correction_acknowledged(worker, replica, digest, now_ms)?;
@@ -274,10 +276,10 @@ impl Machine {
     /// answered with a cancellation.
     fn is_about_settled(&mut self, input: &Input) -> Result<bool, Rejected> {
         if let Input::OutcomeHeld { job, index } | Input::OutcomeWithheld { job, index, .. } = input {
-            return Ok(self.jobs.is_settled((*job, *index)));
+            return Ok(self.jobs.is_settled(TaskKey { job: *job, index: *index }));
         }
         let Some((worker, replica)) = replica_of(input) else { return Ok(false) };
-        if !self.jobs.is_settled((replica.job, replica.index)) {
+        if !self.jobs.is_settled(TaskKey { job: replica.job, index: replica.index }) {
             return Ok(false);
         }
         self.check_known(&worker)?;

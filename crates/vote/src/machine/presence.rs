@@ -8,7 +8,7 @@ use wire::{domain::Engine, identity::NodeId};
 
 use super::Machine;
 use crate::{
-    input::{Output, Rejected},
+    input::{Output, Rejected, TaskKey},
     roster::{ENGINES, Offer},
 };
 
@@ -36,7 +36,7 @@ impl Machine {
     pub(super) fn stand_by(&mut self, id: NodeId, now_ms: u64) {
         self.roster.expect_inventory(&id);
         self.free_leases_of(id, now_ms);
-        for (job, _) in self.settlement.leave(&id, &mut self.jobs, &mut self.roster) {
+        for TaskKey { job, index: _ } in self.settlement.leave(&id, &mut self.jobs, &mut self.roster) {
             self.end_if_done(job);
         }
         self.schedule.recheck_lapsed();

@@ -23,8 +23,8 @@ impl Machine {
     /// Keeps a vacancy on a decided task whose outcome must be recomputed. Marks the outcome as lost when all
     /// attempts are used up.
     pub(super) fn recompute_outcome(&mut self, task: TaskKey) {
-        let Some(job) = self.jobs.get(&task.0) else { return };
-        let Some(tally) = job.tally(task.1) else { return };
+        let Some(job) = self.jobs.get(&task.job) else { return };
+        let Some(tally) = job.tally(task.index) else { return };
         let is_missing = tally.decision().is_some_and(|decision| decision.rerun && !decision.held);
         if is_missing && tally.vacant_seats() > 0 && !job.state().is_over() {
             self.schedule.post(task, &mut self.jobs);
@@ -37,17 +37,17 @@ impl Machine {
 
     pub(super) fn lose_outcome(&mut self, task: TaskKey) {
         self.settlement.mark_lost(task, &mut self.jobs, &mut self.roster);
-        self.end_if_done(task.0);
+        self.end_if_done(task.job);
     }
 
     pub(super) fn outcome_held(&mut self, task: TaskKey, now_ms: u64) -> Result<(), Rejected> {
         self.check_decided(task)?;
         self.mark_held(task, now_ms);
-        self.end_if_done(task.0);
+        self.end_if_done(task.job);
         Ok(())
     }
 
-    fn check_decided(&self, (id, index): TaskKey) -> Result<(), Rejected> {
+    fn check_decided(&self, TaskKey { job: id, index }: TaskKey) -> Result<(), Rejected> {
         let job = self.jobs.get(&id).ok_or(Rejected::UnknownJob(id))?;
         let decision = job.tally(index).and_then(Tally::decision);
         decision.map(|_| ()).ok_or(Rejected::UnknownTask { job: id, index })
@@ -74,7 +74,7 @@ impl Machine {
         Ok(())
     }
 
-    fn is_unheld(&self, (id, index): TaskKey) -> bool {
+    fn is_unheld(&self, TaskKey { job: id, index }: TaskKey) -> bool {
         self.jobs.get(&id).is_some_and(|job| job.unheld.contains(&index))
     }
 
@@ -83,7 +83,8 @@ impl Machine {
     pub(super) fn late_ballot(
         &mut self,
         task: TaskKey,
-        (worker, digest): (NodeId, Digest),
+        worker: NodeId,
+        digest: Digest,
         outcome_held: bool,
         now_ms: u64,
     ) {
@@ -95,7 +96,7 @@ impl Machine {
             self.settlement.dissent(task, worker, jobs, roster, outputs, now_ms);
         } else if !decision.held && outcome_held {
             self.mark_held(task, now_ms);
-            self.end_if_done(task.0);
+            self.end_if_done(task.job);
         } else if !decision.held {
             self.fetch_outcome(task);
         }
@@ -110,11 +111,10 @@ impl Machine {
     ) -> Result<(), Rejected> {
         self.check_known(&worker)?;
         let task = task_of(&replica);
-        let ack = (worker, digest);
-        if self.settlement.acknowledge(task, ack, &mut self.jobs, &mut self.roster, now_ms)? {
-            let record = Record::Corrected { job: task.0, index: task.1, worker, accepted: digest };
+        if self.settlement.acknowledge(task, worker, digest, &mut self.jobs, &mut self.roster, now_ms)? {
+            let record = Record::Corrected { job: task.job, index: task.index, worker, accepted: digest };
             self.append(record);
-            self.end_if_done(task.0);
+            self.end_if_done(task.job);
         }
         Ok(())
     }
@@ -122,14 +122,14 @@ impl Machine {
     /// Stops the job from waiting for a correction that was not acknowledged in time.
     pub(super) fn on_correction_timer(&mut self, task: TaskKey, worker: &NodeId, now_ms: u64) {
         if Settlement::expire_correction(task, worker, &mut self.jobs, &mut self.roster, now_ms) {
-            self.end_if_done(task.0);
+            self.end_if_done(task.job);
         }
     }
 
     /// Handles an accepted outcome that no holder delivered in time: asks a present winner again, or has the
     /// outcome recomputed.
     pub(super) fn on_outcome_timer(&mut self, task: TaskKey) {
-        if self.is_unheld(task) && self.jobs.get(&task.0).is_some_and(|job| !job.state().is_over()) {
+        if self.is_unheld(task) && self.jobs.get(&task.job).is_some_and(|job| !job.state().is_over()) {
             self.fetch_outcome(task);
         }
     }

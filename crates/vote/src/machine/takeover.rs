@@ -14,7 +14,7 @@ use wire::{ballot::CountedBallot, identity::NodeId, ids::JobId};
 
 use super::Machine;
 use crate::{
-    input::{TaskTerms, Tasks},
+    input::{TaskKey, TaskTerms, Tasks},
     tally::Tally,
 };
 
@@ -172,10 +172,10 @@ impl Machine {
 
     fn restore_task(&mut self, unsettled: UnsettledTask, now_ms: u64) {
         let UnsettledTask { decided, decided_ms, terms, late, uncorrected, is_held } = unsettled;
-        let task = (decided.job, decided.index);
+        let task = TaskKey { job: decided.job, index: decided.index };
         let Some(job) = self.jobs.get_mut(&decided.job) else { return };
         let rules = job.rules(&terms, 0);
-        let mut tally = Tally::restored(terms, rules, (&decided, decided_ms.min(now_ms)), late, &uncorrected);
+        let mut tally = Tally::restored(terms, rules, &decided, decided_ms.min(now_ms), late, &uncorrected);
         if let Some(decision) = tally.decision_mut() {
             decision.held = is_held;
             job.unheld.extend((!is_held).then_some(decided.index));

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ::job::task::Weight;
 use record::{
     ledger::Record,
-    verdict::{TaskCertificate, Verdict},
+    verdict::{AcceptedTask, TaskCertificate, Verdict},
 };
 use wire::{
     ballot::{AuthenticBallot, CountedBallot},
@@ -55,8 +55,8 @@ impl Machine {
         }
         self.charge(&replica, Usage::Finished { compute_us }, now_ms);
         self.end_lease(&replica, &worker);
-        let Some(job) = self.jobs.get_mut(&task.0) else { return Ok(()) };
-        let Some(tally) = job.tallies.get_mut(&task.1) else { return Ok(()) };
+        let Some(job) = self.jobs.get_mut(&task.job) else { return Ok(()) };
+        let Some(tally) = job.tallies.get_mut(&task.index) else { return Ok(()) };
         let was_open = tally.is_open();
         let was_disputed = tally.was_disputed();
         let weight = tally.terms().weight;
@@ -65,17 +65,17 @@ impl Machine {
         job.open_disputes += u64::from(was_open && tally.was_disputed() && !was_disputed);
         self.roster.note_pace(&worker, weight, compute_us);
         if self.config.reassigns_stragglers {
-            self.jobs.note_age(task.0, age_ms, now_ms);
+            self.jobs.note_age(task.job, age_ms, now_ms);
         }
         if let Some(late) = late {
             if effect != CastEffect::Repeated {
                 self.append(Record::Late(late));
-                self.suspects.insert((worker, Some(task.0)));
+                self.suspects.insert((worker, Some(task.job)));
             }
             self.outputs.push_back(Output::Counted { worker, replica });
         }
         if effect == CastEffect::Counted && !was_open && order.is_none() {
-            self.late_ballot(task, (worker, digest), outcome_held, now_ms);
+            self.late_ballot(task, worker, digest, outcome_held, now_ms);
         }
         self.evaluate(task, now_ms);
         Ok(())
@@ -86,13 +86,13 @@ impl Machine {
         let Some(tally) = self.jobs.tally(task) else { return };
         if !tally.is_open() {
             self.recompute_outcome(task);
-            return self.end_if_done(task.0);
+            return self.end_if_done(task.job);
         }
         match self.count(task) {
             CountResult::Won(digest) => return self.decide(task, digest, now_ms),
             CountResult::Hopeless => {
                 self.exhaust(task, Verdict::Undecided);
-                return self.end_if_done(task.0);
+                return self.end_if_done(task.job);
             }
             CountResult::NeedsSeats(more) => {
                 if let Some(tally) = self.jobs.tally_mut(task) {
@@ -108,7 +108,7 @@ impl Machine {
         if tally.is_spent() || self.should_fall_back(tally) {
             let verdict = tally.exhausted_verdict();
             self.exhaust(task, verdict);
-            return self.end_if_done(task.0);
+            return self.end_if_done(task.job);
         }
         if tally.vacant_seats() > 0 {
             self.schedule.pardon_if_stuck(task, &mut self.jobs, &self.roster);
@@ -119,9 +119,10 @@ impl Machine {
     }
 
     fn decide(&mut self, task: TaskKey, accepted: Digest, now_ms: u64) {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
         let Some(tally) = job.tallies.get_mut(&index) else { return };
+        assert!(tally.is_open(), "a task has one verdict");
         let dissenters: Vec<_> = tally
             .ballots()
             .iter()
@@ -161,9 +162,10 @@ impl Machine {
     /// Ends a task without a winner.
     pub(super) fn exhaust(&mut self, task: TaskKey, verdict: Verdict) {
         self.cancel_outstanding(task);
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
         let Some(tally) = job.tallies.get_mut(&index) else { return };
+        assert!(tally.is_open(), "a task has one verdict");
         self.settlement.clear_holders(task, tally);
         tally.state = TallyState::Exhausted(verdict.clone());
         job.vacancies.remove(index);
@@ -173,9 +175,11 @@ impl Machine {
 
     /// Records and announces a verdict.
     fn record_verdict(&mut self, task: TaskKey, verdict: Verdict) {
-        let (id, index) = task;
+        let TaskKey { job: id, index } = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
         let Some(tally) = job.tally(index) else { return };
+        assert!(!job.is_settled(index), "a settled task gets no second verdict");
+        assert!(!job.state.is_over(), "a finished job gets no verdict");
         let decided = tally.to_record(task, job.policy(), verdict.clone());
         job.decided += 1;
         if let Some(digest) = verdict.accepted() {
@@ -203,18 +207,18 @@ impl Machine {
     /// grace period.
     fn let_finish(&mut self, task: TaskKey, now_ms: u64) {
         let waits_for_all = self.config.awaits_all_workers;
-        let Some(job) = self.jobs.get(&task.0) else { return };
-        let Some(tally) = job.tally(task.1) else { return };
+        let Some(job) = self.jobs.get(&task.job) else { return };
+        let Some(tally) = job.tally(task.index) else { return };
         // Light tasks queue at their workers, so cancel these replicas if other tasks of the job need
         // workers.
         let frees_workers = tally.terms().weight == Weight::Light && job.wants_workers() && !waits_for_all;
         // Audits are always cancelled, because they yield no value.
         self.cancel_where(task, |issued| frees_workers || issued.audit.is_some());
-        let Some(job) = self.jobs.get_mut(&task.0) else { return };
-        if job.tally(task.1).is_none_or(|tally| tally.outstanding().next().is_none()) {
+        let Some(job) = self.jobs.get_mut(&task.job) else { return };
+        if job.tally(task.index).is_none_or(|tally| tally.outstanding().next().is_none()) {
             return;
         }
-        job.late.insert(task.1);
+        job.late.insert(task.index);
         if !waits_for_all {
             self.jobs.set_close_timer(task, now_ms);
         }
@@ -228,7 +232,7 @@ impl Machine {
             self.cancel_outstanding(task);
         }
         self.jobs.close(task);
-        self.end_if_done(task.0);
+        self.end_if_done(task.job);
     }
 
     /// Ends a job once all tasks are decided, no outcome is still to be fetched, no stage follows, and no replica or
@@ -266,6 +270,7 @@ impl Machine {
 
     fn end_job(&mut self, id: JobId, state: JobState) {
         let Some(job) = self.jobs.get_mut(&id) else { return };
+        assert!(state.is_over() && !job.state.is_over(), "a job ends once");
         job.end(state);
         self.append(Record::Over { job: id, state });
         self.outputs.push_back(Output::JobOver { job: id, state });
@@ -281,9 +286,9 @@ impl Machine {
         let tasks: Vec<_> = job.tallies.iter().map(|(index, tally)| (*index, tally.is_open())).collect();
         for (index, is_open) in tasks {
             if is_open {
-                self.exhaust((id, index), Verdict::Undecided);
+                self.exhaust(TaskKey { job: id, index }, Verdict::Undecided);
             } else {
-                self.cancel_outstanding((id, index));
+                self.cancel_outstanding(TaskKey { job: id, index });
             }
         }
         self.end_job(id, JobState::Abandoned);
@@ -297,7 +302,7 @@ impl Machine {
         for evicted in self.jobs.retain_finished(id) {
             let late = self.jobs.get(&evicted).map(|job| job.late.clone()).unwrap_or_default();
             for index in late {
-                self.cancel_outstanding((evicted, index));
+                self.cancel_outstanding(TaskKey { job: evicted, index });
             }
             if let Some(job) = self.jobs.remove(&evicted) {
                 self.settlement.remove_job(evicted, &job, &mut self.roster);
@@ -308,11 +313,15 @@ impl Machine {
     /// Returns the proof of an accepted task: the ballots that were counted before the verdict. Returns
     /// `None` for a settled task, because only the ledger has its ballots.
     pub fn certificate(&self, id: JobId, index: u64) -> Option<TaskCertificate> {
-        let tally = self.jobs.tally((id, index))?;
+        let tally = self.jobs.tally(TaskKey { job: id, index })?;
         let accepted = tally.decision()?.accepted;
         let ballots = tally.timely().cloned();
         let audits = tally.audits().iter().filter(|cast| !cast.late).map(|cast| cast.ballot.signed().clone());
         let quorum = tally.rules().acceptance.quorum;
-        Some(TaskCertificate::of((id, index, tally.terms().id), (accepted, quorum), ballots, audits))
+        Some(TaskCertificate::of(
+            AcceptedTask { job: id, index, task: tally.terms().id, accepted, quorum },
+            ballots,
+            audits,
+        ))
     }
 }

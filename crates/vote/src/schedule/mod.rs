@@ -149,14 +149,14 @@ impl Schedule {
     }
 
     /// Publishes a new or changed vacancy.
-    pub(crate) fn post(&mut self, (id, index): TaskKey, jobs: &mut Jobs) {
+    pub(crate) fn post(&mut self, TaskKey { job: id, index }: TaskKey, jobs: &mut Jobs) {
         let Some(job) = jobs.get_mut(&id) else { return };
         let Some(weight) = job.tally(index).map(|tally| tally.terms().weight) else { return };
         job.vacancies.insert(index, weight);
         let (queue, path) = queued(id, job);
         self.queues[queue].enqueue(&path, job.priority);
-        self.recheck_fillable((id, index));
-        self.offer(Offer::Task((id, index)), weight);
+        self.recheck_fillable(TaskKey { job: id, index });
+        self.offer(Offer::Task(TaskKey { job: id, index }), weight);
     }
 
     /// Queues an offer if an idle worker has capacity for this weight.
@@ -257,7 +257,7 @@ impl Schedule {
     /// Searches for a task for this worker. Marks the worker as idle if there is none.
     fn search(&mut self, id: NodeId, jobs: &mut Jobs, roster: &Roster, now_ms: u64) -> Option<Assignment> {
         let worker = roster.get(&id).filter(|worker| worker.has_any_capacity());
-        let found = worker.and_then(|worker| self.find((&id, worker), jobs, roster.electors(), now_ms));
+        let found = worker.and_then(|worker| self.find(&id, worker, jobs, roster.electors(), now_ms));
         if let Some((task, placement)) = found {
             return Some(Assignment { worker: id, task, placement, keeps_searching: false });
         }
@@ -271,23 +271,29 @@ impl Schedule {
     /// Returns a task that fits the worker, from the first job in queue order that has one.
     fn find(
         &mut self,
-        worker: (&NodeId, &Worker),
+        worker_id: &NodeId,
+        worker: &Worker,
         jobs: &mut Jobs,
         electors: u32,
         now_ms: u64,
     ) -> Option<(TaskKey, Placement)> {
         for (queue, weight) in QUEUES.into_iter().enumerate() {
             let waiting = self.queues[queue].waiting().take(2).count();
-            if waiting == 0 || !worker.1.has_capacity(weight) {
+            if waiting == 0 || !worker.has_capacity(weight) {
                 continue;
             }
             // Workers that finish in lockstep could each stay with one job, and no task would reach its
             // quorum. So a worker that is far ahead in the first job joins the open tasks of later jobs
             // before it opens more.
-            let small_lead = (waiting > 1).then(|| 4 * (worker.1.leases.len() + 1));
+            let small_lead = (waiting > 1).then(|| 4 * (worker.leases.len() + 1));
             for ahead_max in small_lead.into_iter().chain([VACANCIES_MAX]) {
-                let found =
-                    self.find_in(queue, worker, jobs, Search { electors, ahead_max, may_open: true, now_ms });
+                let found = self.find_in(
+                    queue,
+                    worker_id,
+                    worker,
+                    jobs,
+                    Search { electors, ahead_max, may_open: true, now_ms },
+                );
                 if found.is_some() {
                     return found;
                 }
@@ -299,7 +305,8 @@ impl Schedule {
     fn find_in(
         &mut self,
         queue: usize,
-        worker: (&NodeId, &Worker),
+        worker_id: &NodeId,
+        worker: &Worker,
         jobs: &mut Jobs,
         mut search: Search,
     ) -> Option<(TaskKey, Placement)> {
@@ -313,10 +320,10 @@ impl Schedule {
                 continue;
             };
             let mut newly_opened = Vec::new();
-            let fit = job.find(worker, search, &mut self.rng, &mut newly_opened);
-            opened.extend(newly_opened.into_iter().map(|index| (id, index)));
+            let fit = job.find(worker_id, worker, search, &mut self.rng, &mut newly_opened);
+            opened.extend(newly_opened.into_iter().map(|index| TaskKey { job: id, index }));
             if let Some((index, placement)) = fit {
-                found = Some((path, (id, index), placement));
+                found = Some((path, TaskKey { job: id, index }, placement));
                 break;
             }
             if search.ahead_max < VACANCIES_MAX && job.is_ahead(search) {
@@ -351,7 +358,7 @@ impl Schedule {
         let pools = match offer {
             Offer::Task(task) => jobs
                 .tally(task)
-                .filter(|_| jobs.has_vacancy(task) && jobs.get(&task.0).is_some_and(Job::wants_workers))
+                .filter(|_| jobs.has_vacancy(task) && jobs.get(&task.job).is_some_and(Job::wants_workers))
                 .map(|tally| PoolMask::capable_of(tally.engines_wanted(), tally.terms().weight)),
             Offer::Job(id) => jobs
                 .get(&id)
@@ -494,11 +501,12 @@ mod tests {
         loop {
             match schedule.next(jobs, roster, 0) {
                 Next::Assign(Assignment { worker: id, task, placement, keeps_searching }) => {
-                    let seat = (id, Arc::clone(&roster.get(&id).unwrap().operator));
-                    let (replica, weight) = jobs.lease(task, seat, placement, 0, &mut outputs).unwrap();
+                    let operator = Arc::clone(&roster.get(&id).unwrap().operator);
+                    let (replica, weight) =
+                        jobs.lease(task, id, operator, placement, 0, &mut outputs).unwrap();
                     roster.add_lease(&id, replica, weight);
                     schedule.assigned(id, task, keeps_searching, jobs, roster);
-                    seated.push((task.1, id));
+                    seated.push((task.index, id));
                 }
                 Next::Continue => {}
                 Next::Done => return seated,
@@ -536,14 +544,19 @@ mod tests {
         let idle = (0..4).map(worker).find(|id| seated.iter().all(|(_, seated)| seated != id)).unwrap();
         assert!(seat(&mut schedule, &mut jobs, &mut roster).is_empty(), "nothing happened");
 
-        let (number, lost) =
-            jobs.tally((JOB, 0)).unwrap().outstanding().next().map(|(n, i)| (n, i.worker)).unwrap();
-        let task = jobs.tally((JOB, 0)).unwrap().terms().id;
+        let (number, lost) = jobs
+            .tally(TaskKey { job: JOB, index: 0 })
+            .unwrap()
+            .outstanding()
+            .next()
+            .map(|(n, i)| (n, i.worker))
+            .unwrap();
+        let task = jobs.tally(TaskKey { job: JOB, index: 0 }).unwrap().terms().id;
         let replica = wire::ballot::ReplicaId { job: JOB, index: 0, task, number };
-        jobs.tally_mut((JOB, 0)).unwrap().note_expired(lost);
+        jobs.tally_mut(TaskKey { job: JOB, index: 0 }).unwrap().note_expired(lost);
         let weight = jobs.end_lease(&replica).unwrap();
         roster.end_lease(&lost, &replica, weight);
-        schedule.post((JOB, 0), &mut jobs);
+        schedule.post(TaskKey { job: JOB, index: 0 }, &mut jobs);
         assert_eq!(seat(&mut schedule, &mut jobs, &mut roster), [(0, idle)]);
     }
 
@@ -555,7 +568,7 @@ mod tests {
             let mut roster = fixtures::roster(2);
             assert_eq!(seat(&mut schedule, &mut jobs, &mut roster).len(), 2);
             let unfillable = schedule.take_unfillable(&jobs, &roster);
-            assert_eq!(unfillable, if is_closed { vec![(JOB, 0)] } else { vec![] });
+            assert_eq!(unfillable, if is_closed { vec![TaskKey { job: JOB, index: 0 }] } else { vec![] });
         }
     }
 }

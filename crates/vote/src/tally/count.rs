@@ -73,6 +73,11 @@ impl Tally {
         let mut fewest_more = None;
         for (digest, agreeing) in self.digests() {
             if self.rules.acceptance.check_majority(&digest, self.computed(), remaining).is_ok() {
+                // The digest keeps its majority even if every ballot that may still arrive is against it.
+                assert!(
+                    agreeing >= self.rules.acceptance.quorum && 2 * agreeing > seats,
+                    "a winner has a majority"
+                );
                 return CountResult::Won(digest);
             }
             let for_votes =

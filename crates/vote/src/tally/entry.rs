@@ -13,7 +13,12 @@ use super::{CastBallot, Correction, Decision, Tally, TallyRules, TallyState, tri
 use crate::input::{TaskKey, TaskTerms};
 
 impl Tally {
-    pub(crate) fn to_record(&self, (job, index): TaskKey, policy: &Policy, verdict: Verdict) -> Decided {
+    pub(crate) fn to_record(
+        &self,
+        TaskKey { job, index }: TaskKey,
+        policy: &Policy,
+        verdict: Verdict,
+    ) -> Decided {
         let counted = |cast: &CastBallot| CountedBallot {
             ballot: cast.ballot.signed().clone(),
             compute_us: cast.compute_us,
@@ -45,7 +50,8 @@ impl Tally {
     pub(crate) fn restored(
         terms: TaskTerms,
         rules: TallyRules,
-        (record, decided_ms): (&Decided, u64),
+        record: &Decided,
+        decided_ms: u64,
         late: Vec<CountedBallot>,
         uncorrected: &[NodeId],
     ) -> Self {

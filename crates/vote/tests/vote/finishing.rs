@@ -25,7 +25,8 @@ fn leased(cluster: &VoteCluster, id: NodeId) -> (ReplicaId, Formula) {
 }
 
 /// Makes the late worker cast a wrong ballot and accept corrections from then on.
-fn answer_wrongly(cluster: &mut VoteCluster, id: NodeId, (replica, formula): (ReplicaId, Formula)) {
+fn answer_wrongly(cluster: &mut VoteCluster, id: NodeId, lease: (ReplicaId, Formula)) {
+    let (replica, formula) = lease;
     cluster.worker(id).behaviour = FakeBehaviour::Lies(3);
     let ballot = cluster.ballot(id, replica, formula, lie(replica.index, 3));
     cluster.cast(ballot).expect("late ballots are accepted");
