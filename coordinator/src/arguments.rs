@@ -120,7 +120,7 @@ pub struct Serve {
     #[arg(long, env = "QUORATE_KEEP", default_value = "20GB", value_name = "ROOM")]
     pub keep: ByteSize,
     /// Serve the cluster's web page and HTTP API at this address; needs `quorate-gateway` next to this
-    /// program
+    /// executable
     #[arg(long, value_name = "IP:PORT", conflicts_with = "standby_of")]
     pub http: Option<SocketAddr>,
     /// Share a ledger with other coordinators, so that the cluster survives the loss of one. Takes a token

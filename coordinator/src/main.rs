@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use coordinator::{
     arguments::CoordinatorArgs,
-    commands::{self, PROGRAM},
+    commands::{self, EXECUTABLE},
 };
 
 /// The system allocator is slow when many small values are allocated on one thread and freed on another.
@@ -14,7 +14,7 @@ use coordinator::{
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    cli::run(&PROGRAM, |arguments: CoordinatorArgs| {
+    cli::run(&EXECUTABLE, |arguments: CoordinatorArgs| {
         commands::block_on(arguments.command).unwrap_or_else(|error| {
             cli::eprintln!("error: {error}");
             error.exit_code()

@@ -30,7 +30,7 @@ mod watch;
 
 use std::{io, process::ExitCode};
 
-use cli::{ProgramInfo, paths};
+use cli::{ExecutableInfo, paths};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::{
@@ -38,8 +38,8 @@ use crate::{
     exit::{CommandError, DONE},
 };
 
-/// The program's settings table and default settings.
-pub const PROGRAM: ProgramInfo = ProgramInfo {
+/// The executable's settings table and default settings.
+pub const EXECUTABLE: ExecutableInfo = ExecutableInfo {
     table: "coordinator",
     log: "warn",
     computed_default: |key| (key == "state_dir").then(|| paths::state("coordinator").display().to_string()),
@@ -137,7 +137,7 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Open { job } => gateway::open(job.as_deref()).await,
         CoordinatorCommand::Top(reach) => gateway::top(&reach).await,
         CoordinatorCommand::Completions { shell } => {
-            print!("{}", PROGRAM.completions::<CoordinatorArgs>(shell));
+            print!("{}", EXECUTABLE.completions::<CoordinatorArgs>(shell));
             Ok(ExitCode::from(DONE))
         }
     }

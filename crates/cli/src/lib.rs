@@ -29,7 +29,7 @@ pub use address::{Address, AddressError, parse_address};
 pub use certificates::{IncompleteTlsArgs, TlsArgs};
 pub use name::parse_name;
 pub use signal::{Signal, interrupted, interrupted_again, next_signal};
-pub use start::{ProgramInfo, run};
+pub use start::{ExecutableInfo, run};
 
 /// The commented default configuration file, which lists every setting of coordinator and worker with its default.
 pub const DEFAULT_CONFIG: &str = include_str!("config.toml");

@@ -1,5 +1,5 @@
-//! Starts a program: merges the command line, the environment and the configuration file into its arguments,
-//! and sets up logging.
+//! Starts an executable: merges the command line, the environment and the configuration file into its
+//! arguments, and sets up logging.
 
 use std::{any::TypeId, borrow::Cow, ffi::OsString, path::PathBuf, process::ExitCode};
 
@@ -17,10 +17,10 @@ use crate::{
     output, paths, print_config, secret, settings,
 };
 
-/// The static description of a program.
+/// The static description of an executable.
 #[derive(Debug, Clone, Copy)]
-pub struct ProgramInfo {
-    /// The program's table in the configuration file: `coordinator` or `worker`.
+pub struct ExecutableInfo {
+    /// The executable's table in the configuration file: `coordinator` or `worker`.
     pub table: &'static str,
     /// The default log filter.
     pub log: &'static str,
@@ -28,7 +28,7 @@ pub struct ProgramInfo {
     pub computed_default: fn(&str) -> Option<String>,
 }
 
-// The arguments common to both programs. Not a doc comment, because clap would print that as the program's
+// The arguments common to both executables. Not a doc comment, because clap would print that as the executable's
 // description.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Settings and logs")]
@@ -86,8 +86,8 @@ impl StartError {
     }
 }
 
-impl ProgramInfo {
-    /// Builds the complete clap command from the program's own arguments `A` and the common ones.
+impl ExecutableInfo {
+    /// Builds the complete clap command from the executable's own arguments `A` and the common ones.
     pub fn command<A: CommandFactory>(&self) -> Command {
         let command = CommonArgs::augment_args(A::command()).after_help(exit::help());
         with_home_expansion(command.mut_arg("log", |arg| arg.default_value(self.log)))
@@ -116,11 +116,11 @@ fn with_home_expansion(command: Command) -> Command {
 /// Reads the command line, the environment and the configuration file, starts logging and calls `run` with
 /// the arguments. Skips `run` if the user only asked to print the configuration. Returns the exit code.
 pub fn run<A: CommandFactory + FromArgMatches>(
-    program: &ProgramInfo,
+    executable: &ExecutableInfo,
     run: impl FnOnce(A) -> ExitCode,
 ) -> ExitCode {
     paths::keep_temporary_files_on_disk();
-    let code = match start(program, &std::env::args_os().collect::<Vec<_>>()) {
+    let code = match start(executable, &std::env::args_os().collect::<Vec<_>>()) {
         Ok(Some(arguments)) => run(arguments),
         Ok(None) => ExitCode::SUCCESS,
         Err(error) => error.report(),
@@ -129,10 +129,10 @@ pub fn run<A: CommandFactory + FromArgMatches>(
 }
 
 fn start<A: CommandFactory + FromArgMatches>(
-    program: &ProgramInfo,
+    executable: &ExecutableInfo,
     arguments: &[OsString],
 ) -> Result<Option<A>, StartError> {
-    let command = program.command::<A>();
+    let command = executable.command::<A>();
     // Printing the configuration needs no subcommand or required arguments.
     let relaxed = relaxed(settings::ignore_empty_env(command.clone()));
     if let Ok(matches) = relaxed.try_get_matches_from(arguments) {
@@ -142,7 +142,7 @@ fn start<A: CommandFactory + FromArgMatches>(
             return Ok(None);
         }
         if common.print_config {
-            print_config(program, &command, &matches, common.config)?;
+            print_config(executable, &command, &matches, common.config)?;
             return Ok(None);
         }
     }
@@ -150,7 +150,7 @@ fn start<A: CommandFactory + FromArgMatches>(
     let matches = settings::ignore_empty_env(command.clone()).try_get_matches_from(arguments);
     let matches = matches.map_err(|error| with_synonym(error, &command))?;
     let location = config_location(CommonArgs::from_arg_matches(&matches)?.config);
-    let matches = match config_file::read(&location, program.table, &settings::of(&command))? {
+    let matches = match config_file::read(&location, executable.table, &settings::of(&command))? {
         Some(file) => {
             let command = settings::with_defaults(command, &file.values);
             settings::ignore_empty_env(command).try_get_matches_from(arguments)?
@@ -199,25 +199,25 @@ fn config_location(named: Option<OsString>) -> ConfigLocation {
 }
 
 fn print_config(
-    program: &ProgramInfo,
+    executable: &ExecutableInfo,
     command: &Command,
     matches: &clap::ArgMatches,
     named: Option<OsString>,
 ) -> Result<(), FileError> {
     let settings = settings::of(command);
     let location = config_location(named);
-    let file = config_file::read(&location, program.table, &settings)?;
-    let (path, label) = match (&location, &file) {
-        (ConfigLocation::Explicit(path) | ConfigLocation::Standard(path), Some(_)) => {
-            (Some(path), path.display().to_string())
-        }
-        (ConfigLocation::Explicit(path) | ConfigLocation::Standard(path), None) => {
-            (None, format!("{} (not there)", path.display()))
-        }
-        (ConfigLocation::Disabled, _) => (None, "(none)".to_owned()),
+    let file = config_file::read(&location, executable.table, &settings)?;
+    let path = match &location {
+        ConfigLocation::Explicit(path) | ConfigLocation::Standard(path) => Some(path.as_path()),
+        ConfigLocation::Disabled => None,
     };
-    let both = path.map(PathBuf::as_path).zip(file.as_ref());
-    let table = print_config::render(&settings, matches, both, program.computed_default);
+    let label = match path {
+        Some(path) if file.is_some() => path.display().to_string(),
+        Some(path) => format!("{} (not there)", path.display()),
+        None => "(none)".to_owned(),
+    };
+    let both = path.zip(file.as_ref());
+    let table = print_config::render(&settings, matches, both, executable.computed_default);
     crate::print!("configuration file: {label}\n\n{table}");
     Ok(())
 }

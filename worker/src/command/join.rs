@@ -4,7 +4,7 @@
 use std::{process::ExitCode, sync::Arc, time::Duration};
 
 use cli::{
-    IncompleteTlsArgs, ProgramInfo, Signal,
+    ExecutableInfo, IncompleteTlsArgs, Signal,
     exit::{BROKEN, FILES, NEITHER, REFUSED},
     interrupted_again,
     known_coordinators::KnownCoordinators,
@@ -38,7 +38,7 @@ use crate::{
 };
 
 /// The worker's settings table and log level, and the defaults that are computed at run time.
-pub(crate) const PROGRAM: ProgramInfo = ProgramInfo {
+pub(crate) const EXECUTABLE: ExecutableInfo = ExecutableInfo {
     table: "worker",
     log: "info",
     computed_default: |key| match key {
@@ -123,7 +123,7 @@ pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitErro
         Some(WorkerCommand::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),
         Some(WorkerCommand::Bench(arguments)) => Ok(bench::run(&arguments)?),
         Some(WorkerCommand::Completions { shell }) => {
-            print!("{}", PROGRAM.completions::<WorkerArguments>(shell));
+            print!("{}", EXECUTABLE.completions::<WorkerArguments>(shell));
             Ok(ExitCode::SUCCESS)
         }
         None => join(arguments.join),

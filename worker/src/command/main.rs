@@ -13,7 +13,7 @@ use std::process::ExitCode;
 
 use worker::machine::memory;
 
-use join::PROGRAM;
+use join::EXECUTABLE;
 
 /// Many small values are allocated on one thread and freed on another, which is slow in the system allocator.
 /// With mimalloc, single checks use about 10% less CPU time.
@@ -22,7 +22,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     memory::reexec_if_memory_limited();
-    cli::run(&PROGRAM, |arguments| {
+    cli::run(&EXECUTABLE, |arguments| {
         join::run(arguments).unwrap_or_else(|error| {
             eprintln!("error: {error}");
             error.exit_code()
