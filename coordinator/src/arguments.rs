@@ -9,7 +9,7 @@ use std::{
 };
 
 use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum};
-use cli::{Address, byte_size::ByteSize, parse_address, parse_name};
+use cli::{Address, CommandGroup, byte_size::ByteSize, parse_address, parse_name};
 use client::reach::COORDINATOR_HEADING;
 pub use client::reach::{Reach, StateDir};
 use job::{
@@ -27,66 +27,35 @@ pub struct CoordinatorArgs {
     pub command: CoordinatorCommand,
 }
 
+/// The titles in `--help`. A command belongs to the group in which it stands in [`CoordinatorCommand`].
+pub const COMMAND_GROUPS: &[CommandGroup] = &[
+    CommandGroup { title: "Find something out", first: "submit" },
+    CommandGroup { title: "Follow and manage jobs", first: "status" },
+    CommandGroup { title: "Run a cluster", first: "serve" },
+    CommandGroup { title: "Manage workers and clients", first: "workers" },
+    CommandGroup { title: "Agree on small values", first: "propose" },
+    CommandGroup { title: "Study the vote", first: "simulate" },
+    CommandGroup { title: "Get help", first: "completions" },
+];
+
 #[derive(Debug, Subcommand)]
 pub enum CoordinatorCommand {
-    /// Run a coordinator for workers and clients to connect to
-    Serve(Serve),
     /// Run a job to completion and write its results
     Submit(Submit),
-    /// Follow a running job and write its results, or follow agreed values
-    Watch(WatchArgs),
-    /// List the ready-made jobs, or print one
-    Example(Example),
-    /// Check that a job can run and estimate its memory and time; a job's program runs its first task twice
-    Check(Check),
     /// Ask whether an expression is true: exit code 0 for true, 1 for false, 2 for anything else
     Ask(Ask),
-    /// List the jobs of a coordinator
-    Status(Status),
-    /// List the workers of a coordinator
-    Workers(Query),
-    /// List the clients that a coordinator admits
-    Clients(Query),
-    /// List or manage the coordinators that share the ledger
-    Members(MembersArgs),
-    /// Remove disconnected workers from the list; a worker that reconnects is listed again
-    Remove(Remove),
-    /// Let a worker finish its tasks, and give it no new ones until `readmit`
-    Drain(OneWorker),
-    /// Give tasks again to a drained or quarantined worker
-    Readmit(OneWorker),
-    /// Set a client's share of the workers' time
-    Share(Share),
-    /// Write the results of a finished job
-    Result(ResultArgs),
     /// Verify a certificate offline, or have a cluster verify a file of digits: exit code 0 if it holds, 1 if not
     Verify(Verify),
-    /// Stop one or more jobs
-    Abandon(Abandon),
-    /// Free the workers of a job until `resume`; decided tasks stay decided
-    Pause(OneJob),
-    /// Resume a paused job
-    Resume(OneJob),
-    /// Remove the value of a finished job; its report and certificate are kept
-    Forget(Forget),
-    /// Print a join token for a worker (or, with --client, for a client)
-    Token(TokenArgs),
-    /// Permanently ban the key of a worker or client
-    Revoke(Revoke),
-    /// Have the cluster agree on a small value and store it under a key
-    Propose(Propose),
-    /// Print the value that the cluster agreed on for a key
-    Get(Get),
-    /// Delete a key and its agreed value
-    Delete(Delete),
-    /// Verify, show or export a coordinator's ledger
-    Ledger(LedgerArgs),
-    /// Copy a coordinator's state to a new directory, even while it runs
-    Backup(Backup),
-    /// Run a benchmark
-    Bench(BenchArgs),
-    /// Simulate the vote with lying workers and a bad network: show rounds, or run a campaign
-    Simulate(Simulate),
+    /// Check that a job can run and estimate its memory and time; a job's program runs its first task twice
+    Check(Check),
+    /// List the ready-made jobs, or print one
+    Example(Example),
+    /// List the jobs of a coordinator
+    Status(Status),
+    /// Follow a running job and write its results, or follow agreed values
+    Watch(WatchArgs),
+    /// Write the results of a finished job
+    Result(ResultArgs),
     /// Open the cluster's web page, served by `coordinator serve --http`, in the browser
     Open {
         /// Open the page of this job, given by its name or id
@@ -94,6 +63,48 @@ pub enum CoordinatorCommand {
     },
     /// Show a live view of jobs, workers and coordinators in this terminal
     Top(Reach),
+    /// Free the workers of a job until `resume`; decided tasks stay decided
+    Pause(OneJob),
+    /// Resume a paused job
+    Resume(OneJob),
+    /// Stop one or more jobs
+    Abandon(Abandon),
+    /// Remove the value of a finished job; its report and certificate are kept
+    Forget(Forget),
+    /// Run a coordinator for workers and clients to connect to
+    Serve(Serve),
+    /// Print a join token for a worker (or, with --client, for a client)
+    Token(TokenArgs),
+    /// List or manage the coordinators that share the ledger
+    Members(MembersArgs),
+    /// Copy a coordinator's state to a new directory, even while it runs
+    Backup(Backup),
+    /// Verify, show or export a coordinator's ledger
+    Ledger(LedgerArgs),
+    /// List the workers of a coordinator
+    Workers(Query),
+    /// List the clients that a coordinator admits
+    Clients(Query),
+    /// Let a worker finish its tasks, and give it no new ones until `readmit`
+    Drain(OneWorker),
+    /// Give tasks again to a drained or quarantined worker
+    Readmit(OneWorker),
+    /// Remove disconnected workers from the list; a worker that reconnects is listed again
+    Remove(Remove),
+    /// Permanently ban the key of a worker or client
+    Revoke(Revoke),
+    /// Set a client's share of the workers' time
+    Share(Share),
+    /// Have the cluster agree on a small value and store it under a key
+    Propose(Propose),
+    /// Print the value that the cluster agreed on for a key
+    Get(Get),
+    /// Delete a key and its agreed value
+    Delete(Delete),
+    /// Simulate the vote with lying workers and a bad network: show rounds, or run a campaign
+    Simulate(Simulate),
+    /// Run a benchmark
+    Bench(BenchArgs),
     /// Print a completion script for a shell
     Completions {
         /// The shell to generate the script for
@@ -631,15 +642,15 @@ pub struct BenchAgreement {
     /// state directory is on this machine
     #[arg(long, value_name = "HOST:PORT|@FILE|-|TOKEN", conflicts_with = "workers", help_heading = COORDINATOR_HEADING)]
     pub coordinator: Option<String>,
-    /// The state directory of the coordinator given by `--coordinator`.
-    #[command(flatten)]
-    pub state: StateDir,
     /// Also measure other numbers of workers and batch sizes, and plot rates and latencies in this SVG file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["only", "coordinator"])]
     pub plot: Option<PathBuf>,
     /// Print JSON
     #[arg(long)]
     pub json: bool,
+    /// The state directory of the coordinator given by `--coordinator`.
+    #[command(flatten)]
+    pub state: StateDir,
 }
 
 #[expect(clippy::struct_excessive_bools, reason = "the bools are command-line flags")]

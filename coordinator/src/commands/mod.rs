@@ -42,6 +42,7 @@ use crate::{
 pub const EXECUTABLE: ExecutableInfo = ExecutableInfo {
     table: "coordinator",
     log: "warn",
+    command_groups: crate::arguments::COMMAND_GROUPS,
     computed_default: |key| (key == "state_dir").then(|| paths::state("coordinator").display().to_string()),
 };
 

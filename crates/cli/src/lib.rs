@@ -12,6 +12,7 @@
 mod address;
 pub mod byte_size;
 mod certificates;
+mod command_groups;
 mod config_file;
 pub mod exit;
 pub mod known_coordinators;
@@ -27,6 +28,7 @@ mod start;
 
 pub use address::{Address, AddressError, parse_address};
 pub use certificates::{IncompleteTlsArgs, TlsArgs};
+pub use command_groups::CommandGroup;
 pub use name::parse_name;
 pub use signal::{Signal, interrupted, interrupted_again, next_signal};
 pub use start::{ExecutableInfo, run};

@@ -11,6 +11,7 @@ use clap::{
 
 use crate::{
     DEFAULT_CONFIG,
+    command_groups::{self, CommandGroup},
     config_file::{self, ConfigLocation, FileError},
     exit,
     logging::{self, LogFormat},
@@ -26,6 +27,8 @@ pub struct ExecutableInfo {
     pub log: &'static str,
     /// Returns the machine-dependent default for a setting's key.
     pub computed_default: fn(&str) -> Option<String>,
+    /// The groups of commands in `--help`. Empty for a plain list.
+    pub command_groups: &'static [CommandGroup],
 }
 
 // The arguments common to both executables. Not a doc comment, because clap would print that as the executable's
@@ -147,8 +150,11 @@ fn start<A: CommandFactory + FromArgMatches>(
         }
     }
     // Report usage errors and print help before reading the file.
-    let matches = settings::ignore_empty_env(command.clone()).try_get_matches_from(arguments);
-    let matches = matches.map_err(|error| with_synonym(error, &command))?;
+    let without_file = || settings::ignore_empty_env(command.clone());
+    let matches = without_file().try_get_matches_from(arguments).map_err(|error| {
+        let error = with_synonym(error, &command);
+        command_groups::with_titles(error, executable.command_groups, without_file(), arguments)
+    })?;
     let location = config_location(CommonArgs::from_arg_matches(&matches)?.config);
     let matches = match config_file::read(&location, executable.table, &settings::of(&command))? {
         Some(file) => {

@@ -41,6 +41,7 @@ use crate::{
 pub(crate) const EXECUTABLE: ExecutableInfo = ExecutableInfo {
     table: "worker",
     log: "info",
+    command_groups: &[],
     computed_default: |key| match key {
         "state_dir" => Some(paths::state("worker").display().to_string()),
         "threads" => Some(config::threads_available().to_string()),
