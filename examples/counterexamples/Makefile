@@ -1,4 +1,4 @@
-# The folder of wasi-libc; docs/languages.md says what to install.
+# The folder of wasi-libc; docs/programs.md says what to install.
 WASI_SYSROOT ?= /usr
 
 euler.wasm: euler.c

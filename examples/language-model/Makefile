@@ -1,4 +1,4 @@
-# The folder of wasi-libc; docs/languages.md says what to install.
+# The folder of wasi-libc; docs/programs.md says what to install.
 WASI_SYSROOT ?= /usr
 
 # The certificate contains the program, so it is stripped. The vectors of a layer are on the stack.

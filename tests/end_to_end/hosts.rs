@@ -1,4 +1,4 @@
-//! Runs the README's cluster walkthrough verbatim on separate simulated hosts, and then reboots them after
+//! Runs the guide's cluster walkthrough verbatim on separate simulated hosts, and then reboots them after
 //! the token has expired.
 //!
 //! If hosts cannot be simulated, the test prints a notice and passes, except as root in CI.
@@ -36,13 +36,13 @@ fn wait_for_expiry(network: &NamespaceNetwork, line: &str) {
 }
 
 #[test]
-fn the_readme_walkthrough_works_and_survives_a_reboot_after_the_token_expires() {
+fn the_walkthrough_of_the_guide_works_and_survives_a_reboot_after_the_token_expires() {
     let Some(network) = NamespaceNetwork::of(&HOSTS) else { return };
     let mut coordinator = None;
     let mut workers = Vec::new();
     let mut serve = String::new();
     let mut joined = String::new();
-    for line in commands("README.md", "A cluster over several machines") {
+    for line in commands("docs/guide.md", "A cluster over several machines") {
         // A day is too long for a test.
         let line = line.replace("--expires 24h", "--expires 15s");
         if line.starts_with("coordinator serve") {

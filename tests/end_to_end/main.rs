@@ -10,6 +10,7 @@ mod certificates;
 mod chains;
 mod checkpoints;
 mod claims;
+mod command_page;
 mod conclusions;
 mod crashes;
 mod damaged_digits;

@@ -75,16 +75,16 @@ fn the_precedence_is_flag_then_variable_then_file_then_default() {
     layers.env("QUORATE_COORDINATOR_STATE_DIR", "there");
     let file = file.display();
     let expected = [
+        row("coordinator", "(none)", "default"),
+        row("state_dir", "there", "environment QUORATE_COORDINATOR_STATE_DIR"),
+        row("tls_cert", "(none)", "default"),
+        row("tls_key", "(none)", "default"),
+        row("tls_ca", "(none)", "default"),
         row("listen", "127.0.0.1:3", "flag --listen"),
         row("advertise", "variable:2", "environment QUORATE_ADVERTISE"),
         row("heartbeat", "2s", "environment QUORATE_HEARTBEAT"),
         row("suspicion", "12", "flag --suspicion"),
         row("keep", "20GB", "default"),
-        row("state_dir", "there", "environment QUORATE_COORDINATOR_STATE_DIR"),
-        row("tls_cert", "(none)", "default"),
-        row("tls_key", "(none)", "default"),
-        row("tls_ca", "(none)", "default"),
-        row("coordinator", "(none)", "default"),
         row("log_format", "json", &format!("file {file}:6")),
         row("log", "error", &format!("file {file}:5")),
     ];
@@ -359,29 +359,33 @@ fn the_default_file_has_every_setting_at_its_default() {
 
 #[test]
 fn the_page_about_settings_names_each_with_its_default() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
-    for program in ["coordinator", "worker"] {
-        let (_, section) = page.split_once(&format!("## Settings of `{program}`")).expect("a section");
-        let section = section.split("\n## ").next().unwrap_or_default();
+    let table = |title: &str| {
+        let (_, section) = page.split_once(&format!("## Settings of {title}")).expect("a section");
+        section.split("\n## ").next().unwrap_or_default().lines().filter(|line| line.starts_with("| `--"))
+    };
+    for executable in ["coordinator", "worker"] {
+        let lines: Vec<&str> = table(&format!("`{executable}`")).chain(table("both")).collect();
         let (_, machine_specific) =
-            uncommented(&all_output(&run(command(program).arg("--print-default-config"))));
-        let rows = rows(&mut command(program));
+            uncommented(&all_output(&run(command(executable).arg("--print-default-config"))));
+        let rows = rows(&mut command(executable));
         for PrintedSetting { setting, value, .. } in &rows {
             let start = format!("| `--{}` | `QUORATE_", setting.replace('_', "-"));
-            let line = section.lines().find(|line| line.starts_with(&start));
-            let line = line.unwrap_or_else(|| panic!("docs/operating.md has no line `{start}`"));
-            let default =
-                if machine_specific.contains(setting) { " | " } else { &format!(" | `{value}` | ") };
-            assert!(line.contains(&format!("` | `{setting}`, a ")) && line.contains(default), "{line}");
+            let line = lines.iter().find(|line| line.starts_with(&start));
+            let line = line.unwrap_or_else(|| panic!("docs/settings.md has no line `{start}`"));
+            assert!(
+                machine_specific.contains(setting) || line.ends_with(&format!(" | `{value}` |")),
+                "{line}"
+            );
         }
-        assert_eq!(section.lines().filter(|line| line.starts_with("| `--")).count(), rows.len(), "{program}");
+        assert_eq!(lines.len(), rows.len(), "{executable}");
     }
 }
 
 #[test]
-fn the_page_about_settings_and_the_help_of_both_programs_have_the_same_exit_codes() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating.md");
+fn the_page_of_commands_and_the_help_of_both_executables_have_the_same_exit_codes() {
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/commands.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let (_, codes) = page.split_once("| code | means |\n|---|---|\n").expect("a table");
     for program in ["coordinator", "worker"] {

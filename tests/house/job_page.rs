@@ -1,5 +1,5 @@
-//! Checks that docs/jobs.md and docs/trust.md list exactly the kinds, keys, constants and functions that the
-//! job file parser accepts.
+//! Checks that the pages list exactly the kinds, keys, constants and functions that the job file parser
+//! accepts.
 
 use std::collections::BTreeSet;
 
@@ -9,6 +9,8 @@ use job::{JobFileFault, JobSpec, digits::Constant, hex_digits::HexConstant, poli
 use crate::repository;
 
 const JOBS: &str = "docs/jobs.md";
+const EXPRESSIONS: &str = "docs/expressions.md";
+const PROGRAMS: &str = "docs/programs.md";
 const TRUST: &str = "docs/trust.md";
 /// Where the keys of each job file table are documented: the page, the heading, and the TOML table header.
 const KEYS: &[(&str, &str, &str)] = &[
@@ -19,8 +21,8 @@ const KEYS: &[(&str, &str, &str)] = &[
     (JOBS, "### `[[series.first.sum]]` and `[[series.second.sum]]`", "[[series.first.sum]]"),
     (JOBS, "### `[[series.first.sum]]` and `[[series.second.sum]]`", "[[series.second.sum]]"),
     (JOBS, "## `[hex-digits]`", "[hex-digits]"),
-    (JOBS, "## `[expressions]`", "[expressions]"),
-    (JOBS, "## `[program]`", "[program]"),
+    (EXPRESSIONS, "## `[expressions]`", "[expressions]"),
+    (PROGRAMS, "## `[program]`", "[program]"),
     (TRUST, "## The policy", "[policy]"),
 ];
 
@@ -84,7 +86,7 @@ fn the_pages_have_the_keys_of_each_table() {
 /// After changing `job::policy::KEYS`, regenerate the table with
 /// `QUORATE_WRITE_PAGES=1 cargo test -p quorate-tests --test house`.
 #[test]
-fn the_policy_table_on_the_page_matches_the_program() {
+fn the_policy_table_on_the_page_matches_the_code() {
     let expected_rows = policy::KEYS
         .map(|key| format!("| `{}` | {} | {} | {} |\n", key.name, key.default, key.bounds, key.description));
     let page = repository::page(TRUST);
@@ -120,10 +122,13 @@ fn the_page_has_the_constants_with_their_formulas() {
 
 #[test]
 fn the_page_has_the_functions_and_named_constants_of_expressions() {
-    let calls = first_column(JOBS, "### Functions");
+    let calls = first_column(EXPRESSIONS, "## Functions");
     let functions = calls.iter().map(|call| call.split('(').next().unwrap_or_default());
     // `is_prime` returns a boolean, so it is not among the numeric functions.
     let known = Function::ALL.into_iter().map(Function::name).chain(["is_prime"]);
     assert_eq!(names(functions), names(known));
-    assert_eq!(first_column(JOBS, "### Named constants"), names(NamedConstant::ALL.map(NamedConstant::name)));
+    assert_eq!(
+        first_column(EXPRESSIONS, "## Named constants"),
+        names(NamedConstant::ALL.map(NamedConstant::name))
+    );
 }

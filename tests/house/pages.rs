@@ -1,5 +1,5 @@
-//! Checks that the make targets, linked files and tests that the documentation names exist, and that
-//! ARCHITECTURE.md lists every package.
+//! Checks the documentation: the make targets, files, headings and tests that it names exist, the README
+//! repeats its figures truly, ARCHITECTURE.md lists every package, and the whole stays short.
 
 use crate::{
     manifests, repository,
@@ -10,6 +10,8 @@ use crate::{
 const NAMING_TESTS: &[&str] = &["docs/trust.md"];
 /// The pages outside `docs/` and `examples/`.
 const PAGES: &[&str] = &["README.md", "CONTRIBUTING.md", "ARCHITECTURE.md"];
+/// The most words that [`pages`] may have together, counted as `wc -w` does.
+const WORDS_MAX: usize = 29_900;
 
 fn pages() -> Vec<String> {
     let own = PAGES.iter().map(|page| (*page).to_owned());
@@ -60,6 +62,53 @@ fn broken_links(page: &str, text: &str, exists: impl Fn(&str) -> bool) -> Vec<Li
     violations
 }
 
+/// Returns the anchors that GitHub gives to the headings of a page.
+fn anchors(text: &str) -> Vec<String> {
+    let prose = text.split("```").step_by(2).flat_map(str::lines);
+    let headings = prose.filter(|line| line.starts_with('#')).map(|line| line.trim_start_matches('#').trim());
+    let is_kept = |character: char| character.is_alphanumeric() || "-_".contains(character);
+    headings.map(|heading| heading.to_lowercase().replace(' ', "-").replace(|c| !is_kept(c), "")).collect()
+}
+
+/// `linked` returns the text of a link's target, which is empty for the page itself.
+fn broken_anchors(page: &str, text: &str, linked: impl Fn(&str) -> String) -> Vec<LintViolation> {
+    let mut violations = Vec::new();
+    for (index, line) in text.lines().enumerate() {
+        let links = line.split("](").skip(1).filter_map(|rest| rest.split(')').next()?.split_once('#'));
+        for (target, anchor) in links.filter(|(target, _)| !target.contains("://")) {
+            if !anchors(&linked(target)).iter().any(|known| known == anchor) {
+                let message = format!("links to `{target}#{anchor}`, and there is no such heading");
+                violations.push(LintViolation::new(page, index + 1, message));
+            }
+        }
+    }
+    violations
+}
+
+/// Returns the numbers in `text`, as they are written.
+fn numbers(text: &str) -> impl Iterator<Item = &str> {
+    let runs = text.split(|character: char| !character.is_ascii_digit() && !".,".contains(character));
+    runs.map(|run| run.trim_matches(['.', ','])).filter(|number| !number.is_empty())
+}
+
+/// Finds the numbers in the README's list of figures that are not in the section to which their item links.
+fn stray_figures(readme: &str, benchmarks: &str) -> Vec<LintViolation> {
+    let figures = readme.split("\n## ").find(|section| section.starts_with("Figures")).expect("a section");
+    let mut violations = Vec::new();
+    for item in figures.split("\n- ").skip(1) {
+        let is_linked = |section: &&str| {
+            let anchor = anchors(&format!("# {section}")).swap_remove(0);
+            item.contains(&format!("(docs/benchmarks.md#{anchor})"))
+        };
+        let method = benchmarks.split("\n## ").find(is_linked).unwrap_or_default();
+        for figure in numbers(item).filter(|figure| !numbers(method).any(|known| known == *figure)) {
+            let message = format!("{figure} is not in the section of docs/benchmarks.md that it links to");
+            violations.push(LintViolation::new("README.md", 0, message));
+        }
+    }
+    violations
+}
+
 fn unknown_tests(page: &str, text: &str, source: impl Fn(&str) -> Option<String>) -> Vec<LintViolation> {
     let mut violations = Vec::new();
     for (index, line) in text.lines().enumerate() {
@@ -94,12 +143,34 @@ fn commands_on_the_pages_exist() {
 
 #[test]
 fn links_on_the_pages_lead_somewhere() {
-    let found = pages().into_iter().chain(repository::files_under("examples/", ".md")).flat_map(|page| {
+    let found = repository::files_under("", ".md").into_iter().flat_map(|page| {
         // Links are relative to the page's directory.
         let path = repository::root().join(&page);
-        broken_links(&page, &repository::page(&page), |target| path.with_file_name(target).exists())
+        let text = repository::page(&page);
+        let linked = |target: &str| match target {
+            "" => text.clone(),
+            _ => std::fs::read_to_string(path.with_file_name(target)).unwrap_or_default(),
+        };
+        let mut found = broken_links(&page, &text, |target| path.with_file_name(target).exists());
+        found.extend(broken_anchors(&page, &text, linked));
+        found
     });
     assert_no_violations("links", found);
+}
+
+#[test]
+fn the_figures_of_the_readme_are_those_of_the_benchmarks() {
+    let found = stray_figures(&repository::page("README.md"), &repository::page("docs/benchmarks.md"));
+    assert_no_violations("figures", found);
+}
+
+#[test]
+fn the_pages_stay_short() {
+    let words: usize = pages().iter().map(|page| repository::page(page).split_whitespace().count()).sum();
+    assert!(
+        words <= WORDS_MAX,
+        "the pages have {words} words, and may have {WORDS_MAX}; cut what is said twice"
+    );
 }
 
 #[test]
@@ -148,6 +219,23 @@ mod tests {
         let text = "[a](LICENSE) [b](https://example.org) [c](#below)\n[d](docs/gone.md#top)\n";
         assert_eq!(broken_links("a.md", text, exists)[0].line, 2);
         assert_eq!(broken_links("a.md", text, exists).len(), 1);
+    }
+
+    #[test]
+    fn a_link_to_a_missing_heading_is_caught() {
+        let linked = |_: &str| "## The job's `[text]`\n```\n# comment\n```\n".to_owned();
+        let text = "[a](b.md#the-jobs-text) [b](https://example.org#top)\n[c](#comment)\n";
+        let found = broken_anchors("a.md", text, linked);
+        assert_eq!(found.iter().map(|violation| violation.line).collect::<Vec<_>>(), [2]);
+    }
+
+    #[test]
+    fn a_figure_that_differs_from_its_section_is_caught() {
+        let readme = |figure: &str| format!("\n## Figures\n\n- [Pi](docs/benchmarks.md#digits): {figure}.");
+        let benchmarks = "# Benchmarks\n## Digits\n| 0.83 |\n## Building\n| 2.9 |\n";
+        assert_eq!(stray_figures(&readme("0.83"), benchmarks), []);
+        assert_eq!(stray_figures(&readme("0.8"), benchmarks).len(), 1);
+        assert_eq!(stray_figures(&readme("2.9"), benchmarks).len(), 1);
     }
 
     #[test]
