@@ -74,9 +74,6 @@ pub(crate) struct WorkerJoinArguments {
     /// The worker's display name [default: the host name]
     #[arg(long, env = "QUORATE_WORKER_NAME", value_parser = parse_name)]
     pub name: Option<String>,
-    /// The certificates that the worker presents in addition to its key.
-    #[command(flatten)]
-    pub certificates: TlsArgs,
     #[arg(
         long,
         value_name = "KIND",
@@ -93,6 +90,9 @@ pub(crate) struct WorkerJoinArguments {
     /// standard input closes
     #[arg(long, value_name = "GPUS", value_enum, hide = true, conflicts_with = "gpu")]
     pub embedded: Option<EmbeddedGpuKind>,
+    /// The certificates that the worker presents in addition to its key.
+    #[command(flatten)]
+    pub certificates: TlsArgs,
 }
 
 /// Which GPUs a worker of an embedded cluster opens.
