@@ -14,11 +14,11 @@ const BUILT_IN_FLAGS: [&str; 2] = ["--help", "--version"];
 struct Reference {
     shared_flags: BTreeSet<String>,
     /// By the words that are typed, such as `coordinator ledger show`.
-    commands: BTreeMap<String, Listing>,
+    commands: BTreeMap<String, ListedCommand>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-struct Listing {
+struct ListedCommand {
     /// The title of the command's group; empty if its executable has no groups.
     group: String,
     flags: BTreeSet<String>,
@@ -58,7 +58,7 @@ fn read_help(typed: &str, group: &str, reference: &mut Reference) {
     }
     let needs_subcommand = help.lines().any(|line| line.starts_with("Usage:") && line.ends_with("<COMMAND>"));
     if !needs_subcommand || !flags.is_empty() {
-        reference.commands.insert(typed.to_owned(), Listing { group: group.to_owned(), flags });
+        reference.commands.insert(typed.to_owned(), ListedCommand { group: group.to_owned(), flags });
     }
 }
 
@@ -81,7 +81,7 @@ fn read_page() -> Reference {
                     usage.split(' ').filter(|word| word.bytes().all(|byte| byte.is_ascii_lowercase()));
                 let mut typed: Vec<&str> = std::iter::once(executable).chain(names).collect();
                 typed.dedup();
-                let listing = Listing { group: group.to_owned(), flags: flags_in(cells[2]).collect() };
+                let listing = ListedCommand { group: group.to_owned(), flags: flags_in(cells[2]).collect() };
                 assert!(commands.insert(typed.join(" "), listing).is_none(), "`{usage}` is listed twice");
             }
         }
