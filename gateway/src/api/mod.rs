@@ -354,6 +354,7 @@ async fn ask(
         }
         answered => answered?,
     };
+    shared.cluster.forget_waiting_question(began);
     let mut answer = answered.to_json(&expression, began.elapsed().as_secs_f64() * 1e3);
     answer["notes"] = notes.into();
     let accepted = answered.report.verdicts.first().and_then(|verdict| verdict.digest.as_deref());

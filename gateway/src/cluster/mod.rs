@@ -128,6 +128,14 @@ impl ClusterHandle {
             ViewCache { cached: None, invalidated: Some(Instant::now()) };
     }
 
+    /// Invalidates the cache if it may list a question that was asked at `asked` and is now answered. The page would
+    /// otherwise show that question as waiting, beside its answer. Quick questions are never listed.
+    pub(crate) fn forget_waiting_question(&self, asked: Instant) {
+        if asked.elapsed() >= FRESH_FOR {
+            self.invalidate();
+        }
+    }
+
     fn cached(&self, age_max: Duration) -> Option<CachedView> {
         let cache = self.cache.read().unwrap_or_else(PoisonError::into_inner);
         cache.cached.as_ref().filter(|cached| cached.at.elapsed() < age_max).cloned()
