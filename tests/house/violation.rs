@@ -49,11 +49,6 @@ pub(crate) const EXCEPTIONS: &[Exception] = &[
         location: "coordinator/src/commands/verify.rs",
         reason: "`coordinator verify FILE` writes a claim's job from those flags",
     },
-    Exception {
-        rule: "kinds",
-        location: "worker/src/link/mod.rs",
-        reason: "a worker introduces itself with the version of its sandbox's rules",
-    },
 ];
 
 /// Fails the test if a violation has no exception for `rule`, or if an exception is unused.

@@ -11,7 +11,7 @@ pub struct Capability {
     /// The newest version that this release has. A version includes all earlier ones.
     pub newest: u32,
     /// `None` if every worker of this release has the capability.
-    pub switch: Option<Switch>,
+    pub switch: Option<&'static Switch>,
 }
 
 /// The flag with which a worker's owner enables a capability.
@@ -21,6 +21,9 @@ pub struct Switch {
     /// Completes the sentence "the task waits for a worker that …".
     pub effect: &'static str,
 }
+
+/// Lets a worker start sandboxes, in which users' code runs.
+pub static SANDBOX: Switch = Switch { flag: "--programs", effect: "runs programs" };
 
 impl Capability {
     /// Returns the need for at least `version` of this capability.
@@ -38,10 +41,16 @@ pub struct Need {
 }
 
 impl Need {
+    /// Returns whether only a worker with this switch can meet the need.
+    #[must_use]
+    pub fn is_behind(self, switch: &Switch) -> bool {
+        self.capability.switch == Some(switch)
+    }
+
     /// Returns why a worker with these capabilities cannot meet the need, or `None` if it can.
     #[must_use]
     pub fn lack(self, worker: &Capabilities) -> Option<Lack> {
-        match (worker.version(self.capability.name), &self.capability.switch) {
+        match (worker.version(self.capability.name), self.capability.switch) {
             (version, _) if version >= self.version => None,
             (0, Some(switch)) => Some(Lack::SwitchedOff(switch)),
             _ => Some(Lack::TooOld(self.capability)),
@@ -54,11 +63,4 @@ impl Need {
 pub enum Lack {
     TooOld(&'static Capability),
     SwitchedOff(&'static Switch),
-}
-
-/// Returns those of `known` that a worker has if it was started with `flags`.
-pub(crate) fn enabled(known: &[&Capability], flags: &[&str]) -> Capabilities {
-    let is_on = |switch: &Switch| flags.contains(&switch.flag);
-    let enabled = known.iter().filter(|capability| capability.switch.as_ref().is_none_or(is_on));
-    enabled.map(|capability| (capability.name, capability.newest)).collect()
 }

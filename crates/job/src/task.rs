@@ -15,9 +15,9 @@ use wire::{
 };
 
 use crate::{
-    answers::{self, Version},
-    capability::{self, Need},
-    kinds::programs,
+    answers,
+    capability::{Capability, Need, SANDBOX, Switch},
+    kinds::KINDS,
     policy::TaskMethods,
 };
 pub use crate::{
@@ -28,10 +28,13 @@ pub use crate::{
     policy::AuditMethod,
 };
 
-/// Returns the capabilities of a worker of this release that was started with `flags`.
+/// Returns the capabilities of a worker of this release that has these switches on.
 #[must_use]
-pub fn worker_capabilities(flags: &[&str]) -> Capabilities {
-    capability::enabled(&[&answers::CAPABILITY, &programs::CAPABILITY], flags)
+pub fn worker_capabilities(switches: &[&Switch]) -> Capabilities {
+    let of_kinds = KINDS.iter().flat_map(|kind| kind.capabilities).copied();
+    let is_on = |capability: &&Capability| capability.switch.is_none_or(|switch| switches.contains(&switch));
+    let enabled = of_kinds.chain([&answers::CAPABILITY]).filter(is_on);
+    enabled.map(|capability| (capability.name, capability.newest)).collect()
 }
 
 impl Task {
@@ -81,30 +84,22 @@ impl Task {
         self.kind().audits()
     }
 
-    /// The version of the answer rules. A worker must support it to compute the task.
-    #[must_use]
-    pub fn answer_version(&self) -> Version {
-        self.kind().answer_version()
-    }
-
     /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.
     #[must_use]
     pub fn upgraded(&self) -> Option<Self> {
         self.kind().upgraded()
     }
 
-    /// The version of the sandbox rules, or 0 if the task runs no user program. A worker must support it to
-    /// compute the task.
-    #[must_use]
-    pub fn sandbox_rules(&self) -> u32 {
-        self.kind().sandbox_rules()
-    }
-
     /// The capabilities that a worker must have to compute the task.
     #[must_use]
     pub fn needs(&self) -> Vec<Need> {
-        let rules = (self.sandbox_rules() > 0).then(|| programs::CAPABILITY.at_least(self.sandbox_rules()));
-        self.answer_version().need().into_iter().chain(rules).collect()
+        self.kind().needs()
+    }
+
+    /// Returns whether the task runs a user's code, so that its worker needs a sandbox.
+    #[must_use]
+    pub fn needs_sandbox(&self) -> bool {
+        self.needs().iter().any(|need| need.is_behind(&SANDBOX))
     }
 
     #[must_use]

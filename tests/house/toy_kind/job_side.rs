@@ -10,6 +10,7 @@ use wire::{
 
 use crate::{
     answers::Version,
+    capability::{Capability, Need},
     file::{JobFaults, JobFileErrors, JobKeys, Section, TableWriter},
     kinds::{
         Outcome, Task,
@@ -18,6 +19,9 @@ use crate::{
     policy::TaskMethods,
     value::{AnswerClass, ValueForm, ValueWriter},
 };
+
+/// Keeps the tasks away from the workers of earlier releases.
+static CAPABILITY: Capability = Capability { name: "squares", newest: 1, switch: None };
 
 /// The number of squares in a task.
 const BLOCK: u64 = 100;
@@ -44,6 +48,7 @@ impl Table for Squares {
     const KEYS: JobKeys = JobKeys { table: "squares", known: &["blocks", "sum"] };
     const EXAMPLE: &'static str = "a table [squares] with `blocks` and `sum`";
     const METHODS: TaskMethods = TaskMethods { formulas: 1, engines: 1, audited: 0 };
+    const CAPABILITIES: &'static [&'static Capability] = &[&CAPABILITY];
 
     fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
         let blocks = section.integer("blocks", 1..=BLOCKS_MAX, "`blocks = 10`", faults).or(1);
@@ -101,6 +106,10 @@ impl TaskList for Squares {
 impl TaskKind for SquareBlock {
     fn outcome_bytes_max(&self) -> u64 {
         OUTCOME_OVERHEAD_BYTES_MAX
+    }
+
+    fn needs(&self) -> Vec<Need> {
+        vec![CAPABILITY.at_least(1)]
     }
 }
 

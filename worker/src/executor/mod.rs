@@ -472,7 +472,7 @@ impl Executor {
 
     /// Gives the task access to its job's programs, if it has any.
     fn attach_programs(&self, task: &Task, work: &ReplicaWork) -> Option<Arc<programs::JobPrograms>> {
-        let cache = Arc::clone(self.programs.as_ref().filter(|_| task.sandbox_rules() > 0)?);
+        let cache = Arc::clone(self.programs.as_ref().filter(|_| task.needs_sandbox())?);
         let job_programs = Arc::new(programs::JobPrograms {
             cache,
             pieces: Arc::clone(&self.pieces),

@@ -8,6 +8,7 @@ mod known_coordinator;
 
 use std::{sync::Arc, time::Duration};
 
+use job::{capability::SANDBOX, task::worker_capabilities};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -336,11 +337,7 @@ async fn join(
             slots: config.slots(),
             resumes: resumes.await.unwrap_or_default(),
             memory_bytes: memory::available_bytes(threads_available()),
-            capabilities: job::task::worker_capabilities(if config.sandboxes.is_some() {
-                &["--programs"]
-            } else {
-                &[]
-            }),
+            capabilities: worker_capabilities(config.sandboxes.is_some().then_some(&SANDBOX).as_slice()),
         }),
     };
     let mut stream = match connection.open_stream(&Opening::Control(hello)).await {

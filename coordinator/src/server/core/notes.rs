@@ -1,7 +1,7 @@
 //! Records the details of a report that ballots do not contain: why replicas failed, and the standard error
 //! of failed runs. They are ledger entries, so they survive a restart.
 
-use job::capability::Need;
+use job::capability::{Need, SANDBOX};
 use record::{
     ledger::{Decided, NoteTopic, Record},
     state::NOTES_MAX,
@@ -48,7 +48,7 @@ impl Core {
     /// Holds the standard error of a run until the verdict shows whether its worker is in the majority.
     pub(super) fn hold_stderr(&mut self, worker: NodeId, RunStderr { replica, run, text }: RunStderr) {
         let tally = self.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
-        let runs_programs = |need: &Need| *need.capability == job::programs::CAPABILITY;
+        let runs_programs = |need: &Need| need.is_behind(&SANDBOX);
         if tally
             .is_some_and(|tally| tally.decision().is_none() && tally.terms().needs.iter().any(runs_programs))
             && self.leased_formula(worker, &replica).is_some()

@@ -5,6 +5,7 @@ use super::{
     traits::{BareFileJob, RepairedJob, Table},
 };
 use crate::{
+    capability::Capability,
     file::{JobFaults, JobFileFault, JobKeys, Section},
     policy::{Policy, TaskMethods},
 };
@@ -15,6 +16,7 @@ pub(crate) struct KindEntry {
     pub(crate) keys: JobKeys,
     pub(crate) example: &'static str,
     pub(crate) methods: TaskMethods,
+    pub(crate) capabilities: &'static [&'static Capability],
     pub(crate) read: fn(&Section<'_>, &str, &mut JobFaults) -> Option<Work>,
     pub(crate) check_ambiguity: fn(&Section<'_>, &str, &mut JobFaults),
     pub(crate) policy_fault: fn(&Policy) -> Option<JobFileFault>,
@@ -30,6 +32,7 @@ impl KindEntry {
             keys: T::KEYS,
             example: T::EXAMPLE,
             methods: T::METHODS,
+            capabilities: T::CAPABILITIES,
             read,
             check_ambiguity: T::check_ambiguity,
             policy_fault: T::policy_fault,

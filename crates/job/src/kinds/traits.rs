@@ -36,6 +36,7 @@ use super::{
 };
 use crate::{
     answers::Version,
+    capability::{Capability, Need},
     failure::FailedItem,
     file::{JobFaults, JobFileErrors, JobFileFault, JobKeys, Section, TableWriter},
     policy::{AuditMethod, Policy, TaskMethods},
@@ -52,6 +53,8 @@ pub(crate) trait Table: Into<Work> {
     const EXAMPLE: &'static str;
     /// The methods to assume for the tasks if the table does not determine them.
     const METHODS: TaskMethods;
+    /// The capabilities that this kind brings. Workers list them, and its tasks may [need](TaskKind::needs) them.
+    const CAPABILITIES: &'static [&'static Capability] = &[];
 
     /// Parses the table, and adds every error to `faults`. Returns `None` only if there is one. `text` is the whole
     /// job file.
@@ -266,13 +269,10 @@ pub(crate) trait TaskKind {
         0
     }
 
-    /// The version of the sandbox rules, or 0 if the task runs no user program.
-    fn sandbox_rules(&self) -> u32 {
-        0
-    }
-
-    fn answer_version(&self) -> Version {
-        Version::First
+    /// The capabilities that a worker must have. A kind that earlier releases lack names its own here, so that their
+    /// workers are not asked.
+    fn needs(&self) -> Vec<Need> {
+        Vec::new()
     }
 
     /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.

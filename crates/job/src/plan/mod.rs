@@ -164,7 +164,7 @@ impl Plan {
     /// Returns whether the tasks run a program of the user's, so that a worker needs the sandbox.
     #[must_use]
     pub fn runs_programs(&self) -> bool {
-        self.task(0).is_some_and(|task| task.sandbox_rules() > 0)
+        self.task(0).is_some_and(|task| task.needs_sandbox())
     }
 
     /// The pieces that the tasks read. The coordinator needs them before it admits the job.

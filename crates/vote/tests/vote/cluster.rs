@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use job::{
     Stage,
-    answers::Version,
+    capability::Need,
     claims::SearchStage,
     digits::{Constant, Digits},
     policy::Policy,
@@ -24,6 +24,7 @@ use vote::{
 use wire::{
     audited::Audited,
     ballot::{Ballot, ReplicaId, SignedBallot},
+    capability::Capabilities,
     digest::{Digest, Domain},
     domain::{Engine, FailureDomain},
     formula::Formula,
@@ -44,7 +45,7 @@ pub(crate) struct FakeWorker {
     pub(crate) auditing: FakeAuditor,
     pub(crate) connected: bool,
     /// The newest answer version that the worker supports.
-    pub(crate) answers: u32,
+    pub(crate) capabilities: Capabilities,
     pub(crate) stored: BTreeMap<u64, Digest>,
 }
 
@@ -55,11 +56,11 @@ pub(crate) enum SentKind {
     Correction,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct ClusterTasks {
     tasks: u64,
     engines: &'static [Engine],
-    answers: Version,
+    needs: Vec<Need>,
     /// The number of leading tasks on which all later tasks depend.
     first_stage: u64,
     grows_to: u64,
@@ -70,11 +71,7 @@ impl Tasks for ClusterTasks {
         self.tasks
     }
     fn terms(&self, index: u64) -> TaskTerms {
-        TaskTerms {
-            engines: self.engines,
-            needs: self.answers.need().into_iter().collect(),
-            ..TaskTerms::of(&task(index))
-        }
+        TaskTerms { engines: self.engines, needs: self.needs.clone(), ..TaskTerms::of(&task(index)) }
     }
     fn prerequisites(&self, index: u64) -> u64 {
         if index < self.first_stage { 0 } else { self.first_stage }
@@ -136,7 +133,7 @@ pub(crate) struct VoteCluster {
     /// The engines that can compute the tasks.
     pub(crate) engines: &'static [Engine],
     /// The answer version of the tasks.
-    pub(crate) answers: Version,
+    pub(crate) needs: Vec<Need>,
     /// The number of leading tasks on which all later tasks depend. 0 means no dependencies.
     pub(crate) first_stage: u64,
     /// The number of tasks up to which the plan grows. 0 means that it cannot.
@@ -176,7 +173,7 @@ impl VoteCluster {
             audits: Vec::new(),
             records: Vec::new(),
             engines: &[Engine::Cpu, Engine::Gpu],
-            answers: Version::First,
+            needs: Vec::new(),
             first_stage: 0,
             grows_to: 0,
             liveness_changes: Vec::new(),
@@ -216,7 +213,7 @@ impl VoteCluster {
             behaviour,
             auditing: FakeAuditor::Honest,
             connected: false,
-            answers: Version::NEWEST.number(),
+            capabilities: job::task::worker_capabilities(&[]),
             stored: BTreeMap::new(),
         });
         self.join(id);
@@ -239,7 +236,7 @@ impl VoteCluster {
             operator: worker.operator.clone(),
             engines: vec![EngineIntroduction { engine: worker.engine, device: worker.device.clone() }],
             slots: 2,
-            capabilities: [("answers", worker.answers)].into_iter().collect(),
+            capabilities: worker.capabilities.clone(),
             resumes,
         };
         let worker = self.worker(id);
@@ -264,7 +261,7 @@ impl VoteCluster {
         let config = Config { electorate_closed, liveness, reassigns_stragglers: false, ..Config::default() };
         self.machine = Machine::new(config, [self.seed.to_le_bytes()[1]; 32]);
         let tasks = self.cluster_tasks();
-        self.machine.take_over(takeover(&self.records, holds, |_| Box::new(tasks)), self.now_ms);
+        self.machine.take_over(takeover(&self.records, holds, |_| Box::new(tasks.clone())), self.now_ms);
         self.drain_outputs();
         let connected: Vec<NodeId> = self
             .workers
@@ -293,8 +290,8 @@ impl VoteCluster {
     }
 
     fn cluster_tasks(&self) -> ClusterTasks {
-        let Self { tasks, engines, answers, first_stage, grows_to, .. } = *self;
-        ClusterTasks { tasks, engines, answers, first_stage, grows_to }
+        let Self { tasks, engines, first_stage, grows_to, .. } = *self;
+        ClusterTasks { tasks, engines, needs: self.needs.clone(), first_stage, grows_to }
     }
 
     pub(crate) fn handle(&mut self, input: Input) -> Result<(), Rejected> {

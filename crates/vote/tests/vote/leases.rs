@@ -258,11 +258,30 @@ fn a_task_too_large_for_some_is_computed_by_a_larger_worker_however_many_refuse_
 }
 
 #[test]
+fn a_task_that_lacks_a_capable_worker_says_whether_a_flag_or_a_newer_release_helps() {
+    let mut cluster = VoteCluster::new(false, 1);
+    cluster.needs = vec![job::programs::CAPABILITY.at_least(2)];
+    let worker = cluster.add("ada", FakeBehaviour::Honest);
+    cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 1);
+    for (version, remedy) in [(0, "start workers with --programs"), (1, "too old for its programs")] {
+        cluster.worker(worker).capabilities = [("programs", version), ("future", 9)].into_iter().collect();
+        cluster.join(worker);
+        cluster.run();
+        let waiting = cluster.waiting().expect("it waits");
+        assert!(cluster.leases.is_empty() && waiting.contains(remedy), "{waiting}");
+    }
+    cluster.worker(worker).capabilities = job::task::worker_capabilities(&[&job::capability::SANDBOX]);
+    cluster.join(worker);
+    cluster.run();
+    assert_eq!(cluster.over, Some(JobState::Reconciled));
+}
+
+#[test]
 fn a_task_is_leased_only_to_workers_that_support_its_answer_version() {
     let mut cluster = VoteCluster::new(false, 1);
-    cluster.answers = Version::Second;
+    cluster.needs.extend(Version::Second.need());
     let old = cluster.add("old", FakeBehaviour::Honest);
-    cluster.worker(old).answers = Version::First.number();
+    cluster.worker(old).capabilities = [("answers", 1)].into_iter().collect();
     cluster.join(old);
     cluster.submit(Policy { quorum: 1, replicas: 1, tolerate: 0, ..Policy::default() }, 3);
     cluster.run();

@@ -8,6 +8,7 @@ use wire::{codec, domain::Engine, limits::OUTCOME_OVERHEAD_BYTES_MAX};
 use super::{PackedStrings, RangeBody, source::ExpressionStore, split::Unit};
 use crate::{
     answers::Version,
+    capability::Need,
     kinds::{
         Task,
         traits::{TaskKind, Weight},
@@ -69,8 +70,8 @@ impl From<RangeTask> for RangeRecord {
 }
 
 impl TaskKind for Batch {
-    fn answer_version(&self) -> Version {
-        self.answers
+    fn needs(&self) -> Vec<Need> {
+        self.answers.need().into_iter().collect()
     }
 
     fn upgraded(&self) -> Option<Task> {
@@ -100,8 +101,8 @@ impl TaskKind for RangeTask {
         if has_kernel { &[Engine::Cpu, Engine::Gpu] } else { &[Engine::Cpu] }
     }
 
-    fn answer_version(&self) -> Version {
-        self.answers
+    fn needs(&self) -> Vec<Need> {
+        self.answers.need().into_iter().collect()
     }
 
     fn upgraded(&self) -> Option<Task> {

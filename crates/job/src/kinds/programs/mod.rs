@@ -39,6 +39,7 @@ pub use task::ProgramTask;
 
 use crate::{
     answers::Version,
+    capability::Capability,
     file::{AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlField, relative_path},
     kinds::{
         Attachment, AttachmentData, NormalizedInput,
@@ -152,6 +153,7 @@ impl Table for Program {
     };
     const EXAMPLE: &'static str = "a table [program] with `file`";
     const METHODS: TaskMethods = TaskMethods { formulas: 1, engines: 1, audited: 1 };
+    const CAPABILITIES: &'static [&'static Capability] = &[&CAPABILITY];
 
     fn read(section: &Section<'_>, _text: &str, faults: &mut JobFaults) -> Option<Self> {
         let file = section.required("file", FILE_EXAMPLE, faults, Section::relative_path);

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
 use super::{Bounds, Run};
-use crate::capability::{Capability, Switch};
+use crate::capability::{Capability, SANDBOX};
 
 /// The newest version of the sandbox rules: the environment that a program sees, the cost of each instruction and
 /// the points at which a run is stopped. A task names its version and runs only on workers that support it.
@@ -17,11 +17,8 @@ use crate::capability::{Capability, Switch};
 pub const SANDBOX_RULES: u32 = 2;
 
 /// The capability to run programs under a version of these rules.
-pub static CAPABILITY: Capability = Capability {
-    name: "programs",
-    newest: SANDBOX_RULES,
-    switch: Some(Switch { flag: "--programs", effect: "runs programs" }),
-};
+pub static CAPABILITY: Capability =
+    Capability { name: "programs", newest: SANDBOX_RULES, switch: Some(&SANDBOX) };
 
 /// A request to execute runs of one program.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

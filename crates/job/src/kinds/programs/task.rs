@@ -12,7 +12,7 @@ use super::{
     layout::{ProgramStep, RunLayout},
     protocol::RunInput,
 };
-use crate::{answers::Version, kinds::traits::TaskKind, policy::AuditMethod};
+use crate::{answers::Version, capability::Need, kinds::traits::TaskKind, policy::AuditMethod};
 
 /// A batch of runs of the job's program, or one run that folds the outputs of other tasks. It names their outcomes by
 /// digest, so a fold is also a pure function of its bytes.
@@ -90,12 +90,9 @@ impl TaskKind for ProgramTask {
         if self.is_checked { AuditMethod::SampledItems } else { AuditMethod::Nothing }
     }
 
-    fn answer_version(&self) -> Version {
-        if self.inputs.is_empty() { Version::First } else { Version::Third }
-    }
-
-    fn sandbox_rules(&self) -> u32 {
-        self.rules
+    fn needs(&self) -> Vec<Need> {
+        let answers = if self.inputs.is_empty() { Version::First } else { Version::Third };
+        answers.need().into_iter().chain([super::protocol::CAPABILITY.at_least(self.rules)]).collect()
     }
 
     fn outcome_bytes_max(&self) -> u64 {
