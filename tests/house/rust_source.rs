@@ -1,5 +1,5 @@
-//! Extracts what the lints need from a Rust file: its functions, the paths that it mentions, and which lines
-//! are test code.
+//! Extracts what the lints need from a Rust file: its functions, its imports, the paths that it mentions, and
+//! which lines are test code.
 //!
 //! Paths are read from the token stream, so comments and strings never match, but macro arguments do. A group
 //! such as `use std::{fs, time::Instant}` counts as `std::fs` and `std::time::Instant`.
@@ -31,6 +31,15 @@ impl Mention {
     }
 }
 
+/// What a `use` at the top level of a file brings into its module.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct UseBinding {
+    /// The name in this module, or `None` for a glob.
+    pub(crate) name: Option<String>,
+    /// The imported item, or the module of a glob.
+    pub(crate) path: String,
+}
+
 /// A function with a body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SourceFunction {
@@ -47,6 +56,9 @@ pub(crate) struct RustSource {
     pub(crate) functions: Vec<SourceFunction>,
     /// The structs, enums, unions, traits and type aliases that the file defines.
     pub(crate) type_names: Vec<String>,
+    /// The named items at the top level of the file, except modules.
+    pub(crate) item_names: Vec<String>,
+    pub(crate) bindings: Vec<UseBinding>,
     pub(crate) mentions: Vec<Mention>,
     pub(crate) strings: Vec<String>,
     pub(crate) forbids_unsafe: bool,
@@ -63,12 +75,21 @@ impl RustSource {
             is_test: file.split('/').rev().skip(1).any(|folder| folder == "tests" || folder == "benches"),
             functions: Vec::new(),
             type_names: Vec::new(),
+            item_names: syntax.items.iter().filter_map(item_name).map(ToString::to_string).collect(),
+            bindings: Vec::new(),
             mentions: Vec::new(),
             strings: Vec::new(),
             forbids_unsafe: syntax.attrs.iter().any(forbids_unsafe),
             test_lines: Vec::new(),
             test_modules: Vec::new(),
         };
+        for item in &syntax.items {
+            if let syn::Item::Use(import) = item
+                && !is_only_for_tests(&import.attrs)
+            {
+                collect_bindings(&import.tree, &[], &mut source.bindings);
+            }
+        }
         Items { source: &mut source }.visit_file(&syntax);
         let tokens: TokenStream = text.parse().map_err(|error| syn::Error::new(syntax.span(), error))?;
         source.read_tokens(tokens, "");
@@ -153,6 +174,44 @@ pub(crate) fn mark_test_modules(sources: &mut [RustSource]) {
                 .strip_prefix(module.as_str())
                 .is_some_and(|rest| rest == ".rs" || rest.starts_with('/'))
         });
+    }
+}
+
+fn collect_bindings(tree: &syn::UseTree, prefix: &[String], bindings: &mut Vec<UseBinding>) {
+    let path_to = |ident: &syn::Ident| {
+        let last = (ident != "self" || prefix.is_empty()).then(|| ident.to_string());
+        prefix.iter().cloned().chain(last).collect::<Vec<_>>()
+    };
+    match tree {
+        syn::UseTree::Path(step) => collect_bindings(&step.tree, &path_to(&step.ident), bindings),
+        syn::UseTree::Name(item) => {
+            let path = path_to(&item.ident);
+            bindings.push(UseBinding { name: path.last().cloned(), path: path.join("::") });
+        }
+        syn::UseTree::Rename(item) => {
+            let path = path_to(&item.ident);
+            bindings.push(UseBinding { name: Some(item.rename.to_string()), path: path.join("::") });
+        }
+        syn::UseTree::Glob(_) => bindings.push(UseBinding { name: None, path: prefix.join("::") }),
+        syn::UseTree::Group(group) => {
+            for tree in &group.items {
+                collect_bindings(tree, prefix, bindings);
+            }
+        }
+    }
+}
+
+fn item_name(item: &syn::Item) -> Option<&syn::Ident> {
+    match item {
+        syn::Item::Const(item) => Some(&item.ident),
+        syn::Item::Enum(item) => Some(&item.ident),
+        syn::Item::Fn(item) => Some(&item.sig.ident),
+        syn::Item::Static(item) => Some(&item.ident),
+        syn::Item::Struct(item) => Some(&item.ident),
+        syn::Item::Trait(item) => Some(&item.ident),
+        syn::Item::Type(item) => Some(&item.ident),
+        syn::Item::Union(item) => Some(&item.ident),
+        _ => None,
     }
 }
 
