@@ -1,5 +1,7 @@
 //! Validates the log filter and sets up logging to standard error, as text or JSON.
 
+mod history;
+
 use std::io::IsTerminal;
 
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
@@ -17,12 +19,12 @@ const LOG_TARGETS: [&str; 24] = [
     "job",
     "record",
     "vote",
-    "program",
+    "ledger",
+    "cli",
+    "user_files",
     "simulator",
     "group",
     "openraft",
-    "raft_log",
-    "chunked_wal",
     "quinn",
     "quinn_proto",
     "quinn_udp",
@@ -66,7 +68,7 @@ fn parse_directive(text: &str) -> Result<String, String> {
         None => (text.trim(), text.trim().to_owned()),
     };
     let package = target.split("::").next().unwrap_or_default();
-    if LOG_TARGETS.iter().any(|known| known.starts_with(package)) {
+    if LOG_TARGETS.iter().chain(&history::RETIRED_TARGETS).any(|known| known.starts_with(package)) {
         return Ok(directive);
     }
     Err(format!(
@@ -76,10 +78,15 @@ fn parse_directive(text: &str) -> Result<String, String> {
     ))
 }
 
+/// Builds the filter from a text that [`parse_filter`] has validated.
+fn env_filter(filter: &str) -> EnvFilter {
+    // openraft is silenced by default: it logs every step and treats an absent peer as an error. Its callers report
+    // real failures.
+    EnvFilter::new(format!("openraft=off,{}", history::with_moved_modules(filter)))
+}
+
 pub(crate) fn start(filter: &str, format: LogFormat) {
-    // `parse_filter` has validated the filter. The Raft crates are silenced by default: they log every step
-    // and treat an absent peer as an error. Their callers report real failures.
-    let filter = EnvFilter::new(format!("openraft=off,raft_log=off,chunked_wal=off,{filter}"));
+    let filter = env_filter(filter);
     let logs = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
     // If standard error is closed, reporting that error would panic the logging thread.
     let logs = logs.with_ansi(std::io::stderr().is_terminal()).log_internal_errors(false);
@@ -116,5 +123,52 @@ mod tests {
             );
         }
         assert!(parse_filter("worker=loud").expect_err("no level").contains("not a log filter"));
+    }
+
+    /// Returns which of these targets a filter selects at the level `debug`.
+    macro_rules! selected {
+        ($filter:expr, $($target:literal),+) => {{
+            let filter = env_filter(&parse_filter($filter).expect($filter));
+            let subscriber = tracing_subscriber::fmt().with_env_filter(filter).finish();
+            tracing::subscriber::with_default(subscriber, || {
+                [$(tracing::enabled!(target: $target, tracing::Level::DEBUG)),+]
+            })
+        }};
+    }
+
+    #[test]
+    fn the_earlier_path_of_a_module_selects_its_lines() {
+        for (filter, expected) in [
+            ("info", [false, false, false, false]),
+            ("coordinator=debug", [true, true, true, false]),
+            ("coordinator", [true, true, true, false]),
+            ("coordinator::ledger=debug", [false, true, true, false]),
+            ("coordinator::server=debug", [true, false, false, false]),
+            ("coordinator::ledger::synced=debug", [false, true, false, false]),
+            ("coordinator::ledger::state_snapshot=debug", [false, false, true, false]),
+            ("coordinator::ledger::sy=debug", [false, true, false, false]),
+            ("coordinator::ledger=off,coordinator=debug", [true, false, false, false]),
+            ("debug,coordinator::ledger::synced=warn,coordinator=debug", [true, false, true, true]),
+            ("coordinator=debug,ledger=warn", [true, false, false, false]),
+            ("coordinator=warn,ledger::disk=debug", [false, true, false, false]),
+            ("program=debug", [false, false, false, true]),
+            ("raft_log=debug,chunked_wal=trace", [false, false, false, false]),
+        ] {
+            let found = selected!(
+                filter,
+                "coordinator::server::core",
+                "ledger::disk::synced",
+                "ledger::state_snapshot",
+                "user_files::job_file"
+            );
+            assert_eq!(found, expected, "{filter}");
+        }
+        assert_eq!(selected!("program::start=debug", "cli::start", "cli::exit"), [true, false]);
+    }
+
+    #[test]
+    fn a_span_selector_follows_its_module() {
+        let extended = history::with_moved_modules("coordinator::ledger::synced[open{path=a}]=debug");
+        assert!(extended.split(',').any(|item| item == "ledger::disk::synced[open{path=a}]=debug"), "{extended}");
     }
 }
