@@ -110,7 +110,9 @@ impl<'s> CrateModules<'s> {
     /// Returns the modules on which a path that is written in `module` depends.
     fn used_by(&self, module: &ModulePath, path: &str) -> Vec<ModulePath> {
         let mut used = Vec::new();
-        if let Some(ResolvedPath::Module(end) | ResolvedPath::ItemOf(end)) = self.resolve(module, path, &mut used) {
+        if let Some(ResolvedPath::Module(end) | ResolvedPath::ItemOf(end)) =
+            self.resolve(module, path, &mut used)
+        {
             used.push(end);
         }
         used
@@ -123,7 +125,8 @@ impl<'s> CrateModules<'s> {
                 let paths = source.non_test_mentions().filter(|mention| mention.path.contains("::"));
                 for mention in paths {
                     for target in self.used_by(module, &mention.path) {
-                        let shared = module.iter().zip(&target).take_while(|(own, other)| own == other).count();
+                        let shared =
+                            module.iter().zip(&target).take_while(|(own, other)| own == other).count();
                         let (Some(from), Some(used)) = (module.get(..=shared), target.get(..=shared)) else {
                             continue;
                         };
@@ -288,11 +291,24 @@ mod tests {
     #[test]
     fn layers_tests_and_nested_modules_are_not_cycles() {
         let none: [&str; 0] = [];
-        let inside = [("lib.rs", ""), ("a.rs", "mod b; pub use self::b::B;"), ("a/b.rs", "use super::A; use crate::a::C;")];
+        let inside = [
+            ("lib.rs", ""),
+            ("a.rs", "mod b; pub use self::b::B;"),
+            ("a/b.rs", "use super::A; use crate::a::C;"),
+        ];
         assert_eq!(found(&inside), none);
-        let tests = [("lib.rs", ""), ("a.rs", "use crate::b;"), ("b.rs", "#[cfg(test)]\nmod tests { use crate::a::A; }")];
+        let tests = [
+            ("lib.rs", ""),
+            ("a.rs", "use crate::b;"),
+            ("b.rs", "#[cfg(test)]\nmod tests { use crate::a::A; }"),
+        ];
         assert_eq!(found(&tests), none);
-        let layers = [("lib.rs", ""), ("a.rs", "use crate::{b, c};"), ("b.rs", "use super::c;"), ("c.rs", "use a::b;")];
+        let layers = [
+            ("lib.rs", ""),
+            ("a.rs", "use crate::{b, c};"),
+            ("b.rs", "use super::c;"),
+            ("c.rs", "use a::b;"),
+        ];
         assert_eq!(found(&layers), none);
     }
 }

@@ -218,7 +218,7 @@ impl CoordinatorConfig {
         let state_dir = self.state_dir.clone();
         let member_config = MemberConfig {
             journal: disk.journal().clone(),
-            old_log_dir: Membership::old_log_dir(&self.state_dir),
+            dir: Membership::dir(&self.state_dir),
             member: membership.member,
             address: membership.address.clone(),
             key: self.key.clone(),

@@ -116,9 +116,9 @@ impl Membership {
         remove(&left)
     }
 
-    /// Returns the directory in which older versions stored the Raft log.
-    pub fn old_log_dir(state_dir: &Path) -> PathBuf {
-        state_dir.join(GROUP_DIR).join("log")
+    /// Returns the directory of a member's files.
+    pub fn dir(state_dir: &Path) -> PathBuf {
+        state_dir.join(GROUP_DIR)
     }
 }
 

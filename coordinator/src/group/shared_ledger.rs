@@ -2,9 +2,10 @@
 //! ledger does not wait for the disk.
 //!
 //! The same proposals produce the same tree on every member. A different tree indicates a damaged disk or a
-//! different program, and the member stops.
+//! different version, and the member stops.
 
 use bytes::Bytes;
+use group::StateFailure;
 use ledger::change::{ChangeError, decode_next};
 use tracing::info;
 use transport::task::BoxFuture;
@@ -15,6 +16,10 @@ use wire::{
 
 use super::ledger_copier::LedgerCopier;
 use crate::{client::Target, server::local_ledger::LocalLedger};
+
+#[derive(Debug, thiserror::Error)]
+#[error("the ledger here is not a prefix of the group's")]
+struct DivergedLedger;
 
 /// The ledger as the group's replicated state.
 pub(super) struct SharedLedger {
@@ -56,10 +61,10 @@ impl group::ReplicatedState for SharedLedger {
         })
     }
 
-    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>> {
+    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, StateFailure>> {
         Box::pin(async move {
             // Sync first, because Raft purges the log up to this position and cannot replay it.
-            let head = self.disk.sync().await.map_err(|error| error.to_string())?;
+            let head = self.disk.sync().await?;
             Ok(codec::encode(&head.head.tree))
         })
     }
@@ -68,23 +73,17 @@ impl group::ReplicatedState for SharedLedger {
         &mut self,
         position: Vec<u8>,
         coordinators: Vec<String>,
-    ) -> BoxFuture<'_, Result<(), String>> {
+    ) -> BoxFuture<'_, Result<(), StateFailure>> {
         Box::pin(async move {
-            let until: TreeRoot =
-                codec::decode("position", &position, position.len()).map_err(|error| error.to_string())?;
-            let local =
-                self.disk.wait_written(self.last_batch).await.map_err(|error| error.to_string())?.head.tree;
+            let until: TreeRoot = codec::decode("position", &position, position.len())?;
+            let local = self.disk.wait_written(self.last_batch).await?.head.tree;
             let peers: Vec<String> =
                 coordinators.into_iter().filter(|address| *address != self.target.address).collect();
             info!(from = local.size, to = until.size, "fetching the missing entries of the ledger");
             let copier = LedgerCopier::new(&self.state_dir, self.disk.clone());
-            copier.copy_until(&self.target, &peers, until.size).await.map_err(|error| error.to_string())?;
-            let root = self.disk.reader().root(until.size).map_err(|error| error.to_string())?;
-            if root == until {
-                Ok(())
-            } else {
-                Err("the ledger here is not a prefix of the group's".to_owned())
-            }
+            copier.copy_until(&self.target, &peers, until.size).await?;
+            let root = self.disk.reader().root(until.size)?;
+            if root == until { Ok(()) } else { Err(DivergedLedger.into()) }
         })
     }
 }

@@ -7,7 +7,7 @@
 use std::{io, path::Path};
 
 use bytes::Bytes;
-use journal::{JournalContents, JournalOp, Payload};
+use journal::JournalContents;
 use ledger::{
     LedgerReader,
     change::{ChangeError, decode_next},
@@ -81,9 +81,5 @@ fn proposals(journal: &JournalContents, membership: &Membership, state_dir: &Pat
     if journal.member == Some(membership.member) {
         return Ok(journal.changes().map(Bytes::copy_from_slice).collect());
     }
-    let proposal = |operation| match operation {
-        JournalOp::Append(_, Payload::Change(bytes)) => Some(Bytes::copy_from_slice(&bytes)),
-        _ => None,
-    };
-    Ok(group::read_old_log(&Membership::old_log_dir(state_dir))?.into_iter().filter_map(proposal).collect())
+    group::history::read_proposals(&Membership::dir(state_dir))
 }

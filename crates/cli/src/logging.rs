@@ -169,6 +169,9 @@ mod tests {
     #[test]
     fn a_span_selector_follows_its_module() {
         let extended = history::with_moved_modules("coordinator::ledger::synced[open{path=a}]=debug");
-        assert!(extended.split(',').any(|item| item == "ledger::disk::synced[open{path=a}]=debug"), "{extended}");
+        assert!(
+            extended.split(',').any(|item| item == "ledger::disk::synced[open{path=a}]=debug"),
+            "{extended}"
+        );
     }
 }

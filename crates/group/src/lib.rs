@@ -17,7 +17,7 @@
 //! | `split_votes.rs` | breaks split votes |
 //! | `failover.rs` | selects one candidate after the leader fails |
 //! | `handover.rs` | transfers the leadership |
-//! | `old_log.rs` | reads the log of older versions |
+//! | [`history`] | reads what earlier versions stored |
 //! | `links.rs` | maintains a connection to each peer |
 //! | `network.rs` | sends and serves Raft's messages |
 //! | `view.rs` | reports the members and the leader |
@@ -26,11 +26,11 @@
 mod commit_throttle;
 mod failover;
 mod handover;
+pub mod history;
 mod links;
 mod machine;
 mod mark;
 mod network;
-mod old_log;
 mod shared_rounds;
 mod split_votes;
 mod storage;
@@ -62,7 +62,6 @@ use wire::identity::SecretKey;
 
 pub use commit_throttle::CommitThrottle;
 pub use network::{is_contiguous, read_message};
-pub use old_log::read_old_log;
 pub use split_votes::break_split_votes;
 pub use unsynced::{LogWrite, Unsynced};
 pub use view::{Member, View, ViewWatch};
@@ -131,20 +130,23 @@ pub trait ReplicatedState: Send + Sync + 'static {
     /// Makes the state durable and returns its position.
     ///
     /// # Errors
-    /// Returns a message for the operator, and the member stops.
-    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>>;
+    /// The member stops, and shows the error to the operator.
+    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, StateFailure>>;
 
     /// Fetches the state up to `position` from the addresses in `members`, without a time limit, and makes it
     /// durable.
     ///
     /// # Errors
-    /// Returns a message for the operator, and the member stops.
+    /// The member stops, and shows the error to the operator.
     fn install_snapshot(
         &mut self,
         position: Vec<u8>,
         members: Vec<String>,
-    ) -> BoxFuture<'_, Result<(), String>>;
+    ) -> BoxFuture<'_, Result<(), StateFailure>>;
 }
+
+/// An error of the [`ReplicatedState`], whose type the group does not know.
+pub type StateFailure = Box<dyn std::error::Error + Send + Sync>;
 
 /// Why the state cannot apply a proposal. The message is for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -162,8 +164,8 @@ pub enum StateApplyError {
 pub struct MemberConfig {
     /// Stores votes and log entries. Data of a different member is discarded.
     pub journal: journal::Journal,
-    /// The log directory of older versions. The mark file is stored next to it.
-    pub old_log_dir: PathBuf,
+    /// The existing directory for this member's other files.
+    pub dir: PathBuf,
     /// The member number, which is never reused.
     pub member: u64,
     /// The address at which peers reach this member, as `host:port`.
@@ -218,16 +220,15 @@ impl Group {
         state: Box<dyn ReplicatedState>,
     ) -> BoxFuture<'static, Result<Self, GroupError>> {
         Box::pin(async move {
-            let MemberConfig { journal, old_log_dir, member, address, key, connection, entries_retained } =
+            let MemberConfig { journal, dir, member, address, key, connection, entries_retained } =
                 member_config;
             let unsynced = Unsynced::of(member);
-            let storage =
-                RaftLogStore::open(journal, member, &old_log_dir, unsynced.clone()).map_err(|error| {
-                    GroupError::Stopped(format!(
-                        "its log in {} cannot be used: {error}; if it is damaged, {REJOIN_ADVICE}",
-                        old_log_dir.display()
-                    ))
-                })?;
+            let storage = RaftLogStore::open(journal, member, &dir, unsynced.clone()).map_err(|error| {
+                GroupError::Stopped(format!(
+                    "its log in {} cannot be used: {error}; if it is damaged, {REJOIN_ADVICE}",
+                    dir.display()
+                ))
+            })?;
             if storage.has_lost_entries() {
                 return Err(GroupError::Stopped(format!(
                     "the journal has lost changes that others rely on; {REJOIN_ADVICE}"
@@ -236,7 +237,7 @@ impl Group {
             let links = PeerConnections::new(key, connection);
             let upgrade_wait = UpgradeWait::default();
             let machine = RaftMachine::new(state, storage.clone(), upgrade_wait.clone()).await;
-            let machine = machine.map_err(GroupError::Stopped)?;
+            let machine = machine.map_err(|error| GroupError::Stopped(error.to_string()))?;
             let network = RaftClientFactory::new(links.clone(), unsynced);
             let raft =
                 Raft::new(member, Arc::new(config(entries_retained)), network, storage.clone(), machine)

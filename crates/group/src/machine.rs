@@ -4,7 +4,7 @@
 //! The state skips proposals that it has already applied. Its position therefore needs to be durable only
 //! occasionally, to let the log be purged. After a restart, some proposals are replayed.
 
-use std::io;
+use std::{fmt::Display, io};
 
 use bytes::Bytes;
 use openraft::{
@@ -13,7 +13,7 @@ use openraft::{
 };
 
 use crate::{
-    MemberAddress, Position, ReplicatedState, StateApplyError, Types, WasApplied,
+    MemberAddress, Position, ReplicatedState, StateApplyError, StateFailure, Types, WasApplied,
     storage::{RaftLogStore, SnapshotRecord, log_write_error},
     upgrade_wait::UpgradeWait,
 };
@@ -54,12 +54,12 @@ impl RaftMachine {
         mut state: Box<dyn ReplicatedState>,
         storage: RaftLogStore,
         upgrade_wait: UpgradeWait,
-    ) -> Result<Self, String> {
-        let mut record = storage.stored_snapshot().map_err(|error| error.to_string())?;
+    ) -> Result<Self, StateFailure> {
+        let mut record = storage.stored_snapshot()?;
         if let Some(pending) = record.pending.take() {
             state.install_snapshot(pending.position.0.clone(), addresses(&pending.membership)).await?;
             record = *pending;
-            storage.store_snapshot(record.clone()).await.map_err(|error| error.to_string())?;
+            storage.store_snapshot(record.clone()).await?;
         }
         let SnapshotRecord { applied, membership, .. } = record;
         Ok(Self { state, storage, applied, membership, upgrade_wait })
@@ -85,7 +85,7 @@ impl RaftMachine {
     }
 }
 
-fn state_error(reason: String) -> StorageError<u64> {
+fn state_error(reason: impl Display) -> StorageError<u64> {
     StorageIOError::write_state_machine(AnyError::error(reason)).into()
 }
 
@@ -176,12 +176,12 @@ impl RaftStateMachine<Types> for RaftMachine {
 /// Stores the snapshot record that was captured when Raft requested the builder.
 pub(crate) struct SnapshotWriter {
     storage: RaftLogStore,
-    record: Result<SnapshotRecord, String>,
+    record: Result<SnapshotRecord, StateFailure>,
 }
 
 impl RaftSnapshotBuilder<Types> for SnapshotWriter {
     async fn build_snapshot(&mut self) -> Result<Snapshot<Types>, StorageError<u64>> {
-        let record = self.record.clone().map_err(state_error)?;
+        let record = self.record.as_ref().map_err(state_error)?.clone();
         self.storage.store_snapshot(record.clone()).await.map_err(snapshot_error)?;
         Ok(snapshot(record))
     }

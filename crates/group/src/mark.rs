@@ -11,12 +11,10 @@ use std::{
     path::Path,
 };
 
+use journal::EntryId;
 use wire::merkle::leaf_digest;
 
-/// The term and index of a log entry.
-type MarkedEntry = (u64, u64);
-
-const CLEARED: MarkedEntry = (0, 0);
+const CLEARED: EntryId = (0, 0);
 
 #[derive(Debug)]
 pub(crate) struct AckMark(File);
@@ -27,7 +25,7 @@ impl AckMark {
     }
 
     /// Returns the marked entry, or `None` if the mark is cleared or unreadable.
-    pub(crate) fn read(&self) -> Option<MarkedEntry> {
+    pub(crate) fn read(&self) -> Option<EntryId> {
         let mut bytes = [0; 48];
         self.0.read_exact_at(&mut bytes, 0).ok()?;
         let (entry, digest) = bytes.split_first_chunk::<16>()?;
@@ -37,7 +35,7 @@ impl AckMark {
     }
 
     /// Records that this member acknowledges all entries up to the given one.
-    pub(crate) fn write(&self, (term, index): MarkedEntry) -> io::Result<()> {
+    pub(crate) fn write(&self, (term, index): EntryId) -> io::Result<()> {
         let mut bytes = [term.to_le_bytes(), index.to_le_bytes()].concat();
         bytes.extend(leaf_digest(&bytes).0);
         self.0.write_all_at(&bytes, 0)

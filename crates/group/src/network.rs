@@ -220,7 +220,7 @@ pub(crate) async fn pre_vote(links: PeerConnections, member: Member) -> Option<C
     {
         Ok(RaftResponse::PreVote(candidacy)) => Some(candidacy),
         Err(RaftCallError::Stream(_) | RaftCallError::Frame(_)) => None,
-        // An older version refuses the request.
+        // A member that refuses the request supports no candidate.
         _ => Some(Candidacy::HasLeader),
     }
 }

@@ -3,14 +3,13 @@
 
 use std::{
     fmt::Debug,
-    fs::{self},
-    io::{self},
+    io,
     ops::{Bound, RangeBounds},
     path::Path,
     sync::Arc,
 };
 
-use journal::{Journal, JournalContents, JournalOp, Payload};
+use journal::{EntryId, Journal, JournalContents, JournalOp, Payload, StoredVote};
 use openraft::{
     AnyError, CommittedLeaderId, Entry, EntryPayload, LogId, LogState, OptionalSend, Raft, RaftLogReader,
     StorageError, StorageIOError, StoredMembership, Vote,
@@ -21,12 +20,10 @@ use tokio::sync::{mpsc, oneshot, watch};
 use transport::task;
 use wire::codec;
 
-use crate::{
-    LogWrite, MemberAddress, Position, RaftProposal, Types, Unsynced, mark::AckMark, old_log::read_old_log,
-};
+use crate::{LogWrite, MemberAddress, Position, RaftProposal, Types, Unsynced, history, mark::AckMark};
 
-/// The file extension of the [`AckMark`]. The rest of its path is that of the old log directory.
-const MARK_EXTENSION: &str = "mark";
+/// The name of the [`AckMark`] in the member's directory.
+const MARK_FILE: &str = "log.mark";
 /// The total size of the applied entries that stay in memory for lagging members. A member that lags further
 /// copies the ledger.
 const RETAINED_BYTES: usize = 32 * 1024 * 1024;
@@ -40,7 +37,7 @@ const APPEND_BYTES: usize = 64 * 1024;
 /// A request that waits for the next sync.
 enum SyncWaiter {
     /// Appended entries, with the id of the last one.
-    Entries(LogWrite<Types>, (u64, u64)),
+    Entries(LogWrite<Types>, EntryId),
     Other(oneshot::Sender<io::Result<()>>),
 }
 
@@ -93,24 +90,17 @@ pub(crate) struct RaftLogStore {
 }
 
 impl RaftLogStore {
-    /// Claims the journal for `member`, and migrates the log in `old_dir` into it if there is one.
-    pub(crate) fn open(
-        journal: Journal,
-        member: u64,
-        old_dir: &Path,
-        unsynced: Unsynced,
-    ) -> io::Result<Self> {
-        let mark = Arc::new(AckMark::open(&old_dir.with_extension(MARK_EXTENSION))?);
+    /// Claims the journal for `member`, whose other files are in `dir`.
+    pub(crate) fn open(journal: Journal, member: u64, dir: &Path, unsynced: Unsynced) -> io::Result<Self> {
+        let mark = Arc::new(AckMark::open(&dir.join(MARK_FILE))?);
         if journal.with_contents(|contents| contents.member) != Some(member) {
-            let old = read_old_log(old_dir)?;
-            journal.stage(|_| [JournalOp::Reset { member: Some(member) }].into_iter().chain(old));
+            let inherited = history::read_log(dir)?;
+            journal.stage(|_| [JournalOp::Reset { member: Some(member) }].into_iter().chain(inherited));
             let applied = journal.with_contents(read_snapshot)?.applied;
             journal.stage(|_| applied.map(|applied| JournalOp::Purge(from_log_id(&applied))));
             journal.sync()?;
         }
-        if old_dir.exists() {
-            fs::remove_dir_all(old_dir)?;
-        }
+        history::remove_log(dir)?;
         let (waiters, queue) = mpsc::channel(SYNC_QUEUE_MAX);
         let (is_full, checkpoint_due) = watch::channel(());
         let storage =
@@ -122,7 +112,7 @@ impl RaftLogStore {
     }
 
     /// Returns the term and index of the last entry.
-    pub(crate) fn last(&self) -> Option<(u64, u64)> {
+    pub(crate) fn last(&self) -> Option<EntryId> {
         self.journal.with_contents(JournalContents::last)
     }
 
@@ -223,33 +213,32 @@ fn read_snapshot(contents: &JournalContents) -> io::Result<SnapshotRecord> {
     }
 }
 
-fn to_log_id((term, index): (u64, u64)) -> LogId<u64> {
+fn to_log_id((term, index): EntryId) -> LogId<u64> {
     LogId::new(CommittedLeaderId::new(term, 0), index)
 }
 
-fn from_log_id(log_id: &LogId<u64>) -> (u64, u64) {
+fn from_log_id(log_id: &LogId<u64>) -> EntryId {
     (log_id.leader_id.term, log_id.index)
 }
 
-/// Marks a vote that [`encode_vote`] has encoded. A vote without this flag has the legacy encoding, in which
-/// the highest bit of the member number also meant "elected".
+/// Marks a vote that [`encode_vote`] has encoded.
 const ORDERED: u64 = 1 << 63;
 
 /// Encodes a vote so that a later vote compares greater. The order is by term, and within a term: no
 /// candidate, a candidate, an elected leader.
-fn encode_vote(vote: &Vote<u64>) -> (u64, u64) {
+fn encode_vote(vote: &Vote<u64>) -> StoredVote {
     let candidate = vote.leader_id.voted_for.map_or(0, |member| member + 1);
     (ORDERED | vote.leader_id.term << 1 | u64::from(vote.committed), candidate)
 }
 
-fn decode_vote((encoded_term, candidate): (u64, u64)) -> Vote<u64> {
-    let is_ordered = encoded_term & ORDERED != 0;
-    let term = if is_ordered { (encoded_term & !ORDERED) >> 1 } else { encoded_term };
-    let mut vote = Vote::new(term, 0);
+fn decode_vote(stored: StoredVote) -> Vote<u64> {
+    let (encoded_term, candidate) = stored;
+    if encoded_term & ORDERED == 0 {
+        return history::decode_vote(encoded_term, candidate);
+    }
+    let mut vote = Vote::new((encoded_term & !ORDERED) >> 1, 0);
     vote.leader_id.voted_for = candidate.checked_sub(1);
-    // A legacy vote counts as an uncommitted vote for a candidate that may not exist. The member then votes
-    // for no other candidate in that term, but follows any leader.
-    vote.committed = is_ordered && encoded_term & 1 == 1;
+    vote.committed = encoded_term & 1 == 1;
     vote
 }
 
@@ -381,7 +370,7 @@ mod tests {
     fn open(dir: &Path) -> io::Result<RaftLogStore> {
         let file = journal::DirectFile::open(&dir.join("journal"))?;
         let recovered = journal::Recovered::read(&file)?;
-        RaftLogStore::open(Journal::resume(Box::new(file), recovered)?, 7, &dir.join("log"), Unsynced::of(7))
+        RaftLogStore::open(Journal::resume(Box::new(file), recovered)?, 7, dir, Unsynced::of(7))
     }
 
     fn elected(term: u64, member: u64) -> Vote<u64> {

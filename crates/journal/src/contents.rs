@@ -8,6 +8,9 @@ use serde_bytes::ByteBuf;
 /// The term and index of an entry. A standalone coordinator uses term 0.
 pub type EntryId = (u64, u64);
 
+/// The term and the candidate of Raft's vote, encoded by the group.
+pub type StoredVote = (u64, u64);
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Payload {
     /// A change to the ledger.
@@ -38,7 +41,7 @@ pub enum JournalOp {
     /// Records that the database contains all changes up to and including this entry. Those entries are
     /// dropped from the file, but stay in memory until they are purged.
     Checkpoint(EntryId),
-    Vote((u64, u64)),
+    Vote(StoredVote),
     Commit(EntryId),
     /// Raft's description of its last snapshot.
     Snapshot(ByteBuf),
@@ -55,7 +58,7 @@ impl JournalOp {
 pub struct JournalContents {
     /// The member that owns this Raft log. If `None`, every entry counts as committed.
     pub member: Option<u64>,
-    pub vote: Option<(u64, u64)>,
+    pub vote: Option<StoredVote>,
     pub committed: Option<EntryId>,
     pub purged: Option<EntryId>,
     pub snapshot: Option<ByteBuf>,

@@ -20,7 +20,7 @@ use wire::codec;
 
 use self::file::{Cursor, JournalFile};
 pub use self::{
-    contents::{EntryId, JournalContents, JournalOp, Payload},
+    contents::{EntryId, JournalContents, JournalOp, Payload, StoredVote},
     direct::DirectFile,
 };
 

@@ -13,7 +13,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use group::{Group, GroupError, MemberConfig, ReplicatedState, StateApplyError};
+use group::{Group, GroupError, MemberConfig, ReplicatedState, StateApplyError, StateFailure};
 use journal::{DirectFile, Journal, Recovered};
 use tempfile::TempDir;
 use tokio::{
@@ -77,7 +77,7 @@ impl ReplicatedState for SequenceState {
         })
     }
 
-    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, String>> {
+    fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, StateFailure>> {
         Box::pin(async move { Ok(self.applied.all().len().to_string().into_bytes()) })
     }
 
@@ -85,7 +85,7 @@ impl ReplicatedState for SequenceState {
         &mut self,
         position: Vec<u8>,
         members: Vec<String>,
-    ) -> BoxFuture<'_, Result<(), String>> {
+    ) -> BoxFuture<'_, Result<(), StateFailure>> {
         Box::pin(async move {
             assert!(!members.is_empty());
             let length = String::from_utf8(position).ok().and_then(|length| length.parse().ok());
@@ -110,9 +110,11 @@ async fn open(
     let state = SequenceState { applied: applied[own].clone(), others: applied.to_vec() };
     let file = DirectFile::open(&dir.join(format!("{number}.journal"))).expect("a file");
     let recovered = Recovered::read(&file).expect("a valid journal");
+    let member_dir = dir.join(number.to_string());
+    fs::create_dir_all(&member_dir).expect("writable");
     let config = MemberConfig {
         journal: Journal::resume(Box::new(file), recovered).expect("a good disk"),
-        old_log_dir: dir.join(number.to_string()),
+        dir: member_dir,
         member: HIGH + number,
         address: address.to_owned(),
         key: SecretKey::from_seed(&KEY),
@@ -298,7 +300,7 @@ async fn a_member_that_lost_synced_entries_refuses_to_start() {
         }
     }
     // If the mark is lost too, the loss is undetectable, and the leader replicates everything again.
-    fs::remove_file(log.with_extension("mark")).expect("the file exists");
+    fs::remove_file(log.join("log.mark")).expect("the file exists");
     members[lost] = Some(LoopbackMember::start(dir.path(), lost as u64, &address, &applied).await);
     propose(&members, &applied[leader], 5).await;
     until_converged(&applied).await;
