@@ -3,8 +3,6 @@
 //! Each file is read back and synced before its blocks are deleted from the database. A crash in between
 //! leaves an unreferenced file, which the next run replaces.
 
-mod value_paths;
-
 use std::{
     collections::BTreeMap,
     fs,
@@ -19,13 +17,15 @@ use wire::{ids::JobId, merkle::NodeStore, message::Archived};
 
 use crate::{
     LedgerError, LedgerReader,
-    archive_file::ArchiveFile,
-    blocks::{self, BLOCK_ENTRIES, EntryBlock},
-    commit::drop_rows,
-    database::OpenDatabase,
+    disk::{archive_file::ArchiveFile, database::OpenDatabase},
     error::guarded,
-    snapshot::{Snapshot, optional_table},
-    tables::{ARCHIVES, BLOCKS, ENTRIES, JOB_ENTRIES, JOBS},
+    reader::value_paths,
+    tables::{
+        ARCHIVES, BLOCKS, ENTRIES, JOB_ENTRIES, JOBS,
+        blocks::{self, BLOCK_ENTRIES, EntryBlock},
+        commit::drop_rows,
+        snapshot::{Snapshot, optional_table},
+    },
 };
 
 /// The maximum number of blocks in one file. Commits wait while these blocks are deleted from the database.
@@ -142,8 +142,8 @@ fn write_file(
     Ok(questions)
 }
 
-fn row_of(positions: &[u64]) -> super::tables::JobRow {
-    super::tables::JobRow { entries: positions.len() as u64, over: true }
+fn row_of(positions: &[u64]) -> crate::tables::JobRow {
+    crate::tables::JobRow { entries: positions.len() as u64, over: true }
 }
 
 fn write_index(transaction: WriteTransaction, questions: &QuestionPositions) -> Result<(), redb::Error> {
@@ -215,8 +215,8 @@ pub fn shrink(state_dir: &Path) -> Result<(), LedgerError> {
             .map_err(LedgerError::io("open", path))?;
         FileBackend::new(file).map_err(LedgerError::database("open", path))
     };
-    let path = state_dir.join(super::DATABASE_FILE);
-    let mark_path = state_dir.join(super::HEAD_FILE);
-    let mark = super::mark::MarkFile::open(open(&mark_path)?, &mark_path)?;
-    OpenDatabase::open(super::synced::SyncedFile::new(open(&path)?, &path, mark), &path)?.compact()
+    let path = state_dir.join(crate::DATABASE_FILE);
+    let mark_path = state_dir.join(crate::HEAD_FILE);
+    let mark = crate::disk::mark::MarkFile::open(open(&mark_path)?, &mark_path)?;
+    OpenDatabase::open(crate::disk::synced::SyncedFile::new(open(&path)?, &path, mark), &path)?.compact()
 }

@@ -2,8 +2,7 @@
 //! outcomes.
 
 use std::{
-    collections::BTreeMap,
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs::File,
     io::{self, Write},
     sync::Arc,
@@ -18,7 +17,11 @@ use record::{
 };
 use tempfile::SpooledTempFile;
 use wire::{
-    cosigned::Cosigned, digest::Digest, identity::NodeId, identity::SecretKey, ids::JobId, merkle::TreeRoot,
+    cosigned::Cosigned,
+    digest::Digest,
+    identity::{NodeId, SecretKey},
+    ids::JobId,
+    merkle::TreeRoot,
     status::JobState,
 };
 

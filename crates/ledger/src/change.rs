@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::{ByteBuf, Bytes};
 use wire::{codec, digest::Digest, head::SignedHead, ids::JobId, merkle::TreeRoot};
 
-use crate::{LedgerBatch, LedgerReader, ShortOutcome, commit::Prepared};
+use crate::{LedgerBatch, LedgerReader, ShortOutcome, tables::commit::Prepared};
 
 #[derive(Serialize, Deserialize)]
 struct EncodedBatch<B> {
@@ -39,7 +39,7 @@ pub enum ChangeError {
     )]
     Diverged(u64),
     #[error(transparent)]
-    Ledger(#[from] std::sync::Arc<super::LedgerError>),
+    Ledger(#[from] std::sync::Arc<crate::LedgerError>),
 }
 
 pub(crate) fn encode(
@@ -80,7 +80,7 @@ pub fn decode_next(
     if base != *tree {
         return match ledger.root(base.size) {
             Ok(past) if past != base => Err(ChangeError::Diverged(base.size)),
-            Ok(_) | Err(super::LedgerError::ArchiveMissing { .. }) => Ok(None),
+            Ok(_) | Err(crate::LedgerError::ArchiveMissing { .. }) => Ok(None),
             Err(error) => Err(ChangeError::Ledger(error.into())),
         };
     }

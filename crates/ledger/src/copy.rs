@@ -9,7 +9,7 @@ use redb::{
 
 use crate::{
     LedgerError, LedgerReader,
-    database::OpenDatabase,
+    disk::database::OpenDatabase,
     error::guarded,
     tables::{
         BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OLD_SNAPSHOT,
@@ -52,7 +52,7 @@ impl LedgerReader {
                 .and_then(|()| copy_table(&from, &to, OUTCOME_BYTES));
             copied.map_err(LedgerError::database("copy", path))?;
             // Include the archived entries, so that the copy is self-contained.
-            super::snapshot::Snapshot::new(&from, path)?.search_archives(|archive| {
+            crate::tables::snapshot::Snapshot::new(&from, path)?.search_archives(|archive| {
                 copy_table(archive, &to, BLOCKS)?;
                 copy_table(archive, &to, JOBS)?;
                 copy_table(archive, &to, JOB_ENTRIES).map(|()| None::<()>)

@@ -28,58 +28,38 @@
 //! commit into the next commit.
 #![forbid(unsafe_code)]
 
-mod applied;
 mod archive;
-mod archive_file;
-mod blocks;
 pub mod certificate;
 pub mod change;
-mod check;
-mod commit;
 mod copy;
-mod database;
 mod describe;
+mod disk;
 mod error;
-mod files;
-mod listing;
-mod mark;
-mod names;
-mod needed_files;
-mod old_journal;
-mod overlay;
-mod past;
-mod pending_tree;
-mod proven;
+mod history;
 mod reader;
-mod recovery;
-mod snapshot;
+mod startup;
 mod state_snapshot;
 mod store;
-mod stored_values;
-mod synced;
 mod tables;
 mod verify;
-mod writer;
 
-pub use applied::Applied;
 pub use archive::shrink;
-pub use archive_file::ARCHIVE_DIR;
-pub use check::restore_head;
 pub use describe::{describe, time};
+pub use disk::{archive_file::ARCHIVE_DIR, attached_files::AttachedFiles};
 pub use error::LedgerError;
-pub use files::AttachedFiles;
-pub use listing::Listing;
-pub use needed_files::NeededFiles;
-pub use past::PastJob;
-pub use pending_tree::PendingTree;
-pub use proven::ProvenEntries;
 pub use reader::{
-    EntryIter, JobEntries, JobRows, LedgerReader, WrittenEntry, acknowledged_head, stopped_journal,
+    EntryIter, JobEntries, JobRows, LedgerReader, WrittenEntry, acknowledged_head, applied::Applied,
+    listing::Listing, needed_files::NeededFiles, proven::ProvenEntries, stopped_journal,
 };
-pub use store::LONG_OUTCOMES_MEMORY_BYTES_MAX;
-pub use store::{Appended, Durability, Ledger, LedgerBatch, LedgerStorage, ShortOutcome, unix_now_ms};
+pub use startup::check::restore_head;
+pub use store::{
+    Appended, Durability, LONG_OUTCOMES_MEMORY_BYTES_MAX, Ledger, LedgerBatch, LedgerStorage, ShortOutcome,
+    pending_tree::PendingTree,
+    unix_now_ms,
+    writer::{BatchRefused, CommitProgress, Committer, LedgerWriter},
+};
+pub use tables::past::PastJob;
 pub use verify::{FAULTS_SHOWN_MAX, LedgerFault, LedgerFindings, verify};
-pub use writer::{BatchRefused, CommitProgress, Committer, LedgerWriter};
 
 /// Name of the database in the state directory.
 pub const DATABASE_FILE: &str = "ledger.redb";

@@ -17,11 +17,9 @@ use wire::{
 
 use crate::{
     Applied, LedgerError, LedgerReader,
-    applied::EntryRun,
     error::guarded,
-    past::PastChange,
-    snapshot::optional_table,
-    tables::{OLD_SNAPSHOT, SNAPSHOT, SNAPSHOT_KEY},
+    reader::applied::EntryRun,
+    tables::{OLD_SNAPSHOT, SNAPSHOT, SNAPSHOT_KEY, past::PastChange, snapshot::optional_table},
 };
 
 /// Change the suffix when the meaning of a snapshot's fields changes.

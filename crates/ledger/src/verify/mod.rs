@@ -21,7 +21,11 @@ use wire::{
 };
 
 use self::{ballots::Signatures, rules::RuleChecker};
-use super::{LedgerError, LedgerReader, error::guarded, snapshot::Snapshot, tables::JobRow};
+use crate::{
+    LedgerError, LedgerReader,
+    error::guarded,
+    tables::{JobRow, snapshot::Snapshot},
+};
 
 /// The number of entries whose ballots are checked together.
 const SIGNATURE_BATCH_ENTRIES: usize = 1024;
@@ -146,7 +150,7 @@ impl LedgerVerifier<'_> {
         acknowledged: Option<&SignedHead>,
         mut on_progress: impl FnMut(u64, u64),
     ) -> Result<LedgerFindings, LedgerError> {
-        if let Err(error) = super::check::check(self.reader, None, acknowledged) {
+        if let Err(error) = crate::startup::check::check(self.reader, None, acknowledged) {
             self.found.fault(None, error.to_string());
         }
         match self.reader.heads() {
@@ -210,7 +214,7 @@ impl LedgerVerifier<'_> {
         }
         for (number, digest) in complete {
             self.found.nodes += 1;
-            if is_packed && super::blocks::block_of_node(number).is_some() {
+            if is_packed && crate::tables::blocks::block_of_node(number).is_some() {
                 continue;
             }
             match self.snapshot.node(number) {

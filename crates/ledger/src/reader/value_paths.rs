@@ -20,9 +20,11 @@ use wire::{
 
 use crate::{
     LedgerError, LedgerReader,
-    blocks::BLOCK_ENTRIES,
     error::guarded,
-    snapshot::{Snapshot, optional_table},
+    tables::{
+        blocks::BLOCK_ENTRIES,
+        snapshot::{Snapshot, optional_table},
+    },
 };
 
 const BLOCK_LEVELS: usize = BLOCK_ENTRIES.ilog2() as usize;
@@ -88,7 +90,7 @@ impl LedgerReader {
     }
 
     /// Makes the table hold the paths of exactly these entries, except for those in a missing archive.
-    pub(super) fn store_value_paths(&self, positions: &BTreeSet<u64>) -> Result<(), LedgerError> {
+    pub(crate) fn store_value_paths(&self, positions: &BTreeSet<u64>) -> Result<(), LedgerError> {
         let stored = self.read_paths(|table| table.iter()?.map(|row| Ok(row?.0.value())).collect())?;
         let stored: BTreeSet<u64> = stored.unwrap_or_default();
         let snapshot = self.snapshot()?;
@@ -140,7 +142,7 @@ impl LedgerReader {
 }
 
 /// Returns the positions of the current values in the blocks before `end_block`. The first block is never archived.
-pub(super) fn positions_before(state: &State, end_block: u64) -> BTreeSet<u64> {
+pub(crate) fn positions_before(state: &State, end_block: u64) -> BTreeSet<u64> {
     let archived = BLOCK_ENTRIES..end_block * BLOCK_ENTRIES;
     state.agreed().positions().filter(|position| archived.contains(position)).collect()
 }

@@ -6,8 +6,7 @@
 
 use std::{
     borrow::Cow,
-    collections::BTreeSet,
-    collections::{BTreeMap, btree_map},
+    collections::{BTreeMap, BTreeSet, btree_map},
     path::Path,
 };
 
@@ -26,13 +25,15 @@ use wire::{
 
 use crate::{
     LedgerBatch, LedgerError, ShortOutcome,
-    blocks::{self, BLOCK_ENTRIES},
-    database::OpenDatabase,
-    names::NameIndex,
-    snapshot::{outcome_bytes, rows_of},
+    disk::database::OpenDatabase,
     tables::{
         BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES, OUTCOME_BYTES,
-        OUTCOMES, PACKED_KEY, checked_bytes, row_prefix,
+        OUTCOMES, PACKED_KEY,
+        blocks::{self, BLOCK_ENTRIES},
+        checked_bytes,
+        names::NameIndex,
+        row_prefix,
+        snapshot::{outcome_bytes, rows_of},
     },
 };
 

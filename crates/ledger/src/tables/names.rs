@@ -12,8 +12,10 @@ use wire::{ids::JobId, message::JobMatch};
 use crate::{
     LedgerError, LedgerReader,
     error::guarded,
-    snapshot::{Snapshot, optional_table},
-    tables::{JOB_NAMES, JOB_NAMES_SIZE, JOBS},
+    tables::{
+        JOB_NAMES, JOB_NAMES_SIZE, JOBS,
+        snapshot::{Snapshot, optional_table},
+    },
 };
 
 /// For each name, the number of jobs and the position of the newest submission.

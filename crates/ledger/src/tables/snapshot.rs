@@ -1,7 +1,13 @@
 //! Gives row-level read access to the database's tables as of one commit. A `Snapshot` is a read transaction,
 //! not the stored snapshot of the state that `state_snapshot.rs` writes.
 
-use std::{cell::RefCell, collections::VecDeque, ops::RangeInclusive, path::Path, path::PathBuf, sync::Arc};
+use std::{
+    cell::RefCell,
+    collections::VecDeque,
+    ops::RangeInclusive,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use record::ledger::Entry;
 use redb::{Range, ReadOnlyTable, ReadTransaction, ReadableTable, ReadableTableMetadata, TableError};
@@ -15,12 +21,13 @@ use wire::{
 
 use crate::{
     LedgerError,
-    archive_file::ArchiveFile,
-    blocks::{self, BLOCK_ENTRIES, EntryBlock, PartKey},
+    disk::archive_file::ArchiveFile,
     error::guarded,
     tables::{
         ARCHIVES, BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES,
-        OUTCOME_BYTES, OUTCOMES, PACKED_KEY, checked_bytes, split_row,
+        OUTCOME_BYTES, OUTCOMES, PACKED_KEY,
+        blocks::{self, BLOCK_ENTRIES, EntryBlock, PartKey},
+        checked_bytes, split_row,
     },
 };
 

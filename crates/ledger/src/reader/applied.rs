@@ -15,8 +15,10 @@ use wire::{digest::Digest, ids::JobId, message::BlobName};
 
 use crate::{
     JobRows, LedgerError, LedgerReader,
-    commit::Pending,
-    past::{PastChange, PastJob},
+    tables::{
+        commit::Pending,
+        past::{PastChange, PastJob},
+    },
 };
 
 /// How long a read for `status` waits for the newest commits. It must get an answer while the disk is stalled.

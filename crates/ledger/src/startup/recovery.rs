@@ -7,9 +7,8 @@ use redb::StorageBackend;
 use wire::{head::SignedHead, merkle::Frontier};
 
 use crate::{
-    LedgerBatch, LedgerError, LedgerReader, change,
-    commit::{self, Pending, Prepared},
-    old_journal,
+    LedgerBatch, LedgerError, LedgerReader, change, history,
+    tables::commit::{self, Pending, Prepared},
 };
 
 pub(crate) fn read_journal(file: &dyn StorageBackend, path: &Path) -> Result<Recovered, LedgerError> {
@@ -46,7 +45,7 @@ pub(crate) fn replay(
         commit::write(&reader.database, &reader.path, &[Pending { batch, prepared, head }])
     };
     if recovered.is_blank() {
-        for (batch, head) in old_journal::read(file, path, tree.size)? {
+        for (batch, head) in history::journal::read(file, path, tree.size)? {
             append(batch, Some(head))?;
         }
     }

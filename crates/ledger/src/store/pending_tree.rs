@@ -3,7 +3,7 @@
 
 use wire::merkle::{Frontier, TreeRoot};
 
-use crate::{LedgerBatch, LedgerError, LedgerReader, commit::Prepared};
+use crate::{LedgerBatch, LedgerError, LedgerReader, tables::commit::Prepared};
 
 /// The ledger's tree, including batches that are proposed but not yet written.
 #[derive(Debug, Clone)]
@@ -33,7 +33,7 @@ impl PendingTree {
     /// If the ledger would reject the batch. The tree is then unchanged.
     pub fn add(&mut self, batch: &mut LedgerBatch) -> Result<Vec<u8>, LedgerError> {
         let prepared = Prepared::new(batch, &self.frontier, self.at_ms)?;
-        let change = super::change::encode(self.tree(), batch, &prepared, None);
+        let change = crate::change::encode(self.tree(), batch, &prepared, None);
         self.frontier = prepared.frontier;
         self.at_ms = prepared.at_ms;
         Ok(change)

@@ -1,7 +1,7 @@
 //! Runs the startup checks. A few reads establish that the ledger belongs to this coordinator, is complete
 //! and is up to date.
 //!
-//! Only the first entry is read here. Every other entry is checked when it is read, and [`super::verify()`]
+//! Only the first entry is read here. Every other entry is checked when it is read, and [`crate::verify()`]
 //! checks them all.
 
 use std::{fs::OpenOptions, path::Path};
@@ -13,10 +13,11 @@ use wire::{head::SignedHead, identity::NodeId, merkle::Frontier};
 
 use crate::{
     HEAD_FILE, LedgerError, LedgerReader,
-    database::OpenDatabase,
-    mark::{HeadMark, MarkFile},
-    snapshot::Snapshot,
-    tables::{LAYOUT, LAYOUT_KEY, META},
+    disk::{
+        database::OpenDatabase,
+        mark::{HeadMark, MarkFile},
+    },
+    tables::{LAYOUT, LAYOUT_KEY, META, snapshot::Snapshot},
 };
 
 /// Checks the versions and the founder. Also checks that the last head is authentic and matches the stored

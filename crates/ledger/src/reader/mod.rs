@@ -3,6 +3,13 @@
 //! A reader can be cloned and used from any thread while the ledger grows. Each call sees a single commit,
 //! and first waits until the database contains every acknowledged batch.
 
+pub(crate) mod applied;
+pub(crate) mod listing;
+pub(crate) mod needed_files;
+pub(crate) mod proven;
+pub(crate) mod stored_values;
+pub(crate) mod value_paths;
+
 use std::{
     fmt,
     ops::{Bound, RangeBounds},
@@ -24,15 +31,19 @@ use wire::{
 
 use crate::{
     AttachedFiles, DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, ShortOutcome,
-    applied::SharedState,
-    check::{check, check_base},
-    database::OpenDatabase,
+    disk::{
+        database::OpenDatabase,
+        mark::{HeadMark, MarkFile},
+        overlay::Overlay,
+    },
     error::guarded,
-    mark::{HeadMark, MarkFile},
-    overlay::Overlay,
-    recovery,
-    snapshot::Snapshot,
-    writer::WriterRequest,
+    reader::applied::SharedState,
+    startup::{
+        check::{check, check_base},
+        recovery,
+    },
+    store::writer::WriterRequest,
+    tables::snapshot::Snapshot,
 };
 
 #[derive(Clone)]
@@ -141,7 +152,7 @@ impl LedgerReader {
     }
 
     /// Opens the ledger of a stopped coordinator without modifying the state directory. Also returns the last
-    /// acknowledged head from the head file. Blocks like [`super::Ledger::open`].
+    /// acknowledged head from the head file. Blocks like [`crate::Ledger::open`].
     ///
     /// # Errors
     /// If the ledger is missing, unreadable or in use by a coordinator. Its integrity is not checked.

@@ -5,7 +5,11 @@ use std::path::{Path, PathBuf};
 
 use redb::ReadTransaction;
 
-use crate::{LedgerError, database::OpenDatabase, error::guarded, overlay::Overlay};
+use crate::{
+    LedgerError,
+    disk::{database::OpenDatabase, overlay::Overlay},
+    error::guarded,
+};
 
 /// The subdirectory of the state directory that is searched if an archive file is not at its recorded path.
 pub const ARCHIVE_DIR: &str = "ledger.archive";

@@ -4,6 +4,9 @@
 //! Raft has already done so. The database receives many batches per transaction and becomes durable at
 //! checkpoints. The mark records the ledger's size, so that the next startup detects a loss.
 
+pub(crate) mod pending_tree;
+pub(crate) mod writer;
+
 use std::{
     fs::OpenOptions,
     io,
@@ -30,13 +33,17 @@ use wire::{
 use crate::{
     AttachedFiles, DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, LedgerError, LedgerReader,
     OUTCOMES_DIR, change,
-    check::{check_acknowledged, check_base},
-    commit::{self, Pending, Prepared},
-    database::OpenDatabase,
+    disk::{
+        database::OpenDatabase,
+        mark::{HeadMark, MarkFile},
+        synced::SyncedFile,
+    },
     error::guarded,
-    mark::{HeadMark, MarkFile},
-    recovery,
-    synced::SyncedFile,
+    startup::{
+        check::{check_acknowledged, check_base},
+        recovery,
+    },
+    tables::commit::{self, Pending, Prepared},
 };
 
 /// The maximum number of committed batches that are not yet in the database.

@@ -14,8 +14,10 @@ use wire::{codec, digest::Digest, ids::JobId, status::JobState};
 use crate::{
     LedgerError, LedgerReader,
     error::guarded,
-    snapshot::optional_table,
-    tables::{PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES, checksum},
+    tables::{
+        PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES, checksum,
+        snapshot::optional_table,
+    },
 };
 
 /// A retired job, and where its value is stored.

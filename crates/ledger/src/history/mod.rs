@@ -1,0 +1,3 @@
+//! Reads what earlier versions stored.
+
+pub(crate) mod journal;

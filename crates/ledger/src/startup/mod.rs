@@ -1,0 +1,4 @@
+//! Checks a ledger when it is opened, and recovers it from a crash.
+
+pub(crate) mod check;
+pub(crate) mod recovery;
