@@ -16,10 +16,9 @@ use transport::directory::sync_directory;
 use wire::{ids::JobId, merkle::NodeStore, message::Archived};
 
 use crate::{
-    LedgerError, LedgerReader,
     disk::{archive_file::ArchiveFile, database::OpenDatabase},
-    error::guarded,
-    reader::value_paths,
+    error::{LedgerError, guarded},
+    reader::{LedgerReader, value_paths},
     tables::{
         ARCHIVES, BLOCKS, ENTRIES, JOB_ENTRIES, JOBS,
         blocks::{self, BLOCK_ENTRIES, EntryBlock},

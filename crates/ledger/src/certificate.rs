@@ -1,31 +1,19 @@
 //! Builds a job's certificate from the ledger: the job's entries, their Merkle proofs and the accepted
 //! outcomes.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fs::File,
-    io::{self, Write},
-    sync::Arc,
-};
+
+use std::{collections::{BTreeMap, BTreeSet}, fs::File, io::{self, Write}, sync::Arc};
 
 use bytes::Bytes;
 use job::JobSpec;
-use record::{
-    certificate::{BuildError, CertificateBuilder, CertificateHead, EntrySpool},
-    ledger::{Decided, Record, Submitted},
-    verdict::Verdict,
-};
+use record::{certificate::{BuildError, CertificateBuilder, CertificateHead, EntrySpool}, ledger::{Decided, Record, Submitted}, verdict::Verdict};
 use tempfile::SpooledTempFile;
-use wire::{
-    cosigned::Cosigned,
-    digest::Digest,
-    identity::{NodeId, SecretKey},
-    ids::JobId,
-    merkle::TreeRoot,
-    status::JobState,
-};
+use wire::{cosigned::Cosigned, digest::Digest, identity::{NodeId, SecretKey}, ids::JobId, merkle::TreeRoot, status::JobState};
 
-use crate::{LedgerError, LedgerReader, ProvenEntries, WrittenEntry};
+use crate::{error::LedgerError, reader::{LedgerReader, proven::ProvenEntries, views::WrittenEntry}};
+
+
+
 
 /// A draft is buffered in memory up to this size, and in an anonymous temporary file beyond it.
 const SPOOLED_BYTES: usize = 1024 * 1024;

@@ -9,7 +9,10 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::{ByteBuf, Bytes};
 use wire::{codec, digest::Digest, head::SignedHead, ids::JobId, merkle::TreeRoot};
 
-use crate::{LedgerBatch, LedgerReader, ShortOutcome, tables::commit::Prepared};
+use crate::{
+    batch::{LedgerBatch, Prepared, ShortOutcome},
+    reader::LedgerReader,
+};
 
 #[derive(Serialize, Deserialize)]
 struct EncodedBatch<B> {

@@ -8,9 +8,9 @@ use redb::{
 };
 
 use crate::{
-    LedgerError, LedgerReader,
     disk::database::OpenDatabase,
-    error::guarded,
+    error::{LedgerError, guarded},
+    reader::LedgerReader,
     tables::{
         BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OLD_SNAPSHOT,
         OUTCOME_BYTES, OUTCOMES, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT,

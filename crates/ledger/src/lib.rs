@@ -28,7 +28,9 @@
 //! commit into the next commit.
 #![forbid(unsafe_code)]
 
+mod apply;
 mod archive;
+mod batch;
 pub mod certificate;
 pub mod change;
 mod copy;
@@ -44,16 +46,25 @@ mod tables;
 mod verify;
 
 pub use archive::shrink;
+pub use batch::{LedgerBatch, ShortOutcome};
 pub use describe::{describe, time};
 pub use disk::{archive_file::ARCHIVE_DIR, attached_files::AttachedFiles};
 pub use error::LedgerError;
 pub use reader::{
-    EntryIter, JobEntries, JobRows, LedgerReader, WrittenEntry, acknowledged_head, applied::Applied,
-    listing::Listing, needed_files::NeededFiles, proven::ProvenEntries, stopped_journal,
+    LedgerReader,
+    applied::Applied,
+    listing::Listing,
+    needed_files::NeededFiles,
+    proven::ProvenEntries,
+    views::{EntryIter, JobEntries, JobRows, WrittenEntry},
 };
-pub use startup::check::restore_head;
+pub use startup::{
+    check::restore_head,
+    stopped::{acknowledged_head, stopped_journal},
+};
 pub use store::{
-    Appended, Durability, LONG_OUTCOMES_MEMORY_BYTES_MAX, Ledger, LedgerBatch, LedgerStorage, ShortOutcome,
+    Appended, Ledger,
+    open::{Durability, LONG_OUTCOMES_MEMORY_BYTES_MAX, LedgerStorage},
     pending_tree::PendingTree,
     unix_now_ms,
     writer::{BatchRefused, CommitProgress, Committer, LedgerWriter},

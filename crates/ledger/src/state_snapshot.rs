@@ -16,9 +16,9 @@ use wire::{
 };
 
 use crate::{
-    Applied, LedgerError, LedgerReader,
-    error::guarded,
-    reader::applied::EntryRun,
+    apply::EntryRun,
+    error::{LedgerError, guarded},
+    reader::{LedgerReader, applied::Applied},
     tables::{OLD_SNAPSHOT, SNAPSHOT, SNAPSHOT_KEY, past::PastChange, snapshot::optional_table},
 };
 

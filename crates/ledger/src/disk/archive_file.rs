@@ -5,11 +5,8 @@ use std::path::{Path, PathBuf};
 
 use redb::ReadTransaction;
 
-use crate::{
-    LedgerError,
-    disk::{database::OpenDatabase, overlay::Overlay},
-    error::guarded,
-};
+use super::{database::OpenDatabase, overlay::Overlay};
+use crate::error::{LedgerError, guarded};
 
 /// The subdirectory of the state directory that is searched if an archive file is not at its recorded path.
 pub const ARCHIVE_DIR: &str = "ledger.archive";

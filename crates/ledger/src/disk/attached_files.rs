@@ -10,7 +10,7 @@ use wire::{
     limits::ATTACHED_FILE_BYTES_MAX,
 };
 
-use crate::LedgerError;
+use crate::error::LedgerError;
 
 /// The attached files of one ledger, checked against their digests.
 #[derive(Debug, Clone)]

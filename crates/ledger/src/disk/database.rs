@@ -11,7 +11,7 @@ use std::{
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend, WriteTransaction};
 use tracing::{error, warn};
 
-use crate::{LedgerError, error::guarded};
+use crate::error::{LedgerError, guarded};
 
 /// The size of the database's page cache.
 const CACHE_BYTES: usize = 64 * 1024 * 1024;

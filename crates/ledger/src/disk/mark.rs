@@ -22,7 +22,7 @@ use std::{
 use redb::StorageBackend;
 use wire::{codec, head::SignedHead, merkle::leaf_digest};
 
-use crate::LedgerError;
+use crate::error::LedgerError;
 
 /// The unit in which disks write.
 pub(crate) const BLOCK_BYTES: usize = 4096;

@@ -14,7 +14,7 @@ use std::{
 
 use redb::{BackendError, StorageBackend, backends::FileBackend};
 
-use crate::LedgerError;
+use crate::error::LedgerError;
 
 const PAGE_BYTES: usize = 4096;
 

@@ -25,7 +25,7 @@ use std::{
 use redb::{BackendError, StorageBackend};
 use tracing::{info, warn};
 
-use crate::disk::{database::OpenDatabase, mark::MarkFile, overlay::Overlay};
+use super::{database::OpenDatabase, mark::MarkFile, overlay::Overlay};
 
 /// The size of redb's header with its two commit slots, which changes with every commit.
 const HEADER_BYTES: usize = 320;

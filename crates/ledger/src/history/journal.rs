@@ -8,7 +8,10 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use wire::{codec, digest::Digest, head::SignedHead, ids::JobId, merkle::leaf_digest};
 
-use crate::{LedgerBatch, LedgerError, ShortOutcome};
+use crate::{
+    batch::{LedgerBatch, ShortOutcome},
+    error::LedgerError,
+};
 
 /// The alignment of records. Earlier versions used 512 bytes.
 const STEP_BYTES: usize = 512;

@@ -1,4 +1,4 @@
-//! Applies each committed entry to this coordinator's [`State`], whatever its role.
+//! Holds the [`State`] that follows from the committed entries, and shares it with readers.
 
 use std::{
     collections::BTreeMap,
@@ -7,19 +7,14 @@ use std::{
 };
 
 use record::{
-    ledger::{Entry, Record},
-    state::{JobFacts, Removal, RetiredJob, RuleViolation, State},
+    ledger::Record,
+    state::{JobFacts, State},
 };
 use serde::{Deserialize, Serialize};
 use wire::{digest::Digest, ids::JobId, message::BlobName};
 
-use crate::{
-    JobRows, LedgerError, LedgerReader,
-    tables::{
-        commit::Pending,
-        past::{PastChange, PastJob},
-    },
-};
+use super::LedgerReader;
+use crate::error::LedgerError;
 
 /// How long a read for `status` waits for the newest commits. It must get an answer while the disk is stalled.
 const STATUS_WAIT_MAX: Duration = Duration::from_millis(250);
@@ -59,108 +54,6 @@ pub(crate) struct FileEvents {
     pub(crate) count: u64,
     /// The files that a job has stopped needing, each with the time of that entry.
     pub(crate) released: BTreeMap<BlobName, u64>,
-}
-
-/// Applies a run of entries, and collects what they change outside the state.
-pub(crate) struct EntryRun<'a> {
-    ledger: &'a LedgerReader,
-    rows: JobRows,
-    /// The last outcome that was found in the database. Most verdicts of a job of checks accept the same one.
-    last_row: Option<(JobId, Digest)>,
-    pub(crate) past: Vec<PastChange>,
-    files: FileEvents,
-}
-
-impl<'a> EntryRun<'a> {
-    pub(crate) fn new(ledger: &'a LedgerReader) -> Result<Self, LedgerError> {
-        let rows = JobRows(ledger.snapshot_now()?);
-        Ok(Self { ledger, rows, last_row: None, past: Vec::new(), files: FileEvents::default() })
-    }
-
-    /// Returns whether an outcome is in the database.
-    pub(crate) fn is_row(&mut self, job: JobId, digest: Digest) -> bool {
-        let is_row = self.last_row == Some((job, digest)) || self.rows.has_outcome(job, digest);
-        self.last_row = is_row.then_some((job, digest));
-        is_row
-    }
-
-    pub(crate) fn apply(&mut self, applied: &mut Applied, entry: &Entry) {
-        if applied.stuck.is_some() {
-            return;
-        }
-        let position = applied.state.size();
-        let effects = applied.state.apply_with_effects(entry);
-        if let Some(rule) = effects.violations.into_iter().find(RuleViolation::is_fatal) {
-            applied.stuck = Some(format!(
-                "the ledger is inconsistent at entry {position}: {rule}; run `coordinator ledger verify`"
-            ));
-        }
-        if let Some(retired) = effects.retired {
-            self.retire(applied, retired);
-        }
-        match &entry.record {
-            Record::Submitted(submitted) => {
-                self.past.extend(submitted.file.map(PastChange::FileSubmitted));
-                self.files.count += u64::from(submitted.file.is_some());
-            }
-            Record::Decided(decided) => {
-                let job = decided.job;
-                if let Some(digest) = decided.verdict.accepted().filter(|digest| !self.is_row(job, *digest)) {
-                    applied.external.entry(job).or_default().entry(digest).or_default().push(position);
-                    self.files.count += 1;
-                }
-            }
-            Record::Forgotten { job, by } if applied.state.job(*job).is_none() => {
-                self.past.push(PastChange::ValueRemoved(*job, Removal { at_ms: entry.at_ms, by: *by }));
-            }
-            Record::Forgotten { job, .. } => self.release(applied, *job, entry.at_ms),
-            // The outcome of a finished question is never fetched again.
-            Record::Over { job, .. } if applied.state.job(*job).is_some_and(|job| job.is_question) => {
-                self.release(applied, *job, entry.at_ms);
-            }
-            Record::Over { .. } => self.files.count += 1,
-            _ => {}
-        }
-    }
-
-    fn release(&mut self, applied: &mut Applied, job: JobId, at_ms: u64) {
-        for digest in applied.external.remove(&job).into_iter().flat_map(BTreeMap::into_keys) {
-            self.files.released.insert(BlobName::Outcome(digest), at_ms);
-            self.files.count += 1;
-        }
-    }
-
-    pub(crate) fn retire(&mut self, applied: &mut Applied, RetiredJob { id, facts }: RetiredJob) {
-        // Damage to these rows is reported when the job's result is read.
-        let short_bytes = self.rows.short_outcomes_bytes(id).unwrap_or(0);
-        let short_bytes = if facts.removal.is_none() { short_bytes } else { 0 };
-        applied.past_short_bytes += short_bytes;
-        self.past.push(PastChange::Retired(Box::new(PastJob {
-            id,
-            facts,
-            planned_tasks: self.ledger.task_counts().remove(&id),
-            long_outcomes: applied.external.remove(&id).unwrap_or_default().into_keys().collect(),
-            short_bytes,
-        })));
-    }
-
-    /// Writes the collected changes to the database, and announces those of the needed files.
-    pub(crate) fn flush(&mut self, applied: &mut Applied) -> Result<(), LedgerError> {
-        for removed in self.ledger.write_past(std::mem::take(&mut self.past))? {
-            applied.past_short_bytes = applied.past_short_bytes.saturating_sub(removed.short_bytes);
-            let at_ms = removed.facts.removal.map_or(0, |removal| removal.at_ms);
-            let files = removed.long_outcomes.into_iter().map(|digest| (BlobName::Outcome(digest), at_ms));
-            self.files.released.extend(files);
-            self.files.count += 1;
-        }
-        let FileEvents { count, released } = std::mem::take(&mut self.files);
-        let mut events = self.ledger.file_events();
-        events.count += count;
-        // Most released outcomes never were files.
-        let is_here = |(file, _): &(BlobName, u64)| matches!(file, BlobName::Outcome(digest) if self.ledger.long_outcomes.contains(digest));
-        events.released.extend(released.into_iter().filter(is_here));
-        Ok(())
-    }
 }
 
 impl Applied {
@@ -239,21 +132,5 @@ impl LedgerReader {
             Some(submitted.plan(file).ok()?.1.tasks())
         };
         plan().inspect(|count| self.note_task_count(id, *count)).unwrap_or_else(|| job.decided())
-    }
-
-    /// Applies batches that were just written to the database.
-    pub(crate) fn apply(&self, batches: &[Pending]) -> Result<(), LedgerError> {
-        let mut run = EntryRun::new(self)?;
-        let mut applied = self.state.applied.write().unwrap_or_else(PoisonError::into_inner);
-        for Pending { batch, .. } in batches {
-            for outcome in &batch.outcomes {
-                applied.external.get_mut(&outcome.job).map(|external| external.remove(&outcome.digest));
-            }
-            for entry in &batch.entries {
-                run.apply(&mut applied, entry);
-            }
-        }
-        // The state must not be read without its retired jobs.
-        run.flush(&mut applied).inspect_err(|error| applied.stuck = Some(error.to_string()))
     }
 }

@@ -6,7 +6,8 @@ use std::ops::Range;
 use record::ledger::Entry;
 use wire::message::EntrySelection;
 
-use crate::{LedgerError, LedgerReader};
+use super::LedgerReader;
+use crate::error::LedgerError;
 
 /// A page ends with the entry that reaches this size.
 const PAGE_BYTES: usize = 256 * 1024;

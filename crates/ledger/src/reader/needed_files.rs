@@ -15,7 +15,8 @@ use job::JobSpec;
 use record::ledger::{Record, Submitted};
 use wire::{digest::Digest, ids::JobId, message::BlobName, status::JobState};
 
-use crate::{LedgerError, LedgerReader};
+use super::LedgerReader;
+use crate::error::LedgerError;
 
 /// The files that some jobs need.
 #[derive(Debug, Default)]

@@ -4,10 +4,11 @@ use std::ops::Range;
 
 use wire::{digest::Digest, head::SignedHead, ids::JobId, merkle::subtree_root};
 
-use crate::{
-    LedgerError,
-    reader::{JobEntries, LedgerReader, WrittenEntry},
+use super::{
+    LedgerReader,
+    views::{JobEntries, WrittenEntry},
 };
+use crate::error::LedgerError;
 
 /// Iterates in order over a job's entries as of one commit.
 pub struct ProvenEntries {

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use record::state::{JobFacts, State};
 use wire::{digest::Digest, ids::JobId, status::JobState};
 
-use crate::{Applied, JobRows, LedgerError, LedgerReader, PastJob};
+use super::{LedgerReader, applied::Applied, views::JobRows};
+use crate::{error::LedgerError, tables::past::PastJob};
 
 /// Lists the jobs in the state whose values count against the limit for results.
 fn recent_values(state: &State) -> impl Iterator<Item = (JobId, &JobFacts)> {

@@ -18,9 +18,9 @@ use wire::{
     merkle::{NodeStore, audit_path},
 };
 
+use super::LedgerReader;
 use crate::{
-    LedgerError, LedgerReader,
-    error::guarded,
+    error::{LedgerError, guarded},
     tables::{
         blocks::BLOCK_ENTRIES,
         snapshot::{Snapshot, optional_table},

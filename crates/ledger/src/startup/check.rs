@@ -12,11 +12,13 @@ use transport::directory::sync_directory;
 use wire::{head::SignedHead, identity::NodeId, merkle::Frontier};
 
 use crate::{
-    HEAD_FILE, LedgerError, LedgerReader,
+    HEAD_FILE,
     disk::{
         database::OpenDatabase,
         mark::{HeadMark, MarkFile},
     },
+    error::LedgerError,
+    reader::LedgerReader,
     tables::{LAYOUT, LAYOUT_KEY, META, snapshot::Snapshot},
 };
 

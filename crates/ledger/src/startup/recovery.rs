@@ -7,8 +7,12 @@ use redb::StorageBackend;
 use wire::{head::SignedHead, merkle::Frontier};
 
 use crate::{
-    LedgerBatch, LedgerError, LedgerReader, change, history,
-    tables::commit::{self, Pending, Prepared},
+    batch::{LedgerBatch, Pending, Prepared},
+    change,
+    error::LedgerError,
+    history,
+    reader::LedgerReader,
+    tables::commit,
 };
 
 pub(crate) fn read_journal(file: &dyn StorageBackend, path: &Path) -> Result<Recovered, LedgerError> {

@@ -3,7 +3,11 @@
 
 use wire::merkle::{Frontier, TreeRoot};
 
-use crate::{LedgerBatch, LedgerError, LedgerReader, tables::commit::Prepared};
+use crate::{
+    batch::{LedgerBatch, Prepared},
+    error::LedgerError,
+    reader::LedgerReader,
+};
 
 /// The ledger's tree, including batches that are proposed but not yet written.
 #[derive(Debug, Clone)]

@@ -19,7 +19,8 @@ use std::{
 use tokio::sync::watch;
 use wire::{head::SignedHead, limits::INPUT_QUEUE_MAX};
 
-use crate::{Ledger, LedgerBatch, LedgerError, LedgerReader};
+use super::Ledger;
+use crate::{batch::LedgerBatch, error::LedgerError, reader::LedgerReader};
 
 /// A commit stops gathering batches once it has this many entries.
 const COMMIT_ENTRIES_MAX: usize = 16 * 1024;
@@ -57,7 +58,7 @@ pub enum BatchRefused {
 
 /// A message to the writer thread.
 #[derive(Debug)]
-pub(crate) enum WriterRequest {
+enum WriterRequest {
     Write(Box<LedgerBatch>),
     /// A reader is waiting for the database.
     CatchUp,
@@ -106,7 +107,9 @@ impl LedgerWriter {
     pub fn start(ledger: Ledger) -> io::Result<Self> {
         let (queue, requests) = sync_channel(INPUT_QUEUE_MAX);
         let reader = ledger.reader().clone();
-        reader.barrier.set_writer(Some(queue.clone()));
+        let catch_ups = queue.clone();
+        // If the channel is full, the writer still updates the database within `CATCH_UP_DELAY`.
+        reader.barrier.set_writer(Some(Box::new(move || drop(catch_ups.try_send(WriterRequest::CatchUp)))));
         let (progress_sender, progress) =
             watch::channel(CommitProgress { batches: 0, head: ledger.head(), failed: None });
         let writer_thread = WriterThread { ledger, progress: progress_sender };

@@ -5,19 +5,13 @@
 //! needed file look unneeded.
 
 use record::state::{JobFacts, Removal};
-use redb::{
-    Durability, Key, ReadOnlyTable, ReadTransaction, ReadableTable, TableDefinition, Value, WriteTransaction,
-};
+use redb::{Key, ReadOnlyTable, ReadTransaction, ReadableTable, TableDefinition, Value, WriteTransaction};
 use serde::{Deserialize, Serialize};
 use wire::{codec, digest::Digest, ids::JobId, status::JobState};
 
-use crate::{
-    LedgerError, LedgerReader,
-    error::guarded,
-    tables::{
-        PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES, checksum,
-        snapshot::optional_table,
-    },
+use super::{
+    PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES, checksum,
+    snapshot::optional_table,
 };
 
 /// A retired job, and where its value is stored.
@@ -72,7 +66,7 @@ pub(crate) struct PastOutcome {
 }
 
 /// The tables as of one commit. A table that was never written counts as empty.
-pub(crate) struct PastTables(ReadTransaction);
+pub(crate) struct PastTables(pub(crate) ReadTransaction);
 
 impl PastTables {
     fn table<K: Key + 'static, V: Value + 'static>(
@@ -80,6 +74,11 @@ impl PastTables {
         table: TableDefinition<'_, K, V>,
     ) -> Result<Option<ReadOnlyTable<K, V>>, redb::Error> {
         Ok(optional_table(self.0.open_table(table))?)
+    }
+
+    /// Returns whether the tables were ever written.
+    pub(crate) fn exist(&self) -> Result<bool, redb::Error> {
+        Ok(self.table(PAST_JOBS)?.is_some())
     }
 
     pub(crate) fn job(&self, id: JobId) -> Result<Option<PastJob>, redb::Error> {
@@ -157,7 +156,10 @@ fn find(
 }
 
 /// Returns the jobs whose values the changes remove.
-fn write(transaction: &WriteTransaction, changes: Vec<PastChange>) -> Result<Vec<PastJob>, redb::Error> {
+pub(crate) fn write(
+    transaction: &WriteTransaction,
+    changes: Vec<PastChange>,
+) -> Result<Vec<PastJob>, redb::Error> {
     let mut jobs = transaction.open_table(PAST_JOBS)?;
     let mut ends = transaction.open_table(PAST_JOB_ENDS)?;
     let mut values = transaction.open_table(PAST_VALUES)?;
@@ -195,77 +197,13 @@ fn write(transaction: &WriteTransaction, changes: Vec<PastChange>) -> Result<Vec
     Ok(removed)
 }
 
-impl LedgerReader {
-    /// Opens the tables without waiting for pending batches.
-    pub(crate) fn past_tables(&self) -> Result<PastTables, LedgerError> {
-        guarded(&self.path, || Ok(PastTables(self.database.begin_read()?)))
-    }
-
-    /// Runs a read of the tables, and turns its failure into a [`LedgerError`].
-    pub(crate) fn read_past<T>(
-        &self,
-        read: impl FnOnce() -> Result<T, redb::Error>,
-    ) -> Result<T, LedgerError> {
-        guarded(&self.path, || read().map_err(LedgerError::database("read", &self.path)))
-    }
-
-    /// Returns a job if it has retired. Blocks until every committed entry is applied.
-    ///
-    /// # Errors
-    /// If the job's row is unreadable or damaged.
-    pub fn past_job(&self, id: JobId) -> Result<Option<PastJob>, LedgerError> {
-        self.with_applied(|_| ())?;
-        let tables = self.past_tables()?;
-        self.read_past(|| tables.job(id))
-    }
-
-    /// Returns whether a job has retired. Does not wait for the newest commits.
-    ///
-    /// # Errors
-    /// As [`LedgerReader::past_job`].
-    pub fn is_past_job(&self, id: JobId) -> Result<bool, LedgerError> {
-        let tables = self.past_tables()?;
-        Ok(self.read_past(|| tables.job(id))?.is_some())
-    }
-
-    /// Returns the jobs whose values the changes remove.
-    pub(crate) fn write_past(&self, changes: Vec<PastChange>) -> Result<Vec<PastJob>, LedgerError> {
-        if changes.is_empty() {
-            return Ok(Vec::new());
-        }
-        self.change_past(|transaction| write(transaction, changes))
-    }
-
-    /// Empties the tables before they are rebuilt, and deletes the snapshot that relied on them.
-    pub(crate) fn clear_past(&self) -> Result<(), LedgerError> {
-        let tables = self.past_tables()?;
-        if self.read_past(|| tables.table(PAST_JOBS))?.is_none() {
-            return Ok(());
-        }
-        drop(tables);
-        self.change_past(|transaction| {
-            transaction.delete_table(SNAPSHOT)?;
-            transaction.delete_table(PAST_JOBS)?;
-            transaction.delete_table(PAST_JOB_ENDS)?;
-            transaction.delete_table(PAST_VALUES)?;
-            transaction.delete_table(PAST_OUTCOMES)?;
-            transaction.delete_table(SUBMITTED_FILES)?;
-            Ok(())
-        })
-    }
-
-    fn change_past<T>(
-        &self,
-        change: impl FnOnce(&WriteTransaction) -> Result<T, redb::Error>,
-    ) -> Result<T, LedgerError> {
-        let commit = |mut transaction: WriteTransaction| -> Result<T, redb::Error> {
-            transaction.set_durability(Durability::None)?;
-            let changed = change(&transaction)?;
-            transaction.commit()?;
-            Ok(changed)
-        };
-        guarded(&self.path, || {
-            commit(self.database.begin_write()?).map_err(LedgerError::database("write", &self.path))
-        })
-    }
+/// Deletes the tables, and the snapshot that relied on them.
+pub(crate) fn clear(transaction: &WriteTransaction) -> Result<(), redb::Error> {
+    transaction.delete_table(SNAPSHOT)?;
+    transaction.delete_table(PAST_JOBS)?;
+    transaction.delete_table(PAST_JOB_ENDS)?;
+    transaction.delete_table(PAST_VALUES)?;
+    transaction.delete_table(PAST_OUTCOMES)?;
+    transaction.delete_table(SUBMITTED_FILES)?;
+    Ok(())
 }

@@ -19,16 +19,15 @@ use wire::{
     merkle::{Frontier, MerkleError, NodeStore, TreeRoot},
 };
 
+use super::{
+    ARCHIVES, BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES,
+    OUTCOME_BYTES, OUTCOMES, PACKED_KEY,
+    blocks::{self, BLOCK_ENTRIES, EntryBlock, PartKey},
+    checked_bytes, split_row,
+};
 use crate::{
-    LedgerError,
     disk::archive_file::ArchiveFile,
-    error::guarded,
-    tables::{
-        ARCHIVES, BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES,
-        OUTCOME_BYTES, OUTCOMES, PACKED_KEY,
-        blocks::{self, BLOCK_ENTRIES, EntryBlock, PartKey},
-        checked_bytes, split_row,
-    },
+    error::{LedgerError, guarded},
 };
 
 /// The maximum size of an encoded signed head.

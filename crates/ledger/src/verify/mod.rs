@@ -22,8 +22,8 @@ use wire::{
 
 use self::{ballots::Signatures, rules::RuleChecker};
 use crate::{
-    LedgerError, LedgerReader,
-    error::guarded,
+    error::{LedgerError, guarded},
+    reader::LedgerReader,
     tables::{JobRow, snapshot::Snapshot},
 };
 

@@ -1,0 +1,85 @@
+//! Finds a job by its name, or by a prefix of its id.
+
+use redb::{Durability, ReadTransaction, WriteTransaction};
+use wire::{ids::JobId, message::JobMatch};
+
+use super::LedgerReader;
+use crate::{
+    error::{LedgerError, guarded},
+    tables::{
+        JOB_NAMES, JOB_NAMES_SIZE, JOBS,
+        names::{NameIndex, NamedJobs, indexed_size, look_up, name_of},
+        snapshot::Snapshot,
+    },
+};
+
+fn match_prefix(transaction: &ReadTransaction, prefix: &str) -> Result<JobMatch, redb::Error> {
+    let mut count = 0;
+    let mut first = None;
+    let bounds = JobId::from_hex(&format!("{prefix:0<32}")).zip(JobId::from_hex(&format!("{prefix:f<32}")));
+    if let Some((low, high)) = bounds.filter(|_| !prefix.is_empty()) {
+        for row in transaction.open_table(JOBS)?.range::<&[u8; 16]>(&low.0..=&high.0)? {
+            first.get_or_insert(JobId(*row?.0.value()));
+            count += 1;
+        }
+    }
+    Ok(JobMatch::IdPrefix { count, first })
+}
+
+impl LedgerReader {
+    /// Finds the jobs named `text`, or else the jobs whose id starts with `text`.
+    ///
+    /// # Errors
+    /// If the ledger cannot be read or is damaged.
+    pub fn find_job(&self, text: &str) -> Result<JobMatch, LedgerError> {
+        self.barrier.wait();
+        guarded(&self.path, || {
+            let failed = LedgerError::database("read", &self.path);
+            let transaction = self.database.begin_read()?;
+            let snapshot = Snapshot::new(&transaction, &self.path)?;
+            let named = if indexed_size(&transaction).map_err(&failed)? == snapshot.size()? {
+                look_up(&transaction, text).map_err(&failed)?
+            } else {
+                NameIndex::scan(&snapshot)?.get(text)
+            };
+            let Some(NamedJobs { count, newest: position }) = named else {
+                let is_found = |found: &JobMatch| !matches!(found, JobMatch::IdPrefix { count: 0, .. });
+                let here = match_prefix(&transaction, text).map_err(failed)?;
+                if is_found(&here) || !text.chars().all(|digit| digit.is_ascii_hexdigit()) {
+                    return Ok(here);
+                }
+                return Ok(snapshot
+                    .search_archives(|tables| Ok(Some(match_prefix(tables, text)?).filter(is_found)))?
+                    .unwrap_or(here));
+            };
+            let entry = snapshot.entry(position)?;
+            let newest = entry.record.job().filter(|_| name_of(&entry).as_deref() == Some(text));
+            let newest = newest.ok_or_else(|| {
+                LedgerError::damaged(&self.path, format!("its index is wrong about the name `{text}`"))
+            })?;
+            Ok(JobMatch::Name { count, newest })
+        })
+    }
+
+    /// Rebuilds the name index if it is out of date. No other thread may write meanwhile.
+    pub(crate) fn update_names(&self) -> Result<(), LedgerError> {
+        let failed = LedgerError::database("write", &self.path);
+        let snapshot = self.snapshot()?;
+        let size = snapshot.size()?;
+        if indexed_size(&self.database.begin_read()?).map_err(&failed)? == size {
+            return Ok(());
+        }
+        // A damaged entry of an old job must not prevent startup. The damage is reported when that entry is
+        // read.
+        let Ok(names) = NameIndex::scan(&snapshot) else { return Ok(()) };
+        let replace = |mut transaction: WriteTransaction| -> Result<(), redb::Error> {
+            transaction.set_durability(Durability::None)?;
+            transaction.delete_table(JOB_NAMES)?;
+            transaction.delete_table(JOB_NAMES_SIZE)?;
+            names.write(&transaction, 0, size)?;
+            Ok(transaction.commit()?)
+        };
+        replace(self.database.begin_write()?).map_err(failed)?;
+        self.database.persist()
+    }
+}

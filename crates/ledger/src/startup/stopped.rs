@@ -1,0 +1,114 @@
+//! Opens the ledger of a stopped coordinator, without modifying the state directory.
+
+
+use std::path::Path;
+
+use wire::{head::SignedHead, identity::SecretKey};
+use redb::StorageBackend;
+
+use super::{check::{check, check_base}, recovery};
+use crate::{DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, batch::{LedgerBatch, Pending, Prepared}, disk::{attached_files::AttachedFiles, database::OpenDatabase, mark::{HeadMark, MarkFile}, overlay::Overlay}, error::{LedgerError, guarded}, reader::LedgerReader, tables::commit};
+
+
+
+
+impl LedgerReader {
+    /// Opens the ledger of a stopped coordinator without modifying the state directory. Also returns the last
+    /// acknowledged head from the head file. Blocks like [`crate::Ledger::open`].
+    ///
+    /// # Errors
+    /// If the ledger is missing, unreadable or in use by a coordinator. Its integrity is not checked.
+    pub fn open(state_dir: &Path) -> Result<(Self, Option<SignedHead>), LedgerError> {
+        let path = state_dir.join(DATABASE_FILE);
+        let database = open_read_only(&path, &state_dir.join(HEAD_FILE))?;
+        let acknowledged = acknowledged_head(state_dir)?;
+        let files = AttachedFiles::in_dir(state_dir.join(FILES_DIR));
+        let reader = Self::new(database, &path, files);
+        let journal_path = state_dir.join(JOURNAL_FILE);
+        let journal = match Overlay::open(&journal_path) {
+            Err(LedgerError::Absent { .. }) => return Ok((reader, acknowledged)),
+            journal => journal?,
+        };
+        // The journal is not replayed on a damaged database. `LedgerReader::check` and `verify` report the damage.
+        if let Ok(mut end) = check_base(&reader, None, acknowledged.as_ref()) {
+            recovery::replay(&reader, &mut end, &journal, &journal_path)?;
+        }
+        Ok((reader, acknowledged))
+    }
+
+    /// Like [`LedgerReader::open`], but fails if a coordinator would refuse the ledger.
+    ///
+    /// # Errors
+    /// As [`LedgerReader::open`], or if the ledger is damaged, has lost entries or has another version.
+    pub fn open_checked(state_dir: &Path) -> Result<Self, LedgerError> {
+        let (reader, acknowledged) = Self::open(state_dir)?;
+        reader.check(acknowledged.as_ref())?;
+        Ok(reader)
+    }
+
+    /// Runs a coordinator's startup checks, given the last acknowledged head.
+    ///
+    /// # Errors
+    /// If the ledger is damaged, has lost entries or has another version.
+    pub fn check(&self, acknowledged: Option<&SignedHead>) -> Result<(), LedgerError> {
+        check(self, None, acknowledged).map(drop)
+    }
+
+    /// Appends a batch to a ledger opened by [`LedgerReader::open`]. The change stays in memory.
+    ///
+    /// # Errors
+    /// [`LedgerError`] if the batch does not continue the ledger, or the ledger cannot be read.
+    pub fn append_in_memory(&self, mut batch: LedgerBatch, key: &SecretKey) -> Result<(), LedgerError> {
+        let last = self.head()?.head;
+        let prepared = Prepared::new(&mut batch, &self.frontier(last.tree.size)?, last.at_ms)?;
+        let head = prepared.head(key);
+        batch.check_root(head.head.tree)?;
+        guarded(&self.path, || {
+            commit::write(&self.database, &self.path, &[Pending { batch, prepared, head }])
+        })
+    }
+}
+
+/// Opens a database without modifying it. If a power cut has corrupted its header, uses the copy in the mark.
+fn open_read_only(path: &Path, mark_path: &Path) -> Result<OpenDatabase, LedgerError> {
+    let opened = OpenDatabase::open(Overlay::open(path)?, path);
+    let with_marked_header = || {
+        let mark = MarkFile::open(Overlay::open(mark_path).ok()?, mark_path).ok()?;
+        let overlay = Overlay::open(path).ok()?;
+        overlay.write(0, &mark.header().ok()??).ok()?;
+        OpenDatabase::open(overlay, path).ok()
+    };
+    opened.or_else(|error| {
+        if matches!(error, LedgerError::Damaged { .. }) {
+            with_marked_header().ok_or(error)
+        } else {
+            Err(error)
+        }
+    })
+}
+
+/// Reads the last acknowledged head from the head file, even while a coordinator runs. Returns `None` if the
+/// file is missing or damaged. The signature is not checked.
+///
+/// # Errors
+/// If the file cannot be read.
+pub fn acknowledged_head(state_dir: &Path) -> Result<Option<SignedHead>, LedgerError> {
+    let path = state_dir.join(HEAD_FILE);
+    match Overlay::open(&path) {
+        Ok(mark) => Ok(HeadMark::open(MarkFile::open(mark, &path)?)?.1),
+        Err(LedgerError::Absent { .. }) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Reads the journal of a stopped coordinator.
+///
+/// # Errors
+/// If the journal is unreadable or damaged.
+pub fn stopped_journal(state_dir: &Path) -> Result<journal::JournalContents, LedgerError> {
+    let path = state_dir.join(JOURNAL_FILE);
+    match Overlay::open(&path) {
+        Err(LedgerError::Absent { .. }) => Ok(journal::JournalContents::default()),
+        file => Ok(recovery::read_journal(&file?, &path)?.contents),
+    }
+}

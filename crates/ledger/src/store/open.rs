@@ -1,0 +1,205 @@
+//! Opens a ledger for appending, or creates it.
+
+use std::{fs::OpenOptions, io, path::Path, sync::Arc};
+
+use journal::{DirectFile, Journal};
+use record::ledger::{Entry, LEDGER_VERSION, Record};
+use redb::{
+    StorageBackend,
+    backends::{FileBackend, InMemoryBackend},
+};
+use transport::{blob::BlobStore, directory::sync_directory};
+use wire::{identity::SecretKey, merkle::Frontier};
+
+use super::{Ledger, SNAPSHOT_EVERY, reset_journal, unix_now_ms};
+use crate::{
+    DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, OUTCOMES_DIR,
+    batch::{LedgerBatch, Pending, Prepared},
+    disk::{
+        attached_files::AttachedFiles,
+        database::OpenDatabase,
+        mark::{HeadMark, MarkFile},
+        synced::SyncedFile,
+    },
+    error::{LedgerError, guarded},
+    reader::LedgerReader,
+    startup::{
+        check::{check_acknowledged, check_base},
+        recovery,
+    },
+    tables::commit,
+};
+
+/// The memory budget for long outcomes if the ledger is not durable.
+pub const LONG_OUTCOMES_MEMORY_BYTES_MAX: usize = 128 * 1024 * 1024;
+
+/// Where a ledger is stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Durability {
+    /// On disk. Data is durable when a call returns.
+    Synced,
+    /// In memory. Data is lost when the process exits.
+    Memory,
+}
+
+/// The storage backends of a ledger.
+pub struct LedgerStorage<S, J = S> {
+    pub database: S,
+    /// Holds the last acknowledged head.
+    pub mark: S,
+    /// Holds the commits that are not yet durable in the database.
+    pub journal: J,
+}
+
+impl Ledger {
+    /// Opens the ledger in a state directory, or creates it. Blocks for milliseconds after a clean shutdown,
+    /// and for one full read of the file after a crash.
+    ///
+    /// # Errors
+    /// If the ledger is in use, is damaged, belongs to another coordinator or version, or I/O fails.
+    pub fn open(state_dir: &Path, key: &SecretKey, durability: Durability) -> Result<Self, LedgerError> {
+        let mut ledger = Self::open_entries(state_dir, key, durability)?;
+        let directory = state_dir.join(OUTCOMES_DIR);
+        let long_outcomes = match durability {
+            Durability::Synced => BlobStore::durable(directory),
+            Durability::Memory => BlobStore::spilling(directory, LONG_OUTCOMES_MEMORY_BYTES_MAX),
+        };
+        ledger.reader.long_outcomes = Arc::new(long_outcomes.retaining());
+        Ok(ledger)
+    }
+
+    fn open_entries(state_dir: &Path, key: &SecretKey, durability: Durability) -> Result<Self, LedgerError> {
+        let path = state_dir.join(DATABASE_FILE);
+        if durability == Durability::Memory {
+            let memory = InMemoryBackend::new;
+            let storage = LedgerStorage { database: memory(), mark: memory(), journal: memory() };
+            return Self::open_on(storage, &path, AttachedFiles::in_memory(), key);
+        }
+        let mark_path = state_dir.join(HEAD_FILE);
+        if !path.try_exists().map_err(LedgerError::io("look for", &path))? {
+            if mark_path.try_exists().map_err(LedgerError::io("look for", &mark_path))? {
+                return Err(LedgerError::Gone { path });
+            }
+            create_ledger_file(state_dir, &path, key)?;
+        }
+        let open = |path: &Path, create| {
+            let file = OpenOptions::new().read(true).write(true).create(create).open(path);
+            let file = file.map_err(LedgerError::io("open", path))?;
+            FileBackend::new(file).map_err(LedgerError::database("open", path))
+        };
+        let database = open(&path, false)?;
+        let mark = open(&mark_path, true)?;
+        let journal_path = state_dir.join(JOURNAL_FILE);
+        let journal = DirectFile::open(&journal_path).map_err(LedgerError::io("open", &journal_path))?;
+        sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))?;
+        let storage = LedgerStorage { database, mark, journal };
+        Self::open_on(storage, &path, AttachedFiles::in_dir(state_dir.join(FILES_DIR)), key)
+    }
+
+    /// Like [`Ledger::open`], on any storage backend. `path` names the database in messages.
+    ///
+    /// # Errors
+    /// As [`Ledger::open`].
+    pub fn open_on<S: StorageBackend, J: StorageBackend>(
+        storage: LedgerStorage<S, J>,
+        path: &Path,
+        files: AttachedFiles,
+        key: &SecretKey,
+    ) -> Result<Self, LedgerError> {
+        let LedgerStorage { database, mark, journal } = storage;
+        let mark_path = path.with_file_name(HEAD_FILE);
+        let journal_path = path.with_file_name(JOURNAL_FILE);
+        let mark_file = MarkFile::open(mark, &mark_path)?;
+        let (mut mark, marked) = HeadMark::open(mark_file.clone())?;
+        guarded(path, || {
+            let is_new = database.len().map_err(LedgerError::io("read", path))? == 0;
+            if let (true, Some(marked)) = (is_new, marked) {
+                let held = 0;
+                let acknowledged = marked.head.tree.size;
+                return Err(LedgerError::Lost { path: path.to_owned(), held, acknowledged });
+            }
+            let database = OpenDatabase::open(SyncedFile::new(database, path, mark_file), path)?;
+            if is_new {
+                write_founding(&database, path, key)?;
+            }
+            let reader = LedgerReader::new(database, path, files);
+            let ours = Some(key.node_id());
+            let marked = marked.as_ref();
+            let mut end = check_base(&reader, ours, marked)?;
+            let is_old = !reader.snapshot()?.has_current_layout()?;
+            let stored = end.1;
+            let recovered = recovery::replay(&reader, &mut end, &journal, &journal_path)?;
+            let (frontier, head) = end;
+            check_acknowledged(&reader, head.head.coordinator, marked)?;
+            // The new layout must be durable before the journal gets records that older versions cannot read.
+            if is_old || head != stored || recovered.contents.payload_bytes() > 0 {
+                commit::write(&reader.database, path, &[])?;
+                reader.database.persist()?;
+            }
+            reader.update_names()?;
+            // Write the mark even if it already has this head, because that write may not have reached the
+            // disk.
+            mark.set(&head)?;
+            let journal = Journal::resume(Box::new(journal), recovered)
+                .map_err(LedgerError::io("write", &journal_path))?;
+            reset_journal(&journal);
+            let key = key.clone();
+            let pending = Vec::new();
+            let unwritten_bytes = 0;
+            let marked = head;
+            let stopped = false;
+            let snapshot_size = reader.load_state()?;
+            let mut ledger = Self {
+                reader,
+                mark,
+                journal,
+                key,
+                frontier,
+                head,
+                is_checkpointed: true,
+                pending,
+                unwritten_bytes,
+                snapshot_size,
+                marked,
+                stopped,
+            };
+            // The next start must not need the archives.
+            let has_archives = ledger.reader.snapshot()?.first_unarchived_block()? > 1;
+            let entries = if snapshot_size == 0 && has_archives { 1 } else { SNAPSHOT_EVERY };
+            if ledger.snapshot_if_due(entries)? {
+                ledger.reader.database.persist()?;
+            }
+            Ok(ledger)
+        })
+    }
+}
+
+/// Creates a ledger in a temporary file, and renames the file when it is complete.
+fn create_ledger_file(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
+    let file = tempfile::NamedTempFile::new_in(state_dir).map_err(LedgerError::io("write in", state_dir))?;
+    let clone = file.reopen().map_err(LedgerError::io("open", file.path()))?;
+    let backend = FileBackend::new(clone).map_err(LedgerError::database("open", path))?;
+    let database = OpenDatabase::open(backend, path)?;
+    write_founding(&database, path, key)?;
+    drop(database);
+    file.as_file().sync_all().map_err(LedgerError::io("write", path))?;
+    match file.persist_noclobber(path) {
+        // Another process created the ledger first. The caller opens that ledger or finds it in use.
+        Err(error) if error.error.kind() == io::ErrorKind::AlreadyExists => {}
+        Err(error) => return Err(LedgerError::io("write", path)(error.error)),
+        Ok(_) => {}
+    }
+    sync_directory(state_dir).map_err(LedgerError::io("write", state_dir))
+}
+
+/// Writes the first entry and its head.
+fn write_founding(database: &OpenDatabase, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
+    let coordinator = key.node_id();
+    let record = Record::Founded { coordinator, version: LEDGER_VERSION };
+    let batch =
+        LedgerBatch { entries: vec![Entry { at_ms: unix_now_ms(), record }], ..LedgerBatch::default() };
+    let prepared = Prepared::encode(&batch.entries, Vec::new(), &Frontier::default(), 0)?;
+    let head = prepared.head(key);
+    commit::write(database, path, &[Pending { batch, prepared, head }])?;
+    database.persist()
+}
