@@ -167,6 +167,40 @@ fn a_snapshot_of_the_first_version_is_upgraded_without_reading_the_archive() {
     }
 }
 
+/// Replaces the name of the format in the stored snapshot. Returns the name that it had.
+fn rename_snapshot_format(state_dir: &Path, name: &str) -> String {
+    let database = redb::Database::open(state_dir.join(DATABASE_FILE)).expect("it was closed");
+    let transaction = database.begin_write().expect("writable");
+    let mut table = transaction.open_table(TableDefinition::<&str, &[u8]>::new("state")).expect("a table");
+    let row = table.remove("last").expect("readable").expect("a snapshot").value().to_vec();
+    // The checksum is followed by the header of an array, and by a string with its length in five bits.
+    let (array, rest) = row[32..].split_first().expect("an array");
+    let (stored, fields) = rest.split_at(1 + usize::from(rest[0] & 0x1f));
+    let bytes = [&[*array][..], &codec::encode(&name), fields].concat();
+    table.insert("last", [&leaf_digest(&bytes).0[..], &bytes].concat().as_slice()).expect("writable");
+    drop(table);
+    transaction.commit().expect("writable");
+    String::from_utf8(stored[1..].to_vec()).expect("UTF-8")
+}
+
+#[test]
+fn a_snapshot_is_named_by_its_format_and_is_read_under_its_earlier_name() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let ledger = write_jobs(dir.path(), 300);
+    let size = ledger.head().head.tree.size;
+    let archive = dir.path().join("archive");
+    ledger.reader().archive(archive.to_str().expect("UTF-8"), u64::MAX).expect("writable");
+    drop(ledger);
+    // Without the archive, only the snapshot can supply the state.
+    fs::remove_dir_all(archive).expect("it was written");
+    let state_size = || open(dir.path()).reader().applied().ok().map(|applied| applied.state.size());
+
+    assert_eq!(rename_snapshot_format(dir.path(), "0.2.0/state-2"), "state-2");
+    assert_eq!(state_size(), Some(size));
+    rename_snapshot_format(dir.path(), "state-3");
+    assert_eq!(state_size(), None);
+}
+
 #[test]
 fn an_old_task_leaves_the_state_unless_a_dissenter_is_uncorrected() {
     let mut state = State::default();

@@ -10,11 +10,11 @@ use redb::{
 use crate::{
     disk::database::OpenDatabase,
     error::{LedgerError, guarded},
+    history,
     reader::LedgerReader,
     tables::{
-        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OLD_SNAPSHOT,
-        OUTCOME_BYTES, OUTCOMES, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT,
-        SUBMITTED_FILES,
+        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OUTCOME_BYTES,
+        OUTCOMES, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES,
     },
 };
 
@@ -35,7 +35,7 @@ impl LedgerReader {
             let copied = copy_table(&from, &to, META)
                 .and_then(|()| copy_table(&from, &to, BLOCKS))
                 .and_then(|()| copy_table(&from, &to, SNAPSHOT))
-                .and_then(|()| copy_table(&from, &to, OLD_SNAPSHOT))
+                .and_then(|()| copy_table(&from, &to, history::snapshots::FIRST_TABLE))
                 .and_then(|()| copy_table(&from, &to, PAST_JOBS))
                 .and_then(|()| copy_table(&from, &to, PAST_JOB_ENDS))
                 .and_then(|()| copy_table(&from, &to, PAST_VALUES))
@@ -68,7 +68,7 @@ fn copy_table<K: Key + 'static, V: Value + 'static>(
     table: TableDefinition<'_, K, V>,
 ) -> Result<(), redb::Error> {
     let rows = match from.open_table(table) {
-        // Earlier versions did not create every table.
+        // A table is created by its first write.
         Err(TableError::TableDoesNotExist(_)) => return Ok(()),
         rows => rows?,
     };

@@ -21,7 +21,7 @@ pub enum LedgerError {
         path.display()
     )]
     Io { action: &'static str, path: PathBuf, source: io::Error },
-    /// Another program has the database open.
+    /// Another process has the database open.
     #[error(
         "the ledger {} is open in another program (a running coordinator?); stop that one first", path.display()
     )]
@@ -72,7 +72,7 @@ pub enum LedgerError {
     Foreign { path: PathBuf, founder: NodeId, ours: NodeId },
     /// The ledger was written by an incompatible version.
     #[error(
-        "the ledger {} has version {found} and this program knows version {known}; use the program that wrote it",
+        "the ledger {} has version {found} and this coordinator knows version {known}; use the coordinator that wrote it",
         path.display()
     )]
     Version { path: PathBuf, found: u32, known: u32 },

@@ -2,11 +2,11 @@
 //!
 //! | in the state directory | holds |
 //! |---|---|
-//! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, an index by job, the retired jobs, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables.rs`) |
-//! | `ledger.head` | the mark: the last acknowledged head, and the header of the last synced database state (`mark.rs`, `synced.rs`) |
+//! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, an index by job, the retired jobs, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables/`) |
+//! | `ledger.head` | the mark: the last acknowledged head, and the header of the last synced database state (`disk/mark.rs`, `disk/synced.rs`) |
 //! | `ledger.journal` | the [`journal`]: recent commits until they are durable in the database, and a member's Raft vote |
-//! | `ledger.files/` | the attached files of jobs, named by their digests (`files.rs`) |
-//! | `outcomes/` | the longer accepted outcomes, named by their digests. `needed_files.rs` lists the files that must exist |
+//! | `ledger.files/` | the attached files of jobs, named by their digests (`disk/attached_files.rs`) |
+//! | `outcomes/` | the longer accepted outcomes, named by their digests. `reader/needed_files.rs` lists the files that must exist |
 //!
 //! The tree is that of RFC 6962, with BLAKE3. A leaf is the canonical encoding of an entry: MessagePack with
 //! structs as arrays, at most 8 MiB. `coordinator ledger export` writes the same fields as JSON. Entries have
@@ -26,6 +26,20 @@
 //! A [`Ledger`] appends entries. A [`LedgerReader`] reads them and checks each against its digest. A [`LedgerWriter`]
 //! owns the ledger of a running coordinator, with a thread that groups the batches that arrive during one
 //! commit into the next commit.
+//!
+//! Each part uses only those below it in this table.
+//!
+//! | part | job |
+//! |---|---|
+//! | `store/` | appends batches, on the writer thread |
+//! | `verify/`, `certificate.rs`, `archive.rs`, `copy.rs` | verify, certify, archive and copy entries |
+//! | `startup/`, `state_snapshot.rs` | check and recover a ledger that is opened, and load its state |
+//! | `history/` | reads and upgrades what earlier versions stored |
+//! | `apply.rs`, `change.rs` | apply entries to the state, and encode batches for the journal |
+//! | `reader/` | answers questions about entries, jobs, values and files |
+//! | `tables/` | defines, reads and writes the rows of the database |
+//! | `disk/` | wraps the files |
+//! | `batch.rs`, `describe.rs`, `error.rs` | define batches, lines for people, and errors |
 #![forbid(unsafe_code)]
 
 mod apply;

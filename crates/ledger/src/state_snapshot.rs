@@ -1,13 +1,13 @@
 //! Stores snapshots of the applied state, and builds the state at startup from the last one and the entries
 //! after it.
 //!
-//! A snapshot only saves time: if it is missing, damaged, or from another version or ledger, all entries are
+//! A snapshot only saves time: if it is missing, damaged, or of another format or ledger, all entries are
 //! read. The tables of retired jobs may be ahead of the snapshot. Applying the entries again leaves them as
 //! they are.
 
 use std::{collections::BTreeMap, sync::PoisonError};
 
-use redb::{Durability, TableDefinition};
+use redb::Durability;
 use tracing::{info, warn};
 use wire::{
     codec,
@@ -18,42 +18,36 @@ use wire::{
 use crate::{
     apply::EntryRun,
     error::{LedgerError, guarded},
+    history,
     reader::{LedgerReader, applied::Applied},
-    tables::{OLD_SNAPSHOT, SNAPSHOT, SNAPSHOT_KEY, past::PastChange, snapshot::optional_table},
+    tables::{SNAPSHOT, SNAPSHOT_KEY, SnapshotTable, snapshot::optional_table},
 };
 
-/// Change the suffix when the meaning of a snapshot's fields changes.
-const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "/state-2");
-/// A snapshot of this version holds every finished job and the list of files.
-const OLD_VERSION: &str = "0.2.0/state-1";
+/// The name of the format. Change it when the meaning of a snapshot's fields changes, and only then.
+const FORMAT: &str = "state-2";
 /// At startup, changes to the tables of retired jobs are written in transactions of about this many.
 const CHANGES_MAX: usize = 16 * 1024;
 
-/// The version, the tree that the state covers, the state, and the cached task counts.
+/// The format, the tree that the state covers, the state, and the cached task counts.
 type StoredState<V, A> = (V, TreeRoot, A, BTreeMap<JobId, u64>);
 
 impl LedgerReader {
-    /// Builds the state at startup. Returns the number of entries that a snapshot of this version covered.
+    /// Builds the state at startup. Returns the number of entries that a snapshot in this format covered.
     pub(crate) fn load_state(&self) -> Result<u64, LedgerError> {
-        // If both snapshots exist, an earlier version has run since this one.
-        let old = self.read_snapshot(OLD_SNAPSHOT, OLD_VERSION);
-        let current = if old.is_none() { self.read_snapshot(SNAPSHOT, VERSION) } else { None };
+        let inherited = self.read_snapshot(history::snapshots::FIRST_TABLE, history::snapshots::FIRST_FORMAT);
+        let current = if inherited.is_none() { self.read_snapshot(SNAPSHOT, FORMAT) } else { None };
         let covered = current.as_ref().map_or(0, |applied| applied.state.size());
         if current.is_none() {
             self.clear_past()?;
         }
-        let mut applied = old.or(current).unwrap_or_default();
+        let mut applied = inherited.or(current).unwrap_or_default();
         let mut run = EntryRun::new(self)?;
         // Outcomes may have been added to the database since the snapshot.
         applied.external.retain(|job, external| {
             external.retain(|digest, _| !run.is_row(*job, *digest));
             !external.is_empty()
         });
-        let history = applied.state.upgrade();
-        run.past.extend(history.files.into_iter().map(PastChange::FileSubmitted));
-        for retired in history.retired {
-            run.retire(&mut applied, retired);
-        }
+        history::snapshots::upgrade(&mut applied, &mut run);
         let first = applied.state.size();
         info!(snapshot = first, entries = self.snapshot()?.size()?, "reading the ledger");
         for found in self.entries(first..)? {
@@ -70,7 +64,7 @@ impl LedgerReader {
         Ok(covered)
     }
 
-    fn read_snapshot(&self, table: TableDefinition<'_, &str, &[u8]>, expected: &str) -> Option<Applied> {
+    fn read_snapshot(&self, table: SnapshotTable, expected: &str) -> Option<Applied> {
         let read = || -> Result<Option<Vec<u8>>, redb::Error> {
             let Ok(transaction) = self.database.begin_read() else { return Ok(None) };
             let Some(table) = optional_table(transaction.open_table(table))? else { return Ok(None) };
@@ -81,8 +75,10 @@ impl LedgerReader {
         let (_, bytes) =
             row.split_first_chunk::<32>().filter(|(sum, bytes)| leaf_digest(bytes).0 == **sum)?;
         let stored: StoredState<String, Applied> = codec::decode("snapshot", bytes, bytes.len()).ok()?;
-        let (version, tree, applied, task_counts) = stored;
-        if version != expected || self.root(applied.state.size()).ok() != Some(tree) {
+        let (format, tree, applied, task_counts) = stored;
+        if history::snapshots::format_name(&format) != expected
+            || self.root(applied.state.size()).ok() != Some(tree)
+        {
             warn!("the snapshot is of another version or another ledger; reading all of the ledger");
             return None;
         }
@@ -99,14 +95,14 @@ impl LedgerReader {
             let recent = cached.iter().filter(|(id, _)| applied.state.job(**id).is_some());
             recent.map(|(id, count)| (*id, *count)).collect()
         };
-        let stored: StoredState<&str, &Applied> = (VERSION, tree, &applied, task_counts);
+        let stored: StoredState<&str, &Applied> = (FORMAT, tree, &applied, task_counts);
         let bytes = codec::encode(&stored);
         drop(applied);
         let row = [&leaf_digest(&bytes).0, bytes.as_slice()].concat();
         let write = |mut transaction: redb::WriteTransaction| -> Result<(), redb::Error> {
             transaction.set_durability(Durability::None)?;
             transaction.open_table(SNAPSHOT)?.insert(SNAPSHOT_KEY, row.as_slice())?;
-            transaction.delete_table(OLD_SNAPSHOT)?;
+            transaction.delete_table(history::snapshots::FIRST_TABLE)?;
             Ok(transaction.commit()?)
         };
         guarded(&self.path, || {

@@ -28,7 +28,7 @@ use crate::error::LedgerError;
 pub(crate) const BLOCK_BYTES: usize = 4096;
 /// Two slots and the database header.
 const MARK_BYTES: usize = 3 * BLOCK_BYTES;
-/// The possible offsets of a slot. Earlier versions put the second slot in the first block.
+/// The offsets at which a head is looked for. Heads are written to the first and the last.
 const SLOTS: [usize; 3] = [0, 512, BLOCK_BYTES];
 const HEADER_OFFSET: usize = 2 * BLOCK_BYTES;
 /// The checksum and the length that precede a block's body.

@@ -5,8 +5,7 @@
 //! would build on pages that the next power cut loses. So after each successful sync, the database header is
 //! copied to the mark. The header holds the number and root of the last commit, so it changes with every
 //! commit. If the header differs from the mark's copy when the file is opened, the whole file is rewritten
-//! before use. That happens after a failed sync, after a crash during a commit, and if the mark has no header
-//! because the file is new or from an earlier version.
+//! before use. That happens after a failed sync, after a crash during a commit, and if the mark has no header.
 //!
 //! The header is also the only block that every commit overwrites in place. If a power cut has corrupted it,
 //! the mark's copy replaces it. This is safe because pages are written only to free space, so everything that

@@ -13,7 +13,7 @@ use crate::{
     error::LedgerError,
 };
 
-/// The alignment of records. Earlier versions used 512 bytes.
+/// The alignment of records. It divides every alignment that was in use.
 const STEP_BYTES: usize = 512;
 /// The prefix of a record: a checksum of the rest, and the length of the body.
 const PREFIX_BYTES: usize = 32 + 4;

@@ -1,13 +1,13 @@
 //! Finds a job by its name, or by a prefix of its id.
 
-use redb::{Durability, ReadTransaction, WriteTransaction};
+use redb::ReadTransaction;
 use wire::{ids::JobId, message::JobMatch};
 
 use super::LedgerReader;
 use crate::{
     error::{LedgerError, guarded},
     tables::{
-        JOB_NAMES, JOB_NAMES_SIZE, JOBS,
+        JOBS,
         names::{NameIndex, NamedJobs, indexed_size, look_up, name_of},
         snapshot::Snapshot,
     },
@@ -59,27 +59,5 @@ impl LedgerReader {
             })?;
             Ok(JobMatch::Name { count, newest })
         })
-    }
-
-    /// Rebuilds the name index if it is out of date. No other thread may write meanwhile.
-    pub(crate) fn update_names(&self) -> Result<(), LedgerError> {
-        let failed = LedgerError::database("write", &self.path);
-        let snapshot = self.snapshot()?;
-        let size = snapshot.size()?;
-        if indexed_size(&self.database.begin_read()?).map_err(&failed)? == size {
-            return Ok(());
-        }
-        // A damaged entry of an old job must not prevent startup. The damage is reported when that entry is
-        // read.
-        let Ok(names) = NameIndex::scan(&snapshot) else { return Ok(()) };
-        let replace = |mut transaction: WriteTransaction| -> Result<(), redb::Error> {
-            transaction.set_durability(Durability::None)?;
-            transaction.delete_table(JOB_NAMES)?;
-            transaction.delete_table(JOB_NAMES_SIZE)?;
-            names.write(&transaction, 0, size)?;
-            Ok(transaction.commit()?)
-        };
-        replace(self.database.begin_write()?).map_err(failed)?;
-        self.database.persist()
     }
 }

@@ -59,7 +59,7 @@ impl LedgerReader {
     /// Returns the entry of a current value with its inclusion proof.
     ///
     /// # Errors
-    /// If the ledger is damaged, or an earlier version archived the entry and that archive has been missing since.
+    /// If the ledger is damaged, or the entry has no stored path and its archive is missing.
     pub fn prove_value(&self, value: &AgreedValue) -> Result<ProvenEntry, LedgerError> {
         let position = value.position;
         let snapshot = self.snapshot()?;
@@ -76,17 +76,6 @@ impl LedgerReader {
         };
         tree.check_inclusion(&entry, &path).map_err(|_| self.tree_error())?;
         Ok(ProvenEntry { head, path, entry })
-    }
-
-    /// Stores the paths of the current values that an earlier version has archived, from the archives that are there.
-    ///
-    /// # Errors
-    /// If the ledger or an archive is damaged, or the database cannot be written.
-    pub fn restore_value_paths(&self) -> Result<(), LedgerError> {
-        let _lock = self.state.archiving.lock();
-        let end_block = self.snapshot()?.first_unarchived_block()?;
-        let positions = self.with_applied(|applied| positions_before(&applied.state, end_block))?;
-        self.store_value_paths(&positions)
     }
 
     /// Makes the table hold the paths of exactly these entries, except for those in a missing archive.

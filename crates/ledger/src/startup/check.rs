@@ -18,6 +18,7 @@ use crate::{
         mark::{HeadMark, MarkFile},
     },
     error::LedgerError,
+    history,
     reader::LedgerReader,
     tables::{LAYOUT, LAYOUT_KEY, META, snapshot::Snapshot},
 };
@@ -113,7 +114,7 @@ fn check_layout(
         Err(error) => return Err(LedgerError::database("read", path)(error)),
     };
     match (layout, marked) {
-        (Some(1..=LAYOUT), _) => Ok(()),
+        (Some(history::layouts::FIRST_LAYOUT..=LAYOUT), _) => Ok(()),
         (Some(found), _) => Err(LedgerError::Version { path: path.to_owned(), found, known: LAYOUT }),
         (None, Some(marked)) => {
             let acknowledged = marked.head.tree.size;

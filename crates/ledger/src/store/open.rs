@@ -22,6 +22,7 @@ use crate::{
         synced::SyncedFile,
     },
     error::{LedgerError, guarded},
+    history,
     reader::LedgerReader,
     startup::{
         check::{check_acknowledged, check_base},
@@ -126,17 +127,17 @@ impl Ledger {
             let ours = Some(key.node_id());
             let marked = marked.as_ref();
             let mut end = check_base(&reader, ours, marked)?;
-            let is_old = !reader.snapshot()?.has_current_layout()?;
+            let needs_upgrade = history::layouts::needs_upgrade(&reader)?;
             let stored = end.1;
             let recovered = recovery::replay(&reader, &mut end, &journal, &journal_path)?;
             let (frontier, head) = end;
             check_acknowledged(&reader, head.head.coordinator, marked)?;
-            // The new layout must be durable before the journal gets records that older versions cannot read.
-            if is_old || head != stored || recovered.contents.payload_bytes() > 0 {
+            // The database must be durable before the journal is reset.
+            if needs_upgrade || head != stored || recovered.contents.payload_bytes() > 0 {
                 commit::write(&reader.database, path, &[])?;
                 reader.database.persist()?;
             }
-            reader.update_names()?;
+            history::layouts::update_names(&reader)?;
             // Write the mark even if it already has this head, because that write may not have reached the
             // disk.
             mark.set(&head)?;

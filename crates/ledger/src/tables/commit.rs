@@ -174,9 +174,8 @@ impl Commit<'_> {
                 btree_map::Entry::Occupied(sum) => sum.into_mut(),
                 btree_map::Entry::Vacant(slot) => {
                     let known = sums.get(&job.0).map_err(self.failed())?.map(|sum| sum.value());
-                    // Earlier versions stored outcomes without updating the sum.
-                    let earlier = || outcome_bytes(outcomes.range(rows_of(job))?);
-                    slot.insert(known.map_or_else(earlier, Ok).map_err(self.failed())?)
+                    let computed = || outcome_bytes(outcomes.range(rows_of(job))?);
+                    slot.insert(known.map_or_else(computed, Ok).map_err(self.failed())?)
                 }
             };
             let before = outcomes.insert((&job.0, &digest.0), bytes.as_slice()).map_err(self.failed())?;

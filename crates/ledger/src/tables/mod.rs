@@ -9,8 +9,7 @@ pub(crate) mod snapshot;
 use redb::TableDefinition;
 use wire::{digest::Digest, ids::JobId, merkle::leaf_digest};
 
-/// The layout version that this program writes, stored under [`LAYOUT_KEY`]. Layouts 1 and 2 have a row for
-/// every entry and a different journal format.
+/// The layout version that is written, stored under [`LAYOUT_KEY`].
 pub(crate) const LAYOUT: u32 = 3;
 /// The row of [`META`] that counts the packed blocks, archived ones included.
 pub(crate) const PACKED_KEY: &str = "packed blocks";
@@ -26,9 +25,7 @@ pub(crate) const BLOCKS: TableDefinition<'_, (u64, u32), &[u8]> = TableDefinitio
 pub(crate) const ARCHIVES: TableDefinition<'_, u64, &str> = TableDefinition::new("archives");
 /// Holds the last snapshot of the state in the single row [`SNAPSHOT_KEY`]: a 32-byte checksum, then the
 /// encoded state.
-pub(crate) const SNAPSHOT: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("state");
-/// Like [`SNAPSHOT`], for a snapshot of version 1. Writing a snapshot deletes this table.
-pub(crate) const OLD_SNAPSHOT: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("memory");
+pub(crate) const SNAPSHOT: SnapshotTable = TableDefinition::new("state");
 pub(crate) const SNAPSHOT_KEY: &str = "last";
 /// Maps a position to a row: the position again (8 bytes, little-endian), the leaf's digest (32 bytes) and
 /// the entry's canonical bytes. The digests are the even-numbered nodes of the tree. The repeated position
@@ -53,8 +50,7 @@ pub(crate) const JOB_NAMES_SIZE: TableDefinition<'_, (), u64> = TableDefinition:
 pub(crate) const OUTCOMES: TableDefinition<'_, (&[u8; 16], &[u8; 32]), &[u8]> =
     TableDefinition::new("outcomes");
 
-/// Maps a job to the total size of its rows in [`OUTCOMES`]. Jobs written by earlier versions have no row
-/// here.
+/// Maps a job to the total size of its rows in [`OUTCOMES`]. Without a row here, the size is computed from those rows.
 pub(crate) const OUTCOME_BYTES: TableDefinition<'_, &[u8; 16], u64> = TableDefinition::new("outcome bytes");
 
 /// Maps the position of a retired job's end to a checksum (8 bytes) and the encoded job (`past.rs`). This table
@@ -72,6 +68,7 @@ pub(crate) const PAST_OUTCOMES: TableDefinition<'_, (&[u8; 32], u64), PastOutcom
 pub(crate) const SUBMITTED_FILES: TableDefinition<'_, &[u8; 32], [u8; 8]> =
     TableDefinition::new("submitted files");
 
+pub(crate) type SnapshotTable = TableDefinition<'static, &'static str, &'static [u8]>;
 type PastOutcomeRow = ([u8; 8], bool);
 
 const JOB_ROW_BYTES: usize = 17;

@@ -1,7 +1,6 @@
 //! Indexes jobs by name, so that finding one takes the same time in a ledger of any length.
 //!
-//! Older versions append without updating the index, so the index records how many entries it covers. Readers
-//! ignore an index that is behind, and the next coordinator to start rebuilds it.
+//! The index records how many entries it covers. Readers ignore an index that is behind.
 
 use std::collections::BTreeMap;
 

@@ -20,8 +20,8 @@ use wire::{
 };
 
 use super::{
-    ARCHIVES, BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT, LAYOUT_KEY, META, NODES,
-    OUTCOME_BYTES, OUTCOMES, PACKED_KEY,
+    ARCHIVES, BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOBS, JobRow, LAYOUT_KEY, META, NODES, OUTCOME_BYTES,
+    OUTCOMES, PACKED_KEY,
     blocks::{self, BLOCK_ENTRIES, EntryBlock, PartKey},
     checked_bytes, split_row,
 };
@@ -45,7 +45,6 @@ pub(crate) struct Snapshot {
     jobs: ReadOnlyTable<Key16, &'static [u8; 17]>,
     job_entries: ReadOnlyTable<(Key16, u64), u64>,
     outcomes: ReadOnlyTable<(Key16, &'static [u8; 32]), &'static [u8]>,
-    /// `None` if only earlier versions have written to the database.
     outcome_bytes: Option<ReadOnlyTable<Key16, u64>>,
     blocks: Option<ReadOnlyTable<PartKey, &'static [u8]>>,
     archives: Option<ReadOnlyTable<u64, &'static str>>,
@@ -179,8 +178,8 @@ impl Snapshot {
         self.read(|| Ok(table.last()?.map_or(0, |(last, _)| last.value()) + 1))
     }
 
-    pub(crate) fn has_current_layout(&self) -> Result<bool, LedgerError> {
-        self.read(|| Ok(self.meta.get(LAYOUT_KEY)?.is_some_and(|layout| layout.value() == LAYOUT)))
+    pub(crate) fn layout(&self) -> Result<Option<u32>, LedgerError> {
+        self.read(|| Ok(self.meta.get(LAYOUT_KEY)?.map(|layout| layout.value())))
     }
 
     fn packed_blocks(&self) -> Result<u64, LedgerError> {
@@ -361,7 +360,7 @@ impl Snapshot {
     }
 }
 
-/// Maps a missing table to `None`, for tables that earlier versions did not create.
+/// Maps a missing table to `None`, for tables that are created by their first write.
 pub(crate) fn optional_table<T>(table: Result<T, TableError>) -> Result<Option<T>, TableError> {
     match table {
         Err(TableError::TableDoesNotExist(_)) => Ok(None),
