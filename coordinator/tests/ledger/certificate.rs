@@ -99,7 +99,7 @@ fn a_certificate_from_the_ledger_verifies_and_an_unknown_job_is_refused() {
     ledger.append(&LedgerBatch { entries, ..LedgerBatch::default() }).expect("writable");
     let digest = Outcome::digest_of_bytes(&outcome);
     let stored = |wanted: &Digest| (*wanted == digest).then(|| outcome.clone().into());
-    let bytes = certificate::write(ledger.reader(), &key(), (job, Extent::Whole), stored, Vec::new())
+    let bytes = certificate::write(ledger.reader(), &key(), job, Extent::Whole, stored, Vec::new())
         .expect("it is written");
     let found = verify(&bytes[..], &[]).expect("it holds");
     assert_eq!((found.tasks, found.accepted, found.outcomes), (3, 3, 3));
@@ -107,14 +107,14 @@ fn a_certificate_from_the_ledger_verifies_and_an_unknown_job_is_refused() {
     let (file, length) =
         Draft::of(job).write_to_file(ledger.reader(), &key(), Extent::Whole, stored).expect("it is written");
     assert_eq!(length, bytes.len() as u64);
-    let abridged = certificate::write(ledger.reader(), &key(), (job, Extent::Abridged), stored, Vec::new())
+    let abridged = certificate::write(ledger.reader(), &key(), job, Extent::Abridged, stored, Vec::new())
         .expect("it is written");
     assert_eq!(abridged.len(), bytes.len() - FILE.len() - 3 * (4 + task_outcome.len()));
     assert!(verify(file, &[]).is_ok());
-    let lost = certificate::write(ledger.reader(), &key(), (job, Extent::Whole), |_| None, Vec::new())
+    let lost = certificate::write(ledger.reader(), &key(), job, Extent::Whole, |_| None, Vec::new())
         .expect("it is written");
     assert_eq!(verify(&lost[..], &[]).expect("it holds").outcomes_elsewhere, 3);
     let unknown =
-        certificate::write(ledger.reader(), &key(), (JobId([0; 16]), Extent::Whole), stored, Vec::new());
+        certificate::write(ledger.reader(), &key(), JobId([0; 16]), Extent::Whole, stored, Vec::new());
     assert!(matches!(unknown, Err(CertificateError::UnknownJob(_))));
 }

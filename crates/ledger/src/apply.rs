@@ -126,7 +126,11 @@ impl LedgerReader {
     pub(crate) fn apply(&self, batches: &[Pending]) -> Result<(), LedgerError> {
         let mut run = EntryRun::new(self)?;
         let mut applied = self.state.applied.write().unwrap_or_else(PoisonError::into_inner);
-        for Pending { batch, .. } in batches {
+        for Pending { batch, prepared, .. } in batches {
+            assert!(
+                applied.stuck.is_some() || applied.state.size() == prepared.first,
+                "each entry is applied once, in order"
+            );
             for outcome in &batch.outcomes {
                 applied.external.get_mut(&outcome.job).map(|external| external.remove(&outcome.digest));
             }

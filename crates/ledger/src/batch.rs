@@ -1,16 +1,19 @@
 //! Defines a batch of entries on its way into the ledger: as it is submitted, encoded, and committed.
 
-
 use std::borrow::Cow;
 
 use job::outcome::Outcome;
 use record::ledger::{Entry, Record, may_follow};
-use wire::{digest::Digest, head::{Head, SignedHead}, identity::SecretKey, ids::JobId, limits::{LEDGER_ENTRY_BYTES_MAX, ROW_OUTCOME_BYTES_MAX}, merkle::{Frontier, TreeRoot, leaf_digest}};
+use wire::{
+    digest::Digest,
+    head::{Head, SignedHead},
+    identity::SecretKey,
+    ids::JobId,
+    limits::{LEDGER_ENTRY_BYTES_MAX, ROW_OUTCOME_BYTES_MAX},
+    merkle::{Frontier, TreeRoot, leaf_digest},
+};
 
 use crate::error::LedgerError;
-
-
-
 
 /// The content of one atomic commit.
 #[derive(Debug, Clone, Default)]

@@ -1,19 +1,34 @@
 //! Builds a job's certificate from the ledger: the job's entries, their Merkle proofs and the accepted
 //! outcomes.
 
-
-use std::{collections::{BTreeMap, BTreeSet}, fs::File, io::{self, Write}, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::File,
+    io::{self, Write},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use job::JobSpec;
-use record::{certificate::{BuildError, CertificateBuilder, CertificateHead, EntrySpool}, ledger::{Decided, Record, Submitted}, verdict::Verdict};
+use record::{
+    certificate::{BuildError, CertificateBuilder, CertificateHead, EntrySpool},
+    ledger::{Decided, Record, Submitted},
+    verdict::Verdict,
+};
 use tempfile::SpooledTempFile;
-use wire::{cosigned::Cosigned, digest::Digest, identity::{NodeId, SecretKey}, ids::JobId, merkle::TreeRoot, status::JobState};
+use wire::{
+    cosigned::Cosigned,
+    digest::Digest,
+    identity::{NodeId, SecretKey},
+    ids::JobId,
+    merkle::TreeRoot,
+    status::JobState,
+};
 
-use crate::{error::LedgerError, reader::{LedgerReader, proven::ProvenEntries, views::WrittenEntry}};
-
-
-
+use crate::{
+    error::LedgerError,
+    reader::{LedgerReader, proven::ProvenEntries, views::WrittenEntry},
+};
 
 /// A draft is buffered in memory up to this size, and in an anonymous temporary file beyond it.
 const SPOOLED_BYTES: usize = 1024 * 1024;
@@ -150,7 +165,7 @@ impl Draft {
         out: W,
     ) -> Result<W, CertificateError> {
         let entries = self.update(ledger)?;
-        Ok(self.write_up_to((ledger, &entries), signers.into(), extent, outcome, out)?.0)
+        Ok(self.write_up_to(ledger, &entries, signers.into(), extent, outcome, out)?.0)
     }
 
     /// Like [`Draft::write`], but uses the head of `entries`, which [`Draft::update`] returned.
@@ -159,7 +174,8 @@ impl Draft {
     /// As [`Draft::write`].
     pub fn write_up_to<W: Write>(
         self,
-        (ledger, entries): (&LedgerReader, &ProvenEntries),
+        ledger: &LedgerReader,
+        entries: &ProvenEntries,
         signers: Signers<'_>,
         extent: Extent,
         outcome: impl Fn(&Digest) -> Option<Bytes>,
@@ -229,7 +245,8 @@ impl Draft {
 pub fn write<'s, W: Write>(
     ledger: &LedgerReader,
     signers: impl Into<Signers<'s>>,
-    (job, extent): (JobId, Extent),
+    job: JobId,
+    extent: Extent,
     outcome: impl Fn(&Digest) -> Option<Bytes>,
     out: W,
 ) -> Result<W, CertificateError> {

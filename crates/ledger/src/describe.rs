@@ -14,10 +14,12 @@ use record::{
 };
 use wire::ballot::CountedBallot;
 
+/// The end of the year 9999. RFC 3339 cannot represent later times.
+const TIME_MS_MAX: u64 = 253_402_300_799_999;
+
 /// Formats a Unix time in milliseconds as RFC 3339, to the second.
 pub fn time(at_ms: u64) -> String {
-    // RFC 3339 cannot represent times after the year 9999.
-    let at = UNIX_EPOCH + Duration::from_millis(at_ms.min(253_402_300_799_999));
+    let at = UNIX_EPOCH + Duration::from_millis(at_ms.min(TIME_MS_MAX));
     humantime::format_rfc3339_seconds(at).to_string()
 }
 

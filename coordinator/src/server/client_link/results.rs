@@ -211,7 +211,7 @@ fn sign(job: JobId, mut draft: Draft, shared: &ServerContext) -> Result<(Vec<u8>
     Ok((
         entries,
         with_signers(shared, |signers| {
-            draft.write_up_to((&shared.ledger, &end), signers, Extent::Abridged, outcome, Vec::new())
+            draft.write_up_to(&shared.ledger, &end, signers, Extent::Abridged, outcome, Vec::new())
         })?,
     ))
 }

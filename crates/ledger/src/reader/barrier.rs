@@ -44,6 +44,7 @@ impl ReadBarrier {
     /// Records a batch that is durable but not yet in the database. `entries` is the ledger's new size.
     pub(crate) fn mark_acknowledged(&self, entries: u64) {
         let mut batches = self.batches();
+        assert!(entries >= batches.entries, "the ledger only grows");
         batches.acknowledged += 1;
         batches.entries = entries;
         self.changed.notify_all();

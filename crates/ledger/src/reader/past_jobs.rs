@@ -1,13 +1,13 @@
 //! Reads and updates the tables of retired jobs.
 
-
 use redb::{Durability, WriteTransaction};
 use wire::ids::JobId;
 
 use super::LedgerReader;
-use crate::{error::{LedgerError, guarded}, tables::past::{self, PastChange, PastJob, PastTables}};
-
-
+use crate::{
+    error::{LedgerError, guarded},
+    tables::past::{self, PastChange, PastJob, PastTables},
+};
 
 impl LedgerReader {
     /// Opens the tables without waiting for pending batches.

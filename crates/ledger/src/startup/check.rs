@@ -23,18 +23,24 @@ use crate::{
     tables::{LAYOUT, LAYOUT_KEY, META, snapshot::Snapshot},
 };
 
+/// The tree of all entries, and the signed head that matches it.
+pub(crate) struct LedgerEnd {
+    pub(crate) frontier: Frontier,
+    pub(crate) head: SignedHead,
+}
+
 /// Checks the versions and the founder. Also checks that the last head is authentic and matches the stored
 /// tree, and that every entry acknowledged in the mark is present.
 pub(crate) fn check(
     reader: &LedgerReader,
     ours: Option<NodeId>,
     marked: Option<&SignedHead>,
-) -> Result<(Frontier, SignedHead), LedgerError> {
+) -> Result<LedgerEnd, LedgerError> {
     check_layout(&reader.database, &reader.path, marked)?;
     // Check the size first: "entries are lost" is a more useful error than "the last head does not match".
     check_size(&reader.snapshot()?, marked)?;
     let checked = check_base(reader, ours, marked)?;
-    check_acknowledged(reader, checked.1.head.coordinator, marked)?;
+    check_acknowledged(reader, checked.head.head.coordinator, marked)?;
     Ok(checked)
 }
 
@@ -43,7 +49,7 @@ pub(crate) fn check_base(
     reader: &LedgerReader,
     ours: Option<NodeId>,
     marked: Option<&SignedHead>,
-) -> Result<(Frontier, SignedHead), LedgerError> {
+) -> Result<LedgerEnd, LedgerError> {
     let path = &*reader.path;
     check_layout(&reader.database, path, marked)?;
     let snapshot = reader.snapshot()?;
@@ -57,7 +63,7 @@ pub(crate) fn check_base(
     if head.head.coordinator != founder || head.head.tree != frontier.root() {
         return Err(LedgerError::damaged(path, "its last head does not match its entries"));
     }
-    Ok((frontier, head))
+    Ok(LedgerEnd { frontier, head })
 }
 
 /// Checks that the ledger of `founder` contains everything that the mark records as acknowledged.
@@ -87,7 +93,7 @@ fn check_size(snapshot: &Snapshot, marked: Option<&SignedHead>) -> Result<(), Le
 /// If the ledger is unusable for another reason, or the file cannot be written.
 pub fn restore_head(state_dir: &Path) -> Result<SignedHead, LedgerError> {
     let (reader, acknowledged) = LedgerReader::open(state_dir)?;
-    let (_, head) = check_base(&reader, None, acknowledged.as_ref())?;
+    let head = check_base(&reader, None, acknowledged.as_ref())?.head;
     check_size(&reader.snapshot()?, acknowledged.as_ref())?;
     if let Some(acknowledged) = acknowledged {
         return Ok(acknowledged);

@@ -4,8 +4,9 @@ use std::{io, path::Path};
 
 use journal::Recovered;
 use redb::StorageBackend;
-use wire::{head::SignedHead, merkle::Frontier};
+use wire::head::SignedHead;
 
+use super::check::LedgerEnd;
 use crate::{
     batch::{LedgerBatch, Pending, Prepared},
     change,
@@ -26,16 +27,16 @@ pub(crate) fn read_journal(file: &dyn StorageBackend, path: &Path) -> Result<Rec
 /// member's journal is left to Raft, because only Raft knows which of its changes are committed.
 pub(crate) fn replay(
     reader: &LedgerReader,
-    end: &mut (Frontier, SignedHead),
+    end: &mut LedgerEnd,
     file: &dyn StorageBackend,
     path: &Path,
 ) -> Result<Recovered, LedgerError> {
     let recovered = read_journal(file, path)?;
-    let mut tree = end.1.head.tree;
+    let mut tree = end.head.head.tree;
     let mut append = |batch: LedgerBatch, head: Option<SignedHead>| {
-        let prepared = Prepared::encode(&batch.entries, Vec::new(), &end.0, end.1.head.at_ms)?;
+        let prepared = Prepared::encode(&batch.entries, Vec::new(), &end.frontier, end.head.head.at_ms)?;
         let fits = |signed: &SignedHead| {
-            signed.head.coordinator == end.1.head.coordinator
+            signed.head.coordinator == end.head.head.coordinator
                 && signed.head.tree == prepared.frontier.root()
                 && signed.is_authentic()
         };
@@ -45,7 +46,7 @@ pub(crate) fn replay(
                 format!("its head after entry {} does not match its entries", prepared.first),
             )
         })?;
-        *end = (prepared.frontier.clone(), head);
+        *end = LedgerEnd { frontier: prepared.frontier.clone(), head };
         commit::write(&reader.database, &reader.path, &[Pending { batch, prepared, head }])
     };
     if recovered.is_blank() {

@@ -1,16 +1,27 @@
 //! Opens the ledger of a stopped coordinator, without modifying the state directory.
 
-
 use std::path::Path;
 
-use wire::{head::SignedHead, identity::SecretKey};
 use redb::StorageBackend;
+use wire::{head::SignedHead, identity::SecretKey};
 
-use super::{check::{check, check_base}, recovery};
-use crate::{DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, batch::{LedgerBatch, Pending, Prepared}, disk::{attached_files::AttachedFiles, database::OpenDatabase, mark::{HeadMark, MarkFile}, overlay::Overlay}, error::{LedgerError, guarded}, reader::LedgerReader, tables::commit};
-
-
-
+use super::{
+    check::{check, check_base},
+    recovery,
+};
+use crate::{
+    DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE,
+    batch::{LedgerBatch, Pending, Prepared},
+    disk::{
+        attached_files::AttachedFiles,
+        database::OpenDatabase,
+        mark::{HeadMark, MarkFile},
+        overlay::Overlay,
+    },
+    error::{LedgerError, guarded},
+    reader::LedgerReader,
+    tables::commit,
+};
 
 impl LedgerReader {
     /// Opens the ledger of a stopped coordinator without modifying the state directory. Also returns the last

@@ -8,23 +8,30 @@ pub(crate) mod open;
 pub(crate) mod pending_tree;
 pub(crate) mod writer;
 
-
-use std::{sync::Arc, time::{SystemTime, UNIX_EPOCH}};
+use std::{
+    sync::Arc,
+    time::{SystemTime, UNIX_EPOCH},
+};
 
 use journal::{Journal, JournalOp, Payload};
 use wire::{head::SignedHead, identity::SecretKey, merkle::Frontier};
 
-use crate::{JOURNAL_FILE, batch::{LedgerBatch, Pending, Prepared}, change, disk::mark::HeadMark, error::{LedgerError, guarded}, reader::LedgerReader, tables::commit};
-
-
-
+use crate::{
+    JOURNAL_FILE,
+    batch::{LedgerBatch, Pending, Prepared},
+    change,
+    disk::mark::HeadMark,
+    error::{LedgerError, guarded},
+    reader::LedgerReader,
+    tables::commit,
+};
 
 /// The maximum number of committed batches that are not yet in the database.
 const PENDING_MAX: usize = 256;
 /// The maximum number of committed entries that are not yet in the database, excluding the last batch.
 const PENDING_ENTRIES_MAX: usize = 4096;
 /// The approximate maximum size of replayable batches between two checkpoints.
-const UNWRITTEN_BYTES_MAX: usize = 8 * 1024 * 1024;
+const BYPASSED_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 /// The number of entries between state snapshots. Startup after a crash applies about this many at most.
 const SNAPSHOT_EVERY: u64 = 32 * 1024;
@@ -46,6 +53,19 @@ pub struct Appended {
     pub head: SignedHead,
 }
 
+/// Where the commits since the last checkpoint are durable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LedgerPhase {
+    /// There are none: the database is durable with every commit.
+    Checkpointed,
+    /// All are in the journal.
+    Journaled,
+    /// Some have bypassed the journal, with about this size. The mark and the journal wait for the next checkpoint.
+    Bypassed { bytes: usize },
+    /// A write has failed. The content of the disk is unknown until the ledger is reopened.
+    Stopped,
+}
+
 /// The appending side of a ledger.
 #[derive(Debug)]
 pub struct Ledger {
@@ -55,18 +75,13 @@ pub struct Ledger {
     key: SecretKey,
     frontier: Frontier,
     head: SignedHead,
-    /// Whether every commit is durable in the database.
-    is_checkpointed: bool,
+    phase: LedgerPhase,
     /// The committed batches that are not yet in the database, in order.
     pending: Vec<Pending>,
-    /// The approximate size of the batches that bypassed the journal and are not yet durable in the database.
-    unwritten_bytes: usize,
     /// The number of entries that the last state snapshot covers.
     snapshot_size: u64,
     /// The head in the mark.
     marked: SignedHead,
-    /// Set after a failed write. The content of the disk is unknown until the ledger is reopened.
-    stopped: bool,
 }
 
 impl Ledger {
@@ -102,42 +117,72 @@ impl Ledger {
     /// No part of a failed batch counts as written. An invalid batch leaves the ledger unchanged. After an
     /// I/O error the ledger accepts no more batches.
     pub fn commit(&mut self, mut batch: LedgerBatch) -> Result<Appended, LedgerError> {
-        if self.stopped {
-            return Err(LedgerError::Stopped { path: self.reader.path().to_owned() });
-        }
+        let bypassed_bytes = match self.phase {
+            LedgerPhase::Checkpointed | LedgerPhase::Journaled => 0,
+            LedgerPhase::Bypassed { bytes } => bytes,
+            LedgerPhase::Stopped => return Err(LedgerError::Stopped { path: self.reader.path().to_owned() }),
+        };
         // Only Raft appends to a member's journal, and a journal must continue the durable database without a gap.
         let may_append =
-            self.unwritten_bytes == 0 && self.journal.with_contents(|contents| contents.member.is_none());
+            bypassed_bytes == 0 && self.journal.with_contents(|contents| contents.member.is_none());
         let needs_checkpoint = batch.needs_checkpoint || !(batch.is_replay || may_append);
         let prepared = Prepared::new(&mut batch, &self.frontier, self.head.head.at_ms)?;
         let first = prepared.first;
         let head = if prepared.leaves.is_empty() { self.head } else { prepared.head(&self.key) };
         batch.check_root(head.head.tree)?;
-        let frontier = prepared.frontier.clone();
-        if batch.entries.is_empty()
-            && batch.outcomes.is_empty()
-            && batch.forget.is_empty()
-            && self.is_checkpointed
-        {
+        let is_empty = batch.entries.is_empty() && batch.outcomes.is_empty() && batch.forget.is_empty();
+        if is_empty && self.is_checkpointed() {
             return Ok(Appended { first, head });
         }
-        self.stopped = true;
         let pending = Pending { batch, prepared, head };
-        if pending.batch.is_replay || needs_checkpoint {
-            self.unwritten_bytes += pending.length_bytes();
+        let next = if pending.batch.is_replay || needs_checkpoint {
+            LedgerPhase::Bypassed { bytes: bypassed_bytes + pending.length_bytes() }
         } else {
-            self.write_ahead(&pending)?;
-        }
-        self.reader.barrier.mark_acknowledged(head.head.tree.size);
-        self.pending.push(pending);
-        self.frontier = frontier;
-        self.head = head;
-        self.is_checkpointed = false;
-        self.stopped = false;
+            LedgerPhase::Journaled
+        };
+        self.write_or_stop(next, |ledger| {
+            if next == LedgerPhase::Journaled {
+                ledger.write_ahead(&pending)?;
+            }
+            ledger.reader.barrier.mark_acknowledged(head.head.tree.size);
+            ledger.frontier = pending.prepared.frontier.clone();
+            ledger.head = head;
+            ledger.pending.push(pending);
+            Ok(())
+        })?;
         if needs_checkpoint {
             self.checkpoint()?;
         }
         Ok(Appended { first, head })
+    }
+
+    /// Runs `write`, and enters the phase `next`. If `write` fails or panics, the ledger stops instead.
+    fn write_or_stop(
+        &mut self,
+        next: LedgerPhase,
+        write: impl FnOnce(&mut Self) -> Result<(), LedgerError>,
+    ) -> Result<(), LedgerError> {
+        assert_ne!(self.phase, LedgerPhase::Stopped, "a stopped ledger writes nothing");
+        self.phase = LedgerPhase::Stopped;
+        write(self)?;
+        self.assert_invariants(next);
+        self.phase = next;
+        Ok(())
+    }
+
+    fn assert_invariants(&self, phase: LedgerPhase) {
+        let size = self.head.head.tree.size;
+        assert_eq!(self.frontier.size(), size, "the head covers the tree");
+        assert!(self.marked.head.tree.size <= size, "the mark is not ahead of the ledger");
+        assert!(self.snapshot_size <= size, "the snapshot is not ahead of the ledger");
+        assert!(
+            self.pending.last().is_none_or(|last| last.head == self.head),
+            "the pending batches end at the head"
+        );
+        if phase == LedgerPhase::Checkpointed {
+            assert!(self.pending.is_empty(), "a checkpoint leaves no batch pending");
+            assert!(self.marked == self.head, "a checkpoint marks the head");
+        }
     }
 
     /// Appends a batch to the journal and syncs it. A standalone coordinator is its own majority, so it needs
@@ -161,14 +206,14 @@ impl Ledger {
     /// If the write fails. The ledger then accepts no more batches.
     pub fn update_mark(&mut self) -> Result<(), LedgerError> {
         // The mark must not run ahead of the disk, or the next startup would report lost entries.
-        if self.stopped || self.marked == self.head || self.unwritten_bytes > 0 {
+        if self.phase != LedgerPhase::Journaled || self.marked == self.head {
             return Ok(());
         }
-        self.stopped = true;
-        self.mark.set_unsynced(&self.head)?;
-        self.marked = self.head;
-        self.stopped = false;
-        Ok(())
+        self.write_or_stop(LedgerPhase::Journaled, |ledger| {
+            ledger.mark.set_unsynced(&ledger.head)?;
+            ledger.marked = ledger.head;
+            Ok(())
+        })
     }
 
     /// Returns whether the database lags so far that it should be updated before the next batch.
@@ -179,11 +224,10 @@ impl Ledger {
 
     /// Returns whether more batches fit before a checkpoint is needed.
     fn has_capacity(&self) -> bool {
-        // In a group, Raft requests the checkpoints.
-        if self.unwritten_bytes > 0 {
-            self.unwritten_bytes < UNWRITTEN_BYTES_MAX
-        } else {
-            !self.journal.wants_checkpoint()
+        match self.phase {
+            // In a group, Raft requests the checkpoints.
+            LedgerPhase::Bypassed { bytes } => bytes < BYPASSED_BYTES_MAX,
+            _ => !self.journal.wants_checkpoint(),
         }
     }
 
@@ -194,7 +238,7 @@ impl Ledger {
 
     /// Returns whether every commit is durable in the database.
     pub fn is_checkpointed(&self) -> bool {
-        self.is_checkpointed
+        self.phase == LedgerPhase::Checkpointed
     }
 
     /// Updates the database and the mark to the ledger's head. Only readers need to wait for this. Blocks on
@@ -204,12 +248,10 @@ impl Ledger {
     /// If a write fails. The ledger then accepts no more batches.
     pub fn catch_up(&mut self) -> Result<(), LedgerError> {
         self.update_mark()?;
-        if self.stopped {
+        if self.phase == LedgerPhase::Stopped {
             return Ok(());
         }
-        self.stopped = true;
-        self.write_pending()?;
-        self.stopped = false;
+        self.write_or_stop(self.phase, Self::write_pending)?;
         if self.has_capacity() { Ok(()) } else { self.checkpoint() }
     }
 
@@ -225,8 +267,10 @@ impl Ledger {
             return Ok(());
         }
         let pending = std::mem::take(&mut self.pending);
-        let database = &self.reader.database;
-        let path = &self.reader.path;
+        let is_contiguous =
+            |before: &Pending, after: &Pending| before.head.head.tree.size == after.prepared.first;
+        assert!(pending.is_sorted_by(is_contiguous), "each pending batch continues the one before");
+        let LedgerReader { database, path, .. } = &self.reader;
         let written = guarded(path, || commit::write(database, path, &pending))
             .and_then(|()| self.reader.apply(&pending));
         self.reader.barrier.mark_applied();
@@ -250,21 +294,19 @@ impl Ledger {
     /// # Errors
     /// If a write fails. The ledger then accepts no more batches.
     pub fn checkpoint(&mut self) -> Result<(), LedgerError> {
-        if self.stopped || self.is_checkpointed() {
+        if matches!(self.phase, LedgerPhase::Checkpointed | LedgerPhase::Stopped) {
             return Ok(());
         }
-        self.stopped = true;
-        self.write_pending()?;
-        self.snapshot_if_due(SNAPSHOT_EVERY)?;
-        self.reader.database.persist()?;
-        // The database is durable, so sync the mark and reset the journal.
-        self.mark.set(&self.head)?;
-        reset_journal(&self.journal);
-        self.is_checkpointed = true;
-        self.unwritten_bytes = 0;
-        self.marked = self.head;
-        self.stopped = false;
-        Ok(())
+        self.write_or_stop(LedgerPhase::Checkpointed, |ledger| {
+            ledger.write_pending()?;
+            ledger.snapshot_if_due(SNAPSHOT_EVERY)?;
+            ledger.reader.database.persist()?;
+            // The database is durable, so sync the mark and reset the journal.
+            ledger.mark.set(&ledger.head)?;
+            ledger.marked = ledger.head;
+            reset_journal(&ledger.journal);
+            Ok(())
+        })
     }
 }
 
@@ -272,7 +314,7 @@ impl Ledger {
 impl Drop for Ledger {
     fn drop(&mut self) {
         // Errors can be ignored: the batches are still in the journal, or will be replayed.
-        if !self.stopped
+        if self.phase != LedgerPhase::Stopped
             && self.checkpoint().is_ok()
             && matches!(self.snapshot_if_due(SNAPSHOT_AT_STOP), Ok(true))
         {

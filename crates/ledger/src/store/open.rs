@@ -11,7 +11,7 @@ use redb::{
 use transport::{blob::BlobStore, directory::sync_directory};
 use wire::{identity::SecretKey, merkle::Frontier};
 
-use super::{Ledger, SNAPSHOT_EVERY, reset_journal, unix_now_ms};
+use super::{Ledger, LedgerPhase, SNAPSHOT_EVERY, reset_journal, unix_now_ms};
 use crate::{
     DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, OUTCOMES_DIR,
     batch::{LedgerBatch, Pending, Prepared},
@@ -25,7 +25,7 @@ use crate::{
     history,
     reader::LedgerReader,
     startup::{
-        check::{check_acknowledged, check_base},
+        check::{LedgerEnd, check_acknowledged, check_base},
         recovery,
     },
     tables::commit,
@@ -115,22 +115,20 @@ impl Ledger {
         guarded(path, || {
             let is_new = database.len().map_err(LedgerError::io("read", path))? == 0;
             if let (true, Some(marked)) = (is_new, marked) {
-                let held = 0;
                 let acknowledged = marked.head.tree.size;
-                return Err(LedgerError::Lost { path: path.to_owned(), held, acknowledged });
+                return Err(LedgerError::Lost { path: path.to_owned(), held: 0, acknowledged });
             }
             let database = OpenDatabase::open(SyncedFile::new(database, path, mark_file), path)?;
             if is_new {
                 write_founding(&database, path, key)?;
             }
             let reader = LedgerReader::new(database, path, files);
-            let ours = Some(key.node_id());
             let marked = marked.as_ref();
-            let mut end = check_base(&reader, ours, marked)?;
+            let mut end = check_base(&reader, Some(key.node_id()), marked)?;
             let needs_upgrade = history::layouts::needs_upgrade(&reader)?;
-            let stored = end.1;
+            let stored = end.head;
             let recovered = recovery::replay(&reader, &mut end, &journal, &journal_path)?;
-            let (frontier, head) = end;
+            let LedgerEnd { frontier, head } = end;
             check_acknowledged(&reader, head.head.coordinator, marked)?;
             // The database must be durable before the journal is reset.
             if needs_upgrade || head != stored || recovered.contents.payload_bytes() > 0 {
@@ -144,25 +142,18 @@ impl Ledger {
             let journal = Journal::resume(Box::new(journal), recovered)
                 .map_err(LedgerError::io("write", &journal_path))?;
             reset_journal(&journal);
-            let key = key.clone();
-            let pending = Vec::new();
-            let unwritten_bytes = 0;
-            let marked = head;
-            let stopped = false;
             let snapshot_size = reader.load_state()?;
             let mut ledger = Self {
                 reader,
                 mark,
                 journal,
-                key,
+                key: key.clone(),
                 frontier,
                 head,
-                is_checkpointed: true,
-                pending,
-                unwritten_bytes,
+                phase: LedgerPhase::Checkpointed,
+                pending: Vec::new(),
                 snapshot_size,
-                marked,
-                stopped,
+                marked: head,
             };
             // The next start must not need the archives.
             let has_archives = ledger.reader.snapshot()?.first_unarchived_block()? > 1;

@@ -43,6 +43,7 @@ pub(crate) fn write(
     block: u64,
     entries: &[&[u8]],
 ) -> Result<(), StorageError> {
+    assert_eq!(entries.len() as u64, BLOCK_ENTRIES, "only full blocks are packed");
     let mut plain = Vec::with_capacity(entries.iter().map(|bytes| 4 + bytes.len()).sum());
     for bytes in entries {
         plain.extend_from_slice(&u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes());

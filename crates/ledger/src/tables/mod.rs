@@ -129,12 +129,20 @@ pub(crate) fn split_row(position: u64, row: &[u8]) -> Option<(Digest, &[u8])> {
     (*written_for == position.to_le_bytes()).then_some((Digest(*digest), bytes))
 }
 
-/// Returns the entry's bytes from a row of [`ENTRIES`], or a description of the damage.
-pub(crate) fn checked_bytes(position: u64, row: &[u8]) -> Result<&[u8], String> {
-    let (digest, bytes) = split_row(position, row)
-        .ok_or_else(|| format!("the row of entry {position} belongs to another position"))?;
+/// How the row of the entry at a position is damaged.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RowDamage {
+    #[error("the row of entry {0} belongs to another position")]
+    Misplaced(u64),
+    #[error("entry {0} does not match its digest")]
+    WrongDigest(u64),
+}
+
+/// Returns the entry's bytes from a row of [`ENTRIES`].
+pub(crate) fn checked_bytes(position: u64, row: &[u8]) -> Result<&[u8], RowDamage> {
+    let (digest, bytes) = split_row(position, row).ok_or(RowDamage::Misplaced(position))?;
     if leaf_digest(bytes) != digest {
-        return Err(format!("entry {position} does not match its digest"));
+        return Err(RowDamage::WrongDigest(position));
     }
     Ok(bytes)
 }

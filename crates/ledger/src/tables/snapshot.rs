@@ -33,9 +33,24 @@ use crate::{
 /// The maximum size of an encoded signed head.
 const HEAD_BYTES_MAX: usize = 512;
 
-type StoredEntry = (Option<Digest>, Vec<u8>);
 type Key16 = &'static [u8; 16];
 pub(crate) type OutcomeRows<'a> = Range<'a, (Key16, &'static [u8; 32]), &'static [u8]>;
+
+/// An entry as it is stored.
+pub(crate) struct StoredEntry {
+    /// `None` for a packed entry, which has no digest of its own.
+    pub(crate) digest: Option<Digest>,
+    pub(crate) bytes: Vec<u8>,
+}
+
+/// Consecutive entries of one job.
+#[derive(Clone, Copy)]
+pub(crate) struct JobRun {
+    /// The number of the first entry among those of the job.
+    pub(crate) number: u64,
+    /// The position of the first entry in the ledger.
+    pub(crate) position: u64,
+}
 
 /// The tables of one commit.
 pub(crate) struct Snapshot {
@@ -97,13 +112,15 @@ impl Snapshot {
         self.read(|| Ok(self.entries.last()?.map(|(key, _)| key.value())))
     }
 
-    /// Returns the stored digest and bytes of an entry without comparing them. A packed entry has no digest
-    /// of its own.
+    /// Returns the stored digest and bytes of an entry without comparing them.
     pub(crate) fn unchecked_entry(&self, position: u64) -> Result<Option<StoredEntry>, LedgerError> {
         if let Some(row) = self.read(|| self.entries.get(position))? {
-            return Ok(split_row(position, row.value()).map(|(digest, bytes)| (Some(digest), bytes.to_vec())));
+            return Ok(split_row(position, row.value())
+                .map(|(digest, bytes)| StoredEntry { digest: Some(digest), bytes: bytes.to_vec() }));
         }
-        Ok(self.block(position / BLOCK_ENTRIES)?.map(|block| (None, block.entry(position).to_vec())))
+        Ok(self
+            .block(position / BLOCK_ENTRIES)?
+            .map(|block| StoredEntry { digest: None, bytes: block.entry(position).to_vec() }))
     }
 
     fn unpacked(&self, number: u64) -> Option<Arc<EntryBlock>> {
@@ -286,15 +303,16 @@ impl Snapshot {
 
     /// Returns the ledger position of the job's entry `number`, which must exist.
     pub(crate) fn job_position(&self, job: JobId, number: u64) -> Result<u64, LedgerError> {
-        self.job_run(job, number).map(|(first, position)| position.wrapping_add(number.wrapping_sub(first)))
+        self.job_run(job, number).map(|run| run.position.wrapping_add(number.wrapping_sub(run.number)))
     }
 
-    /// Finds the run of consecutive entries that contains the job's entry `number`. Returns the number and
-    /// position of the run's first entry.
-    pub(crate) fn job_run(&self, job: JobId, number: u64) -> Result<(u64, u64), LedgerError> {
+    /// Finds the run of consecutive entries that contains the job's entry `number`.
+    pub(crate) fn job_run(&self, job: JobId, number: u64) -> Result<JobRun, LedgerError> {
         let find = |table: &ReadOnlyTable<(Key16, u64), u64>| {
             let row = table.range((&job.0, 0)..=(&job.0, number))?.next_back().transpose()?;
-            Ok::<_, redb::StorageError>(row.map(|(key, position)| (key.value().1, position.value())))
+            Ok::<_, redb::StorageError>(
+                row.map(|(key, position)| JobRun { number: key.value().1, position: position.value() }),
+            )
         };
         let run = match self.read(|| find(&self.job_entries))? {
             None => self.search_archives(|tables| Ok(find(&tables.open_table(JOB_ENTRIES)?)?))?,
@@ -344,7 +362,7 @@ impl Snapshot {
                     .map(|row| checked_bytes(position, row.value()).map(<[u8]>::to_vec)))
             })?
         {
-            return checked.map_err(|reason| self.damaged(reason));
+            return checked.map_err(|damage| self.damaged(damage.to_string()));
         }
         let block = self.block(position / BLOCK_ENTRIES)?;
         block

@@ -24,7 +24,10 @@ use self::{ballots::Signatures, rules::RuleChecker};
 use crate::{
     error::{LedgerError, guarded},
     reader::LedgerReader,
-    tables::{JobRow, snapshot::Snapshot},
+    tables::{
+        JobRow,
+        snapshot::{Snapshot, StoredEntry},
+    },
 };
 
 /// The number of entries whose ballots are checked together.
@@ -182,7 +185,7 @@ impl LedgerVerifier<'_> {
 
     /// Verifies one entry. Returns `false` if it is missing or unreadable.
     fn entry(&mut self, position: u64) -> bool {
-        let (stored, bytes) = match self.snapshot.unchecked_entry(position) {
+        let StoredEntry { digest: stored, bytes } = match self.snapshot.unchecked_entry(position) {
             Ok(Some(row)) => row,
             Ok(None) => return false,
             Err(error) => {
@@ -240,8 +243,8 @@ impl LedgerVerifier<'_> {
             && let Some(number) = self.rules.state.job(job).map(|job| job.entries - 1)
         {
             match self.snapshot.job_run(job, number) {
-                Ok((first, at)) if position.checked_sub(at) == number.checked_sub(first) => {
-                    self.runs += u64::from(first == number);
+                Ok(run) if position.checked_sub(run.position) == number.checked_sub(run.number) => {
+                    self.runs += u64::from(run.number == number);
                 }
                 Ok(_) => self.found.fault(position, format!("the index of job {job} does not point to it")),
                 Err(error) => self.found.fault(position, error.to_string()),
