@@ -146,6 +146,7 @@ mod tests {
             ("coordinator::server=debug", [true, false, false, false]),
             ("coordinator::ledger::synced=debug", [false, true, false, false]),
             ("coordinator::ledger::state_snapshot=debug", [false, false, true, false]),
+            ("coordinator=warn,coordinator::ledger::applied=debug", [false, false, true, false]),
             ("coordinator::ledger::sy=debug", [false, true, false, false]),
             ("coordinator::ledger=off,coordinator=debug", [true, false, false, false]),
             ("debug,coordinator::ledger::synced=warn,coordinator=debug", [true, false, true, true]),
@@ -164,6 +165,21 @@ mod tests {
             assert_eq!(found, expected, "{filter}");
         }
         assert_eq!(selected!("program::start=debug", "cli::start", "cli::exit"), [true, false]);
+    }
+
+    #[test]
+    fn a_module_that_moved_into_another_is_selected_apart_from_it() {
+        for (filter, expected) in [
+            ("worker=debug", [true, true]),
+            ("worker::pieces=debug", [true, false]),
+            ("worker::peers=debug", [false, true]),
+            ("worker::pieces::peers=debug", [false, true]),
+            ("debug,worker::pieces=off", [false, true]),
+            ("worker=debug,worker::pieces=warn", [false, true]),
+            ("worker::peers=debug,worker::pieces=warn", [false, true]),
+        ] {
+            assert_eq!(selected!(filter, "worker::pieces", "worker::pieces::peers"), expected, "{filter}");
+        }
     }
 
     #[test]

@@ -6,14 +6,26 @@ use tracing_subscriber::filter::LevelFilter;
 /// The earlier and the present path of each module that has moved, with its submodules.
 const MOVED: &[(&str, &str)] = &[
     ("coordinator::ledger", "ledger"),
+    ("coordinator::ledger::applied", "ledger::state_snapshot"),
     ("coordinator::ledger::database", "ledger::disk::database"),
     ("coordinator::ledger::synced", "ledger::disk::synced"),
     ("program", "cli"),
     ("program", "user_files"),
+    ("worker::checkpoints", "worker::state::checkpoints"),
+    ("worker::known_coordinator", "worker::link::known_coordinator"),
+    ("worker::peers", "worker::pieces::peers"),
 ];
+
+/// The modules that earlier versions had, and into which others have moved. A filter that names one does not select
+/// those others.
+const ENLARGED: [&str; 2] = ["worker::link", "worker::pieces"];
 
 /// The crates that earlier versions had. Filters may still name them.
 pub(super) const RETIRED_TARGETS: [&str; 3] = ["program", "raft_log", "chunked_wal"];
+
+fn is_level(item: &str) -> bool {
+    !item.is_empty() && item.parse::<LevelFilter>().is_ok()
+}
 
 /// One item of a filter that names a target.
 #[derive(Clone, Copy)]
@@ -26,11 +38,18 @@ struct TargetDirective<'f> {
 }
 
 impl<'f> TargetDirective<'f> {
+    /// Returns whether this directive selects a module only since it has moved.
+    fn selects_anew(&self, earlier: &str, present: &str) -> bool {
+        present.starts_with(self.target) && !earlier.starts_with(self.target)
+    }
+
+    fn names_enlarged_module(&self) -> bool {
+        ENLARGED.iter().any(|module| module.starts_with(self.target))
+    }
     fn parse(text: &'f str) -> Option<Self> {
         let (target, rest) = text.split_at(text.find(['[', '=']).unwrap_or(text.len()));
         let (span, level) = rest.split_at(rest.rfind(']').map_or(0, |end| end + 1));
-        let is_level = rest.is_empty() && target.parse::<LevelFilter>().is_ok();
-        (!target.is_empty() && !is_level).then_some(Self { target, span, level })
+        (!target.is_empty() && !is_level(text)).then_some(Self { target, span, level })
     }
 }
 
@@ -40,14 +59,23 @@ pub(super) fn with_moved_modules(filter: &str) -> String {
     let mut directives: Vec<_> = filter.split(',').filter_map(TargetDirective::parse).collect();
     // Of two directives for one target the later counts, and that must be the more specific one.
     directives.sort_by_key(|directive| directive.target.len());
+    let default_level = filter.rsplit(',').find(|item| is_level(item)).unwrap_or("off");
     let mut extended = Vec::new();
     for (earlier, present) in MOVED {
-        for &TargetDirective { target, span, level } in &directives {
-            let is_named_anew = |other: &TargetDirective<'_>| {
-                other.span == span && present.starts_with(other.target) && !earlier.starts_with(other.target)
+        if directives
+            .iter()
+            .any(|other| other.selects_anew(earlier, present) && other.names_enlarged_module())
+        {
+            extended.push(format!("{present}={default_level}"));
+        }
+    }
+    for &TargetDirective { target, span, level } in &directives {
+        for (earlier, present) in MOVED {
+            let names_present_path = |other: &TargetDirective<'_>| {
+                other.span == span && other.selects_anew(earlier, present) && !other.names_enlarged_module()
             };
             if earlier.starts_with(target) {
-                if !directives.iter().any(is_named_anew) {
+                if !directives.iter().any(names_present_path) {
                     extended.push(format!("{present}{span}{level}"));
                 }
             } else if let Some(submodule) = target.strip_prefix(earlier) {
