@@ -18,22 +18,23 @@ use crate::{
     exit::{CommandError, DONE, INTERRUPTED},
 };
 
-const PROGRAM: &str = "quorate-gateway";
+const EXECUTABLE: &str = "quorate-gateway";
 /// The system commands that open a URL. `BROWSER` takes precedence.
 const OPENERS: [&str; 2] = ["xdg-open", "open"];
 
-/// Starts the gateway executable next to this program, connected to `coordinator`. The gateway exits when its
+/// Starts the gateway next to this executable, connected to `coordinator`. The gateway exits when its
 /// standard input closes, that is, when the returned handle is dropped.
 pub(super) fn start(
     listen: SocketAddr,
     mut coordinator: SocketAddr,
-    (state, state_dir): (&StateDir, &Path),
+    state: &StateDir,
+    state_dir: &Path,
     advertised: &str,
 ) -> Result<Child, CommandError> {
     if coordinator.ip().is_unspecified() {
         coordinator.set_ip(Ipv4Addr::LOCALHOST.into());
     }
-    let path = program();
+    let path = executable();
     let mut command = Command::new(&path);
     command.arg("--listen").arg(listen.to_string()).arg("--coordinator").arg(coordinator.to_string());
     command.arg("--state-dir").arg(state_dir).arg("--attached").stdin(Stdio::piped());
@@ -49,7 +50,7 @@ pub(super) fn start(
 
 /// Runs the gateway's terminal view.
 pub(super) async fn top(reach: &Reach) -> Result<ExitCode, CommandError> {
-    let path = program();
+    let path = executable();
     let mut command = Command::new(&path);
     command.arg("top").args(certificates(&reach.state));
     if let Some(state_dir) = &reach.state.state_dir {
@@ -65,8 +66,8 @@ pub(super) async fn top(reach: &Reach) -> Result<ExitCode, CommandError> {
     Ok(ExitCode::from(code.unwrap_or(INTERRUPTED)))
 }
 
-fn program() -> PathBuf {
-    env::current_exe().unwrap_or_default().with_file_name(format!("{PROGRAM}{EXE_SUFFIX}"))
+fn executable() -> PathBuf {
+    env::current_exe().unwrap_or_default().with_file_name(format!("{EXECUTABLE}{EXE_SUFFIX}"))
 }
 
 /// Returns the TLS flags that this process was given, to pass on to the gateway.

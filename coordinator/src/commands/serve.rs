@@ -49,8 +49,9 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         }
         let mut backoff = Backoff::new();
         loop {
-            let member = (configured_address.clone(), !arguments.without_vote);
-            match group::joining::join(&state_dir, &token, member, certificates.clone()).await {
+            let address = configured_address.clone();
+            let votes = !arguments.without_vote;
+            match group::joining::join(&state_dir, &token, address, votes, certificates.clone()).await {
                 // If another coordinator joins at the same time, the first coordinator founds the group and
                 // resets all connections.
                 Err(error) if error.is_broken() && backoff.failures() < JOIN_RETRIES_MAX => {
@@ -61,7 +62,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         }
     }
     let key = identity::load_or_create(&state_dir)?;
-    check_alone(&state_dir, arguments.alone, (&key, certificates.as_ref())).await?;
+    check_alone(&state_dir, arguments.alone, &key, certificates.as_ref()).await?;
     let stop = CancellationToken::new();
     let heartbeat_ms = u64::try_from(arguments.heartbeat.as_millis()).unwrap_or(u64::MAX);
     let liveness = LivenessConfig::new(heartbeat_ms, arguments.suspicion);
@@ -106,7 +107,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     }
     let started = arguments
         .http
-        .map(|http| gateway::start(http, server.address, (&arguments.state, &state_dir), &advertised));
+        .map(|http| gateway::start(http, server.address, &arguments.state, &state_dir, &advertised));
     let _gateway = match started.transpose() {
         Ok(gateway) => gateway,
         Err(error) => {
@@ -134,7 +135,8 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
 async fn check_alone(
     state_dir: &Path,
     alone: bool,
-    (key, certificates): (&SecretKey, Option<&CertificateFiles>),
+    key: &SecretKey,
+    certificates: Option<&CertificateFiles>,
 ) -> Result<(), CommandError> {
     let failed = |source| CommandError::File { action: "use", path: state_dir.to_owned(), source };
     let addresses = state::read_address(state_dir).unwrap_or_default();

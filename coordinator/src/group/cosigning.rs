@@ -34,7 +34,8 @@ fn voters(group: &Group) -> BTreeSet<u64> {
 
 /// Signs `tree` for a peer if it is a prefix of the local ledger.
 pub(super) async fn sign(
-    (group, key): (&Group, Option<&SecretKey>),
+    group: &Group,
+    key: Option<&SecretKey>,
     disk: &LocalLedger,
     tree: TreeRoot,
 ) -> GroupResponse {
@@ -64,7 +65,8 @@ pub(super) async fn sign(
 
 /// Collects the signatures of all reachable members on `tree`. Returns `None` if no member signs.
 pub(super) async fn collect_signatures(
-    (group, key): (&Group, Option<SecretKey>),
+    group: &Group,
+    key: Option<SecretKey>,
     disk: &LocalLedger,
     tree: TreeRoot,
 ) -> Option<Cosigned> {

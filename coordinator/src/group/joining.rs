@@ -43,7 +43,8 @@ const MEMBERS_TIMEOUT: Duration = Duration::from_secs(2);
 pub async fn join(
     state_dir: &Path,
     token: &Token,
-    (address, votes): (String, bool),
+    address: String,
+    votes: bool,
     certificates: Option<CertificateFiles>,
 ) -> Result<(), CommandError> {
     let failed = |action| {
@@ -176,7 +177,8 @@ pub(super) async fn request_admission(
     target: Target,
     membership: Membership,
     state_dir: PathBuf,
-    (disk, files): (LocalLedger, FileKeeper),
+    disk: LocalLedger,
+    files: FileKeeper,
 ) {
     let Target { key, coordinator, address, .. } = &target;
     let config = target.connection();
@@ -185,7 +187,7 @@ pub(super) async fn request_admission(
     let mut backoff = Backoff::between_ms(50, 400);
     loop {
         let leader = leader_watch.leader().await.address;
-        match request_once(&target, &membership, (&disk, &files), &leader, &config).await {
+        match request_once(&target, &membership, &disk, &files, &leader, &config).await {
             Ok(GroupResponse::Done) => break,
             Ok(GroupResponse::Refused(reason)) if last_reason != reason => {
                 warn!(%reason, %leader, "this coordinator was not admitted to the group; retrying");
@@ -204,7 +206,8 @@ pub(super) async fn request_admission(
 async fn request_once(
     target: &Target,
     membership: &Membership,
-    (disk, files): (&LocalLedger, &FileKeeper),
+    disk: &LocalLedger,
+    files: &FileKeeper,
     leader: &str,
     config: &ConnectionConfig,
 ) -> Result<GroupResponse, CommandError> {

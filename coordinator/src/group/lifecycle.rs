@@ -247,7 +247,8 @@ impl CoordinatorConfig {
                 target,
                 membership.clone(),
                 self.state_dir.clone(),
-                (disk, files),
+                disk,
+                files,
             ))
         });
         let files_stop = CancellationToken::new();

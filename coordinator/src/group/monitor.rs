@@ -99,7 +99,7 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
                 clock_offset_ms: is_fresh.then(|| now_ms.wrapping_sub(unix_now_ms()).cast_signed()),
             }
         }
-        // An older version ends the stream when it does not know the request.
+        // A member that does not know the request ends the stream.
         Ok(_) if connection.close_reason().is_none() => ProbeResult::Reachable { clock_offset_ms: None },
         _ => ProbeResult::Unreachable,
     }

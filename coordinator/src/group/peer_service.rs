@@ -39,9 +39,10 @@ use crate::server::{
     admission::Admission,
     client_link::{self, ClientRequestError, listing, standby},
     files::FileKeeper,
+    history,
     local_ledger::LocalLedger,
     outcomes::AcceptedOutcomes,
-    peer_group::{PeerFuture, PeerGroup},
+    peer_group::{MemberChangeError, PeerFuture, PeerGroup},
 };
 
 /// The maximum number of concurrent requests per peer.
@@ -58,6 +59,9 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 const NAMES_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// How long a member may take to list its files.
 const NAMES_TIMEOUT: Duration = Duration::from_secs(10);
+
+const NO_PREFIX: &str = "its ledger is not a prefix of the group's: it has run alone, or the group has lost entries; \
+                         start it with an empty --state-dir to join";
 
 /// This coordinator's handle to its group.
 #[derive(Clone)]
@@ -162,7 +166,7 @@ impl PeerService {
                 let ledger = self.disk.reader().clone();
                 let outcomes = Arc::new(AcceptedOutcomes::open(ledger.clone())?);
                 let source = standby::StandbySource { ledger, outcomes, progress: self.disk.progress() };
-                return standby::follow(&mut stream, (copy, awaited_bytes), connection, source).await;
+                return standby::follow(&mut stream, copy, awaited_bytes, connection, source).await;
             }
             Opening::Request(Request::Ledger) if is_member => {
                 return client_link::send_ledger(&mut stream, self.disk.reader()).await;
@@ -191,10 +195,13 @@ impl PeerService {
                     None => GroupResponse::Refused("this coordinator belongs to no group".to_owned()),
                 }
             }
-            GroupRequest::Admit { member, address, ledger, votes } => match self.check_prefix(ledger).await {
-                Ok(()) => self.admit(member, &resolve_wildcard(&address, connection), votes).await,
-                Err(reason) => GroupResponse::Refused(reason),
-            },
+            GroupRequest::Admit { member, address, ledger, votes } => {
+                if self.has_prefix(ledger).await {
+                    self.admit(member, &resolve_wildcard(&address, connection), votes).await
+                } else {
+                    GroupResponse::Refused(NO_PREFIX.to_owned())
+                }
+            }
             GroupRequest::Keep { file, from } => self.fetch_from_member(file, from).await,
             GroupRequest::Probe { member, address } => {
                 let moved_to = self.group().and_then(|group| {
@@ -211,11 +218,10 @@ impl PeerService {
                 GroupResponse::Done
             }
             GroupRequest::Files => return self.send_file_list(stream).await,
-            // Members of older versions request a snapshot, and read the ledger instead if it is empty.
-            GroupRequest::Memory(_) => GroupResponse::Memory { length_bytes: 0, entries: 0 },
+            GroupRequest::Memory(_) => history::snapshot_response(),
             GroupRequest::Cosign(tree) => match self.membership() {
                 Some(MemberHandle { group, key }) => {
-                    cosigning::sign((&group, key.as_ref()), &self.disk, tree).await
+                    cosigning::sign(&group, key.as_ref(), &self.disk, tree).await
                 }
                 None => GroupResponse::Refused("this coordinator belongs to no group".to_owned()),
             },
@@ -224,15 +230,10 @@ impl PeerService {
         Ok(stream.writer.finish().await?)
     }
 
-    /// Checks that a joining member's ledger is a prefix of the local one. It is not if that member has run
+    /// Returns whether a joining member's ledger is a prefix of the local one. It is not if that member has run
     /// standalone since copying it.
-    async fn check_prefix(&self, ledger: TreeRoot) -> Result<(), String> {
-        if cosigning::root(self.disk.reader(), ledger.size).await == Some(ledger) {
-            return Ok(());
-        }
-        let reason = "its ledger is not a prefix of the group's: it has run alone, or the group has lost entries; start it \
-                      with an empty --state-dir to join";
-        Err(reason.to_owned())
+    async fn has_prefix(&self, ledger: TreeRoot) -> bool {
+        cosigning::root(self.disk.reader(), ledger.size).await == Some(ledger)
     }
 
     /// Adds a member that already has a copy of the ledger.
@@ -348,16 +349,20 @@ fn is_member(group: &Group, member: &Member) -> bool {
     group.views().now().members.iter().any(|known| known.number == member.number)
 }
 
-/// Converts the result of an operation on the member at `address` into a message for the operator.
+/// Converts the result of an operation on the member at `address` into an error for the operator.
 /// `Ok(false)` means that no member has that address.
-fn describe_result(group: &Group, address: &str, done: Result<bool, GroupError>) -> Result<(), String> {
+fn describe_result(
+    group: &Group,
+    address: &str,
+    done: Result<bool, GroupError>,
+) -> Result<(), MemberChangeError> {
     match done {
         Ok(true) => Ok(()),
         Ok(false) => {
-            let addresses = group.views().now().addresses().join(", ");
-            Err(format!("no coordinator of the group is at {address}; they are at {addresses}"))
+            let members = group.views().now().addresses();
+            Err(MemberChangeError::UnknownAddress { address: address.to_owned(), members })
         }
-        Err(error) => Err(error.to_string()),
+        Err(error) => Err(MemberChangeError::Raft(error.into())),
     }
 }
 
@@ -457,7 +462,7 @@ impl PeerGroup for PeerService {
             return Box::pin(std::future::ready(None));
         };
         let disk = self.disk.clone();
-        Box::pin(async move { cosigning::collect_signatures((&group, key), &disk, tree).await })
+        Box::pin(async move { cosigning::collect_signatures(&group, key, &disk, tree).await })
     }
 
     fn members(&self) -> Vec<MemberStatus> {
@@ -483,8 +488,8 @@ impl PeerGroup for PeerService {
         self.health.borrow().clone()
     }
 
-    fn hand_over(&self, address: &str) -> Result<(), String> {
-        let group = self.group().ok_or("this coordinator belongs to no group")?;
+    fn hand_over(&self, address: &str) -> Result<(), MemberChangeError> {
+        let group = self.group().ok_or(MemberChangeError::NoGroup)?;
         let view = group.views().now();
         let Some(successor) = view.members.into_iter().find(|member| member.address == address) else {
             return describe_result(&group, address, Ok(false));
@@ -493,13 +498,10 @@ impl PeerGroup for PeerService {
             return Ok(());
         }
         if !successor.votes {
-            return Err(format!(
-                "the coordinator at {address} has no vote; run `coordinator members promote {address}` first"
-            ));
+            return Err(MemberChangeError::NoVote(address.to_owned()));
         }
         let connection = group.connection(&successor).filter(|_| !self.health().away.contains(address));
-        let connection = connection
-            .ok_or_else(|| format!("the coordinator at {address} is away; it can lead once it runs"))?;
+        let connection = connection.ok_or_else(|| MemberChangeError::SuccessorAway(address.to_owned()))?;
         task::spawn(async move {
             let ask_to_campaign =
                 async { drop(call(&connection, GroupRequest::Campaign { term: view.term }).await) };
@@ -508,16 +510,16 @@ impl PeerGroup for PeerService {
         Ok(())
     }
 
-    fn dismiss(&self, address: String) -> PeerFuture<Result<(), String>> {
+    fn dismiss(&self, address: String) -> PeerFuture<Result<(), MemberChangeError>> {
         let Some(group) = self.group() else {
-            return Box::pin(std::future::ready(Err("this coordinator belongs to no group".to_owned())));
+            return Box::pin(std::future::ready(Err(MemberChangeError::NoGroup)));
         };
         Box::pin(async move { describe_result(&group, &address, group.dismiss(&address).await) })
     }
 
-    fn promote(&self, address: String) -> PeerFuture<Result<(), String>> {
+    fn promote(&self, address: String) -> PeerFuture<Result<(), MemberChangeError>> {
         let Some(group) = self.group() else {
-            return Box::pin(std::future::ready(Err("this coordinator belongs to no group".to_owned())));
+            return Box::pin(std::future::ready(Err(MemberChangeError::NoGroup)));
         };
         let files = self.files.clone();
         Box::pin(async move {
@@ -537,22 +539,20 @@ impl PeerGroup for PeerService {
                 None => None,
             };
             let Some(theirs) = theirs else {
-                return Err(format!("the coordinator at {address} is away; it can vote once it runs"));
+                return Err(MemberChangeError::LearnerAway(address));
             };
             // Once the member votes, the others may leave, so it must have every file first.
-            let ours = files.needed_and_present().await.map_err(|error| error.to_string())?;
+            let ours = files.needed_and_present().await?;
             let caught_up = timeout(CATCH_UP_TIMEOUT, group.wait_caught_up(member.number)).await;
             if !ours.is_subset(&theirs) || caught_up.is_err() {
-                return Err(format!(
-                    "the coordinator at {address} is still catching up; try again in a minute"
-                ));
+                return Err(MemberChangeError::CatchingUp(address));
             }
             // Spawned so that the membership change completes even if the requester disconnects.
             let promoted = tokio::spawn({
                 let group = group.clone();
                 async move { group.promote(member.number).await.map(|()| true) }
             });
-            let promoted = promoted.await.map_err(|error| error.to_string())?;
+            let promoted = promoted.await?;
             describe_result(&group, &address, promoted)
         })
     }

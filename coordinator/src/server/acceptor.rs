@@ -114,13 +114,14 @@ impl Acceptor {
                     (None, Some(shared)) => {
                         follower::update_admission(shared).await.map(|()| Arc::clone(shared))
                     }
-                    (None, None) => Err("the coordinator is stopping".to_owned()),
+                    (None, None) => Err(follower::FollowerAdmissionError::Stopping),
                 };
                 match known {
                     Ok(shared) => {
-                        admit(connection, stream, hello, (shared, Vec::new()), self).await;
+                        admit(connection, stream, hello, shared, Vec::new(), self).await;
                     }
-                    Err(reason) => {
+                    Err(error) => {
+                        let reason = error.to_string();
                         let refusal = HelloRejection { reason, temporary: true, coordinators: Vec::new() };
                         refuse(connection, stream, refusal).await;
                     }
@@ -130,7 +131,7 @@ impl Acceptor {
                 let CoordinatorRole { leader_status: LeaderStatus { coordinators, .. }, leader, context } =
                     self.current_role().await;
                 if let Some(shared) = context {
-                    return admit(connection, stream, hello, (shared, coordinators), self).await;
+                    return admit(connection, stream, hello, shared, coordinators, self).await;
                 }
                 let reason = leader.map_or_else(
                     || "no coordinator of the group leads now: more than half of them must be up".to_owned(),
@@ -188,7 +189,8 @@ async fn admit(
     connection: &Connection,
     mut stream: Stream,
     hello: Hello,
-    (shared, coordinators): (Arc<ServerContext>, Vec<String>),
+    shared: Arc<ServerContext>,
+    coordinators: Vec<String>,
     acceptor: &Acceptor,
 ) {
     let tasks = &acceptor.tasks;

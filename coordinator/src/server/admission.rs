@@ -5,8 +5,6 @@
 //! can reconnect without a token. This module keeps a copy of those records for all connection tasks to read.
 
 use std::{
-    fs, io,
-    path::Path,
     sync::{PoisonError, RwLock, RwLockReadGuard},
     time::{SystemTime, UNIX_EPOCH},
 };
@@ -18,9 +16,6 @@ use wire::{
     message::{Hello, Introduction},
     token::{Role, TokenError},
 };
-
-/// The legacy list of revoked keys in the state directory, with one hexadecimal key per line.
-const REVOKED_FILE: &str = "revoked";
 
 #[derive(Debug)]
 pub struct Admission {
@@ -147,26 +142,6 @@ impl Admission {
     fn members(&self) -> RwLockReadGuard<'_, Members> {
         self.members.read().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Reads the legacy list of revoked keys, so that the leader can move them into the ledger.
-///
-/// # Errors
-/// Fails if the file exists but cannot be read or parsed.
-pub(crate) fn read_legacy_revoked(state_dir: &Path) -> io::Result<Vec<NodeId>> {
-    let path = state_dir.join(REVOKED_FILE);
-    let text = match fs::read_to_string(&path) {
-        Ok(text) => text,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
-        Err(error) => return Err(error),
-    };
-    let parse = |line: &str| {
-        NodeId::from_hex(line).ok_or_else(|| {
-            let message = format!("{}: `{line}` is not a key of 64 hexadecimal digits", path.display());
-            io::Error::new(io::ErrorKind::InvalidData, message)
-        })
-    };
-    text.lines().map(str::trim).filter(|line| !line.is_empty()).map(parse).collect()
 }
 
 /// Returns whether a name from a peer is safe to store and to print in logs, tables and reports.
@@ -359,18 +334,5 @@ mod tests {
         assert!(admission.check(key(3).node_id(), &good).is_ok());
         let owner = admission.check(key(1).node_id(), &client(None));
         assert_eq!(owner, Ok("owner".to_owned()), "the operator cannot be locked out");
-    }
-
-    #[test]
-    fn legacy_revoked_keys_are_read_and_a_damaged_file_is_reported() {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        let read = || read_legacy_revoked(dir.path());
-        assert_eq!(read().expect("a missing file is not an error"), []);
-        let keys = [key(2).node_id(), key(3).node_id()];
-        let write = |text: String| std::fs::write(dir.path().join(REVOKED_FILE), text).expect("writable");
-        write(format!("{}\n{}", keys[0], keys[1]));
-        assert_eq!(read().expect("the file is valid"), keys);
-        write(format!("{}\n12ab", keys[0]));
-        assert!(read().expect_err("the file is damaged").to_string().contains("`12ab` is not a key"));
     }
 }

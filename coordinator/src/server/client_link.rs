@@ -47,10 +47,13 @@ use wire::{
     status::JobProgress,
 };
 
+use self::reports::ResultParts;
 use super::{
     ServerContext,
-    core::{AdmittedJob, CoreEvent, CoreRequest, Submission, SubmitResult},
-    queries::{self, unknown_job},
+    core::{AdmittedJob, CoreEvent, CoreRequest, Requester, Submission, SubmitResult},
+    peer_group::{MemberChangeError, PeerGroup},
+    queries,
+    refusal::RequestRefusal,
 };
 
 /// Why a leader closes a client's connection.
@@ -84,8 +87,8 @@ pub(crate) enum ClientRequestError {
     #[error("the coordinator is stopping")]
     Stopping,
     /// The reason is sent to the client.
-    #[error("{0}")]
-    Refused(String),
+    #[error(transparent)]
+    Refused(#[from] RequestRefusal),
     /// The list is sent to the client.
     #[error("the job reads pieces that have not arrived")]
     MissingPieces(Vec<Digest>),
@@ -115,13 +118,15 @@ pub(crate) async fn serve(connection: Connection, shared: &ServerContext, tasks:
             Err(lost) => return debug!(client = %connection.peer().short(), %lost, "a client left"),
         };
         let shared = shared.clone();
-        let (connection, watched, stop) = (connection.clone(), connection.clone(), shared.stop.clone());
+        let connection = connection.clone();
+        let watched = connection.clone();
+        let stop = shared.stop.clone();
         let answer = task::boxed(async move {
             let answered = match stream.opening().await {
                 Ok(Opening::Request(request)) => {
                     match handle_request(&mut stream, request, &connection, &shared).await {
-                        Err(ClientRequestError::Refused(reason)) => {
-                            finish(&mut stream, &Response::Error(reason)).await
+                        Err(ClientRequestError::Refused(refusal)) => {
+                            finish(&mut stream, &Response::Error(refusal.to_string())).await
                         }
                         Err(ClientRequestError::MissingPieces(missing)) => {
                             finish(&mut stream, &Response::MissingPieces(missing)).await
@@ -162,45 +167,43 @@ async fn handle_request(
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     let client = connection.peer();
-    let is_owner = shared.admission.is_owner(client);
+    let requester = Requester { key: client, is_owner: shared.admission.is_owner(client) };
     let response = match request {
-        request if shared.read_only && !is_read_only(&request) => {
-            Response::Error("this coordinator is not the leader and serves only read requests".to_owned())
-        }
+        request if shared.read_only && !is_read_only(&request) => return Err(RequestRefusal::ReadOnly.into()),
         Request::Submit { job_bytes, file_bytes, follow, nonce, user, is_question } => {
-            let origin = Origin { client, user, nonce, is_question };
+            let origin = SubmissionOrigin { client, user, nonce, is_question };
             match submit(stream, job_bytes, file_bytes, follow, origin, shared).await? {
-                Ok(SubmitResult::New(admitted)) if follow && admitted.is_question => {
+                SubmitResult::New(admitted) if follow && admitted.is_question => {
                     return follow_question(stream, admitted, shared).await;
                 }
-                Ok(SubmitResult::New(admitted)) if follow => {
+                SubmitResult::New(admitted) if follow => {
                     return follow_job(stream, admitted, shared).await;
                 }
-                Ok(SubmitResult::Duplicate(job)) if follow => {
+                SubmitResult::Duplicate(job) if follow => {
                     return follow_resubmitted(stream, job, shared).await;
                 }
-                Ok(SubmitResult::New(AdmittedJob { job, .. }) | SubmitResult::Duplicate(job)) => {
+                SubmitResult::New(AdmittedJob { job, .. }) | SubmitResult::Duplicate(job) => {
                     Response::Submitted(job)
                 }
-                Err(reason) => Response::Error(reason),
             }
         }
         Request::Piece { digest, length_bytes } => {
-            pieces::receive(stream, (digest, length_bytes), shared).await?
+            pieces::receive(stream, digest, length_bytes, shared).await?
         }
         Request::Watch(job) => {
             watch_job(stream, job, shared).await?;
             return Ok(stream.writer.finish().await?);
         }
         Request::Result { job, file, awaited, certified: true, .. } => {
-            return results::send(stream, (job, file), awaited.then_some(connection), shared).await;
+            return results::send(stream, job, file, awaited.then_some(connection), shared).await;
         }
         Request::Result { job, file, brief, awaited, .. } => {
             if awaited {
                 results::until_decided(job, connection, shared).await?;
             }
             let ready = reports::write(results::decided_result(job, None, shared).await?, shared).await?;
-            return reports::send(stream, ready, (file, brief), shared).await;
+            return reports::send(stream, ready, ResultParts { with_file: file, with_brief: brief }, shared)
+                .await;
         }
         Request::Certificate { job, abridged, awaited } => {
             if awaited {
@@ -215,17 +218,13 @@ async fn handle_request(
             return send_list(stream, votes, Response::OpenVotes).await;
         }
         Request::Abandon(job) => {
-            let by = (!is_owner).then_some(client);
-            match call_core(shared, |reply| CoreRequest::Abandon { job, by, reply }).await? {
-                Ok(()) => Response::Done,
-                Err(reason) => Response::Error(reason),
-            }
+            let by = requester.unless_owner();
+            call_core(shared, |reply| CoreRequest::Abandon { job, by, reply }).await??;
+            Response::Done
         }
         Request::Forget(job) => {
-            match call_core(shared, |reply| CoreRequest::Forget { job, by: client, is_owner, reply }).await? {
-                Ok(()) => Response::Done,
-                Err(reason) => Response::Error(reason),
-            }
+            call_core(shared, |reply| CoreRequest::Forget { job, by: requester, reply }).await??;
+            Response::Done
         }
         Request::Room => {
             let usage =
@@ -253,13 +252,9 @@ async fn handle_request(
         | Request::HandOver(_)
         | Request::Dismiss(_)
         | Request::Promote(_)
-            if !is_owner =>
+            if !requester.is_owner =>
         {
-            Response::Error(
-                "only the coordinator's operator may revoke keys, remove and readmit workers, change the \
-                 group, or read the ledger: run the command on the machine with the state directory"
-                    .to_owned(),
-            )
+            return Err(RequestRefusal::NotOperator.into());
         }
         Request::Members => {
             Response::Members(shared.peers.as_ref().map(|others| others.members()).unwrap_or_default())
@@ -267,29 +262,26 @@ async fn handle_request(
         Request::Health => {
             Response::Health(shared.peers.as_ref().map(|others| others.health()).unwrap_or_default())
         }
-        Request::HandOver(address) => match &shared.peers {
-            Some(peers) => peers.hand_over(&address).map_or_else(Response::Error, |()| Response::Done),
-            None => Response::Error("this coordinator belongs to no group".to_owned()),
-        },
+        Request::HandOver(address) => {
+            membership_response(peers(shared).and_then(|peers| peers.hand_over(&address)))
+        }
         Request::Archive { directory, before_ms } => {
             return listing::archive(stream, directory, before_ms, &shared.ledger).await;
         }
         Request::FindJob(text) => return listing::find_job(stream, text, &shared.ledger).await,
         Request::List(selection) => return listing::list(stream, selection, &shared.ledger).await,
-        Request::Dismiss(address) => match &shared.peers {
-            Some(peers) => peers.dismiss(address).await.map_or_else(Response::Error, |()| Response::Done),
-            None => Response::Error("this coordinator belongs to no group".to_owned()),
-        },
-        Request::Promote(address) => match &shared.peers {
-            Some(peers) => peers.promote(address).await.map_or_else(Response::Error, |()| Response::Done),
-            None => Response::Error("this coordinator belongs to no group".to_owned()),
-        },
+        Request::Dismiss(address) => {
+            membership_response(async { peers(shared)?.dismiss(address).await }.await)
+        }
+        Request::Promote(address) => {
+            membership_response(async { peers(shared)?.promote(address).await }.await)
+        }
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
         Request::FollowLedger { copy, awaited_bytes } => {
             let ledger = shared.ledger.clone();
             let progress = shared.progress.clone();
             let source = standby::StandbySource { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
-            let followed = standby::follow(stream, (copy, awaited_bytes), connection, source).await;
+            let followed = standby::follow(stream, copy, awaited_bytes, connection, source).await;
             if followed.is_err() {
                 // The client would take a clean end of the stream to mean that the request is not supported.
                 stream.writer.reset();
@@ -297,11 +289,10 @@ async fn handle_request(
             return followed;
         }
         Request::Propose { key, value, if_version } => {
-            agreed::propose(Proposal { key, value: Some(value), if_version }, (client, is_owner), shared)
-                .await?
+            agreed::propose(Proposal { key, value: Some(value), if_version }, requester, shared).await?
         }
         Request::Delete { key, if_version } => {
-            agreed::propose(Proposal { key, value: None, if_version }, (client, is_owner), shared).await?
+            agreed::propose(Proposal { key, value: None, if_version }, requester, shared).await?
         }
         Request::Entry(position) => match prove(shared, position).await? {
             Ok(proven) => Response::Entry(Box::new(proven)),
@@ -316,27 +307,29 @@ async fn handle_request(
         Request::AgreedHistory { prefix, from } => {
             agreed::send_values(stream, prefix, ChangeScope::History { from }, shared).await?
         }
-        Request::Revoke(node) if node == client => Response::Error(
-            "this is the key of the coordinator and of its operator, which cannot be revoked".to_owned(),
-        ),
+        Request::Revoke(node) if node == client => return Err(RequestRefusal::OwnKey.into()),
         Request::Revoke(node) => {
             call_core(shared, |reply| CoreRequest::Revoke { node, reply }).await?;
             Response::Done
         }
         Request::Readmit(worker) => {
-            match call_core(shared, |reply| CoreRequest::Readmit { worker, reply }).await? {
-                Ok(()) => Response::Done,
-                Err(reason) => Response::Error(reason),
-            }
+            call_core(shared, |reply| CoreRequest::Readmit { worker, reply }).await??;
+            Response::Done
         }
         Request::Remove(workers) => {
-            match call_core(shared, |reply| CoreRequest::Remove { workers, reply }).await? {
-                Ok(()) => Response::Done,
-                Err(reason) => Response::Error(reason),
-            }
+            call_core(shared, |reply| CoreRequest::Remove { workers, reply }).await??;
+            Response::Done
         }
     };
     finish(stream, &response).await
+}
+
+fn peers(shared: &ServerContext) -> Result<&dyn PeerGroup, MemberChangeError> {
+    shared.peers.as_deref().ok_or(MemberChangeError::NoGroup)
+}
+
+fn membership_response(changed: Result<(), MemberChangeError>) -> Response {
+    changed.map_or_else(|error| Response::Error(error.to_string()), |()| Response::Done)
 }
 
 async fn finish(stream: &mut Stream, response: &Response) -> Result<(), ClientRequestError> {
@@ -402,11 +395,25 @@ async fn send_list<T: Serialize>(
 
 /// The sender of a [`Request::Submit`], and the fields that say how it is meant.
 #[derive(Clone, Copy)]
-struct Origin {
+struct SubmissionOrigin {
     client: NodeId,
+    /// Identifies the user among the users of the client.
     user: u64,
     nonce: [u8; 16],
     is_question: Option<bool>,
+}
+
+/// Receives one file of a submission. `what` names it in a refusal.
+async fn receive_file(
+    stream: &mut Stream,
+    what: &'static str,
+    length_bytes: u64,
+    limit_bytes: u64,
+) -> Result<Vec<u8>, ClientRequestError> {
+    stream.reader.exact_bytes(length_bytes, limit_bytes, STALL_TIMEOUT).await.map_err(|error| match error {
+        source @ FrameError::OverLimit { .. } => RequestRefusal::OverLimit { what, source }.into(),
+        error => error.into(),
+    })
 }
 
 /// Receives a job within the size limits, plans it outside the core's task, and submits it to the core.
@@ -415,9 +422,9 @@ async fn submit(
     job_bytes: u64,
     file_bytes: Option<u64>,
     follow: bool,
-    origin: Origin,
+    origin: SubmissionOrigin,
     shared: &ServerContext,
-) -> Result<Result<SubmitResult, String>, ClientRequestError> {
+) -> Result<SubmitResult, ClientRequestError> {
     // Limits concurrent long uploads, so that many clients cannot exhaust the memory.
     let is_long = file_bytes.is_some_and(|bytes| bytes > SHORT_FILE_BYTES_MAX);
     let _permit = if is_long {
@@ -425,22 +432,10 @@ async fn submit(
     } else {
         None
     };
-    let text = match stream.reader.exact_bytes(job_bytes, JOB_FILE_BYTES_MAX as u64, STALL_TIMEOUT).await {
-        Ok(bytes) => bytes,
-        Err(error @ FrameError::OverLimit { .. }) => {
-            return Ok(Err(format!("job file: {error}")));
-        }
-        Err(error) => return Err(error.into()),
-    };
+    let text = receive_file(stream, "job file", job_bytes, JOB_FILE_BYTES_MAX as u64).await?;
     let file = match file_bytes {
         None => None,
-        Some(count) => match stream.reader.exact_bytes(count, ATTACHED_FILE_BYTES_MAX, STALL_TIMEOUT).await {
-            Ok(bytes) => Some(bytes),
-            Err(error @ FrameError::OverLimit { .. }) => {
-                return Ok(Err(format!("expression file: {error}")));
-            }
-            Err(error) => return Err(error.into()),
-        },
+        Some(count) => Some(receive_file(stream, "expression file", count, ATTACHED_FILE_BYTES_MAX).await?),
     };
     let planned = if file.is_none() && text.len() <= PLAN_INLINE_BYTES_MAX {
         plan(text, file, origin)
@@ -448,19 +443,14 @@ async fn submit(
         let planned = task::spawn_blocking(move || plan(text, file, origin)).await;
         planned.map_err(|_| ClientRequestError::Stopping)?
     };
-    let mut submission = match planned {
-        Ok(submission) => Box::new(submission),
-        Err(reason) => return Ok(Err(reason)),
-    };
+    let mut submission = Box::new(planned?);
     submission.pieces = pieces::hold(&submission.plan, shared).await?;
     if let (Some(digest), Some(text)) = (submission.submitted.file, submission.file.clone()) {
         let files = shared.ledger.files().clone();
         // The file can be 256 MiB, so share the buffer instead of copying it.
         let bytes = Bytes::from_owner(Arc::<[u8]>::from(text));
         let put = task::spawn_blocking(move || files.put(digest, bytes)).await;
-        if let Err(error) = put.map_err(|_| ClientRequestError::Stopping)? {
-            return Ok(Err(format!("the expression file cannot be stored: {error}")));
-        }
+        put.map_err(|_| ClientRequestError::Stopping)?.map_err(RequestRefusal::FileNotStored)?;
         shared.outcomes.replicate(BlobName::AttachedFile(digest)).await;
     }
     let file = submission.submitted.file;
@@ -475,30 +465,29 @@ async fn submit(
     if let (Err(_) | Ok(SubmitResult::Duplicate(_)), Some(file)) = (&admitted, file) {
         shared.ledger.files().store().release(&file);
     }
-    Ok(admitted)
+    Ok(admitted?)
 }
 
-fn plan(text: Vec<u8>, file: Option<Vec<u8>>, origin: Origin) -> Result<Submission, String> {
-    let Origin { client, user, nonce, is_question } = origin;
-    let text = String::from_utf8(text).map_err(|_| "the job file is not UTF-8".to_owned())?;
-    let spec = JobSpec::parse(&text).map_err(|errors| errors.to_string())?;
+fn plan(
+    text: Vec<u8>,
+    file: Option<Vec<u8>>,
+    SubmissionOrigin { client, user, nonce, is_question }: SubmissionOrigin,
+) -> Result<Submission, RequestRefusal> {
+    let text = String::from_utf8(text).map_err(|_| RequestRefusal::NotText("job file"))?;
+    let spec = JobSpec::parse(&text)?;
     let file_digest = file.as_ref().map(|bytes| Digest::of(Domain::AttachedFile, bytes));
     let file = match file {
         Some(bytes) => {
-            Some(String::from_utf8(bytes).map_err(|_| "the expression file is not UTF-8".to_owned())?)
+            Some(String::from_utf8(bytes).map_err(|_| RequestRefusal::NotText("expression file"))?)
         }
         None => None,
     };
     let file: Option<Arc<str>> = file.map(Into::into);
-    let plan = Plan::new(&spec, file.clone()).map_err(|errors| errors.to_string())?;
+    let plan = Plan::new(&spec, file.clone())?;
     let is_question = is_question.unwrap_or_else(|| reads_as_question(&text));
     // The coordinator drops finished questions and cannot detect a resubmission, so each question gets a
     // fresh nonce.
-    let nonce = if is_question {
-        crate::nonce::nonce().map_err(|error| format!("the OS supplied no random bytes: {error}"))?
-    } else {
-        nonce
-    };
+    let nonce = if is_question { crate::nonce::nonce().map_err(RequestRefusal::NoNonce)? } else { nonce };
     let job = JobId::of_submission(&text, file_digest, nonce);
     let policy = spec.policy.clone();
     let answers = plan.answer_version();
@@ -565,7 +554,7 @@ async fn follow_job(
         Some(Err(result)) => reports::write(*result, shared).await?,
         None => reports::write(*result.await.map_err(|_| ClientRequestError::Stopping)?, shared).await?,
     };
-    reports::send(stream, ready, (true, false), shared).await
+    reports::send(stream, ready, ResultParts { with_file: true, with_brief: false }, shared).await
 }
 
 /// Sends the id, progress and result of a job that was submitted a second time.
@@ -581,7 +570,7 @@ async fn follow_resubmitted(
     stream.writer.feed(&Response::Submitted(job)).await?;
     send_progress(stream, progress).await?;
     let ready = reports::write(results::decided_result(job, None, shared).await?, shared).await?;
-    reports::send(stream, ready, (false, false), shared).await
+    reports::send(stream, ready, ResultParts { with_file: false, with_brief: false }, shared).await
 }
 
 async fn watch_job(
@@ -591,7 +580,7 @@ async fn watch_job(
 ) -> Result<(), ClientRequestError> {
     match call_core(shared, |reply| CoreRequest::Watch { job, reply }).await? {
         Some(progress) => send_progress(stream, progress).await,
-        None => Ok(stream.writer.send(&Response::Error(unknown_job(job))).await?),
+        None => Ok(stream.writer.send(&Response::Error(RequestRefusal::UnknownJob(job).to_string())).await?),
     }
 }
 

@@ -44,12 +44,23 @@ pub fn start(
     Ok(shared)
 }
 
+/// Why a follower cannot tell whether a client is admitted.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum FollowerAdmissionError {
+    #[error("the coordinator is stopping")]
+    Stopping,
+    #[error(transparent)]
+    Ledger(#[from] LedgerError),
+    #[error(transparent)]
+    Thread(#[from] tokio::task::JoinError),
+}
+
 /// Brings the enrolled and revoked keys up to date before a client is admitted.
-pub(super) async fn update_admission(shared: &ServerContext) -> Result<(), String> {
+pub(super) async fn update_admission(shared: &ServerContext) -> Result<(), FollowerAdmissionError> {
     let ledger = shared.ledger.clone();
     let members =
         task::spawn_blocking(move || ledger.with_applied(|applied| Arc::clone(applied.state.members())));
-    let members = members.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+    let members = members.await??;
     shared.admission.set_members(Arc::unwrap_or_clone(members));
     Ok(())
 }

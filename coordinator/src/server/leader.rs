@@ -7,7 +7,7 @@ use ledger::{Committer, LedgerError};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    ServeError, ServerContext, ServerOptions, admission, core::Core, eviction, files::FileKeeper,
+    ServeError, ServerContext, ServerOptions, core::Core, eviction, files::FileKeeper, history,
     local_ledger::StateLocation, peer_group::PeerGroup,
 };
 
@@ -29,8 +29,8 @@ impl Leader {
         stop: &CancellationToken,
         log: Box<dyn Committer>,
     ) -> Result<Self, ServeError> {
-        let revoked = admission::read_legacy_revoked(location.state_dir)
-            .map_err(ServeError::state(location.state_dir))?;
+        let revoked =
+            history::read_revoked(location.state_dir).map_err(ServeError::state(location.state_dir))?;
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).map_err(|error| ServeError::Random(error.to_string()))?;
         let (shared, events) = ServerContext::new(location, options, log.as_ref(), peers.cloned(), stop)?;

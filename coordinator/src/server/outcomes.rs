@@ -320,7 +320,8 @@ mod tests {
         (Outcome::digest_of_bytes(&bytes), bytes)
     }
 
-    fn write(ledger: &mut Ledger, job: JobId, (digest, bytes): (Digest, Vec<u8>)) {
+    fn write(ledger: &mut Ledger, job: JobId, bytes: Vec<u8>) {
+        let digest = Outcome::digest_of_bytes(&bytes);
         let outcomes = vec![ShortOutcome { job, digest, bytes }];
         ledger.append(&LedgerBatch { outcomes, ..LedgerBatch::default() }).expect("the write succeeds");
     }
@@ -353,7 +354,7 @@ mod tests {
         for job in [first, second] {
             outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
             assert!(outcomes.ledger_bytes(&digest).is_some(), "the row of {job} is not written");
-            write(&mut ledger, job, (digest, bytes.clone()));
+            write(&mut ledger, job, bytes.clone());
             outcomes.mark_written(job, &digest);
             assert!(outcomes.ledger_bytes(&digest).is_none());
             assert_eq!(outcomes.get(JOB, &digest), Some(bytes.clone().into()));
@@ -374,7 +375,7 @@ mod tests {
         let (digest, bytes) = outcome(MEDIUM);
         let job = JobId([1; 16]);
         outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
-        write(&mut ledger, job, (digest, bytes.clone()));
+        write(&mut ledger, job, bytes.clone());
         outcomes.put(digest, bytes.clone().into()).expect("the write succeeds");
         outcomes.mark_written(job, &digest);
         outcomes.remove(&digest, None);
@@ -388,7 +389,7 @@ mod tests {
         let (_, mut ledger) = open(dir.path());
         let job = JobId([1; 16]);
         for length in [10, MEDIUM] {
-            write(&mut ledger, job, outcome(length));
+            write(&mut ledger, job, outcome(length).1);
         }
         drop(ledger);
         let (outcomes, ledger) = open(dir.path());

@@ -1,7 +1,8 @@
 //! Defines the interface through which the server reaches the other coordinators of its group.
 
-use std::{collections::BTreeSet, pin::Pin, sync::Arc};
+use std::{collections::BTreeSet, error::Error, pin::Pin, sync::Arc};
 
+use tokio::task::JoinError;
 use transport::{Connection, Stream};
 use wire::{
     cosigned::Cosigned,
@@ -11,7 +12,33 @@ use wire::{
     status::MemberStatus,
 };
 
+use super::files::RestoreFileError;
+
 pub type PeerFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
+/// Why the leadership or the membership of a group was not changed as its operator asked.
+#[derive(Debug, thiserror::Error)]
+pub enum MemberChangeError {
+    #[error("this coordinator belongs to no group")]
+    NoGroup,
+    #[error("no coordinator of the group is at {address}; they are at {}", members.join(", "))]
+    UnknownAddress { address: String, members: Vec<String> },
+    #[error("the coordinator at {0} has no vote; run `coordinator members promote {0}` first")]
+    NoVote(String),
+    #[error("the coordinator at {0} is away; it can lead once it runs")]
+    SuccessorAway(String),
+    #[error("the coordinator at {0} is away; it can vote once it runs")]
+    LearnerAway(String),
+    #[error("the coordinator at {0} is still catching up; try again in a minute")]
+    CatchingUp(String),
+    #[error(transparent)]
+    Files(#[from] RestoreFileError),
+    /// Raft has not made the change.
+    #[error(transparent)]
+    Raft(Box<dyn Error + Send + Sync>),
+    #[error(transparent)]
+    Task(#[from] JoinError),
+}
 
 /// The server's view of its group. A standalone coordinator uses it to accept the first peer that joins.
 pub trait PeerGroup: Send + Sync {
@@ -42,11 +69,11 @@ pub trait PeerGroup: Send + Sync {
     ///
     /// # Errors
     /// Returns the reason why that member cannot become leader.
-    fn hand_over(&self, address: &str) -> Result<(), String>;
+    fn hand_over(&self, address: &str) -> Result<(), MemberChangeError>;
 
     /// Removes the member at `address` from the group.
-    fn dismiss(&self, address: String) -> PeerFuture<Result<(), String>>;
+    fn dismiss(&self, address: String) -> PeerFuture<Result<(), MemberChangeError>>;
 
     /// Makes the member at `address` a voter.
-    fn promote(&self, address: String) -> PeerFuture<Result<(), String>>;
+    fn promote(&self, address: String) -> PeerFuture<Result<(), MemberChangeError>>;
 }

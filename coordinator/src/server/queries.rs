@@ -21,7 +21,7 @@ use wire::{
     },
 };
 
-use super::admission::OWNER;
+use super::{admission::OWNER, refusal::RequestRefusal};
 
 /// `status --all` lists at most this many retired jobs, in addition to the open and recent ones.
 const PAST_JOBS_LISTED_MAX: usize = 10_000;
@@ -187,9 +187,13 @@ pub(super) fn report_context(state: &State, id: JobId, job: &JobFacts, status: J
 }
 
 /// Builds the context for the report of a finished job, or says why there is none.
-pub(super) fn result(state: &State, id: JobId, job: Option<&JobFacts>) -> Result<Box<ReportContext>, String> {
-    let job = job.ok_or_else(|| unknown_job(id))?;
-    let end = job.end.ok_or_else(|| still_running(id))?;
+pub(super) fn result(
+    state: &State,
+    id: JobId,
+    job: Option<&JobFacts>,
+) -> Result<Box<ReportContext>, RequestRefusal> {
+    let job = job.ok_or(RequestRefusal::UnknownJob(id))?;
+    let end = job.end.ok_or(RequestRefusal::NoResultYet(id))?;
     Ok(Box::new(report_context(state, id, job, end.state)))
 }
 
@@ -201,12 +205,4 @@ pub(super) fn removal_reason(job: &JobFacts) -> Option<String> {
         Some(_) => ", as the coordinator's operator asked for",
     };
     Some(format!("the value was removed at {}{why}", time(at_ms)))
-}
-
-pub(super) fn still_running(job: JobId) -> String {
-    format!("job {job} is still running; `coordinator status` shows its progress")
-}
-
-pub(super) fn unknown_job(job: JobId) -> String {
-    format!("job {job} is not known here; `coordinator status` lists the known jobs")
 }

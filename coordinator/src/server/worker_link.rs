@@ -17,7 +17,7 @@ use transport::{
 };
 use wire::{
     ballot::AuthenticBallot,
-    bundle::{BallotBundle, BundleItem},
+    bundle::{BallotBundle, BundleError, BundleItem},
     codec,
     digest::Digest,
     identity::NodeId,
@@ -150,13 +150,30 @@ async fn read(reader: &mut FrameReader, worker: NodeId, shared: &ServerContext) 
         match validate(worker, message) {
             Ok(Some(report)) => permit.send(CoreEvent::FromWorker { worker, report }),
             Ok(None) => return DisconnectReason::Gone("the worker said goodbye".to_owned()),
-            Err(reason) => return DisconnectReason::BadInput(reason),
+            Err(invalid) => return DisconnectReason::BadInput(invalid.to_string()),
         }
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+enum InvalidWorkerMessage {
+    #[error(transparent)]
+    Bundle(#[from] BundleError),
+    #[error("a name in its ballot is too long or has a control character")]
+    Name,
+    #[error(
+        "an outcome of {length_bytes} bytes came with its ballot, the limit is {INLINE_OUTCOME_BYTES_MAX}"
+    )]
+    LongOutcome { length_bytes: usize },
+    #[error("an outcome does not have the digest of its ballot")]
+    WrongDigest,
+}
+
 /// Validates the signatures, digests and lengths in a message. Returns `None` for a goodbye.
-fn validate(worker: NodeId, message: WorkerMessage) -> Result<Option<ValidatedMessage>, String> {
+fn validate(
+    worker: NodeId,
+    message: WorkerMessage,
+) -> Result<Option<ValidatedMessage>, InvalidWorkerMessage> {
     Ok(Some(match message {
         WorkerMessage::Cast(bundle) => ValidatedMessage::Cast(validate_bundle(worker, bundle)?),
         WorkerMessage::Failed { replica, mut reason } => {
@@ -179,23 +196,24 @@ fn validate(worker: NodeId, message: WorkerMessage) -> Result<Option<ValidatedMe
 }
 
 /// Verifies the signature of a bundle, and validates its ballots and their inline outcomes.
-fn validate_bundle(worker: NodeId, bundle: BallotBundle) -> Result<Vec<BundleItem<AuthenticBallot>>, String> {
-    let ballots = bundle.open(worker).map_err(|error| error.to_string())?;
+fn validate_bundle(
+    worker: NodeId,
+    bundle: BallotBundle,
+) -> Result<Vec<BundleItem<AuthenticBallot>>, InvalidWorkerMessage> {
+    let ballots = bundle.open(worker)?;
     for BundleItem { ballot, outcome, .. } in &ballots {
         let ballot = ballot.ballot();
         let domain = &ballot.domain;
         if ![&domain.operator, &domain.device, &domain.build].into_iter().all(|name| is_printable_name(name))
         {
-            return Err("a name in its ballot is too long or has a control character".to_owned());
+            return Err(InvalidWorkerMessage::Name);
         }
         let Some(bytes) = outcome else { continue };
-        let length = bytes.len();
-        let limit = INLINE_OUTCOME_BYTES_MAX;
-        if length > limit {
-            return Err(format!("an outcome of {length} bytes came with its ballot, the limit is {limit}"));
+        if bytes.len() > INLINE_OUTCOME_BYTES_MAX {
+            return Err(InvalidWorkerMessage::LongOutcome { length_bytes: bytes.len() });
         }
         if Outcome::digest_of_bytes(bytes) != ballot.digest {
-            return Err("an outcome does not have the digest of its ballot".to_owned());
+            return Err(InvalidWorkerMessage::WrongDigest);
         }
     }
     Ok(ballots)

@@ -13,11 +13,11 @@ use record::{
 use transport::{Stream, task};
 use wire::{
     agreed::{AgreedChange, ChangeScope},
-    identity::NodeId,
     message::Response,
 };
 
 use super::{ClientRequestError, CoreRequest, ServerContext, call_core};
+use crate::server::{core::Requester, refusal::RequestRefusal};
 
 /// The number of entries that are read in one transaction. Their values take at most 16 MiB.
 const SCANNED_ENTRIES_MAX: u64 = 1024;
@@ -32,10 +32,10 @@ async fn confirm_current(shared: &ServerContext) -> Result<(), ClientRequestErro
     }
 }
 
-/// Sets or deletes a value. `by` is the client, and whether it is the operator.
+/// Sets or deletes a value.
 pub(super) async fn propose(
     proposal: Proposal,
-    by: (NodeId, bool),
+    by: Requester,
     shared: &ServerContext,
 ) -> Result<Response, ClientRequestError> {
     let attempt = || {
@@ -48,7 +48,7 @@ pub(super) async fn propose(
         confirm_current(shared).await?;
         agreed = attempt().await?;
     }
-    Ok(agreed.map_or_else(Response::Error, Response::from))
+    Ok(agreed?.into())
 }
 
 /// Returns the value of `key` with the inclusion proof of its ledger entry.
@@ -179,7 +179,7 @@ impl<'s> ChangeSender<'s> {
             let prefix = self.cursor.prefix.clone();
             let found = task::spawn_blocking(move || changes_in(&ledger, &prefix, scanned)).await;
             let found = found.map_err(|_| ClientRequestError::Stopping)?;
-            self.send(found.map_err(ClientRequestError::Refused)?).await?;
+            self.send(found?).await?;
             self.stream.writer.flush().await?;
         }
         Ok(())
@@ -191,27 +191,23 @@ impl<'s> ChangeSender<'s> {
                 self.stream.writer.feed(&Response::from(change)).await?;
             } else if self.scope != ChangeScope::List {
                 // To go on would leave the client with a value that the key no longer has.
-                return Err(ClientRequestError::Refused(format!(
-                    "`{}` was deleted at position {}, and this client knows no deletions; upgrade it",
-                    change.key(),
-                    change.position()
-                )));
+                let key = change.key().to_owned();
+                return Err(RequestRefusal::DeletionUnknown { key, position: change.position() }.into());
             }
         }
         Ok(())
     }
 }
 
-/// The error is a sentence.
 fn changes_in(
     ledger: &LedgerReader,
     prefix: &str,
     positions: Range<u64>,
-) -> Result<Vec<AgreedChange>, String> {
+) -> Result<Vec<AgreedChange>, RequestRefusal> {
     let mut changes = Vec::new();
     let mut next = positions.start;
-    for found in ledger.entries(positions.clone()).map_err(|error| error.to_string())? {
-        let (position, Entry { at_ms, record }) = found.map_err(|error| error.to_string())?;
+    for found in ledger.entries(positions.clone()).map_err(RequestRefusal::Ledger)? {
+        let (position, Entry { at_ms, record }) = found.map_err(RequestRefusal::Ledger)?;
         next = position + 1;
         if let Record::Agreed(agreed) = record
             && agreed.key.starts_with(prefix)
@@ -219,5 +215,5 @@ fn changes_in(
             changes.push(agreed.into_change(position, at_ms));
         }
     }
-    if next == positions.end { Ok(changes) } else { Err(format!("the ledger has no entry {next}")) }
+    if next == positions.end { Ok(changes) } else { Err(RequestRefusal::NoEntry(next)) }
 }

@@ -3,7 +3,7 @@
 use wire::{message::Response, status::JobStatus};
 
 use super::{ClientRequestError, Stream, call_core, results::blocking, send_list};
-use crate::server::{ServerContext, core::CoreRequest, queries};
+use crate::server::{ServerContext, core::CoreRequest, queries, refusal::RequestRefusal};
 
 /// Sends the open and the recently finished jobs. This takes the same time however old the cluster is.
 pub(super) async fn send_recent(
@@ -19,7 +19,7 @@ pub(super) async fn send_all(stream: &mut Stream, shared: &ServerContext) -> Res
     let ids = recent.iter().map(|status| status.job).collect();
     let mut jobs = blocking(shared, move |shared| {
         let older = queries::older_jobs(&shared.ledger, &ids);
-        older.map_err(|error| ClientRequestError::Refused(error.to_string()))
+        older.map_err(|error| RequestRefusal::Ledger(error).into())
     })
     .await?;
     jobs.extend(recent);

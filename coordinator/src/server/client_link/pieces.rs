@@ -4,27 +4,25 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use job::plan::Plan;
-use transport::{FrameError, blob::HeldBlobs, task};
+use transport::{blob::HeldBlobs, task};
 use wire::{
     digest::Digest,
     limits::PIECE_BYTES_MAX,
     message::{BlobName, Response},
 };
 
-use super::{ClientRequestError, STALL_TIMEOUT, Stream};
+use super::{ClientRequestError, Stream, receive_file};
 use crate::server::ServerContext;
 
 /// Receives one piece, checks it against its digest, and stores it on a majority of the group.
 pub(super) async fn receive(
     stream: &mut Stream,
-    (digest, length_bytes): (Digest, u64),
+    digest: Digest,
+    length_bytes: u64,
     shared: &ServerContext,
 ) -> Result<Response, ClientRequestError> {
     let _permit = shared.long_files.acquire().await.map_err(|_| ClientRequestError::Stopping)?;
-    let bytes = match stream.reader.exact_bytes(length_bytes, PIECE_BYTES_MAX as u64, STALL_TIMEOUT).await {
-        Err(error @ FrameError::OverLimit { .. }) => return Ok(Response::Error(format!("piece: {error}"))),
-        bytes => bytes?,
-    };
+    let bytes = receive_file(stream, "piece", length_bytes, PIECE_BYTES_MAX as u64).await?;
     let files = shared.ledger.files().clone();
     let cache = Arc::clone(&shared.pieces);
     let stored = task::spawn_blocking(move || {

@@ -11,7 +11,7 @@ use transport::Stream;
 use wire::{message::Response, status::JobState};
 
 use super::{ClientRequestError, inspection, outcomes, results::blocking, send_file};
-use crate::server::{ServerContext, core::JobResult};
+use crate::server::{ServerContext, core::JobResult, refusal::RequestRefusal};
 
 pub(super) struct ReadyResult {
     result: JobResult,
@@ -34,8 +34,7 @@ pub(super) async fn write(
     let job = result.context.job;
     let in_memory = is_in_memory(&result);
     let write = move |shared: &ServerContext| {
-        write_now(result, shared)
-            .map_err(|error| ClientRequestError::Refused(format!("job {job} has no result: {error}")))
+        write_now(result, shared).map_err(|source| RequestRefusal::ReportFailed { job, source }.into())
     };
     if in_memory { write(shared) } else { blocking(shared, write).await }
 }
@@ -67,10 +66,17 @@ fn write_now(mut result: JobResult, shared: &ServerContext) -> io::Result<ReadyR
     Ok(ReadyResult { result, verdicts, written })
 }
 
+/// Which optional parts of a result a client wants.
+#[derive(Clone, Copy)]
+pub(super) struct ResultParts {
+    pub(super) with_file: bool,
+    pub(super) with_brief: bool,
+}
+
 pub(super) async fn send(
     stream: &mut Stream,
     ready: ReadyResult,
-    (with_file, with_brief): (bool, bool),
+    ResultParts { with_file, with_brief }: ResultParts,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     let ReadyResult { result, verdicts, written: WrittenReport { brief, report, ballots } } = ready;

@@ -24,7 +24,8 @@ use super::{ClientRequestError, call_core, inspection, outcomes, send_file};
 use crate::server::{
     ServerContext,
     core::{CoreRequest, JobDefinition, JobResult, submission_of},
-    queries::{VALUE_LOST, unknown_job},
+    queries::VALUE_LOST,
+    refusal::RequestRefusal,
 };
 
 /// The interval at which new entries of a running job are sent to a waiting client.
@@ -96,10 +97,7 @@ pub(super) async fn decided_result(
     definition: Option<JobDefinition>,
     shared: &ServerContext,
 ) -> Result<JobResult, ClientRequestError> {
-    let mut context = *call_core(shared, |reply| CoreRequest::Result { job, reply })
-        .await?
-        .map_err(ClientRequestError::Refused)?;
-    let refused = move |why: String| ClientRequestError::Refused(format!("job {job} has no result: {why}"));
+    let mut context = *call_core(shared, |reply| CoreRequest::Result { job, reply }).await??;
     let definition = match definition.filter(|definition| !definition.plan.may_grow()) {
         None => {
             restore_files(job, shared).await?;
@@ -107,19 +105,17 @@ pub(super) async fn decided_result(
                 context.removed = Some(VALUE_LOST.to_owned());
             }
             blocking(shared, move |shared| {
-                JobDefinition::load(job, &shared.ledger).map_err(|error| refused(error.to_string()))
+                let loaded = JobDefinition::load(job, &shared.ledger);
+                Ok(loaded
+                    .map_err(|error| RequestRefusal::DefinitionUnreadable { job, source: Box::new(error) })?)
             })
             .await?
         }
         definition => definition,
     };
-    let definition = definition.ok_or_else(|| {
-        refused(match &context.removed {
-            Some(why) => {
-                format!("{why}; its expression file was removed too, so there is no report or certificate")
-            }
-            None => "its submission is missing from the ledger; run `coordinator ledger verify`".to_owned(),
-        })
+    let definition = definition.ok_or_else(|| match context.removed.clone() {
+        Some(why) => RequestRefusal::FileRemoved { job, why },
+        None => RequestRefusal::SubmissionMissing(job),
     })?;
     Ok(JobResult { definition, context, entries: None })
 }
@@ -135,7 +131,7 @@ async fn restore_files(job: JobId, shared: &ServerContext) -> Result<(), ClientR
 }
 
 fn no_certificate(job: JobId) -> impl Fn(CertificateError) -> ClientRequestError {
-    move |error| ClientRequestError::Refused(format!("job {job} has no certificate: {error}"))
+    move |error| RequestRefusal::NoCertificate { job, source: Box::new(error) }.into()
 }
 
 fn with_signers<T>(shared: &ServerContext, write: impl FnOnce(Signers<'_>) -> T) -> T {
@@ -147,7 +143,8 @@ fn with_signers<T>(shared: &ServerContext, write: impl FnOnce(Signers<'_>) -> T)
 /// the job.
 pub(super) async fn send(
     stream: &mut Stream,
-    (job, with_file): (JobId, bool),
+    job: JobId,
+    with_file: bool,
     awaited_by: Option<&Connection>,
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
@@ -187,7 +184,7 @@ pub(super) async fn send(
     .await?;
     send_context(stream, &result.context, &draft.verdicts).await?;
     draft = send_entries(stream, draft, shared).await?;
-    let (entries, (certificate, verdicts)) =
+    let SignedEnd { entries, certificate, verdicts } =
         blocking(shared, move |shared| sign(job, draft, shared).map_err(no_certificate(job))).await?;
     send_framed(stream, |length_bytes| Response::Entries { length_bytes }, entries).await?;
     send_framed(stream, |length_bytes| Response::Certificate { length_bytes }, certificate).await?;
@@ -195,11 +192,16 @@ pub(super) async fn send(
     Ok(stream.writer.finish().await?)
 }
 
-/// The abridged certificate without its entries, and the job's verdicts.
-type Signed = (Vec<u8>, Verdicts);
+/// The end of a certified result.
+struct SignedEnd {
+    /// The late entries, which the client does not have yet.
+    entries: Vec<u8>,
+    /// The abridged certificate without its entries.
+    certificate: Vec<u8>,
+    verdicts: Verdicts,
+}
 
-/// Signs the certificate. Also returns the late entries that the client does not have yet.
-fn sign(job: JobId, mut draft: Draft, shared: &ServerContext) -> Result<(Vec<u8>, Signed), CertificateError> {
+fn sign(job: JobId, mut draft: Draft, shared: &ServerContext) -> Result<SignedEnd, CertificateError> {
     let end = draft.update(&shared.ledger)?;
     let mut entries = Vec::new();
     while let chunk = draft.take_chunk()?
@@ -208,12 +210,10 @@ fn sign(job: JobId, mut draft: Draft, shared: &ServerContext) -> Result<(Vec<u8>
         entries.extend(chunk);
     }
     let outcome = |digest: &_| shared.outcomes.get(job, digest);
-    Ok((
-        entries,
-        with_signers(shared, |signers| {
-            draft.write_up_to(&shared.ledger, &end, signers, Extent::Abridged, outcome, Vec::new())
-        })?,
-    ))
+    let (certificate, verdicts) = with_signers(shared, |signers| {
+        draft.write_up_to(&shared.ledger, &end, signers, Extent::Abridged, outcome, Vec::new())
+    })?;
+    Ok(SignedEnd { entries, certificate, verdicts })
 }
 
 async fn update_draft(
@@ -241,7 +241,7 @@ pub(super) async fn send_submission(
     shared: &ServerContext,
 ) -> Result<(), ClientRequestError> {
     let submitted = blocking(shared, move |shared| Ok(submission_of(job, &shared.ledger)?)).await?;
-    let submitted = submitted.ok_or_else(|| ClientRequestError::Refused(unknown_job(job)))?;
+    let submitted = submitted.ok_or(RequestRefusal::UnknownJob(job))?;
     send_submitted(stream, &submitted, None).await?;
     Ok(stream.writer.finish().await?)
 }

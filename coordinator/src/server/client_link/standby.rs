@@ -45,7 +45,8 @@ pub(crate) struct StandbySource {
 /// Streams everything after the prefix `copy` of the ledger, until the backup disconnects.
 pub(crate) async fn follow(
     stream: &mut Stream,
-    (copy, awaited_bytes): (TreeRoot, u64),
+    copy: TreeRoot,
+    awaited_bytes: u64,
     connection: &Connection,
     StandbySource { ledger, outcomes, mut progress }: StandbySource,
 ) -> Result<(), ClientRequestError> {

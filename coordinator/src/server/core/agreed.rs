@@ -9,24 +9,25 @@ use record::{
 };
 use wire::{agreed::AgreedChange, identity::NodeId, limits::SHARE_MAX};
 
-use super::{Core, DeferredAction};
+use super::{Core, DeferredAction, event::Requester};
+use crate::server::refusal::RequestRefusal;
 
 impl Core {
     /// Validates and records a proposal. Returns the change, or the reason for rejecting it.
     pub(super) fn propose(
         &mut self,
         proposal: Proposal,
-        (by, is_owner): (NodeId, bool),
-    ) -> Result<AgreedChange, String> {
-        let setting = self.check_setting(&proposal, (!is_owner).then_some(by))?;
-        let agreed = self.state().agreed().propose(proposal, by).map_err(|error| error.to_string())?;
+        by: Requester,
+    ) -> Result<AgreedChange, RequestRefusal> {
+        let setting = self.check_setting(&proposal, by.unless_owner())?;
+        let agreed = self.state().agreed().propose(proposal, by.key)?;
         let key = agreed.key.clone();
         self.record(Record::Agreed(agreed));
         self.driver.when_durable_lazily(DeferredAction::Agreed);
         if let Some(setting) = setting {
             self.apply_setting(&setting);
         }
-        self.state().agreed().last_change(&key).ok_or_else(|| "the change was not recorded".to_owned())
+        self.state().agreed().last_change(&key).ok_or(RequestRefusal::NotRecorded)
     }
 
     /// Notifies subscribers after an agreed value is committed.
@@ -40,7 +41,7 @@ impl Core {
         &self,
         Proposal { key, value, .. }: &Proposal,
         client: Option<NodeId>,
-    ) -> Result<Option<ClusterSetting>, String> {
+    ) -> Result<Option<ClusterSetting>, RequestRefusal> {
         if !key.starts_with(SETTINGS_PREFIX) {
             return Ok(None);
         }
@@ -48,36 +49,33 @@ impl Core {
         if let Some(ClusterSetting::Paused(job)) = setting {
             self.check_permission(job, client, "pause and resume it")?;
             if self.state().end_of(job).is_some() {
-                return Err(format!("job {job} is over"));
+                return Err(RequestRefusal::JobOver(job));
             }
         } else if client.is_some() {
-            return Err(format!(
-                "`{key}` is a setting of the cluster, which only its operator changes: run the command \
-                 on the machine with the coordinator's state directory"
-            ));
+            return Err(RequestRefusal::OperatorSetting { key: key.clone() });
         }
         // A deletion selects the default, as an empty value does.
         let value = value.as_deref().unwrap_or_default();
-        let keep = ClusterSetting::Keep.key();
-        let expected = match &setting {
-            None => {
-                return Err(format!(
-                    "the cluster has no setting `{key}`; it has `{keep}`, and the settings of `share`, \
-                     `pause` and `drain`"
-                ));
+        let key = key.clone();
+        match &setting {
+            None => Err(RequestRefusal::UnknownSetting { key }),
+            Some(ClusterSetting::Keep) if !value.is_empty() => match value.parse::<ByteSize>() {
+                Ok(_) => Ok(setting),
+                Err(error) => Err(RequestRefusal::NoSize { key, reason: error.to_string() }),
+            },
+            Some(ClusterSetting::Share(_)) if !value.is_empty() && !is_share(value) => {
+                Err(RequestRefusal::NoShare { key })
             }
-            Some(_) if value.is_empty() => None,
-            Some(ClusterSetting::Keep) => {
-                value.parse::<ByteSize>().err().map(|error| format!("a size limit for the results: {error}"))
+            Some(ClusterSetting::Paused(_) | ClusterSetting::Drained(_))
+                if !value.is_empty() && value != ON =>
+            {
+                Err(RequestRefusal::NoSwitch { key })
             }
-            Some(ClusterSetting::Share(_)) => {
-                let is_share = value.parse::<u32>().is_ok_and(|share| (1..=SHARE_MAX).contains(&share));
-                (!is_share).then(|| format!("an integer from 1 to {SHARE_MAX}"))
-            }
-            Some(ClusterSetting::Paused(_) | ClusterSetting::Drained(_)) => {
-                (value != ON).then(|| format!("`{ON}` or empty"))
-            }
-        };
-        expected.map_or(Ok(setting), |expected| Err(format!("`{key}` must be {expected}")))
+            Some(_) => Ok(setting),
+        }
     }
+}
+
+fn is_share(value: &str) -> bool {
+    value.parse::<u32>().is_ok_and(|share| (1..=SHARE_MAX).contains(&share))
 }

@@ -13,19 +13,8 @@ use wire::{
     message::{AuditOrder, BlobName},
 };
 
-use super::{Core, CoreEvent, fetch::fetch_and_store};
+use super::{Core, CoreEvent, event::EvidenceFetched, fetch::fetch_and_store, task_error::WorkerFetchError};
 use crate::server::{outcomes::AcceptedOutcomes, witnesses::Witnesses};
-
-/// The result of fetching the evidence for an audit.
-#[derive(Debug)]
-pub struct EvidenceFetched {
-    pub job: JobId,
-    pub index: u64,
-    /// Identifies the outcome and its prover.
-    pub order: AuditOrder,
-    /// `Ok(true)` if the outcome had to be fetched, `Ok(false)` if it was already stored.
-    pub result: Result<bool, String>,
-}
 
 impl Core {
     /// Starts fetching the evidence: the outcome unless it is already stored, and the witness if `witness` is
@@ -106,13 +95,13 @@ struct EvidenceFetch {
 
 impl EvidenceFetch {
     /// Returns whether the outcome was fetched.
-    async fn run(self, is_stored: bool, witness: bool) -> Result<bool, String> {
+    async fn run(self, is_stored: bool, witness: bool) -> Result<bool, WorkerFetchError> {
         let Self { connection, outcomes, witnesses, plan, index, order } = self;
-        let connection = connection.ok_or_else(|| "the worker is not connected".to_owned())?;
+        let connection = connection.ok_or(WorkerFetchError::NotConnected)?;
         let AuditOrder { outcome, prover, .. } = order;
         if witness {
             let limit_bytes = plan.task(index).map_or(0, |task| task.witness_bytes_max());
-            fetch_witness(&connection, witnesses, (outcome, prover), limit_bytes).await?;
+            fetch_witness(&connection, witnesses, outcome, prover, limit_bytes).await?;
         }
         if !is_stored {
             fetch_and_store(&connection, &outcomes, &plan, index, outcome).await?;
@@ -124,13 +113,12 @@ impl EvidenceFetch {
 async fn fetch_witness(
     connection: &Connection,
     witnesses: Arc<Witnesses>,
-    (outcome, prover): (Digest, NodeId),
+    outcome: Digest,
+    prover: NodeId,
     limit_bytes: u64,
-) -> Result<(), String> {
+) -> Result<(), WorkerFetchError> {
     let name = BlobName::Witness(outcome, prover);
-    let witness = blob::fetch(connection, name, limit_bytes).await.map_err(|error| error.to_string())?;
+    let witness = blob::fetch(connection, name, limit_bytes).await?;
     let stored = task::spawn_blocking(move || witnesses.put(outcome, prover, witness)).await;
-    stored
-        .map_err(|error| error.to_string())?
-        .map_err(|error| format!("the witness cannot be stored: {error}"))
+    stored?.map_err(WorkerFetchError::WitnessNotStored)
 }

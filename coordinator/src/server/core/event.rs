@@ -7,8 +7,7 @@ use job::{JobSpec, plan::Plan};
 use ledger::PastJob;
 use record::{
     agreed::{ChangeCursor, ChangePage, Proposal},
-    ledger::Entry,
-    ledger::Submitted,
+    ledger::{Entry, Submitted},
     report::ReportContext,
     verdict::TaskCertificate,
 };
@@ -21,12 +20,16 @@ use wire::{
     digest::Digest,
     identity::NodeId,
     ids::JobId,
-    message::{CoordinatorMessage, RunStderr, WorkerIntroduction},
+    message::{AuditOrder, CoordinatorMessage, RunStderr, WorkerIntroduction},
     open_vote::OpenVote,
     status::{ClientStatus, JobProgress, JobStatus, WorkerStatus},
 };
 
-use super::{auditing::EvidenceFetched, job_definition::JobDefinition};
+use super::{
+    job_definition::JobDefinition,
+    task_error::{NextStageError, WorkerFetchError},
+};
+use crate::server::refusal::RequestRefusal;
 
 #[derive(Debug)]
 pub enum CoreEvent {
@@ -60,7 +63,7 @@ pub enum CoreEvent {
         /// The worker that was asked for the outcome.
         worker: NodeId,
         /// The digest of the stored outcome, or the reason for the failure.
-        result: Result<Digest, String>,
+        result: Result<Digest, WorkerFetchError>,
     },
     /// The comparison of a dissenter's outcome with the accepted one has finished.
     Compared {
@@ -76,9 +79,20 @@ pub enum CoreEvent {
     StagePlanned {
         job: JobId,
         /// The plan with that stage, or `None` if no stage follows, or the reason why that is unknown.
-        plan: Result<Option<Arc<Plan>>, String>,
+        plan: Result<Option<Arc<Plan>>, NextStageError>,
     },
     Request(CoreRequest),
+}
+
+/// The result of fetching the evidence for an audit.
+#[derive(Debug)]
+pub struct EvidenceFetched {
+    pub job: JobId,
+    pub index: u64,
+    /// Identifies the outcome and its prover.
+    pub order: AuditOrder,
+    /// `Ok(true)` if the outcome had to be fetched, `Ok(false)` if it was already stored.
+    pub result: Result<bool, WorkerFetchError>,
 }
 
 /// A request about a job that is not in the state, with what the ledger knows of that job.
@@ -86,8 +100,7 @@ pub enum CoreEvent {
 pub struct LookedUp {
     pub job: JobId,
     pub request: CoreRequest,
-    /// The job, or a message for the client.
-    pub found: Result<(PastJob, JobProgress), String>,
+    pub found: Result<(PastJob, JobProgress), RequestRefusal>,
     /// The lookup has seen at least this many entries.
     pub entries: u64,
 }
@@ -170,6 +183,21 @@ pub struct AdmittedJob {
     pub result: oneshot::Receiver<Box<JobResult>>,
 }
 
+/// The client that makes a request.
+#[derive(Debug, Clone, Copy)]
+pub struct Requester {
+    pub key: NodeId,
+    /// Whether the client is the coordinator's operator, who may do anything.
+    pub is_owner: bool,
+}
+
+impl Requester {
+    /// Returns the client's key, or `None` for the operator.
+    pub fn unless_owner(self) -> Option<NodeId> {
+        (!self.is_owner).then_some(self.key)
+    }
+}
+
 /// A request to the core, with the channel for the reply.
 #[derive(Debug)]
 pub enum CoreRequest {
@@ -177,7 +205,7 @@ pub enum CoreRequest {
         submission: Box<Submission>,
         /// Whether the client waits for the job's result, and not only for its admission.
         follow: bool,
-        reply: oneshot::Sender<Result<SubmitResult, String>>,
+        reply: oneshot::Sender<Result<SubmitResult, RequestRefusal>>,
     },
     /// Subscribes to a job's progress.
     Watch {
@@ -190,7 +218,7 @@ pub enum CoreRequest {
         job: JobId,
         /// The requesting client. `None` is the coordinator's operator, who may stop any job.
         by: Option<NodeId>,
-        reply: oneshot::Sender<Result<(), String>>,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
     },
     /// Lists the open and the recently finished jobs.
     Status(oneshot::Sender<Vec<JobStatus>>),
@@ -207,22 +235,20 @@ pub enum CoreRequest {
     /// Returns the report context of a decided job.
     Result {
         job: JobId,
-        reply: oneshot::Sender<Result<Box<ReportContext>, String>>,
+        reply: oneshot::Sender<Result<Box<ReportContext>, RequestRefusal>>,
     },
     /// Removes the value of a finished job.
     Forget {
         job: JobId,
-        by: NodeId,
-        /// Whether `by` is the coordinator's operator, who may remove any value.
-        is_owner: bool,
-        reply: oneshot::Sender<Result<(), String>>,
+        by: Requester,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
     },
     /// Returns the age of the oldest unanswered question, in milliseconds.
     OldestQuestion(oneshot::Sender<Option<u64>>),
     /// Removes the value of a finished job to make room.
     Evict {
         job: JobId,
-        reply: oneshot::Sender<Result<(), String>>,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
     },
     /// Returns the certificate of a task, if the task is accepted.
     Certificate {
@@ -239,19 +265,18 @@ pub enum CoreRequest {
     /// Removes disconnected workers from the list.
     Remove {
         workers: Vec<NodeId>,
-        reply: oneshot::Sender<Result<(), String>>,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
     },
     /// Releases a worker's engines from quarantine.
     Readmit {
         worker: NodeId,
-        reply: oneshot::Sender<Result<(), String>>,
+        reply: oneshot::Sender<Result<(), RequestRefusal>>,
     },
     /// Sets or deletes an agreed value.
     Propose {
         proposal: Proposal,
-        /// The requesting client, and whether it is the coordinator's operator.
-        by: (NodeId, bool),
-        reply: oneshot::Sender<Result<AgreedChange, String>>,
+        by: Requester,
+        reply: oneshot::Sender<Result<AgreedChange, RequestRefusal>>,
     },
     /// Reads an agreed value.
     Agreed {

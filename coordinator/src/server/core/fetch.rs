@@ -8,7 +8,7 @@ use record::{report::AnswerExcerpts, state::NOTES_MAX};
 use transport::{Connection, blob, task};
 use wire::{ballot::ReplicaId, digest::Digest, identity::NodeId, ids::JobId, message::BlobName};
 
-use super::{Core, CoreEvent};
+use super::{Core, CoreEvent, task_error::WorkerFetchError};
 use crate::server::outcomes::AcceptedOutcomes;
 
 impl Core {
@@ -22,7 +22,7 @@ impl Core {
         task::spawn(async move {
             let result = match connection {
                 Some(connection) => fetch_and_store(&connection, &outcomes, &plan, index, digest).await,
-                None => Err("the worker is not connected".to_owned()),
+                None => Err(WorkerFetchError::NotConnected),
             };
             // The send fails only if the coordinator is stopping.
             let _ =
@@ -90,16 +90,12 @@ pub(super) async fn fetch_and_store(
     plan: &Plan,
     index: u64,
     digest: Digest,
-) -> Result<(), String> {
+) -> Result<(), WorkerFetchError> {
     let limit_bytes = plan.outcome_bytes_max(index);
-    let bytes = blob::fetch(connection, BlobName::Outcome(digest), limit_bytes)
-        .await
-        .map_err(|error| error.to_string())?;
+    let bytes = blob::fetch(connection, BlobName::Outcome(digest), limit_bytes).await?;
     let store = Arc::clone(outcomes);
     let stored = task::spawn_blocking(move || store.put(digest, bytes)).await;
-    stored
-        .map_err(|error| error.to_string())?
-        .map_err(|error| format!("the outcome cannot be stored: {error}"))?;
+    stored?.map_err(WorkerFetchError::OutcomeNotStored)?;
     if outcomes.is_long(&digest) {
         outcomes.replicate(BlobName::Outcome(digest)).await;
     }

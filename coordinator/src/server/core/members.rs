@@ -10,13 +10,13 @@ use transport::{CloseCode, Connection};
 use wire::{identity::NodeId, status::ClientStatus};
 
 use super::{Core, DeferredAction};
-use crate::server::queries;
+use crate::server::{queries, refusal::RequestRefusal};
 
 /// The close reason for a node whose key is revoked while it is connected.
 const REVOKED: &str = "the key is revoked; ask the coordinator's operator";
 
 impl Core {
-    /// Records the keys from the legacy revocation file in the ledger.
+    /// Records the revocation of these keys, unless the ledger has it.
     pub(crate) fn import_revoked(&mut self, keys: Vec<NodeId>) {
         for node in keys {
             if !self.admission.is_revoked(&node) {
@@ -72,12 +72,9 @@ impl Core {
     }
 
     /// Removes workers from the list. If any of them is connected, removes none.
-    pub(super) fn remove(&mut self, workers: Vec<NodeId>) -> Result<(), String> {
+    pub(super) fn remove(&mut self, workers: Vec<NodeId>) -> Result<(), RequestRefusal> {
         if let Some(present) = workers.iter().find(|worker| self.connected.contains_key(worker)) {
-            let name = self.state().name_of(present);
-            return Err(format!(
-                "worker {name} is connected, and only disconnected workers can be removed; stop it first"
-            ));
+            return Err(RequestRefusal::WorkerConnected { name: self.state().name_of(present) });
         }
         for worker in workers {
             if queries::worker(self.state(), worker).is_some() {

@@ -23,6 +23,7 @@ mod scheduling;
 mod stages;
 mod submission;
 mod takeover;
+mod task_error;
 mod worker_log;
 
 use std::{
@@ -52,14 +53,14 @@ use wire::{
     message::{CoordinatorMessage, Lease},
 };
 
-pub use auditing::EvidenceFetched;
 pub use event::{
-    AdmittedJob, AdmittedWorker, CoreEvent, CoreRequest, JobResult, Submission, SubmitResult,
-    ValidatedMessage,
+    AdmittedJob, AdmittedWorker, CoreEvent, CoreRequest, EvidenceFetched, JobResult, Requester, Submission,
+    SubmitResult, ValidatedMessage,
 };
 pub use job_definition::JobDefinition;
 pub(crate) use job_definition::submission_of;
 pub use takeover::RestoreError;
+pub use task_error::{NextStageError, WorkerFetchError};
 
 use ledger::LedgerError;
 
@@ -232,7 +233,13 @@ impl Core {
         }
     }
 
-    fn on_fetched(&mut self, job: JobId, index: u64, worker: NodeId, result: Result<Digest, String>) {
+    fn on_fetched(
+        &mut self,
+        job: JobId,
+        index: u64,
+        worker: NodeId,
+        result: Result<Digest, WorkerFetchError>,
+    ) {
         match result {
             Ok(digest) => {
                 // The fetch added a reference, although the job may already hold the outcome or may have been

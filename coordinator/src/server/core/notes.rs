@@ -39,10 +39,10 @@ impl Core {
     }
 
     /// Returns whether this failed run is early enough to be listed in the report.
-    fn is_among_first_failures(&self, job: JobId, run: (u64, u32)) -> bool {
-        self.state()
-            .job(job)
-            .is_some_and(|job| job.notes.stderr.range(..run).nth(REFUSED_RUNS_NAMED_MAX - 1).is_none())
+    fn is_among_first_failures(&self, job: JobId, index: u64, run: u32) -> bool {
+        self.state().job(job).is_some_and(|job| {
+            job.notes.stderr.range(..(index, run)).nth(REFUSED_RUNS_NAMED_MAX - 1).is_none()
+        })
     }
 
     /// Holds the standard error of a run until the verdict shows whether its worker is in the majority.
@@ -52,7 +52,7 @@ impl Core {
         if tally
             .is_some_and(|tally| tally.decision().is_none() && tally.terms().needs.iter().any(runs_programs))
             && self.leased_formula(worker, &replica).is_some()
-            && self.is_among_first_failures(replica.job, (replica.index, run))
+            && self.is_among_first_failures(replica.job, replica.index, run)
             && let Some(job) = self.jobs.get_mut(&replica.job)
         {
             let held = job.stderr.entry(replica.index).or_default().entry(worker).or_default();

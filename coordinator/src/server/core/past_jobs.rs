@@ -7,7 +7,7 @@ use transport::task;
 use wire::ids::JobId;
 
 use super::{Core, CoreEvent, CoreRequest, DeferredAction, event::LookedUp, requests::check_submitter};
-use crate::server::queries::{self, unknown_job};
+use crate::server::{queries, refusal::RequestRefusal};
 
 impl CoreRequest {
     /// Returns the job, if the request makes sense for a retired one.
@@ -34,10 +34,10 @@ impl Core {
                 let progress = queries::past_progress(&ledger, &past);
                 Ok((past, progress))
             }
-            Ok(None) => Err(unknown_job(job)),
+            Ok(None) => Err(RequestRefusal::UnknownJob(job)),
             Err(error) => {
                 warn!(%error, "a finished job cannot be read");
-                Err(error.to_string())
+                Err(RequestRefusal::Ledger(error))
             }
         };
         let lookup = async move {
@@ -55,16 +55,16 @@ impl Core {
             // The value may have been removed during the lookup.
             return self.look_up(job, request);
         }
-        let facts = found.as_ref().map(|(past, _)| &past.facts).map_err(Clone::clone);
+        if let CoreRequest::Watch { reply, .. } = request {
+            return drop(reply.send(found.ok().map(|(_, progress)| watch::channel(progress).1)));
+        }
+        let facts = found.map(|(past, _)| past.facts);
         match request {
-            CoreRequest::Watch { reply, .. } => {
-                drop(reply.send(found.ok().map(|(_, progress)| watch::channel(progress).1)));
-            }
             CoreRequest::Abandon { by, reply, .. } => {
-                drop(reply.send(facts.and_then(|facts| check_submitter(job, facts, by, "stop it"))));
+                drop(reply.send(facts.and_then(|facts| check_submitter(job, &facts, by, "stop it"))));
             }
             CoreRequest::Result { reply, .. } => {
-                drop(reply.send(facts.and_then(|facts| queries::result(self.state(), job, Some(facts)))));
+                drop(reply.send(facts.and_then(|facts| queries::result(self.state(), job, Some(&facts)))));
             }
             removal => self.on_removal_request(removal, facts),
         }

@@ -10,7 +10,7 @@ use wire::{
 };
 
 use super::{Core, CoreRequest, DeferredAction, JobResult, retention::check_removable};
-use crate::server::queries::{self, unknown_job};
+use crate::server::{queries, refusal::RequestRefusal};
 
 impl Core {
     pub(super) fn on_request(&mut self, request: CoreRequest) {
@@ -48,8 +48,8 @@ impl Core {
                 self.reply(reply, stopped);
             }
             CoreRequest::Forget { job, .. } | CoreRequest::Evict { job, .. } => {
-                let facts = self.state().job(job).cloned().ok_or_else(|| unknown_job(job));
-                self.on_removal_request(request, facts.as_ref().map_err(Clone::clone));
+                let facts = self.state().job(job).cloned().ok_or(RequestRefusal::UnknownJob(job));
+                self.on_removal_request(request, facts);
             }
             // These replies reveal no uncommitted state, so they do not wait for a stalled disk.
             CoreRequest::Status(reply) => drop(reply.send(self.status())),
@@ -105,8 +105,7 @@ impl Core {
                 self.reply(reply, removed);
             }
             CoreRequest::Readmit { worker, reply } => {
-                let readmitted =
-                    self.apply_input(Input::Readmitted { worker }).map_err(|rejected| rejected.to_string());
+                let readmitted = self.apply_input(Input::Readmitted { worker }).map_err(RequestRefusal::from);
                 self.reply(reply, readmitted);
             }
             CoreRequest::Propose { proposal, by, reply } => {
@@ -126,18 +125,23 @@ impl Core {
     }
 
     /// Handles a request to remove a value, given its job or the reason why there is none.
-    pub(super) fn on_removal_request(&mut self, request: CoreRequest, facts: Result<&JobFacts, String>) {
+    pub(super) fn on_removal_request(
+        &mut self,
+        request: CoreRequest,
+        facts: Result<JobFacts, RequestRefusal>,
+    ) {
         let (job, by, facts, reply) = match request {
-            CoreRequest::Forget { job, by, is_owner, reply } => {
-                let client = (!is_owner).then_some(by);
-                let check = |facts| check_submitter(job, facts, client, "remove its result").map(|()| facts);
-                (job, Some(by), facts.and_then(check), reply)
+            CoreRequest::Forget { job, by, reply } => {
+                let check = |facts| {
+                    check_submitter(job, &facts, by.unless_owner(), "remove its result").map(|()| facts)
+                };
+                (job, Some(by.key), facts.and_then(check), reply)
             }
             CoreRequest::Evict { job, reply } => (job, None, facts, reply),
             _ => return,
         };
         let removed =
-            facts.and_then(|facts| check_removable(job, facts)).map(|()| self.remove_value(job, by));
+            facts.and_then(|facts| check_removable(job, &facts)).map(|()| self.remove_value(job, by));
         self.reply(reply, removed);
     }
 
@@ -153,12 +157,12 @@ impl Core {
     }
 
     /// Stops a job at the request of its submitter, or of the operator if `by` is `None`.
-    fn abandon(&mut self, job: JobId, by: Option<NodeId>) -> Result<(), String> {
+    fn abandon(&mut self, job: JobId, by: Option<NodeId>) -> Result<(), RequestRefusal> {
         self.check_permission(job, by, "stop it")?;
         if self.state().end_of(job).is_some() {
             return Ok(());
         }
-        self.apply_input(Input::JobAbandoned { job }).map_err(|_| unknown_job(job))
+        self.apply_input(Input::JobAbandoned { job }).map_err(|_| RequestRefusal::UnknownJob(job))
     }
 
     /// Checks that `by` is the job's submitter or the operator (`None`). The last argument names the action
@@ -167,9 +171,9 @@ impl Core {
         &self,
         job: JobId,
         by: Option<NodeId>,
-        action: &str,
-    ) -> Result<(), String> {
-        check_submitter(job, self.state().job(job).ok_or_else(|| unknown_job(job))?, by, action)
+        action: &'static str,
+    ) -> Result<(), RequestRefusal> {
+        check_submitter(job, self.state().job(job).ok_or(RequestRefusal::UnknownJob(job))?, by, action)
     }
 
     fn status(&self) -> Vec<JobStatus> {
@@ -215,10 +219,10 @@ impl Core {
     }
 
     /// Returns the context for a job's report, or an error if the job is still running.
-    fn result(&self, id: JobId) -> Result<Box<ReportContext>, String> {
+    fn result(&self, id: JobId) -> Result<Box<ReportContext>, RequestRefusal> {
         let context =
             self.report_context(id).filter(|context| context.state != wire::status::JobState::Running);
-        context.map(Box::new).ok_or_else(|| queries::still_running(id))
+        context.map(Box::new).ok_or(RequestRefusal::NoResultYet(id))
     }
 }
 
@@ -227,10 +231,10 @@ pub(super) fn check_submitter(
     id: JobId,
     job: &JobFacts,
     by: Option<NodeId>,
-    action: &str,
-) -> Result<(), String> {
+    action: &'static str,
+) -> Result<(), RequestRefusal> {
     if by.is_some_and(|by| by != job.submitter) {
-        return Err(format!("job {id} is another client's: only its submitter or the operator may {action}"));
+        return Err(RequestRefusal::NotSubmitter { job: id, action });
     }
     Ok(())
 }

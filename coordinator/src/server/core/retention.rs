@@ -12,7 +12,7 @@ use tracing::info;
 use wire::{identity::NodeId, ids::JobId, status::JobState};
 
 use super::{Core, DeferredAction};
-use crate::server::queries;
+use crate::server::{queries, refusal::RequestRefusal};
 
 /// The number of retired jobs that a leader remembers. The ledger's database lags by far fewer.
 const RETIRED_IDS_MAX: usize = 64 * 1024;
@@ -44,11 +44,11 @@ impl Retention {
 }
 
 /// Checks that a job has a value to remove.
-pub(super) fn check_removable(id: JobId, job: &JobFacts) -> Result<(), String> {
+pub(super) fn check_removable(id: JobId, job: &JobFacts) -> Result<(), RequestRefusal> {
     if job.end.is_none() {
-        return Err(format!("job {id} is still running; `coordinator abandon {id}` stops it"));
+        return Err(RequestRefusal::NoValueYet(id));
     }
-    queries::removal_reason(job).map_or(Ok(()), |why| Err(format!("job {id} has no value any more: {why}")))
+    queries::removal_reason(job).map_or(Ok(()), |why| Err(RequestRefusal::ValueRemoved { job: id, why }))
 }
 
 impl Core {

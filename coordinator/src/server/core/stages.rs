@@ -8,7 +8,7 @@ use transport::task;
 use vote::Input;
 use wire::{digest::Digest, ids::JobId};
 
-use super::{Core, CoreEvent, job_definition::PlannedTasks};
+use super::{Core, CoreEvent, job_definition::PlannedTasks, task_error::NextStageError};
 use crate::server::outcomes::AcceptedOutcomes;
 
 impl Core {
@@ -24,13 +24,13 @@ impl Core {
         let outcomes = Arc::clone(&self.outcomes);
         task::spawn(async move {
             let derived = task::spawn_blocking(move || grown(job, plan, &accepted, &outcomes)).await;
-            let plan = derived.map_err(|error| error.to_string()).flatten();
+            let plan = derived.map_err(NextStageError::from).flatten();
             // The send fails only if the coordinator is stopping.
             let _ = sender.send(CoreEvent::StagePlanned { job, plan }).await;
         });
     }
 
-    pub(super) fn on_stage_planned(&mut self, job: JobId, plan: Result<Option<Arc<Plan>>, String>) {
+    pub(super) fn on_stage_planned(&mut self, job: JobId, plan: Result<Option<Arc<Plan>>, NextStageError>) {
         let definition = self.jobs.get_mut(&job).and_then(|record| record.definition.as_mut());
         // The job may have been abandoned meanwhile.
         let voted = self.driver.machine().job(job).filter(|voted| !voted.has_result());
@@ -61,15 +61,15 @@ fn grown(
     mut plan: Plan,
     accepted: &[Option<Digest>],
     stored: &AcceptedOutcomes,
-) -> Result<Option<Arc<Plan>>, String> {
+) -> Result<Option<Arc<Plan>>, NextStageError> {
     let read = |digest: Digest| {
         let bytes = stored.get(job, &digest).filter(|bytes| Outcome::digest_of_bytes(bytes) == digest);
-        let bytes = bytes.ok_or_else(|| format!("the accepted outcome {} is lost", digest.short()))?;
-        Outcome::from_bytes(&bytes, bytes.len()).map_err(|error| error.to_string())
+        let bytes = bytes.ok_or(NextStageError::OutcomeLost(digest))?;
+        Outcome::from_bytes(&bytes, bytes.len()).map_err(NextStageError::from)
     };
     let outcomes: Vec<_> =
         accepted.iter().map(|digest| digest.map(read).transpose()).collect::<Result<_, _>>()?;
     let Some(stage) = plan.stage_after(plan.stages().len(), &outcomes) else { return Ok(None) };
-    plan.extend(stage).map_err(|error| error.to_string())?;
+    plan.extend(stage)?;
     Ok(Some(Arc::new(plan)))
 }

@@ -11,7 +11,7 @@ use wire::{
     digest::Digest,
     identity::NodeId,
     ids::JobId,
-    limits::{JOB_FILES_HELD_BYTES, JOBS_OPEN, PIECE_BYTES_MAX, PIECES_OPEN},
+    limits::{JOB_FILES_HELD_BYTES, JOBS_OPEN, PIECES_OPEN},
     status::JobProgress,
 };
 
@@ -21,7 +21,7 @@ use super::{
     job_definition::{JobDefinition, PlannedTasks},
     scheduling::submitter,
 };
-use crate::server::queries::operator_of;
+use crate::server::{queries::operator_of, refusal::RequestRefusal};
 
 /// The core's data for one job.
 pub(super) struct JobRecord {
@@ -46,7 +46,11 @@ pub(super) struct JobRecord {
 }
 
 impl Core {
-    pub(super) fn submit(&mut self, submission: Submission, follow: bool) -> Result<SubmitResult, String> {
+    pub(super) fn submit(
+        &mut self,
+        submission: Submission,
+        follow: bool,
+    ) -> Result<SubmitResult, RequestRefusal> {
         let job = submission.submitted.job;
         if self.state().job(job).is_some() || self.retention.has_just_retired(job) {
             return Ok(SubmitResult::Duplicate(job));
@@ -72,7 +76,7 @@ impl Core {
         if let Err(rejected) = self.apply_input(Input::JobSubmitted { submitted: Box::new(submitted), tasks })
         {
             self.jobs.remove(&job);
-            return Err(rejected.to_string());
+            return Err(rejected.into());
         }
         // The end of the job releases the pieces. The end of this process must not.
         if let Some(pieces) = pieces {
@@ -86,9 +90,7 @@ impl Core {
     }
 
     /// Checks that the open jobs stay within their limits with one more. The clients of one operator count together.
-    fn check_room(&self, submission: &Submission) -> Result<(), String> {
-        const REMEDY: &str =
-            "wait for one of these jobs to end, or abandon one; `coordinator status` names their owners";
+    fn check_room(&self, submission: &Submission) -> Result<(), RequestRefusal> {
         let operator = operator_of(self.state(), submission.submitted.submitter);
         let all = || self.jobs.values().filter_map(|record| record.definition.as_ref());
         let own = || all().filter(|job| operator_of(self.state(), job.submitted.submitter) == operator);
@@ -100,21 +102,18 @@ impl Core {
             let is_question = submission.submitted.is_question;
             let alike = own().filter(|job| job.submitted.is_question == is_question).count();
             if !JOBS_OPEN.allows(open + 1, alike + 1) {
-                return Err(format!(
-                    "{open} jobs are open, which is the limit for `{operator}`, who has {} of them; {REMEDY}",
-                    own().count()
-                ));
+                return Err(RequestRefusal::TooManyJobs {
+                    open,
+                    operator: operator.to_owned(),
+                    own: own().count(),
+                });
             }
         }
         if let Some(added) = submission.file.as_deref().map(str::len).filter(|added| *added > 0) {
             let bytes = |job: &JobDefinition| job.file.as_deref().map_or(0, str::len);
             let held: usize = all().map(bytes).sum();
             if !JOB_FILES_HELD_BYTES.allows(held + added, own().map(bytes).sum::<usize>() + added) {
-                return Err(format!(
-                    "the expression files of the open jobs have {held} bytes and yours has {added}, over the limit of \
-                     {}; {REMEDY}",
-                    JOB_FILES_HELD_BYTES.shared
-                ));
+                return Err(RequestRefusal::TooManyFileBytes { held_bytes: held, added_bytes: added });
             }
         }
         if submission.pieces.is_some() {
@@ -125,10 +124,7 @@ impl Core {
                 pieces.len()
             };
             if !PIECES_OPEN.allows(pieces(&mut all()), pieces(&mut own())) {
-                return Err(format!(
-                    "with yours, the open jobs would read more than the limit of {} GiB of files; {REMEDY}",
-                    (PIECES_OPEN.shared as u64 * PIECE_BYTES_MAX as u64) >> 30
-                ));
+                return Err(RequestRefusal::TooManyPieces);
             }
         }
         Ok(())

@@ -1,0 +1,36 @@
+//! Defines the ways in which the core's background tasks fail.
+
+use std::io;
+
+use job::plan::UnplannableStage;
+use tokio::task::JoinError;
+use transport::blob::BlobError;
+use wire::{codec::DecodeError, digest::Digest};
+
+/// Why an outcome or a witness was not fetched from a worker.
+#[derive(Debug, thiserror::Error)]
+pub enum WorkerFetchError {
+    #[error("the worker is not connected")]
+    NotConnected,
+    #[error(transparent)]
+    Transfer(#[from] BlobError),
+    #[error("the outcome cannot be stored: {0}")]
+    OutcomeNotStored(io::Error),
+    #[error("the witness cannot be stored: {0}")]
+    WitnessNotStored(io::Error),
+    #[error(transparent)]
+    Thread(#[from] JoinError),
+}
+
+/// Why it is unknown whether a job has another stage.
+#[derive(Debug, thiserror::Error)]
+pub enum NextStageError {
+    #[error("the accepted outcome {} is lost", .0.short())]
+    OutcomeLost(Digest),
+    #[error(transparent)]
+    OutcomeMalformed(#[from] DecodeError),
+    #[error(transparent)]
+    Unplannable(#[from] UnplannableStage),
+    #[error(transparent)]
+    Thread(#[from] JoinError),
+}

@@ -1,0 +1,53 @@
+//! Reads what earlier servers stored beside the ledger, and answers the requests that only they send.
+
+use std::{fs, io, path::Path};
+
+use wire::{group::GroupResponse, identity::NodeId};
+
+/// The list of revoked keys in the state directory, with one hexadecimal key per line.
+const REVOKED_FILE: &str = "revoked";
+
+/// Reads the list of revoked keys, so that the leader can move them into the ledger.
+///
+/// # Errors
+/// Fails if the file exists but cannot be read or parsed.
+pub(crate) fn read_revoked(state_dir: &Path) -> io::Result<Vec<NodeId>> {
+    let path = state_dir.join(REVOKED_FILE);
+    let text = match fs::read_to_string(&path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
+        Err(error) => return Err(error),
+    };
+    let parse = |line: &str| {
+        NodeId::from_hex(line).ok_or_else(|| {
+            let message = format!("{}: `{line}` is not a key of 64 hexadecimal digits", path.display());
+            io::Error::new(io::ErrorKind::InvalidData, message)
+        })
+    };
+    text.lines().map(str::trim).filter(|line| !line.is_empty()).map(parse).collect()
+}
+
+/// Answers a member that requests a snapshot of the state. The snapshot is empty, so the member reads the ledger.
+pub(crate) fn snapshot_response() -> GroupResponse {
+    GroupResponse::Memory { length_bytes: 0, entries: 0 }
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::identity::SecretKey;
+
+    use super::*;
+
+    #[test]
+    fn legacy_revoked_keys_are_read_and_a_damaged_file_is_reported() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let read = || read_revoked(dir.path());
+        assert_eq!(read().expect("a missing file is not an error"), []);
+        let keys = [2, 3].map(|seed| SecretKey::from_seed(&[seed; 32]).node_id());
+        let write = |text: String| std::fs::write(dir.path().join(REVOKED_FILE), text).expect("writable");
+        write(format!("{}\n{}", keys[0], keys[1]));
+        assert_eq!(read().expect("the file is valid"), keys);
+        write(format!("{}\n12ab", keys[0]));
+        assert!(read().expect_err("the file is damaged").to_string().contains("`12ab` is not a key"));
+    }
+}

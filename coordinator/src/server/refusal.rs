@@ -1,0 +1,121 @@
+//! Defines why the coordinator refuses a client's request. The client receives the message.
+
+use std::io;
+
+use job::JobFileErrors;
+use ledger::{LedgerError, certificate::CertificateError};
+use record::{
+    agreed::ProposalError,
+    setting::{ClusterSetting, ON},
+};
+use transport::FrameError;
+use vote::Rejected;
+use wire::{
+    ids::JobId,
+    limits::{JOB_FILES_HELD_BYTES, PIECE_BYTES_MAX, PIECES_OPEN, SHARE_MAX},
+};
+
+const ROOM_REMEDY: &str =
+    "wait for one of these jobs to end, or abandon one; `coordinator status` names their owners";
+const PIECES_OPEN_GIB: u64 = (PIECES_OPEN.shared as u64 * PIECE_BYTES_MAX as u64) >> 30;
+
+#[derive(Debug, thiserror::Error)]
+pub enum RequestRefusal {
+    #[error("this coordinator is not the leader and serves only read requests")]
+    ReadOnly,
+    #[error(
+        "only the coordinator's operator may revoke keys, remove and readmit workers, change the group, or read the \
+         ledger: run the command on the machine with the state directory"
+    )]
+    NotOperator,
+    #[error(transparent)]
+    Ledger(LedgerError),
+    #[error(transparent)]
+    Vote(#[from] Rejected),
+
+    // Submissions.
+    #[error("{what}: {source}")]
+    OverLimit { what: &'static str, source: FrameError },
+    #[error("the {0} is not UTF-8")]
+    NotText(&'static str),
+    #[error(transparent)]
+    JobFile(#[from] JobFileErrors),
+    #[error("the OS supplied no random bytes: {0}")]
+    NoNonce(io::Error),
+    #[error("the expression file cannot be stored: {0}")]
+    FileNotStored(LedgerError),
+    #[error(
+        "{open} jobs are open, which is the limit for `{operator}`, who has {own} of them; {ROOM_REMEDY}"
+    )]
+    TooManyJobs { open: usize, operator: String, own: usize },
+    #[error(
+        "the expression files of the open jobs have {held_bytes} bytes and yours has {added_bytes}, over the limit of \
+         {limit}; {ROOM_REMEDY}",
+        limit = JOB_FILES_HELD_BYTES.shared
+    )]
+    TooManyFileBytes { held_bytes: usize, added_bytes: usize },
+    #[error(
+        "with yours, the open jobs would read more than the limit of {PIECES_OPEN_GIB} GiB of files; {ROOM_REMEDY}"
+    )]
+    TooManyPieces,
+
+    // Jobs and their results.
+    #[error("job {0} is not known here; `coordinator status` lists the known jobs")]
+    UnknownJob(JobId),
+    #[error("job {job} is another client's: only its submitter or the operator may {action}")]
+    NotSubmitter { job: JobId, action: &'static str },
+    #[error("job {0} is over")]
+    JobOver(JobId),
+    #[error("job {0} is still running; `coordinator status` shows its progress")]
+    NoResultYet(JobId),
+    #[error("job {0} is still running; `coordinator abandon {0}` stops it")]
+    NoValueYet(JobId),
+    #[error("job {job} has no value any more: {why}")]
+    ValueRemoved { job: JobId, why: String },
+    #[error("job {job} has no result: {source}")]
+    ReportFailed { job: JobId, source: io::Error },
+    #[error("job {job} has no result: {source}")]
+    DefinitionUnreadable { job: JobId, source: Box<LedgerError> },
+    #[error(
+        "job {job} has no result: {why}; its expression file was removed too, so there is no report or certificate"
+    )]
+    FileRemoved { job: JobId, why: String },
+    #[error(
+        "job {0} has no result: its submission is missing from the ledger; run `coordinator ledger verify`"
+    )]
+    SubmissionMissing(JobId),
+    #[error("job {job} has no certificate: {source}")]
+    NoCertificate { job: JobId, source: Box<CertificateError> },
+
+    // Nodes.
+    #[error("worker {name} is connected, and only disconnected workers can be removed; stop it first")]
+    WorkerConnected { name: String },
+    #[error("this is the key of the coordinator and of its operator, which cannot be revoked")]
+    OwnKey,
+
+    // Agreed values and settings.
+    #[error(transparent)]
+    Proposal(#[from] ProposalError),
+    #[error("the change was not recorded")]
+    NotRecorded,
+    #[error("the ledger has no entry {0}")]
+    NoEntry(u64),
+    #[error("`{key}` was deleted at position {position}, and this client knows no deletions; upgrade it")]
+    DeletionUnknown { key: String, position: u64 },
+    #[error(
+        "`{key}` is a setting of the cluster, which only its operator changes: run the command on the machine with \
+         the coordinator's state directory"
+    )]
+    OperatorSetting { key: String },
+    #[error(
+        "the cluster has no setting `{key}`; it has `{keep}`, and the settings of `share`, `pause` and `drain`",
+        keep = ClusterSetting::Keep.key()
+    )]
+    UnknownSetting { key: String },
+    #[error("`{key}` must be a size limit for the results: {reason}")]
+    NoSize { key: String, reason: String },
+    #[error("`{key}` must be an integer from 1 to {SHARE_MAX}")]
+    NoShare { key: String },
+    #[error("`{key}` must be `{ON}` or empty")]
+    NoSwitch { key: String },
+}
