@@ -21,7 +21,9 @@ impl Core {
     /// set.
     pub(super) fn fetch_evidence(&mut self, job: JobId, index: u64, order: AuditOrder, witness: bool) {
         self.store_inline(job, index, order.outcome);
-        let (Some(sender), Some(record)) = (self.sender.upgrade(), self.jobs.get_mut(&job)) else { return };
+        let (Some(background), Some(record)) = (self.inbox.background(), self.jobs.get_mut(job)) else {
+            return;
+        };
         let is_stored = record.stored.contains(&order.outcome);
         if is_stored && !witness {
             return self.apply_or_log(Input::EvidenceHeld { job, index, prover: order.prover });
@@ -31,18 +33,16 @@ impl Core {
             record.witnesses.entry(index).or_default().push((order.outcome, order.prover));
         }
         let fetch = EvidenceFetch {
-            connection: self.connected.get(&order.prover).map(|peer| peer.connection.clone()),
-            outcomes: Arc::clone(&self.outcomes),
-            witnesses: Arc::clone(&self.witnesses),
+            connection: self.connections.of_worker(order.prover),
+            outcomes: Arc::clone(&self.stores.outcomes),
+            witnesses: Arc::clone(&self.stores.witnesses),
             plan,
             index,
             order,
         };
-        task::spawn(async move {
+        background.spawn(async move {
             let result = fetch.run(is_stored, witness).await;
-            // The send fails only if the coordinator is stopping.
-            let _ =
-                sender.send(CoreEvent::EvidenceFetched(EvidenceFetched { job, index, order, result })).await;
+            Some(CoreEvent::EvidenceFetched(EvidenceFetched { job, index, order, result }))
         });
     }
 
@@ -70,15 +70,15 @@ impl Core {
         {
             // The task was decided during the fetch, so the cleanup at the verdict missed this witness.
             self.drop_witnesses(job, index);
-            self.witnesses.remove(outcome, prover);
+            self.stores.witnesses.remove(outcome, prover);
         }
     }
 
     /// Deletes the witnesses of a task whose audits are finished.
     pub(super) fn drop_witnesses(&mut self, job: JobId, index: u64) {
-        let witnesses = self.jobs.get_mut(&job).and_then(|record| record.witnesses.remove(&index));
+        let witnesses = self.jobs.get_mut(job).and_then(|record| record.witnesses.remove(&index));
         for (outcome, prover) in witnesses.into_iter().flatten() {
-            self.witnesses.remove(outcome, prover);
+            self.stores.witnesses.remove(outcome, prover);
         }
     }
 }

@@ -4,15 +4,16 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use driver::Log;
-use ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, ShortOutcome};
+use ledger::{BatchRefused, CommitProgress, Committer, LedgerBatch, LedgerError, LedgerReader, ShortOutcome};
 use record::{
     ledger::{Entry, Record},
     verdict::Verdict,
 };
+use tokio::sync::watch;
 use tracing::warn;
 use wire::{digest::Digest, ids::JobId, limits::INLINE_OUTCOME_BYTES_MAX, status::JobProgress};
 
-use super::{Core, submission::JobRecord};
+use super::{Core, jobs::JobRecord};
 
 /// An action of the core that waits until the preceding entries are committed.
 pub(super) enum DeferredAction {
@@ -40,7 +41,7 @@ type Rows = Vec<(JobId, Digest)>;
 
 /// Adapts the ledger to the driver's `Log` trait.
 pub(super) struct LedgerLog {
-    pub(super) writer: Box<dyn Committer>,
+    writer: Box<dyn Committer>,
     /// The medium outcomes of each uncommitted batch, by batch number. They stay in memory until the commit.
     rows: VecDeque<(u64, Rows)>,
 }
@@ -48,6 +49,14 @@ pub(super) struct LedgerLog {
 impl LedgerLog {
     pub(super) fn new(writer: Box<dyn Committer>) -> Self {
         Self { writer, rows: VecDeque::new() }
+    }
+
+    pub(super) fn progress(&self) -> watch::Receiver<CommitProgress> {
+        self.writer.progress()
+    }
+
+    pub(super) fn reader(&self) -> &LedgerReader {
+        self.writer.reader()
     }
 
     /// Removes and returns the rows of the first `batches` batches, which are now durable.
@@ -85,7 +94,7 @@ impl Log<RowChanges> for LedgerLog {
 impl Core {
     /// Appends a record. All later replies wait for its commit.
     pub(super) fn record(&mut self, record: Record) {
-        self.driver.record(record, self.now_ms());
+        self.driver.record(record, self.clock.now_ms());
         self.run_steps();
     }
 
@@ -97,8 +106,8 @@ impl Core {
             match decided.verdict {
                 Verdict::Accepted(accepted) => self.store_inline(decided.job, decided.index, accepted),
                 Verdict::Undecided | Verdict::Failed(_) => {
-                    if let Some(job) = self.jobs.get_mut(&decided.job) {
-                        job.inline.remove(&decided.index);
+                    if let Some(job) = self.jobs.get_mut(decided.job) {
+                        job.inline.drop_task(decided.index);
                     }
                 }
             }
@@ -106,9 +115,11 @@ impl Core {
         if let Record::Over { job, .. } = entry.record {
             self.retain_value(job);
         }
-        self.watched.extend(entry.record.job());
+        if let Some(job) = entry.record.job() {
+            self.jobs.watch(job);
+        }
         self.admission.apply(&entry);
-        if let Some(entries) = entry.record.job().and_then(|job| self.jobs.get_mut(&job)?.entries.as_mut())
+        if let Some(entries) = entry.record.job().and_then(|job| self.jobs.get_mut(job)?.entries.as_mut())
             && entries.last().is_none_or(|last| !matches!(last.record, Record::Over { .. }))
         {
             entries.push(entry.clone());
@@ -118,7 +129,7 @@ impl Core {
 
     /// Submits the pending batch to the ledger if it is due.
     pub(super) fn flush_entries(&mut self) {
-        let now_ms = self.now_ms();
+        let now_ms = self.clock.now_ms();
         self.driver.commit(&mut self.log, now_ms);
     }
 
@@ -142,8 +153,8 @@ impl Core {
             DeferredAction::Removed(job) => self.on_removal_committed(job),
             DeferredAction::Agreed => self.on_agreed_committed(),
             DeferredAction::Progress(job, progress) => {
-                if let Some(record) = self.jobs.get(&job) {
-                    record.progress.send_replace(*progress);
+                if let Some(record) = self.jobs.get(job) {
+                    record.progress.publish(*progress);
                 }
             }
         }
@@ -152,17 +163,13 @@ impl Core {
     /// Stores the accepted outcome of a task if it arrived inline with a ballot.
     pub(super) fn store_inline(&mut self, job: JobId, index: u64, accepted: Digest) {
         let is_removed = self.is_removed(job);
-        let Some(record) = self.jobs.get_mut(&job) else { return };
-        let Some(held) = record.inline.get_mut(&index) else { return };
-        let bytes = held.remove(&accepted);
-        if held.is_empty() {
-            record.inline.remove(&index);
-        }
+        let Some(record) = self.jobs.get_mut(job) else { return };
+        let bytes = record.inline.take(index, accepted);
         if is_removed {
             return;
         }
         let Some(bytes) = bytes.filter(|_| record.stored.insert(accepted)) else { return };
-        match self.outcomes.put(accepted, bytes.clone().into()) {
+        match self.stores.outcomes.put(accepted, bytes.clone().into()) {
             Ok(()) => {
                 self.driver.extra_data().outcomes.push(ShortOutcome { job, digest: accepted, bytes });
             }
@@ -178,11 +185,11 @@ impl Core {
     pub(super) fn store_fetched(&mut self, job: JobId, digest: Digest) {
         let is_removed = self.is_removed(job);
         let is_wanted = |record: &&mut JobRecord| !record.stored.contains(&digest) && !is_removed;
-        let Some(record) = self.jobs.get_mut(&job).filter(is_wanted) else {
-            return self.outcomes.remove(&digest, None);
+        let Some(record) = self.jobs.get_mut(job).filter(is_wanted) else {
+            return self.stores.outcomes.remove(&digest, None);
         };
         record.stored.insert(digest);
-        if let Some(bytes) = self.outcomes.ledger_bytes(&digest) {
+        if let Some(bytes) = self.stores.outcomes.ledger_bytes(&digest) {
             self.driver.extra_data().outcomes.push(ShortOutcome { job, digest, bytes: bytes.to_vec() });
         }
     }
@@ -190,8 +197,8 @@ impl Core {
     /// Frees the memory of the outcomes whose rows are now committed.
     fn outcomes_written(&mut self, batches: u64) {
         for (job, digest) in self.log.written_rows(batches) {
-            if self.jobs.get(&job).is_some_and(|record| record.stored.contains(&digest)) {
-                self.outcomes.mark_written(job, &digest);
+            if self.jobs.get(job).is_some_and(|record| record.stored.contains(&digest)) {
+                self.stores.outcomes.mark_written(job, &digest);
             }
         }
     }

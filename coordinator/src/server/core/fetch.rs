@@ -1,6 +1,6 @@
 //! Fetches and compares outcomes in background tasks, which report their results to the core as events.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use driver::Order;
 use job::{outcome::Outcome, plan::Plan};
@@ -14,19 +14,17 @@ use crate::server::outcomes::AcceptedOutcomes;
 impl Core {
     /// Fetches and stores the accepted outcome from a worker that voted for it.
     pub(super) fn fetch(&self, worker: NodeId, job: JobId, index: u64, digest: Digest) {
-        let definition = self.jobs.get(&job).and_then(|record| record.definition.as_ref());
-        let (Some(sender), Some(definition)) = (self.sender.upgrade(), definition) else { return };
-        let connection = self.connected.get(&worker).map(|peer| peer.connection.clone());
-        let outcomes = Arc::clone(&self.outcomes);
+        let definition = self.jobs.definition(job);
+        let (Some(background), Some(definition)) = (self.inbox.background(), definition) else { return };
+        let connection = self.connections.of_worker(worker);
+        let outcomes = Arc::clone(&self.stores.outcomes);
         let plan = Arc::clone(&definition.plan);
-        task::spawn(async move {
+        background.spawn(async move {
             let result = match connection {
                 Some(connection) => fetch_and_store(&connection, &outcomes, &plan, index, digest).await,
                 None => Err(WorkerFetchError::NotConnected),
             };
-            // The send fails only if the coordinator is stopping.
-            let _ =
-                sender.send(CoreEvent::Fetched { job, index, worker, result: result.map(|()| digest) }).await;
+            Some(CoreEvent::Fetched { job, index, worker, result: result.map(|()| digest) })
         });
     }
 
@@ -37,17 +35,14 @@ impl Core {
         let cast = self.driver.machine().job(replica.job).and_then(|job| job.tally(index));
         let dissenting =
             cast.and_then(|tally| tally.ballots().get(&worker)).map(|cast| cast.ballot.ballot().digest);
-        let (Some(record), Some(dissenting), Some(sender)) =
-            (self.jobs.get_mut(&replica.job), dissenting, self.sender.upgrade())
+        let (Some(record), Some(dissenting), Some(background)) =
+            (self.jobs.get_mut(replica.job), dissenting, self.inbox.background())
         else {
             return self.driver.order(worker, Order::Correct { replica, accepted });
         };
         // The dissenting bytes are needed only for this comparison.
-        let inline = record.inline.get_mut(&index).and_then(|outcomes| outcomes.remove(&dissenting));
-        if record.inline.get(&index).is_some_and(BTreeMap::is_empty) {
-            record.inline.remove(&index);
-        }
-        let connection = self.connected.get(&worker).map(|peer| peer.connection.clone());
+        let inline = record.inline.take(index, dissenting);
+        let connection = self.connections.of_worker(worker);
         let skip_comparison = self.driver.machine().state().job(replica.job).is_none_or(|job| {
             let differences = &job.notes.differences;
             differences.range((worker, 0)..=(worker, u64::MAX)).count() >= NOTES_MAX
@@ -59,8 +54,8 @@ impl Core {
             .as_ref()
             .filter(|_| !skip_comparison)
             .map(|definition| Arc::clone(&definition.plan));
-        let outcomes = Arc::clone(&self.outcomes);
-        task::spawn(async move {
+        let outcomes = Arc::clone(&self.stores.outcomes);
+        background.spawn(async move {
             let difference = if let Some(plan) = plan {
                 let other = match (inline, connection) {
                     (Some(bytes), _) => Some(bytes.into()),
@@ -78,8 +73,7 @@ impl Core {
             } else {
                 None
             };
-            // The send fails only if the coordinator is stopping.
-            let _ = sender.send(CoreEvent::Compared { worker, replica, accepted, difference }).await;
+            Some(CoreEvent::Compared { worker, replica, accepted, difference })
         });
     }
 }

@@ -46,11 +46,11 @@ impl Core {
             info!(client = %client.short(), %operator, "client enrolled");
             self.record(Record::ClientEnrolled { client, operator });
         }
-        self.clients.insert(session, connection);
+        self.connections.add_client(session, connection);
     }
 
     pub(super) fn client_statuses(&self) -> Vec<ClientStatus> {
-        queries::clients(self.state(), &self.clients.values().map(Connection::peer).collect())
+        queries::clients(self.state(), &self.connections.client_keys())
     }
 
     /// Revokes a key, and closes its connections once the revocation is committed.
@@ -59,9 +59,7 @@ impl Core {
             info!(%node, "key revoked");
             self.record(Record::Revoked { node });
         }
-        let worker = self.connected.get(&node).map(|peer| &peer.connection);
-        let clients = self.clients.values().filter(|connection| connection.peer() == node);
-        let connections: Vec<Connection> = worker.into_iter().chain(clients).cloned().collect();
+        let connections = self.connections.of_node(node);
         self.driver.when_durable(DeferredAction::Reply(Box::new(move || {
             for connection in connections {
                 connection.close(CloseCode::Refused, REVOKED);
@@ -73,7 +71,7 @@ impl Core {
 
     /// Removes workers from the list. If any of them is connected, removes none.
     pub(super) fn remove(&mut self, workers: Vec<NodeId>) -> Result<(), RequestRefusal> {
-        if let Some(present) = workers.iter().find(|worker| self.connected.contains_key(worker)) {
+        if let Some(present) = workers.iter().find(|worker| self.connections.worker(**worker).is_some()) {
             return Err(RequestRefusal::WorkerConnected { name: self.state().name_of(present) });
         }
         for worker in workers {

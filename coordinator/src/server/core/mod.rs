@@ -8,10 +8,14 @@
 
 mod agreed;
 mod auditing;
+mod clock;
+mod connections;
 mod durable;
 mod event;
 mod fetch;
+mod inbox;
 mod job_definition;
+mod jobs;
 mod members;
 mod notes;
 mod open_votes;
@@ -21,37 +25,40 @@ mod requests;
 mod retention;
 mod scheduling;
 mod stages;
+mod stores;
 mod submission;
 mod takeover;
 mod task_error;
 mod worker_log;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Duration};
 
 use driver::{Driver, DriverStep, Order};
+use ledger::LedgerError;
 use record::{
     ledger::{Enrolment, NoteTopic, Record},
     setting::ClusterSetting,
     state::State,
     verdict::Verdict,
 };
-use tokio::sync::{Notify, mpsc, watch};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
-use transport::{CloseCode, Connection};
 use vote::{Input, Machine, Output, Rejected};
 use wire::{
-    ballot::AuthenticBallot,
-    bundle::BundleItem,
-    digest::Digest,
-    identity::NodeId,
-    ids::JobId,
-    message::{CoordinatorMessage, Lease},
+    ballot::AuthenticBallot, bundle::BundleItem, digest::Digest, identity::NodeId, ids::JobId, message::Lease,
 };
+
+use self::{
+    clock::TermClock,
+    connections::{ConnectedWorker, NodeConnections},
+    durable::{DeferredAction, LedgerLog, RowChanges},
+    inbox::CoreInbox,
+    jobs::JobRecords,
+    retention::Retention,
+    stores::SharedStores,
+};
+use crate::server::admission::Admission;
 
 pub use event::{
     AdmittedJob, AdmittedWorker, CoreEvent, CoreRequest, EvidenceFetched, JobResult, Requester, Submission,
@@ -62,66 +69,24 @@ pub(crate) use job_definition::submission_of;
 pub use takeover::RestoreError;
 pub use task_error::{NextStageError, WorkerFetchError};
 
-use ledger::LedgerError;
-
-use crate::server::{
-    admission::Admission, long_tasks::LongTasks, outcomes::AcceptedOutcomes, witnesses::Witnesses,
-};
-use durable::{DeferredAction, LedgerLog, RowChanges};
-use retention::Retention;
-use submission::JobRecord;
-
-/// The maximum number of events that are handled before watchers are notified.
-const EVENTS_PER_ROUND: usize = 256;
-
 /// The timer's delay when no timeout is pending.
 const IDLE_TIMEOUT: Duration = Duration::from_hours(24);
 
-/// Owns the vote's state machine for one term.
+/// Owns the vote's state machine for one term. Each part keeps its own fields, and the other files of this module
+/// add one kind of event each.
 pub struct Core {
     driver: Driver<Machine, DeferredAction, Lease, RowChanges>,
     log: LedgerLog,
+    clock: TermClock,
+    inbox: CoreInbox,
     /// The enrolled and revoked keys, shared with the connection tasks.
     admission: Arc<Admission>,
-    outcomes: Arc<AcceptedOutcomes>,
-    witnesses: Arc<Witnesses>,
-    long_tasks: Arc<LongTasks>,
-    pieces: Arc<transport::blob::BlobCache>,
-    connected: BTreeMap<NodeId, ConnectedWorker>,
-    /// Client connections by session number.
-    clients: BTreeMap<u64, Connection>,
-    /// The jobs that the vote's state machine holds.
-    jobs: BTreeMap<JobId, JobRecord>,
-    /// The total task counts of abandoned jobs. The ledger's state knows only how many tasks were decided.
-    abandoned_task_counts: BTreeMap<JobId, u64>,
+    connections: NodeConnections,
+    jobs: JobRecords,
+    stores: SharedStores,
     retention: Retention,
-    values_changed: Arc<Notify>,
+    /// Wakes the clients that follow agreed values.
     agreed_changes: watch::Sender<()>,
-    /// The jobs that have a watcher, or that have new entries since their last progress update.
-    watched: BTreeSet<JobId>,
-    events: mpsc::Receiver<CoreEvent>,
-    /// Lets background tasks send their results to the core.
-    sender: mpsc::WeakSender<CoreEvent>,
-    started: Instant,
-    /// The Unix time of `started`, but never earlier than the ledger's last entry.
-    started_ms: u64,
-}
-
-/// A connected worker.
-struct ConnectedWorker {
-    /// The queue of outgoing messages. They are boxed because a channel allocates 32 slots and is usually
-    /// empty.
-    outbox: mpsc::Sender<Box<CoordinatorMessage>>,
-    connection: Connection,
-    session: u64,
-    /// The number of messages on this connection that the vote rejected.
-    rejected: u32,
-    /// The number of ballot bundles received.
-    bundles: u64,
-    /// The memory for tasks that the worker reported.
-    memory_bytes: Option<u64>,
-    /// Whether the worker announced that it is shutting down.
-    is_leaving: bool,
 }
 
 impl Core {
@@ -130,8 +95,8 @@ impl Core {
     /// # Errors
     /// Fails if entries cannot be committed. No uncommitted entry has been reported to a worker or client.
     pub async fn run(mut self, stop: CancellationToken) -> Result<(), Arc<LedgerError>> {
-        let mut batch = Vec::with_capacity(EVENTS_PER_ROUND);
-        let mut progress = self.log.writer.progress();
+        let mut batch = Vec::new();
+        let mut progress = self.log.progress();
         let mut timer = std::pin::pin!(tokio::time::sleep(IDLE_TIMEOUT));
         loop {
             if let Some(violation) = self.driver.machine().violation() {
@@ -148,8 +113,8 @@ impl Core {
                     let progress = progress.borrow_and_update().clone();
                     self.on_committed(&progress)?;
                 }
-                count = self.events.recv_many(&mut batch, EVENTS_PER_ROUND), if self.driver.has_capacity() => {
-                    if count == 0 {
+                is_open = self.inbox.receive(&mut batch), if self.driver.has_capacity() => {
+                    if !is_open {
                         break;
                     }
                     for event in batch.drain(..) {
@@ -159,7 +124,7 @@ impl Core {
                 }
                 () = &mut timer => {
                     timer.as_mut().reset(tokio::time::Instant::now() + IDLE_TIMEOUT);
-                    self.driver.handle_timeout(self.now_ms());
+                    self.driver.handle_timeout(self.clock.now_ms());
                     self.run_steps();
                 }
             }
@@ -179,22 +144,12 @@ impl Core {
 
     /// Returns the deadline of the next timeout.
     fn next_deadline(&self) -> Option<tokio::time::Instant> {
-        self.driver.next_timeout_ms().map(|at_ms| self.instant(at_ms))
-    }
-
-    fn now_ms(&self) -> u64 {
-        let elapsed_ms = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-        self.started_ms.saturating_add(elapsed_ms)
-    }
-
-    fn instant(&self, at_ms: u64) -> tokio::time::Instant {
-        let after_ms = at_ms.saturating_sub(self.started_ms);
-        tokio::time::Instant::from_std(self.started) + Duration::from_millis(after_ms)
+        self.driver.next_timeout_ms().map(|at_ms| self.clock.instant(at_ms))
     }
 
     /// Passes an input to the vote's state machine and executes the outputs.
     fn apply_input(&mut self, input: Input) -> Result<(), Rejected> {
-        let now_ms = self.now_ms();
+        let now_ms = self.clock.now_ms();
         let result = self.driver.handle(input, now_ms);
         self.run_steps();
         result
@@ -204,8 +159,7 @@ impl Core {
         match event {
             CoreEvent::WorkerConnected(worker) => self.on_worker_connected(worker),
             CoreEvent::WorkerDisconnected { worker, session } => {
-                if self.connected.get(&worker).is_some_and(|peer| peer.session == session) {
-                    self.connected.remove(&worker);
+                if self.connections.remove_worker(worker, session) {
                     info!(worker = %worker.short(), "worker left");
                     self.apply_or_log(Input::WorkerLost { worker });
                 }
@@ -213,9 +167,7 @@ impl Core {
             CoreEvent::ClientConnected { operator, connection, session } => {
                 self.on_client_connected(operator, connection, session);
             }
-            CoreEvent::ClientDisconnected { session } => {
-                self.clients.remove(&session);
-            }
+            CoreEvent::ClientDisconnected { session } => self.connections.remove_client(session),
             CoreEvent::FromWorker { worker, report } => self.on_worker_report(worker, report),
             CoreEvent::Fetched { job, index, worker, result } => self.on_fetched(job, index, worker, result),
             CoreEvent::EvidenceFetched(fetched) => self.on_evidence_fetched(fetched),
@@ -275,19 +227,8 @@ impl Core {
         if members.workers.get(&worker) != Some(&enrolment) || members.unlisted.contains(&worker) {
             self.record(Record::Enrolled(enrolment));
         }
-        let memory_bytes = introduction.memory_bytes;
-        let peer = ConnectedWorker {
-            outbox,
-            connection,
-            session,
-            rejected: 0,
-            bundles: 0,
-            memory_bytes,
-            is_leaving: false,
-        };
-        if let Some(previous) = self.connected.insert(worker, peer) {
-            previous.connection.close(CloseCode::Finished, "the same worker has connected again");
-        }
+        let peer = ConnectedWorker::new(outbox, connection, session, introduction.memory_bytes);
+        self.connections.add_worker(worker, peer);
         self.apply_setting(&ClusterSetting::Drained(worker));
         self.apply_or_log(Input::WorkerJoined {
             worker,
@@ -302,8 +243,8 @@ impl Core {
     fn on_worker_report(&mut self, worker: NodeId, report: ValidatedMessage) {
         let received = match report {
             ValidatedMessage::Cast(received) => {
-                if let Some(peer) = self.connected.get_mut(&worker) {
-                    peer.bundles += 1;
+                if let Some(peer) = self.connections.worker_mut(worker) {
+                    peer.count_bundle();
                 }
                 return received.into_iter().for_each(|received| self.on_ballot(worker, received));
             }
@@ -346,16 +287,16 @@ impl Core {
         let replica = ballot.ballot().replica;
         let digest = ballot.ballot().digest;
         let input = Input::BallotCast { ballot, outcome_held: outcome.is_some(), compute_us };
-        let now_ms = self.now_ms();
+        let now_ms = self.clock.now_ms();
         if let Err(rejected) = self.driver.handle(input, now_ms) {
             return self.count_if_rejected(worker, Err(rejected));
         }
         let tally = self.driver.machine().job(replica.job).and_then(|job| job.tally(replica.index));
-        if let (Some(bytes), Some(tally), Some(record)) = (outcome, tally, self.jobs.get_mut(&replica.job)) {
+        if let (Some(bytes), Some(tally), Some(record)) = (outcome, tally, self.jobs.get_mut(replica.job)) {
             let counted = tally.ballots().get(&worker).map(|cast| cast.ballot.ballot().digest);
             // Skip an outcome that is already stored for an earlier ballot or another task.
             if counted == Some(digest) && !record.stored.contains(&digest) {
-                record.inline.entry(replica.index).or_default().insert(digest, bytes);
+                record.inline.insert(replica.index, digest, bytes);
             }
             if tally.decision().is_some_and(|decision| decision.accepted == digest) {
                 self.store_inline(replica.job, replica.index, digest);
@@ -412,13 +353,11 @@ impl Core {
             Output::JobOver { job, state } => {
                 info!(%job, ?state, "job over");
                 self.deliver_result(job);
-                if let Some(record) = self.jobs.get_mut(&job) {
+                let definition = self.jobs.get_mut(job).and_then(|record| {
                     record.inline.clear();
-                    if let Some(definition) = record.definition.take() {
-                        definition.plan.pieces().iter().for_each(|piece| self.pieces.store().release(piece));
-                    }
-                }
-                self.long_tasks.release_all(job);
+                    record.definition.take()
+                });
+                self.stores.release_job(job, definition.as_ref().map(|definition| &*definition.plan));
                 self.drop_old_jobs();
             }
         }
@@ -426,7 +365,7 @@ impl Core {
 
     fn announce(&mut self, job: JobId, index: u64, verdict: &Verdict) {
         debug!(%job, index, ?verdict, "decided");
-        self.long_tasks.release(job, index);
+        self.stores.long_tasks.release(job, index);
         self.drop_witnesses(job, index);
     }
 
@@ -434,19 +373,13 @@ impl Core {
     /// committed progress even while the disk is stalled.
     fn notify_watchers(&mut self) {
         let mut updates = Vec::new();
-        let mut watched = std::mem::take(&mut self.watched);
-        watched.retain(|job| {
-            let progress = self.progress(*job);
-            let Some(record) = self.jobs.get_mut(job) else { return false };
-            if let Some(progress) = progress
-                && record.progress_queued.as_ref() != Some(&progress)
+        for job in self.jobs.take_watched() {
+            if let Some(progress) = self.progress(job)
+                && self.jobs.get_mut(job).is_some_and(|record| record.progress.queue(&progress))
             {
-                record.progress_queued = Some(progress.clone());
-                updates.push((*job, progress));
+                updates.push((job, progress));
             }
-            record.progress.receiver_count() > 0
-        });
-        self.watched = watched;
+        }
         for (job, progress) in updates {
             let is_over = progress.state.is_over();
             let action = DeferredAction::Progress(job, Box::new(progress));

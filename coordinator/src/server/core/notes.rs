@@ -53,7 +53,7 @@ impl Core {
             .is_some_and(|tally| tally.decision().is_none() && tally.terms().needs.iter().any(runs_programs))
             && self.leased_formula(worker, &replica).is_some()
             && self.is_among_first_failures(replica.job, replica.index, run)
-            && let Some(job) = self.jobs.get_mut(&replica.job)
+            && let Some(job) = self.jobs.get_mut(replica.job)
         {
             let held = job.stderr.entry(replica.index).or_default().entry(worker).or_default();
             if held.len() < REFUSED_RUNS_NAMED_MAX {
@@ -65,7 +65,7 @@ impl Core {
     /// Records the standard error that a worker of the majority sent for a decided task.
     pub(super) fn note_stderr(&mut self, decided: &Decided) {
         let Decided { job, index, .. } = *decided;
-        let Some(mut held) = self.jobs.get_mut(&job).and_then(|job| job.stderr.remove(&index)) else {
+        let Some(mut held) = self.jobs.get_mut(job).and_then(|job| job.stderr.remove(&index)) else {
             return;
         };
         let ballots = decided.ballots.iter().map(|counted| &counted.ballot.ballot);
@@ -77,7 +77,7 @@ impl Core {
             // Only queue the note, because the verdict must reach the log first.
             self.driver.record(
                 Record::Noted { job, index, worker, topic: NoteTopic::Stderr(run), text },
-                self.now_ms(),
+                self.clock.now_ms(),
             );
         }
     }

@@ -12,7 +12,7 @@ use super::Core;
 impl Core {
     /// Returns the first few open votes of a job, disputed ones first. A job that is not running has none.
     pub(super) fn open_votes(&self, id: JobId) -> Vec<OpenVote> {
-        let definition = self.jobs.get(&id).and_then(|record| record.definition.as_ref());
+        let definition = self.jobs.definition(id);
         let (Some(job), Some(definition)) = (self.driver.machine().job(id), definition) else {
             return Vec::new();
         };

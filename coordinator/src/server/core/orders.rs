@@ -1,10 +1,9 @@
 //! Sends leases, cancellations and corrections to workers, packed into as few frames as possible.
 
-use std::{collections::BTreeMap, mem};
+use std::mem;
 
 use driver::{Order, Orders, Peers};
 use job::plan::Plan;
-use tokio::sync::mpsc::error::TrySendError;
 use tracing::warn;
 use transport::CloseCode;
 use wire::{
@@ -14,25 +13,16 @@ use wire::{
     message::{CoordinatorMessage, Lease},
 };
 
-use super::{ConnectedWorker, Core};
+use super::{Core, connections::NodeConnections};
 
-struct Connected<'c>(&'c BTreeMap<NodeId, ConnectedWorker>);
-
-impl Peers<Lease> for Connected<'_> {
+impl Peers<Lease> for NodeConnections {
     /// A full queue means that the worker has stopped reading. Its connection is closed, and its leases go to
     /// other workers.
     fn send(&mut self, worker: NodeId, orders: Orders<Lease>) {
-        let Some(peer) = self.0.get(&worker) else { return };
-        for message in frames(orders) {
-            match peer.outbox.try_send(Box::new(message)) {
-                // The connection's reader reports a closed connection.
-                Ok(()) | Err(TrySendError::Closed(_)) => {}
-                Err(TrySendError::Full(_)) => {
-                    warn!(worker = %worker.short(), "a worker does not read its messages; dropping its connection");
-                    peer.connection.close(CloseCode::Full, "the worker does not read its messages");
-                    return;
-                }
-            }
+        let Some(peer) = self.worker(worker) else { return };
+        if !frames(orders).into_iter().all(|message| peer.try_send(message)) {
+            warn!(worker = %worker.short(), "a worker does not read its messages; dropping its connection");
+            peer.close(CloseCode::Full, "the worker does not read its messages");
         }
     }
 }
@@ -40,21 +30,21 @@ impl Peers<Lease> for Connected<'_> {
 impl Core {
     /// Queues the orders that are due on the workers' connections.
     pub(super) fn send_orders(&mut self) {
-        let now_ms = self.now_ms();
-        while self.driver.send_next(&mut Connected(&self.connected), now_ms) {}
+        let now_ms = self.clock.now_ms();
+        while self.driver.send_next(&mut self.connections, now_ms) {}
     }
 
     pub(super) fn lease(&mut self, worker: NodeId, mut lease: Lease) {
         let replica = lease.replica;
-        let Some(record) = self.jobs.get(&replica.job) else { return };
-        if !self.long_tasks.holds(replica.job, replica.index) {
+        let Some(record) = self.jobs.get(replica.job) else { return };
+        if !self.stores.long_tasks.holds(replica.job, replica.index) {
             let planned =
                 record.definition.as_ref().and_then(|definition| self.task_bytes(&definition.plan, replica));
             let Some(bytes) = planned else { return };
             if bytes.len() <= INLINE_TASK_BYTES_MAX {
                 lease.task = Some(bytes);
             } else {
-                self.long_tasks.hold(replica.job, replica.index, replica.task, bytes);
+                self.stores.long_tasks.hold(replica.job, replica.index, replica.task, bytes);
             }
         }
         self.driver.order(worker, Order::Lease(lease));

@@ -26,9 +26,9 @@ impl CoreRequest {
 impl Core {
     /// Looks a job up once the entries so far are committed, because one of them may have retired it.
     pub(super) fn look_up(&mut self, job: JobId, request: CoreRequest) {
-        let ledger = self.log.writer.reader().clone();
+        let ledger = self.log.reader().clone();
         let entries = self.state().size();
-        let Some(sender) = self.sender.upgrade() else { return };
+        let Some(background) = self.inbox.background() else { return };
         let find = move || match ledger.past_job(job) {
             Ok(Some(past)) => {
                 let progress = queries::past_progress(&ledger, &past);
@@ -41,17 +41,15 @@ impl Core {
             }
         };
         let lookup = async move {
-            let Ok(found) = task::spawn_blocking(find).await else { return };
-            // The send fails only if the coordinator is stopping.
-            let _ =
-                sender.send(CoreEvent::LookedUp(Box::new(LookedUp { job, request, found, entries }))).await;
+            let found = task::spawn_blocking(find).await.ok()?;
+            Some(CoreEvent::LookedUp(Box::new(LookedUp { job, request, found, entries })))
         };
-        self.driver.when_durable(DeferredAction::Reply(Box::new(move || drop(task::spawn(lookup)))));
+        self.driver.when_durable(DeferredAction::Reply(Box::new(move || background.spawn(lookup))));
     }
 
     pub(super) fn on_looked_up(&mut self, LookedUp { job, request, found, entries }: LookedUp) {
         let is_removal = matches!(request, CoreRequest::Forget { .. } | CoreRequest::Evict { .. });
-        if is_removal && entries < self.retention.removals_end {
+        if is_removal && self.retention.has_removed_after(entries) {
             // The value may have been removed during the lookup.
             return self.look_up(job, request);
         }

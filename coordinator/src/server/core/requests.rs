@@ -33,10 +33,10 @@ impl Core {
                 if let Some(progress) = self.progress(job) {
                     self.driver.when_durable(DeferredAction::Progress(job, Box::new(progress)));
                 }
-                let receiver = match self.jobs.get(&job) {
-                    Some(record) => {
-                        self.watched.insert(job);
-                        Some(record.progress.subscribe())
+                let receiver = match self.jobs.get(job).map(|record| record.progress.subscribe()) {
+                    Some(receiver) => {
+                        self.jobs.watch(job);
+                        Some(receiver)
                     }
                     // The job is finished, so its progress will not change.
                     None => self.progress(job).map(|progress| watch::channel(progress).1),
@@ -56,14 +56,15 @@ impl Core {
             CoreRequest::OldestQuestion(reply) => {
                 let open =
                     self.driver.machine().jobs().find(|(_, job)| job.is_question() && !job.has_result());
-                let _ = reply.send(open.map(|(_, job)| self.now_ms().saturating_sub(job.submitted_ms())));
+                let _ =
+                    reply.send(open.map(|(_, job)| self.clock.now_ms().saturating_sub(job.submitted_ms())));
             }
             CoreRequest::Workers(reply) => {
                 let workers = self.workers();
                 self.reply(reply, workers);
             }
             CoreRequest::Running { job, reply } => {
-                let definition = self.jobs.get(&job).and_then(|record| record.definition.clone());
+                let definition = self.jobs.definition(job).cloned();
                 let running = definition.and_then(|definition| {
                     Some(Box::new(JobResult {
                         definition,
@@ -92,7 +93,7 @@ impl Core {
                 self.reply(reply, certificate);
             }
             CoreRequest::Connection { worker, reply } => {
-                let connection = self.connected.get(&worker).map(|peer| peer.connection.clone());
+                let connection = self.connections.of_worker(worker);
                 // The requester may have disconnected.
                 let _ = reply.send(connection);
             }
@@ -153,7 +154,7 @@ impl Core {
 
     /// Returns whether the job's end has been published to its watchers, which implies that it is committed.
     fn is_end_published(&self, job: JobId) -> bool {
-        self.jobs.get(&job).is_none_or(|record| record.progress.borrow().state.is_over())
+        self.jobs.get(job).is_none_or(|record| record.progress.committed().state.is_over())
     }
 
     /// Stops a job at the request of its submitter, or of the operator if `by` is `None`.
@@ -177,11 +178,11 @@ impl Core {
     }
 
     fn status(&self) -> Vec<JobStatus> {
-        queries::jobs(self.state(), self.now_ms(), |id, _| {
+        queries::jobs(self.state(), self.clock.now_ms(), |id, _| {
             let now = self.progress(id)?;
-            let Some(record) = self.jobs.get(&id) else { return Some(now) };
+            let Some(record) = self.jobs.get(id) else { return Some(now) };
             // Report only committed counts, and omit a job whose submission is not committed.
-            let committed = record.progress.borrow().clone();
+            let committed = record.progress.committed().clone();
             let JobProgress { waiting, permille, paused, .. } = now;
             (committed != JobProgress::starting()).then_some(JobProgress {
                 waiting,
@@ -194,20 +195,15 @@ impl Core {
 
     fn workers(&self) -> Vec<WorkerStatus> {
         let status = |(worker, record): (NodeId, vote::WorkerRecord)| {
-            let peer = self.connected.get(&worker);
-            let traffic = peer.map(|peer| peer.connection.traffic()).unwrap_or_default();
-            Some(WorkerStatus {
-                memory_bytes: peer.and_then(|peer| peer.memory_bytes),
+            let status = WorkerStatus {
                 connected: record.connected,
                 liveness: record.liveness,
                 draining: record.draining,
                 leases: record.leases,
                 ballots: record.ballots,
-                bundles: peer.map_or(0, |peer| peer.bundles),
-                sent_bytes: traffic.sent_bytes,
-                received_bytes: traffic.received_bytes,
                 ..queries::worker(self.state(), worker)?
-            })
+            };
+            Some(self.connections.complete_status(worker, status))
         };
         self.driver.machine().workers().filter_map(status).collect()
     }

@@ -3,11 +3,12 @@
 //! The job's ballots remain.
 
 use std::{
-    collections::{HashSet, VecDeque},
+    collections::{BTreeMap, HashSet, VecDeque},
     sync::Arc,
 };
 
 use record::{ledger::Record, state::JobFacts};
+use tokio::sync::Notify;
 use tracing::info;
 use wire::{identity::NodeId, ids::JobId, status::JobState};
 
@@ -18,16 +19,43 @@ use crate::server::{queries, refusal::RequestRefusal};
 const RETIRED_IDS_MAX: usize = 64 * 1024;
 
 /// What the leader has done to finished jobs, and the ledger's database may not show yet.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Retention {
     /// The jobs that retired last, the oldest first.
     retired_order: VecDeque<JobId>,
     retired: HashSet<JobId>,
     /// The number of entries up to the last removal of a value.
-    pub(super) removals_end: u64,
+    removals_end: u64,
+    /// The total task counts of abandoned jobs. The ledger's state knows only how many tasks were decided.
+    abandoned_task_counts: BTreeMap<JobId, u64>,
+    /// Wakes the eviction.
+    values_changed: Arc<Notify>,
 }
 
 impl Retention {
+    pub(super) fn new(values_changed: Arc<Notify>) -> Self {
+        Self {
+            retired_order: VecDeque::new(),
+            retired: HashSet::new(),
+            removals_end: 0,
+            abandoned_task_counts: BTreeMap::new(),
+            values_changed,
+        }
+    }
+
+    /// Returns whether an entry after the first `entries` has removed a value.
+    pub(super) fn has_removed_after(&self, entries: u64) -> bool {
+        entries < self.removals_end
+    }
+
+    pub(super) fn note_abandoned(&mut self, job: JobId, task_count: u64) {
+        self.abandoned_task_counts.insert(job, task_count);
+    }
+
+    pub(super) fn abandoned_task_count(&self, job: JobId) -> Option<u64> {
+        self.abandoned_task_counts.get(&job).copied()
+    }
+
     pub(super) fn has_just_retired(&self, job: JobId) -> bool {
         self.retired.contains(&job)
     }
@@ -61,9 +89,9 @@ impl Core {
     pub(super) fn retain_value(&mut self, id: JobId) {
         let Some(job) = self.driver.machine().job(id) else { return };
         if job.state() == JobState::Abandoned {
-            self.abandoned_task_counts.insert(id, job.task_count());
+            self.retention.note_abandoned(id, job.task_count());
             if !job.is_question() {
-                self.log.writer.reader().note_task_count(id, job.task_count());
+                self.log.reader().note_task_count(id, job.task_count());
             }
         }
         if !job.is_question() {
@@ -73,32 +101,32 @@ impl Core {
 
     /// Wakes the eviction once the entries so far are committed.
     pub(super) fn evict_if_full(&mut self) {
-        let values_changed = Arc::clone(&self.values_changed);
+        let values_changed = Arc::clone(&self.retention.values_changed);
         self.driver.when_durable_lazily(DeferredAction::Reply(Box::new(move || values_changed.notify_one())));
     }
 
     /// Frees the memory of finished jobs that the vote's state machine has dropped. Also deletes the value of
     /// a question from the disk.
     pub(super) fn drop_old_jobs(&mut self) {
-        let count = self.jobs.len().saturating_sub(self.driver.machine().jobs_known());
-        let is_gone = |job: &&JobId| self.driver.machine().job(**job).is_none();
-        for id in self.jobs.keys().filter(is_gone).take(count).copied().collect::<Vec<_>>() {
-            let Some(record) = self.jobs.remove(&id) else { continue };
+        let count = self.jobs.ids().len().saturating_sub(self.driver.machine().jobs_known());
+        let is_gone = |job: &JobId| self.driver.machine().job(*job).is_none();
+        for id in self.jobs.ids().filter(is_gone).take(count).collect::<Vec<_>>() {
+            let Some(record) = self.jobs.remove(id) else { continue };
             for (outcome, prover) in record.witnesses.into_values().flatten() {
-                self.witnesses.remove(outcome, prover);
+                self.stores.witnesses.remove(outcome, prover);
             }
             if self.state().job(id).is_none() {
-                self.abandoned_task_counts.remove(&id);
+                self.retention.abandoned_task_counts.remove(&id);
             }
             if record.is_question {
                 self.driver.extra_data().forget.push(id);
             } else {
                 self.retention.note_retired(id);
             }
-            let long = self.outcomes.retain_only_long(id, record.stored);
+            let long = self.stores.outcomes.retain_only_long(id, record.stored);
             if !long.is_empty() {
                 // Until its verdict is committed, only the reference protects a file.
-                let outcomes = Arc::clone(&self.outcomes);
+                let outcomes = Arc::clone(&self.stores.outcomes);
                 let release = move || long.iter().for_each(|digest| outcomes.remove(digest, None));
                 self.driver.when_durable_lazily(DeferredAction::Reply(Box::new(release)));
             }
@@ -116,9 +144,9 @@ impl Core {
 
     /// Releases a job's outcomes after their removal is committed.
     pub(super) fn on_removal_committed(&mut self, job: JobId) {
-        let digests = self.jobs.get_mut(&job).map(|record| std::mem::take(&mut record.stored));
+        let digests = self.jobs.get_mut(job).map(|record| std::mem::take(&mut record.stored));
         for digest in digests.unwrap_or_default() {
-            self.outcomes.remove(&digest, Some(job));
+            self.stores.outcomes.remove(&digest, Some(job));
         }
     }
 }

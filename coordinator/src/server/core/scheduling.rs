@@ -12,7 +12,7 @@ use wire::{
     status::{JobProgress, format_estimate},
 };
 
-use super::Core;
+use super::{Core, connections::ConnectedWorker};
 use crate::server::queries;
 
 fn id_of(name: &[u8]) -> [u8; 16] {
@@ -40,11 +40,11 @@ impl Core {
                 Input::ShareSet { account: id_of(name.as_bytes()), share: queries::share(self.state(), name) }
             }
             ClusterSetting::Paused(job) => {
-                self.watched.insert(job);
+                self.jobs.watch(job);
                 Input::JobPaused { job, paused: is_on }
             }
             ClusterSetting::Drained(worker) => {
-                let is_leaving = self.connected.get(&worker).is_some_and(|peer| peer.is_leaving);
+                let is_leaving = self.connections.worker(worker).is_some_and(ConnectedWorker::is_leaving);
                 Input::WorkerDraining { worker, draining: is_on || is_leaving }
             }
         };
@@ -62,8 +62,8 @@ impl Core {
 
     /// Drains a worker that announced its shutdown.
     pub(super) fn on_worker_leaving(&mut self, worker: NodeId) {
-        if let Some(peer) = self.connected.get_mut(&worker) {
-            peer.is_leaving = true;
+        if let Some(peer) = self.connections.worker_mut(worker) {
+            peer.note_leaving();
         }
         self.apply_setting(&ClusterSetting::Drained(worker));
     }
@@ -83,12 +83,12 @@ impl Core {
     pub(super) fn progress(&self, id: JobId) -> Option<JobProgress> {
         let machine = self.driver.machine();
         let facts = self.state().job(id)?;
-        if let Some(tasks) = facts.task_count().or_else(|| self.abandoned_task_counts.get(&id).copied()) {
+        if let Some(tasks) = facts.task_count().or_else(|| self.retention.abandoned_task_count(id)) {
             return Some(facts.progress(tasks));
         }
         let mut progress = machine.progress(id)?;
         if progress.waiting.is_none()
-            && let Some(Busy { job, workers, left_ms }) = machine.busy_with(id, self.now_ms())
+            && let Some(Busy { job, workers, left_ms }) = machine.busy_with(id, self.clock.now_ms())
             && let Some(busy) = self.state().job(job)
         {
             let subject = if workers == 1 { "worker is" } else { "workers are" };

@@ -13,25 +13,24 @@ use crate::server::outcomes::AcceptedOutcomes;
 
 impl Core {
     pub(super) fn plan_stage(&self, job: JobId) {
-        let definition = self.jobs.get(&job).and_then(|record| record.definition.as_ref());
-        let (Some(sender), Some(definition), Some(voted)) =
-            (self.sender.upgrade(), definition, self.driver.machine().job(job))
+        let definition = self.jobs.definition(job);
+        let (Some(background), Some(definition), Some(voted)) =
+            (self.inbox.background(), definition, self.driver.machine().job(job))
         else {
             return;
         };
         let plan = Plan::clone(&definition.plan);
         let accepted: Vec<_> = (0..plan.tasks()).map(|index| voted.accepted_input(index)).collect();
-        let outcomes = Arc::clone(&self.outcomes);
-        task::spawn(async move {
+        let outcomes = Arc::clone(&self.stores.outcomes);
+        background.spawn(async move {
             let derived = task::spawn_blocking(move || grown(job, plan, &accepted, &outcomes)).await;
             let plan = derived.map_err(NextStageError::from).flatten();
-            // The send fails only if the coordinator is stopping.
-            let _ = sender.send(CoreEvent::StagePlanned { job, plan }).await;
+            Some(CoreEvent::StagePlanned { job, plan })
         });
     }
 
     pub(super) fn on_stage_planned(&mut self, job: JobId, plan: Result<Option<Arc<Plan>>, NextStageError>) {
-        let definition = self.jobs.get_mut(&job).and_then(|record| record.definition.as_mut());
+        let definition = self.jobs.get_mut(job).and_then(|record| record.definition.as_mut());
         // The job may have been abandoned meanwhile.
         let voted = self.driver.machine().job(job).filter(|voted| !voted.has_result());
         let (Some(definition), Some(voted)) = (definition, voted) else { return };

@@ -1,49 +1,24 @@
-//! Admits submitted jobs, and defines the per-job data that the core holds outside the vote's state machine.
+//! Admits submitted jobs, and hands their results to the submitters.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use client::report::SHORT_TASKS_MAX;
-use record::ledger::Entry;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::oneshot;
 use tracing::info;
 use vote::Input;
 use wire::{
-    digest::Digest,
-    identity::NodeId,
     ids::JobId,
     limits::{JOB_FILES_HELD_BYTES, JOBS_OPEN, PIECES_OPEN},
-    status::JobProgress,
 };
 
 use super::{
     Core, DeferredAction, JobResult, Submission,
     event::{AdmittedJob, SubmitResult},
     job_definition::{JobDefinition, PlannedTasks},
+    jobs::JobRecord,
     scheduling::submitter,
 };
 use crate::server::{queries::operator_of, refusal::RequestRefusal};
-
-/// The core's data for one job.
-pub(super) struct JobRecord {
-    /// The job's text and plan. `None` once the job is finished.
-    pub(super) definition: Option<JobDefinition>,
-    pub(super) progress: watch::Sender<JobProgress>,
-    /// The last progress that was published or is waiting for its commit.
-    pub(super) progress_queued: Option<JobProgress>,
-    /// The inline outcomes from ballots on unsettled tasks, by task index.
-    pub(super) inline: BTreeMap<u64, BTreeMap<Digest, Vec<u8>>>,
-    /// The standard error of failed runs in undecided tasks, by task, worker and run.
-    pub(super) stderr: BTreeMap<u64, BTreeMap<NodeId, BTreeMap<u32, String>>>,
-    /// The digests of the stored outcomes, both accepted and audited ones.
-    pub(super) stored: BTreeSet<Digest>,
-    pub(super) is_question: bool,
-    /// The outcome digest and prover of each fetched witness, by task index.
-    pub(super) witnesses: BTreeMap<u64, Vec<(Digest, NodeId)>>,
-    /// The entries of a small job up to its end, cached so that its result needs no disk read.
-    pub(super) entries: Option<Vec<Entry>>,
-    /// Receives the result as soon as the job is finished.
-    pub(super) result_sender: Option<oneshot::Sender<Box<JobResult>>>,
-}
 
 impl Core {
     pub(super) fn submit(
@@ -72,10 +47,9 @@ impl Core {
             record.result_sender = Some(result_sender);
         }
         self.jobs.insert(job, record);
-        self.watched.insert(job);
         if let Err(rejected) = self.apply_input(Input::JobSubmitted { submitted: Box::new(submitted), tasks })
         {
-            self.jobs.remove(&job);
+            self.jobs.remove(job);
             return Err(rejected.into());
         }
         // The end of the job releases the pieces. The end of this process must not.
@@ -92,7 +66,7 @@ impl Core {
     /// Checks that the open jobs stay within their limits with one more. The clients of one operator count together.
     fn check_room(&self, submission: &Submission) -> Result<(), RequestRefusal> {
         let operator = operator_of(self.state(), submission.submitted.submitter);
-        let all = || self.jobs.values().filter_map(|record| record.definition.as_ref());
+        let all = || self.jobs.definitions();
         let own = || all().filter(|job| operator_of(self.state(), job.submitted.submitter) == operator);
 
         let open = self.driver.machine().open_jobs();
@@ -133,29 +107,12 @@ impl Core {
     /// Passes the result of a finished job to the submitter's connection task, which sends it once the end is
     /// committed.
     pub(super) fn deliver_result(&mut self, job: JobId) {
-        let Some(record) = self.jobs.get_mut(&job) else { return };
+        let Some(record) = self.jobs.get_mut(job) else { return };
         let entries = record.entries.take();
         let Some(result_sender) = record.result_sender.take() else { return };
         if let (Some(definition), Some(context)) = (record.definition.clone(), self.report_context(job)) {
             // The submitter may have disconnected.
             let _ = result_sender.send(Box::new(JobResult { definition, context, entries }));
-        }
-    }
-}
-
-impl JobRecord {
-    pub(super) fn new(definition: Option<JobDefinition>, is_question: bool) -> Self {
-        Self {
-            definition,
-            progress: watch::Sender::new(JobProgress::starting()),
-            progress_queued: None,
-            inline: BTreeMap::new(),
-            stderr: BTreeMap::new(),
-            stored: BTreeSet::new(),
-            is_question,
-            witnesses: BTreeMap::new(),
-            entries: None,
-            result_sender: None,
         }
     }
 }

@@ -4,12 +4,11 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
-    time::Instant,
 };
 
 use driver::Driver;
-use ledger::{Applied, Committer, JobRows, LedgerError, LedgerReader, ShortOutcome, unix_now_ms};
-use record::{ledger::may_follow, state::JobVotes};
+use ledger::{Applied, Committer, JobRows, LedgerError, LedgerReader, ShortOutcome};
+use record::state::JobVotes;
 use tokio::sync::mpsc;
 use tracing::info;
 use vote::{Machine, Takeover, TakeoverError, Tasks};
@@ -17,11 +16,15 @@ use wire::ids::JobId;
 
 use super::{
     Core, CoreEvent,
+    clock::TermClock,
+    connections::NodeConnections,
     durable::LedgerLog,
+    inbox::CoreInbox,
     job_definition::{JobDefinition, PlannedTasks},
+    jobs::{JobRecord, JobRecords},
     retention::Retention,
     scheduling::submitter,
-    submission::JobRecord,
+    stores::SharedStores,
 };
 use crate::server::{ServerContext, ServerOptions, outcomes::AcceptedOutcomes};
 
@@ -48,38 +51,24 @@ impl Core {
     ) -> Result<Self, RestoreError> {
         let applied = shared.ledger.applied()?;
         let rows = shared.ledger.job_rows()?;
-        let last_ms = shared.ledger.head()?.head.at_ms;
-        let now_ms = unix_now_ms();
+        let last_entry_ms = shared.ledger.head()?.head.at_ms;
         shared.admission.set_members((**applied.state.members()).clone());
         let mut core = Self {
             driver: Driver::new(Machine::new(options.vote, seed)),
             log: LedgerLog::new(log),
+            clock: TermClock::start(last_entry_ms),
+            inbox: CoreInbox::new(events, &shared.events),
             admission: Arc::clone(&shared.admission),
-            outcomes: Arc::clone(&shared.outcomes),
-            witnesses: Arc::clone(&shared.witnesses),
-            long_tasks: Arc::clone(&shared.long_tasks),
-            pieces: Arc::clone(&shared.pieces),
-            connected: BTreeMap::new(),
-            clients: BTreeMap::new(),
-            jobs: BTreeMap::new(),
-            abandoned_task_counts: BTreeMap::new(),
-            retention: Retention::default(),
-            values_changed: Arc::clone(&shared.values_changed),
+            connections: NodeConnections::default(),
+            jobs: JobRecords::default(),
+            stores: SharedStores::of(shared),
+            retention: Retention::new(Arc::clone(&shared.values_changed)),
             agreed_changes: shared.agreed.clone(),
-            watched: BTreeSet::new(),
-            events,
-            sender: shared.events.downgrade(),
-            started: Instant::now(),
-            started_ms: if may_follow(last_ms, now_ms) { now_ms } else { last_ms },
         };
         let takeover = core.read_jobs(applied, &shared.ledger, &rows)?;
-        core.driver.take_over(takeover, core.now_ms());
-        for record in core.jobs.values() {
-            let pieces = record.definition.as_ref().map_or(&[][..], |definition| definition.plan.pieces());
-            shared.pieces.hold(pieces).keep();
-            for digest in pieces {
-                shared.pieces.touch(*digest);
-            }
+        core.driver.take_over(takeover, core.clock.now_ms());
+        for definition in core.jobs.definitions() {
+            core.stores.hold_pieces(&definition.plan);
         }
         if core.driver.machine().open_jobs() > 0 {
             info!(jobs = core.driver.machine().open_jobs(), "resuming the unfinished jobs");
@@ -88,7 +77,6 @@ impl Core {
         core.on_agreed_committed();
         core.restore_settings();
         core.abandon_orphaned_questions();
-        core.watched.extend(core.jobs.keys());
         core.notify_watchers();
         core.flush_entries();
         Ok(core)
@@ -104,7 +92,7 @@ impl Core {
         let mut missing = BTreeSet::new();
         for (id, job) in applied.state.jobs() {
             if job.end.is_some() && job.task_count().is_none() {
-                self.abandoned_task_counts.insert(id, ledger.task_count(id, job));
+                self.retention.note_abandoned(id, ledger.task_count(id, job));
             }
             let Some(votes) = &job.votes else { continue };
             let definition = if job.end.is_none() { JobDefinition::load(id, ledger)? } else { None };
@@ -118,18 +106,18 @@ impl Core {
                     for outcome in ledger.short_outcomes(id)? {
                         let outcome = outcome?;
                         record.stored.insert(outcome.digest);
-                        self.outcomes.restore(outcome);
+                        self.stores.outcomes.restore(outcome);
                     }
                 }
                 for (digest, positions) in applied.external_outcomes(id) {
-                    if self.outcomes.adopt(*digest) {
+                    if self.stores.outcomes.adopt(*digest) {
                         record.stored.insert(*digest);
                     } else {
                         missing.extend(positions);
                     }
                 }
             }
-            restore_for_dissenters(id, votes, &mut record, rows, &self.outcomes)?;
+            restore_for_dissenters(id, votes, &mut record, rows, &self.stores.outcomes)?;
             self.jobs.insert(id, record);
         }
         let plan = |id| plans.remove(&id).ok_or(TakeoverError::Unplannable(id).into());

@@ -1,0 +1,129 @@
+//! Tracks the connections of workers and clients, with what the leader counts for each.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tokio::sync::mpsc::{self, error::TrySendError};
+use transport::{CloseCode, Connection};
+use wire::{identity::NodeId, message::CoordinatorMessage, status::WorkerStatus};
+
+#[derive(Default)]
+pub(super) struct NodeConnections {
+    workers: BTreeMap<NodeId, ConnectedWorker>,
+    /// By session number.
+    clients: BTreeMap<u64, Connection>,
+}
+
+pub(super) struct ConnectedWorker {
+    /// The queue of outgoing messages. They are boxed because a channel allocates 32 slots and is usually
+    /// empty.
+    outbox: mpsc::Sender<Box<CoordinatorMessage>>,
+    connection: Connection,
+    session: u64,
+    /// The number of messages on this connection that the vote rejected.
+    rejected: u32,
+    /// The number of ballot bundles received.
+    bundles: u64,
+    /// The memory for tasks that the worker reported.
+    memory_bytes: Option<u64>,
+    /// Whether the worker announced that it is shutting down.
+    is_leaving: bool,
+}
+
+impl ConnectedWorker {
+    pub(super) fn new(
+        outbox: mpsc::Sender<Box<CoordinatorMessage>>,
+        connection: Connection,
+        session: u64,
+        memory_bytes: Option<u64>,
+    ) -> Self {
+        Self { outbox, connection, session, rejected: 0, bundles: 0, memory_bytes, is_leaving: false }
+    }
+
+    /// Queues a message. Returns `false` if the queue is full. The connection's reader reports a closed one.
+    pub(super) fn try_send(&self, message: CoordinatorMessage) -> bool {
+        !matches!(self.outbox.try_send(Box::new(message)), Err(TrySendError::Full(_)))
+    }
+
+    pub(super) fn close(&self, code: CloseCode, reason: &str) {
+        self.connection.close(code, reason);
+    }
+
+    pub(super) fn count_bundle(&mut self) {
+        self.bundles += 1;
+    }
+
+    /// Counts a rejected message, and returns the number so far.
+    pub(super) fn count_rejection(&mut self) -> u32 {
+        self.rejected += 1;
+        self.rejected
+    }
+
+    pub(super) fn is_leaving(&self) -> bool {
+        self.is_leaving
+    }
+
+    pub(super) fn note_leaving(&mut self) {
+        self.is_leaving = true;
+    }
+}
+
+impl NodeConnections {
+    /// Adds a worker's connection, and closes its previous one.
+    pub(super) fn add_worker(&mut self, worker: NodeId, peer: ConnectedWorker) {
+        if let Some(previous) = self.workers.insert(worker, peer) {
+            previous.close(CloseCode::Finished, "the same worker has connected again");
+        }
+    }
+
+    /// Removes a worker's connection. Returns `false` if a newer session has replaced it.
+    pub(super) fn remove_worker(&mut self, worker: NodeId, session: u64) -> bool {
+        let is_current = self.worker(worker).is_some_and(|peer| peer.session == session);
+        if is_current {
+            self.workers.remove(&worker);
+        }
+        is_current
+    }
+
+    pub(super) fn worker(&self, worker: NodeId) -> Option<&ConnectedWorker> {
+        self.workers.get(&worker)
+    }
+
+    pub(super) fn worker_mut(&mut self, worker: NodeId) -> Option<&mut ConnectedWorker> {
+        self.workers.get_mut(&worker)
+    }
+
+    pub(super) fn of_worker(&self, worker: NodeId) -> Option<Connection> {
+        self.worker(worker).map(|peer| peer.connection.clone())
+    }
+
+    /// Completes a worker's status with the figures of its connection.
+    pub(super) fn complete_status(&self, worker: NodeId, status: WorkerStatus) -> WorkerStatus {
+        let peer = self.worker(worker);
+        let traffic = peer.map(|peer| peer.connection.traffic()).unwrap_or_default();
+        WorkerStatus {
+            memory_bytes: peer.and_then(|peer| peer.memory_bytes),
+            bundles: peer.map_or(0, |peer| peer.bundles),
+            sent_bytes: traffic.sent_bytes,
+            received_bytes: traffic.received_bytes,
+            ..status
+        }
+    }
+
+    pub(super) fn add_client(&mut self, session: u64, connection: Connection) {
+        self.clients.insert(session, connection);
+    }
+
+    pub(super) fn remove_client(&mut self, session: u64) {
+        self.clients.remove(&session);
+    }
+
+    pub(super) fn client_keys(&self) -> BTreeSet<NodeId> {
+        self.clients.values().map(Connection::peer).collect()
+    }
+
+    /// Returns every connection with this key, as a worker or as a client.
+    pub(super) fn of_node(&self, node: NodeId) -> Vec<Connection> {
+        let clients = self.clients.values().filter(|connection| connection.peer() == node);
+        self.of_worker(node).into_iter().chain(clients.cloned()).collect()
+    }
+}
