@@ -1,19 +1,10 @@
-//! Tests the ledger on disk. Whatever happens to the disk, reopening the ledger either returns everything
-//! that was appended or reports what is missing.
+//! Tests how the coordinator's server and commands use the ledger.
 
-mod archive;
-mod certificate;
 mod commands;
-mod crash;
-mod damage;
-mod disk;
 mod figures;
+#[expect(dead_code, reason = "the ledger's own tests use the rest")]
+#[path = "../../../crates/ledger/tests/storage/fixtures.rs"]
 mod fixtures;
 mod invalid_entry;
 mod results;
 mod retention;
-mod retired;
-mod state;
-mod store;
-mod verify;
-mod writer;

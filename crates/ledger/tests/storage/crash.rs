@@ -156,7 +156,7 @@ fn no_crash_loses_what_was_acknowledged_or_leaves_half_a_commit() {
 }
 
 #[test]
-#[ignore = "long: ten thousand crashes; `cargo test -p quorate-coordinator --test ledger -- --ignored`"]
+#[ignore = "long: ten thousand crashes; `cargo test -p quorate-ledger -- --ignored`"]
 fn ten_thousand_crashes_lose_nothing_that_was_acknowledged() {
     let run = run(25);
     let crashes: usize = (0..20).map(|seed| crash(&run, 300, seed)).sum();

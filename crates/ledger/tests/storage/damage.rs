@@ -194,7 +194,7 @@ fn a_ledger_that_ends_early_is_refused() {
 }
 
 #[test]
-#[ignore = "long: a flip and a cut at every byte; `cargo test -p quorate-coordinator --test ledger -- --ignored`"]
+#[ignore = "long: a flip and a cut at every byte; `cargo test -p quorate-ledger -- --ignored`"]
 fn a_flip_and_a_cut_at_every_byte_are_reported_or_harmless() {
     for closed in [true, false] {
         flip(&intact_ledger(closed), 1);

@@ -1,0 +1,14 @@
+//! Tests the ledger on disk. Whatever happens to the disk, reopening the ledger either returns everything
+//! that was appended or reports what is missing.
+
+mod archive;
+mod certificate;
+mod crash;
+mod damage;
+mod disk;
+mod fixtures;
+mod retired;
+mod state;
+mod store;
+mod verify;
+mod writer;
