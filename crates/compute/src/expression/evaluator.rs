@@ -4,10 +4,7 @@
 use std::collections::BTreeMap;
 
 use expression::{Comparison, Expression, LogicFormula, PostfixStep};
-use job::{
-    answers::Version,
-    expressions::{RefusalKind, Words},
-};
+use job::expressions::{RefusalKind, Words};
 use wire::limits::SEPARATION_BITS_MAX;
 
 use super::{
@@ -15,6 +12,7 @@ use super::{
     circuit::{Atom, Circuit, Truth, Uncertainty},
     enclosed::precision_bits_max,
     evidence::EvidenceSink,
+    history,
     prime::{self, Primality},
     relation::{Relation, exact_parts_after, relate, try_separate},
     term::{TermValue, evaluate},
@@ -92,11 +90,8 @@ impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
                         return Err(refuse(RefusalKind::Type, Words::PrimeOfInteger));
                     }
                 };
-                let primality = if self.rules.answers.is_first() {
-                    prime::primality_v1(&mut self.work, integer)?.into()
-                } else {
-                    prime::primality(&mut self.work, integer)?
-                };
+                let test = history::primality_test(self.rules.answers).unwrap_or(prime::primality);
+                let primality = test(&mut self.work, integer)?;
                 self.evidence.primality(primality);
                 Ok(match primality {
                     Primality::Prime => Truth::True,
@@ -116,7 +111,7 @@ impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
         let work = &mut self.work;
         let bits_max = self.precision_bits_max;
         match relate(work, left, right, self.rules.digits(), bits_max)? {
-            Relation::Agree if self.rules.answers > Version::First => {
+            Relation::Agree if !history::stops_at_agreement(self.rules.answers) => {
                 // Most sides that are claimed to be equal are equal, so more precision would be wasted on an
                 // equation.
                 let is_equation = operator == Comparison::Equal;
@@ -127,8 +122,8 @@ impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
     }
 
     fn evaluate(&mut self, steps: &[PostfixStep]) -> Result<TermValue, EvalStop> {
-        let settled_bits_max =
-            if self.rules.answers.is_first() { self.precision_bits_max } else { SEPARATION_BITS_MAX };
+        let settled_bits_max = history::settled_bits_max(self.rules.answers, self.precision_bits_max)
+            .unwrap_or(SEPARATION_BITS_MAX);
         evaluate(&mut self.work, steps, self.variable, (self.precision_bits_max, settled_bits_max))
     }
 

@@ -49,6 +49,7 @@ mod evidence;
 mod exact;
 mod exact_function;
 mod fast;
+mod history;
 mod integers;
 mod interval;
 mod interval_function;
@@ -85,7 +86,7 @@ pub(crate) use self::{evidence::MixedEvidence, integers::IntegerAnswers, work::E
 pub struct AnswerRules {
     /// The number of significant digits to which inexact sides are compared, from 1 to [`AGREE_DIGITS_MAX`].
     pub agree_digits: u32,
-    /// The answer version. A task of an earlier version gets the answers of that version.
+    /// The version of the rules, as the task names it.
     pub answers: Version,
 }
 
@@ -94,11 +95,6 @@ impl AnswerRules {
     #[must_use]
     pub fn newest(agree_digits: u32) -> Self {
         Self { agree_digits, answers: Version::NEWEST }
-    }
-
-    /// Returns the refusal in the form that workers vote on in this answer version.
-    fn canonical_refusal(self, refusal: Refusal) -> Refusal {
-        if self.answers.is_first() { refusal.rendered() } else { refusal }
     }
 
     fn digits(self) -> u32 {
@@ -134,12 +130,16 @@ pub(crate) fn answer_generally(
         Ok(Statement::Range(statement)) => {
             answer_statement(&statement, rules, control).map_err(EvalStop::from)
         }
-        Err(error) => Ok(Answer::Refused(Refusal::from_parse_error(&error, rules.answers.is_first()))),
+        Err(error) => Ok(Answer::Refused(history::parse_refusal(rules.answers, &error))),
     };
     match outcome {
-        Ok(Answer::Refused(refusal)) => Ok(Answer::Refused(rules.canonical_refusal(refusal))),
+        Ok(Answer::Refused(refusal)) => {
+            Ok(Answer::Refused(history::canonical_refusal(rules.answers, refusal)))
+        }
         Ok(answer) => Ok(answer),
-        Err(EvalStop::Refused(refusal)) => Ok(Answer::Refused(rules.canonical_refusal(*refusal))),
+        Err(EvalStop::Refused(refusal)) => {
+            Ok(Answer::Refused(history::canonical_refusal(rules.answers, *refusal)))
+        }
         Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
     }
 }
@@ -210,7 +210,7 @@ pub fn answer_range(
     match body.expression() {
         Ok(expression) => RangeScanner::new(expression, rules, control).answer(first, last),
         Err(error) => {
-            let refusal = Refusal::from_parse_error(error, rules.answers.is_first());
+            let refusal = history::parse_refusal(rules.answers, error);
             Ok(RangeAnswer::Refused { value: first, refusal })
         }
     }

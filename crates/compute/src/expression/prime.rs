@@ -12,18 +12,16 @@ mod ecm;
 mod proof;
 
 use job::expressions::{Message, RefusalKind, Words};
-use rug::{Complete, Integer, integer::IsPrime};
+use rug::{Integer, integer::IsPrime};
 use wire::limits::PRIME_BITS_MAX;
 
 use super::work::{EvalStop, WorkBudget, integer_bits, product_units, refuse};
 pub(super) use crate::residues::is_prime as is_prime_u64;
 
 /// Miller-Rabin bases that are deterministic for every odd number below [`DETERMINISTIC_BOUND`].
-const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
+pub(super) const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
 /// The smallest strong pseudoprime to all of [`BASES_WIDE`].
 const DETERMINISTIC_BOUND: u128 = 3_317_044_064_679_887_385_961_981;
-/// The trial division bound for factoring n - 1 in Pocklington's criterion.
-const TRIAL_LIMIT: u32 = 1 << 16;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Primality {
@@ -54,7 +52,7 @@ fn primality_within(work: &mut WorkBudget<'_>, n: &Integer, shares: u64) -> Resu
 }
 
 /// Returns whether `n` is prime, or `None` if the quick tests prove neither answer.
-fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
+pub(super) fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
     if *n < 2 {
         return Ok(Some(false));
     }
@@ -83,27 +81,8 @@ fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, Ev
     Ok(if n.is_probably_prime(24) == IsPrime::No { Some(false) } else { None })
 }
 
-/// The [`primality`] test of the first answer version, which proves fewer primes and refuses a number that it
-/// cannot prove.
-pub(super) fn primality_v1(work: &mut WorkBudget<'_>, n: &Integer) -> Result<bool, EvalStop> {
-    if let Some(is_prime) = quick_test(work, n)? {
-        return Ok(is_prime);
-    }
-    let bits = integer_bits(n);
-    match pocklington(work, n)? {
-        Some(verdict) => Ok(verdict),
-        None => Err(refuse(
-            RefusalKind::Work,
-            Message::Text(format!(
-                "`is_prime` of an integer of {bits} bits that passes every quick test but cannot be proven prime \
-                 here; only primes below 3.3e24, of the form 2^p - 1, or with many small factors in n - 1 can"
-            )),
-        )),
-    }
-}
-
 /// Returns the cost of a modular exponentiation with a modulus of `bits` bits.
-fn power_units(bits: u64) -> u64 {
+pub(super) fn power_units(bits: u64) -> u64 {
     3 * bits * product_units(bits)
 }
 
@@ -138,76 +117,6 @@ fn is_mersenne_prime(n: &Integer) -> bool {
         }
     }
     state.is_zero()
-}
-
-/// Applies Pocklington's criterion: n is prime if the factored part of n - 1 exceeds sqrt(n) and each of its
-/// primes q has a base a with a^(n-1) = 1 modulo n and gcd(a^((n-1)/q) - 1, n) = 1. Returns `None` if the
-/// criterion is inconclusive.
-fn pocklington(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
-    let n_minus_one = Integer::from(n - 1u32);
-    let bits = integer_bits(n);
-    work.charge(u64::from(TRIAL_LIMIT) * (20 + bits / 64))?;
-    let (mut primes, cofactor) = trial_factors(&n_minus_one);
-    let mut factored = Integer::from(&n_minus_one / &cofactor);
-    if let Some(cofactor_u64) = cofactor.to_u64()
-        && cofactor_u64 > 1
-        && is_prime_u64(cofactor_u64)
-    {
-        primes.push(cofactor.clone());
-        factored *= &cofactor;
-    }
-    if factored.square_ref().complete() <= *n && cofactor.to_u64().is_none() {
-        work.charge(4 * power_units(bits))?;
-        // The cofactor may be a large prime. It is smaller than n, so it can be proven recursively.
-        if cofactor.is_probably_prime(24) == IsPrime::No || !primality_v1(work, &cofactor)? {
-            return Ok(None);
-        }
-        factored *= &cofactor;
-        primes.push(cofactor);
-    }
-    if factored.square_ref().complete() <= *n {
-        return Ok(None);
-    }
-    for prime in &primes {
-        let mut has_witness = false;
-        for base in BASES_WIDE {
-            work.charge(2 * power_units(bits))?;
-            let Ok(fermat_power) = Integer::from(base).pow_mod(&n_minus_one, n) else {
-                return Ok(Some(false));
-            };
-            if fermat_power != 1 {
-                return Ok(Some(false));
-            }
-            let part = Integer::from(&n_minus_one / prime);
-            let Ok(power) = Integer::from(base).pow_mod(&part, n) else { return Ok(Some(false)) };
-            let divisor = (power - 1u32).gcd(n);
-            if divisor == 1 {
-                has_witness = true;
-                break;
-            }
-            if divisor != *n {
-                return Ok(Some(false));
-            }
-        }
-        if !has_witness {
-            return Ok(None);
-        }
-    }
-    Ok(Some(true))
-}
-
-/// Returns the distinct small prime factors of `number` and the remaining cofactor.
-fn trial_factors(number: &Integer) -> (Vec<Integer>, Integer) {
-    let mut primes = Vec::new();
-    let mut cofactor = number.clone();
-    for candidate in std::iter::once(2).chain((3..TRIAL_LIMIT).step_by(2)) {
-        if cofactor.is_divisible_u(candidate) {
-            let prime = Integer::from(candidate);
-            cofactor.remove_factor_mut(&prime);
-            primes.push(prime);
-        }
-    }
-    (primes, cofactor)
 }
 
 #[cfg(test)]

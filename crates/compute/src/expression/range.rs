@@ -19,6 +19,7 @@ use super::{
     evaluator::Evaluator,
     evidence::{BodyValue, MixedEvidence, range_checksum},
     fast::FastBody,
+    history,
     work::{EvalStop, WorkBudget},
 };
 use crate::control::{Cancelled, Control};
@@ -179,7 +180,7 @@ impl SegmentResult {
         match (self.end, self.first_unknown) {
             (Some((value, ScanEnd::False)), _) => RangeAnswer::Counterexample { value, checksum },
             (Some((value, ScanEnd::Refused(refusal))), _) => {
-                RangeAnswer::Refused { value, refusal: rules.canonical_refusal(refusal) }
+                RangeAnswer::Refused { value, refusal: history::canonical_refusal(rules.answers, refusal) }
             }
             (None, Some((value, Uncertainty::SidesAgree))) => {
                 RangeAnswer::Unsettled { value, digits: rules.digits(), checksum }

@@ -182,7 +182,7 @@ impl ExpectedStandings {
                 QuarantineReason::WrongInARow(answers) => {
                     standing.wrong_in_a_row == answers && answers >= WRONG_IN_A_ROW
                 }
-                // Only earlier versions quarantine for the other reasons.
+                // The vote gives no other reason.
                 _ => false,
             };
         let is_honest = scenario.members.get(worker as usize).is_some_and(|m| !m.behaviour.is_faulty());

@@ -19,6 +19,7 @@
 mod characters;
 mod closing;
 mod error;
+mod history;
 mod layout;
 mod likeness;
 mod lines;
@@ -39,6 +40,7 @@ mod ycd;
 use std::{fs::File, io::Read, path::Path};
 
 pub use error::DigitFileError;
+pub use history::read_as_decimals;
 use job::{claims::Radix, digits::Constant};
 use likeness::Likeness;
 use numbers::NumberSink;
@@ -56,18 +58,6 @@ pub type DigitSink<'a> = dyn FnMut(usize, Radix, &[u8]) + 'a;
 /// received digits by then.
 pub fn read(path: &Path, constant: Constant, sink: &mut DigitSink<'_>) -> Result<DigitFile, DigitFileError> {
     read_source(open(path)?, Some(path), &Likeness::to(constant), sink)
-}
-
-/// Like [`read`], but takes the file for one run of decimals or one table, as a manifest of version 1 does.
-///
-/// # Errors
-/// As [`read`].
-pub fn read_as_decimals(
-    path: &Path,
-    constant: Constant,
-    sink: &mut DigitSink<'_>,
-) -> Result<DigitFile, DigitFileError> {
-    read_source(open(path)?, Some(path), &Likeness::blind(constant), sink)
 }
 
 /// Like [`read`], for a stream.
