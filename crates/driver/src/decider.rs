@@ -2,12 +2,7 @@
 //!
 //! The only wrappers are in the simulator's tests, which plant bugs to check that the invariants detect them.
 
-use record::{
-    ledger::Entry,
-    state::{RuleViolation, State},
-};
 use vote::{Input, Machine, Output, Rejected};
-use wire::{ballot::Ballot, bundle::BundleItem};
 
 /// Turns inputs into outputs, as [`Machine`] does.
 pub trait Decider {
@@ -16,19 +11,12 @@ pub trait Decider {
     /// # Errors
     /// Fails if the input is invalid.
     fn handle(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected>;
-    /// Announces ballots that arrived under one signature, before each is passed to [`Decider::handle`]. The
-    /// real state machine handles ballots individually and ignores this call.
-    fn on_bundle(&mut self, _ballots: &[BundleItem<Ballot>]) {}
     /// See [`Machine::handle_timeout`].
     fn handle_timeout(&mut self, now_ms: u64);
     /// See [`Machine::next_timeout_ms`].
     fn next_timeout_ms(&self) -> Option<u64>;
     /// See [`Machine::poll_output`].
     fn poll_output(&mut self) -> Option<Output>;
-    /// See [`State::apply`].
-    fn apply(&self, state: &mut State, entry: &Entry) -> Vec<RuleViolation> {
-        state.apply(entry)
-    }
     fn machine(&self) -> &Machine;
     fn machine_mut(&mut self) -> &mut Machine;
 }

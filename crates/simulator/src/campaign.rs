@@ -5,10 +5,10 @@
 
 use std::fmt::Write as _;
 
-use driver::Decider;
 use vote::{Config, Machine};
 
 use crate::{
+    decider::SimDecider,
     invariants::Violation,
     options::Options,
     rng::per_million,
@@ -96,7 +96,7 @@ impl Campaign {
     }
 
     /// Runs the next world with a decider from `make`. Returns `false` if no world is left.
-    pub fn run_next_with<D: Decider>(&mut self, make: impl Fn(Config, [u8; 32]) -> D + 'static) -> bool {
+    pub fn run_next_with<D: SimDecider>(&mut self, make: impl Fn(Config, [u8; 32]) -> D + 'static) -> bool {
         let Some((scenario, tasks)) = self.next_scenario() else { return false };
         let (report, _) = World::with_decider(scenario, make).run();
         self.accumulate(report, tasks);

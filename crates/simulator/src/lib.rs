@@ -56,6 +56,7 @@
 pub mod behaviour;
 pub mod campaign;
 pub mod costs;
+pub mod decider;
 pub mod dependencies;
 pub mod disk;
 pub mod invariants;

@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use driver::Decider;
 use vote::{Input, Machine};
 use wire::{audited, digest::Digest, ids::JobId, message::AuditOrder};
 
@@ -17,6 +16,7 @@ use super::{
 };
 use crate::{
     behaviour::{AuditorBehaviour, Behaviour, ProverBehaviour},
+    decider::SimDecider,
     invariants::SimTaskKey,
     values,
 };
@@ -38,7 +38,7 @@ impl EvidenceTracker {
     }
 }
 
-impl<D: Decider> World<D> {
+impl<D: SimDecider> World<D> {
     /// Requests the evidence for an audit from its prover.
     pub(super) fn request_evidence(
         &mut self,

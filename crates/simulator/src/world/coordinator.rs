@@ -1,7 +1,7 @@
 //! Simulates the coordinator: feeds incoming messages to the decider and executes its outputs, as the real
 //! coordinator does. Any output that reveals a decision waits for the disk.
 
-use driver::{Decider, DriverStep, Order, Orders, Peers};
+use driver::{DriverStep, Order, Orders, Peers};
 use vote::{Input, Output};
 use wire::{
     ballot::{AuthenticBallot, Ballot, SignedBallot},
@@ -17,6 +17,7 @@ use super::{
     tasks,
 };
 use crate::{
+    decider::SimDecider,
     invariants::{SimTaskKey, replayable},
     network::{Direction, SendResult, SimNetwork},
     values,
@@ -25,7 +26,7 @@ use crate::{
 /// How long a client waits before it resubmits its job.
 const RESUBMIT_US: u64 = 500_000;
 
-impl<D: Decider> World<D> {
+impl<D: SimDecider> World<D> {
     /// The time on the coordinator's clock.
     pub(super) fn coordinator_ms(&self) -> u64 {
         self.network.now_us() / 1000 + self.clock_ahead_ms

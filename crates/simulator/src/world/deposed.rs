@@ -5,7 +5,7 @@
 //! announces must have been committed earlier. It acts only when a worker sends it a message, and it requests
 //! no outcomes or audits.
 
-use driver::{CommitBatch, Decider, DriverStep, Log, Order};
+use driver::{CommitBatch, DriverStep, Log, Order};
 use vote::{Input, Output};
 use wire::{
     ballot::{AuthenticBallot, SignedBallot},
@@ -17,7 +17,7 @@ use super::{
     coordinator::SimLinks,
     message::{SimLease, SimWorkerMessage},
 };
-use crate::{invariants::SimTaskKey, values};
+use crate::{decider::SimDecider, invariants::SimTaskKey, values};
 
 pub(super) struct Deposed<D> {
     pub(super) driver: WorldDriver<D>,
@@ -35,7 +35,7 @@ impl Log<()> for UncommittedLog {
     }
 }
 
-impl<D: Decider> World<D> {
+impl<D: SimDecider> World<D> {
     pub(super) fn is_with_deposed(&self, number: u32, session: u64) -> bool {
         self.deposed.as_ref().is_some_and(|deposed| deposed.sessions[number as usize] == Some(session))
     }

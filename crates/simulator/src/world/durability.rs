@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use driver::{Decider, Driver};
+use driver::Driver;
 use record::{
     ledger::{Enrolment, Entry, Record},
     verdict::Verdict,
@@ -16,6 +16,7 @@ use wire::ids::JobId;
 
 use super::{Stopped, World, WorldCounts, config, deposed::Deposed, message::SimEvent, tasks};
 use crate::{
+    decider::SimDecider,
     invariants::{SimTaskKey, Violation, is_wrong, replayable},
     rng::machine_seed,
     scenario::CoordinatorCrash,
@@ -27,7 +28,7 @@ pub(super) const BUILD: &str = "";
 /// The maximum lead of the coordinator's clock over simulated time after a restart.
 const CLOCK_AHEAD_MS_MAX: u64 = 120_000;
 
-impl<D: Decider> World<D> {
+impl<D: SimDecider> World<D> {
     /// Checks and appends an entry. A later sync makes it durable.
     pub(super) fn append_entry(&mut self, entry: Entry) -> Result<(), Stopped> {
         if let Record::Decided(decided) = &entry.record {

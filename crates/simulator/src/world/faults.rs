@@ -1,15 +1,13 @@
 //! Injects crashes, stalls and partitions into workers and their links, and simulates the resulting timeouts
 //! and reconnections.
 
-use driver::Decider;
-
 use super::{Stopped, World, message::SimEvent};
-use crate::scenario::WorkerFault;
+use crate::{decider::SimDecider, scenario::WorkerFault};
 
 /// The minimum and maximum delay before a worker tries to reconnect.
 const RETRY_US: (u64, u64) = (200_000, 2_000_000);
 
-impl<D: Decider> World<D> {
+impl<D: SimDecider> World<D> {
     pub(super) fn inject_fault(&mut self, number: u32, fault: WorkerFault) {
         let now_us = self.network.now_us();
         match fault {

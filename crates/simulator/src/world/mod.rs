@@ -17,7 +17,7 @@ mod worker;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use driver::{Decider, Driver};
+use driver::Driver;
 use vote::{Config, Machine};
 use wire::{digest::Digest, ids::JobId, status::Liveness};
 
@@ -29,6 +29,7 @@ use self::{
 };
 use crate::{
     behaviour::Behaviour,
+    decider::SimDecider,
     disk::SimDisk,
     invariants::{Invariants, SimTaskKey, Violation, WorkerStates},
     network::SimNetwork,
@@ -215,7 +216,7 @@ impl World<Machine> {
     }
 }
 
-impl<D: Decider> World<D> {
+impl<D: SimDecider> World<D> {
     /// Creates a world with a custom decider. `make` builds it from a configuration and a seed, at the start
     /// and after each coordinator crash.
     pub fn with_decider(scenario: Scenario, make: impl Fn(Config, [u8; 32]) -> D + 'static) -> Self {
@@ -446,7 +447,7 @@ struct WorkersView<'w> {
 }
 
 impl<'w> WorkersView<'w> {
-    fn new<D: Decider>(world: &'w World<D>) -> Self {
+    fn new<D: SimDecider>(world: &'w World<D>) -> Self {
         let records = world.driver.machine().workers();
         let standby = records.filter(|(_, record)| record.liveness == Liveness::Standby);
         let standby = standby.map(|(id, _)| worker_number(&id)).collect();

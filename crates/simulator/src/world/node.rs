@@ -1,7 +1,7 @@
 //! Simulates how a worker reacts to messages and timers: it accepts leases, computes, casts ballots, applies
 //! corrections, and misbehaves as its scenario prescribes.
 
-use driver::{Decider, Orders};
+use driver::Orders;
 use wire::{ballot::ReplicaId, bundle::BundleItem};
 
 use super::{
@@ -9,14 +9,14 @@ use super::{
     message::{SimCoordinatorMessage, SimEvent, SimLease, SimWorkerMessage},
     worker::{Key, SimAnswer, SimWorker, Stored, task_of},
 };
-use crate::{behaviour::Behaviour, invariants::SimTaskKey, values};
+use crate::{behaviour::Behaviour, decider::SimDecider, invariants::SimTaskKey, values};
 
 /// The compute time that every worker reports.
 const COMPUTE_US: u64 = 10;
 /// The base-2 logarithm of the maximum number of leases that a worker computes and reports as one batch.
 const RUN_LOG2_MAX: u64 = 6;
 
-impl<D: Decider> World<D> {
+impl<D: SimDecider> World<D> {
     /// Handles a message from the coordinator on the worker's current session.
     pub(super) fn worker_receive(&mut self, number: u32, session: u64, message: SimCoordinatorMessage) {
         let worker = &mut self.workers[number as usize];

@@ -3,14 +3,13 @@
 //! The ballots form one bundle under one signature. Faulty workers add duplicates, old ballots and ballots
 //! for other workers' leases, none of which may affect the good ballots in the bundle.
 
-use driver::Decider;
 use wire::{ballot::Ballot, bundle::BundleItem};
 
 use super::{
     Eavesdroppers, World,
     message::{SimBundle, SimEvent, SimWorkerMessage},
 };
-use crate::{behaviour::Behaviour, network::Direction, values};
+use crate::{behaviour::Behaviour, decider::SimDecider, network::Direction, values};
 
 /// The probability that a worker replays another worker's whole bundle.
 const FOREIGN_REPLAY_PER_MILLION: u32 = 50_000;
@@ -38,7 +37,7 @@ impl SimOutbox {
     }
 }
 
-impl<D: Decider> World<D> {
+impl<D: SimDecider> World<D> {
     /// Sends a worker's queued messages as one batch, or drops them if the worker is disconnected.
     pub(super) fn flush_worker(&mut self, number: u32) {
         let worker = &mut self.workers[number as usize];

@@ -10,6 +10,7 @@ use record::{
     state::{RuleViolation, State},
     verdict::Verdict,
 };
+use simulator::decider::SimDecider;
 use vote::{Config, Input, Machine, Output, Rejected, TaskTerms, Tasks, tally::Tally};
 use wire::{
     ballot::{Ballot, CountedBallot, ReplicaId, SignedBallot},
@@ -338,12 +339,6 @@ impl Decider for Planted {
         Ok(())
     }
 
-    fn on_bundle(&mut self, ballots: &[BundleItem<Ballot>]) {
-        self.refused = None;
-        let bundle = ballots.iter().map(|cast| (cast.ballot.worker, cast.ballot.replica)).collect();
-        self.is_replay = ballots.len() > 1 && !self.bundles.insert(bundle);
-    }
-
     fn handle_timeout(&mut self, now_ms: u64) {
         self.machine.handle_timeout(now_ms);
     }
@@ -357,6 +352,22 @@ impl Decider for Planted {
             self.pass_on(output);
         }
         self.outputs.pop_front()
+    }
+
+    fn machine(&self) -> &Machine {
+        &self.machine
+    }
+
+    fn machine_mut(&mut self) -> &mut Machine {
+        &mut self.machine
+    }
+}
+
+impl SimDecider for Planted {
+    fn on_bundle(&mut self, ballots: &[BundleItem<Ballot>]) {
+        self.refused = None;
+        let bundle = ballots.iter().map(|cast| (cast.ballot.worker, cast.ballot.replica)).collect();
+        self.is_replay = ballots.len() > 1 && !self.bundles.insert(bundle);
     }
 
     fn apply(&self, state: &mut State, entry: &Entry) -> Vec<RuleViolation> {
@@ -375,13 +386,5 @@ impl Decider for Planted {
             return state.apply(&Entry { at_ms: entry.at_ms, record: no_op });
         }
         state.apply(entry)
-    }
-
-    fn machine(&self) -> &Machine {
-        &self.machine
-    }
-
-    fn machine_mut(&mut self) -> &mut Machine {
-        &mut self.machine
     }
 }
