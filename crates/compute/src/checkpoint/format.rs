@@ -105,7 +105,8 @@ impl DigestWriter<'_> {
 pub(super) fn write(
     checkpoint: &RawCheckpoint<&Integer>,
     identity: &Digest,
-    (from, to): (u64, u64),
+    from: u64,
+    to: u64,
     writer: &mut dyn Write,
 ) -> io::Result<()> {
     let mut body = DigestWriter { writer, hasher: Hasher::new(Domain::Checkpoint) };
@@ -167,7 +168,8 @@ impl<'b> CheckpointReader<'b> {
 pub(super) fn read(
     bytes: &[u8],
     identity: &Digest,
-    (from, to): (u64, u64),
+    from: u64,
+    to: u64,
 ) -> Result<(RawCheckpoint, Digest), CheckpointFault> {
     let Some((body, digest)) = bytes.split_last_chunk::<DIGEST_BYTES>() else {
         return Err(CheckpointFault::Damaged);

@@ -39,6 +39,7 @@ use std::{
     collections::BTreeMap,
     fmt::{self, Debug},
     io::{self, Write},
+    ops::Range,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -205,15 +206,16 @@ pub(crate) struct CheckpointStage<'c> {
 }
 
 impl CheckpointStage<'_> {
-    /// Loads the checkpoint for `from..to` that an earlier run wrote. Returns `None` if it is missing,
+    /// Loads the checkpoint for `range` that an earlier run wrote. Returns `None` if it is missing,
     /// exceeds `bytes_max` or fails `check`. `check` receives a seed that was unpredictable when the
     /// checkpoint's numbers were computed.
     pub(crate) fn load<T>(
         &self,
-        (from, to): (u64, u64),
+        range: Range<u64>,
         bytes_max: u64,
         check: impl FnOnce(RawCheckpoint, &[u8]) -> Result<T, CheckpointFault>,
     ) -> Option<T> {
+        let Range { start: from, end: to } = range;
         let key = CheckpointKey { stage: self.id, from, to };
         if !self.can_resume || self.state.entries().get(&key) != Some(&WrittenBy::EarlierRun) {
             return None;
@@ -221,7 +223,7 @@ impl CheckpointStage<'_> {
         let name = key.to_string();
         let read = self.state.store.read(&name, bytes_max.saturating_add(CHECKPOINT_OVERHEAD_BYTES));
         let loaded = read.map_err(|error| CheckpointFault::Unreadable(error.to_string())).and_then(|bytes| {
-            let (checkpoint, seed) = format::read(&bytes, &self.identity, (from, to))?;
+            let (checkpoint, seed) = format::read(&bytes, &self.identity, from, to)?;
             drop(bytes);
             check(checkpoint, &seed.0)
         });
@@ -263,14 +265,15 @@ impl CheckpointStage<'_> {
         self.state.entries().keys().any(|key| key.stage == self.id)
     }
 
-    /// Saves a checkpoint for `from..to`, and removes the checkpoints that it covers.
-    pub(crate) fn save(&self, (from, to): (u64, u64), checkpoint: &RawCheckpoint<&Integer>) {
+    /// Saves a checkpoint for `range`, and removes the checkpoints that it covers.
+    pub(crate) fn save(&self, range: Range<u64>, checkpoint: &RawCheckpoint<&Integer>) {
+        let Range { start: from, end: to } = range;
         let key = CheckpointKey { stage: self.id, from, to };
         if self.state.entries().len() >= CHECKPOINTS_MAX {
             return;
         }
         let bytes = checkpoint.encoded_len();
-        let mut fill = |into: &mut dyn Write| format::write(checkpoint, &self.identity, (from, to), into);
+        let mut fill = |into: &mut dyn Write| format::write(checkpoint, &self.identity, from, to, into);
         if let Err(error) = self.state.store.write(&key.to_string(), bytes, &mut fill) {
             if !self.state.write_failed.swap(true, Ordering::Relaxed) {
                 self.state.store.notify(&CheckpointEvent::WriteFailed { error: &error });

@@ -168,7 +168,7 @@ impl ApproxInt {
     ) -> Result<Self, Interrupted> {
         let (high, low) = if self.exponent >= other.exponent { (self, other) } else { (other, self) };
         let shift_bits = high.exponent - low.exponent;
-        let mantissa = checks.sum(site, (&high.mantissa, shift_bits), &low.mantissa, false)?;
+        let mantissa = checks.shifted_sum(site, &high.mantissa, shift_bits, &low.mantissa)?;
         let sum = Self { mantissa, exponent: low.exponent, error: add_errors(self.error, other.error) };
         sum.truncate(checks, site, precision)
     }

@@ -248,15 +248,50 @@ impl<'c> ResidueChecks<'c> {
     ) -> Result<CheckedInt, Interrupted> {
         let form = self.prime().subtract(known.form, self.prime().product(a.form, a.form));
         self.compute_checked(site, form, |method| {
-            -product::product_minus((&a.value, None), &known.value, bits, method)
+            -product::product_minus(&a.value, None, &known.value, bits, method)
         })
     }
 
-    /// `a 2^up + b`, or `a 2^up - b`.
-    pub(super) fn sum(
+    pub(super) fn sum(&self, site: Site, a: &CheckedInt, b: &CheckedInt) -> Result<CheckedInt, Interrupted> {
+        self.shifted_sum(site, a, 0, b)
+    }
+
+    pub(super) fn difference(
         &self,
         site: Site,
-        (a, up): (&CheckedInt, u64),
+        a: &CheckedInt,
+        b: &CheckedInt,
+    ) -> Result<CheckedInt, Interrupted> {
+        self.shifted_difference(site, a, 0, b)
+    }
+
+    /// `a 2^up + b`.
+    pub(super) fn shifted_sum(
+        &self,
+        site: Site,
+        a: &CheckedInt,
+        up: u64,
+        b: &CheckedInt,
+    ) -> Result<CheckedInt, Interrupted> {
+        self.add_or_subtract(site, a, up, b, false)
+    }
+
+    /// `a 2^up - b`.
+    pub(super) fn shifted_difference(
+        &self,
+        site: Site,
+        a: &CheckedInt,
+        up: u64,
+        b: &CheckedInt,
+    ) -> Result<CheckedInt, Interrupted> {
+        self.add_or_subtract(site, a, up, b, true)
+    }
+
+    fn add_or_subtract(
+        &self,
+        site: Site,
+        a: &CheckedInt,
+        up: u64,
         b: &CheckedInt,
         is_minus: bool,
     ) -> Result<CheckedInt, Interrupted> {
@@ -328,13 +363,15 @@ impl<'c> ResidueChecks<'c> {
     pub(super) fn product_in_parts(
         &self,
         site: Site,
-        (a, b): (&CheckedInt, &CheckedInt),
+        a: &CheckedInt,
+        b: &CheckedInt,
         transform: Option<&TransformedFactor>,
-        (middle, high): (u64, u64),
+        middle: u64,
+        high: u64,
     ) -> Result<[CheckedInt; 3], Interrupted> {
         let expected = self.prime().product(a.form, b.form);
         let make = |method| {
-            let mut product = product::product_with_transformed(&a.value, (&b.value, transform), method);
+            let mut product = product::product_with_transformed(&a.value, &b.value, transform, method);
             let above = shifted_down(&product, shift(high));
             product.keep_bits_mut(u32::try_from(high).unwrap_or(u32::MAX));
             let between = shifted_down(&product, shift(middle));
@@ -356,7 +393,8 @@ impl<'c> ResidueChecks<'c> {
         &self,
         site: Site,
         a: &CheckedInt,
-        (b, divisor): (&CheckedInt, &ExactDivisor),
+        b: &CheckedInt,
+        divisor: &ExactDivisor,
     ) -> Result<CheckedInt, Interrupted> {
         let make = |method| match method {
             MulBackend::Fast(_) => divisor.quotient(&a.value, method),
@@ -546,7 +584,7 @@ mod tests {
         let multiple = checks.wrap(-1_001 * 12_345);
         let factor = checks.wrap(1_001);
         let divisor = ExactDivisor::new(factor.value(), 64, MulBackend::Fast(&control));
-        let quotient = checks.exact_quotient(Site::Merge, &multiple, (&factor, &divisor)).unwrap();
+        let quotient = checks.exact_quotient(Site::Merge, &multiple, &factor, &divisor).unwrap();
         assert_eq!((quotient.into_value(), control.failed_checks()), (Integer::from(-12_345), 1));
     }
 

@@ -5,7 +5,7 @@
 //! second prime, derived from the checkpoint's digest. That prime was unknown when the numbers were computed,
 //! so it catches faults that the computation's own prime missed.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use job::series::{Hypergeometric, Polynomial, PolynomialFactor};
 
@@ -32,6 +32,15 @@ pub(super) struct LoadedCheckpoint {
     pub(super) reducer: WordReducer,
 }
 
+/// Bounds the size of a checkpoint that is loaded.
+#[derive(Clone, Copy)]
+pub(super) struct CheckpointLimits {
+    /// The length of each number.
+    pub(super) bits_max: u64,
+    /// The number of auxiliary words.
+    pub(super) words_max: u64,
+}
+
 /// The contents of a checkpoint to be saved.
 pub(super) struct CheckpointContents<'n> {
     pub(super) words: Vec<u64>,
@@ -55,16 +64,16 @@ impl<'c> Checkpointer<'c> {
     }
 
     /// Loads an earlier run's checkpoint for `range`, and returns the result of `check` if it accepts the
-    /// checkpoint. `bits_max` bounds the length of each number, and `words_max` the number of auxiliary
-    /// words.
+    /// checkpoint.
     pub(super) fn load<T>(
         &self,
-        range: (u64, u64),
-        (bits_max, words_max): (u64, u64),
+        range: Range<u64>,
+        limits: CheckpointLimits,
         checks: &ResidueChecks<'_>,
         check: impl FnOnce(LoadedCheckpoint) -> Result<T, CheckpointFault>,
     ) -> Option<T> {
         const NUMBERS_MAX: u64 = 8;
+        let CheckpointLimits { bits_max, words_max } = limits;
         let (stage, _) = self.0.as_ref()?;
         let bytes_max =
             (bits_max / 8 + 8).saturating_mul(NUMBERS_MAX).saturating_add(words_max.saturating_mul(8));
@@ -97,7 +106,8 @@ impl<'c> Checkpointer<'c> {
     /// final result of a stage that already has checkpoints. Resets `unsaved` after saving.
     pub(super) fn save<'n>(
         &self,
-        (range, is_final): ((u64, u64), bool),
+        range: Range<u64>,
+        is_final: bool,
         unsaved: &mut Duration,
         contents: impl FnOnce() -> CheckpointContents<'n>,
     ) {

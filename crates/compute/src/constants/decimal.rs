@@ -65,7 +65,7 @@ pub(super) struct RadixStep {
 }
 
 /// Returns whether adding at most `width 5^digits` to `rest` cannot carry out of `point` bits.
-fn cannot_carry(rest: &CheckedInt, point: u64, (digits, width): (u64, u64)) -> bool {
+fn cannot_carry(rest: &CheckedInt, point: u64, digits: u64, width: u64) -> bool {
     let from = margin_bits(digits, width);
     let high = Integer::from(rest.value() >> shift(from));
     from < point && bits(&(high + 1_u32)) <= point - from
@@ -78,8 +78,11 @@ pub(super) enum RadixOutput {
     TextAndTrace,
 }
 
-/// The digits, and the trace if one was requested.
-pub(super) type ConvertedDigits = (String, Option<RadixTrace>);
+pub(super) struct ConvertedDigits {
+    pub(super) text: String,
+    /// Present if it was requested.
+    pub(super) trace: Option<RadixTrace>,
+}
 
 /// Computes an enclosure and converts it with [`FractionConverter`], doubling the guard digits until the result is
 /// proven.
@@ -117,7 +120,7 @@ pub(super) fn prove_by_gmp<P>(
         control.check().map_err(Interrupted::from)?;
         let bits = narrow(digit_bits(u64::from(decimals)) + guard);
         let (enclosure, parts) = enclose(bits)?;
-        let read = || convert_by_gmp(enclosure, bits, (decimals, output), checks);
+        let read = || convert_by_gmp(enclosure, bits, decimals, output, checks);
         let proven = control.phase("decimal string", read)?;
         if let Some(text) = proven {
             return Ok((text, parts));
@@ -135,7 +138,8 @@ pub(super) fn prove_by_gmp<P>(
 fn convert_by_gmp(
     enclosure: Enclosure,
     bits: u32,
-    (decimals, output): (u32, RadixOutput),
+    decimals: u32,
+    output: RadixOutput,
     checks: &ResidueChecks<'_>,
 ) -> Result<Option<ConvertedDigits>, Interrupted> {
     const SITE: Site = Site::RadixConversion;
@@ -147,14 +151,14 @@ fn convert_by_gmp(
     let width = checks.product(SITE, &power, &checks.wrap(enclosure.width))?;
     let units = u64::from(enclosure.width);
     drop((power, enclosure));
-    let high = checks.sum(SITE, (&width, 0), &low, false)?;
+    let high = checks.sum(SITE, &width, &low)?;
     drop(width);
     let (low, high) = join(|| checks.split(SITE, &low, point), || checks.truncate(SITE, &high, point));
     let (low, remainder) = low?;
     let high = high?;
     let is_proven = low.value() == high.value();
     let for_witness = output == RadixOutput::TextAndTrace;
-    if !is_proven || for_witness && !cannot_carry(&remainder, point, (decimals.into(), units)) {
+    if !is_proven || for_witness && !cannot_carry(&remainder, point, decimals.into(), units) {
         return Ok(None);
     }
     drop(high);
@@ -168,7 +172,8 @@ fn convert_by_gmp(
     if width > 0 {
         text.insert(text.len() - width, '.');
     }
-    Ok(Some((text, for_witness.then(|| RadixTrace { steps: Vec::new(), remainder }))))
+    let trace = for_witness.then(|| RadixTrace { steps: Vec::new(), remainder });
+    Ok(Some(ConvertedDigits { text, trace }))
 }
 
 /// Computes `5^exponent` by binary exponentiation.
@@ -322,7 +327,7 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
             RadixTracer { guard_digits: self.digits() - decimals as u64, steps: Vec::new(), last: None };
         let for_witness = output == RadixOutput::TextAndTrace;
         let tracer = for_witness.then_some(&mut trace);
-        self.write(self.bits.len() - 1, fraction, places, (&progress, tracer))?;
+        self.write(self.bits.len() - 1, fraction, places, &progress, tracer)?;
         if !guard_digits_absorb_error(&places[decimals..]) {
             return Ok(None);
         }
@@ -330,13 +335,14 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         let mut radix_trace = None;
         if let Some(FinalRemainder { remainder, point, digits }) = last {
             let width = units + steps.len() as u64;
-            if !cannot_carry(&remainder, point, (digits, width)) {
+            if !cannot_carry(&remainder, point, digits, width) {
                 return Ok(None);
             }
             radix_trace = Some(RadixTrace { steps, remainder });
         }
         text.truncate(integer_part.len() + if decimals > 0 { 1 + decimals } else { 0 });
-        Ok(Some((String::from_utf8(text).expect("digits and a point are ASCII"), radix_trace)))
+        let text = String::from_utf8(text).expect("digits and a point are ASCII");
+        Ok(Some(ConvertedDigits { text, trace: radix_trace }))
     }
 
     /// Writes the digits of a block at `level`. For the block that holds the last digits, `tracer` may
@@ -346,7 +352,8 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         level: usize,
         fraction: CheckedInt,
         places: &mut [u8],
-        (progress, mut tracer): (&PhaseProgress<'_>, Option<&mut RadixTracer>),
+        progress: &PhaseProgress<'_>,
+        mut tracer: Option<&mut RadixTracer>,
     ) -> Result<(), Interrupted> {
         let digits = self.leaf_digits << level;
         // End the trace at a small block, or earlier if the lower half might contain no requested digits.
@@ -360,7 +367,7 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
             return Ok(progress.skipped(1 << level)?);
         }
         let below = level - 1;
-        let (upper, lower, low) = self.split(below, &fraction)?;
+        let BlockHalves { upper, lower, low } = self.split(below, &fraction)?;
         drop(fraction);
         if let Some(trace) = &mut tracer {
             let point = self.bits[level] - digits / 2;
@@ -371,12 +378,12 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         }
         progress.merged(1 << level)?;
         let (upper_places, lower_places) = places.split_at_mut(places.len() / 2);
-        let write_upper = || self.write(below, upper, upper_places, (progress, None));
+        let write_upper = || self.write(below, upper, upper_places, progress, None);
         if digits < PARALLEL_DIGITS {
             write_upper()?;
-            return self.write(below, lower, lower_places, (progress, tracer));
+            return self.write(below, lower, lower_places, progress, tracer);
         }
-        let write_lower = || self.write(below, lower, lower_places, (progress, tracer));
+        let write_lower = || self.write(below, lower, lower_places, progress, tracer);
         let (upper, lower) = join(write_upper, write_lower);
         upper.and(lower)
     }
@@ -410,13 +417,7 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
     /// *Error of the upper block.* Truncation loses less than one ulp, or `2^-64` units of the last digit.
     /// `theta` is known to `2^-16` and the unit to `2^-60`. So the offset is within `2^-15` of 1/2. The at
     /// most 30 levels below subtract at most `30 * 2^-64`, which leaves the offset in `[1/4, 3/4]`.
-    ///
-    /// Returns the upper block, the lower block, and the bits truncated from the lower block.
-    fn split(
-        &self,
-        below: usize,
-        fraction: &CheckedInt,
-    ) -> Result<(CheckedInt, CheckedInt, CheckedInt), Interrupted> {
+    fn split(&self, below: usize, fraction: &CheckedInt) -> Result<BlockHalves, Interrupted> {
         const SITE: Site = Site::RadixConversion;
         let half_digits = self.leaf_digits << below;
         let whole_bits = self.bits[below + 1];
@@ -426,18 +427,26 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         // F * 10^h / 2^B = F * 5^h / 2^(B - h), so the bits of F above B - h affect only the integer part.
         let point = whole_bits - half_digits;
         let (_, fraction) = self.checks.split(SITE, fraction, point)?;
-        let factors = (&fraction, &self.powers[below]);
+        let power = &self.powers[below];
         let transform = self.transforms[below].as_ref();
         let [low, lower, _] =
-            self.checks.product_in_parts(SITE, factors, transform, (point - half_bits, point))?;
+            self.checks.product_in_parts(SITE, &fraction, power, transform, point - half_bits, point)?;
         drop(fraction);
 
         let theta = Integer::from(lower.value() >> shift(half_bits - 16));
         let change = ((Integer::from(1 << 15) - theta) * self.units[below]) >> 16_u32;
         let change = self.checks.wrap(change);
-        let upper = self.checks.sum(SITE, (&upper, 0), &change, false)?;
-        Ok((upper, lower, low))
+        let upper = self.checks.sum(SITE, &upper, &change)?;
+        Ok(BlockHalves { upper, lower, low })
     }
+}
+
+/// The result of [`FractionConverter::split`].
+struct BlockHalves {
+    upper: CheckedInt,
+    lower: CheckedInt,
+    /// The bits that were truncated from the lower block.
+    low: CheckedInt,
 }
 
 /// Records the trace along the blocks that hold the last digits.
@@ -506,9 +515,9 @@ mod tests {
                 let Enclosure { low, .. } = enclose(&numerator, &denominator, bits, &checks);
                 Ok((Enclosure { low: checks.wrap(low.value() - Integer::from(1)), width: 3 }, ()))
             };
-            assert_eq!(prove_by_fractions(1, RadixOutput::Text, &checks, wide).unwrap().0.0, expected);
+            assert_eq!(prove_by_fractions(1, RadixOutput::Text, &checks, wide).unwrap().0.text, expected);
             assert!(calls.replace(0) > 1);
-            assert_eq!(prove_by_gmp(1, RadixOutput::Text, &checks, wide).unwrap().0.0, expected);
+            assert_eq!(prove_by_gmp(1, RadixOutput::Text, &checks, wide).unwrap().0.text, expected);
             assert!(calls.get() > 1);
         }
     }
@@ -536,8 +545,8 @@ mod tests {
         let exact =
             |bits: u32| Ok((Enclosure { low: checks.wrap(Integer::from(3) << (bits - 1)), width: 0 }, ()));
         for decimals in [0, 1, 2, 500, 2_000] {
-            let text = prove_by_fractions(decimals, RadixOutput::Text, &checks, exact).unwrap().0.0;
-            assert_eq!(text, prove_by_gmp(decimals, RadixOutput::Text, &checks, exact).unwrap().0.0);
+            let text = prove_by_fractions(decimals, RadixOutput::Text, &checks, exact).unwrap().0.text;
+            assert_eq!(text, prove_by_gmp(decimals, RadixOutput::Text, &checks, exact).unwrap().0.text);
             let expected =
                 if decimals == 0 { "1".to_owned() } else { format!("1.{:0<1$}", 5, decimals as usize) };
             assert_eq!(text, expected);
@@ -567,8 +576,8 @@ mod tests {
             let control = Control::default();
             let checks = ResidueChecks::new(&control);
             let enclose = |bits| Ok((enclose(&numerator, &denominator, bits, &checks), ()));
-            prop_assert_eq!(&prove_by_fractions(decimals, RadixOutput::Text, &checks, enclose).unwrap().0.0, &text);
-            prop_assert_eq!(&prove_by_gmp(decimals, RadixOutput::Text, &checks, enclose).unwrap().0.0, &text);
+            prop_assert_eq!(&prove_by_fractions(decimals, RadixOutput::Text, &checks, enclose).unwrap().0.text, &text);
+            prop_assert_eq!(&prove_by_gmp(decimals, RadixOutput::Text, &checks, enclose).unwrap().0.text, &text);
         }
     }
 }

@@ -8,7 +8,9 @@ use rug::{Integer, ops::Pow};
 
 use super::{
     checked_int::{CheckedInt, ResidueChecks},
-    checkpointer::{self, CHECKPOINT_TERMS_MIN, CheckpointContents, Checkpointer, LoadedCheckpoint},
+    checkpointer::{
+        self, CHECKPOINT_TERMS_MIN, CheckpointContents, CheckpointLimits, Checkpointer, LoadedCheckpoint,
+    },
     fixed::{Fixed, Reals},
     progress::PhaseProgress,
 };
@@ -61,11 +63,11 @@ pub(super) fn e_by_continued_fraction(reals: &Reals<'_, '_>) -> Result<Fixed, In
         let progress = PhaseProgress::tree(control, triples, 0, 700);
         let checkpointer = Checkpointer::new(checks, "continued fraction", format_args!("{triples} triples"));
         let tree = TripleTree { checks, progress, checkpointer };
-        Ok::<_, Interrupted>(tree.product((1, triples + 1), NeededColumns::First)?.0)
+        Ok::<_, Interrupted>(tree.product(1, triples + 1, NeededColumns::First)?.0)
     })?;
     let value = control.phase("division and root", || {
         // [2; x] = 2 + 1 / x, where x is the continued fraction of the triples.
-        let numerator = checks.sum(Site::Arithmetic, (&x_numerator, 1), &x_denominator, false)?;
+        let numerator = checks.shifted_sum(Site::Arithmetic, &x_numerator, 1, &x_denominator)?;
         let numerator = checks.shifted(Site::Division, &numerator, reals.bits)?;
         checks.quotient(Site::Division, &numerator, &x_numerator)
     })?;
@@ -95,37 +97,32 @@ impl TripleTree<'_, '_> {
     /// `from <= k < to`, and the computing time that no checkpoint covers.
     ///
     /// The first column holds the numerator and denominator of the continued fraction `[1; 2 from, 1, 1, …]`.
-    fn product(
-        &self,
-        (from, to): (u64, u64),
-        columns: NeededColumns,
-    ) -> Result<(Matrix, Duration), Interrupted> {
-        let checks = self.checks;
-        let triples = to - from;
+    fn product(&self, from: u64, to: u64, columns: NeededColumns) -> Result<(Matrix, Duration), Interrupted> {
+        let (checks, triples) = (self.checks, to - from);
         let started = Instant::now();
         if triples <= BLOCK_TRIPLES {
             let mut product = triple(from, checks);
             for k in from + 1..to {
                 product =
-                    times(&product, &triple(k, checks), NeededColumns::Both, (Site::Leaf, checks), false)?;
+                    times(&product, &triple(k, checks), NeededColumns::Both, Site::Leaf, checks, false)?;
             }
             return Ok((product, started.elapsed()));
         }
         let is_checkpointed = triples >= CHECKPOINT_TERMS_MIN;
-        if is_checkpointed && let Some(product) = self.load((from, to), columns) {
+        if is_checkpointed && let Some(product) = self.load(from, to, columns) {
             self.progress.skipped(triples)?;
             return Ok((product, Duration::ZERO));
         }
         let middle = from + triples / 2;
         let parallel = triples >= PARALLEL_TRIPLES;
-        let left = || self.product((from, middle), NeededColumns::Both);
-        let right = || self.product((middle, to), columns);
+        let left = || self.product(from, middle, NeededColumns::Both);
+        let right = || self.product(middle, to, columns);
         let (left, right) = if parallel { join(left, right) } else { (left(), right()) };
         let (left, left_unsaved) = left?;
         let (right, right_unsaved) = right?;
         let started = Instant::now();
         self.progress.merged(triples)?;
-        let product = times(&left, &right, columns, (Site::Merge, checks), parallel)?;
+        let product = times(&left, &right, columns, Site::Merge, checks, parallel)?;
         let mut unsaved = left_unsaved + right_unsaved + started.elapsed();
         if is_checkpointed {
             let numbers = checkpointer::exact(product.each_ref());
@@ -133,17 +130,18 @@ impl TripleTree<'_, '_> {
             // Every left child needs both columns, so the root is the only node that starts at 1 and needs
             // just the first column.
             let is_root = from == 1 && columns == NeededColumns::First;
-            self.checkpointer.save(((from, to), is_root), &mut unsaved, contents);
+            self.checkpointer.save(from..to, is_root, &mut unsaved, contents);
         }
         Ok((product, unsaved))
     }
 
     /// Loads the product from an earlier run's checkpoint.
-    fn load(&self, (from, to): (u64, u64), columns: NeededColumns) -> Option<Matrix> {
+    fn load(&self, from: u64, to: u64, columns: NeededColumns) -> Option<Matrix> {
         let length = u64::from(u64::BITS - to.leading_zeros());
         let bits_max = (to - from).saturating_mul(length + 4).saturating_add(128);
-        self.checkpointer.load((from, to), (bits_max, 0), self.checks, |loaded| {
-            if !matches_product(&loaded, (from, to), columns) {
+        let limits = CheckpointLimits { bits_max, words_max: 0 };
+        self.checkpointer.load(from..to, limits, self.checks, |loaded| {
+            if !matches_product(&loaded, from, to, columns) {
                 return Err(CheckpointFault::Wrong);
             }
             Ok(loaded.numbers()?.map(|number| number.mantissa))
@@ -153,7 +151,7 @@ impl TripleTree<'_, '_> {
 
 /// Returns whether the loaded matrix equals the product of the triples, recomputed sequentially modulo a
 /// prime.
-fn matches_product(loaded: &LoadedCheckpoint, (from, to): (u64, u64), columns: NeededColumns) -> bool {
+fn matches_product(loaded: &LoadedCheckpoint, from: u64, to: u64, columns: NeededColumns) -> bool {
     let prime = loaded.prime();
     let one = prime.one();
     let mut rows = [[one, 0], [0, one]];
@@ -180,7 +178,8 @@ fn times(
     left: &Matrix,
     right: &Matrix,
     columns: NeededColumns,
-    (site, checks): (Site, &ResidueChecks<'_>),
+    site: Site,
+    checks: &ResidueChecks<'_>,
     parallel: bool,
 ) -> Result<Matrix, Interrupted> {
     let [a, b, c, d] = left;
@@ -188,7 +187,7 @@ fn times(
         let first = || checks.product(site, row.0, column.0);
         let second = || checks.product(site, row.1, column.1);
         let (first, second) = if parallel { join(first, second) } else { (first(), second()) };
-        checks.sum(site, (&first?, 0), &second?, false)
+        checks.sum(site, &first?, &second?)
     };
     let column = |x: &CheckedInt, y: &CheckedInt| {
         let upper = || entry((a, b), (x, y));

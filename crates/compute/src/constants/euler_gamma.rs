@@ -11,7 +11,9 @@ use super::{
     DigitsError,
     approx_int::ApproxInt,
     checked_int::{ResidueChecks, shift},
-    checkpointer::{CHECKPOINT_TERMS_MIN, CheckpointContents, Checkpointer, LoadedCheckpoint},
+    checkpointer::{
+        CHECKPOINT_TERMS_MIN, CheckpointContents, CheckpointLimits, Checkpointer, LoadedCheckpoint,
+    },
     fixed::{Fixed, Reals},
     formula,
     logarithm::{Basis, FOUR_TERMS, SMALL_TERMS},
@@ -101,7 +103,7 @@ pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
     let sum =
         formula::value(&SeriesFormula::sum_of(vec![Summand { times: SeriesRatio::ONE, series }]), reals)?;
     let logarithm = n.logarithm(&SMALL_TERMS, reals)?;
-    let mut difference = reals.sum(&sum, &logarithm, true)?;
+    let mut difference = reals.difference(&sum, &logarithm)?;
     difference.error = difference.error.saturating_add(1);
     Ok(difference)
 }
@@ -143,13 +145,13 @@ pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsEr
     })?;
     let ratio = control.phase("division and root", || {
         let one = Integer::from(1);
-        reals.ratio((numerator, &one), (denominator, &one))
+        reals.ratio(numerator, &one, denominator, &one)
     })?;
     control.set_permille(800);
     let logarithm = n.logarithm(&FOUR_TERMS, reals)?;
-    let correction = correction(&n, (&bessel, &divisor), reals)?;
-    let corrected = reals.sum(&ratio.0, &correction, true)?;
-    let mut difference = reals.sum(&corrected, &logarithm, true)?;
+    let correction = correction(&n, &bessel, &divisor, reals)?;
+    let corrected = reals.difference(&ratio.0, &correction)?;
+    let mut difference = reals.difference(&corrected, &logarithm)?;
     difference.error = difference.error.saturating_add(1);
     Ok(difference)
 }
@@ -157,7 +159,8 @@ pub(super) fn by_brent_mcmillan(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsEr
 /// Computes `K / I^2` from `I = bessel / divisor`. See [`by_brent_mcmillan`].
 fn correction(
     n: &Argument,
-    (bessel, divisor): (&ApproxInt, &ApproxInt),
+    bessel: &ApproxInt,
+    divisor: &ApproxInt,
     reals: &Reals<'_, '_>,
 ) -> Result<Fixed, Interrupted> {
     let checks = reals.checks;
@@ -179,9 +182,8 @@ fn correction(
         let square = root.times(&root, checks, Site::Arithmetic, precision)?;
         number.times(&square, checks, Site::Arithmetic, precision)
     };
-    let numerator = times_square(&numerator, divisor)?;
-    let denominator = times_square(&denominator, bessel)?;
-    Ok(reals.ratio((numerator, &Integer::from(1)), (denominator, &Integer::from(4 * n.value())))?.0)
+    let (numerator, denominator) = (times_square(&numerator, divisor)?, times_square(&denominator, bessel)?);
+    Ok(reals.ratio(numerator, &Integer::from(1), denominator, &Integer::from(4 * n.value()))?.0)
 }
 
 /// The result of the binary splitting. `S / I` is `numerator` divided by `denominator`, and `I` is `bessel` divided by
@@ -251,7 +253,7 @@ impl BesselTree<'_, '_> {
             return self.leaf(from, to);
         }
         let is_checkpointed = terms >= CHECKPOINT_TERMS_MIN;
-        if is_checkpointed && let Some(node) = self.load((from, to), needs_p) {
+        if is_checkpointed && let Some(node) = self.load(from, to, needs_p) {
             self.progress.skipped(terms)?;
             return Ok(node);
         }
@@ -270,19 +272,20 @@ impl BesselTree<'_, '_> {
             let contents = || CheckpointContents { words: vec![*p_bits], numbers: vec![p, q, t, c, d, v] };
             // Every left child needs its P, so the root is the only node that starts at 1 and does not need
             // P.
-            self.checkpointer.save(((from, to), from == 1 && !needs_p), unsaved, contents);
+            self.checkpointer.save(from..to, from == 1 && !needs_p, unsaved, contents);
         }
         Ok(node)
     }
 
     /// Loads the node for `from <= k < to` from an earlier run's checkpoint.
-    fn load(&self, (from, to): (u64, u64), needs_p: bool) -> Option<BesselNode> {
+    fn load(&self, from: u64, to: u64, needs_p: bool) -> Option<BesselNode> {
         let length = |value: u64| u64::from(u64::BITS - value.leading_zeros());
         let term = length(self.square) + 4 * length(to);
         let bits_max = (to - from).saturating_mul(term).saturating_add(128);
-        self.checkpointer.load((from, to), (bits_max, 1), self.checks, |loaded| {
+        let limits = CheckpointLimits { bits_max, words_max: 1 };
+        self.checkpointer.load(from..to, limits, self.checks, |loaded| {
             let [p_bits] = loaded.words[..] else { return Err(CheckpointFault::Malformed) };
-            if p_bits > bits_max || !self.matches_sums(&loaded, (from, to), needs_p) {
+            if p_bits > bits_max || !self.matches_sums(&loaded, from, to, needs_p) {
                 return Err(CheckpointFault::Wrong);
             }
             let sums = loaded.numbers()?;
@@ -291,9 +294,9 @@ impl BesselTree<'_, '_> {
     }
 
     /// Returns whether each exact loaded number matches the sums, recomputed term by term modulo a prime.
-    fn matches_sums(&self, loaded: &LoadedCheckpoint, (from, to): (u64, u64), needs_p: bool) -> bool {
+    fn matches_sums(&self, loaded: &LoadedCheckpoint, from: u64, to: u64, needs_p: bool) -> bool {
         let prime = loaded.prime();
-        let [powers, rest @ ..] = self.residues(prime, (from, to));
+        let [powers, rest @ ..] = self.residues(prime, from, to);
         let powers = if needs_p { powers } else { prime.one() };
         let [divisors, total, harmonic, indices, weighted] = rest;
         let found = loaded.numbers.iter().zip([powers, divisors, total, harmonic, indices, weighted]);
@@ -301,7 +304,7 @@ impl BesselTree<'_, '_> {
     }
 
     /// Computes P, Q, T, C, D and V for a range modulo a prime, term by term.
-    fn residues(&self, prime: &Modulus, (from, to): (u64, u64)) -> [u64; 6] {
+    fn residues(&self, prime: &Modulus, from: u64, to: u64) -> [u64; 6] {
         let times = |left: u64, right: u64| prime.product(left, right);
         let one = prime.one();
         let square = prime.montgomery_form(self.square);
@@ -325,7 +328,7 @@ impl BesselTree<'_, '_> {
 
     /// Computes a leaf over the integers and checks it against [`BesselTree::residues`].
     fn leaf(&self, from: u64, to: u64) -> Result<BesselNode, Interrupted> {
-        let expected = self.residues(self.checks.prime(), (from, to));
+        let expected = self.residues(self.checks.prime(), from, to);
         // Store the factors of two of P as an exponent, because they make up most of its bits.
         let twos = u64::from(self.square.trailing_zeros()) * (to - from);
         let make = || {

@@ -25,8 +25,10 @@ pub(super) struct Fixed {
 
 /// The by-products of a big-integer division, which a witness needs.
 pub(super) struct DivisionTrace {
-    /// The numbers of low bits truncated from the dividend and from the divisor before the division.
-    pub(super) cuts: (u64, u64),
+    /// The number of low bits truncated from the dividend before the division.
+    pub(super) dividend_cut: u64,
+    /// The same for the divisor.
+    pub(super) divisor_cut: u64,
     /// Has the sign of the dividend.
     pub(super) remainder: CheckedInt,
 }
@@ -57,8 +59,13 @@ pub(super) struct GuardBits {
     pub(super) value: CheckedInt,
 }
 
-/// An [`Enclosure`], its truncated guard bits, and the formula's additional output.
-pub(super) type Enclosed<P> = (Enclosure, GuardBits, P);
+/// The result of [`enclose_value`].
+pub(super) struct Enclosed<P> {
+    pub(super) enclosure: Enclosure,
+    pub(super) guards: GuardBits,
+    /// The formula's additional output.
+    pub(super) parts: P,
+}
 
 /// Evaluates a formula with increasing precision until its error is small enough. Returns an enclosure at
 /// `bits` bits.
@@ -80,10 +87,10 @@ pub(super) fn enclose_value<P>(
             let (low, below) = checks.split(Site::Arithmetic, &value, count)?;
             let guards = GuardBits { bits: reals.bits, count, value: below };
             if error == 0 && is_multiple(&value, count) {
-                return Ok((Enclosure { low, width: 0 }, guards, parts));
+                return Ok(Enclosed { enclosure: Enclosure { low, width: 0 }, guards, parts });
             }
-            let low = checks.sum(Site::Arithmetic, (&low, 0), &checks.wrap(1), true)?;
-            return Ok((Enclosure { low, width: 3 }, guards, parts));
+            let low = checks.difference(Site::Arithmetic, &low, &checks.wrap(1))?;
+            return Ok(Enclosed { enclosure: Enclosure { low, width: 3 }, guards, parts });
         }
         count *= 4;
     }
@@ -101,9 +108,13 @@ impl Reals<'_, '_> {
         Ok(Fixed { value, error: 0 })
     }
 
-    /// `a + b`, or `a - b`.
-    pub(super) fn sum(&self, a: &Fixed, b: &Fixed, is_minus: bool) -> Result<Fixed, Interrupted> {
-        let value = self.checks.sum(Site::Arithmetic, (&a.value, 0), &b.value, is_minus)?;
+    pub(super) fn sum(&self, a: &Fixed, b: &Fixed) -> Result<Fixed, Interrupted> {
+        let value = self.checks.sum(Site::Arithmetic, &a.value, &b.value)?;
+        Ok(Fixed { value, error: a.error.saturating_add(b.error) })
+    }
+
+    pub(super) fn difference(&self, a: &Fixed, b: &Fixed) -> Result<Fixed, Interrupted> {
+        let value = self.checks.difference(Site::Arithmetic, &a.value, &b.value)?;
         Ok(Fixed { value, error: a.error.saturating_add(b.error) })
     }
 
@@ -213,13 +224,15 @@ impl Reals<'_, '_> {
     /// of the quotient is at most `(2^i + 2^(s + j)) / 2^m`.
     pub(super) fn ratio(
         &self,
-        (n, above): (ApproxInt, &Integer),
-        (d, below): (ApproxInt, &Integer),
+        n: ApproxInt,
+        above: &Integer,
+        d: ApproxInt,
+        below: &Integer,
     ) -> Result<(Fixed, DivisionTrace), Interrupted> {
         const SITE: Site = Site::Division;
         let checks = self.checks;
         let Some(d_least) = d.bits_at_least() else {
-            let division = DivisionTrace { cuts: (0, 0), remainder: checks.wrap(0) };
+            let division = DivisionTrace { dividend_cut: 0, divisor_cut: 0, remainder: checks.wrap(0) };
             return Ok((Fixed { value: checks.wrap(0), error: u64::MAX }, division));
         };
         let words = i64::from(above.significant_bits()) - i64::from(below.significant_bits()) + 1;
@@ -233,10 +246,11 @@ impl Reals<'_, '_> {
             .into_iter()
             .fold(false, |is_negative, factor| is_negative ^ (*factor < 0));
         let is_below_zero = (*n.mantissa.value() < 0) ^ (*above < 0);
-        let original_exponents = (n.exponent, d.exponent);
-        let short_n = magnitude(n)?;
-        let short_d = magnitude(d)?;
-        let cuts = (short_n.exponent - original_exponents.0, short_d.exponent - original_exponents.1);
+        let n_exponent = n.exponent;
+        let d_exponent = d.exponent;
+        let (short_n, short_d) = (magnitude(n)?, magnitude(d)?);
+        let dividend_cut = short_n.exponent - n_exponent;
+        let divisor_cut = short_d.exponent - d_exponent;
         let times = |number: ApproxInt, word: &Integer| {
             let word = Integer::from(word.abs_ref());
             if word == 1 { Ok(number) } else { number.times_word(&word, checks, SITE) }
@@ -250,7 +264,7 @@ impl Reals<'_, '_> {
         let (value, remainder) = self.ratio_of_magnitudes(n, d)?;
         let value = if is_negative { checks.negated(&value) } else { value };
         let remainder = if is_below_zero { checks.negated(&remainder) } else { remainder };
-        let division = DivisionTrace { cuts, remainder };
+        let division = DivisionTrace { dividend_cut, divisor_cut, remainder };
         let Some(least) = d_least else { return Ok((Fixed { value, error: u64::MAX }, division)) };
         let size = signed(n_most) - signed(least);
         let units = |log2: i64| scaled(1, log2 + signed(self.bits) - signed(least) + 1);

@@ -81,8 +81,8 @@ pub(super) fn value_and_trace(
 fn sums(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Vec<(SeriesRatio, Sum)>, DigitsError> {
     let bits = reals.bits + EXTRA_BITS;
     let sum_one = |Summand { times, series }: &Summand| {
-        let permille = (10, 740);
-        Ok((*times, sum(series, (bits, reals.for_witness), reals.checks, permille)?))
+        let permille = 10..740;
+        Ok((*times, sum(series, bits, reals.for_witness, reals.checks, permille)?))
     };
     if let [only] = &formula.summands[..] {
         Ok(vec![sum_one(only)?])
@@ -121,11 +121,11 @@ fn total(
         let (dividend, divisor) =
             if is_single && formula.inverts { (denominator, numerator) } else { (numerator, denominator) };
         let untruncated = reals.for_witness.then(|| (dividend.clone(), divisor.clone()));
-        let (value, division) = reals.ratio((dividend, &factor_numerator), (divisor, &factor_denominator))?;
+        let (value, division) = reals.ratio(dividend, &factor_numerator, divisor, &factor_denominator)?;
         let traced = untruncated.map(|(dividend, divisor)| {
             let value = (!is_single).then(|| value.value.clone());
             let dividend_twos = dividend.twos();
-            let dividend_low = dividend.into_low_bits(division.cuts.0);
+            let dividend_low = dividend.into_low_bits(division.dividend_cut);
             QuotientTrace { terms, dividend_low, dividend_twos, divisor, value, division }
         });
         Ok((value, traced))
@@ -142,7 +142,7 @@ fn total(
         return Ok(Total { value, summands, reciprocal: None });
     }
     for other in values {
-        value = reals.sum(&value, &other, false)?;
+        value = reals.sum(&value, &other)?;
     }
     let mut reciprocal = None;
     if formula.inverts {

@@ -87,11 +87,11 @@ pub(crate) fn following_by_squaring(
     let (root, residual) = control.phase("squaring", || {
         let power = power_of_five(count, &checks)?;
         let fraction = times(&fraction, factor.into())?;
-        let root = checks.sum(SITE, (&times(&power, whole.into())?, count), &fraction, false)?;
+        let root = checks.shifted_sum(SITE, &times(&power, whole.into())?, count, &fraction)?;
         drop(fraction);
         let scaled = times(&checks.square(SITE, &power)?, radicand.into())?;
         drop(power);
-        let residual = checks.sum(SITE, (&scaled, 2 * count), &checks.square(SITE, &root)?, true)?;
+        let residual = checks.shifted_difference(SITE, &scaled, 2 * count, &checks.square(SITE, &root)?)?;
         Ok::<_, Interrupted>((root, residual))
     })?;
     // Right decimals leave a residual below 2 a y + a^2.
@@ -129,7 +129,7 @@ fn to_integer(
     let scale = 10_u64.pow((count % WORD_DECIMALS) as u32);
     let last = rest.first().map_or(0, |word| word / (WORD_BASE / scale));
     drop((words, powers));
-    checks.sum(SITE, (&checks.product(SITE, &integer, &checks.wrap(scale))?, 0), &checks.wrap(last), false)
+    checks.sum(SITE, &checks.product(SITE, &integer, &checks.wrap(scale))?, &checks.wrap(last))
 }
 
 struct BlockJoiner<'j, 'c> {
@@ -149,7 +149,7 @@ impl BlockJoiner<'_, '_> {
         let (high, low) =
             if PARALLEL_WORDS.contains(&words.len()) { join(high, low) } else { (high(), low()) };
         let high = self.checks.product(SITE, &high?, power)?;
-        let joined = self.checks.sum(SITE, (&high, low_words as u64 * WORD_DECIMALS), &low?, false)?;
+        let joined = self.checks.shifted_sum(SITE, &high, low_words as u64 * WORD_DECIMALS, &low?)?;
         self.progress.merged(1 << powers.len())?;
         Ok(joined)
     }

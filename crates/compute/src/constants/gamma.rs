@@ -99,7 +99,7 @@ pub(super) fn third_by_mean(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError>
     let control = reals.checks.control();
     let mean = || {
         let root = reals.square_root(&reals.integer(3)?)?;
-        let cosine = reals.square_root(&reals.sum(&root, &reals.integer(2)?, false)?)?;
+        let cosine = reals.square_root(&reals.sum(&root, &reals.integer(2)?)?)?;
         let mean = mean::mean(&reals.integer(1)?, &reals.scaled(&cosine, -1)?, reals)?;
         Ok::<_, DigitsError>(reals.product(&mean, &reals.square_root(&root)?)?)
     };

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use super::{
     checked_int::{CheckedInt, ResidueChecks},
-    checkpointer::{self, CheckpointContents, Checkpointer},
+    checkpointer::{self, CheckpointContents, CheckpointLimits, Checkpointer},
     fixed::{Fixed, Reals},
     progress::PhaseProgress,
 };
@@ -70,26 +70,27 @@ pub(super) fn pi(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
         for step in u32::try_from(steps_done).unwrap_or(steps)..steps {
             let started = Instant::now();
             progress.merged(1)?;
-            let sum = checks.sum(site, (&a, 0), &root(&b_square, width, checks)?, false)?;
+            let sum = checks.sum(site, &a, &root(&b_square, width, checks)?)?;
             a = checks.truncate(site, &sum, 1)?;
             control.check()?;
-            let squares = checks.truncate(site, &checks.sum(site, (&b_square, 0), &a_square, false)?, 1)?;
+            let squares = checks.truncate(site, &checks.sum(site, &b_square, &a_square)?, 1)?;
             a_square = checks.truncate(site, &checks.square(site, &a)?, width)?;
             // B' = 2 A' - (A + B) / 2
-            b_square = checks.sum(site, (&a_square, 1), &squares, true)?;
-            let gap = checks.sum(site, (&b_square, 0), &a_square, true)?;
-            t = checks.sum(site, (&gap, u64::from(step)), &t, false)?;
+            b_square = checks.shifted_difference(site, &a_square, 1, &squares)?;
+            let gap = checks.difference(site, &b_square, &a_square)?;
+            t = checks.shifted_sum(site, &gap, u64::from(step), &t)?;
             unsaved += started.elapsed();
             let state = checkpointer::exact([&a, &a_square, &b_square, &t]);
             let contents = || CheckpointContents { words: Vec::new(), numbers: state.iter().collect() };
-            checkpointer.save(((0, u64::from(step) + 1), false), &mut unsaved, contents);
+            let steps_done = u64::from(step) + 1;
+            checkpointer.save(0..steps_done, false, &mut unsaved, contents);
         }
         drop(a_square);
         Ok::<_, Interrupted>((a, root(&b_square, width, checks)?, t))
     })?;
     control.check()?;
     let quotient = control.phase("division and root", || {
-        let mean = checks.truncate(site, &checks.sum(site, (&a, 0), &b, false)?, 1)?;
+        let mean = checks.truncate(site, &checks.sum(site, &a, &b)?, 1)?;
         checks.quotient(Site::Division, &checks.square(site, &mean)?, &t)
     })?;
     control.set_permille(880);
@@ -104,7 +105,8 @@ fn load_state(
     checks: &ResidueChecks<'_>,
 ) -> Option<(u64, [CheckedInt; 4])> {
     let steps = checkpointer.latest_iteration()?;
-    let state = checkpointer.load((0, steps), (width + 64, 0), checks, |loaded| {
+    let limits = CheckpointLimits { bits_max: width + 64, words_max: 0 };
+    let state = checkpointer.load(0..steps, limits, checks, |loaded| {
         let state = loaded.numbers()?;
         // All four true values are exact and between 1/5 and 1. The check on their bit lengths is a little
         // looser.

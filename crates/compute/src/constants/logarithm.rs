@@ -34,10 +34,16 @@ pub(super) const SMALL_TERMS: Basis = Basis {
     coefficients: &[&[14, 10, 6], &[22, 16, 10], &[32, 24, 14]],
 };
 
+/// A product of powers of the primes of a [`Basis`].
+struct SmoothNumber {
+    value: u64,
+    exponents: Vec<i64>,
+}
+
 impl Basis {
     /// ln n for n >= 2.
     pub(super) fn logarithm(&self, n: u32) -> SeriesFormula {
-        let (smooth, exponents) = self.nearest_smooth(n.into());
+        let SmoothNumber { value: smooth, exponents } = self.nearest_smooth(n.into());
         let mut summands: Vec<Summand> = Vec::new();
         for (index, argument) in self.arguments.iter().enumerate() {
             let coefficient: i64 =
@@ -57,23 +63,16 @@ impl Basis {
         SeriesFormula::sum_of(summands)
     }
 
-    /// Returns the nearest number to n that is smooth over this basis, and its exponents.
-    fn nearest_smooth(&self, n: u64) -> (u64, Vec<i64>) {
-        let mut best = (1, vec![0; self.primes.len()]);
+    /// Returns the nearest number to n that is smooth over this basis.
+    fn nearest_smooth(&self, n: u64) -> SmoothNumber {
+        let mut best = SmoothNumber { value: 1, exponents: vec![0; self.primes.len()] };
         self.search(n, 1, &mut vec![0; self.primes.len()], 0, &mut best);
         best
     }
 
-    fn search(
-        &self,
-        n: u64,
-        product: u64,
-        exponents: &mut Vec<i64>,
-        index: usize,
-        best: &mut (u64, Vec<i64>),
-    ) {
-        if product.abs_diff(n) < best.0.abs_diff(n) {
-            *best = (product, exponents.clone());
+    fn search(&self, n: u64, product: u64, exponents: &mut Vec<i64>, index: usize, best: &mut SmoothNumber) {
+        if product.abs_diff(n) < best.value.abs_diff(n) {
+            *best = SmoothNumber { value: product, exponents: exponents.clone() };
         }
         // No number above 2 n can be the nearest.
         let Some(prime) = self.primes.get(index).filter(|_| product < 2 * n) else { return };
@@ -138,7 +137,7 @@ mod tests {
     fn nearest_smooth_number_is_close_and_factors_over_the_basis() {
         for basis in [FOUR_TERMS, SMALL_TERMS] {
             for n in [2_u64, 3, 11, 97, 1_000_003, u64::from(u32::MAX)] {
-                let (smooth, exponents) = basis.nearest_smooth(n);
+                let SmoothNumber { value: smooth, exponents } = basis.nearest_smooth(n);
                 let product: u64 = basis
                     .primes
                     .iter()

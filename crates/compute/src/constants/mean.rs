@@ -7,7 +7,7 @@ use rayon::join;
 use super::{
     approx_int::ApproxInt,
     checked_int::CheckedInt,
-    checkpointer::{self, CheckpointContents, Checkpointer},
+    checkpointer::{self, CheckpointContents, CheckpointLimits, Checkpointer},
     fixed::{Fixed, Reals},
 };
 use crate::{
@@ -38,10 +38,10 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
     loop {
         let started = Instant::now();
         checks.control().check()?;
-        let gap = checks.sum(Site::Arithmetic, (&a, 0), &b, true)?;
+        let gap = checks.difference(Site::Arithmetic, &a, &b)?;
         let is_last = gap.bits() <= reals.bits / 2;
         let arithmetic = || {
-            let sum = checks.sum(Site::Arithmetic, (&a, 0), &b, false)?;
+            let sum = checks.sum(Site::Arithmetic, &a, &b)?;
             checks.truncate(Site::Arithmetic, &sum, 1)
         };
         steps += 1;
@@ -56,14 +56,15 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
         unsaved += started.elapsed();
         let state = checkpointer::exact([&a, &b]);
         let contents = || CheckpointContents { words: Vec::new(), numbers: state.iter().collect() };
-        checkpointer.save(((0, steps), false), &mut unsaved, contents);
+        checkpointer.save(0..steps, false, &mut unsaved, contents);
     }
 }
 
 /// Loads the step count and the state from an earlier run's latest checkpoint.
 fn load_state(checkpointer: &Checkpointer<'_>, reals: &Reals<'_, '_>) -> Option<(u64, [CheckedInt; 2])> {
     let steps = checkpointer.latest_iteration()?;
-    let state = checkpointer.load((0, steps), (reals.bits + 64, 0), reals.checks, |loaded| {
+    let limits = CheckpointLimits { bits_max: reals.bits + 64, words_max: 0 };
+    let state = checkpointer.load(0..steps, limits, reals.checks, |loaded| {
         let state = loaded.numbers()?;
         // Both numbers must be exact and between 1/2 and 2.
         let is_valid = |number: &ApproxInt| {

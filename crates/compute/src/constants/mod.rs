@@ -72,7 +72,7 @@ use wire::{
 use self::{
     checked_int::ResidueChecks,
     decimal::{ConvertedDigits, RadixOutput},
-    fixed::{Fixed, GuardBits, Reals},
+    fixed::{Enclosed, Fixed, GuardBits, Reals},
     splitting::SumError,
 };
 use crate::control::{Cancelled, Control, HardwareFault, Interrupted};
@@ -151,9 +151,9 @@ pub fn digits(
     check_constant(constant, formula)?;
     let method = RadixMethod { is_first: is_first(constant, formula), output: RadixOutput::Text };
     let checks = ResidueChecks::new(control);
-    let ((text, _), _) =
+    let (converted, _) =
         prove_digits(decimals, method, &checks, |reals| Ok((value(constant, formula, reals)?, ())))?;
-    Ok(text)
+    Ok(converted.text)
 }
 
 fn check_constant(constant: Constant, formula: Formula) -> Result<(), DigitsError> {
@@ -215,9 +215,9 @@ fn prove_with_witness(
 ) -> Result<(String, Option<Witness>), DigitsError> {
     let method = RadixMethod { is_first, output: RadixOutput::TextAndTrace };
     let value = |reals: &Reals<'_, '_>| formula::value_and_trace(formula, reals);
-    let ((text, radix_trace), (guards, trace)) = prove_digits(decimals, method, checks, value)?;
-    let parts = trace.zip(radix_trace);
-    Ok((text, parts.map(|(trace, radix_trace)| witness::witness(guards, trace, radix_trace))))
+    let (converted, (guards, trace)) = prove_digits(decimals, method, checks, value)?;
+    let parts = trace.zip(converted.trace);
+    Ok((converted.text, parts.map(|(trace, radix_trace)| witness::witness(guards, trace, radix_trace))))
 }
 
 /// Like [`digits`], for a formula defined in a job file. `is_first` selects the division-free radix
@@ -236,9 +236,9 @@ pub fn series_digits(
     formula.check(decimals.into())?;
     let method = RadixMethod { is_first, output: RadixOutput::Text };
     let checks = ResidueChecks::new(control);
-    let ((text, _), _) =
+    let (converted, _) =
         prove_digits(decimals, method, &checks, |reals| Ok((formula::value(formula, reals)?, ())))?;
-    Ok(text)
+    Ok(converted.text)
 }
 
 fn check_decimals(decimals: u64, limit: u64) -> Result<u32, DigitsError> {
@@ -262,7 +262,7 @@ fn prove_digits<P>(
 ) -> Result<(ConvertedDigits, (GuardBits, P)), DigitsError> {
     let for_witness = method.output == RadixOutput::TextAndTrace;
     let enclose = |bits: u32| {
-        let (enclosure, guards, parts) = fixed::enclose_value(bits, checks, for_witness, &value)?;
+        let Enclosed { enclosure, guards, parts } = fixed::enclose_value(bits, checks, for_witness, &value)?;
         if *enclosure.low.value() < 0 {
             return Err(DigitsError::NotPositive);
         }

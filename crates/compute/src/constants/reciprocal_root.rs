@@ -47,12 +47,12 @@ pub(super) fn square_root(
         // `2^(w + 21)`. Truncate d to v fractional bits.
         let (nearest, remainder) = checks.div_rem(site, &one(2 * width)?, &radicand)?;
         let short = checks.minus_square(site, &nearest, &inverse, width + 24)?;
-        let residual = checks.sum(site, (&checks.product(site, &short, &radicand)?, 0), &remainder, false)?;
+        let residual = checks.sum(site, &checks.product(site, &short, &radicand)?, &remainder)?;
         let residual = rescale(checks, &residual, 2 * width, next)?;
         // y d / 2 has w + v fractional bits, plus one for the halving.
         let correction =
             rescale(checks, &checks.product(site, &residual, &inverse)?, width + next + 1, next)?;
-        inverse = checks.sum(site, (&inverse, next - width), &correction, false)?;
+        inverse = checks.shifted_sum(site, &inverse, next - width, &correction)?;
         width = next;
     }
     checks.control().check()?;
@@ -66,7 +66,7 @@ pub(super) fn square_root(
     let step = checks.product(site, &residual, &inverse)?;
     let (correction, truncated) = checks.split(site, &step, 3 * width + 1 - point)?;
     drop(step);
-    let sum = checks.sum(site, (&root, point - width), &correction, false)?;
+    let sum = checks.shifted_sum(site, &root, point - width, &correction)?;
     let sum = if point == bits { sum } else { rescale(checks, &sum, point, bits)? };
     Ok((sum, NewtonTrace { width, inverse, residual, truncated }))
 }

@@ -21,6 +21,7 @@ mod node_checkpoint;
 
 use std::{
     borrow::Cow,
+    ops,
     time::{Duration, Instant},
 };
 
@@ -69,9 +70,10 @@ pub(super) struct Sum {
 /// terms.
 pub(super) fn sum(
     series: &Hypergeometric,
-    (bits, is_exact): (u64, bool),
+    bits: u64,
+    is_exact: bool,
     checks: &ResidueChecks<'_>,
-    permille: (u16, u16),
+    permille: ops::Range<u16>,
 ) -> Result<Sum, SumError> {
     let convergence = Convergence::of(series)?;
     // If the terms grow before they decrease, partial sums exceed the total and need that many more bits.
@@ -79,9 +81,8 @@ pub(super) fn sum(
     let mut extra_bits = 0;
     loop {
         let count = series.terms(bits + extra_bits)?;
-        let from = series.first;
-        let to = series.first + count;
-        let node = splitting_tree(series, (from, to), precision, checks, permille)?;
+        let (from, to) = (series.first, series.first + count);
+        let node = splitting_tree(series, from, to, precision, checks, permille.clone())?;
         let SplitNode { qb: denominator, b, t, p_bits, .. } = node;
         let tail = q_bits_at_least(&denominator, &b)
             .map(|q_bits| signed(p_bits) - signed(q_bits) + convergence.tail_log2(to - 1));
@@ -110,7 +111,7 @@ pub(super) fn first_terms(
     precision: u64,
     checks: &ResidueChecks<'_>,
 ) -> Result<(ApproxInt, ApproxInt), Interrupted> {
-    let node = splitting_tree(series, (series.first, series.first + count), precision, checks, (0, 0))?;
+    let node = splitting_tree(series, series.first, series.first + count, precision, checks, 0..0)?;
     let numerator = node.t.plus(&node.qb, checks, Site::Merge, precision)?;
     Ok((numerator, node.qb))
 }
@@ -118,14 +119,14 @@ pub(super) fn first_terms(
 /// Computes the root node for the terms `from..to`.
 fn splitting_tree(
     series: &Hypergeometric,
-    (from, to): (u64, u64),
+    from: u64,
+    to: u64,
     precision: u64,
     checks: &ResidueChecks<'_>,
-    permille: (u16, u16),
+    permille: ops::Range<u16>,
 ) -> Result<SplitNode, Interrupted> {
-    let terms = Terms::new(series);
-    let count = to - from;
-    let progress = PhaseProgress::tree(checks.control(), count, permille.0, permille.1);
+    let (terms, count) = (Terms::new(series), to - from);
+    let progress = PhaseProgress::tree(checks.control(), count, permille.start, permille.end);
     let reduced = ReducedSeries::new(&HypergeometricSeries::from(series), checks.prime());
     let key = series_key(series);
     let checkpointer =
@@ -241,7 +242,7 @@ impl SplitTree<'_, '_> {
                 (child.terms()..range.terms()).contains(&factors.node_terms_max)
             };
             if let Some(factors) = self.common_factors.as_ref().filter(is_due) {
-                factors.divide(&mut node, (child.terms(), needs_p), self.checks)?;
+                factors.divide(&mut node, child.terms(), needs_p, self.checks)?;
             }
             Ok::<_, Interrupted>(node)
         };

@@ -31,7 +31,7 @@ fn is_square(n: u32) -> bool {
 
 /// `(1 + sqrt(5)) / 2` from `sqrt(5)`.
 pub(super) fn golden_ratio(root: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
-    Ok(reals.scaled(&reals.sum(root, &reals.integer(1)?, false)?, -1)?)
+    Ok(reals.scaled(&reals.sum(root, &reals.integer(1)?)?, -1)?)
 }
 
 /// Computes `sqrt(n)` without a big-integer root, as a rational approximation times a binomial series.

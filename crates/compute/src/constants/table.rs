@@ -8,14 +8,21 @@ use job::series::{Hypergeometric, Polynomial, SeriesFault, SeriesFormula, Series
 
 use super::logarithm::arc;
 
-/// Parses a series from its first index, its constant term `plus`, and four polynomials.
-fn series(
-    (first, plus): (u64, i64),
-    (p, q): (&str, &str),
-    (a, b): (&str, &str),
-) -> Result<Hypergeometric, SeriesFault> {
-    let [p, q, a, b] = [p, q, a, b].map(Polynomial::parse);
-    Ok(Hypergeometric { first, plus, p: p?, q: q?, a: a?, b: b? })
+/// A [`Hypergeometric`] series whose polynomials are text.
+struct SeriesText {
+    first: u64,
+    plus: i64,
+    p: &'static str,
+    q: &'static str,
+    a: &'static str,
+    b: &'static str,
+}
+
+impl SeriesText {
+    fn parse(&self) -> Result<Hypergeometric, SeriesFault> {
+        let [p, q, a, b] = [self.p, self.q, self.a, self.b].map(Polynomial::parse);
+        Ok(Hypergeometric { first: self.first, plus: self.plus, p: p?, q: q?, a: a?, b: b? })
+    }
 }
 
 fn single(times: SeriesRatio, series: Hypergeometric) -> SeriesFormula {
@@ -30,20 +37,30 @@ const fn ratio(numerator: i64, denominator: u64) -> SeriesRatio {
 ///
 /// `1 / pi = 12 / C^(3/2) * sum of (-1)^k (6k)! (A + B k) / ((3k)! k!^3 C^(3k))`, C = 640320.
 pub(super) fn chudnovsky() -> Result<SeriesFormula, SeriesFault> {
-    let series = series(
-        (1, 13_591_409),
-        ("-(6*k-5)*(2*k-1)*(6*k-1)", "10939058860032000*k^3"),
-        ("13591409+545140134*k", "1"),
-    )?;
-    Ok(SeriesFormula { root: 10_005, inverts: true, ..single(ratio(426_880, 1), series) })
+    let series = SeriesText {
+        first: 1,
+        plus: 13_591_409,
+        p: "-(6*k-5)*(2*k-1)*(6*k-1)",
+        q: "10939058860032000*k^3",
+        a: "13591409+545140134*k",
+        b: "1",
+    };
+    Ok(SeriesFormula { root: 10_005, inverts: true, ..single(ratio(426_880, 1), series.parse()?) })
 }
 
 /// pi: 26.5 bits per term (Ramanujan, "Modular equations and approximations to pi", 1914).
 ///
 /// `1 / pi = 2 sqrt(2) / 9801 * sum of (4k)! (1103 + 26390 k) / (k!^4 396^(4k))`; `1 / (2 sqrt(2)) = sqrt(2) / 4`.
 pub(super) fn ramanujan() -> Result<SeriesFormula, SeriesFault> {
-    let series = series((1, 1_103), ("(4*k-3)*(2*k-1)*(4*k-1)", "3073907232*k^3"), ("1103+26390*k", "1"))?;
-    Ok(SeriesFormula { root: 2, inverts: true, ..single(ratio(9_801, 4), series) })
+    let series = SeriesText {
+        first: 1,
+        plus: 1_103,
+        p: "(4*k-3)*(2*k-1)*(4*k-1)",
+        q: "3073907232*k^3",
+        a: "1103+26390*k",
+        b: "1",
+    };
+    Ok(SeriesFormula { root: 2, inverts: true, ..single(ratio(9_801, 4), series.parse()?) })
 }
 
 /// pi: arc tangents of 11.7, 15.8, 18.8 and 27.3 bits per term (Stormer, 1896).
@@ -57,7 +74,8 @@ pub(super) fn arc_tangents() -> SeriesFormula {
 
 /// e: the sum of 1 / k!, where term k gains log2 k bits (Euler, 1748).
 pub(super) fn factorials() -> Result<SeriesFormula, SeriesFault> {
-    Ok(single(SeriesRatio::ONE, series((1, 1), ("1", "k"), ("1", "1"))?))
+    let series = SeriesText { first: 1, plus: 1, p: "1", q: "k", a: "1", b: "1" };
+    Ok(single(SeriesRatio::ONE, series.parse()?))
 }
 
 /// ln 2: 11.92 bits per term (Zuniga, "Log(2) (2024-ii)", published as a formula of y-cruncher and on
@@ -73,8 +91,9 @@ pub(super) fn factorials() -> Result<SeriesFormula, SeriesFault> {
 /// integrand is `720` times the derivative of `ln((3 + s) / (3 - s)) - 16 artanh(v)`, which is 0 at s = 0 and
 /// `ln 2` at s = 1. Tests check the terms and the derivative in exact rationals.
 pub(super) fn zuniga() -> Result<SeriesFormula, SeriesFault> {
-    let series = series((1, 499), ("k*(2*k-1)", "216*(6*k+1)*(6*k+5)"), ("598*k+499", "1"))?;
-    Ok(single(ratio(1, 720), series))
+    let series =
+        SeriesText { first: 1, plus: 499, p: "k*(2*k-1)", q: "216*(6*k+1)*(6*k+5)", a: "598*k+499", b: "1" };
+    Ok(single(ratio(1, 720), series.parse()?))
 }
 
 /// zeta(3): 39.4 bits per term (Zuniga, "Zeta(3) (2023-vi)", published as a formula of y-cruncher and on
@@ -83,41 +102,42 @@ pub(super) fn zuniga() -> Result<SeriesFormula, SeriesFault> {
 /// `48 zeta(3) = sum over k >= 1 of (-1)^(k-1) P(k) / (k^5 (2k-1)^3 (3k-1) (3k-2) (4k-1) (4k-3) (6k-1) (6k-5) B(k))` with `B(k) =
 /// C(5k,k) C(5k,2k) C(9k,4k) C(10k,5k) C(12k,6k)`, reindexed from 0 here.
 pub(super) fn zuniga_zeta() -> Result<SeriesFormula, SeriesFault> {
-    let series = series(
-        (1, 2_539_221_463_380),
-        (
-            "k^5*(2*k-1)^3*(3*k-1)*(3*k-2)*(4*k-1)*(4*k-3)*(6*k-1)*(6*k-5)",
-            "-270*(9*k+1)*(9*k+2)*(9*k+4)*(9*k+5)*(9*k+7)*(9*k+8)*(10*k+1)*(10*k+3)*(10*k+7)*(10*k+9)*(12*k+1)*(12*k+5)\
+    let series = SeriesText {
+        first: 1,
+        plus: 2_539_221_463_380,
+        p: "k^5*(2*k-1)^3*(3*k-1)*(3*k-2)*(4*k-1)*(4*k-3)*(6*k-1)*(6*k-5)",
+        q: "-270*(9*k+1)*(9*k+2)*(9*k+4)*(9*k+5)*(9*k+7)*(9*k+8)*(10*k+1)*(10*k+3)*(10*k+7)*(10*k+9)*(12*k+1)*(12*k+5)\
              *(12*k+7)*(12*k+11)",
-        ),
-        (
-            "1565994397644288*k^11+10506477648460032*k^10+31567339140195744*k^9+56019281176488240*k^8+65180430489299744*k^7\
+        a: "1565994397644288*k^11+10506477648460032*k^10+31567339140195744*k^9+56019281176488240*k^8+65180430489299744*k^7\
              +52160137207884216*k^6+29262452925092202*k^5+11495362203169095*k^4+3094818610007883*k^3+543035311757517*k^2\
              +55800350430619*k+2539221463380",
-            "1",
-        ),
-    )?;
-    Ok(single(ratio(1, 2_112_397_056_000), series))
+        b: "1",
+    };
+    Ok(single(ratio(1, 2_112_397_056_000), series.parse()?))
 }
 
 /// zeta(3): 16.7 bits per term (Wedeniwski, 1998, after Amdeberhan and Zeilberger's method).
 ///
 /// `24 zeta(3) = sum of (-1)^k ((2k+1)! (2k)! k!)^3 A(k) / ((3k+2)! (4k+3)!^3)`.
 pub(super) fn wedeniwski() -> Result<SeriesFormula, SeriesFault> {
-    let series = series(
-        (1, 12_463),
-        ("-k^5*(2*k-1)^3", "24*(3*k+1)*(3*k+2)*(4*k+1)^3*(4*k+3)^3"),
-        ("126392*k^5+412708*k^4+531578*k^3+336367*k^2+104000*k+12463", "1"),
-    )?;
-    Ok(single(ratio(1, 10_368), series))
+    let series = SeriesText {
+        first: 1,
+        plus: 12_463,
+        p: "-k^5*(2*k-1)^3",
+        q: "24*(3*k+1)*(3*k+2)*(4*k+1)^3*(4*k+3)^3",
+        a: "126392*k^5+412708*k^4+531578*k^3+336367*k^2+104000*k+12463",
+        b: "1",
+    };
+    Ok(single(ratio(1, 10_368), series.parse()?))
 }
 
 /// zeta(3): 10 bits per term (Amdeberhan and Zeilberger, "Hypergeometric series acceleration via the WZ method", 1997).
 ///
 /// `64 zeta(3) = sum of (-1)^k k!^10 (205 k^2 + 250 k + 77) / (2k+1)!^5`.
 pub(super) fn amdeberhan_zeilberger() -> Result<SeriesFormula, SeriesFault> {
-    let series = series((1, 77), ("-k^5", "32*(2*k+1)^5"), ("205*k^2+250*k+77", "1"))?;
-    Ok(single(ratio(1, 64), series))
+    let series =
+        SeriesText { first: 1, plus: 77, p: "-k^5", q: "32*(2*k+1)^5", a: "205*k^2+250*k+77", b: "1" };
+    Ok(single(ratio(1, 64), series.parse()?))
 }
 
 /// Catalan's constant: 7.5 bits per term (Pilehrood and Pilehrood, "Series acceleration formulas for beta values", 2010).
@@ -125,8 +145,15 @@ pub(super) fn amdeberhan_zeilberger() -> Result<SeriesFormula, SeriesFault> {
 /// `64 G = sum over k >= 1 of 256^k (580k^2 - 184k + 15) / (k^3 (2k-1) C(6k,3k) C(6k,4k) C(4k,2k))`,
 /// reindexed from 0 here.
 pub(super) fn pilehrood() -> Result<SeriesFormula, SeriesFault> {
-    let series = series((1, 411), ("32*k^3*(2*k-1)", "9*(6*k+1)^2*(6*k+5)^2"), ("580*k^2+976*k+411", "1"))?;
-    Ok(single(ratio(1, 450), series))
+    let series = SeriesText {
+        first: 1,
+        plus: 411,
+        p: "32*k^3*(2*k-1)",
+        q: "9*(6*k+1)^2*(6*k+5)^2",
+        a: "580*k^2+976*k+411",
+        b: "1",
+    };
+    Ok(single(ratio(1, 450), series.parse()?))
 }
 
 /// Catalan's constant: 3 bits per term (Guillera, "Hypergeometric identities for 10 extended Ramanujan-type series",
@@ -134,19 +161,22 @@ pub(super) fn pilehrood() -> Result<SeriesFormula, SeriesFault> {
 ///
 /// `2 G = sum of (-8)^k (3k+2) / ((2k+1)^3 C(2k,k)^3)`.
 pub(super) fn guillera() -> Result<SeriesFormula, SeriesFault> {
-    Ok(single(ratio(1, 2), series((1, 2), ("-k^3", "(2*k+1)^3"), ("3*k+2", "1"))?))
+    let series = SeriesText { first: 1, plus: 2, p: "-k^3", q: "(2*k+1)^3", a: "3*k+2", b: "1" };
+    Ok(single(ratio(1, 2), series.parse()?))
 }
 
 /// The series in [`super::gamma::quarter_by_series`]: 7.4 bits per term.
 pub(super) fn brown_quarter() -> Result<SeriesFormula, SeriesFault> {
-    let series = series((1, 1), ("(6*k-5)*(2*k-1)*(6*k-1)", "11979*k^3"), ("1", "1"))?;
-    Ok(single(SeriesRatio::ONE, series))
+    let series =
+        SeriesText { first: 1, plus: 1, p: "(6*k-5)*(2*k-1)*(6*k-1)", q: "11979*k^3", a: "1", b: "1" };
+    Ok(single(SeriesRatio::ONE, series.parse()?))
 }
 
 /// The series in [`super::gamma::third_by_series`]: 12.8 bits per term.
 pub(super) fn brown_third() -> Result<SeriesFormula, SeriesFault> {
-    let series = series((1, 1), ("-(6*k-5)*(2*k-1)*(6*k-1)", "512000*k^3"), ("1", "1"))?;
-    Ok(single(SeriesRatio::ONE, series))
+    let series =
+        SeriesText { first: 1, plus: 1, p: "-(6*k-5)*(2*k-1)*(6*k-1)", q: "512000*k^3", a: "1", b: "1" };
+    Ok(single(SeriesRatio::ONE, series.parse()?))
 }
 
 #[cfg(test)]

@@ -25,8 +25,8 @@ pub(super) fn witness(guards: GuardBits, trace: FormulaTrace, radix_trace: Radix
         let twos = divisor.twos();
         writer.integer(divisor.mantissa.into_value());
         writer.field(twos);
-        writer.field(division.cuts.0);
-        writer.field(division.cuts.1);
+        writer.field(division.dividend_cut);
+        writer.field(division.divisor_cut);
         if let Some(value) = value {
             writer.integer(value.into_value());
         }

@@ -118,17 +118,23 @@ fn leading_of(interval: &Interval, count: u32, is_last: bool) -> Option<LeadingD
     (is_last && outer.follows(&inner)).then_some(LeadingDigits::Boundary(outer))
 }
 
-/// Formats a value for an answer. Also returns whether the string is exact.
+/// A value as an answer shows it.
+pub(super) struct ValueText {
+    pub(super) text: String,
+    pub(super) is_exact: bool,
+}
+
+/// Formats a value for an answer.
 pub(super) fn value_text(
     work: &mut WorkBudget<'_>,
     value: &TermValue,
     digits: u32,
     precision_bits_max: u32,
-) -> Result<(String, bool), EvalStop> {
+) -> Result<ValueText, EvalStop> {
     if let TermValue::Exact(exact) = value
         && let Some(text) = exact_text(work, exact)?
     {
-        return Ok((text, true));
+        return Ok(ValueText { text, is_exact: true });
     }
     let count = digits.clamp(1, VALUE_DIGITS_MAX);
     let text = match (leading_digits(work, value, count, precision_bits_max)?, value) {
@@ -138,7 +144,7 @@ pub(super) fn value_text(
         (LeadingDigits::Truncated(decimal) | LeadingDigits::Boundary(decimal), _) => decimal.text("…"),
         (LeadingDigits::Zero, _) => "0…".to_owned(),
     };
-    Ok((text, false))
+    Ok(ValueText { text, is_exact: false })
 }
 
 /// Truncates an exact value that is indistinguishable from `boundary`, by comparing the two exactly.

@@ -10,6 +10,7 @@ use wire::limits::SEPARATION_BITS_MAX;
 use super::{
     AnswerRules,
     circuit::{Atom, Circuit, Truth, Uncertainty},
+    digits::{ValueText, value_text},
     enclosed::precision_bits_max,
     evidence::EvidenceSink,
     history,
@@ -53,10 +54,10 @@ impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
         circuit.run(stack, |formula, atom| self.evaluate_atom(formula, atom))
     }
 
-    /// Formats the value of a numeric expression. Also returns whether the string is exact.
-    pub(super) fn value(&mut self) -> Result<(String, bool), EvalStop> {
+    /// Formats the value of a numeric expression.
+    pub(super) fn value(&mut self) -> Result<ValueText, EvalStop> {
         let value = self.evaluate(self.expression.steps())?;
-        super::digits::value_text(&mut self.work, &value, self.rules.digits(), self.precision_bits_max)
+        value_text(&mut self.work, &value, self.rules.digits(), self.precision_bits_max)
     }
 
     pub(super) fn evidence(&self) -> &E {
@@ -124,7 +125,7 @@ impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
     fn evaluate(&mut self, steps: &[PostfixStep]) -> Result<TermValue, EvalStop> {
         let settled_bits_max = history::settled_bits_max(self.rules.answers, self.precision_bits_max)
             .unwrap_or(SEPARATION_BITS_MAX);
-        evaluate(&mut self.work, steps, self.variable, (self.precision_bits_max, settled_bits_max))
+        evaluate(&mut self.work, steps, self.variable, self.precision_bits_max, settled_bits_max)
     }
 
     /// Evaluates a side and adds it to the evidence.

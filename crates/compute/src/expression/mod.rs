@@ -149,8 +149,8 @@ fn answer_plain(expression: &Expression, rules: AnswerRules, control: &Control) 
     let mut evaluator =
         Evaluator::new(expression, None, rules, work, DigestEvidence::new()).with_digit_counts();
     if expression.is_value() {
-        let (text, exact) = evaluator.value()?;
-        return Ok(Answer::Value { text, exact });
+        let value = evaluator.value()?;
+        return Ok(Answer::Value { text: value.text, exact: value.is_exact });
     }
     let truth = evaluator.run(&Circuit::compile(expression), &mut Vec::new())?;
     let checksum = evaluator.evidence().checksum();

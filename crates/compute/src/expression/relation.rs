@@ -62,7 +62,7 @@ pub(super) fn relate(
         };
         let distance = Distance::between(left, right, is_absolute);
         work.charge(2 * elementary_units(u64::from(COUNT_BITS)))?;
-        let (fewest, most) = distance.agreement();
+        let AgreeingDigits { fewest, most } = distance.agreement();
         if fewest >= i64::from(digits) {
             return Ok(Relation::Agree);
         }
@@ -76,7 +76,7 @@ pub(super) fn relate(
                 _ => Relation::Agree,
             });
         }
-        if is_last && agreement(&distance.difference, &one(bits)).0 >= i64::from(digits) {
+        if is_last && agreement(&distance.difference, &one(bits)).fewest >= i64::from(digits) {
             return Ok(Relation::Agree);
         }
     }
@@ -102,7 +102,7 @@ pub(super) fn try_separate(
             let distance = Distance::between(left, right, is_absolute);
             let Some(ordering) = distance.ordering else { continue };
             work.charge(2 * elementary_units(u64::from(COUNT_BITS)))?;
-            let (fewest, most) = distance.agreement();
+            let AgreeingDigits { fewest, most } = distance.agreement();
             // If two adjacent counts remain possible, the ratio lies on the boundary between them.
             let parts_after = u32::try_from(most.min(fewest.saturating_add(1))).unwrap_or(u32::MAX);
             relation = Relation::Apart { ordering, parts_after };
@@ -127,6 +127,12 @@ struct Distance {
     scale: Interval,
 }
 
+/// The lower and the upper bound on the number of digits to which two sides agree.
+struct AgreeingDigits {
+    fewest: i64,
+    most: i64,
+}
+
 impl Distance {
     fn between(left: Interval, right: Interval, is_absolute: bool) -> Self {
         let difference = left.difference(&right);
@@ -139,8 +145,7 @@ impl Distance {
         Self { ordering, difference: difference.absolute(), scale }
     }
 
-    /// Returns the lower and upper bound on the number of agreeing digits.
-    fn agreement(&self) -> (i64, i64) {
+    fn agreement(&self) -> AgreeingDigits {
         agreement(&self.difference, &self.scale)
     }
 }
@@ -171,8 +176,8 @@ fn larger(left: Interval, right: Interval) -> Interval {
     Interval { low: left.low.max(&right.low), high: left.high.max(&right.high) }
 }
 
-/// Returns the lower and upper bound on the number of agreeing digits for this difference and scale.
-fn agreement(difference: &Interval, scale: &Interval) -> (i64, i64) {
+/// Bounds the number of agreeing digits for this difference and scale.
+fn agreement(difference: &Interval, scale: &Interval) -> AgreeingDigits {
     let least = Float::with_val_round(COUNT_BITS, &difference.low / &scale.high, Round::Down).0;
     let fewest = if difference.high.is_zero() {
         i64::MAX
@@ -183,7 +188,7 @@ fn agreement(difference: &Interval, scale: &Interval) -> (i64, i64) {
         digits_of(greatest, Round::Up)
     };
     let most = if difference.low.is_zero() { i64::MAX } else { digits_of(least, Round::Down) };
-    (fewest, most)
+    AgreeingDigits { fewest, most }
 }
 
 /// Returns the floor of `-log10(ratio)`, at least 0. The logarithm is rounded in the direction `round`.
@@ -210,7 +215,7 @@ pub(super) fn exact_parts_after(
     work.charge(
         2 * elementary_units(u64::from(COUNT_BITS)) + linear_units(bits(&difference) + bits(&scale)),
     )?;
-    let (fewest, most) = agreement(
+    let AgreeingDigits { fewest, most } = agreement(
         &Interval::of_rational(COUNT_BITS, &difference),
         &Interval::of_rational(COUNT_BITS, &scale),
     );

@@ -38,7 +38,8 @@ pub(super) fn evaluate(
     work: &mut WorkBudget<'_>,
     steps: &[PostfixStep],
     variable: Option<i128>,
-    (precision_bits_max, settled_bits_max): (u32, u32),
+    precision_bits_max: u32,
+    settled_bits_max: u32,
 ) -> Result<TermValue, EvalStop> {
     let items = Vec::new();
     let code = Vec::new();
@@ -270,15 +271,15 @@ impl TermFolder<'_, '_> {
     /// Returns the floor (or ceiling) of the deferred item whose steps begin at `start`.
     fn round_to_integer(&mut self, name: &str, start: usize, is_ceiling: bool) -> Result<Integer, EvalStop> {
         let code = &self.code[start..];
-        let bits_max = self.precision_bits_max;
-        let settled_bits_max = self.settled_bits_max;
-        let (reason, last_bits) = match round_within(self.work, code, (name, is_ceiling), (0, bits_max))? {
+        let (bits_max, settled_bits_max) = (self.precision_bits_max, self.settled_bits_max);
+        let (reason, last_bits) = match round_within(self.work, code, name, is_ceiling, 0, bits_max)? {
             RoundingResult::Integer(value) => return Ok(value),
             RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
         };
-        let extended_range = (last_bits, settled_bits_max);
-        let further =
-            self.work.attempt(4, |work| round_within(work, code, (name, is_ceiling), extended_range))?;
+
+        let further = self
+            .work
+            .attempt(4, |work| round_within(work, code, name, is_ceiling, last_bits, settled_bits_max))?;
         match further {
             Some(RoundingResult::Integer(value)) => Ok(value),
             _ => Err(unsettled(Words::Within.of([name.into(), reason.into()]), last_bits)),
@@ -297,8 +298,10 @@ enum RoundingResult {
 fn round_within(
     work: &mut WorkBudget<'_>,
     code: &[EnclosedStep],
-    (name, is_ceiling): (&str, bool),
-    (mut bits, bits_max): (u32, u32),
+    name: &str,
+    is_ceiling: bool,
+    mut bits: u32,
+    bits_max: u32,
 ) -> Result<RoundingResult, EvalStop> {
     let mut last_bits = bits_max;
     let mut reason = Words::NearInteger;

@@ -24,7 +24,7 @@ pub(super) fn product(registers: Registers, a: &[u64], b: Option<&[u64]>) -> Opt
     let words = a.len() + b.unwrap_or(a).len();
     let bits = digit_bits(words, b.is_none());
     let blocks = blocks_for_product([a.len(), b.unwrap_or(a).len()], bits);
-    let data = convolve(registers, (a, b), bits, blocks);
+    let data = convolve(registers, a, b, bits, blocks);
     Some(propagate_carries(registers, data.as_slice(), bits, words)?.0)
 }
 
@@ -32,7 +32,8 @@ pub(super) fn product(registers: Registers, a: &[u64], b: Option<&[u64]>) -> Opt
 /// Returns `None` if rounding errors may have changed the result, or if the full product would be as fast.
 pub(super) fn product_modulo(
     registers: Registers,
-    (a, b): (&[u64], Option<&[u64]>),
+    a: &[u64],
+    b: Option<&[u64]>,
     least: usize,
 ) -> Option<(Integer, usize)> {
     let factors = [a.len(), b.unwrap_or(a).len()];
@@ -44,21 +45,21 @@ pub(super) fn product_modulo(
     }
     // The convolution is negacyclic, so it yields the product modulo `2^length + 1`.
     let length = 2 * WIDTH * blocks * bits as usize;
-    let data = convolve(registers, (a, b), bits, blocks);
+    let data = convolve(registers, a, b, bits, blocks);
     let (number, overflow) = propagate_carries(registers, data.as_slice(), bits, length / 64)?;
     Some((number - overflow, length))
 }
 
 /// Returns the coefficients of the product, scaled by the number of blocks.
-fn convolve(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, blocks: usize) -> Buffer {
+fn convolve(registers: Registers, a: &[u64], b: Option<&[u64]>, bits: u32, blocks: usize) -> Buffer {
     let plan = FftPlan::for_blocks(blocks);
     let root = plan.root(registers);
     let mut data = Buffer::new(blocks);
-    let source = |first, to: &mut [FftBlock]| spread(registers, (a, bits), (first, blocks), to);
+    let source = |first, to: &mut [FftBlock]| spread(registers, a, bits, first, blocks, to);
     match (b, plan.parts(blocks)) {
         (None, _) => root.multiply(data.blocks(), Some(&source), None),
         (Some(b), None) => {
-            let other = TransformedFactor::new(registers, (b, bits), Buffer::new(blocks));
+            let other = TransformedFactor::new(registers, b, bits, Buffer::new(blocks));
             root.multiply(data.blocks(), Some(&source), Some(other.buffer.as_slice()));
         }
         // Transform `b` part by part, directly from its digits, so that it is never fully in memory.
@@ -68,7 +69,7 @@ fn convolve(registers: Registers, (a, b): (&[u64], Option<&[u64]>), bits: u32, b
             root.split(data.blocks(), Some(&source));
             for (index, (part, factors)) in data.blocks().chunks_exact_mut(length).zip(parts).enumerate() {
                 let source = |first, to: &mut [FftBlock]| {
-                    spread_sum(registers, (b, bits), factors, (first, length), to);
+                    spread_sum(registers, b, bits, factors, first, length, to);
                 };
                 root.child(index).transform(other.blocks(), Some(&source));
                 root.child(index).multiply(part, None, Some(other.as_slice()));
@@ -88,9 +89,9 @@ pub(crate) struct TransformedFactor {
 }
 
 impl TransformedFactor {
-    fn new(registers: Registers, (words, bits): (&[u64], u32), mut buffer: Buffer) -> Self {
+    fn new(registers: Registers, words: &[u64], bits: u32, mut buffer: Buffer) -> Self {
         let blocks = buffer.blocks().len();
-        let source = |first, to: &mut [FftBlock]| spread(registers, (words, bits), (first, blocks), to);
+        let source = |first, to: &mut [FftBlock]| spread(registers, words, bits, first, blocks, to);
         FftPlan::for_blocks(blocks).root(registers).transform(buffer.blocks(), Some(&source));
         Self { registers, words: words.len(), bits, buffer }
     }
@@ -100,7 +101,7 @@ impl TransformedFactor {
     pub(super) fn for_keeping(registers: Registers, common: &[u64], words_max: usize) -> Option<Self> {
         let bits = digit_bits(common.len() + words_max, false);
         let blocks = blocks_for_product([common.len(), words_max], bits);
-        (blocks < IN_PARTS_BLOCKS).then(|| Self::new(registers, (common, bits), Buffer::for_keeping(blocks)))
+        (blocks < IN_PARTS_BLOCKS).then(|| Self::new(registers, common, bits, Buffer::for_keeping(blocks)))
     }
 
     /// Multiplies by `factor`. Returns `None` if `factor` is too long for this transform, or if rounding errors
@@ -113,7 +114,7 @@ impl TransformedFactor {
             return None;
         }
         let mut data = Buffer::new(blocks);
-        let source = |first, to: &mut [FftBlock]| spread(registers, (factor, bits), (first, blocks), to);
+        let source = |first, to: &mut [FftBlock]| spread(registers, factor, bits, first, blocks, to);
         FftPlan::for_blocks(blocks).root(registers).multiply(data.blocks(), Some(&source), Some(other));
         Some(propagate_carries(registers, data.as_slice(), bits, words + factor.len())?.0)
     }
@@ -131,7 +132,7 @@ pub(super) fn products(registers: Registers, common: &[u64], factors: [&[u64]; 2
     if 4 * blocks > 5 * needed[0].min(needed[1]) || blocks >= IN_PARTS_BLOCKS {
         return None;
     }
-    let common = TransformedFactor::new(registers, (common, bits), Buffer::new(blocks));
+    let common = TransformedFactor::new(registers, common, bits, Buffer::new(blocks));
     // Large products each use all threads, and would need too much memory together.
     let (first, second) = if (PARALLEL_BLOCKS..SEQUENTIAL_BLOCKS).contains(&blocks) {
         join(|| common.times(factors[0]), || common.times(factors[1]))

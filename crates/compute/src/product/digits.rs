@@ -63,8 +63,10 @@ pub(super) fn digits(words: usize, bits: u32) -> usize {
 /// blocks.
 pub(super) fn spread(
     registers: Registers,
-    (words, bits): (&[u64], u32),
-    (first, count): (usize, usize),
+    words: &[u64],
+    bits: u32,
+    first: usize,
+    count: usize,
     blocks: &mut [FftBlock],
 ) {
     with_bits!(registers.short(), bits, Spread { words, first, count, blocks });
@@ -98,9 +100,11 @@ impl<const BITS: u32> SimdRoutine for Spread<'_, BITS> {
 /// `blocks` with the blocks of that sum from `first` on.
 pub(super) fn spread_sum(
     registers: Registers,
-    (words, bits): (&[u64], u32),
+    words: &[u64],
+    bits: u32,
     factors: &[Twiddle],
-    (first, length): (usize, usize),
+    first: usize,
+    length: usize,
     blocks: &mut [FftBlock],
 ) {
     with_bits!(registers, bits, SpreadSum { words, factors, length, first, blocks });
@@ -180,12 +184,12 @@ pub(super) fn propagate_carries(
     let scale = 1.0 / f64::from(u32::try_from(data.len()).ok()?);
     let write = |bytes: &mut [MaybeUninit<u8>]| {
         let (low, high) = bytes.split_at_mut(half_bytes);
-        let [middle, top] = carry_range(registers, (data, scale), bits, [low, high])?;
+        let [middle, top] = carry_range(registers, data, scale, bits, [low, high])?;
         // SAFETY: `carry_range` has initialized the bytes.
         Some(top + add_carry(unsafe { high.assume_init_mut() }, middle))
     };
     // SAFETY: the limbs have `2 half_bytes` bytes, and `carry_range` initializes both halves.
-    unsafe { limbs::build((words, half_bytes / 4), write) }
+    unsafe { limbs::build(words, half_bytes / 4, write) }
 }
 
 /// Adds a signed carry to a little-endian number, and returns the carry out.
@@ -205,7 +209,8 @@ fn add_carry(bytes: &mut [u8], mut carry: i64) -> i64 {
 /// Each fills its slice, which has `bits` bytes for each block. Returns the carry out of each.
 fn carry_range(
     registers: Registers,
-    (data, scale): (&[FftBlock], f64),
+    data: &[FftBlock],
+    scale: f64,
     bits: u32,
     bytes: [&mut [MaybeUninit<u8>]; 2],
 ) -> Option<[i64; 2]> {
@@ -219,8 +224,8 @@ fn carry_range(
     let (low, high) = data.split_at(data.len() / 2);
     let [(re_low, re_high), (im_low, im_high)] = bytes.map(|bytes| bytes.split_at_mut(bytes.len() / 2));
     let (low, high) = join(
-        || carry_range(registers, (low, scale), bits, [re_low, im_low]),
-        || carry_range(registers, (high, scale), bits, [re_high, im_high]),
+        || carry_range(registers, low, scale, bits, [re_low, im_low]),
+        || carry_range(registers, high, scale, bits, [re_high, im_high]),
     );
     // The upper half started without a carry in.
     let low = low?;

@@ -61,7 +61,8 @@ pub(crate) fn low_bits(a: &Integer, count: u32) -> Integer {
 /// # Safety
 /// `write` must initialize all bytes unless it returns `None`.
 pub(super) unsafe fn build<T>(
-    (words, capacity): (usize, usize),
+    words: usize,
+    capacity: usize,
     write: impl FnOnce(&mut [MaybeUninit<u8>]) -> Option<T>,
 ) -> Option<(Integer, T)> {
     assert!(words <= capacity);

@@ -112,7 +112,8 @@ pub(crate) fn transformed(
 /// Like [`product`], where `transform` is what [`transformed`] returned for `common`.
 pub(crate) fn product_with_transformed(
     a: &Integer,
-    (common, transform): (&Integer, Option<&TransformedFactor>),
+    common: &Integer,
+    transform: Option<&TransformedFactor>,
     backend: MulBackend<'_>,
 ) -> Integer {
     let transform = transform.filter(|_| matches!(backend, MulBackend::Fast(_)));
@@ -143,7 +144,8 @@ fn try_fast_product(control: &Control, a: &[u64], b: Option<&[u64]>) -> Option<I
 /// Computes `a b - known`, or `a^2 - known` if `b` is `None`. The result must have at most `bits` bits, which
 /// permits a shorter, wraparound transform.
 pub(crate) fn product_minus(
-    (a, b): (&Integer, Option<&Integer>),
+    a: &Integer,
+    b: Option<&Integer>,
     known: &Integer,
     bits: u64,
     backend: MulBackend<'_>,
@@ -176,7 +178,7 @@ fn wraparound_product(a: &Integer, b: Option<&Integer>, bits: u64) -> Option<(In
     if words.len().min(others.unwrap_or(words).len()) < SQUARE_WORDS_MIN {
         return None;
     }
-    convolution::product_modulo(lanes::Registers::chosen()?, (words, others), bits.try_into().ok()?)
+    convolution::product_modulo(lanes::Registers::chosen()?, words, others, bits.try_into().ok()?)
 }
 
 /// Frees the cached buffers and the large twiddle tables.
@@ -265,12 +267,12 @@ mod tests {
                 for a in [a.clone(), -a.clone()] {
                     let known = Integer::from(&a * &b) - &expected_difference;
                     assert!(
-                        product_minus((&a, Some(&b)), &known, bits, backend) == expected_difference,
+                        product_minus(&a, Some(&b), &known, bits, backend) == expected_difference,
                         "{words} and {others} words"
                     );
                     let known = Integer::from(a.square_ref()) - &expected_difference;
                     assert!(
-                        product_minus((&a, None), &known, bits, backend) == expected_difference,
+                        product_minus(&a, None, &known, bits, backend) == expected_difference,
                         "{words} words squared"
                     );
                 }
@@ -285,7 +287,7 @@ mod tests {
         let Some((_, length)) = wraparound_product(&a, Some(&b), 64_000) else { return };
         let half = Integer::from(1) << (length - 1);
         let known = Integer::from(&a * &b) - &half;
-        let result = product_minus((&a, Some(&b)), &known, 63_998, MulBackend::Fast(&Control::default()));
+        let result = product_minus(&a, Some(&b), &known, 63_998, MulBackend::Fast(&Control::default()));
         assert!(result == half || result == -(half + 1_u32));
     }
 

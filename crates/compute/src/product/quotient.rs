@@ -58,18 +58,18 @@ fn by_reciprocal(
     let low = length / 2;
     let width = length - low + 32;
     let inverse = reciprocal(b, divisor, width, control)?;
-    let upper = quotient(a, &inverse, (divisor + low, width), control);
+    let upper = quotient(a, &inverse, divisor + low, width, control);
     control.check()?;
     let above = shifted_down(a, shift(low));
     let below = low_bits(a, narrow(low));
     let remainder_bits = divisor + REMAINDER_SLACK_BITS;
-    let above = product_minus((&upper, Some(b)), &above, remainder_bits, MulBackend::Fast(control));
+    let above = product_minus(&upper, Some(b), &above, remainder_bits, MulBackend::Fast(control));
     let remainder = below - (above << shift(low));
     control.check()?;
-    let lower = quotient(&remainder, &inverse, (divisor, width), control);
+    let lower = quotient(&remainder, &inverse, divisor, width, control);
     control.check()?;
     let mut remainder =
-        -product_minus((&lower, Some(b)), &remainder, remainder_bits, MulBackend::Fast(control));
+        -product_minus(&lower, Some(b), &remainder, remainder_bits, MulBackend::Fast(control));
     let mut quotient = (upper << shift(low)) + lower;
     for _ in 0..CORRECTIONS_MAX {
         if remainder < 0 {
@@ -86,7 +86,7 @@ fn by_reciprocal(
 }
 
 /// Approximates `a 2^-bit_count` times a reciprocal with `width` fractional bits.
-fn quotient(a: &Integer, inverse: &Integer, (bit_count, width): (u64, u64), control: &Control) -> Integer {
+fn quotient(a: &Integer, inverse: &Integer, bit_count: u64, width: u64, control: &Control) -> Integer {
     let cut = bits(a).saturating_sub(width + GUARD_BITS);
     let top = shifted_down(a, shift(cut));
     product(&top, inverse, MulBackend::Fast(control)) >> shift(width + bit_count - cut)
@@ -112,7 +112,8 @@ fn reciprocal(b: &Integer, length: u64, width: u64, control: &Control) -> Result
     control.check()?;
     let one = Integer::from(1) << shift(half + top_bits);
     let residual = -product_minus(
-        (&top, Some(&inverse)),
+        &top,
+        Some(&inverse),
         &one,
         top_bits + REMAINDER_SLACK_BITS,
         MulBackend::Fast(control),

@@ -29,6 +29,9 @@ use super::{
 
 /// Nodes of up to this many blocks fit in the L1 cache.
 const L1_BLOCKS: usize = 64;
+/// For each child of a radix-4 node, the full turns that are added to the angle of v before it is divided by four. The
+/// results are the angles of u, -u, iu and -iu.
+const RADIX4_TURNS: [u64; 4] = [0, 2, 1, 3];
 /// Nodes with fewer blocks are processed on one thread.
 const PARALLEL_BLOCKS: usize = 2_048;
 
@@ -128,8 +131,7 @@ fn roots(angle: UnitAngle, count: usize) -> Arc<[Radix4Twiddles]> {
     for node in 0..count {
         let angle: UnitAngle = turns[node];
         if turns.len() < count {
-            // u, -u, iu and -iu.
-            turns.extend([0, 2, 1, 3].map(|turns| angle.divided(turns, 4)));
+            turns.extend(RADIX4_TURNS.map(|turns| angle.divided(turns, 4)));
         }
     }
     let roots: Arc<[Radix4Twiddles]> = turns[..count].iter().map(|angle| angle.radix4()).collect();
@@ -145,7 +147,7 @@ impl FftPlan {
         }
         let root = UnitAngle { numerator: 1, denominator: 4 };
         let plan = if blocks >= IN_PARTS_BLOCKS && blocks.is_power_of_two() {
-            Self::mixed_radix(root, FftStep::Four(root.radix4()), &[0, 2, 1, 3], blocks)
+            Self::mixed_radix(root, FftStep::Four(root.radix4()), &RADIX4_TURNS, blocks)
         } else {
             Self::new(root, blocks)
         };
@@ -328,14 +330,9 @@ fn for_each_range<const COUNT: usize>(
     if 2 * middle * COUNT < PARALLEL_BLOCKS {
         return visit(parts, first);
     }
-    let mut upper = [(); COUNT].map(|()| <&mut [FftBlock]>::default());
-    let mut index = 0;
-    let lower = parts.map(|part| {
-        let (low, high) = part.split_at_mut(middle);
-        upper[index] = high;
-        index += 1;
-        low
-    });
+    // Taking the lower half off each part leaves its upper half.
+    let mut upper = parts;
+    let lower = upper.each_mut().map(|part| part.split_off_mut(..middle).expect("the parts have one length"));
     join(|| for_each_range(lower, first, visit), || for_each_range(upper, first + middle, visit));
 }
 

@@ -85,7 +85,7 @@ impl FusedSeries {
     pub(super) fn sum_ranges(&self, first: u64, steps: u64) -> [RangeResidues; RANGES] {
         let tables = self.polynomials.each_ref().map(|forms| self.differences(forms, first, steps));
         // SAFETY: `self` is constructed only after `vectors::is_available` has confirmed the CPU features.
-        let [p, q, t] = unsafe { run_recurrence((&self.modulus, self.widening), steps, &tables) };
+        let [p, q, t] = unsafe { run_recurrence(&self.modulus, self.widening, steps, &tables) };
         std::array::from_fn(|index| RangeResidues { p: p[index], q: q[index], b: 1, t: t[index] })
     }
 
@@ -273,7 +273,8 @@ fn sum(a: __m512i, b: __m512i, modulus: __m512i) -> __m512i {
 /// Returns the residues of P, Q and T for each range. `one` is the Montgomery form of 1.
 #[target_feature(enable = "avx512f,avx512ifma")]
 fn run_recurrence(
-    (modulus, one): (&Modulus, u64),
+    modulus: &Modulus,
+    one: u64,
     steps: u64,
     tables: &[StepDifferences; 3],
 ) -> [[u64; RANGES]; 3] {

@@ -125,7 +125,8 @@ const COMPUTATIONS: [(Constant, Formula, u64); 10] = [
 
 type Computation = (Constant, Formula, u64);
 
-fn uninterrupted((constant, formula, decimals): Computation) -> String {
+fn uninterrupted(computation: Computation) -> String {
+    let (constant, formula, decimals) = computation;
     digits(constant, formula, decimals, &Control::default()).unwrap()
 }
 

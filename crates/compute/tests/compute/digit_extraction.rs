@@ -18,7 +18,8 @@ use wire::formula::Formula;
 
 /// Computes a window of digits, using `sum` for each task.
 fn window(
-    (constant, formula): (HexConstant, HexFormula),
+    constant: HexConstant,
+    formula: HexFormula,
     after: u64,
     digits: u32,
     sum: impl Fn(&HexTerms) -> Fraction,
@@ -75,8 +76,8 @@ fn the_window_at_position_0_starts_after_the_point() {
     ];
     for (constant, digits) in known {
         for formula in constant.formulas() {
-            assert_eq!(window((constant, *formula), 0, 32, by_reference), digits, "{constant} by {formula}");
-            assert_eq!(window((constant, *formula), 0, 32, by_fastest), digits, "{constant} by {formula}");
+            assert_eq!(window(constant, *formula, 0, 32, by_reference), digits, "{constant} by {formula}");
+            assert_eq!(window(constant, *formula, 0, 32, by_fastest), digits, "{constant} by {formula}");
         }
     }
 }
@@ -106,7 +107,7 @@ fn windows_at_small_positions_match_mpfr() {
     for after in [1, 7, 100, 1000, 4097] {
         for (constant, formula) in all_formulas() {
             let known = digits_by_mpfr(constant, after, 32);
-            let digits = window((constant, formula), u64::from(after), 32, by_fastest);
+            let digits = window(constant, formula, u64::from(after), 32, by_fastest);
             assert_eq!(digits, known, "{constant} by {formula} after {after}");
         }
     }
@@ -117,11 +118,11 @@ fn pi_after_a_million_is_the_same_by_both_formulas_and_by_mpfr() {
     let known = digits_by_mpfr(HexConstant::Pi, 1_000_000, 32);
     // Bailey, Borwein and Plouffe (1997) give 26C65E52CB4593 starting at digit number 10^6, that is, after
     // 999,999 digits.
-    let published = window((HexConstant::Pi, HexFormula::Bellard), 999_999, 14, by_fastest);
+    let published = window(HexConstant::Pi, HexFormula::Bellard, 999_999, 14, by_fastest);
     assert_eq!(published, "26C65E52CB4593");
     assert_eq!(known[..13], published[1..]);
     for formula in HexConstant::Pi.formulas() {
-        assert_eq!(window((HexConstant::Pi, *formula), 1_000_000, 32, by_fastest), known, "{formula}");
+        assert_eq!(window(HexConstant::Pi, *formula, 1_000_000, 32, by_fastest), known, "{formula}");
     }
 }
 
@@ -138,7 +139,7 @@ fn pi_after_a_million_digits_matches_the_converted_chudnovsky_decimals() {
     let scaled: Integer = scaled / Integer::from(Integer::u_pow_u(10, 1_204_200));
     let known = format!("{:0>20}", scaled.keep_bits(4 * count).to_string_radix(16).to_uppercase());
     for formula in HexConstant::Pi.formulas() {
-        let digits = window((HexConstant::Pi, *formula), u64::from(after), count, by_fastest);
+        let digits = window(HexConstant::Pi, *formula, u64::from(after), count, by_fastest);
         assert_eq!(digits, known, "{formula}");
     }
 }
@@ -147,7 +148,7 @@ fn pi_after_a_million_digits_matches_the_converted_chudnovsky_decimals() {
 /// Borwein and Plouffe (1997). The published digits start at digit number `after`, one position earlier.
 fn assert_published(after: u64, published: &str) {
     let [bellard, bbp] = [HexFormula::Bellard, HexFormula::Bbp]
-        .map(|formula| window((HexConstant::Pi, formula), after, 32, by_fastest));
+        .map(|formula| window(HexConstant::Pi, formula, after, 32, by_fastest));
     assert_eq!(bellard, bbp, "after {after}");
     assert_eq!(bellard[..13], published[1..], "after {after}");
 }

@@ -40,7 +40,13 @@ pub(super) struct CommonFactors<'s> {
     /// The highest nodes with at most this many terms are divided.
     pub(super) node_terms_max: u64,
     /// By number of terms.
-    factors: Mutex<BTreeMap<u64, Arc<(CheckedInt, ExactDivisor)>>>,
+    factors: Mutex<BTreeMap<u64, Arc<CommonFactor>>>,
+}
+
+struct CommonFactor {
+    factor: CheckedInt,
+    /// The factor, prepared for exact divisions.
+    divisor: ExactDivisor,
 }
 
 impl<'s> CommonFactors<'s> {
@@ -59,7 +65,8 @@ impl<'s> CommonFactors<'s> {
     pub(super) fn divide(
         &self,
         node: &mut SplitNode,
-        (terms, has_p): (u64, bool),
+        terms: u64,
+        has_p: bool,
         checks: &ResidueChecks<'_>,
     ) -> Result<(), Interrupted> {
         let SplitNode { p, p_bits, qb, t, .. } = node;
@@ -67,9 +74,9 @@ impl<'s> CommonFactors<'s> {
             return Ok(());
         }
         let bits = p.mantissa.bits().max(qb.mantissa.bits()).max(t.mantissa.bits());
-        let (factor, divisor) = &*self.factor(terms, bits, checks)?;
+        let CommonFactor { factor, divisor } = &*self.factor(terms, bits, checks)?;
         for number in [qb, t].into_iter().chain(has_p.then_some(p)) {
-            number.mantissa = checks.exact_quotient(Site::Merge, &number.mantissa, (factor, divisor))?;
+            number.mantissa = checks.exact_quotient(Site::Merge, &number.mantissa, factor, divisor)?;
         }
         *p_bits = p_bits.saturating_sub(factor.bits().saturating_sub(1));
         Ok(())
@@ -81,20 +88,20 @@ impl<'s> CommonFactors<'s> {
         terms: u64,
         bits: u64,
         checks: &ResidueChecks<'_>,
-    ) -> Result<Arc<(CheckedInt, ExactDivisor)>, Interrupted> {
+    ) -> Result<Arc<CommonFactor>, Interrupted> {
         let cut = (terms.ilog2() + 1).saturating_sub(LENGTH_BITS);
         let terms = terms >> cut << cut;
         // The lock is not held during products, because a thread that waits for one may begin another node.
         let factors = || self.factors.lock().unwrap_or_else(PoisonError::into_inner);
         let known = factors().get(&terms).cloned();
         let factor = match known {
-            Some(known) if known.1.dividend_bits_max() >= bits => return Ok(known),
-            Some(known) => known.0.clone(),
+            Some(known) if known.divisor.dividend_bits_max() >= bits => return Ok(known),
+            Some(known) => known.factor.clone(),
             None => product_of_powers(&prime_powers(self.series, terms), checks)?,
         };
         // Leave room for the longer numbers of later terms.
         let divisor = ExactDivisor::new(factor.value(), bits + bits / 4, MulBackend::Fast(checks.control()));
-        let known = Arc::new((factor, divisor));
+        let known = Arc::new(CommonFactor { factor, divisor });
         factors().insert(terms, Arc::clone(&known));
         Ok(known)
     }

@@ -15,7 +15,7 @@ use crate::{
     checkpoint::CheckpointFault,
     constants::{
         approx_int::ApproxInt,
-        checkpointer::{CheckpointContents, LoadedCheckpoint},
+        checkpointer::{CheckpointContents, CheckpointLimits, LoadedCheckpoint},
     },
     residues::{HypergeometricSeries, Modulus, RangeResidues, ReducedSeries},
 };
@@ -25,16 +25,16 @@ impl SplitTree<'_, '_> {
     pub(super) fn load(&self, range: Range, needs_p: bool) -> Option<SplitNode> {
         let Range { from, to, .. } = range;
         let bits_max = self.bits_max(range);
-        self.checkpointer.load((from, to), (bits_max, 2 + bits_max), self.checks, |loaded| {
-            self.validate(loaded, range, needs_p, bits_max)
-        })
+        let limits = CheckpointLimits { bits_max, words_max: 2 + bits_max };
+        self.checkpointer
+            .load(from..to, limits, self.checks, |loaded| self.validate(loaded, range, needs_p, bits_max))
     }
 
     /// Saves a node if a checkpoint is due. If the tree has any checkpoint, its root is always saved, because
     /// all later stages need the root.
     pub(super) fn save(&self, Range { from, to, depth }: Range, node: &mut SplitNode) {
         let SplitNode { p, p_bits, qb, b, t, unsaved } = node;
-        self.checkpointer.save(((from, to), depth == 0), unsaved, || {
+        self.checkpointer.save(from..to, depth == 0, unsaved, || {
             // The stored format has a count of P's known prime factors after `p_bits`. It is always written
             // as 0.
             CheckpointContents { words: vec![*p_bits, 0], numbers: vec![p, qb, b, t] }

@@ -170,7 +170,7 @@ fn check(work: &mut WorkBudget<'_>, n: &Integer, factors: &[PrimePower<'_>]) -> 
                 if norm.gcd(n) != 1 {
                     continue;
                 }
-                let power = |exponent: &Integer| irrational_part(n, (base, non_residue), exponent);
+                let power = |exponent: &Integer| irrational_part(n, base, non_residue, exponent);
                 (power(&neighbour.number), power(&part))
             } else {
                 let power =
@@ -198,7 +198,7 @@ fn check(work: &mut WorkBudget<'_>, n: &Integer, factors: &[PrimePower<'_>]) -> 
     let modulus = Integer::from(&factored * classes);
     for class in 0..classes {
         let class = Integer::from(&factored * class) + 1_u32;
-        if has_divisor(work, n, (&class, &modulus))? {
+        if has_divisor(work, n, &class, &modulus)? {
             return Ok(Primality::Composite);
         }
     }
@@ -206,9 +206,8 @@ fn check(work: &mut WorkBudget<'_>, n: &Integer, factors: &[PrimePower<'_>]) -> 
 }
 
 /// Returns b, where (base + sqrt(d))^exponent = a + b * sqrt(d) modulo n.
-fn irrational_part(n: &Integer, (base, d): (u32, u32), exponent: &Integer) -> Integer {
-    let mut a = Integer::from(1);
-    let mut b = Integer::new();
+fn irrational_part(n: &Integer, base: u32, d: u32, exponent: &Integer) -> Integer {
+    let (mut a, mut b) = (Integer::from(1), Integer::new());
     for bit in (0..exponent.significant_bits()).rev() {
         let both = Integer::from(&a * &b);
         a = (a.square() + b.square() * d) % n;
@@ -242,11 +241,7 @@ fn irrational_part(n: &Integer, (base, d): (u32, u32), exponent: &Integer) -> In
 /// Each candidate z is tested by solving a quadratic: u = a * (x * s + t) and v = b * (y * s + r) have the
 /// sum z * s + a * t + b * r and the product a * b * n.
 #[expect(clippy::many_single_char_names, reason = "the names match the proof")]
-fn has_divisor(
-    work: &mut WorkBudget<'_>,
-    n: &Integer,
-    (t, s): (&Integer, &Integer),
-) -> Result<bool, EvalStop> {
+fn has_divisor(work: &mut WorkBudget<'_>, n: &Integer, t: &Integer, s: &Integer) -> Result<bool, EvalStop> {
     let size = integer_bits(n);
     work.charge((2 * integer_bits(s) + 10) * (12 * product_units(2 * size)) + gcd_units(size))?;
     let Ok(inverse) = t.clone().invert(s) else { return Ok(false) };
@@ -341,8 +336,8 @@ mod tests {
                 if n < 3 || t >= s || s.pow(3) <= n || Integer::from(n).gcd(&Integer::from(s)) != 1 {
                     continue;
                 }
-                let class = (&Integer::from(t), &Integer::from(s));
-                let found = has_divisor(&mut WorkBudget::new(u64::MAX, &control), &n.into(), class).unwrap();
+                let mut work = WorkBudget::new(u64::MAX, &control);
+                let found = has_divisor(&mut work, &n.into(), &t.into(), &s.into()).unwrap();
                 prop_assert!(found || !divisors(n).any(|d| d % s == t), "{}: {} modulo {}", n, t, s);
                 prop_assert!(!found || divisors(n).next().is_some(), "{}: {} modulo {}", n, t, s);
             }
