@@ -6,6 +6,18 @@ use job::claims::Radix;
 pub(super) const LONG_RUN_DIGITS: usize = 20;
 /// The characters of which the marks of comments consist.
 pub(super) const COMMENT_MARKS: &[u8] = b"/#*-%;!";
+/// Lines of decimals are written in groups of at least this many digits.
+pub(super) const GROUP_DIGITS_MIN: usize = 5;
+/// The digits between two separators of thousands.
+pub(super) const THOUSANDS_DIGITS: usize = 3;
+/// Hexadecimal digits have a letter for at most this many digits. Fewer letters are slips.
+pub(super) const DIGITS_PER_LETTER_MAX: usize = 8;
+/// The longest character of UTF-8.
+pub(super) const CHARACTER_BYTES_MAX: usize = 4;
+/// A line of digits has at least this many for each stray character.
+const DIGITS_PER_STRAY_MIN: usize = 5;
+/// The comma of a list of literals follows a group within this many bytes, as in `ULL,`.
+const LITERAL_SUFFIX_BYTES_MAX: usize = 4;
 
 /// Returns the length of the blank or comma at the start of `text`, or 0.
 pub(super) fn separator_bytes(text: &[u8]) -> usize {
@@ -84,11 +96,8 @@ pub(super) fn take_digits<'a>(mut text: &'a [u8], digits: &mut Vec<u8>) -> &'a [
             text = &text[run..];
         }
         // Programming languages group digits with `_` or `'`.
-        match if matches!(text, [b' ', ..] | [b'_' | b'\'', b'0'..=b'9', ..]) {
-            1
-        } else {
-            separator_bytes(text)
-        } {
+        let is_group_mark = matches!(text, [b' ', ..] | [b'_' | b'\'', b'0'..=b'9', ..]);
+        match if is_group_mark { 1 } else { separator_bytes(text) } {
             0 => return text,
             bytes => text = &text[bytes..],
         }
@@ -124,7 +133,8 @@ fn hexadecimal_groups(mut text: &[u8], mut visit: impl FnMut(&[u8])) -> &[u8] {
             return word;
         }
         visit(group);
-        let is_literal = number.len() < word.len() || rest.iter().take(4).any(|byte| *byte == b',');
+        let is_literal =
+            number.len() < word.len() || rest.iter().take(LITERAL_SUFFIX_BYTES_MAX).any(|byte| *byte == b',');
         text = if is_literal { trim_start(rest, b"uUlL") } else { rest };
     }
 }
@@ -206,18 +216,22 @@ pub(super) fn looks_like_digits(line: &[u8]) -> bool {
         }
         rest = &rest[separator.max(1)..];
     }
-    digits > 0 && (5 * others <= digits || others == 1 && (digits > 1 || leading_digits(line) > 0))
+    digits > 0
+        && (DIGITS_PER_STRAY_MIN * others <= digits
+            || others == 1 && (digits > 1 || leading_digits(line) > 0))
 }
 
 /// Whether a line has hexadecimal digits, with more letters than a few slips would explain.
 pub(super) fn looks_hexadecimal(line: &[u8]) -> bool {
+    const LETTERS_MIN: usize = 2;
+    const DIGITS_MIN: usize = 4;
     let value = line.rsplit(|byte| *byte == b'=').next().unwrap_or(line);
     let letters = value.iter().filter(|byte| byte.is_ascii_alphabetic()).count();
     let digits = count_digits(value);
     value.iter().all(|byte| byte.is_ascii_hexdigit() || b" \t.,:x\\".contains(byte))
-        && letters >= 2
-        && digits >= 4
-        && 8 * letters >= digits
+        && letters >= LETTERS_MIN
+        && digits >= DIGITS_MIN
+        && DIGITS_PER_LETTER_MAX * letters >= digits
 }
 
 pub(super) fn count_characters(text: &[u8]) -> u64 {

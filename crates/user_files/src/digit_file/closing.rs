@@ -13,6 +13,10 @@ const SUFFIX_BYTES_MAX: usize = 128;
 const DELIMITERS: &[u8] = b";)]}\"'`<*$.";
 /// What programming languages append to a literal, in lower case. Fortran and Rust also have `_` and any name.
 const TYPE_SUFFIXES: [&str; 13] = ["f", "l", "d", "m", "q", "w", "n", "ul", "dl", "bd", "f32", "f64", "f128"];
+/// An exponent without a sign is below this. A larger number is more digits, after a letter that is a slip.
+const UNSIGNED_EXPONENT_END: i64 = 100;
+/// This many digits after an operator are more of the number, not another operand.
+const CONTINUATION_DIGITS_MIN: usize = 10;
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct NumberSuffix {
@@ -57,7 +61,8 @@ impl NumberSuffix {
             |marker: &&str| Some((marker.eq_ignore_ascii_case("p"), integer(rest.strip_prefix(*marker)?)?));
         // In `14159e26535` the letter is a slip.
         let is_exponent = |(_, (power, after)): &(bool, (i64, &str))| {
-            power.abs() < 100 && leading_digits(after.trim_start_matches(' ').as_bytes()) == 0
+            power.abs() < UNSIGNED_EXPONENT_END
+                && leading_digits(after.trim_start_matches(' ').as_bytes()) == 0
                 || rest.get(1..2).is_some_and(|sign| sign == "-" || sign == "+")
         };
         if let Some((is_binary, (power, after))) = markers.iter().find_map(exponent).filter(is_exponent) {
@@ -120,7 +125,7 @@ impl NumberTail<'_> {
         let after_first = &text[first.map_or(1, char::len_utf8)..];
         let is_remark = !self.is_glued && has_word(text) && !looks_like_digits(text);
         if self.has_label {
-            let is_operator = b"*/+-^|;".contains(&text[0]) && count_digits(text) < 10;
+            let is_operator = b"*/+-^|;".contains(&text[0]) && count_digits(text) < CONTINUATION_DIGITS_MIN;
             let is_between_digits = leading_digits(after_first) > 0 && !is_operator;
             let is_letter = self.is_glued && text[0].is_ascii_alphabetic();
             return self.has_type_suffix() || !is_between_digits && !is_letter;

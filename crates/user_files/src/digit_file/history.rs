@@ -1,7 +1,8 @@
 //! Reads a file as version 1 of the claim manifest does, so that it can still be compared with such a manifest.
 //!
 //! That version takes a file for one run of decimals or one table. It recognises no constant, base or scale, finds no
-//! opening, and compares no headers of `.ycd` blocks. [`Likeness::blind`] turns those rules off.
+//! opening, and never takes the digits in the header of a `.ycd` file for a number.
+//! [`Likeness::blind`] turns those rules off.
 
 use std::path::Path;
 

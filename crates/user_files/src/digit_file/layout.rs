@@ -4,7 +4,9 @@ use wire::limits::CLAIM_SPOT_DIGITS_MAX;
 
 use super::{
     DigitFileError,
-    characters::{LONG_RUN_DIGITS, count_digits, groups, looks_hexadecimal, looks_like_digits},
+    characters::{
+        GROUP_DIGITS_MIN, LONG_RUN_DIGITS, count_digits, groups, looks_hexadecimal, looks_like_digits,
+    },
     likeness::Likeness,
     lines::DigitLine,
     numbering::LineNumbering,
@@ -16,6 +18,12 @@ use super::{
 const SAMPLE_BYTES: usize = 256;
 /// A count may be off by this much: by the integer part, the point, or a digit that is missing.
 const COUNT_SLACK: u64 = 2;
+/// This many steps between counts that agree with the digits make up for a missing first line.
+const AGREEING_STEPS_MIN: usize = 4;
+/// A numbered line above the start is a row of a table if it has this many digits.
+const ROW_DIGITS_MIN: usize = 6;
+/// A text is hexadecimal if it has more than this many bytes in hexadecimal lines for each in a decimal one.
+const HEXADECIMAL_RATIO: usize = 2;
 
 pub(super) enum TextLayout {
     Run(DigitStart, Option<LineNumbering>),
@@ -83,7 +91,7 @@ fn is_hexadecimal(lines: &[DigitLine<'_>]) -> bool {
             decimal += text.len();
         }
     }
-    hexadecimal > 2 * decimal
+    hexadecimal > HEXADECIMAL_RATIO * decimal
 }
 
 /// Whether the numbers beside the lines count the digits from `start` on.
@@ -120,7 +128,7 @@ fn is_one_run(lines: &[DigitLine<'_>], numbering: LineNumbering, start: &DigitSt
     // In a table, the row of the first decimals may stand below another one.
     let above = lines[..start.index]
         .last()
-        .filter(|line| looks_like_digits(line.text) && count_digits(line.text) > 5);
+        .filter(|line| looks_like_digits(line.text) && count_digits(line.text) >= ROW_DIGITS_MIN);
     if !start.has_point && above.is_some_and(|line| numbering.split(line.text).is_some()) {
         return false;
     }
@@ -141,7 +149,7 @@ fn is_one_run(lines: &[DigitLine<'_>], numbering: LineNumbering, start: &DigitSt
             return false;
         }
     }
-    let step_slack = if line_digits >= 5 { COUNT_SLACK } else { 0 };
+    let step_slack = if line_digits >= GROUP_DIGITS_MIN as u64 { COUNT_SLACK } else { 0 };
     // A number is the count before its line, or after it.
     (usize::from(!numbering.is_first)..2).any(|side| {
         let agrees = |pair: &&[(u64, [u64; 2])]| {
@@ -149,8 +157,7 @@ fn is_one_run(lines: &[DigitLine<'_>], numbering: LineNumbering, start: &DigitSt
             step.is_some_and(|step| step.abs_diff(pair[1].1[side] - pair[0].1[side]) <= step_slack)
         };
         let agreeing = counts.windows(2).filter(agrees).count();
-        // Many steps that agree make up for a missing first line.
-        let slack = COUNT_SLACK + if agreeing >= 4 { line_digits } else { 0 };
+        let slack = COUNT_SLACK + if agreeing >= AGREEING_STEPS_MIN { line_digits } else { 0 };
         first.abs_diff([before, after][side]) <= slack && (steps == 0 || 2 * agreeing > steps)
     })
 }

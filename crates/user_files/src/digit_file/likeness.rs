@@ -17,6 +17,11 @@ const EVIDENCE_MIN: usize = 3000;
 const MISMATCH_COST: usize = 700;
 /// The number of first decimals that show whether a number is *near* a constant.
 const NEAR_DECIMALS: usize = 8;
+/// Decimals are near a constant by their [`agreement`] only if there are this many.
+const NEAR_DECIMALS_MIN: usize = 4;
+/// A number with this many decimals is near a constant if its first [`NEAR_LEADING_DIGITS`] digits are equal.
+const LONG_DECIMALS_MIN: usize = 10;
+const NEAR_LEADING_DIGITS: usize = 3;
 /// How many digits of a number are examined.
 pub(super) const SAMPLE_DIGITS: usize = 64;
 
@@ -214,9 +219,9 @@ impl Likeness {
     /// decimals, or the first three digits of a long number.
     pub(super) fn is_near(&self, integer: &[u8], decimals: &[u8]) -> bool {
         let (known_integer, known) = self.beginning();
-        let shared = 3_usize.saturating_sub(significant(known_integer).len());
-        let is_close = decimals.len() >= 4 && agreement(decimals, known).is_some()
-            || decimals.len() >= 10 && known.get(..shared) == Some(&decimals[..shared]);
+        let shared = NEAR_LEADING_DIGITS.saturating_sub(significant(known_integer).len());
+        let is_close = decimals.len() >= NEAR_DECIMALS_MIN && agreement(decimals, known).is_some()
+            || decimals.len() >= LONG_DECIMALS_MIN && known.get(..shared) == Some(&decimals[..shared]);
         is_close && (integer.is_empty() || self.has_integer_part(integer))
     }
 
@@ -274,10 +279,13 @@ fn agree(found: &[u8], known: &[u8], radix: Radix) -> bool {
 }
 
 /// Returns how many decimals are as expected, unless so few could be chance. A missing digit spoils all those
-/// after it, so four right ones at the start are enough.
+/// after it, so a few right ones at the start are enough.
 pub(super) fn agreement(digits: &[u8], expected: &[u8]) -> Option<usize> {
+    const SAME_MIN: usize = 2;
+    const SAME_PERCENT_MIN: usize = 75;
+    const SAME_AT_START_MIN: usize = 4;
     let pairs = || digits.iter().zip(expected).map(|(found, expected)| found == expected);
     let same = pairs().filter(|is_same| *is_same).count();
-    let is_close = same >= 2 && 4 * same >= 3 * pairs().count();
-    (is_close || pairs().take_while(|is_same| *is_same).count() >= 4).then_some(same)
+    let is_close = same >= SAME_MIN && 100 * same >= SAME_PERCENT_MIN * pairs().count();
+    (is_close || pairs().take_while(|is_same| *is_same).count() >= SAME_AT_START_MIN).then_some(same)
 }

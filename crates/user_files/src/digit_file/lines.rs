@@ -4,7 +4,7 @@
 
 use super::{
     DigitFileError,
-    characters::{count_characters, unindented},
+    characters::{CHARACTER_BYTES_MAX, count_characters, unindented},
     markup::ROW_END,
     source::DigitSource,
 };
@@ -54,7 +54,7 @@ impl DigitLine<'_> {
     /// Returns the error for the character at byte `at`.
     pub(super) fn stray(&self, at: usize) -> DigitFileError {
         let (before, rest) = self.onward.split_at(at);
-        let rest = &rest[..rest.len().min(4)];
+        let rest = &rest[..rest.len().min(CHARACTER_BYTES_MAX)];
         let found = match rest.utf8_chunks().next().and_then(|chunk| chunk.valid().chars().next()) {
             Some(character) => character.escape_debug().to_string(),
             None => rest[..rest.len().min(1)].escape_ascii().to_string(),
@@ -71,6 +71,13 @@ pub(super) struct LinePosition {
     pub(super) index: u64,
     characters_of_rows: u64,
     characters_before: u64,
+}
+
+struct LineLength {
+    /// The length without the ending.
+    end: usize,
+    /// The length with it.
+    bytes: usize,
 }
 
 /// A position in a text.
@@ -97,7 +104,7 @@ impl<'a> TextCursor<'a> {
                 DigitFileError::MostlyFiller { line }
             });
         }
-        if self.rest().len() < AHEAD_BYTES_MIN && !self.source.has_ended {
+        if self.rest().len() < AHEAD_BYTES_MIN && !self.source.has_ended() {
             self.source.refill()?;
         }
         Ok(())
@@ -132,11 +139,12 @@ impl<'a> TextCursor<'a> {
         self.source.eraser.is_some() && line.ends_with(ROW_END)
     }
 
-    /// Returns the length of the first line, without and with its ending.
-    fn line_bytes(&self, text: &[u8]) -> Option<(usize, usize)> {
+    /// Measures the first line, unless the text ends before it does.
+    fn line_length(&self, text: &[u8]) -> Option<LineLength> {
         let end = memchr::memchr2(b'\n', b'\r', text)?;
         let bytes = end + if text[end..].starts_with(b"\r\n") { 2 } else { 1 };
-        Some((if self.ends_in_row_end(&text[..bytes]) { bytes - ROW_END.len() } else { end }, bytes))
+        let end = if self.ends_in_row_end(&text[..bytes]) { bytes - ROW_END.len() } else { end };
+        Some(LineLength { end, bytes })
     }
 
     /// Returns the position of the next line. `line` reaches from `start` through its ending.
@@ -151,20 +159,26 @@ impl<'a> TextCursor<'a> {
     }
 
     fn line_in<'t>(&self, onward: &'t [u8], position: LinePosition) -> Option<DigitLine<'t>> {
-        let has_ended = self.source.has_ended;
-        let (end, bytes, continues) = match self.line_bytes(onward) {
+        let has_ended = self.source.has_ended();
+        let (end, bytes, continues) = match self.line_length(onward) {
             // A CR at the end of the look-ahead may be half of a CRLF.
-            Some((end, bytes)) if bytes < onward.len() || has_ended => (end, bytes, false),
+            Some(LineLength { end, bytes }) if bytes < onward.len() || has_ended => (end, bytes, false),
             _ if onward.is_empty() => return None,
             _ if has_ended => (onward.len(), onward.len(), false),
             _ => {
-                let latest = onward.len().checked_sub(LAST_PIECE_BYTES_MIN).filter(|latest| *latest > 3)?;
+                let latest = onward
+                    .len()
+                    .checked_sub(LAST_PIECE_BYTES_MIN)
+                    .filter(|latest| *latest >= CHARACTER_BYTES_MAX)?;
                 let starts_character = |at: &usize| onward[*at] & 0xc0 != 0x80;
-                let end = (latest - 3..=latest).rev().find(starts_character).unwrap_or(latest);
+                let end = (latest + 1 - CHARACTER_BYTES_MAX..=latest)
+                    .rev()
+                    .find(starts_character)
+                    .unwrap_or(latest);
                 (end, end, true)
             }
         };
-        let is_cut = self.source.is_cut_short && end == bytes;
+        let is_cut = self.source.is_cut_short() && end == bytes;
         let LinePosition { number, index, characters_of_rows, characters_before } = position;
         let text = &onward[..end];
         Some(DigitLine {
@@ -201,10 +215,10 @@ impl<'a> TextCursor<'a> {
     pub(super) fn pass(&mut self, mut bytes: usize, mut visit: impl FnMut(LinePosition, &[u8])) {
         while bytes > 0 {
             let text = &self.rest()[..bytes];
-            let (end, length) = self.line_bytes(text).unwrap_or((bytes, bytes));
-            visit(self.position, &text[..end]);
-            self.skip_line(length);
-            bytes -= length;
+            let line = self.line_length(text).unwrap_or(LineLength { end: bytes, bytes });
+            visit(self.position, &text[..line.end]);
+            self.skip_line(line.bytes);
+            bytes -= line.bytes;
         }
     }
 }

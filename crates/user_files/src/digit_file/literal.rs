@@ -8,7 +8,7 @@ use job::claims::{Radix, SkipReason};
 
 use super::{
     DigitFileError,
-    characters::{take_digits_in, trim_start},
+    characters::{CHARACTER_BYTES_MAX, take_digits_in, trim_start},
     lines::TextCursor,
     numbers::NumberSink,
     skips::SkipLog,
@@ -46,7 +46,7 @@ pub(super) fn read(
         }
         let is_glued = text[..taken].last().is_some_and(u8::is_ascii_hexdigit);
         // The end of a step may fall within a separator.
-        let is_cut = taken + 4 > STEP_BYTES;
+        let is_cut = taken + CHARACTER_BYTES_MAX > STEP_BYTES;
         cursor.skip(taken);
         sink.pass_if_full()?;
         if is_cut {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::characters::{groups, leading_digits, separator_bytes, trim_end, trim_start};
+use super::characters::{THOUSANDS_DIGITS, groups, leading_digits, separator_bytes, trim_end, trim_start};
 
 /// The characters that set a number apart more clearly than a blank, a tab or a comma does.
 pub(super) const MARKS: &[u8] = b":;|()[]\"";
@@ -100,9 +100,13 @@ fn plain_number(text: &[u8]) -> Option<u64> {
         [b'\t', ..] => return None,
         _ => &rest[..separator_bytes(rest)],
     };
-    let is_thousand =
-        |part: &[u8]| part.strip_prefix(separator).is_some_and(|three| leading_digits(three) == 3);
-    if first.len() <= 3 && !separator.is_empty() && rest.chunks(separator.len() + 3).all(is_thousand) {
+    let is_thousand = |part: &[u8]| {
+        part.strip_prefix(separator).is_some_and(|group| leading_digits(group) == THOUSANDS_DIGITS)
+    };
+    if first.len() <= THOUSANDS_DIGITS
+        && !separator.is_empty()
+        && rest.chunks(separator.len() + THOUSANDS_DIGITS).all(is_thousand)
+    {
         return Some(value(text));
     }
     let written = groups(rest).last().filter(|exponent| rest.ends_with(exponent))?;

@@ -7,8 +7,8 @@ use job::{claims::Radix, digits::Constant};
 
 use super::{
     characters::{
-        COMMENT_MARKS, LONG_RUN_DIGITS, cell_bytes, has_word, leading_digits, take_digits_in, trim_end,
-        trim_start, unindented, words,
+        COMMENT_MARKS, DIGITS_PER_LETTER_MAX, GROUP_DIGITS_MIN, LONG_RUN_DIGITS, cell_bytes, has_word,
+        leading_digits, take_digits_in, trim_end, trim_start, unindented, words,
     },
     likeness::{Likeness, NumberLead, Recognition, SAMPLE_DIGITS},
     lines::{DigitLine, TextCursor},
@@ -23,6 +23,14 @@ const INTEGER_DIGITS_MAX: usize = 17;
 const SAMPLE_BYTES: usize = 1024;
 /// How much text before a number is examined.
 const LABEL_BYTES: usize = 200;
+/// The longest integer part of a number that opens without being recognised.
+const UNKNOWN_INTEGER_DIGITS_MAX: usize = 8;
+/// Fewer digits show no radix.
+const RADIX_DIGITS_MIN: usize = 8;
+/// Digits that are not recognised are binary if they have this many zeros and as many ones.
+const EACH_BIT_MIN: usize = 12;
+/// Digits that are not recognised are hexadecimal only if they have this many letters.
+const HEXADECIMAL_LETTERS_MIN: usize = 4;
 
 pub(super) struct NumberOpening {
     /// The byte of the line at which the number begins.
@@ -189,7 +197,9 @@ impl OpeningSearch<'_> {
         let digits = samples.in_radix(radix).len();
         let opens = recognised.is_some()
             || is_near && (digits >= SENTENCE_DECIMALS_MIN || is_named && samples.ends_line)
-            || digits >= LONG_RUN_DIGITS && first_group >= 5 && integer.len() <= 8;
+            || digits >= LONG_RUN_DIGITS
+                && first_group >= GROUP_DIGITS_MIN
+                && integer.len() <= UNKNOWN_INTEGER_DIGITS_MAX;
         (is_point && opens).then(|| NumberOpening {
             begins: self.begins,
             at: self.text.len() - after.len(),
@@ -305,7 +315,7 @@ impl DigitSamples {
 
     fn may_be(&self, radix: Radix, integer: Option<&[u8]>) -> bool {
         let are_bits = |digits: &[u8]| digits.iter().all(|digit| *digit <= b'1');
-        self.in_radix(radix).len() >= 8
+        self.in_radix(radix).len() >= RADIX_DIGITS_MIN
             && match radix {
                 Radix::Decimal => true,
                 Radix::Hexadecimal => self.hexadecimal.len() > self.decimal.len(),
@@ -321,11 +331,11 @@ impl DigitSamples {
     fn apparent_radix(&self, integer: &[u8]) -> Radix {
         let count = |digit: u8| memchr::memchr_iter(digit, &self.decimal).count();
         let letters = self.hexadecimal.iter().filter(|digit| digit.is_ascii_alphabetic()).count();
-        if self.may_be(Radix::Binary, Some(integer)) && count(b'0').min(count(b'1')) >= 12 {
+        if self.may_be(Radix::Binary, Some(integer)) && count(b'0').min(count(b'1')) >= EACH_BIT_MIN {
             Radix::Binary
         } else if self.decimal.len() < LONG_RUN_DIGITS
-            && letters >= 4
-            && 8 * letters >= self.hexadecimal.len()
+            && letters >= HEXADECIMAL_LETTERS_MIN
+            && DIGITS_PER_LETTER_MAX * letters >= self.hexadecimal.len()
         {
             Radix::Hexadecimal
         } else {

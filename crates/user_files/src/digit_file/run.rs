@@ -36,6 +36,12 @@ const FOOTER_LINES_MIN: usize = 2;
 const LINE_DIGITS_MIN: usize = 10;
 /// No page has lines of more digits.
 const PAGE_LINE_DIGITS_MAX: usize = 256;
+/// No other number ends a run of fewer digits.
+const ENDED_RUN_DIGITS_MIN: u64 = 4;
+/// The number beside a line may be off by the digits of this many lines.
+const NUMBER_SLACK_LINES: u64 = 4;
+/// A count or a character within which a gzip stream was cut has fewer bytes.
+const CUT_REST_BYTES_END: usize = 32;
 
 /// What a line means for the run.
 pub(super) enum RunStep {
@@ -279,7 +285,7 @@ impl DigitRun {
     fn is_followed_by(&self, line: &DigitLine<'_>, sink: &NumberSink<'_, '_>) -> bool {
         let is_apart =
             self.gap == RunGap::Text || self.is_latest_last || self.lines == 1 && self.gap == RunGap::Blank;
-        if !is_apart && self.lines != 1 || sink.count() < 4 {
+        if !is_apart && self.lines != 1 || sink.count() < ENDED_RUN_DIGITS_MIN {
             return false;
         }
         let indentation = line.text.len() - unindented(line.text).len();
@@ -332,7 +338,7 @@ impl DigitRun {
         };
         let Some(numbering) = self.numbering.filter(has_edge) else { return Some(whole) };
         let expected = self.latest_number.map(|(latest, before)| latest.saturating_add(count - before));
-        let slack = 4 * self.line_digits.max(line.text.len()) as u64;
+        let slack = NUMBER_SLACK_LINES * self.line_digits.max(line.text.len()) as u64;
         // Without a mark, only its value tells a number from a group of digits.
         let fits = |number: u64| {
             self.latest_number.is_none_or(|(latest, _)| number > latest)
@@ -361,7 +367,7 @@ impl DigitRun {
         }
         let is_marked = MARKS.contains(&rest[0]);
         matches!(without_ending(rest), [] | [b'.'])
-            || line.is_cut && rest.len() < 32 && (is_marked || !rest.is_ascii())
+            || line.is_cut && rest.len() < CUT_REST_BYTES_END && (is_marked || !rest.is_ascii())
             || is_marked
                 && (self.numbering.is_some() && trim_start(rest, MARKS).is_empty()
                     || is_count(rest, decimals))
@@ -414,8 +420,10 @@ fn is_last_line(digits: &[u8], rest: &[u8]) -> bool {
 
 /// Whether `text` is about the number of digits so far.
 fn is_count(text: &[u8], digits: u64) -> bool {
+    const SLACK_DIGITS: u64 = 2;
+    const DIGITS_PER_FURTHER_SLACK: u64 = 100;
     let count = numbering::number(trim_end(trim_start(text, MARKS), MARKS));
-    count.is_some_and(|count| count.abs_diff(digits) <= 2 + digits / 100)
+    count.is_some_and(|count| count.abs_diff(digits) <= SLACK_DIGITS + digits / DIGITS_PER_FURTHER_SLACK)
 }
 
 /// Returns what stays the same in a heading from page to page.

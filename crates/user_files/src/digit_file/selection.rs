@@ -14,6 +14,9 @@ use super::{
     skips::SkipLog,
 };
 
+/// A number dwarfs a short anchor if it has more than this many times its digits.
+const DWARFING_RATIO: u64 = 4;
+
 /// What a file of digits holds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DigitFile {
@@ -55,7 +58,8 @@ pub(super) fn select(
     let mut numbers = Vec::new();
     for FoundNumber { form, kinship, digits, error, .. } in found {
         let is_longest = Some(digits) == longest;
-        let dwarfs_anchor = anchor.is_some_and(|anchor| anchor < SAMPLE_DIGITS as u64 && digits > 4 * anchor);
+        let dwarfs_anchor =
+            anchor.is_some_and(|anchor| anchor < SAMPLE_DIGITS as u64 && digits > DWARFING_RATIO * anchor);
         let lines = form.lines;
         let selected = match kinship {
             _ if error.is_some() => None,

@@ -12,6 +12,9 @@ use super::{
 /// How far the reader looks ahead. The largest table of spot checks fits, also in groups of five.
 const WINDOW_BYTES: usize = 2 << 20;
 const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+/// A file with a zero among this many first bytes is no text.
+const TEXT_PROBE_BYTES: usize = 16;
 /// The offset and bytes by which each format is known, and its name.
 const PACKED: [(usize, &[u8], &str); 8] = [
     (0, b"PK\x03\x04", "zip"),
@@ -23,6 +26,15 @@ const PACKED: [(usize, &[u8], &str); 8] = [
     (0, GZIP_MAGIC, "gzip twice"),
     (257, b"ustar", "tar"),
 ];
+
+/// Whether the window holds the last bytes of the input.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum InputEnd {
+    NotReached,
+    Reached,
+    /// The gzip stream has ended early.
+    CutShort,
+}
 
 pub(super) struct DigitSource<'a> {
     input: Box<dyn Read + 'a>,
@@ -36,10 +48,7 @@ pub(super) struct DigitSource<'a> {
     held: usize,
     /// The number of bytes of the window that have been taken.
     taken: usize,
-    /// Whether the window reaches the end of the file.
-    pub(super) has_ended: bool,
-    /// Whether the gzip stream has ended early.
-    pub(super) is_cut_short: bool,
+    input_end: InputEnd,
 }
 
 impl<'a> DigitSource<'a> {
@@ -57,8 +66,7 @@ impl<'a> DigitSource<'a> {
             window: Vec::new(),
             held: 0,
             taken: 0,
-            has_ended: false,
-            is_cut_short: false,
+            input_end: InputEnd::NotReached,
         };
         source.refill()?;
         source.utf16 = match source.window[..] {
@@ -68,8 +76,8 @@ impl<'a> DigitSource<'a> {
         };
         source.convert(0);
         source.refill()?;
-        if source.window.starts_with("\u{feff}".as_bytes()) {
-            source.taken = 3;
+        if source.window.starts_with(BYTE_ORDER_MARK) {
+            source.taken = BYTE_ORDER_MARK.len();
         }
         source.check_format()?;
         Ok(source)
@@ -85,9 +93,10 @@ impl<'a> DigitSource<'a> {
     }
 
     fn erase(&mut self, from: usize) {
+        let has_ended = self.has_ended();
         let Some(eraser) = &mut self.eraser else { return };
         let text = &mut self.window[from..];
-        self.held = text.len() - eraser.erase(text, self.has_ended);
+        self.held = text.len() - eraser.erase(text, has_ended);
     }
 
     fn check_format(&self) -> Result<(), DigitFileError> {
@@ -97,13 +106,22 @@ impl<'a> DigitSource<'a> {
             Some((.., format)) => DigitFileError::Packed { format },
             None if has(0, b"%PDF") => DigitFileError::Pdf,
             None if has(0, b"QUORCERT") => DigitFileError::Certificate,
-            None if bytes.iter().take(16).any(|byte| *byte == 0) => DigitFileError::Binary,
-            None if bytes.is_empty() && self.is_cut_short => {
+            None if bytes.iter().take(TEXT_PROBE_BYTES).any(|byte| *byte == 0) => DigitFileError::Binary,
+            None if bytes.is_empty() && self.is_cut_short() => {
                 DigitFileError::DamagedGzip(ErrorKind::UnexpectedEof.into())
             }
             None if bytes.is_empty() => DigitFileError::Empty,
             None => return Ok(()),
         })
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.input_end != InputEnd::NotReached
+    }
+
+    /// Whether the gzip stream has ended early.
+    pub(super) fn is_cut_short(&self) -> bool {
+        self.input_end == InputEnd::CutShort
     }
 
     pub(super) fn unread(&self) -> &[u8] {
@@ -121,15 +139,15 @@ impl<'a> DigitSource<'a> {
         self.window.drain(..self.taken);
         self.taken = 0;
         let erased = self.window.len() - self.held;
-        while !self.has_ended && self.window.len() < WINDOW_BYTES {
+        while !self.has_ended() && self.window.len() < WINDOW_BYTES {
             let before = self.window.len();
             // An even number keeps the code units of UTF-16 whole.
             let wanted = (WINDOW_BYTES - before).next_multiple_of(2);
             match self.input.by_ref().take(wanted as u64).read_to_end(&mut self.window) {
-                Ok(bytes) => self.has_ended = bytes < wanted,
+                Ok(bytes) if bytes < wanted => self.input_end = InputEnd::Reached,
+                Ok(_) => {}
                 Err(error) if self.is_gzip && error.kind() == ErrorKind::UnexpectedEof => {
-                    self.has_ended = true;
-                    self.is_cut_short = true;
+                    self.input_end = InputEnd::CutShort;
                 }
                 Err(error) if self.is_gzip && error.kind() == ErrorKind::InvalidInput => {
                     return Err(DigitFileError::DamagedGzip(error));

@@ -6,8 +6,8 @@
 
 use super::{
     characters::{
-        LONG_RUN_DIGITS, count_digits, leading_digits, looks_like_digits, take_digits, trim_end, unindented,
-        words,
+        GROUP_DIGITS_MIN, LONG_RUN_DIGITS, THOUSANDS_DIGITS, count_digits, leading_digits, looks_like_digits,
+        take_digits, trim_end, unindented, words,
     },
     likeness::{Likeness, agreement},
     lines::DigitLine,
@@ -16,12 +16,24 @@ use super::{
 
 /// A start that is followed by this many digits is not a number in the header.
 const CONVINCING_DIGITS: usize = 64;
+/// The same if the first decimals are those expected.
+const CONVINCING_EXPECTED_DIGITS: usize = 10;
 /// The number of lines in which the start is sought, not counting blank lines and comments.
 const HEADER_LINES_MAX: usize = 1000;
 /// The longest text before the digits in their first line.
 const LABEL_BYTES_MAX: usize = 200;
 /// How much of a line is examined.
 const LINE_BYTES_MAX: usize = 512;
+/// Fewer digits may be a date or a count in the header.
+const VALUE_DIGITS_MIN: usize = 10;
+/// Fewer decimals after a point may be a version or a duration in the header.
+const VALUE_DECIMALS_MIN: usize = 5;
+/// A label and this many of the expected decimals mention the constant, as a title does.
+const MENTION_DIGITS_MIN: usize = 4;
+/// A number with a point replaces a small one that stands at most this many lines above it.
+const SMALL_NUMBER_LINES_MAX: usize = 2;
+/// A point after more digits than this, and than the expected integer part has, is a stray one.
+const INTEGER_DIGITS_MAX: usize = 3;
 
 #[expect(clippy::struct_excessive_bools, reason = "they are independent findings about one line")]
 #[derive(Default)]
@@ -39,7 +51,7 @@ pub(super) struct DigitStart {
     has_label: bool,
     /// Whether all the expected decimals are there.
     starts_exactly: bool,
-    /// The number of digits in the line above, if it starts with a group of five or more.
+    /// The number of digits in the line above, if it starts with a whole group.
     digits_above: usize,
     /// The number of digits, counted up to [`CONVINCING_DIGITS`], and the index of the line after them.
     digits: usize,
@@ -54,24 +66,28 @@ impl DigitStart {
 
     /// Whether these digits are a number even in a text that has others.
     pub(super) fn is_convincing(&self) -> bool {
-        self.digits >= if self.is_expected { 10 } else { CONVINCING_DIGITS }
+        self.digits >= if self.is_expected { CONVINCING_EXPECTED_DIGITS } else { CONVINCING_DIGITS }
     }
 
+    /// Whether this start is more convincing than one in an earlier line.
     fn replaces(&self, earlier: &Self) -> bool {
         if self.is_expected && !earlier.is_expected {
             // A full line of other digits is no header.
-            let is_full = self.digits_above >= self.line_digits.clamp(10, LONG_RUN_DIGITS);
+            let is_full = self.digits_above >= self.line_digits.clamp(VALUE_DIGITS_MIN, LONG_RUN_DIGITS);
             let is_below_label = earlier.has_label && self.index == earlier.index + 1;
             return self.has_point || is_below_label || !is_full || self.index >= earlier.end;
         }
         if self.index < earlier.end {
             // The earlier start would read this line as more of its decimals.
-            let is_mentioned = earlier.has_label && earlier.line_digits >= 4 && self.starts_exactly;
-            let is_small = !earlier.is_expected && (earlier.line_digits < 10 || earlier.has_label);
+            let is_mentioned =
+                earlier.has_label && earlier.line_digits >= MENTION_DIGITS_MIN && self.starts_exactly;
+            let is_small =
+                !earlier.is_expected && (earlier.line_digits < VALUE_DIGITS_MIN || earlier.has_label);
             return self.is_expected && (self.has_point || is_mentioned)
-                || self.has_point && is_small && self.index <= earlier.index + 2;
+                || self.has_point && is_small && self.index <= earlier.index + SMALL_NUMBER_LINES_MAX;
         }
-        let is_small = !earlier.is_expected && earlier.digits < if earlier.has_point { 5 } else { 10 };
+        let digits_min = if earlier.has_point { VALUE_DECIMALS_MIN } else { VALUE_DIGITS_MIN };
+        let is_small = !earlier.is_expected && earlier.digits < digits_min;
         self.digits > earlier.digits && (self.is_expected || self.has_point || is_small)
     }
 }
@@ -132,9 +148,11 @@ impl StartSearch<'_> {
                 return None;
             }
             let start = self.start(index, rest, offset + at, true);
-            let is_value = start.is_expected && (is_named || start.line_digits >= 4)
-                || start.has_point && (is_equation || start.line_digits >= 10)
-                || start.has_point && is_named && (start.line_digits == 0 || start.line_digits >= 5)
+            let is_value = start.is_expected && (is_named || start.line_digits >= MENTION_DIGITS_MIN)
+                || start.has_point && (is_equation || start.line_digits >= VALUE_DIGITS_MIN)
+                || start.has_point
+                    && is_named
+                    && (start.line_digits == 0 || start.line_digits >= VALUE_DECIMALS_MIN)
                 || is_named && start.line_digits >= LONG_RUN_DIGITS;
             is_value.then_some(start)
         };
@@ -150,16 +168,15 @@ impl StartSearch<'_> {
             [b'.', after @ ..] if !after.starts_with(b".") => Some(after),
             // A comma may also separate groups, as in `14159,26535`, `3,1,4` and `2,000,000`.
             [b',', after @ ..] if integer.len() == self.integer.len() => {
-                let is_thousands = leading_digits(after) == 3
-                    && after[3..].starts_with(b",")
-                    && !self.decimals.starts_with(&after[..3]);
+                let is_thousands = leading_digits(after) == THOUSANDS_DIGITS
+                    && after[THOUSANDS_DIGITS..].starts_with(b",")
+                    && !self.decimals.starts_with(&after[..THOUSANDS_DIGITS]);
                 Some(after)
                     .filter(|after| leading_digits(after) > 1 && !is_thousands || count_digits(after) == 0)
             }
             _ => None,
         }
-        // A point after many digits is a stray one.
-        .filter(|_| integer.len() <= self.integer.len().max(3));
+        .filter(|_| integer.len() <= self.integer.len().max(INTEGER_DIGITS_MAX));
         let rest = after_point.unwrap_or(text);
 
         let mut digits = Vec::new();
@@ -199,7 +216,9 @@ impl StartSearch<'_> {
             has_label,
             starts_exactly: digits[if after_point.is_some() { 0 } else { integer.len() }..]
                 .starts_with(self.decimals),
-            digits_above: above.filter(|above| leading_digits(above) >= 5).map_or(0, count_digits),
+            digits_above: above
+                .filter(|above| leading_digits(above) >= GROUP_DIGITS_MIN)
+                .map_or(0, count_digits),
             digits: digits.len().min(CONVINCING_DIGITS),
             end,
         }

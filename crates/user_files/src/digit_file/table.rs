@@ -8,8 +8,8 @@ use wire::limits::{CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX};
 use super::{
     DigitFileError,
     characters::{
-        count_digits, groups, has_word, leading_digits, looks_hexadecimal, looks_like_digits,
-        separator_bytes, take_digits, without_ending, words,
+        THOUSANDS_DIGITS, count_digits, groups, has_word, leading_digits, looks_hexadecimal,
+        looks_like_digits, separator_bytes, take_digits, without_ending, words,
     },
     lines::DigitLine,
     numbering::LineNumbering,
@@ -25,6 +25,12 @@ const HEADING_BYTES_MAX: usize = 200;
 
 /// Without a heading, a row of fewer digits is no spot check if it has a remark, or if the text has other numbers.
 const CLEAR_ROW_DIGITS_MIN: usize = 5;
+/// The place of a single row is round if it is a multiple of this.
+const ROUND_PLACE_STEP: u64 = 100;
+/// A place beyond the limit is believed if it is a multiple of this.
+const FAR_PLACE_STEP: u64 = 1000;
+/// In rows of this many digits, any group of that length shows a damaged row.
+const TELLING_ROW_DIGITS_MIN: usize = 8;
 
 pub(super) struct SpotRows {
     /// In the order of their lines.
@@ -114,7 +120,8 @@ impl DigitRow {
                 bytes: text.len(),
                 is_marked,
                 is_unusual: numbered.is_padded || groups(written).any(|group| group.len() < width),
-                resembles_place: digits.ends_with(b"000000") || width <= 3 && width < digits.len(),
+                resembles_place: digits.ends_with(b"000000")
+                    || width <= THOUSANDS_DIGITS && width < digits.len(),
                 digits: String::from_utf8_lossy(&digits).into_owned(),
             })
         })
@@ -141,7 +148,7 @@ pub(super) fn read(
     lines: &[DigitLine<'_>],
     start: Option<&DigitStart>,
 ) -> Result<Option<SpotRows>, DigitFileError> {
-    let start = start.map(|start| (start, lines[start.index]));
+    let start = start.map(|start| StartInLine { start, line: lines[start.index] });
     let lines = &in_decimal(lines)[..];
     let [place_first, place_last] = [true, false].map(|is_first| {
         lines.iter().filter_map(|line| DigitRow::parse(line, is_first)).collect::<Vec<DigitRow>>()
@@ -211,29 +218,36 @@ fn in_decimal<'a>(lines: &[DigitLine<'a>]) -> Vec<DigitLine<'a>> {
     lines.iter().copied().filter(follow_headings).collect()
 }
 
+/// Where decimals would start if the lines are no table.
+#[derive(Clone, Copy)]
+struct StartInLine<'a> {
+    start: &'a DigitStart,
+    line: DigitLine<'a>,
+}
+
 /// Tells rows from lines of decimals in groups, whose first or last group could pass for a place.
 fn is_table(
     lines: &[DigitLine<'_>],
     rows: &[DigitRow],
-    start: Option<(&DigitStart, DigitLine<'_>)>,
+    start: Option<StartInLine<'_>>,
     has_heading: bool,
 ) -> Result<bool, DigitFileError> {
     let Some(first) = rows.first() else { return Ok(false) };
     let first_text = &lines[lines.partition_point(|line| line.index < first.index)].text[..first.bytes];
     let widths: Vec<usize> = groups(first_text).map(<[u8]>::len).collect();
-    let is_round = first.place > 0 && first.place.is_multiple_of(100);
+    let is_round = first.place > 0 && first.place.is_multiple_of(ROUND_PLACE_STEP);
     // A title may mention the constant.
-    let is_title = |(start, line): &(&DigitStart, DigitLine<'_>)| {
+    let is_title = |StartInLine { start, line }: &StartInLine<'_>| {
         line.index < first.index
             && has_word(line.text)
             && start.line_digits > 0
             && (is_round || rows.len() > 1)
     };
     let start = start.filter(|start| !is_title(start));
-    let is_expected = start.is_some_and(|(start, _)| start.is_expected);
+    let is_expected = start.is_some_and(|StartInLine { start, .. }| start.is_expected);
     // The comma of `2,71828` is a point, but not that of `1,000 2164201989`.
     let is_in_doubt = rows.len() == 1 && !first.is_marked && !has_heading && !is_round;
-    let has_point = start.is_some_and(|(start, line)| {
+    let has_point = start.is_some_and(|StartInLine { start, line }| {
         start.has_point && (is_expected || is_in_doubt || line.index < first.index)
     });
     if has_point || has_heading {
@@ -256,12 +270,13 @@ fn is_table(
     if 2 * lines.iter().filter(is_numeric).filter(is_even).count() >= numeric {
         return Ok(false);
     }
-    let is_far = |row: &DigitRow| row.place > DECIMALS_MAX && row.place.is_multiple_of(1000);
+    let is_far = |row: &DigitRow| row.place > DECIMALS_MAX && row.place.is_multiple_of(FAR_PLACE_STEP);
     let are_valid = rows.iter().all(|row| row.check().is_ok() || is_far(row));
     if rows.len() > 1 {
         // A row with the first decimals has a small place.
         let is_first_decimals = |row: &DigitRow| {
-            start.is_some_and(|(_, line)| line.index == row.index) && row.place <= row.digits.len() as u64
+            start.is_some_and(|StartInLine { line, .. }| line.index == row.index)
+                && row.place <= row.digits.len() as u64
         };
         let are_rows = rows.len() == numeric && (are_valid || have_one_width(rows));
         return Ok(!is_expected || are_rows && rows.iter().any(is_first_decimals));
@@ -283,7 +298,7 @@ fn is_table(
 
 /// Whether a line above or below the rows is a damaged row, not a title or a footer. Rows have `width` digits.
 fn resembles_row(text: &[u8], width: usize) -> bool {
-    let has_digits_of_row = width >= 8 && groups(text).any(|group| group.len() == width);
+    let has_digits_of_row = width >= TELLING_ROW_DIGITS_MIN && groups(text).any(|group| group.len() == width);
     if has_word(text) {
         return has_digits_of_row && words(text).count() == 1;
     }

@@ -31,6 +31,8 @@ const LINES_MAX: usize = 4 * CLAIM_SPOTS_MAX;
 const TAIL_BYTES_MAX: usize = 256;
 /// A line of this many digits after a closed number shows that it goes on.
 const LINE_DIGITS_MIN: usize = 10;
+/// A number with a label is the title of a table whose first row is among this many lines, its own included.
+const TITLE_LINES_MAX: usize = 3;
 
 pub(super) fn read(source: DigitSource<'_>, sink: NumberSink<'_, '_>) -> Result<DigitFile, DigitFileError> {
     let mut reader =
@@ -111,7 +113,7 @@ impl TextReader<'_, '_, '_> {
                 lines.extend(is_whole.then_some(line));
             }
         }
-        is_whole &= next.is_some() || self.cursor.source.has_ended && bytes == self.cursor.rest().len();
+        is_whole &= next.is_some() || self.cursor.source.has_ended() && bytes == self.cursor.rest().len();
         let is_only = is_first && next.is_none();
         match layout::first_of(&lines, likeness) {
             Err(error) if is_only => return Err(error),
@@ -119,7 +121,7 @@ impl TextReader<'_, '_, '_> {
                 return Err(DigitFileError::TableTooLong);
             }
             Ok(Some(TextLayout::Table(rows))) if is_only || rows.is_convincing() => {
-                if self.cursor.source.is_cut_short {
+                if self.cursor.source.is_cut_short() {
                     return Err(DigitFileError::TableCutShort);
                 }
                 return Ok((bytes, TextContent::Table(rows)));
@@ -165,7 +167,8 @@ impl TextReader<'_, '_, '_> {
         let is_title = || {
             let rows = table::read(&lines[1..], None).ok().flatten();
             rows.is_some_and(|rows| {
-                rows.is_convincing() && lines.iter().take(3).any(|line| line.index == rows.first_index())
+                rows.is_convincing()
+                    && lines.iter().take(TITLE_LINES_MAX).any(|line| line.index == rows.first_index())
             })
         };
         let extent = if numbering.is_some() {
@@ -211,13 +214,13 @@ impl TextReader<'_, '_, '_> {
         self.sink.reach(line.number);
         let first_line = line.number;
         let has_label = number.has_label;
-        let (suffix, is_in_sentence, error) =
-            match self.read_digits(number).and_then(|end| self.close(end, has_label)) {
-                Ok((suffix, is_in_sentence)) => (suffix, is_in_sentence, None),
-                Err(error @ DigitFileError::Stray { .. }) => (NumberSuffix::default(), false, Some(error)),
-                Err(error) => return Err(error),
-            };
-        let is_cut_short = self.cursor.source.is_cut_short;
+        let closed = self.read_digits(number).and_then(|end| self.close(end, has_label));
+        let (NumberClosing { suffix, is_in_sentence }, error) = match closed {
+            Ok(closing) => (closing, None),
+            Err(error @ DigitFileError::Stray { .. }) => (NumberClosing::default(), Some(error)),
+            Err(error) => return Err(error),
+        };
+        let is_cut_short = self.cursor.source.is_cut_short();
         let is_first = self.sink.found.is_empty();
         match (self.sink.end(suffix)?, error) {
             (Some(found), Some(error)) if found.kinship == Kinship::Claimed => return Err(error),
@@ -271,10 +274,10 @@ impl TextReader<'_, '_, '_> {
         Ok(end)
     }
 
-    /// Reads what follows a number. Returns its suffix, and whether it stands in a sentence.
-    fn close(&mut self, end: NumberEnd, has_label: bool) -> Result<(NumberSuffix, bool), DigitFileError> {
+    /// Reads what follows a number.
+    fn close(&mut self, end: NumberEnd, has_label: bool) -> Result<NumberClosing, DigitFileError> {
         let (NumberEnd::InLine { is_glued }, Some(line)) = (end, self.cursor.line()) else {
-            return Ok((NumberSuffix::default(), false));
+            return Ok(NumberClosing::default());
         };
         let likeness = self.sink.likeness;
         let opens = |line: &DigitLine<'_>| {
@@ -297,7 +300,7 @@ impl TextReader<'_, '_, '_> {
         }
         let suffix = suffix.unwrap_or_default();
         self.cursor.pass(suffix.bytes, |_, _| {});
-        Ok((suffix, is_in_sentence))
+        Ok(NumberClosing { suffix, is_in_sentence })
     }
 
     fn finish(mut self) -> Result<DigitFile, DigitFileError> {
@@ -318,6 +321,13 @@ enum NumberEnd {
     Closed,
     /// The rest of the line must close the number. It may touch the last digit.
     InLine { is_glued: bool },
+}
+
+/// What the text after a number says about it.
+#[derive(Default)]
+struct NumberClosing {
+    suffix: NumberSuffix,
+    is_in_sentence: bool,
 }
 
 /// Describes a run of decimals that has no opening.

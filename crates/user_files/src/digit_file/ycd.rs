@@ -145,22 +145,32 @@ pub(super) fn read(
     Ok(file)
 }
 
+/// The name of a block's file, such as `Pi - Dec - 12.ycd`.
+struct BlockFileName<'a> {
+    set: &'a str,
+    block: u64,
+    extension: &'a str,
+}
+
+impl<'a> BlockFileName<'a> {
+    fn parse(name: &'a str) -> Option<Self> {
+        let end = name.to_ascii_lowercase().rfind(".ycd")?;
+        let set = name[..end].trim_end_matches(|digit: char| digit.is_ascii_digit());
+        Some(Self { set, block: name[set.len()..end].parse().ok()?, extension: &name[end..] })
+    }
+}
+
 /// Lists the files beside `first` whose names differ from it only in the number of the block, which may have
 /// leading zeros. Of two with the same number, the one whose name is as long as that of `first` counts.
 fn later_blocks(first: &Path) -> BTreeMap<u64, PathBuf> {
-    fn split(name: &str) -> Option<(&str, u64, &str)> {
-        let end = name.to_ascii_lowercase().rfind(".ycd")?;
-        let set = name[..end].trim_end_matches(|digit: char| digit.is_ascii_digit());
-        Some((set, name[set.len()..end].parse().ok()?, &name[end..]))
-    }
     let mut blocks = BTreeMap::new();
     let own = first.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    let Some((set, 0, extension)) = split(own) else { return blocks };
+    let Some(BlockFileName { set, block: 0, extension }) = BlockFileName::parse(own) else { return blocks };
     let folder = first.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         if let Some(name) = entry.file_name().to_str()
-            && let Some((other_set, block @ 1.., other_extension)) = split(name)
-            && (other_set, other_extension) == (set, extension)
+            && let Some(other @ BlockFileName { block: block @ 1.., .. }) = BlockFileName::parse(name)
+            && (other.set, other.extension) == (set, extension)
             && (name.len() == own.len() || !blocks.contains_key(&block))
         {
             blocks.insert(block, entry.path());
@@ -196,10 +206,10 @@ fn read_block(
             sink.pass_if_full()?;
         }
         // After the last word, one more window reaches the checksum of a gzip stream.
-        let is_last = source.has_ended || left == 0;
+        let is_last = source.has_ended() || left == 0;
         source.refill()?;
         if is_last {
-            return Ok(left == 0 && !source.is_cut_short);
+            return Ok(left == 0 && !source.is_cut_short());
         }
     }
 }
