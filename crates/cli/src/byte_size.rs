@@ -5,15 +5,19 @@ use std::{fmt, str::FromStr};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ByteSize(pub u64);
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("expected an integer and kB, MB, GB or TB, such as 100GB")]
+pub struct NotAByteSize;
+
 /// Unit names and their sizes in bytes, largest first.
 const UNITS: [(&str, u64); 4] =
     [("TB", 1_000_000_000_000), ("GB", 1_000_000_000), ("MB", 1_000_000), ("kB", 1_000)];
 
 impl FromStr for ByteSize {
-    type Err = String;
+    type Err = NotAByteSize;
 
     /// Parses an integer followed by a unit.
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, NotAByteSize> {
         let digits = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
         let (number, unit) = text.split_at(digits);
         let unit = unit.trim_start();
@@ -24,7 +28,7 @@ impl FromStr for ByteSize {
             .ok()
             .zip(unit_bytes)
             .and_then(|(number, unit_bytes)| number.checked_mul(unit_bytes));
-        bytes.map(Self).ok_or_else(|| "expected an integer and kB, MB, GB or TB, such as 100GB".to_owned())
+        bytes.map(Self).ok_or(NotAByteSize)
     }
 }
 
@@ -53,7 +57,10 @@ mod tests {
             assert_eq!(text.parse(), Ok(ByteSize(bytes)));
         }
         for text in ["", "100", "GB", "1.5GB", "-1GB", "100GiB", "99999999TB"] {
-            assert!(text.parse::<ByteSize>().is_err_and(|error| error.contains("as 100GB")), "{text}");
+            assert!(
+                text.parse::<ByteSize>().is_err_and(|error| error.to_string().contains("as 100GB")),
+                "{text}"
+            );
         }
         assert_eq!(ByteSize(3_280_000_000).to_string(), "3.2 GB");
         assert_eq!(ByteSize(999).to_string(), "999 bytes");

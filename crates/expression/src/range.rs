@@ -74,26 +74,40 @@ fn bound(input: &mut ParserInput<'_>, follows: &str) -> Parsed<(i128, Range<usiz
     let built = input.state.restart(None);
     match integer_value(&built) {
         Ok(bound) => Ok((bound, span)),
-        Err(reason) => fail(ErrorKind::Syntax, span, format!("the bound of a range {reason}")),
+        Err(fault) => fail(ErrorKind::Syntax, span, fault.to_string()),
     }
 }
 
+/// Why a bound has no value.
+#[derive(Debug, thiserror::Error)]
+enum BoundFault {
+    #[error("the bound of a range must be made of integers, `+`, `-`, `*` and `^` only")]
+    NotInteger,
+    #[error(
+        "the bound of a range must lie between -2^127 and 2^127 - 1, and so must every step on the way to it"
+    )]
+    Overflow,
+}
+
 /// Evaluates a constant expression of integers, `+ - * ^` and parentheses.
-fn integer_value(expression: &Expression) -> Result<i128, &'static str> {
-    const KIND: &str = "must be made of integers, `+`, `-`, `*` and `^` only";
-    const SIZE: &str = "must lie between -2^127 and 2^127 - 1, and so must every step on the way to it";
+fn integer_value(expression: &Expression) -> Result<i128, BoundFault> {
     let mut stack: Vec<i128> = Vec::new();
     for step in expression.steps() {
         let value = match step {
             PostfixStep::Integer(value) => i128::from(*value),
             PostfixStep::Number(number) => {
-                let shift = u32::try_from(number.exponent).map_err(|_| KIND)?;
-                let digits: i128 = number.digits.parse().map_err(|_| SIZE)?;
-                10_i128.checked_pow(shift).and_then(|power| digits.checked_mul(power)).ok_or(SIZE)?
+                let shift = u32::try_from(number.exponent).map_err(|_| BoundFault::NotInteger)?;
+                let digits: i128 = number.digits.parse().map_err(|_| BoundFault::Overflow)?;
+                10_i128
+                    .checked_pow(shift)
+                    .and_then(|power| digits.checked_mul(power))
+                    .ok_or(BoundFault::Overflow)?
             }
-            PostfixStep::Negate => stack.pop().and_then(i128::checked_neg).ok_or(SIZE)?,
+            PostfixStep::Negate => stack.pop().and_then(i128::checked_neg).ok_or(BoundFault::Overflow)?,
             PostfixStep::Binary(operator) => {
-                let (Some(right), Some(left)) = (stack.pop(), stack.pop()) else { return Err(KIND) };
+                let (Some(right), Some(left)) = (stack.pop(), stack.pop()) else {
+                    return Err(BoundFault::NotInteger);
+                };
                 match operator {
                     BinaryOperator::Add => left.checked_add(right),
                     BinaryOperator::Subtract => left.checked_sub(right),
@@ -101,13 +115,15 @@ fn integer_value(expression: &Expression) -> Result<i128, &'static str> {
                     BinaryOperator::Power => {
                         u32::try_from(right).ok().and_then(|right| left.checked_pow(right))
                     }
-                    _ => return Err(KIND),
+                    _ => return Err(BoundFault::NotInteger),
                 }
-                .ok_or(SIZE)?
+                .ok_or(BoundFault::Overflow)?
             }
-            PostfixStep::Variable | PostfixStep::Constant(_) | PostfixStep::Call(_) => return Err(KIND),
+            PostfixStep::Variable | PostfixStep::Constant(_) | PostfixStep::Call(_) => {
+                return Err(BoundFault::NotInteger);
+            }
         };
         stack.push(value);
     }
-    stack.pop().ok_or(KIND)
+    stack.pop().ok_or(BoundFault::NotInteger)
 }

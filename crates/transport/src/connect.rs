@@ -328,7 +328,9 @@ impl ConnectAttempt {
     async fn exchange_key_proofs(&self, connection: &quinn::Connection) -> Result<(), ConnectError> {
         let shown = key_proof::authenticate_server(connection, &self.key).await.map_err(|reason| {
             // The server's rejection of the client's certificate arrives only after the handshake.
-            connection.close_reason().map_or_else(|| self.failed(reason), |error| self.classify(error))
+            connection
+                .close_reason()
+                .map_or_else(|| self.failed(reason.to_string()), |error| self.classify(error))
         })?;
         if shown == self.expected {
             return Ok(());

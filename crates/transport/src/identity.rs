@@ -31,9 +31,30 @@ pub enum IdentityError {
     #[error(
         "the key file {} is damaged ({reason}); restore it from a copy, or move it away to become a new node", path.display()
     )]
-    Damaged { path: PathBuf, reason: String },
+    Damaged { path: PathBuf, reason: KeyFileDamage },
     #[error("the operating system gives no random bytes for a new key: {0}")]
     Random(String),
+}
+
+/// What is wrong with a key file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum KeyFileDamage {
+    #[error("it is longer than a key file")]
+    TooLong,
+    #[error("it is not text")]
+    NotText,
+    #[error("its first line is not that of a key file")]
+    Header,
+    #[error("its secret key is missing")]
+    NoSecretKey,
+    #[error("its public key is missing")]
+    NoPublicKey,
+    #[error("its secret key is not 64 hexadecimal digits")]
+    SecretKey,
+    #[error("its public key does not belong to its secret key")]
+    PublicKey,
+    #[error("lines follow the keys")]
+    FurtherLines,
 }
 
 /// Loads the key in `state_dir`, or generates one if there is none. A missing directory is created with
@@ -82,31 +103,32 @@ pub fn load(state_dir: &Path) -> Result<Option<SecretKey>, IdentityError> {
     };
     let mut bytes = Vec::new();
     (&file).take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(|error| failed("read", path, error))?;
-    let damaged = |reason: &str| IdentityError::Damaged { path: path.to_owned(), reason: reason.to_owned() };
+    let damaged = |reason| IdentityError::Damaged { path: path.to_owned(), reason };
     if bytes.len() as u64 > FILE_BYTES_MAX {
-        return Err(damaged("it is longer than a key file"));
+        return Err(damaged(KeyFileDamage::TooLong));
     }
-    let key = std::str::from_utf8(&bytes).map_err(|_| "it is not text").and_then(parse).map_err(damaged)?;
+    let key =
+        std::str::from_utf8(&bytes).map_err(|_| KeyFileDamage::NotText).and_then(parse).map_err(damaged)?;
     warn_if_readable_by_others(path, &file);
     Ok(Some(key))
 }
 
-fn parse(text: &str) -> Result<SecretKey, &'static str> {
+fn parse(text: &str) -> Result<SecretKey, KeyFileDamage> {
     let mut lines = text.lines();
     if lines.next() != Some(HEADER) {
-        return Err("its first line is not that of a key file");
+        return Err(KeyFileDamage::Header);
     }
     let secret =
-        lines.next().and_then(|line| line.strip_prefix("secret ")).ok_or("its secret key is missing")?;
+        lines.next().and_then(|line| line.strip_prefix("secret ")).ok_or(KeyFileDamage::NoSecretKey)?;
     let public =
-        lines.next().and_then(|line| line.strip_prefix("public ")).ok_or("its public key is missing")?;
+        lines.next().and_then(|line| line.strip_prefix("public ")).ok_or(KeyFileDamage::NoPublicKey)?;
     let seed = HEXLOWER.decode(secret.as_bytes()).ok().and_then(|seed| <[u8; 32]>::try_from(seed).ok());
-    let key = SecretKey::from_seed(&seed.ok_or("its secret key is not 64 hexadecimal digits")?);
+    let key = SecretKey::from_seed(&seed.ok_or(KeyFileDamage::SecretKey)?);
     if NodeId::from_hex(public) != Some(key.node_id()) {
-        return Err("its public key does not belong to its secret key");
+        return Err(KeyFileDamage::PublicKey);
     }
     if lines.next().is_some() {
-        return Err("lines follow the keys");
+        return Err(KeyFileDamage::FurtherLines);
     }
     Ok(key)
 }

@@ -21,23 +21,40 @@ enum ProofSender {
     Server,
 }
 
+/// Why the peer could not be authenticated.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum KeyProofError {
+    #[error(transparent)]
+    Connection(#[from] quinn::ConnectionError),
+    #[error(transparent)]
+    Write(#[from] quinn::WriteError),
+    #[error(transparent)]
+    Closed(#[from] quinn::ClosedStream),
+    #[error(transparent)]
+    Read(#[from] quinn::ReadExactError),
+    #[error("its key proof is invalid")]
+    Invalid,
+    #[error("this build of TLS cannot export keying material")]
+    NoExporter,
+}
+
 /// Runs the server's side of the exchange and returns the client's key.
-///
-/// # Errors
-/// A message that explains why the client could not be authenticated.
-pub(crate) async fn authenticate_client(connection: &Connection, key: &SecretKey) -> Result<NodeId, String> {
-    let (mut sender, mut receiver) = connection.accept_bi().await.map_err(|error| error.to_string())?;
+pub(crate) async fn authenticate_client(
+    connection: &Connection,
+    key: &SecretKey,
+) -> Result<NodeId, KeyProofError> {
+    let (mut sender, mut receiver) = connection.accept_bi().await?;
     let client = receive_proof(connection, ProofSender::Client, &mut receiver).await?;
     send_proof(connection, ProofSender::Server, key, &mut sender).await?;
     Ok(client)
 }
 
 /// Runs the client's side of the exchange and returns the server's key.
-///
-/// # Errors
-/// A message that explains why the server could not be authenticated.
-pub(crate) async fn authenticate_server(connection: &Connection, key: &SecretKey) -> Result<NodeId, String> {
-    let (mut sender, mut receiver) = connection.open_bi().await.map_err(|error| error.to_string())?;
+pub(crate) async fn authenticate_server(
+    connection: &Connection,
+    key: &SecretKey,
+) -> Result<NodeId, KeyProofError> {
+    let (mut sender, mut receiver) = connection.open_bi().await?;
     send_proof(connection, ProofSender::Client, key, &mut sender).await?;
     receive_proof(connection, ProofSender::Server, &mut receiver).await
 }
@@ -47,33 +64,35 @@ async fn send_proof(
     side: ProofSender,
     key: &SecretKey,
     sender: &mut SendStream,
-) -> Result<(), String> {
+) -> Result<(), KeyProofError> {
     let signature = key.sign(&session_digest(connection, side)?);
     let proof = [&key.node_id().0[..], &signature.0].concat();
-    sender.write_all(&proof).await.map_err(|error| error.to_string())?;
-    sender.finish().map_err(|error| error.to_string())
+    sender.write_all(&proof).await?;
+    Ok(sender.finish()?)
 }
 
 async fn receive_proof(
     connection: &Connection,
     side: ProofSender,
     receiver: &mut RecvStream,
-) -> Result<NodeId, String> {
+) -> Result<NodeId, KeyProofError> {
+    let mut node = NodeId([0; 32]);
+    let mut signature = Signature([0; 64]);
     let mut proof = [0; PROOF_BYTES];
-    receiver.read_exact(&mut proof).await.map_err(|error| error.to_string())?;
-    let (node, signature) = proof.split_at(32);
-    let node = NodeId(node.try_into().map_err(|_| "its key is cut off")?);
-    let signature = Signature(signature.try_into().map_err(|_| "its signature is cut off")?);
+    receiver.read_exact(&mut proof).await?;
+    let (node_bytes, signature_bytes) = proof.split_at(node.0.len());
+    node.0.copy_from_slice(node_bytes);
+    signature.0.copy_from_slice(signature_bytes);
     if node.is_valid() && node.has_signed(&session_digest(connection, side)?, &signature) {
         Ok(node)
     } else {
-        Err("its key proof is invalid".to_owned())
+        Err(KeyProofError::Invalid)
     }
 }
 
-fn session_digest(connection: &Connection, side: ProofSender) -> Result<Digest, String> {
+fn session_digest(connection: &Connection, side: ProofSender) -> Result<Digest, KeyProofError> {
     let mut secret = [0; 32];
     let exported = connection.export_keying_material(&mut secret, LABEL, &[side as u8]);
-    exported.map_err(|_| "this build of TLS cannot export keying material".to_owned())?;
+    exported.map_err(|_| KeyProofError::NoExporter)?;
     Ok(Digest::of(Domain::Node, &secret))
 }

@@ -119,7 +119,19 @@ struct Established {
 
 struct HandshakeFailed {
     remote_address: SocketAddr,
-    reason: String,
+    reason: HandshakeFault,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum HandshakeFault {
+    #[error(transparent)]
+    Lost(ConnectionLost),
+    #[error(transparent)]
+    KeyProof(#[from] key_proof::KeyProofError),
+    #[error("it took longer than {} ms", .0.as_millis())]
+    TimedOut(Duration),
+    #[error("it showed no Ed25519 key")]
+    NoKey,
 }
 
 impl Listener {
@@ -283,8 +295,7 @@ impl Listener {
     fn admit(&mut self, established: Established) -> Option<Connection> {
         let Established { connection, peer, remote_address } = established;
         let Some(peer) = peer else {
-            let reason = "it showed no Ed25519 key".to_owned();
-            self.note_failure(&HandshakeFailed { remote_address, reason });
+            self.note_failure(&HandshakeFailed { remote_address, reason: HandshakeFault::NoKey });
             connection.close(CloseCode::BadInput.to_quinn(), b"the handshake showed no Ed25519 key");
             return None;
         };
@@ -332,20 +343,19 @@ async fn run_handshake(
     limit: Duration,
 ) -> Result<Established, HandshakeFailed> {
     let remote_address = incoming.remote_address();
-    let failed = |reason: String| HandshakeFailed { remote_address, reason };
-    let connecting =
-        incoming.accept_with(server).map_err(|error| failed(ConnectionLost::from(error).to_string()))?;
+    let failed = |reason| HandshakeFailed { remote_address, reason };
+    let lost = |error| failed(HandshakeFault::Lost(ConnectionLost::from(error)));
+    let connecting = incoming.accept_with(server).map_err(lost)?;
     let established = async {
-        let connection = connecting.await.map_err(|error| ConnectionLost::from(error).to_string())?;
+        let connection = connecting.await.map_err(lost)?;
         let peer = match key {
-            Some(key) => Some(key_proof::authenticate_client(&connection, &key).await?),
+            Some(key) => {
+                let client = key_proof::authenticate_client(&connection, &key).await;
+                Some(client.map_err(|error| failed(error.into()))?)
+            }
             None => tls::peer_of(&connection),
         };
-        Ok::<_, String>(Established { connection, peer, remote_address })
+        Ok(Established { connection, peer, remote_address })
     };
-    match tokio::time::timeout(limit, established).await {
-        Ok(Ok(established)) => Ok(established),
-        Ok(Err(reason)) => Err(failed(reason)),
-        Err(_) => Err(failed(format!("it took longer than {} ms", limit.as_millis()))),
-    }
+    tokio::time::timeout(limit, established).await.map_err(|_| failed(HandshakeFault::TimedOut(limit)))?
 }
