@@ -7,7 +7,7 @@ use std::{
 };
 
 use quorate_tests::{
-    cluster::{Cluster, WorkerSpec},
+    cluster::{Cluster, WorkerGpuUse, WorkerSpec},
     process::{Process, command, run},
 };
 
@@ -21,8 +21,7 @@ const ADA: WorkerSpec<'static> = WorkerSpec {
     operator: "ada",
     misbehave: None,
     programs: false,
-    gpu: false,
-    gpu_always: false,
+    gpu: WorkerGpuUse::Never,
     checkpoint_every: Some("0s"),
     through: None,
 };

@@ -204,8 +204,8 @@ fn python() -> Command {
 }
 
 /// Asserts that the search has found the decimal, and that both verifiers derive its stages.
-fn assert_found(folder: &Path, (code, text): (Option<i32>, String)) -> Value {
-    let summary = last_json(&text);
+fn assert_found(folder: &Path, code: Option<i32>, text: &str) -> Value {
+    let summary = last_json(text);
     assert_eq!((code, &summary["claim"]["decimal"]), (Some(1), &json!(23_456)), "{text}");
     let certificate = folder.join("results/claim-pi/certificate.quorate");
     let verified = json_of(&run(command("coordinator").arg("verify").arg(&certificate).arg("--json")));
@@ -222,7 +222,7 @@ fn one_job_finds_the_first_wrong_decimal_for_everybody_who_asks() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bob"]);
     let output = cluster.run_client(&write_wrong_pi(cluster.folder()));
-    let summary = assert_found(cluster.folder(), (output.status.code(), printed(&output)));
+    let summary = assert_found(cluster.folder(), output.status.code(), &printed(&output));
     let claim = &summary["claim"];
     assert_eq!((&claim["decimals"], &claim["proof"]["method"]), (&json!(30_000), &json!("window")));
     for asking in ["result", "watch"] {
@@ -257,7 +257,7 @@ fn each_stage_of_a_search_has_the_files_of_a_job() {
         |arguments: &[&str]| run(command("coordinator").args(arguments).current_dir(folder.path()));
     let output =
         coordinator(&[&write_wrong_pi(folder.path())[..], &["--embedded-liar", "--no-gpu"]].concat());
-    let search = assert_found(folder.path(), (output.status.code(), printed(&output)))["search"].take();
+    let search = assert_found(folder.path(), output.status.code(), &printed(&output))["search"].take();
     let last = search["output"].as_str().expect("a folder");
     assert_eq!(last, format!("results/claim-pi/search/{}", search["jobs"]));
     for (dir, tasks, value) in [("results/claim-pi/search/1", 1, ""), (last, 3, FOUND)] {
@@ -294,7 +294,8 @@ fn a_search_goes_on_after_a_crash() {
     cluster.coordinator().wait_for("tasks=5");
     cluster.crash_coordinator();
     cluster.coordinator().wait_for("job extended");
-    assert_found(cluster.folder(), verify.wait());
+    let (code, text) = verify.wait();
+    assert_found(cluster.folder(), code, &text);
 }
 
 #[test]
@@ -310,7 +311,8 @@ fn a_search_goes_on_under_the_next_leader() {
     let verify = Process::start(&mut group.client(&write_wrong_pi(group.folder())));
     group.process(leader).wait_for("tasks=5");
     group.kill(leader);
-    assert_found(group.folder(), verify.wait());
+    let (code, text) = verify.wait();
+    assert_found(group.folder(), code, &text);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_tests::{
-    cluster::{Cluster, WorkerSpec, last_json},
+    cluster::{Cluster, WorkerGpuUse, WorkerSpec, last_json},
     process::Process,
     relay::Relay,
 };
@@ -103,7 +103,7 @@ fn a_connection_cut_for_ten_seconds_delays_the_job_and_changes_nothing_else() {
     let _workers = cluster.honest_workers(&["ada", "bea"]);
     let relay = Relay::to(cluster.address());
     let mut remote = cluster.worker(&WorkerSpec {
-        gpu: false,
+        gpu: WorkerGpuUse::Never,
         name: "cai",
         operator: "cai",
         misbehave: Some("slow=3s"),

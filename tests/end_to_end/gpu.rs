@@ -4,7 +4,7 @@
 //! Without an adapter these tests fail, unless `QUORATE_GPU_TESTS=skip` is set.
 
 use quorate_tests::{
-    cluster::{Cluster, WorkerSpec, last_json},
+    cluster::{Cluster, WorkerGpuUse, WorkerSpec, last_json},
     process::{Process, command, run},
 };
 use serde_json::Value;
@@ -29,7 +29,13 @@ pub(crate) fn no_adapter() -> bool {
 }
 
 pub(crate) fn gpu_worker(cluster: &mut Cluster, name: &str, misbehave: Option<&str>) -> Process {
-    cluster.worker(&WorkerSpec { name, operator: name, misbehave, gpu: true, ..WorkerSpec::default() })
+    cluster.worker(&WorkerSpec {
+        name,
+        operator: name,
+        misbehave,
+        gpu: WorkerGpuUse::WhereFaster,
+        ..WorkerSpec::default()
+    })
 }
 
 fn ballots(report: &Value) -> &Vec<Value> {
@@ -105,8 +111,7 @@ fn decimals_use_gpu_products_and_stay_correct_on_a_faulty_gpu() {
         name,
         operator: name,
         misbehave,
-        gpu: true,
-        gpu_always: true,
+        gpu: WorkerGpuUse::Always,
         ..WorkerSpec::default()
     };
     let _healthy = cluster.worker(&always("ada", None));

@@ -227,7 +227,8 @@ impl HistoryRecorder {
 fn inflict(
     mishap: Mishap,
     group: &mut CoordinatorGroup,
-    (gateway, gateway_id): (usize, u32),
+    gateway: usize,
+    gateway_id: u32,
     recorder: &HistoryRecorder,
 ) {
     if mishap == Mishap::CutLeaderWithReaders {
@@ -285,7 +286,7 @@ fn record_history(seed: u8, mishaps: &[Mishap]) -> Vec<ClientOperation> {
         recorder.wait_for_writes(None);
         for (mishap, gateway) in mishaps.iter().zip((0..GATEWAYS).cycle()) {
             eprintln!("{:?}: {mishap:?}", recorder.started.elapsed());
-            inflict(*mishap, &mut group, (gateway, processes[gateway].id()), &recorder);
+            inflict(*mishap, &mut group, gateway, processes[gateway].id(), &recorder);
             recorder.wait_for_writes(None);
         }
     });

@@ -22,6 +22,26 @@ pub struct Cluster {
     workers: usize,
 }
 
+/// What a worker uses this machine's GPU for.
+#[derive(Debug, Clone, Copy, Default)]
+pub enum WorkerGpuUse {
+    #[default]
+    Never,
+    WhereFaster,
+    /// It also multiplies long integers if the CPU is faster.
+    Always,
+}
+
+impl WorkerGpuUse {
+    fn flags(self) -> &'static [&'static str] {
+        match self {
+            Self::Never => &[],
+            Self::WhereFaster => &["--gpu"],
+            Self::Always => &["--gpu", "--gpu-always"],
+        }
+    }
+}
+
 /// The options for starting a worker.
 #[derive(Debug, Clone, Default)]
 pub struct WorkerSpec<'a> {
@@ -32,10 +52,7 @@ pub struct WorkerSpec<'a> {
     pub misbehave: Option<&'a str>,
     /// Whether the worker runs user programs.
     pub programs: bool,
-    /// Whether the worker uses this machine's GPU.
-    pub gpu: bool,
-    /// Whether the GPU multiplies long integers even if the CPU is faster.
-    pub gpu_always: bool,
+    pub gpu: WorkerGpuUse,
     /// Overrides the default checkpoint interval.
     pub checkpoint_every: Option<&'a str>,
     /// An address to connect to instead of the coordinator's own, such as a relay's.
@@ -148,7 +165,7 @@ impl Cluster {
         worker.args(spec.misbehave.iter().flat_map(|kind| ["--misbehave", kind]));
         worker.args(spec.checkpoint_every.iter().flat_map(|every| ["--checkpoint-every", every]));
         worker.args(spec.programs.then_some("--programs"));
-        worker.args(spec.gpu.then_some("--gpu")).args(spec.gpu_always.then_some("--gpu-always"));
+        worker.args(spec.gpu.flags());
         Process::start(&mut worker)
     }
 

@@ -52,20 +52,18 @@ pub fn draw(points: &[SweepPoint], path: &Path) -> DrawResult {
     let [rate_by_batch, latency_by_batch, rate_by_workers, latency_by_workers] = &areas[..] else {
         return Ok(());
     };
-    panel(rate_by_batch, ("checks per second", "checks per task"), &rates(&of_batches, batch))?;
+    panel(rate_by_batch, "checks per second", "checks per task", &rates(&of_batches, batch))?;
     panel(
         latency_by_batch,
-        ("one task on an idle cluster, ms", "checks per task"),
+        "one task on an idle cluster, ms",
+        "checks per task",
         &times(&of_batches, batch),
     )?;
-    panel(
-        rate_by_workers,
-        ("checks per second, one per task", "workers"),
-        &rates(&of_workers, worker_count),
-    )?;
+    panel(rate_by_workers, "checks per second, one per task", "workers", &rates(&of_workers, worker_count))?;
     panel(
         latency_by_workers,
-        ("one check on an idle cluster, ms", "workers"),
+        "one check on an idle cluster, ms",
+        "workers",
         &times(&of_workers, worker_count),
     )?;
     root.present()?;
@@ -82,7 +80,7 @@ pub fn draw_costs(panels: &[(u32, Vec<PlotSeries>)], path: &Path) -> DrawResult 
     root.fill(&WHITE)?;
     for ((colluding, lines), area) in panels.iter().zip(root.split_evenly((panels.len(), 1))) {
         let title = format!("share of wrong values if {colluding} % collude (none is drawn as one task)");
-        panel(&area, (&title, "computations of a task beyond the first"), lines)?;
+        panel(&area, &title, "computations of a task beyond the first", lines)?;
     }
     Ok(root.present()?)
 }
@@ -109,7 +107,7 @@ fn decades(values: impl Iterator<Item = f64>) -> Range<f64> {
     low..10_f64.powf(high.log10().ceil()).max(low * 10.0)
 }
 
-fn panel(area: &Area<'_>, (title, x_label): (&str, &str), lines: &[PlotSeries]) -> DrawResult {
+fn panel(area: &Area<'_>, title: &str, x_label: &str, lines: &[PlotSeries]) -> DrawResult {
     let all = || lines.iter().flat_map(|(_, points)| points);
     let x = decades(all().map(|point| point.0));
     let y = decades(all().map(|point| point.1));

@@ -110,29 +110,34 @@ impl InMemoryCheckpoints {
 }
 
 /// Computations of all kinds: trees, iterations, and several stages in parallel.
-const COMPUTATIONS: [(Constant, Formula, u64); 10] = [
-    (Constant::Pi, Formula::Chudnovsky, 12_000),
-    (Constant::Pi, Formula::GaussLegendre, 2_000),
-    (Constant::Pi, Formula::ArcTangents, 2_000),
-    (Constant::E, Formula::ContinuedFraction, 5_000),
-    (Constant::E, Formula::FactorialSeries, 5_000),
-    (Constant::Zeta3, Formula::AmdeberhanZeilberger, 2_000),
-    (Constant::Catalan, Formula::Guillera, 1_500),
-    (Constant::EulerGamma, Formula::BrentMcMillan, 3_000),
-    (Constant::EulerGamma, Formula::Sweeney, 800),
-    (Constant::GammaThird, Formula::GaussMean, 3_000),
+const COMPUTATIONS: [Computation; 10] = [
+    Computation { constant: Constant::Pi, formula: Formula::Chudnovsky, decimals: 12_000 },
+    Computation { constant: Constant::Pi, formula: Formula::GaussLegendre, decimals: 2_000 },
+    Computation { constant: Constant::Pi, formula: Formula::ArcTangents, decimals: 2_000 },
+    Computation { constant: Constant::E, formula: Formula::ContinuedFraction, decimals: 5_000 },
+    Computation { constant: Constant::E, formula: Formula::FactorialSeries, decimals: 5_000 },
+    Computation { constant: Constant::Zeta3, formula: Formula::AmdeberhanZeilberger, decimals: 2_000 },
+    Computation { constant: Constant::Catalan, formula: Formula::Guillera, decimals: 1_500 },
+    Computation { constant: Constant::EulerGamma, formula: Formula::BrentMcMillan, decimals: 3_000 },
+    Computation { constant: Constant::EulerGamma, formula: Formula::Sweeney, decimals: 800 },
+    Computation { constant: Constant::GammaThird, formula: Formula::GaussMean, decimals: 3_000 },
 ];
 
-type Computation = (Constant, Formula, u64);
+#[derive(Debug, Clone, Copy)]
+struct Computation {
+    constant: Constant,
+    formula: Formula,
+    decimals: u64,
+}
 
 fn uninterrupted(computation: Computation) -> String {
-    let (constant, formula, decimals) = computation;
+    let Computation { constant, formula, decimals } = computation;
     digits(constant, formula, decimals, &Control::default()).unwrap()
 }
 
 /// Runs a computation with checkpoints. Returns `None` if the store cancels it.
 fn run(computation: Computation, store: &Arc<InMemoryCheckpoints>) -> Option<String> {
-    let (constant, formula, decimals) = computation;
+    let Computation { constant, formula, decimals } = computation;
     match digits(constant, formula, decimals, &store.control(Duration::ZERO)) {
         Ok(text) => Some(text),
         Err(DigitsError::Cancelled(_)) => None,
@@ -174,7 +179,7 @@ fn a_finished_tree_is_one_checkpoint_and_is_not_summed_again() {
 #[test]
 fn a_tree_with_checkpoints_always_saves_its_root() {
     for computation in [COMPUTATIONS[0], COMPUTATIONS[3], COMPUTATIONS[7]] {
-        let (constant, formula, decimals) = computation;
+        let Computation { constant, formula, decimals } = computation;
         let run_with_long_interval = |store: &Arc<InMemoryCheckpoints>| {
             digits(constant, formula, decimals, &store.control(Duration::from_hours(1))).unwrap()
         };
@@ -193,7 +198,7 @@ fn a_tree_with_checkpoints_always_saves_its_root() {
     }
     // A tree without earlier checkpoints does not save its root.
     let short = InMemoryCheckpoints::with(BTreeMap::new(), u64::MAX);
-    let (constant, formula, decimals) = COMPUTATIONS[0];
+    let Computation { constant, formula, decimals } = COMPUTATIONS[0];
     digits(constant, formula, decimals, &short.control(Duration::from_hours(1))).unwrap();
     assert_eq!(short.count_events("saved"), 0);
 }
@@ -201,7 +206,10 @@ fn a_tree_with_checkpoints_always_saves_its_root() {
 #[test]
 fn checkpoints_of_another_precision_or_formula_are_ignored() {
     let pieces = checkpoints_after(COMPUTATIONS[0], 3);
-    for other in [(Constant::Pi, Formula::Chudnovsky, 12_100), (Constant::Pi, Formula::Ramanujan, 12_000)] {
+    for other in [
+        Computation { constant: Constant::Pi, formula: Formula::Chudnovsky, decimals: 12_100 },
+        Computation { constant: Constant::Pi, formula: Formula::Ramanujan, decimals: 12_000 },
+    ] {
         let store = InMemoryCheckpoints::with(pieces.clone(), u64::MAX);
         assert_eq!(run(other, &store), Some(uninterrupted(other)));
         assert_eq!((store.count_events("resumed"), store.count_events("rejected")), (0, 0), "{other:?}");
@@ -241,7 +249,7 @@ fn wrong_numbers_in_a_checkpoint_are_detected_by_a_second_prime() {
     let threads = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
     for (computation, site) in [0, 3, 5, 7].map(|which| (COMPUTATIONS[which], Site::Merge)) {
         for result_index in [0, 1, 5] {
-            let (constant, formula, decimals) = computation;
+            let Computation { constant, formula, decimals } = computation;
             let first = InMemoryCheckpoints::with(BTreeMap::new(), 1);
             let drill = FaultDrill { site, result_index, bit: 40, repeats: true, checks_enabled: false };
             let control = first.attach(Control::with_drill(drill), Duration::ZERO);
@@ -258,7 +266,7 @@ fn wrong_numbers_in_a_checkpoint_are_detected_by_a_second_prime() {
 
 #[test]
 fn a_witness_is_the_same_after_an_interruption() {
-    let (constant, formula, decimals) = COMPUTATIONS[0];
+    let Computation { constant, formula, decimals } = COMPUTATIONS[0];
     let whole = digits_with_witness(constant, formula, decimals, &Control::default()).unwrap();
     let first = InMemoryCheckpoints::with(BTreeMap::new(), 5);
     let interrupted = digits_with_witness(constant, formula, decimals, &first.control(Duration::ZERO));
@@ -272,9 +280,8 @@ fn a_witness_is_the_same_after_an_interruption() {
 /// Only a series of more than 2^18 terms has its common factors removed.
 #[test]
 fn a_series_without_its_common_factors_resumes_with_the_same_witness_and_passes_its_audit() {
-    let constant = Constant::Pi;
-    let formula = Formula::Chudnovsky;
-    let decimals = 3_800_000;
+    let Computation { constant, formula, decimals } =
+        Computation { constant: Constant::Pi, formula: Formula::Chudnovsky, decimals: 3_800_000 };
     let whole = digits_with_witness(constant, formula, decimals, &Control::default()).unwrap();
     let first = InMemoryCheckpoints::with(BTreeMap::new(), 100);
     let interrupted = digits_with_witness(constant, formula, decimals, &first.control(Duration::ZERO));

@@ -14,26 +14,32 @@ use wire::formula::Formula;
 
 const DECIMALS: u64 = 3_000;
 
+#[derive(Clone, Copy)]
+struct DrilledComputation {
+    constant: Constant,
+    formula: Formula,
+}
+
 /// Together these computations reach every site.
-const COMPUTATIONS: [(Constant, Formula); 8] = [
-    (Constant::Pi, Formula::Chudnovsky),
-    (Constant::Pi, Formula::GaussLegendre),
-    (Constant::E, Formula::ContinuedFraction),
-    (Constant::Sqrt(7), Formula::IntegerRoot),
-    (Constant::Ln2, Formula::MachinSmall),
-    (Constant::Zeta3, Formula::Zuniga),
-    (Constant::EulerGamma, Formula::BrentMcMillan),
-    (Constant::GammaThird, Formula::GaussMean),
+const COMPUTATIONS: [DrilledComputation; 8] = [
+    DrilledComputation { constant: Constant::Pi, formula: Formula::Chudnovsky },
+    DrilledComputation { constant: Constant::Pi, formula: Formula::GaussLegendre },
+    DrilledComputation { constant: Constant::E, formula: Formula::ContinuedFraction },
+    DrilledComputation { constant: Constant::Sqrt(7), formula: Formula::IntegerRoot },
+    DrilledComputation { constant: Constant::Ln2, formula: Formula::MachinSmall },
+    DrilledComputation { constant: Constant::Zeta3, formula: Formula::Zuniga },
+    DrilledComputation { constant: Constant::EulerGamma, formula: Formula::BrentMcMillan },
+    DrilledComputation { constant: Constant::GammaThird, formula: Formula::GaussMean },
 ];
 
-fn run(computation: (Constant, Formula), drill: FaultDrill) -> (Result<String, DigitsError>, u64) {
+fn run(computation: DrilledComputation, drill: FaultDrill) -> (Result<String, DigitsError>, u64) {
     let control = Control::with_drill(drill);
-    let result = digits(computation.0, computation.1, DECIMALS, &control);
+    let result = digits(computation.constant, computation.formula, DECIMALS, &control);
     (result, control.failed_checks())
 }
 
-fn correct_digits(computation: (Constant, Formula)) -> String {
-    digits(computation.0, computation.1, DECIMALS, &Control::default()).unwrap()
+fn correct_digits(computation: DrilledComputation) -> String {
+    digits(computation.constant, computation.formula, DECIMALS, &Control::default()).unwrap()
 }
 
 #[test]
@@ -83,7 +89,7 @@ fn the_engine_distinguishes_a_hardware_fault_from_an_impossible_task() {
 
 #[test]
 fn without_a_fault_no_check_fails() {
-    for (constant, formula) in COMPUTATIONS {
+    for DrilledComputation { constant, formula } in COMPUTATIONS {
         let control = Control::default();
         digits(constant, formula, 20_000, &control).unwrap();
         assert_eq!(control.failed_checks(), 0);

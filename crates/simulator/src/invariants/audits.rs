@@ -42,7 +42,7 @@ impl AuditRecount {
         let mut signers = BTreeSet::new();
         let mut any_struck = false;
         for (prover, outcome) in record.ballots() {
-            let (passes, failures) = auditors_of(record, prover, &outcome);
+            let OutcomeAuditors { passes, failures } = auditors_of(record, prover, &outcome);
             if failures.len() >= quorum && failures.len() > passes.len() {
                 any_struck = true;
                 continue;
@@ -81,9 +81,14 @@ impl AuditRecount {
     }
 }
 
-/// Returns the auditors that passed and those that rejected a prover's outcome. An audit by the prover itself
-/// is ignored.
-fn auditors_of(record: &ObservedTask, prover: u32, outcome: &Digest) -> (BTreeSet<u32>, BTreeSet<u32>) {
+/// The auditors that passed and those that rejected an outcome.
+struct OutcomeAuditors {
+    passes: BTreeSet<u32>,
+    failures: BTreeSet<u32>,
+}
+
+/// Returns the auditors of a prover's outcome. An audit by the prover itself is ignored.
+fn auditors_of(record: &ObservedTask, prover: u32, outcome: &Digest) -> OutcomeAuditors {
     let about = record.findings().iter().filter(|finding| {
         finding.prover == prover && finding.auditor != prover && finding.outcome == *outcome
     });
@@ -96,5 +101,5 @@ fn auditors_of(record: &ObservedTask, prover: u32, outcome: &Digest) -> (BTreeSe
             failures.insert(finding.auditor)
         };
     }
-    (passes, failures)
+    OutcomeAuditors { passes, failures }
 }

@@ -135,7 +135,8 @@ impl Invariants {
         task: SimTaskKey,
         auditor: u32,
         number: u32,
-        (digest, audited): (Digest, &Audited),
+        digest: Digest,
+        audited: &Audited,
     ) {
         let Audited { outcome, prover, .. } = *audited;
         let prover = worker_number(&prover);

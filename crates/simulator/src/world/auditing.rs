@@ -12,6 +12,7 @@ use wire::{audited, digest::Digest, ids::JobId, message::AuditOrder};
 use super::{
     Stopped, World,
     message::{SimAudit, SimCoordinatorMessage, SimEvidence, SimLease, SimWorkerMessage},
+    worker::CompactTaskKey,
     worker::SimAnswer,
 };
 use crate::{
@@ -60,9 +61,9 @@ impl<D: SimDecider> World<D> {
     }
 
     /// Makes a prover respond to a request for its evidence.
-    pub(super) fn prove(&mut self, number: u32, (job, index): (JobId, u64), outcome: Digest) {
+    pub(super) fn prove(&mut self, number: u32, job: JobId, index: u64, outcome: Digest) {
         let worker = &mut self.workers[number as usize];
-        let stored = worker.stored.get(&(values::job_number(job), index));
+        let stored = worker.stored.get(&CompactTaskKey::new(job, index));
         let delivers = stored.is_some_and(|stored| stored.digest == outcome)
             && worker.member.behaviour != Behaviour::Withholds
             && worker.member.as_prover != ProverBehaviour::Withholds;

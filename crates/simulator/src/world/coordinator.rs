@@ -230,7 +230,7 @@ impl<D: SimDecider> World<D> {
                 Some(audited) => {
                     world.counts.audits += 1;
                     world.counts.rejections += u64::from(digest != audited.outcome);
-                    world.invariants.audit_accepted(task, from, replica.number, (digest, &audited));
+                    world.invariants.audit_accepted(task, from, replica.number, digest, &audited);
                 }
             }
         })?;

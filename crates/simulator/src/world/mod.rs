@@ -25,7 +25,7 @@ use self::{
     auditing::EvidenceTracker,
     deposed::Deposed,
     message::{SimBundle, SimEvent, SimLease},
-    worker::SimWorker,
+    worker::{CompactTaskKey, SimWorker},
 };
 use crate::{
     behaviour::Behaviour,
@@ -36,7 +36,7 @@ use crate::{
     rng::{RngStream, SimRng, machine_seed},
     scenario::{CoordinatorCrash, Quarantines, Scenario},
     transcript::SimTranscript,
-    values::{job_number, worker_number},
+    values::worker_number,
 };
 
 /// How many lease durations a world may keep running after fault injection has stopped.
@@ -471,7 +471,7 @@ impl WorkerStates for WorkersView<'_> {
         self.workers
             .get(worker as usize)?
             .stored
-            .get(&(job_number(task.job), task.index))
+            .get(&CompactTaskKey::new(task.job, task.index))
             .map(|stored| stored.digest)
     }
 }

@@ -7,7 +7,7 @@ use wire::{ballot::ReplicaId, bundle::BundleItem};
 use super::{
     Eavesdroppers, World,
     message::{SimCoordinatorMessage, SimEvent, SimLease, SimWorkerMessage},
-    worker::{Key, SimAnswer, SimWorker, Stored, task_of},
+    worker::{CompactTaskKey, Key, SimAnswer, SimWorker, Stored},
 };
 use crate::{behaviour::Behaviour, decider::SimDecider, invariants::SimTaskKey, values};
 
@@ -28,13 +28,13 @@ impl<D: SimDecider> World<D> {
         match message {
             SimCoordinatorMessage::Orders(orders) => self.execute_orders(number, *orders),
             SimCoordinatorMessage::Fetch { job, index, digest } => {
-                let stored = worker.stored.get(&(values::job_number(job), index));
+                let stored = worker.stored.get(&CompactTaskKey::new(job, index));
                 let holds = stored.is_some_and(|stored| stored.digest == digest);
                 let given = holds && worker.member.behaviour != Behaviour::Withholds;
                 worker.outbox.push(SimWorkerMessage::Outcome { job, index, given });
             }
             SimCoordinatorMessage::FetchEvidence { job, index, outcome } => {
-                self.prove(number, (job, index), outcome);
+                self.prove(number, job, index, outcome);
             }
         }
     }
@@ -61,7 +61,7 @@ impl<D: SimDecider> World<D> {
             return;
         }
         for (replica, accepted) in corrections {
-            worker.stored.insert(task_of(&replica), Stored { digest: accepted, corrected: true });
+            worker.stored.insert(CompactTaskKey::of(&replica), Stored { digest: accepted, corrected: true });
             worker.outbox.push(SimWorkerMessage::Corrected(replica, accepted));
         }
     }
@@ -146,7 +146,7 @@ impl<D: SimDecider> World<D> {
         let replica = answer.work.replica;
         worker.in_progress.remove(&Key::of(&replica));
         if answer.work.audit.is_none() {
-            worker.store(task_of(&replica), answer.digest);
+            worker.store(CompactTaskKey::of(&replica), answer.digest);
         }
         // A forgery closes the connection. Resending it on reconnection would lock the forger out forever.
         if worker.member.behaviour != Behaviour::Forges {

@@ -12,6 +12,7 @@ use wire::{
     ballot::{Ballot, ReplicaId},
     digest::Digest,
     domain::{Engine, FailureDomain},
+    ids::JobId,
     limits::RESUMES_MAX,
     message::EngineIntroduction,
 };
@@ -26,19 +27,31 @@ use crate::{scenario::PlannedWorker, values};
 /// A compact key for a replica. It sorts like the full id and is faster to compare.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key {
-    task: (u32, u64),
+    task: CompactTaskKey,
     number: u32,
 }
 
 impl Key {
     pub(super) fn of(replica: &ReplicaId) -> Self {
-        Self { task: task_of(replica), number: replica.number }
+        Self { task: CompactTaskKey::of(replica), number: replica.number }
     }
 }
 
-/// A compact key for a task: job number and task index.
-pub(super) fn task_of(replica: &ReplicaId) -> (u32, u64) {
-    (values::job_number(replica.job), replica.index)
+/// A compact key for a task.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct CompactTaskKey {
+    job: u32,
+    index: u64,
+}
+
+impl CompactTaskKey {
+    pub(super) fn new(job: JobId, index: u64) -> Self {
+        Self { job: values::job_number(job), index }
+    }
+
+    pub(super) fn of(replica: &ReplicaId) -> Self {
+        Self::new(replica.job, replica.index)
+    }
 }
 
 /// A worker's answer for one replica.
@@ -80,7 +93,7 @@ pub(super) struct SimWorker {
     pub(super) in_progress: BTreeMap<Key, SimLease>,
     pub(super) uncounted: BTreeMap<Key, SimAnswer>,
     /// The outcomes on the worker's disk. Its own results never overwrite a correction.
-    pub(super) stored: BTreeMap<(u32, u64), Stored>,
+    pub(super) stored: BTreeMap<CompactTaskKey, Stored>,
     /// Whether a heartbeat is scheduled.
     pub(super) heartbeat_scheduled: bool,
     pub(super) outbox: SimOutbox,
@@ -129,7 +142,7 @@ impl SimWorker {
     }
 
     /// Stores a computed outcome, unless a correction is already stored.
-    pub(super) fn store(&mut self, task: (u32, u64), digest: Digest) {
+    pub(super) fn store(&mut self, task: CompactTaskKey, digest: Digest) {
         let stored = self.stored.entry(task).or_insert(Stored { digest, corrected: false });
         if !stored.corrected {
             stored.digest = digest;
