@@ -17,7 +17,7 @@ use ledger::{Durability, Ledger, LedgerBatch};
 use quorate_benches::{
     arguments::measure_with,
     cluster::BenchCluster,
-    program::{BackgroundProcess, build, command},
+    executable::{BackgroundProcess, build, command},
     timing::{Rounds, median},
 };
 use record::ledger::{Entry, Record};

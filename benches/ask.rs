@@ -9,7 +9,7 @@ use std::{env, error::Error, process::ExitCode, time::Instant};
 
 use quorate_benches::{
     cluster::BenchCluster,
-    program::{build, run},
+    executable::{build, run},
     timing::quantile,
 };
 use serde::Serialize;

@@ -19,7 +19,7 @@ use job::{
 };
 use quorate_benches::{
     contender::{CONTENDER_FLAG, Measurement, peak_bytes, run_in_child},
-    program::own_cpu_s,
+    executable::own_cpu_s,
     timing::{Rounds, median},
 };
 use serde::Serialize;

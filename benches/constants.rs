@@ -7,7 +7,7 @@
 //! - FLINT, on one thread and on two, if `QUORATE_PEER_FLINT` names a prefix with `include` and `lib`. `cc`
 //!   builds `peers/flint.c` against it.
 //! - For pi, MPFR's constant including its decimal conversion.
-//! - For pi, the program that `QUORATE_PEER_GMP_CHUDNOVSKY` names. It is called with `DIGITS 0`, so it prints
+//! - For pi, the executable that `QUORATE_PEER_GMP_CHUDNOVSKY` names. It is called with `DIGITS 0`, so it prints
 //!   no digits.
 //!
 //! Options: `--constant NAME` (default pi), `--digits N` (default 10 million), `--rounds R` (default 3),
@@ -142,12 +142,12 @@ fn build_flint(dir: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
     else {
         return Ok(None);
     };
-    let program = dir.join("flint");
+    let executable = dir.join("flint");
     let libraries = prefix.join("lib");
     let mut compiler = Command::new("cc");
     compiler
         .args(["-O2", "-no-pie", "-o"])
-        .arg(&program)
+        .arg(&executable)
         .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/peers/flint.c"));
     compiler.arg("-I").arg(prefix.join("include")).arg("-L").arg(&libraries);
     compiler.arg(format!("-Wl,-rpath,{}", libraries.display()));
@@ -155,17 +155,17 @@ fn build_flint(dir: &Path) -> Result<Option<PathBuf>, Box<dyn Error>> {
     if !status.success() {
         return Err(format!("cannot compile against FLINT in {}", prefix.display()).into());
     }
-    Ok(Some(program))
+    Ok(Some(executable))
 }
 
 fn run_flint(
-    program: &Path,
+    executable: &Path,
     arguments: &ConstantBenchArgs,
     threads: &str,
 ) -> Result<Measurement, Box<dyn Error>> {
     let ConstantBenchArgs { constant, digits, .. } = arguments;
-    let program = program.to_str().ok_or("the path is not UTF-8")?;
-    let (_, printed) = run_peer(program, &[&constant.to_string(), &digits.to_string(), threads])?;
+    let executable = executable.to_str().ok_or("the path is not UTF-8")?;
+    let (_, printed) = run_peer(executable, &[&constant.to_string(), &digits.to_string(), threads])?;
     let (seconds, text) = printed.split_once('\n').ok_or("FLINT printed no digits")?;
     let length = text.find('.').map_or(0, |point| point + 1 + *digits as usize);
     let text = text.get(..length).ok_or("FLINT printed too few digits")?;
@@ -232,8 +232,8 @@ fn compare(arguments: &ConstantBenchArgs) -> Result<(), Box<dyn Error>> {
         for (column, (name, measurements)) in NAMES.iter().zip(&mut measured).enumerate() {
             let measurement = match (column, &flint) {
                 (FLINT_ONE | FLINT_TWO, None) => None,
-                (FLINT_ONE, Some(program)) => Some(run_flint(program, arguments, "1")?),
-                (FLINT_TWO, Some(program)) => Some(run_flint(program, arguments, "2")?),
+                (FLINT_ONE, Some(executable)) => Some(run_flint(executable, arguments, "1")?),
+                (FLINT_TWO, Some(executable)) => Some(run_flint(executable, arguments, "2")?),
                 (MPFR, _) if !is_pi => None,
                 _ => Some(run_in_child(name, &child_arguments)?),
             };
@@ -241,7 +241,7 @@ fn compare(arguments: &ConstantBenchArgs) -> Result<(), Box<dyn Error>> {
             measurements.extend(measurement);
         }
         let peer_seconds = match &peer {
-            Some(program) => Some(run_peer(program, &[&digits.to_string(), "0"])?.0),
+            Some(executable) => Some(run_peer(executable, &[&digits.to_string(), "0"])?.0),
             None => None,
         };
         seconds.push(peer_seconds);

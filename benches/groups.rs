@@ -18,7 +18,7 @@ use client::{Client, Target};
 use quorate_benches::{
     arguments::measure_with,
     cluster::{BenchCluster, LoadKind},
-    program::{build, run},
+    executable::{build, run},
     timing::{Rounds, median},
 };
 use record::agreed::Proposal;

@@ -15,7 +15,7 @@ use std::{
 
 use quorate_benches::{
     cluster::{BenchCluster, LoadKind},
-    program::{build, run},
+    executable::{build, run},
     timing::median,
 };
 use serde::Serialize;

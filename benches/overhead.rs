@@ -10,7 +10,7 @@
 use std::{env, error::Error, fs, path::Path, process::ExitCode, thread};
 
 use quorate_benches::{
-    program::{self, build, command, run_timed},
+    executable::{self, build, command, run_timed},
     timing::Rounds,
 };
 use serde::Serialize;
@@ -141,7 +141,7 @@ fn run_alone(job: &Path, replica: &Replica) -> Result<f64, Box<dyn Error>> {
     let Replica { formula, digest } = replica;
     // Use the same number of threads as an embedded worker.
     let threads = (thread::available_parallelism()?.get() / REPLICAS).max(1).to_string();
-    let mut compute = program::command("worker")?;
+    let mut compute = executable::command("worker")?;
     compute.arg("compute").arg(job).args(["--formula", formula, "--threads", &threads, "--json"]);
     let (printed, seconds) = run_timed(&mut compute)?;
     let printed: Value = serde_json::from_slice(&printed)?;

@@ -23,7 +23,7 @@ use std::{
 use quorate_benches::{
     arguments::measure_with,
     cluster::{BenchCluster, LoadKind},
-    program::{BackgroundProcess, build_with, command, cpu_s_of},
+    executable::{BackgroundProcess, build_with, command, cpu_s_of},
     timing::{Rounds, quantile},
 };
 use serde_json::Value;

@@ -17,7 +17,7 @@ use std::{
 use job::programs::{Bounds, Code, Run, RunInput};
 use quorate_benches::{
     arguments::measure_with,
-    program::{build_with, command, run},
+    executable::{build_with, command, run},
     timing::Rounds,
 };
 use worker::programs::Sandboxes;

@@ -9,7 +9,7 @@ use std::{
 
 use serde_json::Value;
 
-use crate::program::{BackgroundProcess, command, run};
+use crate::executable::{BackgroundProcess, command, run};
 
 /// The maximum number of polls for a new coordinator to become a voter.
 const TRIES_MAX: usize = 1000;
@@ -131,7 +131,7 @@ impl BenchCluster {
     /// Builds a `coordinator` client command for this cluster.
     ///
     /// # Errors
-    /// Fails if the program is not built.
+    /// Fails if the executable is not built.
     pub fn client(&self, args: &[&str]) -> Result<Command, Box<dyn Error>> {
         let mut client = command("coordinator")?;
         self.add_connection_args(client.args(args));

@@ -43,17 +43,17 @@ pub fn run_in_child(contender: &str, arguments: &[String]) -> Result<Measurement
     Ok(serde_json::from_slice(&output.stdout)?)
 }
 
-/// Runs an external program and returns its wall-clock seconds and its standard output.
+/// Runs an external executable and returns its wall-clock seconds and its standard output.
 ///
 /// # Errors
-/// Fails if the program cannot be started or fails.
-pub fn run_peer(program: &str, arguments: &[&str]) -> Result<(f64, String), Box<dyn Error>> {
+/// Fails if the executable cannot be started or fails.
+pub fn run_peer(executable: &str, arguments: &[&str]) -> Result<(f64, String), Box<dyn Error>> {
     let start = Instant::now();
-    let output = Command::new(program).args(arguments).stderr(Stdio::inherit()).output();
+    let output = Command::new(executable).args(arguments).stderr(Stdio::inherit()).output();
     let seconds = start.elapsed().as_secs_f64();
-    let output = output.map_err(|error| format!("{program} cannot be started: {error}"))?;
+    let output = output.map_err(|error| format!("{executable} cannot be started: {error}"))?;
     if !output.status.success() {
-        return Err(format!("{program} failed with {}", output.status).into());
+        return Err(format!("{executable} failed with {}", output.status).into());
     }
     Ok((seconds, String::from_utf8_lossy(&output.stdout).into_owned()))
 }

@@ -7,5 +7,5 @@
 pub mod arguments;
 pub mod cluster;
 pub mod contender;
-pub mod program;
+pub mod executable;
 pub mod timing;

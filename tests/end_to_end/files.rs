@@ -26,7 +26,7 @@ fn computed(folder: &Path, job: &[u8], list: &[u8]) -> (Option<i32>, String, Str
 }
 
 #[test]
-fn a_job_is_the_same_whichever_program_saved_its_files() {
+fn a_job_is_the_same_whichever_editor_saved_its_files() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let saved = |text: &str| {
         [
@@ -48,15 +48,16 @@ fn a_job_is_the_same_whichever_program_saved_its_files() {
 }
 
 #[test]
-fn a_file_in_another_encoding_and_one_over_the_limit_are_refused_by_both_programs_alike() {
+fn a_file_in_another_encoding_and_one_over_the_limit_are_refused_by_both_executables_alike() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let refused = |expected: &str| {
-        for (program, arguments) in [("worker", &["compute"][..]), ("coordinator", &["submit", "--embedded"])]
+        for (executable, arguments) in
+            [("worker", &["compute"][..]), ("coordinator", &["submit", "--embedded"])]
         {
-            let output = run(command(program).args(arguments).arg(folder.path().join("job.toml")));
+            let output = run(command(executable).args(arguments).arg(folder.path().join("job.toml")));
             let messages = String::from_utf8_lossy(&output.stderr).into_owned();
             assert_eq!(output.status.code(), Some(2), "{messages}");
-            assert!(messages.contains(expected), "{program}: {messages}");
+            assert!(messages.contains(expected), "{executable}: {messages}");
         }
     };
     computed(folder.path(), JOB.as_bytes(), b"2 + 2 == 4\n# caf\xe9\n");

@@ -12,7 +12,7 @@ use std::{
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec},
     group::CoordinatorGroup,
-    process::{Process, TIMEOUT, command, program, run, succeeds, until},
+    process::{Process, TIMEOUT, command, executable, run, succeeds, until},
 };
 use serde_json::Value;
 use wire::{
@@ -331,23 +331,23 @@ fn a_submitted_job_is_in_the_next_list_despite_concurrent_requests() {
 }
 
 #[test]
-fn a_program_is_notified_when_a_job_ends() {
+fn a_command_is_notified_when_a_job_ends() {
     let mut cluster = Cluster::start();
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
-    let [program, received] = ["notify", "told"].map(|name| cluster.folder().join(name));
+    let [notifier, received] = ["notify", "told"].map(|name| cluster.folder().join(name));
     let script = format!(
         "#!/bin/sh\nprintf '%s' \"$QUORATE_EVENT $QUORATE_JOB_STATE $QUORATE_JOB_NAME\" >{0}.part && mv {0}.part {0}\n",
         received.display()
     );
-    fs::write(&program, script).expect("writable");
-    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("the test owns the file");
-    let gateway = Gateway::start_with(&cluster, &["--notify", program.to_str().expect("a path")], &[]);
+    fs::write(&notifier, script).expect("writable");
+    fs::set_permissions(&notifier, fs::Permissions::from_mode(0o755)).expect("the test owns the file");
+    let gateway = Gateway::start_with(&cluster, &["--notify", notifier.to_str().expect("a path")], &[]);
     let text = "name = \"hundred\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 100\n";
     let submitted = gateway.with_key("POST /api/v1/jobs", &[], text);
     assert_eq!(submitted.status, 201, "{}", submitted.body);
     let deadline = Instant::now() + TIMEOUT;
     while !received.exists() {
-        assert!(Instant::now() < deadline, "the notification program never ran");
+        assert!(Instant::now() < deadline, "the notification command never ran");
         // The round trip paces the loop.
         gateway.with_key("GET /api/v1/jobs", &[], "");
     }
@@ -406,7 +406,7 @@ fn a_script_in_python_gets_digits_and_answers() {
     assert_eq!(printed, expected);
 }
 
-/// A Python script that runs a program in a pseudo-terminal until all given words have appeared, presses `q`,
+/// A Python script that runs a command in a pseudo-terminal until all given words have appeared, presses `q`,
 /// and prints the exit code.
 const IN_A_TERMINAL: &str = "\
 import fcntl, os, pty, signal, struct, sys, termios
@@ -434,7 +434,7 @@ fn the_cluster_is_shown_in_a_terminal() {
     assert_eq!(cluster.run_client(&["submit", "pi-hex-digits", "--detach"]).status.code(), Some(0));
     let mut python = Command::new("python3");
     python.args(["-c", IN_A_TERMINAL, "jobs: pi-hex-digits workers: ada bea alive"]);
-    python.arg(program("coordinator")).args(["top", "--coordinator", cluster.address(), "--state-dir"]);
+    python.arg(executable("coordinator")).args(["top", "--coordinator", cluster.address(), "--state-dir"]);
     let shown = run(python.arg(cluster.state_dir()).env("TERM", "xterm"));
     assert_eq!(succeeds(&shown), "0");
     // Without a terminal, `top` fails and suggests `status`.

@@ -1,4 +1,4 @@
-//! Tests the programs as users run them, with real processes, real QUIC on loopback, and real files.
+//! Tests the executables as users run them, with real processes, real QUIC on loopback, and real files.
 
 mod advice;
 mod agreed;

@@ -22,10 +22,10 @@ fn limited(kib: u64, name: &str) -> Command {
 
 #[cfg(target_os = "linux")]
 fn under_limit(flag: char, kib: u64, name: &str) -> Command {
-    let program = command(name);
+    let unlimited = command(name);
     let mut limited = Command::new("sh");
-    limited.args(["-c", &format!("ulimit -{flag} {kib}; exec \"$0\" \"$@\"")]).arg(program.get_program());
-    for (key, value) in program.get_envs() {
+    limited.args(["-c", &format!("ulimit -{flag} {kib}; exec \"$0\" \"$@\"")]).arg(unlimited.get_program());
+    for (key, value) in unlimited.get_envs() {
         match value {
             Some(value) => limited.env(key, value),
             None => limited.env_remove(key),
@@ -98,7 +98,7 @@ fn a_job_that_does_not_fit_is_refused_before_anything_is_computed() {
 fn a_worker_without_address_space_for_its_threads_fails_with_one_sentence() {
     let cluster = Cluster::start();
     let token = cluster.token("ada", &[]);
-    // The stacks alone exceed the limit, whatever the size of the program.
+    // The stacks alone exceed the limit, whatever the size of the executable.
     let mut worker = limited(100_000, "worker");
     worker.args(["--join", &token, "--threads", "64", "--state-dir"]).arg(cluster.worker_dir("ada"));
     let (code, messages) = Process::start(&mut worker).wait();

@@ -56,9 +56,9 @@ fn row(setting: &str, value: &str, source: &str) -> PrintedSetting {
     PrintedSetting { setting: setting.to_owned(), value: value.to_owned(), source: source.to_owned() }
 }
 
-/// Runs a program with an unusable configuration file, asserts the exit code, and returns the output.
-fn refused(program: &str, path: &Path, code: i32) -> String {
-    let output = run(command(program).arg("--print-config").arg("--config").arg(path));
+/// Runs an executable with an unusable configuration file, asserts the exit code, and returns the output.
+fn refused(executable: &str, path: &Path, code: i32) -> String {
+    let output = run(command(executable).arg("--print-config").arg("--config").arg(path));
     assert_eq!(output.status.code(), Some(code), "{}", all_output(&output));
     all_output(&output)
 }
@@ -265,7 +265,7 @@ fn an_empty_variable_counts_as_unset() {
 fn a_token_is_never_shown_whole() {
     let cluster = Cluster::start();
     let folder = folder();
-    for (program, table, key, flag, variable, token) in [
+    for (executable, table, key, flag, variable, token) in [
         ("worker", "worker", "join", "--join", "QUORATE_JOIN", cluster.token("alice", &[])),
         (
             "coordinator",
@@ -280,8 +280,8 @@ fn a_token_is_never_shown_whole() {
         let bad = folder.path().join("bad.toml");
         std::fs::write(&bad, format!("[{table}]\n{key} = [\"{token}\"]\nnmae = 1\n")).expect("writable");
         let base = || {
-            let mut base = command(program);
-            base.args((program == "coordinator").then_some("status"));
+            let mut base = command(executable);
+            base.args((executable == "coordinator").then_some("status"));
             base
         };
         let shown = [
@@ -327,20 +327,20 @@ fn uncommented(text: &str) -> (String, Vec<String>) {
 #[test]
 fn the_default_file_has_every_setting_at_its_default() {
     let folder = folder();
-    for program in ["coordinator", "worker"] {
-        let output = run(command(program).arg("--print-default-config"));
+    for executable in ["coordinator", "worker"] {
+        let output = run(command(executable).arg("--print-default-config"));
         assert_eq!(output.status.code(), Some(0));
         let text = String::from_utf8(output.stdout).expect("UTF-8");
-        let defaults = rows(&mut command(program));
+        let defaults = rows(&mut command(executable));
         let file = write_config(&folder, &text);
         assert_eq!(
-            rows(command(program).arg("--config").arg(&file)),
+            rows(command(executable).arg("--config").arg(&file)),
             defaults,
             "the unedited default file changes nothing"
         );
         let (enabled, machine_specific) = uncommented(&text);
         let file = write_config(&folder, &enabled);
-        let from_file = rows(command(program).arg("--config").arg(&file));
+        let from_file = rows(command(executable).arg("--config").arg(&file));
         for (default, from_file) in defaults.iter().zip(&from_file) {
             assert!(
                 from_file.source.starts_with("file "),
@@ -388,8 +388,8 @@ fn the_page_of_commands_and_the_help_of_both_executables_have_the_same_exit_code
     let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/commands.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let (_, codes) = page.split_once("| code | means |\n|---|---|\n").expect("a table");
-    for program in ["coordinator", "worker"] {
-        let help = all_output(&run(command(program).arg("--help")));
+    for executable in ["coordinator", "worker"] {
+        let help = all_output(&run(command(executable).arg("--help")));
         let (_, table) = help.split_once("Exit codes:\n").expect("a table");
         let row =
             |line: &str| line.trim().split_once("  ").map(|(code, means)| format!("| {code} | {means} |"));

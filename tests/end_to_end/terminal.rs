@@ -184,7 +184,7 @@ fn a_job_is_read_from_standard_input_and_an_unknown_name_is_explained() {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("the program starts");
+        .expect("the executable starts");
     let job = "name = \"answer\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"6 * 7\"]\n";
     child.stdin.take().expect("it is piped").write_all(job.as_bytes()).expect("it reads");
     let output = child.wait_with_output().expect("it ends");

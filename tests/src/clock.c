@@ -1,4 +1,4 @@
-/* A clock that is wrong by as many seconds as CLOCK_AHEAD_S says, for a program that is started with this in LD_PRELOAD. */
+/* A clock that is wrong by as many seconds as CLOCK_AHEAD_S says, for a process that is started with this in LD_PRELOAD. */
 #define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/syscall.h>

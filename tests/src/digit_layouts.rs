@@ -30,7 +30,7 @@ pub fn layouts(integer_part: &str, decimals: &str) -> Vec<(&'static str, Vec<u8>
     ]
 }
 
-/// Returns a file name and the text for each way in which markup, code or a program wraps a number.
+/// Returns a file name and the text for each way in which markup, code or other software wraps a number.
 #[must_use]
 pub fn wrapped_layouts(integer_part: &str, decimals: &str) -> Vec<(&'static str, String)> {
     let number = format!("{integer_part}.{decimals}");

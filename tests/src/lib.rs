@@ -1,4 +1,4 @@
-//! The harness of the end-to-end tests, which runs the real programs as processes.
+//! The harness of the end-to-end tests, which runs the real executables as processes.
 //!
 //! Nothing here sleeps. A test waits, always with a timeout, for a line of output, for a process to exit, or
 //! for a command's response. Every process that a test starts is killed when its handle is dropped.

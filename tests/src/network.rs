@@ -1,6 +1,6 @@
 //! Simulates separate hosts with network namespaces joined by a bridge.
 //!
-//! This requires root with its usual capabilities, and the `ip` program.
+//! This requires root with its usual capabilities, and the `ip` command.
 #![cfg(target_os = "linux")]
 
 use std::{
@@ -12,7 +12,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use crate::process::program;
+use crate::process::executable;
 
 /// The `/etc/hosts` of every host. `many.example.org` has several addresses, all on loopback.
 const HOSTS_FILE: &str = "127.0.0.1 localhost\n10.77.0.1 big.example.org\n\
@@ -107,16 +107,16 @@ impl NamespaceNetwork {
     /// Builds a command that runs a shell line on a host, in its home directory.
     ///
     /// # Panics
-    /// If the programs were not built.
+    /// If the executables were not built.
     #[must_use]
     pub fn shell(&self, host: &str, line: &str) -> Command {
-        let programs = program("coordinator").parent().expect("it is in a folder").display().to_string();
+        let folder = executable("coordinator").parent().expect("it is in a folder").display().to_string();
         let path = std::env::var("PATH").unwrap_or_default();
         let mut command = Command::new("ip");
         command
             .args(["netns", "exec", &self.namespace(host), "sh", "-c", &format!("exec {line}")])
             .env_clear()
-            .env("PATH", format!("{programs}:{path}"))
+            .env("PATH", format!("{folder}:{path}"))
             .env("HOME", self.home(host))
             .current_dir(self.home(host));
         command

@@ -1,4 +1,4 @@
-//! Runs programs for tests: reads their output line by line, waits for their exit, and kills them when the
+//! Runs executables for tests: reads their output line by line, waits for their exit, and kills them when the
 //! test ends.
 
 use std::{
@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The maximum number of unread lines. Beyond it, the program blocks when it writes.
+/// The maximum number of unread lines. Beyond it, the executable blocks when it writes.
 const LINES_WAITING_MAX: usize = 64 * 1024;
 
 /// The timeout for everything that a test waits for.
@@ -21,7 +21,7 @@ pub const TIMEOUT: Duration = Duration::from_mins(3);
 /// # Panics
 /// If the binary was not built. `make test` builds it first.
 #[must_use]
-pub fn program(name: &str) -> PathBuf {
+pub fn executable(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("a test knows its own path");
     let folder = test.parent().and_then(|deps| deps.parent()).expect("tests are in target/PROFILE/deps");
     let path = folder.join(name);
@@ -32,7 +32,7 @@ pub fn program(name: &str) -> PathBuf {
 /// Builds a command that ignores the user's own settings: `QUORATE_` variables and the configuration file.
 #[must_use]
 pub fn command(name: &str) -> Command {
-    let mut command = Command::new(program(name));
+    let mut command = Command::new(executable(name));
     for (key, _) in std::env::vars().filter(|(key, _)| key.starts_with("QUORATE_")) {
         command.env_remove(key);
     }
@@ -46,7 +46,7 @@ pub fn command(name: &str) -> Command {
 /// # Panics
 /// If the command cannot be started.
 pub fn run(command: &mut Command) -> Output {
-    command.output().expect("the program starts")
+    command.output().expect("the executable starts")
 }
 
 /// Asserts that a command succeeded, and returns its trimmed standard output.
@@ -96,7 +96,7 @@ impl Process {
     #[must_use]
     pub fn start(command: &mut Command) -> Self {
         let mut child =
-            command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program starts");
+            command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the executable starts");
         let (sender, lines) = sync_channel(LINES_WAITING_MAX);
         let output = child.stdout.take().expect("it is piped");
         let errors = child.stderr.take().expect("it is piped");

@@ -1,5 +1,5 @@
 //! Declares the three TLS settings for clusters that use their organisation's certificate authority. All
-//! programs share them.
+//! executables share them.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! Reads and validates the configuration file, up to a size limit. Each program checks only its own table.
+//! Reads and validates the configuration file, up to a size limit. Each executable checks only its own table.
 
 use std::{
     collections::BTreeMap,
@@ -13,7 +13,7 @@ use wire::limits::CONFIG_FILE_BYTES_MAX;
 
 use crate::settings::{Setting, SettingType};
 
-/// One table per program.
+/// One table per executable.
 const TABLES: [&str; 2] = ["coordinator", "worker"];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub(crate) enum ConfigFault {
     BadValue { key: String, value: String, reason: String, help: String },
 }
 
-/// Reads the file, if there is one. `table` and `settings` belong to the calling program.
+/// Reads the file, if there is one. `table` and `settings` belong to the calling executable.
 pub(crate) fn read(
     location: &ConfigLocation,
     table: &'static str,
@@ -121,7 +121,7 @@ fn parse(
     Err(FileError::Invalid { path: path.to_owned(), mistakes: faults.into_report(text) })
 }
 
-/// Reports unknown top-level keys and tables. The other program's table is only checked to be a table.
+/// Reports unknown top-level keys and tables. The other executable's table is only checked to be a table.
 fn check_tables(top: &Section<'_>, own: &str, faults: &mut Faults<ConfigFault>) {
     for (name, offset, value) in top.unknown_keys() {
         let fault = match value {

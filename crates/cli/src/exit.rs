@@ -1,4 +1,4 @@
-//! Defines the exit codes of both programs. Their help prints this table.
+//! Defines the exit codes of both executables. Their help prints this table.
 
 use std::fmt::Write as _;
 

@@ -35,7 +35,7 @@ pub enum SecretError {
 
 /// Resolves `given`: `@FILE` is the file's text, `-` is one line of standard input, and anything else is
 /// taken literally. Trims quotes and whitespace. Also removes whitespace inside a token, because mail
-/// programs wrap long lines.
+/// clients wrap long lines.
 ///
 /// # Errors
 /// [`SecretError`] if the file or standard input is unreadable, empty, too long or not text.

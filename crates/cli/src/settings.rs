@@ -1,4 +1,4 @@
-//! Derives a program's settings from its clap definition. Every argument that has an environment variable is
+//! Derives an executable's settings from its clap definition. Every argument that has an environment variable is
 //! a setting.
 
 use std::{any::TypeId, collections::BTreeMap, error::Error as _, num};

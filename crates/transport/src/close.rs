@@ -1,6 +1,6 @@
 //! Defines the codes and errors that explain why a connection or a stream ended.
 //!
-//! A close code lets the program decide whether to reconnect, and the accompanying text explains the cause to
+//! A close code lets the peer decide whether to reconnect, and the accompanying text explains the cause to
 //! the user. Text from a peer is truncated and stripped of control characters, because it is printed on
 //! terminals.
 

@@ -56,7 +56,7 @@ pub enum ConnectError {
     )]
     WrongKey { address: String, expected: NodeId, shown: NodeId },
     #[error(
-        "the coordinator at {address} does not speak this program's protocol, {}; run the same version on both sides",
+        "the coordinator at {address} does not speak this executable's protocol, {}; run the same version on both sides",
         String::from_utf8_lossy(ALPN)
     )]
     OtherVersion { address: String },

@@ -143,7 +143,7 @@ impl Connection {
 
     /// Closes the connection immediately. Streams fail on both sides, and the peer receives the code and the
     /// first [`TEXT_BYTES_MAX`](wire::limits::TEXT_BYTES_MAX) bytes of the reason. This returns before the
-    /// close frame is sent, so a program that is about to exit should use [`Connection::close_and_flush`].
+    /// close frame is sent, so a process that is about to exit should use [`Connection::close_and_flush`].
     pub fn close(&self, code: CloseCode, reason: &str) {
         self.quic.close(code.to_quinn(), truncated(reason).as_bytes());
     }

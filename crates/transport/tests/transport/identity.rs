@@ -34,7 +34,7 @@ fn only_the_owner_may_read_the_key_and_the_directory() {
 }
 
 #[test]
-fn programs_that_start_at_once_end_with_one_key() {
+fn processes_that_start_at_once_end_with_one_key() {
     let state = tempfile::tempdir().expect("a directory");
     let nodes: Vec<_> = thread::scope(|scope| {
         let starts: Vec<_> =

@@ -1,4 +1,4 @@
-//! Finds where a number begins within any text: prose, code, markup or the output of a program.
+//! Finds where a number begins within any text: prose, code, markup or the output of other software.
 //!
 //! A number with a point opens if it is recognised, or long and near the claimed constant, or very long, or short and
 //! near it but alone on its line. Digits without a point open only if they are recognised, or binary.

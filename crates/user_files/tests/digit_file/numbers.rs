@@ -12,7 +12,7 @@ const HEXADECIMAL: &str =
     "243f6a8885a308d313198a2e03707344a4093822299f31d0082efa98ec4e6c89452821e638d01377be5466cf34e90c6c";
 
 #[test]
-fn a_number_is_read_out_of_markup_code_and_the_output_of_programs() {
+fn a_number_is_read_out_of_markup_code_and_the_output_of_other_software() {
     for count in [61, 100, 102, 163, 200] {
         for (name, text) in wrapped_layouts("3", &PI[..count]) {
             let found = read_text(&text);

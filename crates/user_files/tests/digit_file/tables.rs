@@ -54,7 +54,7 @@ fn a_place_is_read_in_any_spelling() {
 }
 
 #[test]
-fn tables_from_other_programs_are_read() {
+fn tables_from_other_software_are_read() {
     assert_all([
         (
             "Last Decimal Digits: Pi\n0315614033 3212728491  :  999,980\n5678796130 5779458151  :  1,000,000\n\n\

@@ -38,7 +38,7 @@ pub fn build_with(packages: &[&str]) -> Result<(), Box<dyn Error>> {
     command.args(["build", "--quiet", "--release", "-p", "quorate-coordinator", "-p", "quorate-worker"]);
     command.args(packages.iter().flat_map(|package| ["-p", package]));
     let status = command.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).status()?;
-    if status.success() { Ok(()) } else { Err(format!("the programs cannot be built: {status}").into()) }
+    if status.success() { Ok(()) } else { Err(format!("the executables cannot be built: {status}").into()) }
 }
 
 /// Returns a command for one of the project's executables, with all `QUORATE_` variables removed. The
@@ -143,9 +143,9 @@ impl BackgroundProcess {
         if let Some(errors) = child.stderr.take() {
             forward_lines(errors, sender);
         }
-        let program = Self(child);
+        let process = Self(child);
         match lines.iter().find(|line| line.contains(text)) {
-            Some(line) => Ok((program, line)),
+            Some(line) => Ok((process, line)),
             None => {
                 Err(format!("{} ended without a line with `{text}`", command.get_program().display()).into())
             }
