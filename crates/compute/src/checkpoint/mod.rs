@@ -23,7 +23,7 @@
 //!
 //! - Its size is bounded by what its range of terms can produce, and the length of each number by the
 //!   remaining bytes.
-//! - It begins with a digest of everything that its numbers depend on (formula, terms, bits, build), and ends
+//! - It begins with a digest of everything that its numbers depend on (formula, terms, bits, release), and ends
 //!   with a digest of all its bytes. So a checkpoint is never loaded into another stage.
 //! - Every number must match the residue that it had when it was computed, modulo the computation's prime.
 //!   This detects memory corruption before the write.
@@ -55,6 +55,9 @@ pub(crate) use format::{RawCheckpoint, StoredNumber};
 
 /// The maximum length of a checkpoint's name.
 const NAME_BYTES_MAX: usize = 64;
+/// The release that last changed which numbers a stage stores. It is part of the name of every checkpoint, so raising
+/// it makes workers compute again what they have stored.
+const NUMBERS_RELEASE: &str = "0.2.0";
 /// The maximum number of checkpoints of one computation. A tree never has this many at once.
 const CHECKPOINTS_MAX: usize = 4096;
 
@@ -175,7 +178,7 @@ impl Checkpoints {
 
     /// Returns the stage of this kind and these parameters. Equal arguments identify the same stage.
     pub(crate) fn stage(&self, kind: &'static str, parameters: fmt::Arguments<'_>) -> CheckpointStage<'_> {
-        let description = format!("{} {} {kind} {parameters}", format::VERSION, env!("CARGO_PKG_VERSION"));
+        let description = format!("{} {NUMBERS_RELEASE} {kind} {parameters}", format::VERSION);
         let identity = Digest::of(Domain::Checkpoint, description.as_bytes());
         let (first, _) = identity.0.as_chunks::<8>();
         let stage = first.first().map_or(0, |bytes| u64::from_le_bytes(*bytes));

@@ -203,6 +203,20 @@ fn a_tree_with_checkpoints_always_saves_its_root() {
     assert_eq!(short.count_events("saved"), 0);
 }
 
+/// A worker finds its checkpoints by name, also after an upgrade.
+#[test]
+fn checkpoints_have_the_names_that_released_workers_gave_them() {
+    for (which, stage) in [
+        (0, "5af123139cc2a8bd-"),
+        (1, "4e3724395f64e309-"),
+        (3, "fe427dd2da4b21c9-"),
+        (7, "3f5faa923ddf23a0-"),
+    ] {
+        let (name, _) = checkpoints_after(COMPUTATIONS[which], 1).pop_first().expect("a checkpoint");
+        assert!(name.starts_with(stage), "{name} of {:?}", COMPUTATIONS[which]);
+    }
+}
+
 #[test]
 fn checkpoints_of_another_precision_or_formula_are_ignored() {
     let pieces = checkpoints_after(COMPUTATIONS[0], 3);
