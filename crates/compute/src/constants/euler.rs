@@ -98,7 +98,8 @@ impl TripleTree<'_, '_> {
     ///
     /// The first column holds the numerator and denominator of the continued fraction `[1; 2 from, 1, 1, …]`.
     fn product(&self, from: u64, to: u64, columns: NeededColumns) -> Result<(Matrix, Duration), Interrupted> {
-        let (checks, triples) = (self.checks, to - from);
+        let checks = self.checks;
+        let triples = to - from;
         let started = Instant::now();
         if triples <= BLOCK_TRIPLES {
             let mut product = triple(from, checks);

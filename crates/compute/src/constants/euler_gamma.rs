@@ -182,7 +182,8 @@ fn correction(
         let square = root.times(&root, checks, Site::Arithmetic, precision)?;
         number.times(&square, checks, Site::Arithmetic, precision)
     };
-    let (numerator, denominator) = (times_square(&numerator, divisor)?, times_square(&denominator, bessel)?);
+    let numerator = times_square(&numerator, divisor)?;
+    let denominator = times_square(&denominator, bessel)?;
     Ok(reals.ratio(numerator, &Integer::from(1), denominator, &Integer::from(4 * n.value()))?.0)
 }
 

@@ -248,7 +248,8 @@ impl Reals<'_, '_> {
         let is_below_zero = (*n.mantissa.value() < 0) ^ (*above < 0);
         let n_exponent = n.exponent;
         let d_exponent = d.exponent;
-        let (short_n, short_d) = (magnitude(n)?, magnitude(d)?);
+        let short_n = magnitude(n)?;
+        let short_d = magnitude(d)?;
         let dividend_cut = short_n.exponent - n_exponent;
         let divisor_cut = short_d.exponent - d_exponent;
         let times = |number: ApproxInt, word: &Integer| {

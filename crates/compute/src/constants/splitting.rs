@@ -81,7 +81,8 @@ pub(super) fn sum(
     let mut extra_bits = 0;
     loop {
         let count = series.terms(bits + extra_bits)?;
-        let (from, to) = (series.first, series.first + count);
+        let from = series.first;
+        let to = series.first + count;
         let node = splitting_tree(series, from, to, precision, checks, permille.clone())?;
         let SplitNode { qb: denominator, b, t, p_bits, .. } = node;
         let tail = q_bits_at_least(&denominator, &b)
@@ -125,7 +126,8 @@ fn splitting_tree(
     checks: &ResidueChecks<'_>,
     permille: ops::Range<u16>,
 ) -> Result<SplitNode, Interrupted> {
-    let (terms, count) = (Terms::new(series), to - from);
+    let terms = Terms::new(series);
+    let count = to - from;
     let progress = PhaseProgress::tree(checks.control(), count, permille.start, permille.end);
     let reduced = ReducedSeries::new(&HypergeometricSeries::from(series), checks.prime());
     let key = series_key(series);

@@ -271,7 +271,8 @@ impl TermFolder<'_, '_> {
     /// Returns the floor (or ceiling) of the deferred item whose steps begin at `start`.
     fn round_to_integer(&mut self, name: &str, start: usize, is_ceiling: bool) -> Result<Integer, EvalStop> {
         let code = &self.code[start..];
-        let (bits_max, settled_bits_max) = (self.precision_bits_max, self.settled_bits_max);
+        let bits_max = self.precision_bits_max;
+        let settled_bits_max = self.settled_bits_max;
         let (reason, last_bits) = match round_within(self.work, code, name, is_ceiling, 0, bits_max)? {
             RoundingResult::Integer(value) => return Ok(value),
             RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
