@@ -349,8 +349,7 @@ impl<'c> ResidueChecks<'c> {
             (high, low)
         };
         let verify = |(high, low): (Integer, Integer)| {
-            let high = self.wrap(high);
-            let low = self.wrap(low);
+            let (high, low) = (self.wrap(high), self.wrap(low));
             let form = self.prime().add(self.prime().product(high.form, up), low.form);
             self.agree(form, a.form).then_some((high, low))
         };
@@ -431,8 +430,7 @@ impl<'c> ResidueChecks<'c> {
         let make = |method| product::div_rem(&a.value, &b.value, method);
         let verify = |(quotient, remainder): (Integer, Integer)| {
             let is_in_range = remainder >= 0 && remainder < b.value;
-            let quotient = self.wrap(quotient);
-            let remainder = self.wrap(remainder);
+            let (quotient, remainder) = (self.wrap(quotient), self.wrap(remainder));
             let form = self.prime().add(self.prime().product(quotient.form, b.form), remainder.form);
             (self.agree(form, a.form) && (is_in_range || self.control.checks_disabled()))
                 .then_some((quotient, remainder))
@@ -543,8 +541,7 @@ fn take_decimals(fraction: &mut [u64], places: &mut [u8]) {
         let mut carry = 0;
         for limb in &mut *fraction {
             let product = u128::from(*limb) * power + u128::from(carry);
-            *limb = product as u64;
-            carry = (product >> 64) as u64;
+            (*limb, carry) = (product as u64, (product >> 64) as u64);
         }
         for place in places.iter_mut().rev() {
             *place = b'0' + (carry % 10) as u8;

@@ -51,8 +51,7 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
         }
         let geometric = || checks.square_root(&checks.product(Site::Arithmetic, &a, &b)?);
         let (next_a, next_b) = join(arithmetic, geometric);
-        a = next_a?;
-        b = next_b?;
+        (a, b) = (next_a?, next_b?);
         unsaved += started.elapsed();
         let state = checkpointer::exact([&a, &b]);
         let contents = || CheckpointContents { words: Vec::new(), numbers: state.iter().collect() };

@@ -7,8 +7,7 @@ pub(super) struct Wrapping256(pub(super) [u64; 4]);
 impl Wrapping256 {
     /// Adds `value * 2^shift`.
     pub(super) fn add_shifted(&mut self, value: u128, shift: u32) {
-        let limb_index = (shift / 64) as usize;
-        let bits = shift % 64;
+        let (limb_index, bits) = ((shift / 64) as usize, shift % 64);
         let above = if bits == 0 { 0 } else { low(value >> (128 - bits)) };
         let shifted = value << bits;
         let mut carry = false;

@@ -254,8 +254,7 @@ pub(super) fn call(function: Function, arguments: &[i128]) -> Option<i128> {
         Function::Binomial => binomial(u64::try_from(first).ok()?, u64::try_from(second).ok()?),
         Function::PowMod => power_modulo(first, second, *arguments.get(2)?),
         Function::Fib => {
-            let mut value = 0_i128;
-            let mut next = 1_i128;
+            let (mut value, mut next) = (0_i128, 1_i128);
             for _ in 0..u8::try_from(first).ok()? {
                 (value, next) = (next, value.checked_add(next)?);
             }

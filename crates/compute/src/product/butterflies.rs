@@ -119,10 +119,8 @@ impl Butterfly<4> for Radix4Twiddles {
     #[inline(always)]
     fn combine<L: Lanes>(&self, [a, b, c, d]: [ComplexVector<L>; 4]) -> [ComplexVector<L>; 4] {
         let [root, square, cube] = self.powers();
-        let sum = a.plus(b);
-        let difference = a.minus(b);
-        let other_sum = c.plus(d);
-        let other_difference = c.minus(d);
+        let (sum, difference) = (a.plus(b), a.minus(b));
+        let (other_sum, other_difference) = (c.plus(d), c.minus(d));
         [
             sum.plus(other_sum),
             difference.minus_i_times(other_difference).times_conjugate(root),
@@ -151,8 +149,7 @@ impl<const RADIX: usize> OddRadixTwiddles<RADIX> {
         while j <= RADIX / 2 {
             let value = values[j];
             let opposite = values[RADIX - j];
-            values[j] = value.plus(opposite);
-            values[RADIX - j] = value.minus(opposite);
+            (values[j], values[RADIX - j]) = (value.plus(opposite), value.minus(opposite));
             sums[0] = sums[0].plus(values[j]);
             j += 1;
         }
@@ -167,8 +164,7 @@ impl<const RADIX: usize> OddRadixTwiddles<RADIX> {
                 sines = sines.plus_scaled(values[RADIX - j], sine);
                 j += 1;
             }
-            sums[k] = cosines.plus_i_times(sines);
-            sums[RADIX - k] = cosines.minus_i_times(sines);
+            (sums[k], sums[RADIX - k]) = (cosines.plus_i_times(sines), cosines.minus_i_times(sines));
             k += 1;
         }
         sums

@@ -309,8 +309,7 @@ fn write_digits<const BITS: u32>(
         let sum = carry.wrapping_add(rounded[index].to_bits());
         let digit = sum & ((1 << BITS) - 1);
         carry = sum >> BITS;
-        let word = index * BITS as usize / 64;
-        let up = index * BITS as usize % 64;
+        let (word, up) = (index * BITS as usize / 64, index * BITS as usize % 64);
         words[word] |= digit << up;
         if up + BITS as usize > 64 {
             words[word + 1] = digit >> (64 - up);

@@ -446,8 +446,7 @@ fn block_product<L: Lanes>(a: &FftBlock, b: &FftBlock, value: Twiddle) -> FftBlo
         // Unrolled, so that every index is a compile-time constant.
         macro_rules! add {
             ($($up:literal)*) => { $({
-                let at = (WIDTH - $up) / L::COUNT + part;
-                let from = (WIDTH - $up) % L::COUNT;
+                let (at, from) = ((WIDTH - $up) / L::COUNT + part, (WIDTH - $up) % L::COUNT);
                 let above = if from == 0 { at } else { at + 1 };
                 let shifted = wide[at].across(wide[above], from);
                 re = shifted.re.times_plus(L::all(a.re[$up]), re);

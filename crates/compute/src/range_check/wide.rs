@@ -218,8 +218,7 @@ fn multiply(a: [u64; WORDS], b: [u64; WORDS]) -> Option<[u64; WORDS]> {
                 continue;
             }
             let sum = u128::from(word) * u128::from(factor) + u128::from(product[index]) + u128::from(carry);
-            product[index] = low(sum);
-            carry = low(sum >> 64);
+            (product[index], carry) = (low(sum), low(sum >> 64));
         }
         if carry != 0 {
             return None;
@@ -241,8 +240,7 @@ fn trailing_zeros(a: [u64; WORDS]) -> u32 {
 
 /// Logical shift. `count` must be below 256.
 pub fn shift_right(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
-    let skipped = (count / 64) as usize;
-    let part = count % 64;
+    let (skipped, part) = ((count / 64) as usize, count % 64);
     let word = |index: usize| a.get(index).copied().unwrap_or(0);
     std::array::from_fn(|index| {
         let pair = u128::from(word(index + skipped)) | u128::from(word(index + skipped + 1)) << 64;
@@ -252,8 +250,7 @@ pub fn shift_right(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
 
 /// Discards the bits shifted out. `count` must be below 256.
 pub fn shift_left(a: [u64; WORDS], count: u32) -> [u64; WORDS] {
-    let skipped = (count / 64) as usize;
-    let part = count % 64;
+    let (skipped, part) = ((count / 64) as usize, count % 64);
     let word = |index: Option<usize>| index.map_or(0, |index| a[index]);
     std::array::from_fn(|index| {
         let upper = index.checked_sub(skipped);

@@ -135,11 +135,9 @@ impl<'n> Curve<'n> {
         for index in (0..times.ilog2()).rev() {
             let middle = self.sum(&low, &high, point);
             if times >> index & 1 == 1 {
-                low = middle;
-                high = self.doubled(&high);
+                (low, high) = (middle, self.doubled(&high));
             } else {
-                low = self.doubled(&low);
-                high = middle;
+                (low, high) = (self.doubled(&low), middle);
             }
         }
         low
