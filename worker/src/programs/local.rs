@@ -34,6 +34,30 @@ pub struct LocalPrograms {
     outcomes: Mutex<BTreeMap<u64, Outcome>>,
 }
 
+/// Why a run on this machine gave no report.
+#[derive(Debug, thiserror::Error)]
+pub enum LocalRunError {
+    #[error(transparent)]
+    NotRun(#[from] NotRun),
+    #[error("the job has no runs")]
+    NoRuns,
+    #[error("the job has no run {number}; its runs are 1 to {runs}")]
+    NoSuchRun { number: u64, runs: u64 },
+    #[error("the chain stops at run {number}: {reason}")]
+    ChainStops { number: u64, reason: String },
+    #[error("the sandbox returned no run")]
+    NoReport,
+}
+
+/// The reports of two executions of a job's first task.
+#[derive(Debug)]
+pub struct RepeatedTask {
+    pub first: Vec<RunReport>,
+    pub second: Vec<RunReport>,
+    /// The duration of the second, which excludes compilation.
+    pub elapsed: Duration,
+}
+
 impl LocalPrograms {
     /// Returns `None` if the job has no program.
     ///
@@ -48,45 +72,45 @@ impl LocalPrograms {
         Ok(Some(Arc::new(Self { sandboxes, files, pieces, first, outcomes: Mutex::default() })))
     }
 
-    fn reports(self: &Arc<Self>, numbers: Range<u64>) -> Result<Vec<RunReport>, String> {
+    fn reports(self: &Arc<Self>, numbers: Range<u64>) -> Result<Vec<RunReport>, LocalRunError> {
         let control = Control::default();
         control.set_program_runner(Arc::<Self>::clone(self));
         let task =
             ProgramTask { index: numbers.start / u64::from(self.first.layout.batch), ..self.first.clone() };
-        engine::run_reports(&task, numbers, &control).map_err(|error| error.to_string())
+        Ok(engine::run_reports(&task, numbers, &control)?)
     }
 
-    /// Runs the job's first task twice, to check that the program is usable. Also returns the duration of the
-    /// second run, which excludes compilation.
+    /// Runs the job's first task twice, to check that the program is usable.
     ///
     /// # Errors
     /// Returns the reason why the program cannot run.
-    pub fn trial_run(self: &Arc<Self>) -> Result<([Vec<RunReport>; 2], Duration), String> {
+    pub fn trial_run(self: &Arc<Self>) -> Result<RepeatedTask, LocalRunError> {
         let Some(ProgramStep::Runs(numbers)) = self.first.step() else {
-            return Err("the job has no runs".to_owned());
+            return Err(LocalRunError::NoRuns);
         };
         let first = self.reports(numbers.clone())?;
         let began = Instant::now();
-        Ok(([first, self.reports(numbers)?], began.elapsed()))
+        let second = self.reports(numbers)?;
+        Ok(RepeatedTask { first, second, elapsed: began.elapsed() })
     }
 
     /// Executes run `number`, counted from 1. In a chain, the stages before it run first.
     ///
     /// # Errors
     /// Returns the reason why the run does not exist or cannot start.
-    pub fn single_run(self: &Arc<Self>, number: u64) -> Result<RunReport, String> {
+    pub fn single_run(self: &Arc<Self>, number: u64) -> Result<RunReport, LocalRunError> {
         let layout = self.first.layout;
         if !(1..=layout.runs).contains(&number) {
-            return Err(format!("the job has no run {number}; its runs are 1 to {}", layout.runs));
+            return Err(LocalRunError::NoSuchRun { number, runs: layout.runs });
         }
         for stage in (0..number - 1).take_while(|_| layout.is_chain) {
             let runs: Vec<_> = self.reports(stage..stage + 1)?.into_iter().map(|report| report.run).collect();
             if let Some(reason) = runs.first().and_then(job::programs::Run::refusal) {
-                return Err(format!("the chain stops at run {}: {reason}", stage + 1));
+                return Err(LocalRunError::ChainStops { number: stage + 1, reason });
             }
             self.record(stage, &runs.into());
         }
-        self.reports(number - 1..number)?.pop().ok_or_else(|| "the sandbox returned no run".to_owned())
+        self.reports(number - 1..number)?.pop().ok_or(LocalRunError::NoReport)
     }
 
     /// Records a task's outcome for later tasks that read it.

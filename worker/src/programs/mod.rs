@@ -29,7 +29,7 @@ use wire::{
 
 use crate::pieces::PieceCache;
 
-pub use local::LocalPrograms;
+pub use local::{LocalPrograms, LocalRunError, RepeatedTask};
 pub use sandboxes::{NoSandbox, Sandboxes};
 
 /// The maximum number of jobs whose files are cached.

@@ -12,7 +12,7 @@ use wire::{
     limits::{PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX},
     thousands::with_commas,
 };
-use worker::programs::LocalPrograms;
+use worker::programs::{LocalPrograms, RepeatedTask};
 
 use crate::kinds::traits::Trial;
 
@@ -41,7 +41,7 @@ impl SingleRun {
     pub fn of(job: &CheckedJob, number: u64) -> Result<Self, CommandError> {
         let no_program = || CommandError::Input("--run is for a job with a program".to_owned());
         let report = programs_of(job)?.ok_or_else(no_program)?.single_run(number);
-        Ok(Self { number, report: report.map_err(CommandError::Input)? })
+        Ok(Self { number, report: report.map_err(|error| CommandError::Input(error.to_string()))? })
     }
 
     pub fn is_successful(&self) -> bool {
@@ -90,7 +90,8 @@ impl TrialRun {
     /// Returns `None` if the job has no program.
     pub(super) fn of(job: &CheckedJob) -> Result<Option<Self>, CommandError> {
         let Some(programs) = programs_of(job)? else { return Ok(None) };
-        let ([first, second], elapsed) = programs.trial_run().map_err(CommandError::Input)?;
+        let RepeatedTask { first, second, elapsed } =
+            programs.trial_run().map_err(|error| CommandError::Input(error.to_string()))?;
         Ok(Some(Self {
             elapsed,
             is_deterministic: first
