@@ -9,7 +9,7 @@ use wire::{
 
 use crate::cluster::ClusterView;
 
-/// Figures that are not part of the cluster view. An older coordinator does not report all of them.
+/// Figures that are not part of the cluster view. `None` if the coordinator does not report one.
 pub(crate) struct ExtraMetrics {
     /// The number of ledger entries.
     pub(crate) entries: Option<u64>,

@@ -1,5 +1,7 @@
 //! Serves the page: embedded files with no external dependencies. They hold no data, and so need no key.
 
+mod history;
+
 use axum::{Router, http::header, routing::get};
 
 const HTML: &str = "text/html; charset=utf-8";
@@ -15,8 +17,7 @@ const PAGE_FILES: &[(&str, &str, &str)] = &[
     ("/jobs/{job}", HTML, DOCUMENT),
     ("/jobs/{job}/", HTML, DOCUMENT),
     ("/page.css", STYLE, include_str!("page.css")),
-    // The address under which commit `d1e4bad` serves the script.
-    ("/page.js", SCRIPT, "import \"/page/page.js\";\n"),
+    history::SCRIPT_REDIRECT,
     ("/page/api.js", SCRIPT, include_str!("api.js")),
     ("/page/attention.js", SCRIPT, include_str!("attention.js")),
     ("/page/box.js", SCRIPT, include_str!("box.js")),
