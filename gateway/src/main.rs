@@ -1,8 +1,17 @@
 //! The `quorate-gateway` binary: a client of the cluster that serves HTTP.
 //!
-//! The gateway holds no cluster state, so it can be restarted at any time. [`http::auth`] checks the access key,
-//! [`api`] defines the routes, [`cluster`] holds the connection to the coordinator, [`results`] caches the
-//! files of finished jobs, and [`inspection`] checks jobs and certificates.
+//! The gateway holds no cluster state, so it can be restarted at any time.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`http`] | accepts connections, checks the access key, and sends errors |
+//! | [`request`] | reads bodies, uploads and conditions |
+//! | [`api`] | defines the routes, their answers and the OpenAPI document |
+//! | [`cluster`] | holds the connections to the coordinator, and a recent view of it |
+//! | [`results`] | caches the files of finished jobs |
+//! | [`notifications`] | reports job events to a command and to a trace collector |
+//! | [`page`] | serves the page |
+//! | [`top`] | is `coordinator top` |
 #![forbid(unsafe_code)]
 
 #[macro_use]
@@ -30,8 +39,8 @@ use tokio::sync::oneshot;
 use transport::CertificateFiles;
 
 use api::{
-    ApiState,
     inspection::{self, Inspector},
+    state::ApiState,
 };
 use cluster::{ClusterHandle, counts::ActivityHistory};
 use http::{acceptor, auth::GatewayAuth};
@@ -55,7 +64,7 @@ struct GatewayArguments {
     /// be given several times
     #[arg(long, value_name = "HOST")]
     host: Vec<String>,
-    /// A program to run when a job ends or is first disputed. The variables `QUORATE_EVENT` (`ended`,
+    /// A command to run when a job ends or is first disputed. The variables `QUORATE_EVENT` (`ended`,
     /// `disputed`), `QUORATE_JOB`, `QUORATE_JOB_NAME`, `QUORATE_JOB_STATE` and `QUORATE_JOB_DISPUTES`
     /// describe the event
     #[arg(long, env = "QUORATE_NOTIFY", value_name = "PROGRAM")]
@@ -138,14 +147,14 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
     let traces = tokio::task::block_in_place(Traces::from_environment)?.map(Arc::new);
     if notify.is_some() || traces.is_some() {
         let cluster = Arc::clone(&cluster);
-        let listeners = EventSinks { program: notify, traces: traces.clone() };
+        let listeners = EventSinks { command: notify, traces: traces.clone() };
         tokio::spawn(async move { notifications::report_events(&cluster, listeners).await });
     }
     let counts = Arc::new(ActivityHistory::default());
     let sampler = Arc::clone(&counts);
     let sampled_cluster = Arc::clone(&cluster);
     tokio::spawn(async move { sampler.run(&sampled_cluster).await });
-    let routes = api::routes(ApiState {
+    let routes = api::routes::router(ApiState {
         cluster,
         results: ResultCache::new()?,
         counts,

@@ -28,6 +28,7 @@ mod jobs;
 mod lost_files;
 mod maintenance;
 mod members;
+mod openapi;
 mod organisation;
 mod partitions;
 mod printing;

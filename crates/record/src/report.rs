@@ -141,6 +141,7 @@ impl AnswerExcerpts {
 
 /// One task's verdict.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Task"))]
 pub struct TaskReport {
     pub index: u64,
     /// The task id, in hexadecimal.
@@ -162,6 +163,7 @@ pub struct TaskReport {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Ballot"))]
 pub struct BallotReport {
     /// The worker's name.
     pub name: String,

@@ -6,12 +6,14 @@ use crate::identity::NodeId;
 
 /// The value that is stored under a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AgreedValue {
     pub key: String,
     pub value: String,
     /// Higher than every version that the key has had, also before a deletion.
     pub version: u64,
     /// The node that proposed the value.
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub by: NodeId,
     /// The time of the ledger entry, in milliseconds since the Unix epoch.
     pub at_ms: u64,
@@ -21,11 +23,13 @@ pub struct AgreedValue {
 
 /// The removal of a key and its value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Deletion {
     pub key: String,
     /// The version of the value that was deleted.
     pub version: u64,
     /// The node that deleted the key.
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub by: NodeId,
     /// The time of the ledger entry, in milliseconds since the Unix epoch.
     pub at_ms: u64,

@@ -15,13 +15,17 @@ use crate::{
 
 /// The subject of an audit, as stated in the auditor's ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Audited {
     /// The digest of the outcome that was tested.
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub outcome: Digest,
     /// The worker that computed the outcome.
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub prover: NodeId,
     /// The seed of the challenge, drawn by the auditor after it received all other inputs.
     #[serde(with = "crate::hexadecimal")]
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub seed: [u8; 32],
 }
 

@@ -9,6 +9,7 @@ use crate::limits::{CONCLUSION_CHARS_MAX, CONCLUSION_REMARKS_MAX};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum ConclusionKind {
     /// Every statement is proven true, or the file is right.
     Holds,
@@ -37,6 +38,7 @@ impl fmt::Display for ConclusionKind {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct Conclusion {
     pub kind: ConclusionKind,
     /// Begins with the answer, as in `false: …`.
@@ -77,6 +79,7 @@ impl Conclusion {
 
 /// The number of answers in each class.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "ConclusionAnswers"))]
 pub struct AnswerCounts {
     #[serde(rename = "true")]
     pub true_count: u64,

@@ -30,10 +30,13 @@ impl fmt::Display for Engine {
 
 /// The people, hardware and software that a ballot depends on. The ballots of a bundle share the strings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct FailureDomain {
     /// The worker's operator, as named in its join token.
     pub operator: Arc<str>,
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub engine: Engine,
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub formula: Formula,
     /// The model of the CPU, or that of the GPU and its driver.
     pub device: Arc<str>,

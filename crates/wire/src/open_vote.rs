@@ -13,6 +13,7 @@ pub const OPEN_VOTE_ITEMS_MAX: usize = 12;
 
 /// The vote on one task that has no verdict yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct OpenVote {
     /// The task's index in the job, from 0.
     pub task: u64,
@@ -26,6 +27,7 @@ pub struct OpenVote {
 
 /// One answer in an open vote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct OpenAnswer {
     #[serde(flatten)]
     pub support: AnswerSupport,
@@ -35,6 +37,7 @@ pub struct OpenAnswer {
 
 /// How close an answer is to being accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct AnswerSupport {
     pub ballots: u32,
     /// The number of ballots with which it is accepted, if all further ballots are for it.
@@ -48,9 +51,12 @@ pub struct AnswerSupport {
 
 /// A worker and the way in which it computes a task.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Voter"))]
 pub struct NamedVoter {
     pub name: String,
     pub operator: String,
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub engine: Engine,
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub formula: Formula,
 }

@@ -8,6 +8,7 @@ use crate::{conclusion::Conclusion, domain::Engine, history, identity::NodeId, i
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "State"))]
 pub enum JobState {
     /// Some tasks are not decided yet.
     Running,
@@ -43,6 +44,7 @@ impl fmt::Display for JobState {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Progress"))]
 pub struct JobProgress {
     pub state: JobState,
     pub tasks: u64,
@@ -67,7 +69,9 @@ pub struct JobProgress {
 
 /// One line of `coordinator status`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Job"))]
 pub struct JobStatus {
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub job: JobId,
     /// The name from the job file.
     pub name: String,
@@ -109,6 +113,7 @@ pub struct ResultsUsage {
 /// The failure detector's view of a worker. It is independent of whether the worker's answers are correct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "WorkerLiveness"))]
 pub enum Liveness {
     /// The worker is responsive. It gets leases and belongs to electorates.
     Alive,
@@ -134,7 +139,9 @@ impl Liveness {
 
 /// One line of `coordinator workers`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Worker"))]
 pub struct WorkerStatus {
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub worker: NodeId,
     pub name: String,
     pub operator: String,
@@ -186,6 +193,7 @@ impl WorkerStatus {
 
 /// One line of `coordinator members`: a coordinator that shares the ledger.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Member"))]
 pub struct MemberStatus {
     /// Unique among all past and present members.
     pub number: u64,
@@ -253,7 +261,9 @@ impl JobProgress {
 
 /// The reported standing of one engine of a worker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub struct EngineStanding {
+    #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub engine: Engine,
     /// The number of ballots for an accepted digest.
     pub confirmed: u64,
@@ -276,6 +286,7 @@ pub struct EngineStanding {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Quarantine"))]
 pub struct QuarantineStatus {
     pub reason: String,
     /// Always 0. Retained for compatibility.

@@ -1,6 +1,6 @@
 //! Checks jobs and certificates for `/api/v1/check` and `/api/v1/verify`.
 //!
-//! Each check runs in a child process of this program. It may compute for a while and take much memory, and it is
+//! Each check runs in a child process of this executable. It may compute for a while and take much memory, and it is
 //! killed when its client leaves.
 
 use std::{
@@ -19,16 +19,17 @@ use axum::{
 };
 use checker::{
     job_check::{self, JobCheck},
-    verification::{self, CertificateCheck, VerifyOptions},
+    verification::{self, CertificateCheck, ExplanationSection, VerifyOptions},
 };
 use client::{digit_list, exit::CommandError};
 use record::certificate::CERTIFICATE_FILE;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use tokio::{io::AsyncWriteExt as _, process::Command, sync::Semaphore, time::timeout};
 use user_files::{job_file::with_path, text_file};
 use wire::identity::NodeId;
 
+use super::findings::{CertificateAnswer, JobCheckAnswer, SectionAnswer};
 use crate::{
     http::error::ApiError,
     request::{
@@ -60,18 +61,32 @@ enum Inspection {
     Certificate(UploadedFiles),
 }
 
-/// The output of a child: the answer, or the sentence with which the request is refused.
-type InspectionResult = Result<Value, String>;
+/// The output of a child. Its JSON must stay as it is: without `/proc`, an upgrade can replace the child of a running
+/// gateway.
+#[derive(Serialize, Deserialize)]
+enum InspectionOutput<Answer> {
+    #[serde(rename = "Ok")]
+    Found(Answer),
+    /// The sentence with which the request is refused.
+    #[serde(rename = "Err")]
+    Refused(String),
+}
+
+struct Inspected<Answer> {
+    answer: Answer,
+    /// The notes and warnings that the child printed.
+    notes: String,
+}
 
 pub(crate) async fn check(
     State(inspector): State<Arc<Inspector>>,
     headers: HeaderMap,
     body: Body,
-) -> Result<Json<Value>, ApiError> {
+) -> Result<Json<JobCheckAnswer>, ApiError> {
     let (sent, upload) = SentJob::receive(&headers, body).await?;
-    let (mut answer, notes) =
+    let Inspected::<JobCheckAnswer> { mut answer, notes } =
         inspector.run(Inspection::Job { sent, runs_programs: inspector.runs_programs }).await?;
-    answer["notes"] = upload.map_or_else(|| notes.clone(), |upload| upload.files.with_names(&notes)).into();
+    answer.notes = upload.map_or_else(|| notes.clone(), |upload| upload.files.with_names(&notes));
     Ok(Json(answer))
 }
 
@@ -79,12 +94,12 @@ pub(crate) async fn verify(
     State(inspector): State<Arc<Inspector>>,
     headers: HeaderMap,
     body: Body,
-) -> Result<Json<Value>, ApiError> {
+) -> Result<Json<CertificateAnswer>, ApiError> {
     let upload = match form_boundary(&headers) {
         Some(boundary) => Upload::of_form(body, boundary, &["certificate", "value", "data", "trust"]).await?,
         None => Upload::of_file(body, "certificate", CERTIFICATE_FILE).await?,
     };
-    Ok(Json(inspector.run(Inspection::Certificate(upload.files.clone())).await?.0))
+    Ok(Json(inspector.run(Inspection::Certificate(upload.files.clone())).await?.answer))
 }
 
 impl Inspector {
@@ -92,8 +107,10 @@ impl Inspector {
         Self { permits: Semaphore::new(CHILDREN_MAX), runs_programs }
     }
 
-    /// Returns the child's answer, and the notes and warnings that it printed.
-    async fn run(&self, inspection: Inspection) -> Result<(Value, String), ApiError> {
+    async fn run<Answer: DeserializeOwned>(
+        &self,
+        inspection: Inspection,
+    ) -> Result<Inspected<Answer>, ApiError> {
         let failed = |cause: &dyn std::fmt::Display| {
             ApiError::new(
                 StatusCode::INTERNAL_SERVER_ERROR,
@@ -104,17 +121,20 @@ impl Inspector {
         let output = timeout(CHILD_TIMEOUT, output_of_child(inspection)).await;
         let output =
             output.map_err(|_| failed(&"it takes more than ten minutes"))?.map_err(|error| failed(&error))?;
-        let result: InspectionResult =
-            serde_json::from_slice(&output.stdout).map_err(|_| failed(&output.status))?;
-        let answer = result.map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error))?;
-        Ok((answer, String::from_utf8_lossy(&output.stderr).into_owned()))
+        match serde_json::from_slice(&output.stdout).map_err(|_| failed(&output.status))? {
+            InspectionOutput::Found(answer) => {
+                Ok(Inspected { answer, notes: String::from_utf8_lossy(&output.stderr).into_owned() })
+            }
+            InspectionOutput::Refused(error) => Err(ApiError::new(StatusCode::BAD_REQUEST, error)),
+        }
     }
 }
 
 async fn output_of_child(inspection: Inspection) -> io::Result<std::process::Output> {
-    // On Linux this link still works after an upgrade has replaced the program's file.
-    let program = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { std::env::current_exe()? };
-    let mut command = Command::new(program);
+    // On Linux this link still works after an upgrade has replaced the executable's file.
+    let executable =
+        if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { std::env::current_exe()? };
+    let mut command = Command::new(executable);
     command.arg(CHILD_COMMAND).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.kill_on_drop(true).spawn()?;
     if let Some(mut input) = child.stdin.take() {
@@ -126,39 +146,36 @@ async fn output_of_child(inspection: Inspection) -> io::Result<std::process::Out
 /// Reads an inspection from standard input, and prints its result.
 pub(crate) fn run_as_child() -> Result<(), CommandError> {
     let inspection = serde_json::from_reader(io::stdin().lock());
-    let result: InspectionResult = match inspection.map_err(|error| CommandError::Input(error.to_string()))? {
-        Inspection::Job { sent, runs_programs } => {
-            check_job(sent, runs_programs).map_err(|error| error.to_string())
-        }
+    let output = match inspection.map_err(|error| CommandError::Input(error.to_string()))? {
+        Inspection::Job { sent, runs_programs } => match check_job(sent, runs_programs) {
+            Ok(answer) => InspectionOutput::Found(json!(answer)),
+            Err(error) => InspectionOutput::Refused(error.to_string()),
+        },
         Inspection::Certificate(files) => match check_certificate(&files) {
-            Ok(answer) => Ok(with_names(answer, &files)),
-            Err(error) => Err(files.with_names(&error.to_string())),
+            Ok(answer) => InspectionOutput::Found(with_names(json!(answer), &files)),
+            Err(error) => InspectionOutput::Refused(files.with_names(&error.to_string())),
         },
     };
-    println!("{}", json!(result));
+    println!("{}", json!(output));
     Ok(())
 }
 
-fn check_job(sent: SentJob, runs_programs: bool) -> Result<Value, CommandError> {
+/// Reads the object that a command prints with `--json` into the answer that extends it.
+fn answer_from<Answer: DeserializeOwned>(printed: Value) -> Answer {
+    serde_json::from_value(printed).expect("the answer has the fields of the command's JSON")
+}
+
+fn check_job(sent: SentJob, runs_programs: bool) -> Result<JobCheckAnswer, CommandError> {
     let Some(constant) = sent.digits_of() else { return check_as_sent(sent, runs_programs) };
     eprintln!("warning: {}", digit_list::advice(constant));
     // Many layouts of digits are no valid list, and their sender needs the constant all the more.
-    let mut answer = check_as_sent(sent, runs_programs).unwrap_or_else(|error| {
-        json!({
-            "job": "",
-            "tasks": 0,
-            "first_task": "",
-            "memory_bytes": 0,
-            "estimated_s": null,
-            "sound": false,
-            "text": error.to_string(),
-        })
-    });
-    answer["digits_of"] = constant.to_string().into();
+    let mut answer =
+        check_as_sent(sent, runs_programs).unwrap_or_else(|error| JobCheckAnswer::unsound(error.to_string()));
+    answer.digits_of = Some(constant.to_string());
     Ok(answer)
 }
 
-fn check_as_sent(sent: SentJob, runs_programs: bool) -> Result<Value, CommandError> {
+fn check_as_sent(sent: SentJob, runs_programs: bool) -> Result<JobCheckAnswer, CommandError> {
     let job = Arc::new(sent.plan()?);
     let check = if job.plan.runs_programs() && !runs_programs {
         JobCheck::untimed(&job, "this gateway runs no programs")
@@ -172,14 +189,14 @@ fn check_as_sent(sent: SentJob, runs_programs: bool) -> Result<Value, CommandErr
         let too_slow = format!("measuring it takes more than {} s", TIMING_MAX.as_secs());
         checked.recv_timeout(TIMING_MAX).unwrap_or_else(|_| Ok(JobCheck::untimed(&job, &too_slow)))?
     };
-    let mut answer = check.to_json();
-    answer["sound"] = check.is_sound().into();
-    answer["text"] = check.to_text().into();
+    let mut answer: JobCheckAnswer = answer_from(check.to_json());
+    answer.sound = check.is_sound();
+    answer.text = check.to_text();
     Ok(answer)
 }
 
-fn check_certificate(files: &UploadedFiles) -> Result<Value, CommandError> {
-    let single = |field| files.single(field).map_err(CommandError::Input);
+fn check_certificate(files: &UploadedFiles) -> Result<CertificateAnswer, CommandError> {
+    let single = |field| files.single(field).map_err(|error| CommandError::Input(error.to_string()));
     let no_certificate = || CommandError::Input("the form has no `certificate`".to_owned());
     let options = VerifyOptions {
         file: single("certificate")?.ok_or_else(no_certificate)?,
@@ -190,12 +207,13 @@ fn check_certificate(files: &UploadedFiles) -> Result<Value, CommandError> {
     };
     match CertificateCheck::of(&options) {
         Ok(check) => {
-            let mut answer = check.to_json();
-            answer["headline"] = check.headline().into();
-            answer["sections"] = json!(check.sections());
+            let section = |ExplanationSection { title, sentences }| SectionAnswer { title, sentences };
+            let mut answer: CertificateAnswer = answer_from(check.to_json());
+            answer.headline = Some(check.headline());
+            answer.sections = check.sections().into_iter().map(section).collect();
             Ok(answer)
         }
-        Err(CommandError::Unproven(reason)) => Ok(verification::unproven_to_json(&reason)),
+        Err(CommandError::Unproven(reason)) => Ok(answer_from(verification::unproven_to_json(&reason))),
         Err(error) => Err(error),
     }
 }

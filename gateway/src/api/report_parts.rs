@@ -9,10 +9,13 @@ use axum::{
     http::StatusCode,
 };
 use record::report::TaskReport;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use transport::task;
+use wire::conclusion::Conclusion;
 
+use super::AnyObject;
 use crate::{
     cluster::ClusterHandle,
     http::error::ApiError,
@@ -30,19 +33,83 @@ const ROW_BALLOTS_MAX: usize = 12;
 const TASKS_NAMED_MAX: usize = 4;
 
 /// The query parameters of a page of tasks or ballots.
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PageQuery {
+    /// The rows to skip.
     #[serde(default)]
     offset: usize,
+    /// The rows to send: 25 by default, at most 200.
     limit: Option<usize>,
-    /// A column, with `-` before it for descending order.
+    /// A column, with `-` before it for descending order. Tasks have task, computes, verdict, votes and took. Ballots
+    /// have worker, operator, engine, formula, task and says.
     #[serde(default)]
     sort: String,
+    /// Only for tasks: `disputed` or `not accepted`.
     #[serde(default)]
     show: String,
+    /// Only for tasks: text in a task's summary, verdict, reason or voters.
     #[serde(default)]
     search: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "{Row}Page")]
+pub(crate) struct RowPage<Row> {
+    total: usize,
+    /// The rows that `show` and `search` leave.
+    matching: usize,
+    rows: Vec<Row>,
+}
+
+/// A task with a few of its ballots.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TaskRow {
+    index: u64,
+    /// The task's id.
+    task: String,
+    /// What it computes.
+    summary: String,
+    /// `accepted`, `undecided` or `failed`.
+    verdict: String,
+    /// The accepted digest.
+    digest: Option<String>,
+    disputed: bool,
+    /// Why it has no value.
+    reason: Option<String>,
+    elapsed_s: f64,
+    /// At most 12. Where some are left out, the dissenting ones come first.
+    ballots: Vec<BallotKind>,
+    ballot_count: usize,
+}
+
+/// A ballot on one task.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct BallotRow {
+    task: u64,
+    #[serde(flatten)]
+    kind: BallotKind,
+}
+
+/// The fields of report.json without `verdicts`, and some more. Of each dissenter it has at most two dissents.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct JobSummary {
+    conclusion: Conclusion,
+    /// Which workers could be wrong together.
+    worth: String,
+    tasks: u64,
+    /// The result files that the job has.
+    files: Vec<&'static str>,
+    /// False above 10,000 tasks. The lists are then empty, and tasks and ballots are refused.
+    lists_tasks: bool,
+    /// A ballot of each worker that voted on an accepted task: a dissent, if it has one.
+    voters: Vec<BallotKind>,
+    /// The first four tasks without a value.
+    first_with_reason: Vec<TaskRow>,
+    /// The first four tasks whose ballots accepted nothing.
+    first_unaccepted: Vec<TaskRow>,
+    #[serde(flatten)]
+    other_report_fields: AnyObject,
 }
 
 impl PageQuery {
@@ -60,7 +127,12 @@ impl PageQuery {
     }
 
     /// Returns the requested page of the `matching` rows, which were chosen from `total`.
-    fn page<T>(&self, total: usize, matching: &[T], row: impl Fn(&T) -> Value) -> Result<Value, ApiError> {
+    fn page<T, Row>(
+        &self,
+        total: usize,
+        matching: &[T],
+        row: impl Fn(&T) -> Row,
+    ) -> Result<RowPage<Row>, ApiError> {
         let limit = self.limit.unwrap_or(PAGE_ROWS_DEFAULT);
         if limit > PAGE_ROWS_MAX {
             let error = format!(
@@ -68,8 +140,8 @@ impl PageQuery {
             );
             return Err(ApiError::new(StatusCode::BAD_REQUEST, error));
         }
-        let rows: Vec<Value> = matching.iter().skip(self.offset).take(limit).map(row).collect();
-        Ok(json!({ "total": total, "matching": matching.len(), "rows": rows }))
+        let rows = matching.iter().skip(self.offset).take(limit).map(row).collect();
+        Ok(RowPage { total, matching: matching.len(), rows })
     }
 }
 
@@ -113,12 +185,12 @@ fn dissents(kind: &BallotKind) -> bool {
 }
 
 /// Runs `read` on the index of a job's report, on a thread that may block.
-async fn with_index(
+async fn with_index<T: Send + 'static>(
     cluster: &Arc<ClusterHandle>,
     results: &ResultCache,
     job: &str,
-    read: impl FnOnce(&ReportIndex) -> Result<Value, ApiError> + Send + 'static,
-) -> Result<Json<Value>, ApiError> {
+    read: impl FnOnce(&ReportIndex) -> Result<T, ApiError> + Send + 'static,
+) -> Result<Json<T>, ApiError> {
     let index =
         results.of_finished(cluster, job).await?.report_index().await.map_err(|error| unreadable(&error))?;
     if index.head.tasks > TASKS_INDEXED_MAX {
@@ -136,7 +208,7 @@ pub(crate) async fn summary(
     State(cluster): State<Arc<ClusterHandle>>,
     State(results): State<Arc<ResultCache>>,
     Path(job): Path<String>,
-) -> Result<Json<Value>, ApiError> {
+) -> Result<Json<JobSummary>, ApiError> {
     let result = results.of_finished(&cluster, &job).await?;
     let index = result.report_index().await.map_err(|error| unreadable(&error))?;
     let mut head = index.head.clone();
@@ -152,35 +224,38 @@ pub(crate) async fn summary(
             *shown = kind;
         }
     }
-    let first_tasks = |is_wanted: fn(&IndexedTask) -> bool| -> Vec<Value> {
+    let first_tasks = |is_wanted: fn(&IndexedTask) -> bool| -> Vec<TaskRow> {
         let wanted = index.tasks.iter().filter(|task| is_wanted(task));
         wanted.take(TASKS_NAMED_MAX).map(|task| task_row(&index, task)).collect()
     };
-    let mut summary = json!(head);
-    if let Some(fields) = summary.as_object_mut() {
-        fields.remove("verdicts");
-    }
-    summary["conclusion"] = json!(result.conclusion);
-    summary["files"] = FILES.into_iter().filter(|file| result.folder.join(file).exists()).collect();
-    summary["lists_tasks"] = (head.tasks <= TASKS_INDEXED_MAX).into();
-    summary["voters"] = json!(voters.into_values().collect::<Vec<_>>());
-    summary["first_with_reason"] = first_tasks(|task| task.report.reason.is_some()).into();
-    summary["first_unaccepted"] =
-        first_tasks(|task| task.report.digest.is_none() && !task.ballots.is_empty()).into();
-    Ok(Json(summary))
+    let Ok(Value::Object(mut other_report_fields)) = serde_json::to_value(&head) else {
+        return Err(unreadable(&io::ErrorKind::InvalidData.into()));
+    };
+    other_report_fields.retain(|name, _| !matches!(&**name, "verdicts" | "worth" | "tasks"));
+    Ok(Json(JobSummary {
+        conclusion: result.conclusion,
+        worth: head.worth,
+        tasks: head.tasks,
+        files: FILES.into_iter().filter(|file| result.folder.join(file).exists()).collect(),
+        lists_tasks: head.tasks <= TASKS_INDEXED_MAX,
+        voters: voters.into_values().cloned().collect(),
+        first_with_reason: first_tasks(|task| task.report.reason.is_some()),
+        first_unaccepted: first_tasks(|task| task.report.digest.is_none() && !task.ballots.is_empty()),
+        other_report_fields,
+    }))
 }
 
-/// Returns a task with a few of its ballots. Where some are left out, the dissenting ones come first.
-fn task_row(index: &ReportIndex, task: &IndexedTask) -> Value {
+fn task_row(index: &ReportIndex, task: &IndexedTask) -> TaskRow {
     let mut ballots: Vec<&BallotKind> = index.ballots_of(task).collect();
     if ballots.len() > ROW_BALLOTS_MAX {
         ballots.sort_by_key(|kind| !dissents(kind));
         ballots.truncate(ROW_BALLOTS_MAX);
     }
-    let mut row = json!(task.report);
-    row["ballots"] = json!(ballots);
-    row["ballot_count"] = task.ballots.len().into();
-    row
+    let ballot_count = task.ballots.len();
+    let TaskReport { index, task, summary, verdict, digest, disputed, reason, elapsed_s, ballots: _ } =
+        task.report.clone();
+    let ballots = ballots.into_iter().cloned().collect();
+    TaskRow { index, task, summary, verdict, digest, disputed, reason, elapsed_s, ballots, ballot_count }
 }
 
 pub(crate) async fn tasks(
@@ -188,11 +263,11 @@ pub(crate) async fn tasks(
     State(results): State<Arc<ResultCache>>,
     Path(job): Path<String>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<Value>, ApiError> {
+) -> Result<Json<RowPage<TaskRow>>, ApiError> {
     with_index(&cluster, &results, &job, move |index| page_of_tasks(index, &query)).await
 }
 
-fn page_of_tasks(index: &ReportIndex, query: &PageQuery) -> Result<Value, ApiError> {
+fn page_of_tasks(index: &ReportIndex, query: &PageQuery) -> Result<RowPage<TaskRow>, ApiError> {
     let mut tasks: Vec<&IndexedTask> = index.tasks.iter().collect();
     match &*query.show {
         "" => {}
@@ -233,12 +308,12 @@ pub(crate) async fn one_task(
     State(cluster): State<Arc<ClusterHandle>>,
     State(results): State<Arc<ResultCache>>,
     Path((job, number)): Path<(String, u64)>,
-) -> Result<Json<Value>, ApiError> {
+) -> Result<Json<TaskReport>, ApiError> {
     let read = move |index: &ReportIndex| {
         let task = index.tasks.iter().find(|task| task.report.index == number);
         let task = task
             .ok_or_else(|| ApiError::new(StatusCode::NOT_FOUND, format!("task {number} has no verdict")))?;
-        Ok(json!(index.whole_task(task).map_err(|error| unreadable(&error))?))
+        index.whole_task(task).map_err(|error| unreadable(&error))
     };
     with_index(&cluster, &results, &job, read).await
 }
@@ -248,11 +323,11 @@ pub(crate) async fn ballots(
     State(results): State<Arc<ResultCache>>,
     Path(job): Path<String>,
     Query(query): Query<PageQuery>,
-) -> Result<Json<Value>, ApiError> {
+) -> Result<Json<RowPage<BallotRow>>, ApiError> {
     with_index(&cluster, &results, &job, move |index| page_of_ballots(index, &query)).await
 }
 
-fn page_of_ballots(index: &ReportIndex, query: &PageQuery) -> Result<Value, ApiError> {
+fn page_of_ballots(index: &ReportIndex, query: &PageQuery) -> Result<RowPage<BallotRow>, ApiError> {
     if !query.show.is_empty() || !query.search.is_empty() {
         return Err(ApiError::new(
             StatusCode::BAD_REQUEST,
@@ -277,9 +352,5 @@ fn page_of_ballots(index: &ReportIndex, query: &PageQuery) -> Result<Value, ApiE
         "task" => query.sort_rows(&mut ballots, |(task, _)| *task),
         other => return Err(unknown("sort", other, "worker, operator, engine, formula, task or says")),
     }
-    query.page(ballots.len(), &ballots, |(task, kind)| {
-        let mut row = json!(index.kind(*kind));
-        row["task"] = (*task).into();
-        row
-    })
+    query.page(ballots.len(), &ballots, |&(task, kind)| BallotRow { task, kind: index.kind(kind).clone() })
 }

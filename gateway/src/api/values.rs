@@ -7,22 +7,25 @@ use axum::{
     body::Body,
     extract::{Path, Query, State},
     http::{HeaderMap, HeaderName, StatusCode, header},
-    response::{IntoResponse, Response, sse::Event},
+    response::{IntoResponse, sse::Event},
 };
 use client::{
     Client,
-    agreed::{change_json, lacks_value, proven_json},
+    agreed::{lacks_value, proven_json},
     exit::CommandError,
 };
 use futures_util::stream;
 use record::agreed::{Proposal, ProposalError, SETTINGS_PREFIX};
-use serde::Deserialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use tokio::sync::Semaphore;
 use wire::{
-    agreed::{AgreedChange, AgreedValue, ChangeScope},
+    agreed::{AgreedChange, AgreedValue, ChangeScope, Deletion},
     limits::AGREED_VALUE_BYTES_MAX,
 };
 
+use super::{AnyObject, openapi::JsonOrOther};
 use crate::{
     cluster::ClusterHandle,
     http::{error::ApiError, events::event_stream},
@@ -38,7 +41,42 @@ const WATCHERS_MAX: usize = 44;
 const WRITE_ATTEMPTS_MAX: u32 = 16;
 static WATCHERS: Semaphore = Semaphore::const_new(WATCHERS_MAX);
 
-fn entity_tag(value: &AgreedValue) -> [(HeaderName, String); 1] {
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "AgreedValue")]
+pub(crate) struct ServedValue {
+    #[serde(flatten)]
+    value: AgreedValue,
+    /// Only in the answer of `getValue`: the signed head, the siblings on the way to its root, and the entry in
+    /// hexadecimal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<AnyObject>")]
+    proof: Option<Value>,
+}
+
+impl From<AgreedValue> for ServedValue {
+    fn from(value: AgreedValue) -> Self {
+        Self { value, proof: None }
+    }
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Deletion")]
+pub(crate) struct ServedDeletion {
+    #[serde(flatten)]
+    deletion: Deletion,
+    /// Always true.
+    deleted: bool,
+}
+
+impl From<Deletion> for ServedDeletion {
+    fn from(deletion: Deletion) -> Self {
+        Self { deletion, deleted: true }
+    }
+}
+
+type EntityTag = [(HeaderName, String); 1];
+
+fn entity_tag(value: &AgreedValue) -> EntityTag {
     [(header::ETAG, format!("\"{}\"", value.version))]
 }
 
@@ -50,12 +88,15 @@ pub(crate) async fn get(
     State(cluster): State<Arc<ClusterHandle>>,
     Path(key): Path<String>,
     headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> Result<JsonOrOther<(EntityTag, Json<ServedValue>)>, ApiError> {
     match cluster.client().await?.agreed(key.clone()).await {
         Ok((value, _)) if conditions::is_unmodified(&headers, value.version) => {
-            Ok((StatusCode::NOT_MODIFIED, entity_tag(&value)).into_response())
+            Ok(JsonOrOther::Other((StatusCode::NOT_MODIFIED, entity_tag(&value)).into_response()))
         }
-        Ok((value, proof)) => Ok((entity_tag(&value), Json(proven_json(&value, &proof))).into_response()),
+        Ok((value, proof)) => {
+            let proof = Some(proven_json(&value, &proof)["proof"].take());
+            Ok(JsonOrOther::Json((entity_tag(&value), Json(ServedValue { value, proof }))))
+        }
         Err(error) if lacks_value(&error, &key) => Err(no_value(&key)),
         // The key has a value, but the coordinator cannot prove it now.
         Err(CommandError::Refused(reason)) => Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, reason)),
@@ -117,17 +158,30 @@ pub(crate) async fn put(
     Path(key): Path<String>,
     headers: HeaderMap,
     body: Body,
-) -> Result<Response, ApiError> {
+) -> Result<(EntityTag, Json<ServedValue>), ApiError> {
     let value = body::text(body, "the value", AGREED_VALUE_BYTES_MAX).await?;
-    change(&cluster, key, Some(value), &headers).await
+    match change(&cluster, key, Some(value), &headers).await? {
+        AgreedChange::Value(value) => Ok((entity_tag(&value), Json(value.into()))),
+        AgreedChange::Deletion(_) => Err(other_change()),
+    }
 }
 
 pub(crate) async fn delete(
     State(cluster): State<Arc<ClusterHandle>>,
     Path(key): Path<String>,
     headers: HeaderMap,
-) -> Result<Response, ApiError> {
-    change(&cluster, key, None, &headers).await
+) -> Result<Json<ServedDeletion>, ApiError> {
+    match change(&cluster, key, None, &headers).await? {
+        AgreedChange::Deletion(deletion) => Ok(Json(deletion.into())),
+        AgreedChange::Value(_) => Err(other_change()),
+    }
+}
+
+fn other_change() -> ApiError {
+    ApiError::new(
+        StatusCode::INTERNAL_SERVER_ERROR,
+        "the coordinator reports another change than the one asked for",
+    )
 }
 
 /// Sets a key's value, or deletes the key, on the condition in `headers`.
@@ -136,7 +190,7 @@ async fn change(
     key: String,
     value: Option<String>,
     headers: &HeaderMap,
-) -> Result<Response, ApiError> {
+) -> Result<AgreedChange, ApiError> {
     let condition = WriteCondition::of(headers)?;
     // A gateway beside the coordinator connects with the operator's key, but its users are clients.
     if key.starts_with(SETTINGS_PREFIX) {
@@ -146,31 +200,28 @@ async fn change(
     }
     let client = cluster.client().await?;
     let proposal = Proposal { key: key.clone(), value, if_version: None };
-    let change = match condition {
-        Some(condition) => propose_if(&client, proposal, &condition).await?,
+    match condition {
+        Some(condition) => propose_if(&client, proposal, &condition).await,
         None => match client.propose(proposal).await {
-            Err(error) if lacks_value(&error, &key) => return Err(no_value(&key)),
-            change => change?,
+            Err(error) if lacks_value(&error, &key) => Err(no_value(&key)),
+            change => Ok(change?),
         },
-    };
-    Ok(match change {
-        AgreedChange::Value(agreed) => (entity_tag(&agreed), Json(agreed)).into_response(),
-        AgreedChange::Deletion(_) => Json(change_json(&change)).into_response(),
-    })
-}
-
-/// A deletion has its own type of event, so that a browser's handler for values does not get it.
-fn event_of(change: &AgreedChange) -> Result<Event, axum::Error> {
-    let event = Event::default().id(change.position().to_string());
-    match change {
-        AgreedChange::Value(value) => event.json_data(value),
-        AgreedChange::Deletion(_) => event.event("deleted").json_data(change_json(change)),
     }
 }
 
-#[derive(Deserialize)]
+/// A deletion has its own type of event, so that a browser's handler for values does not get it.
+fn event_of(change: AgreedChange) -> Result<Event, axum::Error> {
+    let event = Event::default().id(change.position().to_string());
+    match change {
+        AgreedChange::Value(value) => event.json_data(value),
+        AgreedChange::Deletion(deletion) => event.event("deleted").json_data(ServedDeletion::from(deletion)),
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ValueFilter {
+    /// Only keys that begin with this.
     #[serde(default)]
     prefix: String,
     /// If set, the events are all changes from this position of the ledger on.
@@ -182,10 +233,11 @@ pub(crate) async fn list(
     State(cluster): State<Arc<ClusterHandle>>,
     Query(ValueFilter { prefix, from }): Query<ValueFilter>,
     headers: HeaderMap,
-) -> Result<Response, ApiError> {
+) -> Result<JsonOrOther<Json<Vec<ServedValue>>>, ApiError> {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
     if from.is_none() && !text("accept").contains("text/event-stream") {
-        return Ok(Json(cluster.client().await?.list_agreed(&prefix).await?).into_response());
+        let values = cluster.client().await?.list_agreed(&prefix).await?;
+        return Ok(JsonOrOther::Json(Json(values.into_iter().map(ServedValue::from).collect())));
     }
     let permit = WATCHERS.try_acquire().map_err(|_| {
         let error = format!("{WATCHERS_MAX} streams of changes are open already; start another gateway");
@@ -202,11 +254,11 @@ pub(crate) async fn list(
     let events = stream::unfold(Some((changes, permit)), async |open| {
         let (mut changes, permit) = open?;
         match changes.next().await {
-            Ok(change) => Some((event_of(&change), Some((changes, permit)))),
+            Ok(change) => Some((event_of(change), Some((changes, permit)))),
             // The reader connects again, and reaches the new leader.
             Err(error) if error.is_broken() => None,
             Err(error) => Some((Event::default().event("refused").json_data(ApiError::from(error)), None)),
         }
     });
-    Ok(event_stream(events))
+    Ok(JsonOrOther::Other(event_stream(events)))
 }

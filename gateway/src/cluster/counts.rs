@@ -6,6 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use wire::status::Liveness;
 
@@ -16,7 +17,8 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 const SAMPLES_MAX: usize = 361;
 
 /// The totals at one moment. They decrease when the coordinator drops a job or a worker.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "Counts")]
 pub(crate) struct ActivitySample {
     age_ms: u64,
     /// The number of unfinished jobs.

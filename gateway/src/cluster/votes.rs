@@ -11,6 +11,7 @@ use record::{
     ledger::{Decided, Record},
     verdict::Verdict,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::Mutex;
 use wire::{ballot::CountedBallot, digest::Digest, ids::JobId};
@@ -29,8 +30,10 @@ const DISSENTS_RETAINED: usize = 20;
 const FRESH_FOR: Duration = Duration::from_millis(900);
 
 /// One worker's ballot on a task.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[schemars(rename = "Vote")]
 pub(crate) struct RecentVote {
+    #[schemars(with = "String")]
     job: JobId,
     /// The task's index in the job, from 0.
     task: u64,
@@ -38,7 +41,7 @@ pub(crate) struct RecentVote {
     operator: String,
     engine: String,
     formula: String,
-    /// Whether the ballot is for the accepted outcome, or is an audit against another one. `None` if no outcome was accepted.
+    /// Whether the ballot is for the accepted outcome, or is an audit against another one. Null if no outcome was accepted.
     agrees: Option<bool>,
     /// When the ballot was recorded, in milliseconds since the Unix epoch.
     at_ms: u64,

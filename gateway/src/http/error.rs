@@ -10,16 +10,19 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use client::exit::CommandError;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The longest message of a library that is passed on.
 const MESSAGE_BYTES_MAX: usize = 4096;
 
-#[derive(Debug, Clone, Serialize, thiserror::Error)]
+#[derive(Debug, Clone, Serialize, JsonSchema, thiserror::Error)]
+#[schemars(rename = "Refusal")]
 #[error("{error}")]
 pub(crate) struct ApiError {
     #[serde(skip)]
     status: StatusCode,
+    /// A sentence.
     error: String,
 }
 
@@ -61,11 +64,11 @@ impl IntoResponse for ApiError {
 pub(crate) async fn as_objects(request: Request, next: Next) -> Response {
     let method = request.method().clone();
     let response = next.run(request).await;
+    let is_error = response.status().is_client_error() || response.status().is_server_error();
     let is_object =
         response.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
     // A range of report.json is refused with the type of that file.
-    if response.status().as_u16() < 400 || is_object && response.status() != StatusCode::RANGE_NOT_SATISFIABLE
-    {
+    if !is_error || is_object && response.status() != StatusCode::RANGE_NOT_SATISFIABLE {
         return response;
     }
     let (mut parts, body) = response.into_parts();

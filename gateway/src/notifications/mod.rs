@@ -1,11 +1,17 @@
-//! Reports job events to the operator's notification program and to a trace collector.
+//! Reports job events to the operator's notification command and to a trace collector.
 //!
-//! The program runs when a job ends or is first disputed. It receives the details in environment variables,
-//! so none of them is interpreted as a command.
+//! The command runs when a job ends or is first disputed. It receives the details in environment variables,
+//! so none of them is interpreted by a shell.
 
 pub(crate) mod traces;
 
-use std::{collections::BTreeMap, path::PathBuf, process::Stdio, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    process::Stdio,
+    sync::Arc,
+    time::Duration,
+};
 
 use tokio::{
     process::Command,
@@ -18,8 +24,8 @@ use self::traces::Traces;
 use crate::cluster::{ClusterHandle, ClusterView};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The program is killed after this long, and the next notification is delivered.
-const PROGRAM_TIMEOUT: Duration = Duration::from_mins(1);
+/// The command is killed after this long, and the next notification is delivered.
+const COMMAND_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The maximum number of queued notifications.
 const QUEUE_MAX: usize = 1024;
@@ -39,19 +45,19 @@ enum NoticeKind {
 
 /// The recipients of job events.
 pub(crate) struct EventSinks {
-    pub(crate) program: Option<PathBuf>,
+    pub(crate) command: Option<PathBuf>,
     pub(crate) traces: Option<Arc<Traces>>,
 }
 
 /// Polls the cluster forever and reports new events.
-pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, EventSinks { program, traces }: EventSinks) {
+pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, EventSinks { command, traces }: EventSinks) {
     let began = Instant::now();
     let mut reported = None;
     let (queue, mut notices) = mpsc::channel::<(NoticeKind, JobStatus)>(QUEUE_MAX);
-    if let Some(program) = program {
+    if let Some(command) = command {
         tokio::spawn(async move {
             while let Some((event, job)) = notices.recv().await {
-                run(&program, event, &job).await;
+                run(&command, event, &job).await;
             }
         });
     }
@@ -61,7 +67,7 @@ pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, EventSinks { pro
                 if let Some(traces) = traces.as_ref().filter(|_| event == NoticeKind::Ended) {
                     traces.export(job);
                 }
-                // If the program cannot keep up, further notifications are dropped.
+                // If the command cannot keep up, further notifications are dropped.
                 let _ = queue.try_send((event, job.clone()));
             }
         }
@@ -98,13 +104,13 @@ fn new_events<'s>(
     events
 }
 
-async fn run(program: &PathBuf, event: NoticeKind, job: &JobStatus) {
+async fn run(path: &Path, event: NoticeKind, job: &JobStatus) {
     let event = match event {
         NoticeKind::Disputed => "disputed",
         NoticeKind::Ended => "ended",
     };
     let state = serde_json::to_value(job.progress.state).unwrap_or_default();
-    let mut command = Command::new(program);
+    let mut command = Command::new(path);
     command.env("QUORATE_EVENT", event).env("QUORATE_JOB", job.job.to_string());
     command.env("QUORATE_JOB_NAME", &job.name).env("QUORATE_JOB_STATE", state.as_str().unwrap_or_default());
     command.env("QUORATE_JOB_DISPUTES", job.progress.disputes.to_string());
@@ -114,11 +120,11 @@ async fn run(program: &PathBuf, event: NoticeKind, job: &JobStatus) {
         command.env("QUORATE_JOB_SENTENCE", &conclusion.sentence);
     }
     command.stdin(Stdio::null()).kill_on_drop(true);
-    let failed = match tokio::time::timeout(PROGRAM_TIMEOUT, command.status()).await {
+    let failed = match tokio::time::timeout(COMMAND_TIMEOUT, command.status()).await {
         Ok(Ok(status)) if status.success() => return,
         Ok(Ok(status)) => status.to_string(),
         Ok(Err(error)) => error.to_string(),
-        Err(_) => format!("it took longer than {} s", PROGRAM_TIMEOUT.as_secs()),
+        Err(_) => format!("it took longer than {} s", COMMAND_TIMEOUT.as_secs()),
     };
-    eprintln!("{} failed on the notification that job {} {event}: {failed}", program.display(), job.job);
+    eprintln!("{} failed on the notification that job {} {event}: {failed}", path.display(), job.job);
 }

@@ -2,6 +2,7 @@
 
 use std::{
     cell::Cell,
+    fmt::Display,
     io::{self, BufReader, Read},
     time::Duration,
 };
@@ -45,10 +46,10 @@ impl Read for BodyReader {
     }
 }
 
-/// Calls `parse` with the body, on a thread that may block. Its error is a sentence.
-pub(crate) async fn parse<T: Send + 'static>(
+/// Calls `parse` with the body, on a thread that may block. Its error refuses the request.
+pub(crate) async fn parse<T: Send + 'static, E: Display>(
     body: Body,
-    parse: impl FnOnce(&mut dyn Read) -> Result<T, String> + Send + 'static,
+    parse: impl FnOnce(&mut dyn Read) -> Result<T, E> + Send + 'static,
 ) -> Result<T, ApiError> {
     let parsed = tokio::task::spawn_blocking(|| {
         let mut reader =
@@ -59,9 +60,19 @@ pub(crate) async fn parse<T: Send + 'static>(
         if reader.received_bytes > BODY_BYTES_MAX {
             return Err(ApiError::too_long(BODY_BYTES_MAX));
         }
-        parsed.map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error))
+        parsed.map_err(|error| ApiError::new(StatusCode::BAD_REQUEST, error.to_string()))
     });
     parsed.await.map_err(|error| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?
+}
+
+#[derive(Debug, thiserror::Error)]
+enum BodyTextError {
+    #[error("{name} did not arrive: {error}")]
+    Broken { name: &'static str, error: io::Error },
+    #[error("{name} has more than {bytes_max} bytes, which is the limit")]
+    TooLong { name: &'static str, bytes_max: usize },
+    #[error("{name} is not valid UTF-8")]
+    NotUtf8 { name: &'static str },
 }
 
 /// Returns a body of at most `bytes_max` bytes of UTF-8. Messages call it `name`.
@@ -69,10 +80,10 @@ pub(crate) async fn text(body: Body, name: &'static str, bytes_max: usize) -> Re
     let read = move |reader: &mut dyn Read| {
         let mut bytes = Vec::new();
         let read = reader.take(bytes_max as u64 + 1).read_to_end(&mut bytes);
-        if read.map_err(|error| format!("{name} did not arrive: {error}"))? > bytes_max {
-            return Err(format!("{name} has more than {bytes_max} bytes, which is the limit"));
+        if read.map_err(|error| BodyTextError::Broken { name, error })? > bytes_max {
+            return Err(BodyTextError::TooLong { name, bytes_max });
         }
-        String::from_utf8(bytes).map_err(|_| format!("{name} is not valid UTF-8"))
+        String::from_utf8(bytes).map_err(|_| BodyTextError::NotUtf8 { name })
     };
     parse(body, read).await
 }

@@ -105,7 +105,7 @@ impl SentJob {
 }
 
 fn plan_form(files: &UploadedFiles) -> Result<CheckedJob, UnusableJob> {
-    let job = files.single(JOB).map_err(UnusableJob::Invalid)?;
+    let job = files.single(JOB).map_err(|error| UnusableJob::Invalid(error.to_string()))?;
     let job = job.ok_or_else(|| UnusableJob::Invalid(format!("the form has no `{JOB}`")))?;
     let mut taken: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
     CheckedJob::read_with(&job, cli::output::tell, |attachment, pieces| {

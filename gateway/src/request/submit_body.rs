@@ -28,18 +28,19 @@ pub(crate) enum SubmitBody {
     },
 }
 
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the body is neither {{\"name\": \"pi-digits\"}} nor {{\"job\": \"the text of a job file\", \
+     \"expressions\": \"that of its expression file\"}}: {0}"
+)]
+pub(crate) struct InvalidSubmitBody(serde_json::Error);
+
 impl SubmitBody {
-    /// The error is a sentence.
-    pub(crate) fn parse(reader: &mut dyn Read) -> Result<Self, String> {
+    pub(crate) fn parse(reader: &mut dyn Read) -> Result<Self, InvalidSubmitBody> {
         let left = Cell::new(SHORT_FIELD_BYTES_MAX);
         let mut parser = json_parser(reader, &left);
         let parsed = parser.deserialize_map(SubmitFields { left: &left });
-        parsed.and_then(|body| parser.end().map(|()| body)).map_err(|error| {
-            format!(
-                "the body is neither {{\"name\": \"pi-digits\"}} nor {{\"job\": \"the text of a job file\", \
-                 \"expressions\": \"that of its expression file\"}}: {error}"
-            )
-        })
+        parsed.and_then(|body| parser.end().map(|()| body)).map_err(InvalidSubmitBody)
     }
 }
 

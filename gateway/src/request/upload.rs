@@ -37,6 +37,10 @@ pub(crate) struct UploadedFiles {
     names: Vec<(String, PathBuf)>,
 }
 
+#[derive(Debug, thiserror::Error)]
+#[error("the form has more than one `{0}`")]
+pub(crate) struct RepeatedField(String);
+
 impl UploadedFiles {
     /// The relative paths of a field's files.
     pub(crate) fn names<'f>(&'f self, field: &'f str) -> impl Iterator<Item = &'f Path> {
@@ -47,11 +51,11 @@ impl UploadedFiles {
         self.folder.join(field).join(name)
     }
 
-    /// Returns the path of a field's only file, or `None` if it has none. The error is a sentence.
-    pub(crate) fn single(&self, field: &str) -> Result<Option<PathBuf>, String> {
+    /// Returns the path of a field's only file, or `None` if it has none.
+    pub(crate) fn single(&self, field: &str) -> Result<Option<PathBuf>, RepeatedField> {
         let mut names = self.names(field);
         match (names.next(), names.next()) {
-            (_, Some(_)) => Err(format!("the form has more than one `{field}`")),
+            (_, Some(_)) => Err(RepeatedField(field.to_owned())),
             (name, None) => Ok(name.map(|name| self.path(field, name))),
         }
     }

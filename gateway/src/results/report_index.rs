@@ -9,6 +9,7 @@ use std::{
 };
 
 use record::report::{BallotReport, JobReport, TaskReport};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::domain::FailureDomain;
 
@@ -18,13 +19,16 @@ pub(crate) const TASKS_INDEXED_MAX: u64 = 10_000;
 const VERDICTS_FIELD: &[u8] = b"\"verdicts\":";
 
 /// What ballots on different tasks have in common: who cast them, and how they stand.
-#[derive(Debug, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub(crate) struct BallotKind {
+    /// The worker's name.
     pub(crate) name: String,
+    /// The worker's key.
     pub(crate) worker: String,
     pub(crate) domain: FailureDomain,
+    /// `agrees`, `dissents`, `open` or `equivocates`. For an audit, `passes` or `rejects`.
     pub(crate) standing: String,
-    /// See [`is_right`].
+    /// Whether it is for the accepted answer, or an audit against another one. Null if nothing was accepted.
     pub(crate) right: Option<bool>,
 }
 

@@ -1,0 +1,90 @@
+//! Puts a question to the cluster, and waits for the verdict.
+
+use std::time::Instant;
+
+use axum::{Extension, Json, body::Body, extract::State, http::StatusCode};
+use client::question;
+use record::report::BallotReport;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use wire::{conclusion::Conclusion, limits::JOB_FILE_BYTES_MAX, status::JobState};
+
+use super::state::{ApiResult, ApiState};
+use crate::{
+    http::{auth::User, error::ApiError},
+    request::body,
+    results::report_index::is_right,
+};
+
+/// The body of a request to `/api/v1/ask`.
+#[derive(Deserialize, JsonSchema)]
+#[schemars(rename = "Question")]
+#[serde(deny_unknown_fields)]
+pub(super) struct AskBody {
+    expression: String,
+}
+
+/// What `coordinator ask --json` prints, with notes.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Answer")]
+pub(super) struct AskAnswer {
+    expression: String,
+    answer: String,
+    conclusion: Conclusion,
+    status: JobState,
+    ballots: Vec<JudgedBallot>,
+    /// Which workers could be wrong together.
+    worth: String,
+    elapsed_ms: f64,
+    /// How the expression was read.
+    notes: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JudgedBallot {
+    #[serde(flatten)]
+    ballot: BallotReport,
+    /// Whether it is for the accepted answer, or an audit against another one. Null if nothing was accepted.
+    right: Option<bool>,
+}
+
+pub(super) async fn ask(
+    State(shared): State<ApiState>,
+    Extension(user): Extension<User>,
+    body: Body,
+) -> ApiResult<Json<AskAnswer>> {
+    let invalid = |error| {
+        ApiError::new(
+            StatusCode::BAD_REQUEST,
+            format!("the body is not {{\"expression\": \"2 + 2 == 4\"}}: {error}"),
+        )
+    };
+    let body = body::text(body, "the body", JOB_FILE_BYTES_MAX).await?;
+    let AskBody { expression } = serde_json::from_str(&body).map_err(invalid)?;
+    let (expression, notes) = question::read(&expression)?;
+    let _permit = shared.questions.admit(user)?;
+    let client = shared.cluster.client_for_questions().await?;
+    let began = Instant::now();
+    let answered = match question::ask(&client, user.0, &expression, |_| {}).await {
+        // The connection may predate a restart of the coordinator, so retry once.
+        Err(_) if client.has_broken() => {
+            question::ask(&*shared.cluster.client_for_questions().await?, user.0, &expression, |_| {}).await?
+        }
+        answered => answered?,
+    };
+    shared.cluster.forget_waiting_question(began);
+    let accepted = answered.report.verdicts.first().and_then(|verdict| verdict.digest.as_deref());
+    let judged =
+        |ballot: &BallotReport| JudgedBallot { ballot: ballot.clone(), right: is_right(ballot, accepted) };
+    let ballots = answered.ballots().map(judged).collect();
+    Ok(Json(AskAnswer {
+        expression,
+        answer: answered.answer,
+        conclusion: answered.conclusion,
+        status: answered.report.status,
+        ballots,
+        worth: answered.report.worth,
+        elapsed_ms: began.elapsed().as_secs_f64() * 1e3,
+        notes,
+    }))
+}

@@ -1,0 +1,200 @@
+//! Lists, submits, follows and stops jobs, and serves their files.
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{
+    Extension, Json,
+    body::Body,
+    extract::{Path, Query, Request, State},
+    http::{HeaderMap, StatusCode, header},
+    response::{IntoResponse, Response, sse::Event},
+};
+use client::{digit_list, exit::CommandError, nonce::nonce, ready_made};
+use futures_util::stream;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use tower::ServiceExt;
+use tower_http::services::ServeFile;
+use wire::{
+    ids::JobId,
+    message::Request as Asked,
+    open_vote::OpenVote,
+    status::{JobState, JobStatus},
+};
+
+use super::state::{ApiResult, ApiState};
+use crate::{
+    cluster::ClusterHandle,
+    http::{auth::User, error::ApiError, events::event_stream},
+    request::{conditions, sent_job::SentJob},
+    results::FILES,
+};
+
+/// How often a followed job is polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
+/// The gateway fetches the results of a job up to this size if it needs them for the conclusion.
+const CONCLUDED_TASKS_MAX: u64 = 10_000;
+/// How long a request for one job waits for those results.
+const CONCLUSION_TIMEOUT: Duration = Duration::from_secs(5);
+/// The name under which the text of a job's file is served.
+pub(super) const JOB_FILE: &str = "job.toml";
+
+/// The query parameters of the job list.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Filter {
+    /// Only jobs of this name.
+    name: Option<String>,
+    /// Only jobs in this state.
+    state: Option<JobState>,
+    /// The maximum number of jobs to list, newest first.
+    limit: Option<usize>,
+}
+
+pub(super) async fn list(
+    State(shared): State<ApiState>,
+    Query(filter): Query<Filter>,
+) -> ApiResult<Json<Vec<JobStatus>>> {
+    let view = shared.cluster.view().await?;
+    let matches_filter = |job: &&JobStatus| {
+        filter.name.as_ref().is_none_or(|name| *name == job.name)
+            && filter.state.is_none_or(|state| state == job.progress.state)
+    };
+    let mut jobs: Vec<&JobStatus> = view.jobs.iter().filter(matches_filter).collect();
+    if let Some(limit) = filter.limit {
+        jobs.sort_by_key(|job| job.age_ms);
+        jobs.truncate(limit);
+    }
+    Ok(Json(jobs.into_iter().cloned().collect()))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct SubmittedJob {
+    #[schemars(with = "String")]
+    job: JobId,
+    /// Present if the list begins with 20 digits of this constant. A list does not verify them; a job with `claim` does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    digits_of: Option<String>,
+    /// With `digits_of`, how to verify the digits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    notes: Option<String>,
+}
+
+pub(super) async fn submit(
+    State(shared): State<ApiState>,
+    Extension(user): Extension<User>,
+    headers: HeaderMap,
+    body: Body,
+) -> ApiResult<(StatusCode, Json<SubmittedJob>)> {
+    let (sent, _upload) = SentJob::receive(&headers, body).await?;
+    let digits_of = tokio::task::block_in_place(|| sent.digits_of());
+    let checked = match (tokio::task::block_in_place(|| sent.plan()), digits_of) {
+        (Err(error), Some(constant)) => {
+            Err(CommandError::Input(format!("{}\n{error}", digit_list::advice(constant))))
+        }
+        (planned, _) => planned,
+    }?;
+    let nonce = nonce().map_err(CommandError::Runtime)?;
+    let id = shared.cluster.client().await?.submit_job(user.0, &checked, nonce).await?;
+    shared.cluster.invalidate();
+    let answer = SubmittedJob {
+        job: id,
+        digits_of: digits_of.map(|constant| constant.to_string()),
+        notes: digits_of.map(digit_list::advice),
+    };
+    Ok((StatusCode::CREATED, Json(answer)))
+}
+
+pub(super) async fn one(
+    State(shared): State<ApiState>,
+    Path(job): Path<String>,
+) -> ApiResult<Json<JobStatus>> {
+    let mut status = shared.cluster.job(&job).await?;
+    let progress = &status.progress;
+    // A coordinator may list a finished job without its conclusion.
+    if status.conclusion.is_none() && progress.state.is_over() && progress.tasks <= CONCLUDED_TASKS_MAX {
+        let client = shared.cluster.client().await?;
+        let fetched = tokio::time::timeout(CONCLUSION_TIMEOUT, shared.results.of(&client, status.job)).await;
+        status.conclusion = fetched.ok().and_then(Result::ok).map(|result| result.conclusion);
+    }
+    Ok(Json(status))
+}
+
+/// Streams a job's progress until the job is finished. All subscribers share the same cached status requests.
+pub(super) async fn events(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<Response> {
+    let status = shared.cluster.job(&job).await?;
+    let followed = JobEventStream { cluster: shared.cluster, status, is_sent: false };
+    Ok(event_stream(stream::unfold(followed, next_event)))
+}
+
+/// The state of one progress stream.
+struct JobEventStream {
+    cluster: Arc<ClusterHandle>,
+    status: JobStatus,
+    /// Whether `status` has been sent.
+    is_sent: bool,
+}
+
+async fn next_event(mut followed: JobEventStream) -> Option<(Result<Event, axum::Error>, JobEventStream)> {
+    while followed.is_sent {
+        if followed.status.progress.state.is_over() {
+            return None;
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+        // Send nothing while no coordinator responds.
+        let Ok(view) = followed.cluster.view().await else { continue };
+        let now = view.jobs.iter().find(|status| status.job == followed.status.job);
+        if let Some(now) = now.filter(|now| now.progress != followed.status.progress) {
+            followed.status = now.clone();
+            followed.is_sent = false;
+        }
+    }
+    followed.is_sent = true;
+    Some((Event::default().json_data(&followed.status.progress), followed))
+}
+
+pub(super) async fn open_votes(
+    State(shared): State<ApiState>,
+    Path(job): Path<String>,
+) -> ApiResult<Json<Vec<OpenVote>>> {
+    let job = shared.cluster.job_id(&job).await?;
+    Ok(Json(shared.cluster.client().await?.open_votes(job).await?))
+}
+
+pub(super) async fn stop(State(shared): State<ApiState>, Path(job): Path<String>) -> ApiResult<StatusCode> {
+    let JobStatus { job, .. } = shared.cluster.job_to_stop(&job).await?;
+    shared.cluster.client().await?.request(Asked::Abandon(job)).await?;
+    shared.cluster.invalidate();
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Serves a job's file, or a result file of a finished job or a byte range of it.
+pub(super) async fn file(
+    State(shared): State<ApiState>,
+    Path((job, file)): Path<(String, String)>,
+    mut request: Request,
+) -> ApiResult<Response> {
+    if file == JOB_FILE {
+        let job = shared.cluster.job_id(&job).await?;
+        return Ok(shared.cluster.client().await?.job_text(job).await?.into_response());
+    }
+    if !FILES.contains(&&*file) {
+        let error = format!("there is no file `{file}`; there are {}, {JOB_FILE}", FILES.join(", "));
+        return Err(ApiError::new(StatusCode::NOT_FOUND, error));
+    }
+    let path = shared.results.of_finished(&shared.cluster, &job).await?.folder.join(&file);
+    if !path.exists() {
+        return Err(ApiError::new(StatusCode::NOT_FOUND, format!("the job `{job}` has no {file}")));
+    }
+    if request.headers().contains_key(header::RANGE) {
+        // The library ignores `If-Range`. Its answer to a plain request has the date to compare with.
+        let Ok(whole) = ServeFile::new(&path).oneshot(Request::new(Body::empty())).await;
+        conditions::drop_unusable_range(request.headers_mut(), whole.headers().get(header::LAST_MODIFIED));
+    }
+    let Ok(served) = ServeFile::new(path).oneshot(request).await;
+    Ok(served.into_response())
+}
+
+pub(super) async fn ready_made_names(_: State<ApiState>) -> ApiResult<Json<Vec<&'static str>>> {
+    Ok(Json(ready_made::names().collect()))
+}

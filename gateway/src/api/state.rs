@@ -1,0 +1,44 @@
+//! Defines what handlers are given, and what they return.
+
+use std::sync::Arc;
+
+use axum::extract::FromRef;
+
+use super::{inspection::Inspector, questions::QuestionLimiter};
+use crate::{
+    cluster::{ClusterHandle, counts::ActivityHistory, votes::RecentVotes},
+    http::{auth::GatewayAuth, error::ApiError},
+    results::ResultCache,
+};
+
+/// The state that all handlers share.
+#[derive(Clone)]
+pub(crate) struct ApiState {
+    pub(crate) cluster: Arc<ClusterHandle>,
+    pub(crate) results: Arc<ResultCache>,
+    pub(crate) counts: Arc<ActivityHistory>,
+    pub(crate) votes: Arc<RecentVotes>,
+    pub(crate) questions: Arc<QuestionLimiter>,
+    pub(crate) inspector: Arc<Inspector>,
+    pub(crate) auth: GatewayAuth,
+}
+
+impl FromRef<ApiState> for Arc<ClusterHandle> {
+    fn from_ref(shared: &ApiState) -> Self {
+        Arc::clone(&shared.cluster)
+    }
+}
+
+impl FromRef<ApiState> for Arc<Inspector> {
+    fn from_ref(shared: &ApiState) -> Self {
+        Arc::clone(&shared.inspector)
+    }
+}
+
+impl FromRef<ApiState> for Arc<ResultCache> {
+    fn from_ref(shared: &ApiState) -> Self {
+        Arc::clone(&shared.results)
+    }
+}
+
+pub(super) type ApiResult<T> = Result<T, ApiError>;

@@ -1,0 +1,151 @@
+//! Serves the cluster's status: its readiness, metrics, nodes, warnings, recent activity and ledger.
+
+use std::{
+    pin::pin,
+    time::{Duration, Instant},
+};
+
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+    http::{StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use data_encoding::HEXLOWER;
+use futures_util::future::{Either, select};
+use record::ledger::Entry;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use wire::{
+    digest::Digest,
+    head::{ProvenEntry, SignedHead},
+    status::{MemberStatus, WorkerStatus},
+};
+
+use super::{
+    AnyObject,
+    metrics::{self, ExtraMetrics},
+    state::{ApiResult, ApiState},
+};
+use crate::{
+    cluster::{counts::ActivitySample, votes::RecentVote},
+    http::error::ApiError,
+};
+
+/// The maximum time that the coordinator may take to respond to a readiness check.
+const READY_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) async fn ready(State(shared): State<ApiState>) -> ApiResult<&'static str> {
+    let view = tokio::time::timeout(READY_TIMEOUT, shared.cluster.view()).await;
+    let timed_out = |_| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the coordinator does not answer");
+    view.map_err(timed_out)??;
+    Ok("ready\n")
+}
+
+pub(super) async fn metrics(State(shared): State<ApiState>) -> ApiResult<Response> {
+    let mut all = pin!(all_metrics(&shared));
+    let mut minority_health = pin!(shared.cluster.health_without_majority());
+    let text = match select(&mut all, &mut minority_health).await {
+        Either::Left((Ok(text), _)) => text,
+        Either::Left((Err(fault), _)) => metrics::health_text(&minority_health.await.ok_or(fault)?),
+        Either::Right((Some(health), _)) => metrics::health_text(&health),
+        Either::Right((None, _)) => all.await?,
+    };
+    Ok(([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text).into_response())
+}
+
+async fn all_metrics(shared: &ApiState) -> ApiResult<String> {
+    let view = shared.cluster.view().await?;
+    let client = shared.cluster.client().await?;
+    let began = Instant::now();
+    let entries = client.ledger_entry(None).await.ok().map(|(_, proven)| proven.path.position + 1);
+    let rest = ExtraMetrics {
+        entries,
+        response_time: began.elapsed(),
+        results_usage: client.disk_usage().await.ok(),
+    };
+    let health = client.health().await.map(|health| metrics::health_text(&health));
+    Ok(metrics::text(&view, &rest) + &health.unwrap_or_default())
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "LedgerEntry")]
+pub(super) struct EntryAnswer {
+    position: u64,
+    #[schemars(with = "AnyObject")]
+    entry: Entry,
+    /// The entry's canonical bytes, in hexadecimal.
+    bytes: String,
+    /// The siblings on the way from the entry to the root.
+    #[schemars(with = "Vec<String>")]
+    siblings: Vec<Digest>,
+    /// The head that the coordinator signed.
+    #[schemars(with = "AnyObject")]
+    head: SignedHead,
+}
+
+/// Returns the ledger entry at a position, or the `last` one, with its inclusion proof.
+pub(super) async fn ledger_entry(
+    State(shared): State<ApiState>,
+    Path(position): Path<String>,
+) -> ApiResult<Json<EntryAnswer>> {
+    let position = match &*position {
+        "last" => None,
+        number => {
+            let unknown = |_| {
+                let error = format!("`{number}` is not a position; give a number from 0, or `last`");
+                ApiError::new(StatusCode::BAD_REQUEST, error)
+            };
+            Some(number.parse().map_err(unknown)?)
+        }
+    };
+    let (entry, proven) = shared.cluster.client().await?.ledger_entry(position).await?;
+    let ProvenEntry { head, path, entry: bytes } = proven;
+    Ok(Json(EntryAnswer {
+        position: path.position,
+        entry,
+        bytes: HEXLOWER.encode(&bytes),
+        siblings: path.siblings,
+        head,
+    }))
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct CountsQuery {
+    /// The maximum number of samples. The newest are sent.
+    limit: Option<usize>,
+}
+
+pub(super) async fn counts(
+    State(shared): State<ApiState>,
+    Query(CountsQuery { limit }): Query<CountsQuery>,
+) -> ApiResult<Json<Vec<ActivitySample>>> {
+    let mut samples = shared.counts.samples(&*shared.cluster.view().await?);
+    Ok(Json(samples.split_off(limit.map_or(0, |limit| samples.len().saturating_sub(limit)))))
+}
+
+pub(super) async fn votes(State(shared): State<ApiState>) -> ApiResult<Json<Vec<RecentVote>>> {
+    let client = shared.cluster.client().await?;
+    let view = shared.cluster.view().await?;
+    Ok(Json(shared.votes.latest(&client, &view).await?))
+}
+
+pub(super) async fn workers(State(shared): State<ApiState>) -> ApiResult<Json<Vec<WorkerStatus>>> {
+    Ok(Json(shared.cluster.view().await?.workers.clone()))
+}
+
+pub(super) async fn members(State(shared): State<ApiState>) -> ApiResult<Json<Vec<MemberStatus>>> {
+    Ok(Json(shared.cluster.view().await?.members.clone()))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct HealthWarning {
+    /// Stays the same while the condition lasts.
+    title: String,
+    details: String,
+}
+
+pub(super) async fn warnings(State(shared): State<ApiState>) -> ApiResult<Json<Vec<HealthWarning>>> {
+    let warnings = shared.cluster.view().await?.health.warnings().into_iter();
+    Ok(Json(warnings.map(|(title, details)| HealthWarning { title, details }).collect()))
+}
