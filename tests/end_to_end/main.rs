@@ -44,6 +44,7 @@ mod scheduling;
 mod settings;
 mod terminal;
 mod tokens;
+mod top;
 mod undecided;
 mod values;
 mod votes;
