@@ -40,11 +40,6 @@ pub(crate) struct Exception {
 /// The granted exceptions. Keep this list short: most violations should be fixed instead.
 pub(crate) const EXCEPTIONS: &[Exception] = &[
     Exception {
-        rule: "circles",
-        location: "worker/src/config.rs",
-        reason: "machine/ uses its count of threads",
-    },
-    Exception {
         rule: "kinds",
         location: "coordinator/src/arguments.rs",
         reason: "the flags of `coordinator verify FILE` are the keys of a claim",

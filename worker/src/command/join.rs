@@ -245,7 +245,7 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     }
     let sandboxes = arguments.programs.then(Sandboxes::next_to_current_exe).transpose()?.map(Arc::new);
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
-    memory::check_address_space(threads)?;
+    memory::check_address_space(threads, config::threads_available())?;
     // An embedded worker presents no certificates, regardless of the environment.
     let certificates = if arguments.embedded.is_some() { None } else { arguments.certificates.files()? };
     let config = WorkerConfig {

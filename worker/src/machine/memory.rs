@@ -187,9 +187,9 @@ pub struct AddressSpaceTooSmall {
 ///
 /// # Errors
 /// Returns [`AddressSpaceTooSmall`] if the address space limit is too low.
-pub fn check_address_space(threads: NonZeroUsize) -> Result<(), AddressSpaceTooSmall> {
+pub fn check_address_space(threads: NonZeroUsize, cores: NonZeroUsize) -> Result<(), AddressSpaceTooSmall> {
     // There are three compute pools. The remaining threads do network and file I/O.
-    let thread_count = 3 * threads.get() as u64 + crate::config::threads_available().get() as u64 + 8;
+    let thread_count = 3 * threads.get() as u64 + cores.get() as u64 + 8;
     let needed_bytes = START_BYTES + thread_count * THREAD_BYTES;
     match *ADDRESS_SPACE {
         Some(free_bytes) if free_bytes < needed_bytes => {
