@@ -120,6 +120,8 @@ fn write_if_changed(path: &Path, bytes: &[u8]) {
 fn copy_with_toy_kind(copy: &Path) {
     for file in repository::files() {
         let bytes = match file.as_str() {
+            // Cargo also reads the settings of every directory above, and would pass their flags twice.
+            ".cargo/config.toml" if copy.starts_with(repository::root()) => continue,
             JOB_REGISTRY | COMPUTE_REGISTRY => registered(file).into_bytes(),
             "Cargo.toml" => {
                 let version = concat!("\nversion = \"", env!("CARGO_PKG_VERSION"), "\"");
@@ -150,7 +152,7 @@ fn build_with_toy_kind(folder: &Path) -> PathBuf {
     let copy = target.join("toy-kind");
     copy_with_toy_kind(&copy);
     // With `--workspace` and `--examples`, the dependencies have the features that they have in the tests.
-    let built = Command::new(env!("CARGO"))
+    let built = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
         .args(["build", "--offline", "--workspace", "--examples", "--bin", EXECUTABLE, "--target-dir"])
         .arg(target)
         .current_dir(&copy)
