@@ -22,10 +22,13 @@ use crate::{
         display::Display,
         headline::in_colour,
         question::{self, Answered},
+        summary::DIGEST_SHOWN_CHARS,
     },
     embedded::{EmbeddedCluster, EmbeddedConfig},
     exit::{CommandError, DONE, FALSE, NEITHER},
 };
+
+const BALLOTS_SHOWN_MAX: usize = 12;
 
 /// Progress is shown only after a question has run this long.
 const PROGRESS_DELAY: Duration = Duration::from_secs(1);
@@ -182,8 +185,8 @@ fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {
         Some(line) => eprintln!("note: {line}"),
         None => {}
     }
-    for ballot in answered.ballots().take(12) {
-        let digest = &ballot.digest[..ballot.digest.len().min(16)];
+    for ballot in answered.ballots().take(BALLOTS_SHOWN_MAX) {
+        let digest = &ballot.digest[..ballot.digest.len().min(DIGEST_SHOWN_CHARS)];
         println!(
             "  {:<16} {digest}…  {} ({}), operator {}  {}",
             ballot.name, ballot.domain.engine, ballot.domain.device, ballot.domain.operator, ballot.standing

@@ -18,7 +18,7 @@ use crate::{
     arguments::{RunArgs, Submit},
     client::{
         Client, Target,
-        follow::{Follower, default_dir},
+        follow::{Follower, OwnJob, default_dir},
         job_file::{self, CheckedJob},
         job_name::short,
         report::BallotFiles,
@@ -27,6 +27,9 @@ use crate::{
     embedded::{EmbeddedCluster, EmbeddedConfig, GpuUse},
     exit::{CommandError, DONE, INTERRUPTED},
 };
+
+/// The embedded cluster has at least this many workers, unless `--workers` says otherwise.
+const EMBEDDED_WORKERS_MIN: u32 = 3;
 
 /// How long the command waits after Ctrl-C for a second Ctrl-C, which abandons the job.
 const SECOND_INTERRUPT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -73,24 +76,25 @@ pub(super) async fn run_job(
                 Some(client) => client,
                 None => Client::connect(&target).await?,
             };
-            run_on((&target, client), job, (arguments, awaiting), OnInterrupt::Detach).await
+            run_on(&target, client, job, arguments, awaiting, OnInterrupt::Detach).await
         }
         Destination::Embedded(_) if awaiting.is_detached => {
             let reason = "--detach needs a coordinator that keeps running; name one with --coordinator, or leave \
                           out --detach";
             Err(CommandError::Input(reason.to_owned()))
         }
-        Destination::Embedded(reason) => run_embedded(job, (arguments, awaiting), reason.as_deref()).await,
+        Destination::Embedded(reason) => run_embedded(job, arguments, awaiting, reason.as_deref()).await,
     }
 }
 
 async fn run_embedded(
     job: CheckedJob,
-    (arguments, awaiting): (&RunArgs, Awaiting),
+    arguments: &RunArgs,
+    awaiting: Awaiting,
     reason: Option<&str>,
 ) -> Result<ExitCode, CommandError> {
     let needed = job.spec.policy.replicas;
-    let workers = arguments.workers.map_or(needed.max(3), Into::into);
+    let workers = arguments.workers.map_or(needed.max(EMBEDDED_WORKERS_MIN), Into::into);
     let policy_needs_gpu =
         job.spec.policy.distinct.iter().any(|axis| matches!(axis, Axis::Engine | Axis::Device));
     let gpus = match () {
@@ -116,7 +120,7 @@ async fn run_embedded(
     }
     let target = cluster.target();
     let result = match Client::connect(&target).await {
-        Ok(client) => run_on((&target, client), job, (arguments, awaiting), OnInterrupt::Abandon).await,
+        Ok(client) => run_on(&target, client, job, arguments, awaiting, OnInterrupt::Abandon).await,
         Err(error) => Err(error),
     };
     cluster.stop().await;
@@ -133,9 +137,11 @@ enum OnInterrupt {
 }
 
 async fn run_on(
-    (target, client): (&Target, Client),
+    target: &Target,
+    client: Client,
     job: CheckedJob,
-    (arguments, awaiting): (&RunArgs, Awaiting),
+    arguments: &RunArgs,
+    awaiting: Awaiting,
     on_interrupt: OnInterrupt,
 ) -> Result<ExitCode, CommandError> {
     // Catch Ctrl-C from here on, because there may be a job to detach from or to abandon.
@@ -156,8 +162,9 @@ async fn run_on(
     }
     let described = format!("job {name} ({id}): {}", job.plan.description());
     let ballot_files = if arguments.brief { BallotFiles::CertificateOnly } else { BallotFiles::All };
-    let mut follower = Follower::new(id, Some((job, started)), arguments.out.clone(), awaiting.json)
-        .with_ballots_in(ballot_files);
+    let mut follower =
+        Follower::new(id, Some(OwnJob { job, submitted_at: started }), arguments.out.clone(), awaiting.json)
+            .with_ballots_in(ballot_files);
     follower.print_note(&described);
     tokio::select! {
         ended = Box::pin(follower.follow(client)) => return ended,

@@ -1,7 +1,7 @@
 //! Adds the conclusions of finished jobs to the job list.
 //!
-//! A conclusion follows from a job's entries and outcomes, so nothing more is stored, and the jobs of earlier
-//! versions have one too. Reading a long job takes seconds. Conclusions are therefore made in the background,
+//! A conclusion follows from a job's entries and outcomes, so nothing more is stored.
+//! Reading a long job takes seconds. Conclusions are therefore made in the background,
 //! the newest first, and kept in memory. A list waits for them only briefly.
 
 use std::{
@@ -66,6 +66,10 @@ struct CachedConclusion {
     /// Set if something could not be read.
     retry_at: Option<Instant>,
 }
+
+#[derive(Debug, thiserror::Error)]
+#[error("the coordinator is stopping")]
+struct CoordinatorStopping;
 
 impl Conclusions {
     pub(super) fn new(
@@ -208,8 +212,8 @@ impl Conclusions {
     }
 
     /// A reader keeps the ledger open, so it must end soon after the coordinator stops.
-    fn check_running(&self) -> Result<(), &'static str> {
-        if self.stop.is_cancelled() { Err("the coordinator is stopping") } else { Ok(()) }
+    fn check_running(&self) -> Result<(), CoordinatorStopping> {
+        if self.stop.is_cancelled() { Err(CoordinatorStopping) } else { Ok(()) }
     }
 }
 

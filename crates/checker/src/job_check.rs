@@ -19,9 +19,14 @@ pub struct JobCheck {
     tasks: u64,
     first_task: String,
     memory_bytes: u64,
-    /// The time of one replica of every task, or the reason why it is unknown.
-    time: Result<Duration, String>,
+    time: ReplicaTime,
     trial: Option<Box<dyn Trial>>,
+}
+
+/// The time of one replica of every task.
+enum ReplicaTime {
+    Estimated(Duration),
+    Unknown { reason: String },
 }
 
 impl JobCheck {
@@ -41,10 +46,12 @@ impl JobCheck {
         }
         let mut check = Self::untimed(job, "a short measurement showed no progress");
         if let Some(trial) = kinds::of(&job.spec.work).trial(job)? {
-            check.time = Ok(trial.elapsed().saturating_mul(u32::try_from(check.tasks).unwrap_or(u32::MAX)));
+            check.time = ReplicaTime::Estimated(
+                trial.elapsed().saturating_mul(u32::try_from(check.tasks).unwrap_or(u32::MAX)),
+            );
             check.trial = Some(trial);
         } else if let Some(seconds) = estimate::seconds(&job.plan, &job.spec.policy) {
-            check.time = Duration::try_from_secs_f64(seconds).or(check.time);
+            check.time = Duration::try_from_secs_f64(seconds).map_or(check.time, ReplicaTime::Estimated);
         }
         Ok(check)
     }
@@ -56,7 +63,7 @@ impl JobCheck {
             tasks: job.plan.tasks(),
             first_task: job.plan.summary(0),
             memory_bytes: estimate::memory_bytes(&job.plan, &job.spec.policy),
-            time: Err(reason.to_owned()),
+            time: ReplicaTime::Unknown { reason: reason.to_owned() },
             trial: None,
         }
     }
@@ -68,12 +75,16 @@ impl JobCheck {
 
     /// Returns the object that `coordinator check --json` prints.
     pub fn to_json(&self) -> Value {
+        let estimated_s = match &self.time {
+            ReplicaTime::Estimated(time) => Some(time.as_secs_f64()),
+            ReplicaTime::Unknown { .. } => None,
+        };
         let mut object = json!({
             "job": self.name,
             "tasks": self.tasks,
             "first_task": self.first_task,
             "memory_bytes": self.memory_bytes,
-            "estimated_s": self.time.as_ref().ok().map(Duration::as_secs_f64),
+            "estimated_s": estimated_s,
             "runs": null,
             "proposed": null,
             "same_twice": null,
@@ -90,10 +101,15 @@ impl JobCheck {
         let plural = if self.tasks == 1 { "" } else { "s" };
         let trial = self.trial.as_deref().map(Trial::to_text).unwrap_or_default();
         let on = if self.trial.is_some() { "one thread" } else { "the CPU" };
-        let time = match self.time.as_ref().map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)) {
-            Err(reason) => format!("unknown, as {reason}"),
-            Ok(..1000) => format!("under a second for each replica, on {on} of this machine"),
-            Ok(ms) => format!("{} for each replica, on {on} of this machine", format_estimate(ms)),
+        let time = match &self.time {
+            ReplicaTime::Unknown { reason } => format!("unknown, as {reason}"),
+            ReplicaTime::Estimated(time) if time.as_secs() == 0 => {
+                format!("under a second for each replica, on {on} of this machine")
+            }
+            ReplicaTime::Estimated(time) => {
+                let estimate = format_estimate(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
+                format!("{estimate} for each replica, on {on} of this machine")
+            }
         };
         let memory = ByteSize(self.memory_bytes);
         format!(

@@ -38,12 +38,18 @@ pub(super) async fn value<T: DeserializeOwned>(
     Ok(codec::decode("part of a result", &bytes, bytes.len())?)
 }
 
-/// Reads the part of a result that follows the [`Response::Job`] header and precedes the outcomes. The two
-/// lengths come from that header. `plan` is the job's plan, if the caller has it.
+/// What a [`Response::Job`] header announces.
+pub(super) struct JobLengths {
+    pub(super) submitted_bytes: u64,
+    pub(super) file_bytes: Option<u64>,
+}
+
+/// Reads the part of a result that follows the [`Response::Job`] header and precedes the outcomes.  `plan`
+/// is the job's plan, if the caller has it.
 pub(super) async fn receive(
     connection: Connection,
     mut stream: Stream,
-    (submitted_bytes, file_bytes): (u64, Option<u64>),
+    JobLengths { submitted_bytes, file_bytes }: JobLengths,
     plan: Option<Plan>,
     ballot_files: BallotFiles,
     timeout: Duration,
@@ -108,7 +114,7 @@ pub(super) async fn receive(
     let (written, of_stages, entries) =
         finished.await.map_err(io::Error::other).flatten().map_err(temp_file_error)?;
     Ok((
-        ResultStream::with_report((connection, stream), (submitted.text, file, plan), written, of_stages),
+        ResultStream::with_report(connection, stream, submitted.text, file, plan, written, of_stages),
         CertificateStream::arrived(entries, rest),
     ))
 }

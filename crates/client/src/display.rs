@@ -21,9 +21,15 @@ enum DisplayMode {
     Bar(Option<ProgressBar>),
     Lines {
         last: Option<(Instant, JobProgress)>,
-        /// The time at which the job last stopped waiting, and its progress in permille at that time.
-        running: Option<(Instant, u16)>,
+        running: Option<RunningSince>,
     },
+}
+
+/// The time at which a job last stopped waiting, and its progress at that time.
+#[derive(Clone, Copy)]
+struct RunningSince {
+    at: Instant,
+    permille: u16,
 }
 
 impl Display {
@@ -47,7 +53,9 @@ impl Display {
             }
             DisplayMode::Lines { last, running } => {
                 let now = Instant::now();
-                *running = running.or(Some((now, progress.permille))).filter(|_| progress.waiting.is_none());
+                *running = running
+                    .or(Some(RunningSince { at: now, permille: progress.permille }))
+                    .filter(|_| progress.waiting.is_none());
                 let due = match last {
                     None => true,
                     Some((at, before)) => {
@@ -97,10 +105,10 @@ impl Drop for Display {
 }
 
 /// Formats the progress and the time left, extrapolated from the rate since `since`.
-fn time_left((since, start_permille): (Instant, u16), permille: u16) -> Option<String> {
-    let done = permille.checked_sub(start_permille)?;
+fn time_left(since: RunningSince, permille: u16) -> Option<String> {
+    let done = permille.checked_sub(since.permille)?;
     let remaining = 1000_u16.checked_sub(permille).filter(|remaining| *remaining > 0)?;
-    let left = (since.elapsed() * remaining.into()).checked_div(done.into())?;
+    let left = (since.at.elapsed() * remaining.into()).checked_div(done.into())?;
     Some(format!("; {} %, {} left", permille / 10, format_estimate(left.as_millis().try_into().ok()?)))
 }
 

@@ -22,7 +22,7 @@ use super::{
     display::Display,
     job_file::{self, CheckedJob},
     report::BallotFiles,
-    results_folder::{self, JobPhase, PendingCertificate, ValueSummary, WrittenResults},
+    results_folder::{self, JobPhase, PendingCertificate, ResultSource, ValueSummary, WrittenResults},
     summary,
 };
 use crate::exit::{CommandError, DONE, FALSE, INCOMPLETE};
@@ -35,6 +35,18 @@ const RESULT_RETRY_DELAY: Duration = Duration::from_millis(250);
 /// written by its end.
 const FEW_TASKS_MAX: u64 = 10_000;
 
+/// A job that this command has submitted.
+pub struct OwnJob {
+    pub job: CheckedJob,
+    pub submitted_at: Instant,
+}
+
+struct TimedResults {
+    written: WrittenResults,
+    /// The job's elapsed time when they were first written.
+    after: Duration,
+}
+
 /// Follows one job and writes its results.
 pub struct Follower {
     id: JobId,
@@ -46,8 +58,8 @@ pub struct Follower {
     display: Display,
     /// The time at which this command submitted the job, or `None` if it did not.
     started: Option<Instant>,
-    /// The results that were written once every task was decided, and the job's elapsed time at that point.
-    written: Option<(WrittenResults, Duration)>,
+    /// The results that were written once every task was decided.
+    written: Option<TimedResults>,
     /// The results directory, once it has been written.
     folder: Option<PathBuf>,
     /// The conclusion, once it has been printed.
@@ -59,15 +71,11 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// `submitted` holds the job and its submission time, if this command submitted it. Results go to `out`
+    /// `own` is `None` unless this command submitted the job. Results go to `out`
     /// or to the default directory. With `quiet`, only the final JSON object is printed.
-    pub fn new(
-        id: JobId,
-        submitted: Option<(CheckedJob, Instant)>,
-        out: Option<PathBuf>,
-        quiet: bool,
-    ) -> Self {
-        let (job, started) = submitted.unzip();
+    pub fn new(id: JobId, own: Option<OwnJob>, out: Option<PathBuf>, quiet: bool) -> Self {
+        let started = own.as_ref().map(|own| own.submitted_at);
+        let job = own.map(|own| own.job);
         let display = Display::new(quiet);
         let written = None;
         let folder = None;
@@ -125,7 +133,7 @@ impl Follower {
     /// # Errors
     /// If no coordinator answers, or the results cannot be written.
     pub async fn finish(&mut self, client: Client) -> Result<ExitCode, CommandError> {
-        let (client, (written, after)) =
+        let (client, TimedResults { written, after }) =
             Box::pin(client.with_retry(async |client| Box::pin(self.write(client)).await, || {})).await?;
         if !self.quiet {
             print!("{}", summary::to_text(&written, self.told.as_ref(), after));
@@ -167,7 +175,7 @@ impl Follower {
         self.job.as_ref().map(|job| job.plan.clone())
     }
 
-    async fn write(&mut self, client: &Client) -> Result<(WrittenResults, Duration), CommandError> {
+    async fn write(&mut self, client: &Client) -> Result<TimedResults, CommandError> {
         match self.finalise(client).await? {
             Some(finalised) => Ok(finalised),
             None => self.collect(client, JobPhase::Over).await,
@@ -197,7 +205,7 @@ impl Follower {
             progress = updates.next().await?;
         }
         if progress.state == JobState::Running {
-            progress = Box::pin(self.await_results(client, (&mut updates, progress))).await?;
+            progress = Box::pin(self.await_results(client, &mut updates, progress)).await?;
         }
         loop {
             self.show(&progress);
@@ -218,7 +226,8 @@ impl Follower {
     async fn await_results(
         &mut self,
         client: &Client,
-        (updates, mut progress): (&mut ProgressStream, JobProgress),
+        updates: &mut ProgressStream,
+        mut progress: JobProgress,
     ) -> Result<JobProgress, CommandError> {
         let mut arriving = pin!(client.result_and_certificate(
             self.id,
@@ -233,9 +242,9 @@ impl Follower {
                 next = updates.next(), if !progress.state.is_over() => progress = next?,
             }
         };
-        if let Ok(arrived) = arrived {
+        if let Ok((stream, certificate)) = arrived {
             let phase = if progress.state.is_over() { JobPhase::Over } else { JobPhase::Decided };
-            self.written = self.collect_arrived(client, arrived, phase).await.ok();
+            self.written = self.collect_arrived(client, stream, certificate, phase).await.ok();
         }
         Ok(progress)
     }
@@ -259,54 +268,48 @@ impl Follower {
     }
 
     /// Writes the results and prints the answer.
-    async fn collect(
-        &mut self,
-        client: &Client,
-        phase: JobPhase,
-    ) -> Result<(WrittenResults, Duration), CommandError> {
-        let arriving =
+    async fn collect(&mut self, client: &Client, phase: JobPhase) -> Result<TimedResults, CommandError> {
+        let (stream, certificate) =
             client.result_and_certificate(self.id, self.plan(), ResultTiming::Now, self.ballot_files).await?;
-        self.collect_arrived(client, arriving, phase).await
+        self.collect_arrived(client, stream, certificate, phase).await
     }
 
     async fn collect_arrived(
         &mut self,
         client: &Client,
-        (mut stream, certificate): (ResultStream, PendingCertificate),
+        mut stream: ResultStream,
+        certificate: PendingCertificate,
         phase: JobPhase,
-    ) -> Result<(WrittenResults, Duration), CommandError> {
+    ) -> Result<TimedResults, CommandError> {
         let job = match self.job.take() {
             Some(job) => job,
             None => job_file::of_result(&mut stream)?,
         };
         let job = self.job.insert(job);
         let folder = self.out.clone().unwrap_or_else(|| default_dir(&job.spec.name));
-        let planned = (&job.plan, job.file.as_deref());
-        let written =
-            results_folder::collect((client, self.id), (stream, certificate), planned, (&folder, phase))
-                .await?;
+        let source = ResultSource { client, job: self.id, plan: &job.plan, file: job.file.as_deref() };
+        let written = results_folder::collect(source, stream, certificate, &folder, phase).await?;
         self.display.print_result(&summary::answer_text(&written));
         self.told = Some(written.conclusion.clone());
         self.folder = Some(written.folder.clone());
         // If this command did not submit the job, use the duration from the report.
         let took = Duration::try_from_secs_f64(written.report.elapsed_s).unwrap_or_default();
-        Ok((written, self.started.map_or(took, |started| started.elapsed())))
+        Ok(TimedResults { written, after: self.started.map_or(took, |started| started.elapsed()) })
     }
 
     /// Finalises the results that were written early. Returns `None` if they must be written from scratch.
-    async fn finalise(
-        &mut self,
-        client: &Client,
-    ) -> Result<Option<(WrittenResults, Duration)>, CommandError> {
-        let (Some((written, after)), Some(job)) = (self.written.take(), &self.job) else { return Ok(None) };
+    async fn finalise(&mut self, client: &Client) -> Result<Option<TimedResults>, CommandError> {
+        let (Some(TimedResults { written, after }), Some(job)) = (self.written.take(), &self.job) else {
+            return Ok(None);
+        };
         if written.report.status.is_over() {
-            return Ok(Some((written, after)));
+            return Ok(Some(TimedResults { written, after }));
         }
-        let arriving =
+        let (stream, certificate) =
             client.result_and_certificate(self.id, self.plan(), ResultTiming::Now, self.ballot_files).await?;
-        let planned = (&job.plan, job.file.as_deref());
-        match results_folder::finalise(written, (client, self.id), arriving, planned).await {
-            Ok(finalised) => Ok(finalised.map(|written| (written, after))),
+        let source = ResultSource { client, job: self.id, plan: &job.plan, file: job.file.as_deref() };
+        match results_folder::finalise(written, source, stream, certificate).await {
+            Ok(finalised) => Ok(finalised.map(|written| TimedResults { written, after })),
             // There is no certificate. Writing from scratch reports that.
             Err(CommandError::Refused(_)) => Ok(None),
             Err(error) => Err(error),

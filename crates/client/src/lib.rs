@@ -677,7 +677,7 @@ impl Client {
                 match certified::receive(
                     self.connection(),
                     stream,
-                    (submitted_bytes, file_bytes),
+                    certified::JobLengths { submitted_bytes, file_bytes },
                     plan,
                     ballot_files,
                     timing.timeout(),
@@ -708,9 +708,13 @@ impl Client {
         let (mut stream, certificate) =
             self.result_and_certificate(job, None, ResultTiming::Now, BallotFiles::All).await?;
         let known = job_file::of_result(&mut stream)?;
-        let planned = (&known.plan, known.file.as_deref());
-        let phase = results_folder::JobPhase::Over;
-        results_folder::collect((self, job), (stream, certificate), planned, (folder, phase)).await
+        let source = results_folder::ResultSource {
+            client: self,
+            job,
+            plan: &known.plan,
+            file: known.file.as_deref(),
+        };
+        results_folder::collect(source, stream, certificate, folder, results_folder::JobPhase::Over).await
     }
 
     /// Starts to receive a job's certificate. An `abridged` certificate omits the attached file and the

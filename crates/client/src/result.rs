@@ -84,8 +84,11 @@ pub(super) fn temp_file_error(source: io::Error) -> CommandError {
 impl ResultStream {
     /// Creates a stream whose report was built locally, so that only the outcomes are still to be received.
     pub(super) fn with_report(
-        (connection, stream): (Connection, Stream),
-        (text, file, plan): (String, Option<Arc<str>>, Plan),
+        connection: Connection,
+        stream: Stream,
+        text: String,
+        file: Option<Arc<str>>,
+        plan: Plan,
         written: WrittenReport,
         stage_reports: Vec<WrittenReport>,
     ) -> Self {

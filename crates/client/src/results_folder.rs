@@ -62,8 +62,8 @@ pub struct WrittenResults {
     pub counts: AnswerCounts,
     /// Whether a part of the output of the user's code was refused.
     pub has_failed_items: bool,
-    /// The first answers that are false or refused, each with its number and its line in the value.
-    pub first_failing: Vec<(u64, String)>,
+    /// The first answers that are false or refused.
+    pub first_failing: Vec<ValueLine>,
     pub value: ValueSummary,
     pub assessment: Option<Box<dyn Assessment>>,
     /// `None` if the job cannot add stages.
@@ -74,6 +74,14 @@ pub struct WrittenResults {
     stage_readings: Vec<OutcomeReading>,
     /// The offset of the outcomes in the certificate, if there is a certificate.
     outcomes_at: Option<u64>,
+}
+
+/// One line of a value.
+#[derive(Debug)]
+pub struct ValueLine {
+    /// Counted from 1.
+    pub number: u64,
+    pub text: String,
 }
 
 /// A job's value, as the summary reports it.
@@ -129,15 +137,27 @@ pub fn check(folder: &Path) -> Result<(), CommandError> {
 /// The stream of a job's certificate, or the error from requesting it.
 pub type PendingCertificate = Result<CertificateStream, CommandError>;
 
-/// Writes a job's results to `folder`, with its certificate if there is one. `plan` serves if the stream has none.
+/// The job whose results are written, and the client that fetches them.
+#[derive(Clone, Copy)]
+pub struct ResultSource<'s> {
+    pub client: &'s Client,
+    pub job: JobId,
+    /// Serves if the stream has no plan.
+    pub plan: &'s Plan,
+    /// The attached file.
+    pub file: Option<&'s str>,
+}
+
+/// Writes a job's results to `folder`, with its certificate if there is one.
 ///
 /// # Errors
 /// If the connection breaks or writing fails. `folder` is then unchanged.
 pub async fn collect(
-    (client, job): (&Client, JobId),
-    (mut stream, certificate): (ResultStream, PendingCertificate),
-    (plan, file): (&Plan, Option<&str>),
-    (folder, phase): (&Path, JobPhase),
+    ResultSource { client, job, plan, file }: ResultSource<'_>,
+    mut stream: ResultStream,
+    certificate: PendingCertificate,
+    folder: &Path,
+    phase: JobPhase,
 ) -> Result<WrittenResults, CommandError> {
     check(folder)?;
     let plan = &stream.plan.take().unwrap_or_else(|| plan.clone());
@@ -154,15 +174,14 @@ pub async fn collect(
         pending => {
             let holds_outcomes = !plan.value_is_outcome();
             let file = file.map(str::as_bytes);
-            Some(CertificateFile::begin((client, job), pending?, file, holds_outcomes, path).await?)
+            Some(CertificateFile::begin(client, job, pending?, file, holds_outcomes, path).await?)
         }
     };
     let outcomes_at = certificate.as_ref().map(CertificateFile::length_bytes);
     let mut value = create(partial.path(), VALUE_FILE)?;
     let mut assembler = ResultAssembler::new(plan);
     let ReceivedOutcomes { is_anything_accepted, of_stages } =
-        receive_outcomes(&mut stream, plan, certificate.as_mut(), (&mut assembler, &mut value), folder)
-            .await?;
+        receive_outcomes(&mut stream, plan, certificate.as_mut(), &mut assembler, &mut value, folder).await?;
     let reading = assembler.reading(&mut value).map_err(failed)?;
     let assessment = assembler.assessment();
     let counts = assembler.finish(&mut value).map_err(failed)?;
@@ -226,7 +245,8 @@ async fn receive_outcomes(
     stream: &mut ResultStream,
     plan: &Plan,
     mut certificate: Option<&mut CertificateFile<'_>>,
-    (assembler, value): (&mut ResultAssembler<'_>, &mut BufWriter<File>),
+    assembler: &mut ResultAssembler<'_>,
+    value: &mut BufWriter<File>,
     folder: &Path,
 ) -> Result<ReceivedOutcomes, CommandError> {
     let failed = |source| CommandError::File { action: "write", path: folder.to_owned(), source };
@@ -267,7 +287,7 @@ fn conclude(reading: &OutcomeReading, value: &ValueSummary, report: &JobReport) 
 
 /// Returns the first few lines of a value whose answer is false or a refusal. `count` is the total number of
 /// such lines.
-fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<(u64, String)>> {
+fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<ValueLine>> {
     const NAMED_MAX: u64 = 10;
     let mut lines = (1..).zip(BufReader::new(File::open(value)?).lines());
     let mut found = Vec::new();
@@ -276,7 +296,7 @@ fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<(u64, String)>
     {
         let line = line?;
         if line.starts_with("false") || line.starts_with("refused") {
-            found.push((number, line));
+            found.push(ValueLine { number, text: line });
         }
     }
     Ok(found)
@@ -290,9 +310,9 @@ fn first_failing(value: &Path, count: u64) -> std::io::Result<Vec<(u64, String)>
 /// As [`collect`]. The directory is then unchanged.
 pub async fn finalise(
     written: WrittenResults,
-    (client, job): (&Client, JobId),
-    (mut stream, certificate): (ResultStream, PendingCertificate),
-    (plan, file): (&Plan, Option<&str>),
+    ResultSource { client, job, plan, file }: ResultSource<'_>,
+    mut stream: ResultStream,
+    certificate: PendingCertificate,
 ) -> Result<Option<WrittenResults>, CommandError> {
     let folder = &written.folder;
     let failed = |source| CommandError::File { action: "write", path: folder.clone(), source };
@@ -310,7 +330,7 @@ pub async fn finalise(
     let file = file.map(str::as_bytes);
     let holds_outcomes = !plan.value_is_outcome();
     let mut certificate =
-        CertificateFile::begin((client, job), certificate?, file, holds_outcomes, path).await?;
+        CertificateFile::begin(client, job, certificate?, file, holds_outcomes, path).await?;
     certificate.copy_outcomes(&folder.join(CERTIFICATE_FILE), outcomes_at)?;
     if report.accepted != written.report.accepted || !certificate.try_finish()? {
         return Ok(None);

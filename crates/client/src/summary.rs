@@ -12,8 +12,17 @@ use super::{
     growth::GrowthReport,
     headline::{conclusion_text, remark_line},
     job_name::short,
-    results_folder::{REPORT_FILE, VALUE_FILE, ValueSummary, WrittenResults},
+    results_folder::{REPORT_FILE, VALUE_FILE, ValueLine, ValueSummary, WrittenResults},
 };
+
+/// The number of hexadecimal digits shown of a digest.
+pub const DIGEST_SHOWN_CHARS: usize = 16;
+/// The number of hexadecimal digits shown of a key.
+const KEY_SHOWN_CHARS: usize = 8;
+/// The maximum number of listed tasks that were not accepted.
+const UNACCEPTED_SHOWN_MAX: usize = 5;
+/// Shorter times are too imprecise for a ratio.
+const RATIO_TIME_MIN_S: f64 = 0.01;
 
 pub fn print_detached(name: &str, id: JobId, as_json: bool) {
     if as_json {
@@ -106,7 +115,7 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
             let _ = writeln!(text, "{}", verdict.summary);
         }
         for ballot in &verdict.ballots {
-            let digest = &ballot.digest[..ballot.digest.len().min(16)];
+            let digest = &ballot.digest[..ballot.digest.len().min(DIGEST_SHOWN_CHARS)];
             let late = if ballot.late { ", late" } else { "" };
             let _ = writeln!(
                 text,
@@ -123,7 +132,9 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
         let _ = writeln!(text, "answers: {counts}");
     }
     write_failures(&mut text, written);
-    for verdict in report.verdicts.iter().filter(|verdict| verdict.verdict != "accepted").take(5) {
+    for verdict in
+        report.verdicts.iter().filter(|verdict| verdict.verdict != "accepted").take(UNACCEPTED_SHOWN_MAX)
+    {
         let reason = verdict.reason.as_deref().unwrap_or("no reason is known");
         let _ =
             writeln!(text, "task {} ({}) is {}: {reason}", verdict.index, verdict.summary, verdict.verdict);
@@ -143,7 +154,7 @@ fn write_failures(text: &mut String, written: &WrittenResults) {
     const STDERR_LINES: usize = 5;
     let WrittenResults { report, counts, first_failing, .. } = written;
     if let ValueForm::Answers { item } = written.value_form {
-        for (number, line) in first_failing {
+        for ValueLine { number, text: line } in first_failing {
             let (answer, asked) = line.split_once('\t').unwrap_or((line, ""));
             let _ = writeln!(text, "  {item} {number}, `{}`: {answer}", quoted(asked));
         }
@@ -189,8 +200,7 @@ fn value_text(written: &WrittenResults) -> String {
 fn audits_text(audits: &AuditsReport) -> String {
     let AuditsReport { passes, rejections, audit_s, recomputing_s } = audits;
     let mut text = format!("audits: {passes} passed, {rejections} failed, {audit_s:.2} s of computing");
-    // Shorter times are too imprecise for a ratio.
-    if *recomputing_s >= 0.01 {
+    if *recomputing_s >= RATIO_TIME_MIN_S {
         let percent = 100.0 * audit_s / recomputing_s;
         let _ = write!(
             text,
@@ -206,7 +216,7 @@ fn write_dissenter(text: &mut String, dissenter: &DissenterReport) {
         text,
         "dissenter: {} ({}, operator {})",
         dissenter.name,
-        &dissenter.worker[..8],
+        &dissenter.worker[..KEY_SHOWN_CHARS],
         dissenter.operator
     );
     if dissenter.dissents > 0 {

@@ -31,7 +31,7 @@ pub enum Lies {
     Sometimes(f64),
     /// Every outcome after this number of correct ones, so the worker first gains trust.
     After(u64),
-    /// Every outcome of this formula, identically on all workers with this drill. Models a bug in the program
+    /// Every outcome of this formula, identically on all workers with this drill. Models a bug in the worker
     /// or a library.
     WithFormula(Formula),
 }

@@ -25,6 +25,8 @@ const COMPUTED_DECIMALS_MAX: u64 = 1_000_000;
 /// The maximum length of the count at the end of a line.
 const COUNT_DIGITS_MAX: usize = 16;
 
+const BUFFER_BYTES: usize = 1 << 16;
+
 /// A task whose value is a number with decimals.
 trait DecimalTask {
     fn decimals(&self) -> u64;
@@ -78,7 +80,7 @@ fn compare(file: &mut File, task: &dyn DecimalTask, accepted: Digest) -> io::Res
     hasher.update(integer_part.as_bytes());
     hasher.update(b".");
     let mut found = 0;
-    let mut piece = Vec::with_capacity(1 << 16);
+    let mut piece = Vec::with_capacity(BUFFER_BYTES);
     let mut has_more = false;
     for digit in digits(file, start)? {
         if found == decimals {
@@ -87,7 +89,7 @@ fn compare(file: &mut File, task: &dyn DecimalTask, accepted: Digest) -> io::Res
         }
         found += 1;
         piece.push(digit?);
-        if piece.len() == 1 << 16 {
+        if piece.len() == BUFFER_BYTES {
             hasher.update(&piece);
             piece.clear();
         }
@@ -164,7 +166,7 @@ struct DigitReader<R> {
 
 impl<R: Read> DigitReader<R> {
     fn of(input: R) -> Self {
-        Self { bytes: BufReader::with_capacity(1 << 16, input).bytes(), pending: VecDeque::new() }
+        Self { bytes: BufReader::with_capacity(BUFFER_BYTES, input).bytes(), pending: VecDeque::new() }
     }
 
     fn skip_count(&mut self) -> io::Result<()> {

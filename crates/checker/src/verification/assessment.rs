@@ -79,19 +79,25 @@ pub(super) fn read<R: Read>(
     Ok(Some(ProvenAssessment { assessment, data_noun: checks.data_noun(&plan), data, parts, stage_values }))
 }
 
+/// The result of comparing a file with the values of a job and of its stages.
+pub(super) struct StageComparison {
+    pub(super) compared: Compared,
+    /// The number of the stage that has the file's value, if the job does not.
+    pub(super) stage: Option<usize>,
+}
+
 impl ProvenAssessment {
-    /// Compares a file with the assessment, and else with the value of each stage. Returns the number of the stage that
-    /// has the file's value, if the assessment does not.
-    pub(super) fn compare(&self, path: &Path) -> io::Result<(Compared, Option<usize>)> {
+    /// Compares a file with the assessment, and else with the value of each stage.
+    pub(super) fn compare(&self, path: &Path) -> io::Result<StageComparison> {
         let of_job = value::compare_text(&self.assessment.to_string(), path)?;
         // A pipe cannot be read twice.
         if matches!(of_job, Compared::Differs(_)) && path.is_file() {
             for (number, text) in (1..).zip(&self.stage_values) {
                 if let same @ Compared::Same { .. } = value::compare_text(text, path)? {
-                    return Ok((same, Some(number)));
+                    return Ok(StageComparison { compared: same, stage: Some(number) });
                 }
             }
         }
-        Ok((of_job, None))
+        Ok(StageComparison { compared: of_job, stage: None })
     }
 }

@@ -24,7 +24,7 @@ use record::certificate::{CertificateFault, CertificateReader, Findings};
 use user_files::local_pieces::LocalPieces;
 use wire::{conclusion::Conclusion, digest::Digest, identity::NodeId, status::JobState};
 
-use self::assessment::ProvenAssessment;
+use self::assessment::{ProvenAssessment, StageComparison};
 use crate::{comparison::Compared, kinds, recheck::Recheck};
 
 pub use explanation::{ExplanationSection, unproven_to_json};
@@ -115,8 +115,8 @@ impl CertificateCheck {
         let compared = match (&options.value, &assessment) {
             (Some(path), Some(assessment)) => {
                 let unreadable = |source| CommandError::File { action: "read", path: path.clone(), source };
-                let compared;
-                (compared, value_stage) = assessment.compare(path).map_err(unreadable)?;
+                let StageComparison { compared, stage } = assessment.compare(path).map_err(unreadable)?;
+                value_stage = stage;
                 Some((path.clone(), compared))
             }
             (Some(path), None) => {
@@ -139,7 +139,7 @@ impl CertificateCheck {
             let shown = path.display();
             return Err(CommandError::Unproven(format!("{shown} is not the accepted value: {difference}")));
         }
-        let rechecked = options.recheck.then(|| recheck((&plan, pieces), &tasks, options.is_quiet));
+        let rechecked = options.recheck.then(|| recheck(&plan, pieces, &tasks, options.is_quiet));
         let rechecked = rechecked.transpose()?;
         let uncompared_value =
             sibling_value_file(&options.file).filter(|_| compared.is_none() && assessment.is_none());
@@ -187,7 +187,8 @@ fn sibling_value_file(certificate: &Path) -> Option<PathBuf> {
 /// Recomputes every accepted task locally and compares the digests. A task with an older version of answers
 /// is also computed with the newest version.
 fn recheck(
-    (plan, pieces): (&Plan, Arc<LocalPieces>),
+    plan: &Plan,
+    pieces: Arc<LocalPieces>,
     tasks: &[(u64, Digest)],
     quiet: bool,
 ) -> Result<Rechecked, CommandError> {
@@ -198,7 +199,7 @@ fn recheck(
     {
         bar.set_style(style.progress_chars("=> "));
     }
-    let recomputer = Recheck::of(plan, pieces).map_err(CommandError::Unproven)?;
+    let recomputer = Recheck::of(plan, pieces).map_err(|error| CommandError::Unproven(error.to_string()))?;
     for (index, accepted) in tasks {
         let Some(task) = plan.task(*index) else { continue };
         let outcome_of = |task| {

@@ -35,7 +35,8 @@ impl<'c> CertificateFile<'c> {
     /// # Errors
     /// If the connection breaks or writing fails.
     pub async fn begin(
-        (client, job): (&'c Client, JobId),
+        client: &'c Client,
+        job: JobId,
         mut stream: CertificateStream,
         file: Option<&[u8]>,
         holds_outcomes: bool,

@@ -16,7 +16,7 @@ use crate::{
     value::ValueForm,
 };
 
-pub use priority::Priority;
+pub use priority::{Priority, UnknownPriority};
 pub use write::ask_job_text;
 
 /// A parsed, valid job file.

@@ -38,13 +38,14 @@ impl Priority {
     }
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a priority is low, normal or high")]
+pub struct UnknownPriority;
+
 impl FromStr for Priority {
-    type Err = &'static str;
+    type Err = UnknownPriority;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        Self::ALL
-            .into_iter()
-            .find(|priority| priority.name() == text)
-            .ok_or("a priority is low, normal or high")
+        Self::ALL.into_iter().find(|priority| priority.name() == text).ok_or(UnknownPriority)
     }
 }

@@ -1,4 +1,4 @@
-//! Writes jobs as job files, so that programs submit the same format as users do.
+//! Writes jobs as job files, so that our commands submit the same format as users do.
 
 use super::{JobSpec, Priority};
 use crate::{

@@ -8,7 +8,7 @@ use job::{
     hex_digits::{HexConstant, HexDigits},
     plan::Plan,
     policy::{Electorate, Mode, PolicyDraft},
-    programs::{Inputs, IntegerRange, Program},
+    programs::{Inputs, IntegerRange, OutputUse, Program},
 };
 use proptest::prelude::*;
 use wire::{
@@ -129,8 +129,11 @@ fn program() -> impl Strategy<Value = Work> {
                 arguments,
                 inputs,
                 batch,
-                folds,
-                is_chain,
+                outputs: match (folds, is_chain) {
+                    (_, true) => OutputUse::Chained,
+                    (true, false) => OutputUse::Folded,
+                    (false, false) => OutputUse::Concatenated,
+                },
                 data,
                 instructions,
                 memory_mib,

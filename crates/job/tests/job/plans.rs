@@ -81,7 +81,7 @@ fn a_non_canonical_task_has_another_id_and_needs_the_lenient_decoder() {
     assert!(Task::from_hashed_bytes(&other[..other.len() - 1]).is_err());
 }
 
-/// The expected ids come from an independent program that encodes `MessagePack` directly and uses the key
+/// The expected ids come from an independent script that encodes `MessagePack` directly and uses the key
 /// derivation of Python's BLAKE3 package.
 #[test]
 fn task_ids_are_the_same_on_every_machine_and_in_every_version() {

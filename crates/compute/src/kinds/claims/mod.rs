@@ -26,6 +26,9 @@ use crate::{
     kinds::traits::{ComputeKind, EngineError},
 };
 
+/// The buffers of a conversion grow up to this number of decimals.
+const BUFFERED_DECIMALS_MAX: u64 = 100_000_000;
+
 impl ComputeKind for Conversion {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
         let file = DecimalsReader::new(&self.file, Radix::Decimal, self.decimals, control)?;
@@ -44,7 +47,7 @@ impl ComputeKind for Conversion {
     /// Measured with `worker compute`, in bytes for each decimal: 12.7 at 10^7 and 9.8 at 10^8 on eight threads,
     /// and 7.3 at 10^9 on two. These include 0.4 for the pieces, which a worker keeps on its disk.
     fn memory_bytes(&self, _formula: Formula, _with_witness: bool, _threads: NonZeroUsize) -> u64 {
-        let buffers = 4 * self.decimals.min(100_000_000) + 32 * 1024 * 1024;
+        let buffers = 4 * self.decimals.min(BUFFERED_DECIMALS_MAX) + 32 * 1024 * 1024;
         self.decimals.saturating_mul(7).saturating_add(buffers)
     }
 }

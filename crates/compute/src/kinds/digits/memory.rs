@@ -1,7 +1,7 @@
 //! Bounds the memory needed to compute or audit decimals, before the work starts.
 //!
 //! Memory is proportional to the number of digits. The table shows the peak resident memory of
-//! `worker compute` in bytes per digit, excluding 10 MB for the program itself:
+//! `worker compute` in bytes per digit, excluding 10 MB for the executable itself:
 //!
 //! | | threads | digits | measured | bound |
 //! |---|---|---|---|---|

@@ -106,13 +106,19 @@ impl ClaimMethod {
     }
 }
 
-/// The error suggests the nearest name.
-impl FromStr for ClaimMethod {
-    type Err = String;
+/// A name that is no [`ClaimMethod`]. The message suggests the nearest one.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{help}")]
+pub struct UnknownClaimMethod {
+    help: String,
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
+impl FromStr for ClaimMethod {
+    type Err = UnknownClaimMethod;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
         let known = Self::ALL.into_iter().find(|method| method.name() == text);
-        known.ok_or_else(|| did_you_mean(text, &Self::ALL.map(Self::name)))
+        known.ok_or_else(|| UnknownClaimMethod { help: did_you_mean(text, &Self::ALL.map(Self::name)) })
     }
 }
 
@@ -181,7 +187,9 @@ impl Claim {
                     ClaimFault::NoWindow(constant).into()
                 }
                 (Ok(method), _) => return Some(method),
-                (Err(help), _) => JobFileFault::UnknownValue { key: "method", value: quoted(value), help },
+                (Err(UnknownClaimMethod { help }), _) => {
+                    JobFileFault::UnknownValue { key: "method", value: quoted(value), help }
+                }
             };
             faults.push(offset, fault);
             None

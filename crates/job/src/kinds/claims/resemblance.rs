@@ -2,6 +2,9 @@
 
 use crate::kinds::digits::Constant;
 
+/// Numbers that are closer than this resemble each other.
+const DISTANCE_MAX: f64 = 1.1e-10;
+
 /// The number of decimals that must agree. A double resolves them in every number below 2^16.
 const DECIMALS: usize = 10;
 /// If the integer part is unknown, roots and logarithms are tried up to this argument.
@@ -21,7 +24,7 @@ fn fraction(decimals: &str) -> Option<f64> {
 }
 
 fn is_near(one: f64, other: f64) -> bool {
-    (one - other).abs() < 1.1e-10
+    (one - other).abs() < DISTANCE_MAX
 }
 
 fn listed(fraction: f64) -> Option<Constant> {

@@ -98,7 +98,7 @@ impl Constant {
         }
     }
 
-    /// Whether some programs give this name to twice the value, as y-cruncher does with the lemniscate.
+    /// Whether some tools give this name to twice the value, as y-cruncher does with the lemniscate.
     #[must_use]
     pub fn is_also_written_doubled(self) -> bool {
         self == Self::Lemniscate

@@ -164,10 +164,13 @@ const ANSWERS_PREFIX: &[u8] = b"\x81\xa7Answers\xdc";
 /// The start of an encoded [`Answer::True`]. Its checksum follows.
 const TRUE_PREFIX: &[u8] = b"\x81\xa4True\x91\xc4\x10";
 
+/// A shorter array has another header in `MessagePack`.
+const LONG_ARRAY_MIN: u16 = 16;
+
 /// Encodes an outcome of 16 to 65,535 answers that are all true, several times as fast as serde. Most long
 /// outcomes have this form. Returns `None` for any other outcome.
 pub(crate) fn encode_all_true(answers: &[Answer]) -> Option<Vec<u8>> {
-    let count = u16::try_from(answers.len()).ok().filter(|count| *count >= 16)?;
+    let count = u16::try_from(answers.len()).ok().filter(|count| *count >= LONG_ARRAY_MIN)?;
     let mut bytes = Vec::with_capacity(ANSWERS_PREFIX.len() + 2 + answers.len() * (TRUE_PREFIX.len() + 16));
     bytes.extend_from_slice(ANSWERS_PREFIX);
     bytes.extend_from_slice(&count.to_be_bytes());

@@ -16,6 +16,11 @@ use crate::{
     policy::AuditMethod,
 };
 
+/// A batch with up to this many expressions takes milliseconds.
+const LIGHT_EXPRESSIONS_MAX: usize = 64;
+/// A range whose ends are at most this far apart takes milliseconds.
+const LIGHT_RANGE_SPAN_MAX: u128 = 10_000;
+
 /// A batch of independent expressions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Batch {
@@ -87,7 +92,7 @@ impl TaskKind for Batch {
     }
 
     fn weight(&self) -> Weight {
-        if self.expressions.len() > 64 { Weight::Heavy } else { Weight::Light }
+        if self.expressions.len() > LIGHT_EXPRESSIONS_MAX { Weight::Heavy } else { Weight::Light }
     }
 
     fn is_cheap_to_recompute(&self) -> bool {
@@ -118,7 +123,7 @@ impl TaskKind for RangeTask {
     }
 
     fn weight(&self) -> Weight {
-        if self.last.abs_diff(self.first) > 10_000 { Weight::Heavy } else { Weight::Light }
+        if self.last.abs_diff(self.first) > LIGHT_RANGE_SPAN_MAX { Weight::Heavy } else { Weight::Light }
     }
 }
 
@@ -134,7 +139,8 @@ const ESTIMATED_TEXT_BYTES: usize = 24;
 pub(super) fn batch_bytes(
     source: &ExpressionStore,
     unit: &Unit,
-    (agree_digits, answers): (u32, Version),
+    agree_digits: u32,
+    answers: Version,
 ) -> Vec<u8> {
     let expressions = BorrowedExpressions { source, unit };
     // Summing the exact lengths would cost more than one reallocation.

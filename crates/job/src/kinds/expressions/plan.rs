@@ -120,7 +120,7 @@ impl TaskList for ExpressionPlan {
     fn task_bytes(&self, index: u64) -> Option<Vec<u8>> {
         match self.locate(index)? {
             TaskLocation::Batch(unit) => {
-                Some(batch_bytes(&self.source, unit, (self.agree_digits, self.answers)))
+                Some(batch_bytes(&self.source, unit, self.agree_digits, self.answers))
             }
             TaskLocation::Range { .. } => self.task(index).map(|task| task.to_bytes()),
         }

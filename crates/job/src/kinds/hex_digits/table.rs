@@ -246,7 +246,7 @@ impl Assembler for SumAssembler<'_> {
 
     fn conclusion(&self, _counts: &AnswerCounts) -> Conclusion {
         let constant = self.constant;
-        let after = with_commas(self.window.position().1);
+        let after = with_commas(self.window.after());
         match self.sum.as_ref().map(|sum| self.window.digits(sum)) {
             Some(Ok(digits)) => Conclusion::new(
                 ConclusionKind::Value,

@@ -73,10 +73,10 @@ impl HexWindow {
         self.fraction_bits
     }
 
-    /// Returns the number of digits and the number of digits skipped before them.
+    /// The number of digits that are skipped before the window.
     #[must_use]
-    pub fn position(&self) -> (u32, u64) {
-        (self.digits, self.after)
+    pub fn after(&self) -> u64 {
+        self.after
     }
 
     /// The maximum absolute error of the sum of all tasks, in units in the last place.

@@ -62,16 +62,24 @@ pub struct Program {
     pub inputs: Inputs,
     /// The number of runs per task.
     pub batch: Option<u32>,
-    /// Whether the program reduces its outputs to a single one.
-    pub folds: bool,
-    /// Whether each run reads the output of the one before.
-    pub is_chain: bool,
+    pub outputs: OutputUse,
     /// The paths of the read-only files that all runs share.
     pub data: Vec<String>,
     /// `None` for the default, which depends on the version of the submission.
     pub instructions: Option<u64>,
     pub memory_mib: u32,
     pub output_kib: u32,
+}
+
+/// What becomes of the outputs of the runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OutputUse {
+    /// They are the value, one after the other.
+    Concatenated,
+    /// The program reduces them to a single one.
+    Folded,
+    /// Each run reads the output of the one before.
+    Chained,
 }
 
 /// The input that varies between runs.
@@ -175,22 +183,26 @@ impl Table for Program {
         let output = section.number("output_kib", 1..=PROGRAM_OUTPUT_KIB_MAX, "`output_kib = 64`", faults);
         let is_chain = section.boolean("chain", "`chain = true`", faults).or(false);
         let data = data(section, faults);
+        let outputs = match (folds?, is_chain?) {
+            (_, true) => OutputUse::Chained,
+            (true, false) => OutputUse::Folded,
+            (false, false) => OutputUse::Concatenated,
+        };
         let program = Self {
             file: file?.value,
             check: check?,
             arguments: arguments?,
             inputs: inputs?,
             batch: batch?,
-            folds: folds?,
-            is_chain: is_chain?,
+            outputs,
             data: data?,
             instructions: instructions.and_then(|count, _| Some(Some(count))).or(None)?,
             memory_mib: memory.or(defaults.memory_mib)?,
             output_kib: output.or(defaults.output_kib)?,
         };
         let are_stages =
-            matches!(program.inputs, Inputs::Numbers(_)) && !program.folds && program.batch.is_none();
-        if program.is_chain && !are_stages {
+            matches!(program.inputs, Inputs::Numbers(_)) && folds == Some(false) && program.batch.is_none();
+        if outputs == OutputUse::Chained && !are_stages {
             faults.push(section.offset_of("chain"), ProgramFault::Chain);
             return None;
         }
@@ -272,9 +284,11 @@ fn numbers(section: &Section<'_>, faults: &mut JobFaults) -> TomlField<IntegerRa
 
 impl Program {
     fn layout(&self, runs: u64) -> Result<RunLayout, ProgramFault> {
-        let batch = if self.is_chain { Some(1) } else { self.batch };
-        let layout = RunLayout::new(runs, batch, self.folds).ok_or(ProgramFault::TooManyTasks)?;
-        let layout = RunLayout { is_chain: self.is_chain, ..layout };
+        let is_chain = self.outputs == OutputUse::Chained;
+        let batch = if is_chain { Some(1) } else { self.batch };
+        let layout = RunLayout::new(runs, batch, self.outputs == OutputUse::Folded)
+            .ok_or(ProgramFault::TooManyTasks)?;
+        let layout = RunLayout { is_chain, ..layout };
         let output_kib = self.output_kib;
         if layout.batch.saturating_mul(output_kib) > PROGRAM_TASK_OUTPUT_KIB_MAX {
             return Err(ProgramFault::TaskTooLong { batch: layout.batch, output_kib });
@@ -337,7 +351,7 @@ impl WorkKind for Program {
     }
 
     fn answer_version(&self) -> Version {
-        if self.folds || self.is_chain { Version::Third } else { Version::Second }
+        if self.outputs == OutputUse::Concatenated { Version::Second } else { Version::Third }
     }
 
     fn write(&self, table: &mut TableWriter) {
@@ -359,8 +373,8 @@ impl WorkKind for Program {
         if let Some(batch) = self.batch {
             table.plain("batch", batch);
         }
-        table.plain("fold", self.folds);
-        if self.is_chain {
+        table.plain("fold", self.outputs == OutputUse::Folded);
+        if self.outputs == OutputUse::Chained {
             table.plain("chain", true);
         }
         if !self.data.is_empty() {

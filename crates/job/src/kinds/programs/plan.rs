@@ -73,7 +73,7 @@ impl ProgramTasks {
         }
         let prepares =
             !version.is_first() && [files.program()].into_iter().chain(files.check()).any(Code::may_prepare);
-        let is_plain = !prepares && !program.is_chain && *long == LongFiles::default();
+        let is_plain = !prepares && !layout.is_chain && *long == LongFiles::default();
         let first = ProgramTask {
             rules: if is_plain { 1 } else { SANDBOX_RULES },
             files: digest,

@@ -65,9 +65,12 @@ impl Convergence {
         }
         let degrees_gained = q.degree().checked_sub(p.degree()).ok_or(SeriesFault::Diverges)?;
         let settled = (SETTLED_LOG2_MIN..=LOG2_MAX).find_map(|s| {
-            let (Some(q_least), Some(b_least)) = (bounds(q, s).0, bounds(b, s).0) else { return None };
-            let gain = q_least - bounds(p, s).1 + i64::from(s) * i64::from(degrees_gained) * UNITS_PER_BIT;
-            (gain >= SERIES_GAIN_MIN).then(|| (s, gain, bounds(a, s).1 - b_least))
+            let (Some(q_least), Some(b_least)) = (bounds(q, s).lower, bounds(b, s).lower) else {
+                return None;
+            };
+            let gain =
+                q_least - bounds(p, s).upper + i64::from(s) * i64::from(degrees_gained) * UNITS_PER_BIT;
+            (gain >= SERIES_GAIN_MIN).then(|| (s, gain, bounds(a, s).upper - b_least))
         });
         let (settled_log2, gain, weight) = settled.ok_or(SeriesFault::Diverges)?;
         Ok(Self {
@@ -117,7 +120,7 @@ impl Convergence {
 
 /// Checks that `polynomial` has no zero at any index from `first` on.
 fn check_no_zero(name: &'static str, polynomial: &Polynomial, first: u64) -> Result<(), SeriesFault> {
-    let dominant_log2 = (0..=SERIES_ZEROS_LOG2_MAX).find(|s| bounds(polynomial, *s).0.is_some());
+    let dominant_log2 = (0..=SERIES_ZEROS_LOG2_MAX).find(|s| bounds(polynomial, *s).lower.is_some());
     let Some(dominant_log2) = dominant_log2 else { return Err(SeriesFault::NonzeroUnproven { name }) };
     match (first..1 << dominant_log2).find(|k| !polynomial.is_not_zero_at(*k)) {
         Some(k) => Err(SeriesFault::Zero { name, k }),
@@ -125,23 +128,31 @@ fn check_no_zero(name: &'static str, polynomial: &Polynomial, first: u64) -> Res
     }
 }
 
-/// Returns log2 of L, rounded down, and log2 of U, rounded up, for `k >= 2^s`. The first is `None` if L is
-/// not positive.
-fn bounds(polynomial: &Polynomial, s: u32) -> (Option<i64>, i64) {
+struct MagnitudeBounds {
+    /// log2 of L, rounded down. `None` if L is not positive.
+    lower: Option<i64>,
+    /// log2 of U, rounded up.
+    upper: i64,
+}
+
+/// Returns the bounds for `k >= 2^s`.
+fn bounds(polynomial: &Polynomial, s: u32) -> MagnitudeBounds {
     let constant = log2(polynomial.constant.unsigned_abs().max(1));
     let mut lower = (polynomial.constant != 0).then_some(constant.0);
     let mut upper = constant.1;
     for factor in &polynomial.factors {
-        let (low, high) = factor_bounds(factor, s);
+        let MagnitudeBounds { lower: low, upper: high } = factor_bounds(factor, s);
         let power = i64::from(factor.power);
         lower = lower.zip(low).map(|(lower, low)| lower + power * low);
         upper += power * high;
     }
-    (lower, upper)
+    MagnitudeBounds { lower, upper }
 }
 
-fn factor_bounds(factor: &PolynomialFactor, s: u32) -> (Option<i64>, i64) {
-    let Some((leading, others)) = factor.coefficients.split_last() else { return (None, 0) };
+fn factor_bounds(factor: &PolynomialFactor, s: u32) -> MagnitudeBounds {
+    let Some((leading, others)) = factor.coefficients.split_last() else {
+        return MagnitudeBounds { lower: None, upper: 0 };
+    };
     let leading = leading.unsigned_abs() << FRACTION_BITS;
     let others: u128 = others
         .iter()
@@ -155,7 +166,10 @@ fn factor_bounds(factor: &PolynomialFactor, s: u32) -> (Option<i64>, i64) {
         .sum();
     let point = i64::from(FRACTION_BITS) * UNITS_PER_BIT;
     let lower = leading.checked_sub(others).filter(|lower| *lower > 0);
-    (lower.map(|lower| log2(lower).0 - point), log2(leading + others).1 - point)
+    MagnitudeBounds {
+        lower: lower.map(|lower| log2(lower).0 - point),
+        upper: log2(leading + others).1 - point,
+    }
 }
 
 /// log2 of the leading coefficient's magnitude.

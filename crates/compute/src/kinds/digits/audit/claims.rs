@@ -45,8 +45,10 @@ pub(super) struct SeriesClaim<'w> {
     /// The low bits of the dividend's mantissa, truncated before the division.
     pub(super) low: WitnessInt<'w>,
     pub(super) divisor: Scaled<'w>,
-    /// The numbers of low bits truncated from the mantissas of the dividend and the divisor.
-    pub(super) cuts: (u64, u64),
+    /// The number of low bits that are cut off the dividend before the division.
+    pub(super) dividend_cut: u64,
+    /// The same for the divisor.
+    pub(super) divisor_cut: u64,
     /// `None` for a single series, whose quotient follows from the other fields.
     pub(super) quotient: Option<WitnessInt<'w>>,
     pub(super) remainder: WitnessInt<'w>,
@@ -116,7 +118,8 @@ impl<'w> SeriesClaim<'w> {
             dividend_twos: reader.field("power of two of the dividend")?,
             low: reader.integer("low end of the dividend")?,
             divisor: Scaled::read(reader, "divisor")?,
-            cuts: (reader.field("cut of the dividend")?, reader.field("cut of the divisor")?),
+            dividend_cut: reader.field("cut of the dividend")?,
+            divisor_cut: reader.field("cut of the divisor")?,
             quotient: (!is_single).then(|| reader.integer("quotient")).transpose()?,
             remainder: reader.integer("rest of the quotient")?,
         })

@@ -36,6 +36,9 @@ use super::{
 };
 use crate::constants::margin::{LOG2_10, digits_to_bits, margin_bits};
 
+/// The error may grow by at most this many bits in one step of the conversion.
+const GROWTH_BITS_MAX: u32 = 40;
+
 /// The number of digits validated per chunk.
 const CHUNK_DIGITS: usize = 4096;
 
@@ -121,13 +124,17 @@ pub(super) fn check_conversion(
             return Err(step_fault);
         }
         let digits = field.sum(field.product(leading, field.power(10, step.digits)), field.decimals(taken));
-        let theta = remainder_after(field, fraction, step.digits, (digits, point));
+        let theta = remainder_after(field, fraction, step.digits, digits, point);
         fraction = field.shifted(field.difference(theta, field.witness_int(step.low)), -signed(step.cut));
         // The error grows by 10^digits, and is then counted in the larger ulps of the next step.
         let growth = signed(digits_to_bits(step.digits, LOG2_10)) - (signed(bits) - signed(next_bits));
-        let grown =
-            u32::try_from(growth.max(0)).ok().and_then(|places| width.checked_mul(1 << places.min(40)));
-        width = grown.filter(|_| growth <= 40).and_then(|width| width.checked_add(1)).ok_or(step_fault)?;
+        let grown = u32::try_from(growth.max(0))
+            .ok()
+            .and_then(|places| width.checked_mul(1 << places.min(GROWTH_BITS_MAX)));
+        width = grown
+            .filter(|_| growth <= i64::from(GROWTH_BITS_MAX))
+            .and_then(|width| width.checked_add(1))
+            .ok_or(step_fault)?;
         bits = next_bits;
         places = remaining;
         leading = field.word(0);
@@ -136,7 +143,7 @@ pub(super) fn check_conversion(
     let point = bits.checked_sub(digits).ok_or(AuditFault::Witness { name: "last step to decimals" })?;
     let scale = field.power(10, digits);
     let last = field.sum(field.product(leading, scale), field.decimals(places));
-    let remainder = remainder_after(field, fraction, digits, (last, point));
+    let remainder = remainder_after(field, fraction, digits, last, point);
     field.check_equal("radix conversion equation", remainder, field.witness_int(claims.remainder))?;
     if cannot_carry(claims.remainder, point, digits, width) { Ok(()) } else { Err(AuditFault::NotProven) }
 }
@@ -146,7 +153,8 @@ fn remainder_after(
     field: &PrimePair,
     fraction: ResiduePair,
     count: u64,
-    (digits, point): (ResiduePair, u64),
+    digits: ResiduePair,
+    point: u64,
 ) -> ResiduePair {
     let scaled = field.product(fraction, field.power(5, count));
     field.difference(scaled, field.shifted(digits, signed(point)))

@@ -233,7 +233,10 @@ pub(crate) fn audit(
 /// a few words.
 fn relation_bits(claims: &Claims<'_>, witness_bytes: usize, integer_digits: usize) -> i64 {
     let fields = claims.series.iter().map(|claim| {
-        signed(claim.dividend_twos) + signed(claim.divisor.twos) + signed(claim.cuts.0) + signed(claim.cuts.1)
+        signed(claim.dividend_twos)
+            + signed(claim.divisor.twos)
+            + signed(claim.dividend_cut)
+            + signed(claim.divisor_cut)
     });
     let fields: i64 = fields.sum::<i64>() + 8 * signed(claims.bits);
     let lengths = 8 * witness_bytes + 4 * integer_digits;
@@ -293,14 +296,14 @@ impl Audit<'_, '_> {
         // If all relations hold, the digits bound the value: it is below (F_0 + 2) 2^guard.
         let length = (signed(self.claims.bits) + number_log2 + 2).max(signed(self.claims.guard) + 3);
         if others.is_empty() {
-            let (form, error) = self.quotient(1, (first, sum), length)?;
+            let (form, error) = self.quotient(1, first, sum, length)?;
             return Ok(AuditedValue { form, length, error, above_guard: None });
         }
         let mut total = Integer::new();
         let mut error = i64::MIN;
-        for (number, claim_and_sum) in (1..).zip(self.claims.series.iter().zip(sums)) {
-            let (_, quotient_error) = self.quotient(number, claim_and_sum, length)?;
-            total += claim_and_sum.0.quotient.map_or_else(Integer::new, |quotient| quotient.integer());
+        for (number, (claim, sum)) in (1..).zip(self.claims.series.iter().zip(sums)) {
+            let (_, quotient_error) = self.quotient(number, claim, sum, length)?;
+            total += claim.quotient.map_or_else(Integer::new, |quotient| quotient.integer());
             error = add_errors(error, quotient_error);
         }
         if let Some(division) = &self.claims.reciprocal {
@@ -337,7 +340,8 @@ impl Audit<'_, '_> {
     fn quotient(
         &self,
         number: usize,
-        (claim, sum): (&SeriesClaim<'_>, &SeriesFraction),
+        claim: &SeriesClaim<'_>,
+        sum: &SeriesFraction,
         length_max: i64,
     ) -> Result<(ResiduePair, i64), AuditAbort> {
         let formula = self.formula;
@@ -358,10 +362,10 @@ impl Audit<'_, '_> {
             below *= formula.times.denominator;
         }
         let too_coarse = || AuditAbort::from(AuditFault::TooCoarse { name: "cut before a division" });
-        let cut = signed(claim.cuts.0);
+        let cut = signed(claim.dividend_cut);
         let divisor = claim.divisor;
-        let d_bits = divisor.mantissa.bits() - signed(claim.cuts.1);
-        if d_bits < 1 || (claim.cuts.1 > 0 && d_bits < 4) {
+        let d_bits = divisor.mantissa.bits() - signed(claim.divisor_cut);
+        if d_bits < 1 || (claim.divisor_cut > 0 && d_bits < 4) {
             return Err(too_coarse());
         }
         if claim.low.bits() > cut {
@@ -372,11 +376,11 @@ impl Audit<'_, '_> {
         let twos = signed(divisor.twos) - signed(claim.dividend_twos);
         let dividend = field.product(field.shifted(field.witness_int(divisor.mantissa), twos), ratio);
         let n = field.shifted(field.difference(dividend, field.witness_int(claim.low)), -cut);
-        let d = field.split(divisor.mantissa, claim.cuts.1).0;
+        let d = field.split(divisor.mantissa, claim.divisor_cut).0;
         let d = if divisor.mantissa.is_negative { field.difference(field.word(0), d) } else { d };
         // Relation (2). n is multiplied by the rational factor's numerator `above`, and d by its denominator
         // `below`.
-        let up = signed(self.claims.bits) + cut - signed(claim.cuts.1) - twos;
+        let up = signed(self.claims.bits) + cut - signed(claim.divisor_cut) - twos;
         let left = field.shifted(field.product(n, field.integer(&above)), up.max(0));
         let divisor = field.shifted(field.product(d, field.integer(&below)), (-up).max(0));
         let whole = field.difference(left, field.witness_int(claim.remainder));
@@ -396,9 +400,9 @@ impl Audit<'_, '_> {
         let low_bits_error = if cut == 0 { i64::MIN } else { length(&above) + up.max(0) - d_least };
         let size = add_errors(quotient_length, add_errors(remainder_error, low_bits_error));
         // The truncated divisor has a relative error of 2^(1 - d_bits), which is doubled for the quotient.
-        let truncation_error = if claim.cuts.1 == 0 { i64::MIN } else { size + 2 - d_bits };
-        let coefficient = (length(&above), length(&below));
-        let tail_error = self.tail_error(number, claim.terms, (inverts, size), coefficient)?;
+        let truncation_error = if claim.divisor_cut == 0 { i64::MIN } else { size + 2 - d_bits };
+        let tail_error =
+            self.tail_error(number, claim.terms, inverts, size, length(&above), length(&below))?;
         Ok((
             form,
             add_errors(add_errors(remainder_error, tail_error), add_errors(low_bits_error, truncation_error)),
@@ -411,8 +415,10 @@ impl Audit<'_, '_> {
         &self,
         number: usize,
         terms: u64,
-        (inverts, size): (bool, i64),
-        (above, below): (i64, i64),
+        inverts: bool,
+        size: i64,
+        above: i64,
+        below: i64,
     ) -> Result<i64, AuditAbort> {
         let series = &self.formula.summands[number - 1].series;
         let convergence = Convergence::of(series).map_err(AuditFault::Series)?;

@@ -12,6 +12,9 @@ use rug::Integer;
 
 use crate::control::{Cancelled, Control};
 
+/// The number of leading bits of an integer that are kept. One more ulp still fits in 128 bits.
+const WIDE_BITS: u32 = 127;
+
 /// The first index that is part of a segment. Smaller indices are evaluated individually.
 const SEGMENTS_START: u64 = 64;
 /// The length of a segment is its first index divided by this.
@@ -41,8 +44,8 @@ impl Magnitude {
             return Self { mantissa: 0, exponent: 0 };
         }
         let magnitude = Integer::from(value.abs_ref());
-        let wide = if length > 127 {
-            let top = Integer::from(&magnitude >> (length - 127)).to_u128_wrapping();
+        let wide = if length > WIDE_BITS {
+            let top = Integer::from(&magnitude >> (length - WIDE_BITS)).to_u128_wrapping();
             // Adding one ulp covers all truncated bits.
             if toward == Toward::Infinity { top + 1 } else { top }
         } else {
@@ -140,8 +143,8 @@ impl RatioProduct<'_> {
             return (from..=to).for_each(|k| self.multiply_term(k, false));
         }
         let terms = to - from + 1;
-        let p = segment_bound(&self.series.p, (from, to), Toward::Infinity);
-        let q = segment_bound(&self.series.q, (from, to), Toward::Zero);
+        let p = segment_bound(&self.series.p, from, to, Toward::Infinity);
+        let q = segment_bound(&self.series.q, from, to, Toward::Zero);
         match (p, q) {
             (Some(p), Some(q)) => {
                 self.numerator = self.numerator.times(p.power(terms, Toward::Infinity), Toward::Infinity);
@@ -184,7 +187,7 @@ fn evaluate(polynomial: &Polynomial, k: u64) -> Integer {
 }
 
 /// Bounds `|f(k)| / k^d` for all k in `from..=to`. Returns `None` for a lower bound if a factor might vanish.
-fn segment_bound(polynomial: &Polynomial, (from, to): (u64, u64), toward: Toward) -> Option<Magnitude> {
+fn segment_bound(polynomial: &Polynomial, from: u64, to: u64, toward: Toward) -> Option<Magnitude> {
     let mut bound = Magnitude::of(&polynomial.constant.into(), 0, toward);
     for PolynomialFactor { coefficients, power } in &polynomial.factors {
         let mut least = Integer::new();
