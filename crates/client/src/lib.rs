@@ -8,12 +8,12 @@ extern crate cli as _;
 pub mod agreed;
 mod certificate;
 mod certified;
-
 pub mod display;
 pub mod exit;
 pub mod follow;
 mod growth;
 pub mod headline;
+mod history;
 pub mod job_file;
 pub mod job_name;
 pub mod job_table;
@@ -28,7 +28,6 @@ mod recorder;
 pub mod report;
 mod result;
 pub mod results_folder;
-
 mod standby;
 mod submission;
 pub mod summary;
@@ -75,10 +74,6 @@ const PREPARATION_TIMEOUT: Duration = Duration::from_hours(1);
 
 /// The maximum number of bytes of a result or certificate that the client buffers at a time.
 const CHUNK_BYTES_MAX: u64 = 256 * 1024;
-
-/// The error message for a stream that ends without a response.
-const OLDER_VERSION_MESSAGE: &str =
-    "the coordinator does not know this request: its version is older; upgrade it to this version";
 
 /// The maximum number of items that the client accepts in a list.
 const LIST_ITEMS_MAX: usize = 64 * 1024;
@@ -389,7 +384,7 @@ impl Client {
     /// Returns the disk space that results use on the coordinator.
     ///
     /// # Errors
-    /// As [`Client::request`]. Older coordinators do not answer this request.
+    /// As [`Client::request`].
     pub async fn disk_usage(&self) -> Result<ResultsUsage, CommandError> {
         match self.request(Request::Room).await? {
             Response::Room(usage) => Ok(usage),
@@ -400,7 +395,7 @@ impl Client {
     /// Returns the health of the connected coordinator.
     ///
     /// # Errors
-    /// As [`Client::request`]. Older coordinators do not answer this request.
+    /// As [`Client::request`].
     pub async fn health(&self) -> Result<Health, CommandError> {
         match self.request(Request::Health).await? {
             Response::Health(health) => Ok(health),
@@ -428,7 +423,7 @@ impl Client {
     /// Lists the coordinators that share the ledger. The list is empty for a standalone coordinator.
     ///
     /// # Errors
-    /// As [`Client::request`]. Older coordinators do not answer this request.
+    /// As [`Client::request`].
     pub async fn members(&self) -> Result<Vec<MemberStatus>, CommandError> {
         match self.request(Request::Members).await? {
             Response::Members(members) => Ok(members),
@@ -461,7 +456,7 @@ impl Client {
     /// Returns the text of a job's file, also while the job runs.
     ///
     /// # Errors
-    /// As [`Client::request`]. Older coordinators do not answer this request.
+    /// As [`Client::request`].
     pub async fn job_text(&self, job: JobId) -> Result<String, CommandError> {
         let mut stream = self.open(Request::Submission(job)).await?;
         match next_response(&mut stream).await?.map(accepted).transpose()? {
@@ -469,14 +464,14 @@ impl Client {
                 Ok(certified::value::<Submitted>(&mut stream, submitted_bytes).await?.text)
             }
             Some(other) => Err(unexpected(&other)),
-            None => Err(CommandError::Refused(OLDER_VERSION_MESSAGE.to_owned())),
+            None => Err(history::unknown_request()),
         }
     }
 
     /// Lists the ballots of a few of a job's undecided tasks.
     ///
     /// # Errors
-    /// As [`Client::request`]. Older coordinators do not answer this request.
+    /// As [`Client::request`].
     pub async fn open_votes(&self, job: JobId) -> Result<Vec<OpenVote>, CommandError> {
         self.list(Request::OpenVotes(job), |response| match response {
             Response::OpenVotes(votes) => Ok(votes),
@@ -515,7 +510,7 @@ impl Client {
             }
         }
         if !is_answered {
-            return Err(CommandError::Refused(OLDER_VERSION_MESSAGE.to_owned()));
+            return Err(history::unknown_request());
         }
         Ok(all)
     }
@@ -690,7 +685,7 @@ impl Client {
                     received => return received.map(|(result, certificate)| (result, Ok(certificate))),
                 }
             }
-            // An older coordinator writes the report itself.
+            // The coordinator has written the report itself.
             header => ResultStream::with_header(header, &self.connection(), stream).await?,
         };
         Ok((result, self.certificate(job, true).await))

@@ -7,7 +7,7 @@ use wire::{
     message::{EntrySelection, JobMatch, Request, Response},
 };
 
-use crate::{Client, RESPONSE_TIMEOUT, exit::CommandError, next_response, unexpected};
+use crate::{Client, RESPONSE_TIMEOUT, exit::CommandError, history, next_response, unexpected};
 
 /// The maximum size of a page. A page is small, except that its last entry may have the maximum size of an
 /// entry.
@@ -31,7 +31,7 @@ impl Client {
         before_ms: u64,
     ) -> Result<wire::message::Archived, CommandError> {
         match self.open(Request::Archive { directory, before_ms }).await?.reader.next().await? {
-            None => Err(CommandError::Refused(crate::OLDER_VERSION_MESSAGE.to_owned())),
+            None => Err(history::unknown_request()),
             Some(Response::Archived(archived)) => Ok(archived),
             Some(other) => Err(failure(other)),
         }

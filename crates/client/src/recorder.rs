@@ -25,7 +25,6 @@ impl CoordinatorRecorder {
         if let Err(error) = self.known.record(KnownCoordinator { address: self.address, key }) {
             warn!(%error, "cannot record the coordinator, so a token is needed next time too");
         }
-        // Older coordinators do not serve their head.
         let head = tokio::time::timeout(HEAD_TIMEOUT, fetch_head(connection)).await.ok().flatten();
         match head.map(|head| self.known.check_head(key, &head)) {
             Some(Ok(Some(older))) => warn!("{older}"),

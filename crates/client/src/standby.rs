@@ -11,7 +11,7 @@ use wire::{
     message::{Request, Response},
 };
 
-use super::{Client, OLDER_VERSION_MESSAGE, RESPONSE_TIMEOUT, accepted, unexpected};
+use super::{Client, RESPONSE_TIMEOUT, accepted, history, unexpected};
 use crate::exit::CommandError;
 
 /// A stream of ledger segments.
@@ -48,7 +48,7 @@ impl LedgerStream {
         let response = match stream.reader.next().await? {
             Some(response) => response,
             None if *is_answered => return Err(CommandError::Broken("the stream ended".to_owned())),
-            None => return Err(CommandError::Refused(OLDER_VERSION_MESSAGE.to_owned())),
+            None => return Err(history::unknown_request()),
         };
         *is_answered = true;
         match accepted(response)? {

@@ -2,6 +2,8 @@
 //! needs a new version, and each task names its version. A task thus stays a pure function of its bytes, and old
 //! jobs, ledgers and certificates stay valid.
 
+mod history;
+
 use serde::{Deserialize, Serialize};
 
 use crate::capability::{Capability, Need};
@@ -51,12 +53,6 @@ impl Version {
     #[must_use]
     pub fn need(self) -> Option<Need> {
         (!self.is_first()).then(|| CAPABILITY.at_least(self.number()))
-    }
-
-    /// Returns whether this is the first version, which the canonical encoding omits.
-    #[must_use]
-    pub fn is_first(&self) -> bool {
-        *self == Self::First
     }
 }
 

@@ -3,6 +3,8 @@
 //!
 //! Each entry of [`DRILLS`] gives a drill's syntax and the [`DrillBehaviour`] it selects.
 
+mod history;
+
 use std::{fmt, str::FromStr, time::Duration};
 
 use wire::{formula::Formula, ids::TaskId};
@@ -206,31 +208,11 @@ pub struct Misbehaviour {
 #[error("`{0}` is not a drill; the drills are {forms}", forms = forms())]
 pub struct UnknownMisbehaviour(String);
 
-/// Retired drills, each with the drill that runs in its place.
-const RETIRED: [(&str, &str); 3] = [
-    ("replay", "equivocate"),
-    ("series-bit-flip", "wrong-always"),
-    ("series-bit-flip=lasting", "wrong-always"),
-];
-
-fn replacement(text: &str) -> Option<&'static str> {
-    RETIRED.into_iter().find_map(|(retired, current)| (retired == text).then_some(current))
-}
-
-impl Misbehaviour {
-    /// Returns a warning that names the replacement, if this drill is retired.
-    #[must_use]
-    pub fn retirement_warning(&self) -> Option<String> {
-        replacement(&self.text)
-            .map(|current| format!("the drill `{self}` is retired: `{current}` runs in its place"))
-    }
-}
-
 impl FromStr for Misbehaviour {
     type Err = UnknownMisbehaviour;
 
     fn from_str(text: &str) -> Result<Self, UnknownMisbehaviour> {
-        let current = replacement(text).unwrap_or(text);
+        let current = history::replacement(text).unwrap_or(text);
         let (name, argument) = current.split_once('=').unwrap_or((current, ""));
         let drill = DRILLS.into_iter().find(|drill| drill.name() == name);
         let behaviour = drill.and_then(|drill| (drill.parse)(argument));

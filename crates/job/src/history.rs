@@ -1,4 +1,8 @@
-//! Holds what version 0.2 read into the text of a job file. Nothing here changes.
+//! Reads the text of a job file as earlier releases did. Nothing here changes.
+
+use wire::history::RETIRED_KEYS;
+
+use crate::{file::JobFileErrors, spec::JobSpec};
 
 /// Version 0.2 has no mark for a question. It takes every job file with this start for one.
 const QUESTION_START: &str = "name = \"ask\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [";
@@ -14,4 +18,24 @@ pub fn reads_as_question(text: &str) -> bool {
 #[must_use]
 pub fn unlike_a_question(text: String) -> String {
     if reads_as_question(&text) { text.replacen('\n', " \n", 1) } else { text }
+}
+
+impl JobSpec {
+    /// Parses a job file from a ledger or a certificate, which an earlier release may have accepted.
+    ///
+    /// # Errors
+    /// As [`JobSpec::parse`], except that retired keys and ambiguous expressions are accepted.
+    pub fn parse_recorded(text: &str) -> Result<Self, JobFileErrors> {
+        Self::read(text, true)
+    }
+
+    /// Returns a warning that explains what replaces the retired keys of a valid job file, if it has any.
+    #[must_use]
+    pub fn retirement_warning(text: &str) -> Option<String> {
+        // Most files have no such word, and need no second parse.
+        if !RETIRED_KEYS.iter().any(|key| text.contains(key)) {
+            return None;
+        }
+        Self::parse_recorded(text).ok()?.policy.retirement_warning()
+    }
 }

@@ -8,10 +8,7 @@ use std::{
 };
 
 use job::{Attachment, AttachmentData, BareFileJob, JobFileErrors, JobSpec, RepairedJob, plan::Plan};
-use wire::{
-    history::RETIRED_KEYS,
-    limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, PROGRAM_DATA_BYTES_MAX},
-};
+use wire::limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX, PROGRAM_DATA_BYTES_MAX};
 
 use crate::{
     kinds::{self, FormatError},
@@ -107,11 +104,7 @@ impl CheckedJob {
             }
         };
         let (text, spec, repair_note) = text_file::parse_leniently(text, parse).map_err(invalid)?;
-        let may_be_retired = RETIRED_KEYS.iter().any(|key| text.contains(key));
-        if may_be_retired
-            && let Some(warning) =
-                JobSpec::parse_recorded(&text).map_err(invalid)?.policy.retirement_warning()
-        {
+        if let Some(warning) = JobSpec::retirement_warning(&text) {
             notify(format_args!("warning: {warning}"));
         }
         let mut pieces = LocalPieces::default();

@@ -4,7 +4,7 @@
 use std::{fmt::Write as _, time::Duration};
 
 use client::{headline::conclusion_text, summary};
-use job::{answers::Version, policy::Mode};
+use job::policy::Mode;
 use record::certificate::{Cosigners, Findings, WorkerFindings};
 use serde::Serialize;
 use serde_json::json;
@@ -39,7 +39,7 @@ impl CertificateCheck {
             "value": value,
             "claim": null,
             "rechecked_tasks": self.rechecked.as_ref().map(|rechecked| rechecked.tasks),
-            "newer_answers": self.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(versions_to_json),
+            "newer_answers": self.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(VersionChanges::to_json),
             "assumes": assumptions(self),
             "does_not_prove": LIMITS,
         });
@@ -170,27 +170,9 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
     if let Some(rechecked) = &verified.rechecked {
         let count = tasks(rechecked.tasks);
         sentences.push(format!("computed again on this machine, {count} gave the same digests"));
-        sentences.extend(rechecked.version_changes.as_ref().map(versions));
+        sentences.extend(rechecked.version_changes.as_ref().map(VersionChanges::sentence));
     }
     sentences
-}
-
-/// Describes how the newest version of answers differs from the certificate's older version.
-fn versions(comparison: &VersionChanges) -> String {
-    let newest = Version::NEWEST.number();
-    let changed = match (comparison.changed, &comparison.first_change) {
-        (0, _) => "which says the same".to_owned(),
-        (changed, Some(location)) => {
-            format!("which says otherwise in {}, at first in {location}", tasks(changed))
-        }
-        (changed, None) => format!("which says otherwise in {}", tasks(changed)),
-    };
-    format!("its answers are of an earlier version, and were compared with version {newest}, {changed}")
-}
-
-fn versions_to_json(comparison: &VersionChanges) -> serde_json::Value {
-    let VersionChanges { changed, first_change } = comparison;
-    json!({ "version": Version::NEWEST.number(), "changed_tasks": changed, "first_change": first_change })
 }
 
 /// Describes what the audits show. Returns `None` if there were no audits.

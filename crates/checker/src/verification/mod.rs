@@ -3,7 +3,7 @@
 mod assessment;
 mod data;
 mod explanation;
-
+mod history;
 mod value;
 
 use std::{
@@ -24,7 +24,10 @@ use record::certificate::{CertificateFault, CertificateReader, Findings};
 use user_files::local_pieces::LocalPieces;
 use wire::{conclusion::Conclusion, digest::Digest, identity::NodeId, status::JobState};
 
-use self::assessment::{ProvenAssessment, StageComparison};
+use self::{
+    assessment::{ProvenAssessment, StageComparison},
+    history::VersionChanges,
+};
 use crate::{comparison::Compared, kinds, recheck::Recheck};
 
 pub use explanation::{ExplanationSection, unproven_to_json};
@@ -68,15 +71,6 @@ struct Rechecked {
     tasks: u64,
     /// Present if the tasks use an older version of answers.
     version_changes: Option<VersionChanges>,
-}
-
-/// The differences between the certificate's version of answers and the newest one.
-#[derive(Default)]
-struct VersionChanges {
-    /// The number of tasks whose outcome differs.
-    changed: u64,
-    /// The location of the first difference.
-    first_change: Option<String>,
 }
 
 impl CertificateCheck {
@@ -184,8 +178,7 @@ fn sibling_value_file(certificate: &Path) -> Option<PathBuf> {
     value.is_file().then_some(value)
 }
 
-/// Recomputes every accepted task locally and compares the digests. A task with an older version of answers
-/// is also computed with the newest version.
+/// Recomputes every accepted task locally and compares the digests.
 fn recheck(
     plan: &Plan,
     pieces: Arc<LocalPieces>,
@@ -218,18 +211,8 @@ fn recheck(
             )));
         }
         if let Some(newest) = task.upgraded() {
-            let read = |bytes: &[u8]| {
-                Outcome::decode_for_display(bytes, bytes.len()).ok().map(Outcome::without_refusal_messages)
-            };
             let newer = outcome_of(&newest)?;
-            let newest = rechecked.version_changes.get_or_insert_default();
-            if let (Some(outcome), Some(newer)) = (read(&outcome), read(&newer))
-                && outcome != newer
-            {
-                newest.changed += 1;
-                let location = || plan.describe_difference(*index, &outcome, &newer);
-                newest.first_change = newest.first_change.take().or_else(location);
-            }
+            rechecked.version_changes.get_or_insert_default().add(plan, *index, &outcome, &newer);
         }
         bar.inc(1);
     }

@@ -128,7 +128,7 @@ impl Plan {
         if self.names_inputs() { self.tasks.inputs(index) } else { 0..0 }
     }
 
-    /// Returns whether task `index` reads outcomes that it does not name, as in answer versions 1 and 2.
+    /// Returns whether task `index` reads outcomes that it does not name.
     #[must_use]
     pub fn has_unnamed_inputs(&self, index: u64) -> bool {
         !self.names_inputs() && !self.tasks.inputs(index).is_empty()
@@ -137,7 +137,7 @@ impl Plan {
     /// Returns whether tasks name the digests of the outcomes that they read.
     #[must_use]
     pub fn names_inputs(&self) -> bool {
-        self.answer_version >= Version::Third
+        self.answer_version.names_inputs()
     }
 
     /// Returns the canonical encoding of a task, or `None` if `index` is past the last task.

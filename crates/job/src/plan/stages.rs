@@ -96,11 +96,10 @@ impl Plan {
         Ok(())
     }
 
-    /// Returns the plan before its first stage. `recorded` is the answer version in the job's submission. Before
-    /// version 3, no plan grows.
+    /// Returns the plan before its first stage. `recorded` is the answer version in the job's submission.
     #[must_use]
     pub fn without_stages(self, recorded: Version) -> Self {
-        let growth_rule = self.growth_rule.filter(|_| recorded >= Version::Third);
+        let growth_rule = self.growth_rule.filter(|_| recorded.lets_plans_grow());
         Self { growth_rule, stages: Vec::new(), ..self }
     }
 

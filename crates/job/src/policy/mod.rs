@@ -5,6 +5,7 @@
 //! they cannot block a verdict. [`PolicyDraft::resolve`] derives the omitted settings from the given ones.
 
 mod fault;
+mod history;
 mod keys;
 mod methods;
 mod read;
@@ -12,8 +13,7 @@ mod read;
 use serde::{Deserialize, Serialize};
 use wire::{
     domain::Axis,
-    history::{Adaptive, RetiredPolicy, SEALED_WARNING},
-    limits::REPLICAS_MAX,
+    history::{Adaptive, RetiredPolicy},
 };
 
 pub use fault::PolicyFault;
@@ -132,59 +132,6 @@ impl Policy {
             auditing: Auditing::default(),
             retired: RetiredPolicy::default(),
         }
-    }
-
-    /// Adds the retired settings of an old job. Adaptive replication overrides all other settings except the
-    /// lease and `max_replicas`.
-    fn with_retired(self, retired: RetiredPolicy, max_replicas: Option<u32>) -> Self {
-        let Some(lead) = retired.lead() else { return Self { retired, ..self } };
-        let default_max = lead.saturating_mul(4).clamp(MAX_REPLICAS_DEFAULT, REPLICAS_MAX);
-        Self {
-            tolerate: 0,
-            quorum: 1,
-            replicas: 1,
-            max_replicas: max_replicas.unwrap_or(default_max),
-            distinct: Vec::new(),
-            electorate: Electorate::Sample,
-            lease_ms: self.lease_ms,
-            auditing: Auditing::default(),
-            retired,
-        }
-    }
-
-    /// Returns the ordinary policy that replaces one with retired keys. Ballots are never sealed. Under
-    /// `adaptive`, every task gets as many replicas as a worker with no history would have needed, and a
-    /// dispute still needs the same lead.
-    #[must_use]
-    pub fn effective(&self) -> Self {
-        let mut policy = self.clone();
-        policy.retired.sealed = false;
-        if let Some(adaptive) = self.retired.adaptive {
-            let workers = 1 + adaptive.checkers();
-            policy.quorum = workers;
-            policy.replicas = workers;
-            policy.max_replicas = self.max_replicas.max(workers);
-        }
-        policy
-    }
-
-    /// Returns whether a job whose file specifies this policy may be recorded with the policy `recorded`.
-    #[must_use]
-    pub fn allows(&self, recorded: &Self) -> bool {
-        self == recorded || self.effective() == *recorded
-    }
-
-    /// Returns a warning that explains what replaces the retired keys, if there are any.
-    #[must_use]
-    pub fn retirement_warning(&self) -> Option<String> {
-        let Some(lead) = self.retired.lead() else {
-            return self.retired.sealed.then(|| SEALED_WARNING.to_owned());
-        };
-        let workers = self.effective().quorum;
-        Some(format!(
-            "adaptive replication is retired: {workers} workers must agree on every answer, and a dispute needs a lead of {lead}; \
-             `mode = \"audited\"` costs less"
-        ))
     }
 
     /// Returns `None` if the policy requires no audits.

@@ -48,14 +48,6 @@ impl JobSpec {
         Self::read(text, false)
     }
 
-    /// Parses a job file from a ledger or a certificate, which an earlier release may have accepted.
-    ///
-    /// # Errors
-    /// As [`JobSpec::parse`], except that retired keys and ambiguous expressions are accepted.
-    pub fn parse_recorded(text: &str) -> Result<Self, JobFileErrors> {
-        Self::read(text, true)
-    }
-
     /// Rewrites a job file that [`JobSpec::parse`] has refused, if its author's intent is certain.
     #[must_use]
     pub fn repair(text: &str) -> Option<RepairedJob> {
@@ -69,7 +61,7 @@ impl JobSpec {
         KINDS.iter().find_map(|kind| (kind.job_for_bare_file)(text, file_name))
     }
 
-    fn read(text: &str, is_recorded: bool) -> Result<Self, JobFileErrors> {
+    pub(crate) fn read(text: &str, is_recorded: bool) -> Result<Self, JobFileErrors> {
         let mut faults = JobFaults::default();
         if text.len() > JOB_FILE_BYTES_MAX {
             faults.push(0, JobFileFault::JobFileTooLong { bytes: text.len() });

@@ -1,7 +1,7 @@
 //! Describes a file of digits in a short text, which the job and its certificate hold: each number, the spot
 //! checks, and the lines that were passed over.
 //!
-//! docs/certificate.md specifies the text. A manifest of version 1 has one number or one table, and no lines.
+//! docs/certificate.md specifies the text.
 
 use std::{fmt, iter::Peekable, str::FromStr};
 
@@ -22,7 +22,7 @@ pub struct ClaimManifest {
     pub numbers: Vec<ClaimedNumber>,
     /// In ascending order.
     pub spots: Vec<SpotCheck>,
-    /// `None` in version 1.
+    /// `None` only in the manifests of `history.rs`.
     pub account: Option<FileAccount>,
 }
 
@@ -56,7 +56,7 @@ pub struct NumberForm {
 pub struct SpotCheck {
     pub place: u64,
     pub digits: String,
-    /// `None` in version 1.
+    /// `None` only in the manifests of `history.rs`.
     pub line: Option<u64>,
 }
 
@@ -118,18 +118,9 @@ impl ClaimManifest {
     }
 
     fn is_valid(&self) -> bool {
-        let parts = self.numbers.len() + usize::from(!self.spots.is_empty());
-        let is_of_version_1 = |ClaimedNumber { form, .. }: &ClaimedNumber| {
-            *form
-                == NumberForm {
-                    integer_part: form.integer_part.clone(),
-                    is_cut_short: form.is_cut_short,
-                    ..NumberForm::default()
-                }
-        };
-        let fits_version = self.account.is_some() || parts == 1 && self.numbers.iter().all(is_of_version_1);
-        parts > 0
-            && fits_version
+        let is_empty = self.numbers.is_empty() && self.spots.is_empty();
+        !is_empty
+            && self.fits_its_version()
             && self.spots.is_sorted_by_key(|spot| spot.place)
             && self.spots.iter().all(|spot| spot.line.is_some() == self.account.is_some())
     }

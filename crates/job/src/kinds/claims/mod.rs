@@ -11,6 +11,7 @@ mod assembler;
 mod comparer;
 mod conclusion;
 mod growth;
+mod history;
 mod manifest;
 mod mistake;
 mod number_verdict;

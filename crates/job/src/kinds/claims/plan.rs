@@ -231,7 +231,7 @@ impl ClaimTasks {
             is_cut_short: wanted.map_or(form.is_cut_short, |wanted| wanted > in_file),
             ..NumberVerdict::undecided(self.constant_of(number), checked)
         };
-        let is_strict = self.claim.is_strict || self.manifest.account.is_none();
+        let is_strict = self.claim.is_strict || self.manifest.is_version_1();
         let comparer = DigitComparer { form, checked, in_file, is_strict };
         let of_rest = match (self.comparison(number), &self.window) {
             (Some(task), _) => match self.outcome_of(&task, outcomes) {

@@ -35,7 +35,7 @@ impl Deref for ClaimVerdict {
 }
 
 impl ClaimVerdict {
-    /// `main` is an index of `numbers`. A manifest of version 1 has no account, and its verdict has no remarks.
+    /// `main` is an index of `numbers`. Without an account, the verdict has no remarks.
     pub(super) fn new(
         claim: &Claim,
         numbers: Vec<NumberVerdict>,

@@ -4,6 +4,7 @@
 mod conclusion;
 mod fault;
 mod files;
+mod history;
 mod layout;
 mod long_files;
 mod packing;
@@ -297,7 +298,7 @@ impl Program {
     }
 
     fn bounds(&self, version: Version) -> Bounds {
-        let default = if version.is_first() { 10_000_000_000 } else { Bounds::default().instructions };
+        let default = history::instructions_default(version);
         Bounds {
             instructions: self.instructions.unwrap_or(default),
             memory_mib: self.memory_mib,

@@ -10,8 +10,8 @@ use wire::{
 };
 
 use super::{
-    Code, Inputs, LongFiles, Program, ProgramFiles, ProgramStep, ProgramTask, Run, RunAbort, SANDBOX_RULES,
-    conclusion::RunTotals, fault::ProgramFault, files::InvalidProgramFiles, packing::data_name,
+    Inputs, Program, ProgramFiles, ProgramStep, ProgramTask, Run, RunAbort, conclusion::RunTotals,
+    fault::ProgramFault, files::InvalidProgramFiles, history, packing::data_name,
 };
 use crate::{
     answers::Version,
@@ -71,11 +71,9 @@ impl ProgramTasks {
         if let Some(bytes) = sizes.find(|bytes| *bytes > PROGRAM_TASK_INPUT_BYTES_MAX) {
             return Err(ProgramFault::TaskInputs { bytes });
         }
-        let prepares =
-            !version.is_first() && [files.program()].into_iter().chain(files.check()).any(Code::may_prepare);
-        let is_plain = !prepares && !layout.is_chain && *long == LongFiles::default();
+
         let first = ProgramTask {
-            rules: if is_plain { 1 } else { SANDBOX_RULES },
+            rules: history::rules_needed(&files, layout, version),
             files: digest,
             arguments: program.arguments.clone(),
             numbers,

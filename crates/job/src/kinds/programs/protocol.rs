@@ -11,9 +11,7 @@ use crate::capability::{Capability, SANDBOX};
 
 /// The newest version of the sandbox rules: the environment that a program sees, the cost of each instruction and
 /// the points at which a run is stopped. A task names its version and runs only on workers that support it.
-///
-/// Version 2 adds data files, inputs in pieces, chains and `prepare`. A task that needs none of them names
-/// version 1, so that older workers can run it.
+
 pub const SANDBOX_RULES: u32 = 2;
 
 /// The capability to run programs under a version of these rules.

@@ -34,7 +34,7 @@ pub struct ProgramTask {
     /// The index of the task in the job.
     pub index: u64,
     /// For each task that this one reads ([`RunLayout::inputs`]), its accepted digest, or `None` if it has none.
-    /// Empty in jobs of answer versions 1 and 2, whose workers take the coordinator's word for these digests.
+    /// Empty unless the plan [names inputs](crate::plan::Plan::names_inputs).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub inputs: Vec<Option<Digest>>,
 }

@@ -15,7 +15,7 @@ pub fn has_digits_of(
     constant: Constant,
     pieces: &mut LocalPieces,
 ) -> bool {
-    recorded.account.is_none()
+    recorded.is_version_1()
         && pack(pieces, |sink| digit_file::read_as_decimals(path, constant, sink))
             .is_ok_and(|found| found.has_digits_of(recorded, constant))
 }

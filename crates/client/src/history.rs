@@ -1,0 +1,14 @@
+//! Copes with the coordinators of earlier releases.
+//!
+//! Such a coordinator ends the stream of a request that it does not know, without a response. That concerns disk usage,
+//! health, members, a job's text, open votes, the ledger's head, its listing and its archive, and the log of a standby.
+//! It also writes a job's report itself, and sends it in place of the entries.
+
+use crate::exit::CommandError;
+
+/// Returns the error for a stream that ends without a response.
+pub(crate) fn unknown_request() -> CommandError {
+    let reason =
+        "the coordinator does not know this request: its version is older; upgrade it to this version";
+    CommandError::Refused(reason.to_owned())
+}

@@ -1,0 +1,22 @@
+//! Says what the earlier versions of answers lack. Jobs that were submitted under them are planned as they were then.
+
+use super::Version;
+
+impl Version {
+    /// Returns whether this is the first version, which the canonical encoding omits.
+    #[must_use]
+    pub fn is_first(&self) -> bool {
+        *self == Self::First
+    }
+
+    /// In versions 1 and 2 no plan grows.
+    pub(crate) fn lets_plans_grow(self) -> bool {
+        self >= Self::Third
+    }
+
+    /// In versions 1 and 2 a task does not name the digests of the outcomes that it reads. Its workers take the
+    /// coordinator's word for them.
+    pub(crate) fn names_inputs(self) -> bool {
+        self >= Self::Third
+    }
+}
