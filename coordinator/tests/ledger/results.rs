@@ -6,7 +6,8 @@ use client::{
     Client, ResultTiming,
     report::BallotFiles,
     results_folder::{
-        BALLOTS_FILE, JobPhase, REPORT_FILE, VALUE_FILE, certificate::CertificateFile, collect, finalise,
+        BALLOTS_FILE, JobPhase, REPORT_FILE, ResultSource, VALUE_FILE, certificate::CertificateFile, collect,
+        finalise,
     },
 };
 use coordinator::embedded::{EmbeddedCluster, EmbeddedConfig};
@@ -26,27 +27,26 @@ async fn results_are_finalised_in_place_unless_another_job_replaced_them() {
     let root = tempfile::tempdir().expect("a temporary folder");
     let folder = root.path().join("sums");
     let (job, _, stream) = client.run(text, None, |_| {}).await.expect("a result");
-    let destination = (&*folder, JobPhase::Decided);
+    let source = ResultSource { client: &client, job, plan: &plan, file: None };
     let certificate = client.certificate(job, true).await;
-    let early =
-        collect((&client, job), (stream, certificate), (&plan, None), destination).await.expect("written");
+    let early = collect(source, stream, certificate, &folder, JobPhase::Decided).await.expect("written");
     fs::write(folder.join(BALLOTS_FILE), "old").expect("writable");
-    let arriving = client
+    let (stream, certificate) = client
         .result_and_certificate(job, Some(plan.clone()), ResultTiming::Now, BallotFiles::All)
         .await
         .expect("a result");
-    let renewed = finalise(early, (&client, job), arriving, (&plan, None)).await.expect("written");
+    let renewed = finalise(early, source, stream, certificate).await.expect("written");
     let renewed = renewed.expect("the directory holds no other job");
     assert!(fs::read(folder.join(BALLOTS_FILE)).expect("ballots").starts_with(b"["));
     let certificate = fs::read(folder.join(CERTIFICATE_FILE)).expect("a certificate");
     assert_eq!(verify(&certificate[..], &[]).expect("the certificate verifies").outcomes, 2);
     assert_eq!(fs::read_to_string(folder.join(VALUE_FILE)).expect("a value"), "2\t1 + 1\n4\t2 + 2\n");
     fs::write(folder.join(REPORT_FILE), "{\"job\": \"sums\", \"job_id\": \"another\"}").expect("writable");
-    let arriving = client
+    let (stream, certificate) = client
         .result_and_certificate(job, Some(plan.clone()), ResultTiming::Now, BallotFiles::All)
         .await
         .expect("a result");
-    let renewed = finalise(renewed, (&client, job), arriving, (&plan, None)).await.expect("nothing to write");
+    let renewed = finalise(renewed, source, stream, certificate).await.expect("nothing to write");
     assert!(renewed.is_none(), "the other job's results stay as they are");
     let left: Vec<_> = fs::read_dir(root.path()).expect("a folder").collect();
     assert_eq!(left.len(), 1, "nothing half-written is left: {left:?}");
@@ -74,10 +74,9 @@ async fn results_written_during_a_job_match_results_written_after_it() {
             .expect("a result");
         let certificate = certificate.expect("a certificate");
         let folder = root.path().join(format!("{wanted:?}"));
-        let arrived = (stream, Ok(certificate));
-        let destination = (&*folder, JobPhase::Decided);
+        let source = ResultSource { client: &client, job, plan: &plan, file: Some(&lines) };
         let written =
-            collect((&client, job), arrived, (&plan, Some(&lines)), destination).await.expect("written");
+            collect(source, stream, Ok(certificate), &folder, JobPhase::Decided).await.expect("written");
         assert_eq!(written.report.accepted, 9_000);
         let certificate = File::open(folder.join(CERTIFICATE_FILE)).expect("a certificate");
         let found = verify(std::io::BufReader::new(certificate), &[]).expect("the certificate verifies");
@@ -131,7 +130,7 @@ async fn a_wrongly_completed_certificate_is_fetched_again_in_full() {
     for is_damaged in [false, true] {
         let path = folder.path().join(is_damaged.to_string());
         let stream = client.certificate(job, true).await.expect("it is decided");
-        let file = CertificateFile::begin((&client, job), stream, Some(FILE.as_bytes()), true, path.clone());
+        let file = CertificateFile::begin(&client, job, stream, Some(FILE.as_bytes()), true, path.clone());
         let mut file = file.await.expect("readable");
         file.outcome(Some(&outcomes[0])).expect("writable");
         file.outcome((!is_damaged).then_some(&outcomes[1][..])).expect("writable");
