@@ -14,6 +14,8 @@ use tracing::warn;
 
 /// The name of the lock file in the state directory. It holds the id of the last process that locked it.
 pub const LOCK_FILE: &str = "in-use";
+/// How much of the lock file is read for the id of its holder.
+const HOLDER_BYTES_MAX: u64 = 32;
 
 /// An exclusive lock on a state directory, released on drop.
 #[derive(Debug)]
@@ -64,7 +66,7 @@ pub fn lock_state_dir(state_dir: &Path) -> Result<StateDirLock, InUse> {
 
 fn holder(file: &mut File) -> String {
     let mut text = String::new();
-    let read: io::Result<usize> = file.take(32).read_to_string(&mut text);
+    let read: io::Result<usize> = file.take(HOLDER_BYTES_MAX).read_to_string(&mut text);
     match (read, text.trim().parse::<u32>()) {
         (Ok(_), Ok(id)) => format!("the process {id}"),
         _ => "another process".to_owned(),

@@ -9,6 +9,9 @@ use std::{
 
 use expression::typed;
 
+/// An error quotes this many characters before a byte that is not UTF-8.
+const QUOTED_CHARACTERS_MAX: usize = 20;
+
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The file is missing or cannot be read.
@@ -129,7 +132,8 @@ fn not_text(bytes: &[u8], valid: usize) -> NotText {
         return NotText::Wide;
     }
     let last = read.rsplit('\n').next().unwrap_or_default();
-    let before: Vec<char> = last.chars().rev().filter(|character| !character.is_control()).take(20).collect();
+    let before: Vec<char> =
+        last.chars().rev().filter(|character| !character.is_control()).take(QUOTED_CHARACTERS_MAX).collect();
     NotText::Encoding { line: read.matches('\n').count() + 1, before: before.into_iter().rev().collect() }
 }
 

@@ -8,6 +8,9 @@ use rug::Integer;
 use super::checked_int::{CheckedInt, ResidueChecks};
 use crate::control::{Interrupted, Site};
 
+/// The iteration starts at a width of at most this many bits.
+const START_BITS_MAX: u64 = 128;
+
 /// Computes `sqrt(n) * 2^bits` to about one ulp: the result `s` satisfies `|s - sqrt(n) 2^bits| < 1 + 2^-10`.
 ///
 /// Requires `1 <= n < 2^32`. Let `y = (1 + e) / sqrt(n)` approximate the reciprocal root with `w` fractional
@@ -86,7 +89,7 @@ pub(super) struct NewtonTrace {
 /// and each `v` satisfies `v <= 2w - 24` for its predecessor `w`.
 fn widths(bits: u64) -> Vec<u64> {
     let mut widths = vec![bits.div_ceil(2) + 34];
-    while let Some(&last) = widths.last().filter(|&&last| last > 128) {
+    while let Some(&last) = widths.last().filter(|&&last| last > START_BITS_MAX) {
         widths.push(last.div_ceil(2) + 12);
     }
     widths.reverse();

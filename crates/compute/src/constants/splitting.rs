@@ -305,18 +305,18 @@ impl SplitTree<'_, '_> {
         };
         let by_right = move || both(&q2, [&t1, &q1]);
         let by_left = move || {
-            let (t, p) = match (has_p, needs_p) {
+            let (p1_t2, p) = match (has_p, needs_p) {
                 (true, true) => both(&p1, [&t2, &p2])?.into(),
                 (true, false) => (t2.times(&p1, checks, Site::Merge, precision)?, one()),
                 (false, _) => (t2.into_owned(), one()),
             };
-            let b = if has_b { both(&b1, [&t, &b2])?.into() } else { (t, one()) };
-            Ok::<_, Interrupted>((b, p))
+            let [b1_p1_t2, b] = if has_b { both(&b1, [&p1_t2, &b2])? } else { [p1_t2, one()] };
+            Ok::<_, Interrupted>([b1_p1_t2, b, p])
         };
         let (by_right, by_left) = if parallel { join(by_right, by_left) } else { (by_right(), by_left()) };
-        let [first, qb] = by_right?;
-        let ((second, b), p) = by_left?;
-        let t = first.plus(&second, checks, Site::Merge, precision)?;
+        let [b2_q2_t1, qb] = by_right?;
+        let [b1_p1_t2, b, p] = by_left?;
+        let t = b2_q2_t1.plus(&b1_p1_t2, checks, Site::Merge, precision)?;
         Ok([p, qb, b, t])
     }
 

@@ -16,7 +16,7 @@ use job::{
 use rug::{Complete, Integer, integer::IsPrime};
 
 use super::{
-    prime::{BASES_WIDE, Primality, is_prime_u64, power_units, quick_test},
+    prime::{BAILLIE_PSW_REPETITIONS, BASES_WIDE, Primality, is_prime_u64, power_units, quick_test},
     work::{EvalStop, WorkBudget, integer_bits, refuse},
 };
 
@@ -87,7 +87,9 @@ fn pocklington(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, E
     if factored.square_ref().complete() <= *n && cofactor.to_u64().is_none() {
         work.charge(4 * power_units(bits))?;
         // The cofactor may be a large prime. It is smaller than n, so it can be proven recursively.
-        if cofactor.is_probably_prime(24) == IsPrime::No || !primality_v1(work, &cofactor)? {
+        if cofactor.is_probably_prime(BAILLIE_PSW_REPETITIONS) == IsPrime::No
+            || !primality_v1(work, &cofactor)?
+        {
             return Ok(None);
         }
         factored *= &cofactor;

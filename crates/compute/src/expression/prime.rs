@@ -22,6 +22,10 @@ pub(super) use crate::residues::is_prime as is_prime_u64;
 pub(super) const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
 /// The smallest strong pseudoprime to all of [`BASES_WIDE`].
 const DETERMINISTIC_BOUND: u128 = 3_317_044_064_679_887_385_961_981;
+/// With this many repetitions, GMP runs the Baillie-PSW test and no further Miller-Rabin test.
+pub(super) const BAILLIE_PSW_REPETITIONS: u32 = 24;
+/// A proof may use one in this many parts of the remaining work budget.
+const PROOF_SHARES: u64 = 2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Primality {
@@ -37,9 +41,9 @@ impl From<bool> for Primality {
     }
 }
 
-/// Tests `n` for primality. A proof may use half of the remaining work budget.
+/// Tests `n` for primality.
 pub(super) fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
-    primality_within(work, n, 2)
+    primality_within(work, n, PROOF_SHARES)
 }
 
 /// Tests `n` for primality. A proof may use `1 / shares` of the remaining work budget.
@@ -77,8 +81,8 @@ pub(super) fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Optio
         return Ok(Some(is_mersenne_prime(n)));
     }
     work.charge(4 * power_units(bits))?;
-    // The Baillie-PSW test. A negative result proves that n is composite.
-    Ok(if n.is_probably_prime(24) == IsPrime::No { Some(false) } else { None })
+    // A negative result proves that n is composite.
+    Ok(if n.is_probably_prime(BAILLIE_PSW_REPETITIONS) == IsPrime::No { Some(false) } else { None })
 }
 
 /// Returns the cost of a modular exponentiation with a modulus of `bits` bits.

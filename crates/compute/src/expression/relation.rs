@@ -23,6 +23,8 @@ use super::{
 /// The precision of the logarithm that counts digits. A ratio within 2^-180 of a power of ten is treated as
 /// that power.
 const COUNT_BITS: u32 = 192;
+/// Ordering two values that agree may use one in this many parts of the remaining work budget.
+const SEPARATION_SHARES: u64 = 4;
 
 /// The result of comparing two values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,7 +85,7 @@ pub(super) fn relate(
     Err(unsettled(reason, precision_bits_max))
 }
 
-/// Tries to order two values that agree, using up to a quarter of the remaining work budget.
+/// Tries to order two values that agree.
 pub(super) fn try_separate(
     work: &mut WorkBudget<'_>,
     left: &TermValue,
@@ -92,7 +94,7 @@ pub(super) fn try_separate(
 ) -> Result<Relation, EvalStop> {
     let is_absolute = is_zero(left) || is_zero(right);
     let mut relation = Relation::Agree;
-    work.attempt(4, |work| {
+    work.attempt(SEPARATION_SHARES, |work| {
         for (bits, _) in precisions(precision_bits_max) {
             let (EnclosureResult::Within(left), EnclosureResult::Within(right)) =
                 (enclose_value(work, left, bits)?, enclose_value(work, right, bits)?)

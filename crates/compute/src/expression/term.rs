@@ -17,6 +17,9 @@ use super::{
     work::{EvalStop, WorkBudget, bits, check_bits, product_units, refuse},
 };
 
+/// Rounding with extra precision may use one in this many parts of the remaining work budget.
+const ROUNDING_SHARES: u64 = 4;
+
 #[derive(Debug)]
 pub(super) enum TermValue {
     Exact(Rational),
@@ -278,9 +281,9 @@ impl TermFolder<'_, '_> {
             RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
         };
 
-        let further = self
-            .work
-            .attempt(4, |work| round_within(work, code, name, is_ceiling, last_bits, settled_bits_max))?;
+        let further = self.work.attempt(ROUNDING_SHARES, |work| {
+            round_within(work, code, name, is_ceiling, last_bits, settled_bits_max)
+        })?;
         match further {
             Some(RoundingResult::Integer(value)) => Ok(value),
             _ => Err(unsettled(Words::Within.of([name.into(), reason.into()]), last_bits)),

@@ -86,7 +86,8 @@ pub(super) fn check_bits(bits: u128, describe: impl FnOnce() -> Message) -> Resu
 
 /// Formats a bit count for a message. Size estimates saturate at `u64::MAX`.
 fn rounded(bits: u128) -> Message {
-    if bits < 1_000_000_000_000 {
+    const SPELLED_OUT_END: u128 = 1_000_000_000_000;
+    if bits < SPELLED_OUT_END {
         Message::shown(bits)
     } else if bits < u128::from(u64::MAX) {
         Words::About.of([Message::shown(bits.ilog2())])

@@ -109,6 +109,9 @@ const OPERATORS: &[(&str, &str)] = &[
 /// The maximum length of a word that is checked for typos. No known word is close to a longer one, and the
 /// cost of the edit distance is the product of the two lengths.
 const WORD_BYTES_MAX: usize = 64;
+/// A name is suggested for a word with one typing error in this many letters, and at most [`TYPOS_MAX`].
+const LETTERS_PER_TYPO: usize = 3;
+const TYPOS_MAX: usize = 3;
 
 /// Returns "did you mean `x`?" if a known word is close to `word`, and otherwise lists the known words.
 #[must_use]
@@ -125,7 +128,7 @@ pub fn nearest<'k>(word: &str, known: &[&'k str]) -> Option<&'k str> {
     }
     let lower = word.to_lowercase();
     let length = lower.chars().count();
-    let distance_max = |candidate: &str| (candidate.len() / 3).min(3);
+    let distance_max = |candidate: &str| (candidate.len() / LETTERS_PER_TYPO).min(TYPOS_MAX);
     known
         .iter()
         // The edit distance is at least the difference of the lengths.

@@ -6,6 +6,8 @@ use super::{Hint, ParseError};
 
 /// Characters used between groups of digits.
 const SEPARATORS: [char; 7] = [',', '.', '\'', '’', '´', ' ', '_'];
+/// The digits between two separators of thousands.
+const THOUSANDS_DIGITS: usize = 3;
 
 /// Returns a hint if the error lies in a number with unsupported separators.
 pub(super) fn hint(text: &str, error: &ParseError) -> Option<Hint> {
@@ -45,7 +47,8 @@ fn remedy(number: &str) -> Option<String> {
     let (last, others) = separators.split_last()?;
     let groups = |digits: &[&str]| {
         let (first, others) = digits.split_first()?;
-        let are_groups = first.len() <= 3 && others.iter().all(|group| group.len() == 3);
+        let are_groups =
+            first.len() <= THOUSANDS_DIGITS && others.iter().all(|group| group.len() == THOUSANDS_DIGITS);
         are_groups.then(|| digits.join("_"))
     };
     let all_equal = |separators: &[char]| separators.iter().all(|separator| *separator == separators[0]);
@@ -79,6 +82,8 @@ pub(super) fn parse_foreign_integer(text: &str) -> Option<u64> {
     }
     let groups: Vec<&str> = text.split(SEPARATORS).collect();
     let (first, others) = groups.split_first()?;
-    let are_groups = first.len() <= 3 && !others.is_empty() && others.iter().all(|group| group.len() == 3);
+    let are_groups = first.len() <= THOUSANDS_DIGITS
+        && !others.is_empty()
+        && others.iter().all(|group| group.len() == THOUSANDS_DIGITS);
     are_groups.then(|| groups.concat().parse().ok()).flatten()
 }

@@ -4,6 +4,8 @@ use super::numbers::parse_foreign_integer;
 
 /// Characters that word processors substitute for a straight quotation mark.
 const QUOTATION_MARKS: [char; 7] = ['“', '”', '„', '‟', '«', '»', '＂'];
+/// A longer value is not taken for a word.
+const WORD_BYTES_MAX: usize = 64;
 
 /// Returns the remedy for a line that is not valid TOML.
 #[must_use]
@@ -34,7 +36,9 @@ fn toml_value(value: &str) -> Option<String> {
         "false" | "no" | "off" => suggest("false"),
         _ => match parse_foreign_integer(value) {
             Some(number) => suggest(&grouped(number)),
-            None if value.len() <= 64 && value.starts_with(|first: char| first.is_ascii_alphabetic()) => {
+            None if value.len() <= WORD_BYTES_MAX
+                && value.starts_with(|first: char| first.is_ascii_alphabetic()) =>
+            {
                 value.chars().all(is_word).then(|| suggest(&format!("\"{value}\""))).flatten()
             }
             None => None,
