@@ -22,5 +22,6 @@ mod shaders;
 mod sleeping;
 mod test_scripts;
 mod toy_kind;
+mod tuples;
 mod type_names;
 mod violation;
