@@ -35,7 +35,8 @@ impl AckMark {
     }
 
     /// Records that this member acknowledges all entries up to the given one.
-    pub(crate) fn write(&self, (term, index): EntryId) -> io::Result<()> {
+    pub(crate) fn write(&self, id: EntryId) -> io::Result<()> {
+        let (term, index) = id;
         let mut bytes = [term.to_le_bytes(), index.to_le_bytes()].concat();
         bytes.extend(leaf_digest(&bytes).0);
         self.0.write_all_at(&bytes, 0)

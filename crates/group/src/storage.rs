@@ -213,7 +213,8 @@ fn read_snapshot(contents: &JournalContents) -> io::Result<SnapshotRecord> {
     }
 }
 
-fn to_log_id((term, index): EntryId) -> LogId<u64> {
+fn to_log_id(id: EntryId) -> LogId<u64> {
+    let (term, index) = id;
     LogId::new(CommittedLeaderId::new(term, 0), index)
 }
 
