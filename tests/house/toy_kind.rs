@@ -104,11 +104,7 @@ fn the_toy_kind_is_two_modules_and_lines_in_two_registries() {
     }
 }
 
-/// Leaves an equal file alone, so that a second run compiles nothing.
-fn write_if_changed(path: &Path, bytes: &[u8]) {
-    if fs::read(path).is_ok_and(|old| old == bytes) {
-        return;
-    }
+fn write_with_parents(path: &Path, bytes: &[u8]) {
     fs::create_dir_all(path.parent().expect("a file has a directory")).expect("a writable directory");
     fs::write(path, bytes).expect("a writable file");
 }
@@ -118,6 +114,9 @@ fn write_if_changed(path: &Path, bytes: &[u8]) {
 /// Two manifests change only so that the copy can share the compiled dependencies: with another version and another
 /// name for the executable, its build overwrites nothing.
 fn copy_with_toy_kind(copy: &Path) {
+    if copy.exists() {
+        fs::remove_dir_all(copy).expect("the copy of the last run can be removed");
+    }
     for file in repository::files() {
         let bytes = match file.as_str() {
             // Cargo also reads the settings of every directory above, and would pass their flags twice.
@@ -138,10 +137,10 @@ fn copy_with_toy_kind(copy: &Path) {
             }
             _ => fs::read(repository::root().join(file)).expect("a readable file"),
         };
-        write_if_changed(&copy.join(file), &bytes);
+        write_with_parents(&copy.join(file), &bytes);
     }
     for ToyModule { source, destination } in MODULES {
-        write_if_changed(&copy.join(destination), repository::page(source).as_bytes());
+        write_with_parents(&copy.join(destination), repository::page(source).as_bytes());
     }
 }
 
