@@ -21,7 +21,7 @@ use crate::{
     dispatch,
     input::{Output, OutputQueue, TaskKey, TaskTerms, Tasks},
     jobs::{Jobs, Search},
-    roster::{Offer, Roster},
+    roster::{Arrival, Roster},
 };
 
 pub(crate) const JOB: JobId = JobId([7; 16]);
@@ -50,13 +50,13 @@ pub(crate) fn roster(workers: u8) -> Roster {
     let mut roster = Roster::new(None);
     for number in 0..workers {
         let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: format!("processor {number}") }];
-        let offer = Offer {
+        let arrival = Arrival {
             operator: format!("operator {number}"),
             engines,
             slots: 2,
             capabilities: job::task::worker_capabilities(&[]),
         };
-        roster.join(worker(number), offer, QuarantinedEngines::default(), 0);
+        roster.join(worker(number), arrival, QuarantinedEngines::default(), 0);
     }
     roster
 }

@@ -36,7 +36,7 @@ use crate::{
     jobs::{self, Job, Jobs},
     liveness::LivenessConfig,
     rng::ScheduleRng,
-    roster::{self, Offer, Roster, WorkerRecord},
+    roster::{self, Arrival, Roster, WorkerRecord},
     schedule::Schedule,
     settlement::{self, Settlement},
     waiting::{Busy, busy_with, waiting_reason},
@@ -218,7 +218,7 @@ impl Machine {
     fn apply_input(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         match input {
             Input::WorkerJoined { worker, operator, engines, slots, capabilities, resumes } => {
-                self.worker_joined(worker, Offer { operator, engines, slots, capabilities }, now_ms);
+                self.worker_joined(worker, Arrival { operator, engines, slots, capabilities }, now_ms);
                 self.resume_leases(worker, &resumes, now_ms);
             }
             Input::WorkerLost { worker } => {

@@ -9,18 +9,18 @@ use wire::{domain::Engine, identity::NodeId};
 use super::Machine;
 use crate::{
     input::{Output, Rejected, TaskKey},
-    roster::{ENGINES, Offer},
+    roster::{Arrival, ENGINES},
 };
 
 impl Machine {
-    pub(super) fn worker_joined(&mut self, id: NodeId, offer: Offer, now_ms: u64) {
+    pub(super) fn worker_joined(&mut self, id: NodeId, arrival: Arrival, now_ms: u64) {
         // The leases of the previous connection do not carry over.
         self.free_leases_of(id, now_ms);
         if self.roster.get(&id).is_none() {
             self.roster
                 .evict_absent(self.config.workers_known_max, |worker| self.settlement.has_pending(worker));
         }
-        self.roster.join(id, offer, self.state.standings().quarantined_engines(&id), now_ms);
+        self.roster.join(id, arrival, self.state.standings().quarantined_engines(&id), now_ms);
         self.resync_worker(id, now_ms);
         self.schedule.restart_search(id, &mut self.jobs, &self.roster);
     }

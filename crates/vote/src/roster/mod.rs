@@ -54,8 +54,8 @@ pub(crate) struct Roster {
     changed: Vec<NodeId>,
 }
 
-/// What a worker offers on one connection.
-pub(crate) struct Offer {
+/// What a worker brings when it connects.
+pub(crate) struct Arrival {
     pub(crate) operator: String,
     pub(crate) engines: Vec<EngineIntroduction>,
     pub(crate) slots: u32,
@@ -139,8 +139,14 @@ impl Roster {
     }
 
     /// Marks a worker as connected. Its engines may differ from those of its last connection.
-    pub(crate) fn join(&mut self, id: NodeId, offer: Offer, quarantined: QuarantinedEngines, now_ms: u64) {
-        let Offer { operator, engines, slots, capabilities } = offer;
+    pub(crate) fn join(
+        &mut self,
+        id: NodeId,
+        arrival: Arrival,
+        quarantined: QuarantinedEngines,
+        now_ms: u64,
+    ) {
+        let Arrival { operator, engines, slots, capabilities } = arrival;
         self.workers.entry(id).or_insert_with(Worker::unknown);
         self.change(&id, |worker| {
             worker.introduce(operator, engines, slots);
@@ -364,13 +370,13 @@ mod tests {
 
     fn joined(config: Option<LivenessConfig>) -> Roster {
         let mut roster = Roster::new(config);
-        let offer = Offer {
+        let arrival = Arrival {
             operator: "alice".to_owned(),
             engines: introduced(),
             slots: 2,
             capabilities: Capabilities::default(),
         };
-        roster.join(WORKER, offer, QuarantinedEngines::default(), 0);
+        roster.join(WORKER, arrival, QuarantinedEngines::default(), 0);
         roster
     }
 
