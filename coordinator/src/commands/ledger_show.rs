@@ -38,8 +38,8 @@ pub(super) async fn run(arguments: &LedgerShow) -> Result<ExitCode, CommandError
     Ok(ExitCode::from(DONE))
 }
 
-/// Prints the entries that a running coordinator selects. Returns `false` if the coordinator is an older
-/// version, which can only send a full copy.
+/// Prints the entries that a running coordinator selects. Returns `false` if the coordinator can only send
+/// a full copy.
 async fn show_running(arguments: &LedgerShow, client: &Client) -> Result<bool, CommandError> {
     let Some(found) = client.find_in_ledger(arguments.job.clone().unwrap_or_default()).await? else {
         return Ok(false);

@@ -199,7 +199,7 @@ pub(super) async fn revoke(arguments: Revoke) -> Result<ExitCode, CommandError> 
         key
     } else {
         let workers = client.workers().await?;
-        // An older coordinator has no list of clients.
+        // If the coordinator lists no clients, a worker can still be found.
         let clients = client.clients().await.unwrap_or_default();
         find(&arguments.key, workers.iter().map(NamedNode::from).chain(clients.iter().map(NamedNode::from)))?
     };

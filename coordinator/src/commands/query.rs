@@ -19,7 +19,7 @@ pub(super) async fn status(arguments: Status) -> Result<ExitCode, CommandError> 
     let lists_all = arguments.all || arguments.json;
     let jobs = if lists_all { client.jobs().await? } else { client.recent_jobs().await? };
     session::note_if_stale(&client).await;
-    // Older coordinators do not report disk usage.
+    // The jobs are listed even if the coordinator does not report its disk usage.
     let usage = if arguments.json { None } else { client.disk_usage().await.ok() };
     let members = if arguments.json { Vec::new() } else { client.members().await.unwrap_or_default() };
     if !arguments.json {

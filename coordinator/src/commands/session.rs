@@ -103,7 +103,7 @@ pub(super) async fn note_if_stale(client: &Client) {
     }
 }
 
-/// Prints the coordinator's health warnings. Older versions report none.
+/// Prints the coordinator's health warnings, if it reports any.
 pub(super) async fn print_warnings(client: &Client) {
     for (title, details) in client.health().await.unwrap_or_default().warnings() {
         eprintln!("warning: {title}: {details}");

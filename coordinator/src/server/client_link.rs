@@ -300,12 +300,15 @@ async fn handle_request(
         },
         Request::Agreed(key) => agreed::get_with_proof(key, shared).await?,
         Request::Changes { prefix, scope } => agreed::send_changes(stream, prefix, scope, shared).await?,
-        Request::ListAgreed(prefix) => agreed::send_values(stream, prefix, ChangeScope::List, shared).await?,
+        Request::ListAgreed(prefix) => {
+            agreed::history::send_values(stream, prefix, ChangeScope::List, shared).await?
+        }
         Request::FollowAgreed(prefix) => {
-            agreed::send_values(stream, prefix, ChangeScope::Watch { deletions_from: None }, shared).await?
+            agreed::history::send_values(stream, prefix, ChangeScope::Watch { deletions_from: None }, shared)
+                .await?
         }
         Request::AgreedHistory { prefix, from } => {
-            agreed::send_values(stream, prefix, ChangeScope::History { from }, shared).await?
+            agreed::history::send_values(stream, prefix, ChangeScope::History { from }, shared).await?
         }
         Request::Revoke(node) if node == client => return Err(RequestRefusal::OwnKey.into()),
         Request::Revoke(node) => {

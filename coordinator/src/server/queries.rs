@@ -166,7 +166,7 @@ pub(super) fn storage_usage(ledger: &LedgerReader, keep_bytes: u64) -> Result<Re
 pub(super) fn report_context(state: &State, id: JobId, job: &JobFacts, status: JobState) -> ReportContext {
     let mut notes = job.notes.clone();
     let mut outcomes = OutcomeFindings::default();
-    // The excerpts travel in a field of their own, because older clients print the whole note as the place.
+    // The excerpts travel in a field of their own, because a client prints the whole note as the place.
     for (dissent, note) in &mut notes.differences {
         if let Some((place, excerpts)) = AnswerExcerpts::from_note(note) {
             *note = place;

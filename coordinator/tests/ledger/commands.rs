@@ -27,7 +27,7 @@ fn run(folder: &Path, arguments: &[&str]) -> Output {
         .env("QUORATE_CONFIG", "")
         .current_dir(folder)
         .output()
-        .expect("the program is built")
+        .expect("the coordinator is built")
 }
 
 /// Returns the combined output and the exit code.

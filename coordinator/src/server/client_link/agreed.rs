@@ -3,6 +3,8 @@
 //! A leader that is cut off may not know that it was replaced. So before it tells a value as current, a majority
 //! confirms that it still leads (Raft's read index). A follower's answers are told as stale, and need no confirmation.
 
+pub(super) mod history;
+
 use std::{ops::Range, pin::pin};
 
 use ledger::LedgerReader;
@@ -91,17 +93,6 @@ pub(super) async fn send_changes(
     ChangeSender::new(stream, prefix, scope, shared).run().await
 }
 
-/// Like [`send_changes`], for a client that knows no deletions.
-pub(super) async fn send_values(
-    stream: &mut Stream,
-    prefix: String,
-    scope: ChangeScope,
-    shared: &ServerContext,
-) -> Result<Response, ClientRequestError> {
-    confirm_current(shared).await?;
-    ChangeSender { knows_deletions: false, ..ChangeSender::new(stream, prefix, scope, shared) }.run().await
-}
-
 /// Sends committed changes to one client, in ledger order.
 struct ChangeSender<'s> {
     stream: &'s mut Stream,
@@ -187,12 +178,8 @@ impl<'s> ChangeSender<'s> {
 
     async fn send(&mut self, changes: Vec<AgreedChange>) -> Result<(), ClientRequestError> {
         for change in changes {
-            if self.knows_deletions || matches!(change, AgreedChange::Value(_)) {
+            if self.knows_deletions || history::is_sent(&change, self.scope)? {
                 self.stream.writer.feed(&Response::from(change)).await?;
-            } else if self.scope != ChangeScope::List {
-                // To go on would leave the client with a value that the key no longer has.
-                let key = change.key().to_owned();
-                return Err(RequestRefusal::DeletionUnknown { key, position: change.position() }.into());
             }
         }
         Ok(())

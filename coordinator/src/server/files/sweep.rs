@@ -25,6 +25,12 @@ pub(super) enum Company {
     WithOthers,
 }
 
+pub(super) struct FoundNeeds {
+    pub(super) needed: NeededFiles,
+    /// Whether the pieces of every open job are among them.
+    knows_pieces: bool,
+}
+
 /// What a sweep remembers for the next one.
 #[derive(Debug)]
 pub(super) struct Sweeper {
@@ -49,8 +55,8 @@ impl Sweeper {
         }
     }
 
-    /// Returns the needed files, and whether the pieces of every open job are among them. Blocks on the disk.
-    pub(super) fn needed(&mut self, keeper: &FileKeeper) -> Result<(NeededFiles, bool), LedgerError> {
+    /// Finds the needed files. Blocks on the disk.
+    pub(super) fn needed(&mut self, keeper: &FileKeeper) -> Result<FoundNeeds, LedgerError> {
         let ledger = &keeper.ledger;
         let open = ledger.open_jobs()?;
         let ledger_ms = ledger.head()?.head.at_ms;
@@ -66,7 +72,7 @@ impl Sweeper {
         }
         let mut needed = ledger.needed_files()?;
         needed.stored.extend(self.pieces.values().flatten().copied().map(BlobName::AttachedFile));
-        Ok((needed, self.pieces.len() == open.len()))
+        Ok(FoundNeeds { needed, knows_pieces: self.pieces.len() == open.len() })
     }
 
     /// Deletes the files that may go, and returns the needed ones that are missing or damaged. Blocks on the disk.
@@ -78,7 +84,7 @@ impl Sweeper {
         self.released.extend(keeper.ledger.take_released_files());
         // Read first, so that every entry up to this time is among those that name the needed files.
         let ledger_ms = keeper.ledger.head()?.head.at_ms;
-        let (mut needed, knows_pieces) = self.needed(keeper)?;
+        let FoundNeeds { mut needed, knows_pieces } = self.needed(keeper)?;
         let mut present = keeper.present();
         self.files_seen = present.len();
         let is_unneeded = |file: &&BlobName| !needed.stored.contains(file) && !needed.awaited.contains(file);

@@ -159,7 +159,7 @@ impl FileKeeper {
     /// If the ledger cannot be read.
     pub async fn needed_and_present(&self) -> Result<BTreeSet<BlobName>, RestoreFileError> {
         self.read(|keeper| {
-            let (needed, _) = Sweeper::new(Company::WithOthers).needed(keeper)?;
+            let needed = Sweeper::new(Company::WithOthers).needed(keeper)?.needed;
             Ok(needed.iter().filter(|file| keeper.has(*file)).collect())
         })
         .await
@@ -172,7 +172,7 @@ impl FileKeeper {
     pub async fn restore_all(&self, source: &Connection) -> Result<Restoration, RestoreFileError> {
         self.restore_open_jobs(vec![source.clone()], RESPONSE_TIMEOUT).await?;
         let missing = self.read(|keeper| {
-            let (needed, _) = Sweeper::new(Company::WithOthers).needed(keeper)?;
+            let needed = Sweeper::new(Company::WithOthers).needed(keeper)?.needed;
             Ok(needed.iter().filter(|file| !keeper.has(*file)).collect())
         });
         Ok(self.restore(missing.await?, vec![source.clone()], RESPONSE_TIMEOUT).await)
