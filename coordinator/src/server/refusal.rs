@@ -2,6 +2,7 @@
 
 use std::io;
 
+use cli::byte_size::NotAByteSize;
 use job::JobFileErrors;
 use ledger::{LedgerError, certificate::CertificateError};
 use record::{
@@ -112,8 +113,8 @@ pub enum RequestRefusal {
         keep = ClusterSetting::Keep.key()
     )]
     UnknownSetting { key: String },
-    #[error("`{key}` must be a size limit for the results: {reason}")]
-    NoSize { key: String, reason: String },
+    #[error("`{key}` must be a size limit for the results: {source}")]
+    NoSize { key: String, source: NotAByteSize },
     #[error("`{key}` must be an integer from 1 to {SHARE_MAX}")]
     NoShare { key: String },
     #[error("`{key}` must be `{ON}` or empty")]

@@ -61,7 +61,7 @@ impl Core {
             None => Err(RequestRefusal::UnknownSetting { key }),
             Some(ClusterSetting::Keep) if !value.is_empty() => match value.parse::<ByteSize>() {
                 Ok(_) => Ok(setting),
-                Err(error) => Err(RequestRefusal::NoSize { key, reason: error.to_string() }),
+                Err(source) => Err(RequestRefusal::NoSize { key, source }),
             },
             Some(ClusterSetting::Share(_)) if !value.is_empty() && !is_share(value) => {
                 Err(RequestRefusal::NoShare { key })
