@@ -14,7 +14,7 @@ use coordinator::{
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    cli::run(&EXECUTABLE, |arguments: CoordinatorArgs| {
+    cli::run(&EXECUTABLE, commit::version!(), |arguments: CoordinatorArgs| {
         commands::block_on(arguments.command).unwrap_or_else(|error| {
             cli::eprintln!("error: {error}");
             error.exit_code()

@@ -1,17 +1,17 @@
-//! The `quorate-gateway` binary: a client of the cluster that serves HTTP.
+//! Implements `quorate-gateway`, a client of the cluster that serves HTTP.
 //!
 //! The gateway holds no cluster state, so it can be restarted at any time.
 //!
 //! | module | job |
 //! |---|---|
-//! | [`http`] | accepts connections, checks the access key, and sends errors |
-//! | [`request`] | reads bodies, uploads and conditions |
-//! | [`api`] | defines the routes, their answers and the OpenAPI document |
-//! | [`cluster`] | holds the connections to the coordinator, and a recent view of it |
-//! | [`results`] | caches the files of finished jobs |
-//! | [`notifications`] | reports job events to a command and to a trace collector |
-//! | [`page`] | serves the page |
-//! | [`top`] | is `coordinator top` |
+//! | `http` | accepts connections, checks the access key, and sends errors |
+//! | `request` | reads bodies, uploads and conditions |
+//! | `api` | defines the routes, their answers and the OpenAPI document |
+//! | `cluster` | holds the connections to the coordinator, and a recent view of it |
+//! | `results` | caches the files of finished jobs |
+//! | `notifications` | reports job events to a command and to a trace collector |
+//! | `page` | serves the page |
+//! | `top` | is `coordinator top` |
 #![forbid(unsafe_code)]
 
 #[macro_use]
@@ -28,7 +28,7 @@ mod top;
 
 use std::{fs, io, net::SocketAddr, path::PathBuf, process::ExitCode, sync::Arc, thread, time::Duration};
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use cli::{interrupted, paths};
 use client::{
     exit::CommandError,
@@ -93,8 +93,10 @@ enum GatewayCommand {
     Inspect,
 }
 
-fn main() -> ExitCode {
-    let arguments = GatewayArguments::parse();
+/// Runs the gateway with this process's arguments. `version` is the text of `--version`.
+pub fn run(version: &'static str) -> ExitCode {
+    let matches = GatewayArguments::command().version(version).get_matches();
+    let arguments = GatewayArguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     paths::keep_temporary_files_on_disk();
     let served = if let Some(GatewayCommand::Inspect) = arguments.command {
         inspection::run_as_child()

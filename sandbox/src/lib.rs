@@ -35,14 +35,15 @@ const STACK_BYTES: usize = sandbox::STACK_BYTES + 8 * 1024 * 1024;
 /// The maximum size of a request: a program and the inputs of one task.
 const REQUEST_BYTES_MAX: u32 = 1 << 30;
 
-fn main() -> ExitCode {
+/// Runs the sandbox with this process's arguments. `version` is the text of `--version`.
+pub fn run(version: &str) -> ExitCode {
     let (target, counting) = match std::env::args().nth(1).as_deref() {
         None => (CodegenTarget::Native, CountingMode::Fastest),
         Some("--plain") => (CodegenTarget::Baseline, CountingMode::Fastest),
         Some("--fuel") => (CodegenTarget::Native, CountingMode::Fuel),
         Some("--uncounted") => (CodegenTarget::Native, CountingMode::Uncounted),
         Some("--version" | "-V") => {
-            println!("quorate-sandbox {}", env!("CARGO_PKG_VERSION"));
+            println!("quorate-sandbox {version}");
             return ExitCode::SUCCESS;
         }
         Some(_) => {
@@ -58,7 +59,7 @@ fn main() -> ExitCode {
         let served = std::panic::catch_unwind(|| serve(target, counting, &received));
         std::process::exit(served.map_or(101, exit_code).into())
     });
-    // Standard input closes when the worker exits for any reason. Returning from `main` then stops any
+    // Standard input closes when the worker exits for any reason. The process then ends, which stops any
     // running program.
     let read = runner.and_then(|_| {
         while let Some(request) = read_request(&mut io::stdin().lock())? {

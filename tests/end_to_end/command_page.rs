@@ -1,4 +1,5 @@
-//! Checks that docs/commands.md lists exactly the commands and flags of `--help`, in the same groups.
+//! Checks that docs/commands.md lists exactly the commands and flags of `--help`, in the same groups, and
+//! what `--version` prints.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -108,5 +109,14 @@ fn every_way_to_ask_the_coordinator_for_help_shows_the_groups() {
         let help = if arguments.is_empty() { output.stderr } else { output.stdout };
         let help = String::from_utf8_lossy(&help);
         assert!(help.contains("Commands:\n\n Find something out:\n  submit "), "{arguments:?}: {help}");
+    }
+}
+
+#[test]
+fn the_version_of_every_executable_names_a_commit() {
+    for executable in ["coordinator", "worker", "quorate-gateway", "quorate-sandbox"] {
+        let version = succeeds(&run(command(executable).arg("--version")));
+        let start = format!("{executable} {} (commit ", env!("CARGO_PKG_VERSION"));
+        assert!(version.starts_with(&start), "{version}");
     }
 }

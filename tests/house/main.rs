@@ -7,6 +7,7 @@
 //! unused.
 
 mod arrows;
+mod commit;
 mod import_cycles;
 mod job_page;
 mod jobs;

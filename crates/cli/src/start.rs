@@ -118,12 +118,15 @@ fn with_home_expansion(command: Command) -> Command {
 
 /// Reads the command line, the environment and the configuration file, starts logging and calls `run` with
 /// the arguments. Skips `run` if the user only asked to print the configuration. Returns the exit code.
+///
+/// `version` is the text of `--version`.
 pub fn run<A: CommandFactory + FromArgMatches>(
     executable: &ExecutableInfo,
+    version: &'static str,
     run: impl FnOnce(A) -> ExitCode,
 ) -> ExitCode {
     paths::keep_temporary_files_on_disk();
-    let code = match start(executable, &std::env::args_os().collect::<Vec<_>>()) {
+    let code = match start(executable, version, &std::env::args_os().collect::<Vec<_>>()) {
         Ok(Some(arguments)) => run(arguments),
         Ok(None) => ExitCode::SUCCESS,
         Err(error) => error.report(),
@@ -133,9 +136,10 @@ pub fn run<A: CommandFactory + FromArgMatches>(
 
 fn start<A: CommandFactory + FromArgMatches>(
     executable: &ExecutableInfo,
+    version: &'static str,
     arguments: &[OsString],
 ) -> Result<Option<A>, StartError> {
-    let command = executable.command::<A>();
+    let command = executable.command::<A>().version(version);
     // Printing the configuration needs no subcommand or required arguments.
     let relaxed = relaxed(settings::ignore_empty_env(command.clone()));
     if let Ok(matches) = relaxed.try_get_matches_from(arguments) {

@@ -22,7 +22,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     memory::reexec_if_memory_limited();
-    cli::run(&EXECUTABLE, |arguments| {
+    cli::run(&EXECUTABLE, commit::version!(), |arguments| {
         join::run(arguments).unwrap_or_else(|error| {
             eprintln!("error: {error}");
             error.exit_code()

@@ -1,0 +1,8 @@
+//! Entry point of `quorate-sandbox`. All else is in the library, so that a new commit compiles only this file.
+#![forbid(unsafe_code)]
+
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    quorate_sandbox::run(commit::version!())
+}
