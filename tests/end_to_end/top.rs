@@ -4,7 +4,7 @@ use std::process::Command;
 
 use quorate_tests::{
     cluster::Cluster,
-    process::{program, run, succeeds},
+    process::{executable, run, succeeds},
 };
 
 /// A Python script that starts a command in a pseudo-terminal once for each way to end it. It prints the exit code,
@@ -33,7 +33,7 @@ for end in (b'q', b'\x1b', b'\x03', signal.SIGINT, signal.SIGTERM, 'closed outpu
 fn the_terminal_is_restored_after_a_key_a_signal_and_an_error() {
     let cluster = Cluster::start();
     let mut python = Command::new("python3");
-    python.args(["-c", ENDED_IN_EVERY_WAY]).arg(program("quorate-gateway"));
+    python.args(["-c", ENDED_IN_EVERY_WAY]).arg(executable("quorate-gateway"));
     python.args(["top", "--coordinator", cluster.address(), "--state-dir"]).arg(cluster.state_dir());
     let by_key = "0 True True True";
     let by_signal = "130 True True True";
