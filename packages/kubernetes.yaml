@@ -59,7 +59,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
       containers:
         - name: coordinator
-          image: registry.example.org/quorate:0.2.0
+          image: registry.example.org/quorate:0.3.0
           # A coordinator that has a ledger resumes. Otherwise the first one creates the group, and the others join.
           command:
             - sh
@@ -125,7 +125,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
       containers:
         - name: worker
-          image: registry.example.org/quorate:0.2.0
+          image: registry.example.org/quorate:0.3.0
           command: [worker]
           env:
             - name: QUORATE_JOIN
