@@ -104,20 +104,19 @@ fn every_operation_answers_as_the_document_says() {
 
 fn assert_described(document: &Value, operation: &Value, response: &GatewayResponse) {
     let GatewayResponse { status, headers, body } = response;
-    let context = format!("{}: {headers}\n{body}", operation["operationId"]);
+    let shown = format!("{}: {headers}\n{body}", operation["operationId"]);
     let described = &operation["responses"][status.to_string()];
-    assert!(*status < 300 && described.is_object(), "{context}");
+    assert!(*status < 300 && described.is_object(), "{shown}");
     let content = &described["content"];
     let header = headers.lines().find_map(|line| line.strip_prefix("content-type: "));
     match header.and_then(|header| header.split(';').next()) {
-        None => assert!(content.is_null() && body.is_empty(), "{context}"),
+        None => assert!(content.is_null() && body.is_empty(), "{shown}"),
         Some(json @ "application/json") => {
-            assert!(fits(document, &content[json]["schema"], &response.json()), "{context}")
+            assert!(fits(document, &content[json]["schema"], &response.json()), "{shown}");
         }
         // A file has the media type of its name.
-        Some(other) => assert!(
-            content[other].is_object() || content["application/octet-stream"].is_object(),
-            "{context}"
-        ),
+        Some(other) => {
+            assert!(content[other].is_object() || content["application/octet-stream"].is_object(), "{shown}")
+        }
     }
 }

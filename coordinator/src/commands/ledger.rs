@@ -49,7 +49,7 @@ fn state_dir(state: &StateDir) -> PathBuf {
 
 /// Opens the ledger, and fails if a coordinator would refuse it.
 async fn open_checked(state: &StateDir) -> Result<LedgerView, CommandError> {
-    Ok(ledger_view::open(state).await?.checked().map_err(CommandError::coordinator)?)
+    ledger_view::open(state).await?.checked().map_err(CommandError::coordinator)
 }
 
 fn verify_and_print(arguments: &LedgerVerify, view: &LedgerView) -> Result<ExitCode, CommandError> {

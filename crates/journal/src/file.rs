@@ -143,7 +143,7 @@ impl JournalFile {
     /// generation.
     pub(crate) fn write(&mut self, body: &[u8], is_first: bool) -> io::Result<u64> {
         if is_first && self.cursor.offset > 0 {
-            self.cursor.generation = self.cursor.generation + 1;
+            self.cursor.generation += 1;
             self.cursor.offset = 0;
         }
         let length = (HEADER_BYTES + body.len()).next_multiple_of(BLOCK_BYTES);

@@ -34,7 +34,7 @@ impl FaultyDisk {
 
     fn lose_power(&self) {
         let mut image = self.image();
-        image.cached = image.durable.clone();
+        image.cached.clone_from(&image.durable);
         image.dirty = Vec::new();
     }
 }

@@ -314,9 +314,9 @@ impl SplitTree<'_, '_> {
             Ok::<_, Interrupted>([b1_p1_t2, b, p])
         };
         let (by_right, by_left) = if parallel { join(by_right, by_left) } else { (by_right(), by_left()) };
-        let [b2_q2_t1, qb] = by_right?;
-        let [b1_p1_t2, b, p] = by_left?;
-        let t = b2_q2_t1.plus(&b1_p1_t2, checks, Site::Merge, precision)?;
+        let [left_term, qb] = by_right?;
+        let [right_term, b, p] = by_left?;
+        let t = left_term.plus(&right_term, checks, Site::Merge, precision)?;
         Ok([p, qb, b, t])
     }
 

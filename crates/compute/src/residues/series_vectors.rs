@@ -69,7 +69,7 @@ impl FusedSeries {
                 break;
             }
             step = longer;
-            terms = terms + 1;
+            terms += 1;
         }
         let two = modulus.montgomery_form(2);
         let widening = modulus.plain_residue(modulus.power(two, 2 * u64::from(LIMB_BITS)));

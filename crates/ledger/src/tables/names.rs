@@ -33,7 +33,7 @@ impl NameIndex {
     pub(crate) fn add(&mut self, position: u64, entry: &Entry) {
         if let Some(name) = name_of(entry) {
             let NamedJobs { count, newest } = self.0.entry(name).or_default();
-            *count = *count + 1;
+            *count += 1;
             *newest = position.max(*newest);
         }
     }

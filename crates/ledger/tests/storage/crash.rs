@@ -283,8 +283,8 @@ fn no_single_disk_failure_loses_acknowledged_entries_even_after_a_later_power_cu
         assert_eq!(root, second.head.tree, "failure of operation {operations}");
         let all: Result<Vec<_>, _> = ledger.reader().entries(..).expect("intact").collect();
         assert!(all.is_ok_and(|all| all.len() as u64 >= size), "failure of operation {operations}");
-        failures = failures + 1;
-        operations = operations + 1;
+        failures += 1;
+        operations += 1;
     }
     assert!(failures > 50, "{failures} operations failed");
 }

@@ -205,13 +205,13 @@ pub(super) fn looks_like_digits(line: &[u8]) -> bool {
     while let Some(byte) = rest.first() {
         let separator = separator_bytes(rest);
         if byte.is_ascii_digit() {
-            digits = digits + 1;
-            run = run + 1;
+            digits += 1;
+            run += 1;
             if run == LONG_RUN_DIGITS {
                 return true;
             }
         } else if separator == 0 && !is_continuation(*byte) {
-            others = others + 1;
+            others += 1;
             run = 0;
         }
         rest = &rest[separator.max(1)..];

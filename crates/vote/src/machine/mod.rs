@@ -252,7 +252,7 @@ impl Machine {
                 self.outcome_withheld(TaskKey { job, index }, worker)?;
             }
             Input::EvidenceHeld { job, index, prover } => {
-                self.evidence_held(TaskKey { job, index }, prover, now_ms)?
+                self.evidence_held(TaskKey { job, index }, prover, now_ms)?;
             }
             Input::EvidenceWithheld { job, index, prover } => {
                 self.evidence_withheld(TaskKey { job, index }, prover, now_ms)?;

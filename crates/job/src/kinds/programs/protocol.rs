@@ -11,7 +11,6 @@ use crate::capability::{Capability, SANDBOX};
 
 /// The newest version of the sandbox rules: the environment that a program sees, the cost of each instruction and
 /// the points at which a run is stopped. A task names its version and runs only on workers that support it.
-
 pub const SANDBOX_RULES: u32 = 2;
 
 /// The capability to run programs under a version of these rules.
