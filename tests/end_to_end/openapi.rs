@@ -116,7 +116,7 @@ fn assert_described(document: &Value, operation: &Value, response: &GatewayRespo
         }
         // A file has the media type of its name.
         Some(other) => {
-            assert!(content[other].is_object() || content["application/octet-stream"].is_object(), "{shown}")
+            assert!(content[other].is_object() || content["application/octet-stream"].is_object(), "{shown}");
         }
     }
 }

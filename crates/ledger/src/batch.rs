@@ -59,7 +59,7 @@ impl LedgerBatch {
     }
 }
 
-/// An accepted outcome of at most [`ROW_OUTCOME_BYTES_MAX`](wire::limits::ROW_OUTCOME_BYTES_MAX) bytes,
+/// An accepted outcome of at most [`ROW_OUTCOME_BYTES_MAX`] bytes,
 /// stored in the database next to the entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShortOutcome {

@@ -34,7 +34,7 @@ pub(crate) const ENTRIES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new
 /// Maps the number of each inner (odd-numbered) node of the tree to its digest. For a packed block only the
 /// root is stored.
 pub(crate) const NODES: TableDefinition<'_, u64, &[u8; 32]> = TableDefinition::new("nodes");
-/// Maps a ledger size to the signed head of that size. [`crate::commit`] explains which heads are kept.
+/// Maps a ledger size to the signed head of that size. `commit.rs` explains which heads are kept.
 pub(crate) const HEADS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("heads");
 /// Maps a job to its [`JobRow`].
 pub(crate) const JOBS: TableDefinition<'_, &[u8; 16], &[u8; JOB_ROW_BYTES]> = TableDefinition::new("jobs");
