@@ -34,6 +34,7 @@ impl FaultyDisk {
 
     fn lose_power(&self) {
         let mut image = self.image();
+        let image = &mut *image;
         image.cached.clone_from(&image.durable);
         image.dirty = Vec::new();
     }
