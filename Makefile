@@ -7,7 +7,7 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 RELEASE := $(TARGET)/release
 DEMO := $(TARGET)/demo
 PEERS := $(TARGET)/bench-peers
-PROGRAMS := --bin coordinator --bin worker --bin quorate-gateway --bin quorate-sandbox
+EXECUTABLES := --bin coordinator --bin worker --bin quorate-gateway --bin quorate-sandbox
 
 # Links this machine's GMP and MPFR if they are new enough. `SYSTEM_GMP=no` builds the bundled ones and links them statically.
 GMP = $(if $(filter no,$(SYSTEM_GMP)),,$$(scripts/system-gmp && echo --features quorate-coordinator/system-gmp))
@@ -33,20 +33,20 @@ demo: ## a million digits of pi, agreed on by an embedded cluster of three worke
 
 page: ## a cluster of three workers and a liar on this machine, and the page of their vote
 	@scripts/setup build
-	$(CARGO) build --profile demo --locked $(PROGRAMS) $(GMP)
+	$(CARGO) build --profile demo --locked $(EXECUTABLES) $(GMP)
 	@scripts/page $(DEMO) $(DEMO)/page
 
-build: ## the programs, optimised: coordinator, worker, quorate-gateway and quorate-sandbox in target/release
+build: ## the executables, optimised: coordinator, worker, quorate-gateway and quorate-sandbox in target/release
 	@scripts/setup build
-	$(CARGO) build --release --locked $(PROGRAMS) $(GMP)
+	$(CARGO) build --release --locked $(EXECUTABLES) $(GMP)
 
 # A profile inherits the levels of single crates from `release`; this flag overrides them all.
 OPTIMISE_ALL := --config 'target."cfg(all())".rustflags = ["-Copt-level=3"]'
 
 # QUORATE_PROGRAMS=DIR takes the finished programs in that folder, and builds none.
-packages: ## a Debian package and a tarball of the programs, in target/packages
+packages: ## a Debian package and a tarball of the executables, in target/packages
 	@scripts/setup packages
-	$(if $(QUORATE_PROGRAMS),,$(CARGO) build --profile dist --locked $(PROGRAMS) $(OPTIMISE_ALL))
+	$(if $(QUORATE_PROGRAMS),,$(CARGO) build --profile dist --locked $(EXECUTABLES) $(OPTIMISE_ALL))
 	packages/make $(or $(QUORATE_PROGRAMS),$(TARGET)/dist)
 
 test-packages: packages ## install the Debian package in a bare Debian, compute a million digits there, and remove it (as root)
@@ -66,13 +66,13 @@ test: ## what CI runs: the checks, then every test
 		wait $$examples || { cat $(TARGET)/doc-tests.log; status=1; }; \
 		exit $$status
 
-# One build runs clippy and rustdoc, and makes the tests and the programs that the end-to-end tests start.
+# One build runs clippy and rustdoc, and makes the tests and the executables that the end-to-end tests start.
 test-programs:
 	@mkdir -p $(TARGET)
 	$(WITH_LINTS) $(CARGO) build --workspace --bins --tests --bench '*' --locked $(GMP) \
 		--message-format=json-render-diagnostics >$(TARGET)/test-programs.json
 
-# They start the programs that `make test` has built.
+# They start the executables that `make test` has built.
 browser: ## of these tests, those in Python: the page in headless Chromium, the dashboard, the client, and the examples
 	$(RUN_TESTS)
 
