@@ -81,7 +81,7 @@ impl AuditRecount {
     }
 }
 
-/// The auditors that passed and those that rejected an outcome.
+/// The auditors of one outcome, split by whether their audit passed or failed.
 struct OutcomeAuditors {
     passes: BTreeSet<u32>,
     failures: BTreeSet<u32>,
