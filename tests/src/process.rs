@@ -191,12 +191,19 @@ impl Process {
         self.signal("INT");
     }
 
-    /// Suspends the process, like a machine that goes to sleep, until [`Process::resume`].
+    /// Suspends the process, like a machine that goes to sleep, until [`Process::resume`]. Returns once all
+    /// its threads have stopped.
     ///
     /// # Panics
-    /// If the signal cannot be sent.
+    /// If the signal cannot be sent, or the process does not stop.
     pub fn suspend(&self) {
         self.signal("STOP");
+        // The signal only wakes one thread. The others run on until that one gets a core.
+        let deadline = Instant::now() + TIMEOUT;
+        while self.has_running_thread() {
+            assert!(Instant::now() < deadline, "the process does not stop");
+            std::thread::yield_now();
+        }
     }
 
     /// Resumes the process after [`Process::suspend`].
@@ -221,6 +228,15 @@ impl Process {
             std::fs::read_to_string(path.join("status")).is_ok_and(|status| status.contains(&parent))
         })
         .collect()
+    }
+
+    /// Returns whether `/proc` shows a thread that is neither stopped nor dead.
+    fn has_running_thread(&self) -> bool {
+        let threads =
+            std::fs::read_dir(format!("/proc/{}/task", self.child.id())).into_iter().flatten().flatten();
+        threads
+            .filter_map(|thread| std::fs::read_to_string(thread.path().join("status")).ok())
+            .any(|status| !["T", "Z", "X"].iter().any(|state| status.contains(&format!("\nState:\t{state}"))))
     }
 
     fn signal(&self, name: &str) {
