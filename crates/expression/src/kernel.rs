@@ -27,6 +27,7 @@ impl Expression {
                     is_supported(self.term(*left)) && is_supported(self.term(*right))
                 }
                 LogicFormula::IsPrime(term) => is_supported(self.term(*term)),
+                LogicFormula::IsSquare(_) | LogicFormula::Form(_) => false,
                 LogicFormula::Not(_) | LogicFormula::And(..) | LogicFormula::Or(..) => true,
             })
     }
@@ -36,9 +37,9 @@ fn is_supported(steps: &[PostfixStep]) -> bool {
     let mut depth = 0_usize;
     for step in steps {
         let (is_allowed, popped) = match step {
-            PostfixStep::Integer(_) | PostfixStep::Variable => (true, 0),
+            PostfixStep::Integer(_) | PostfixStep::Variable(_) => (true, 0),
             PostfixStep::Number(number) => (number.to_integer().is_some(), 0),
-            PostfixStep::Constant(_) => (false, 0),
+            PostfixStep::Constant(_) | PostfixStep::Form(_) => (false, 0),
             PostfixStep::Negate => (true, 1),
             PostfixStep::Binary(operator) => (is_supported_operator(*operator), 2),
             PostfixStep::Call(function) => (is_supported_function(*function), function.arity()),

@@ -30,6 +30,7 @@ mod integers;
 mod kernel;
 pub mod limits;
 mod range;
+mod scan;
 pub mod spelling;
 mod syntax;
 pub mod typed;
@@ -43,9 +44,10 @@ use winnow::{
 pub use self::{
     error::{ErrorKind, ParseError},
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
+    scan::{ComparedValue, Goal, Scan, parse_scan},
     syntax::{
-        BinaryOperator, Comparison, Expression, Function, LogicFormula, NamedConstant, Number, PostfixStep,
-        RangeStatement, Statement, Term,
+        BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, LogicFormula,
+        NamedConstant, Number, PostfixStep, RangeStatement, RangeVariable, Reducer, Slot, Statement, Term,
     },
 };
 use self::{

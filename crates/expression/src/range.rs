@@ -119,7 +119,10 @@ fn integer_value(expression: &Expression) -> Result<i128, BoundFault> {
                 }
                 .ok_or(BoundFault::Overflow)?
             }
-            PostfixStep::Variable | PostfixStep::Constant(_) | PostfixStep::Call(_) => {
+            PostfixStep::Variable(_)
+            | PostfixStep::Form(_)
+            | PostfixStep::Constant(_)
+            | PostfixStep::Call(_) => {
                 return Err(BoundFault::NotInteger);
             }
         };

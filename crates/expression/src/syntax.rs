@@ -5,7 +5,7 @@
 //! ranges of those steps, and `and`, `or` and `not` refer to earlier formulas by index. These types cannot
 //! represent a mix of arithmetic and booleans such as `(1 < 2) + 3`.
 
-use std::ops::Range;
+use std::{ops::Range, sync::Arc};
 
 /// A parsed input.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,7 +61,7 @@ impl Expression {
 
     #[must_use]
     pub fn uses_variable(&self) -> bool {
-        self.steps.contains(&PostfixStep::Variable)
+        self.steps.iter().any(|step| matches!(step, PostfixStep::Variable(_)))
     }
 }
 
@@ -81,12 +81,91 @@ pub enum PostfixStep {
     /// Any other numeric literal.
     Number(Box<Number>),
     Constant(NamedConstant),
-    /// The variable of the range.
-    Variable,
+    Variable(Slot),
     Negate,
     Binary(BinaryOperator),
     /// A call that pops [`Function::arity`] arguments.
     Call(Function),
+    /// Pops nothing, and pushes the value of the form.
+    Form(Box<Form>),
+}
+
+/// Identifies a variable by the number of variables that were in scope where it was bound. An evaluator keeps their
+/// values on a stack, and the slot is the index there.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Slot(pub u32);
+
+/// A construct that binds variables, or evaluates only some of its parts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Form {
+    /// `let NAME = value: body`. The value is a number, and `body` sees it in the next slot.
+    Let { value: Expression, body: Expression },
+    /// A call of a function that the user has defined. The arguments are numbers, evaluated from the left. `body` sees
+    /// the first `captured` variables of the caller, and then the arguments.
+    Apply { captured: u32, arguments: Vec<Expression>, body: Arc<Expression> },
+    /// `if(condition, then, otherwise)`. Both branches are numbers, or both are boolean.
+    If { condition: Expression, then: Expression, otherwise: Expression },
+    /// `sum(header: body)` and its relatives.
+    Reduce { reducer: Reducer, header: Header, body: Expression },
+    /// `iterate(x = start, condition, next)` and `steps(…)`. `condition` and `next` see x in the next slot.
+    Iterate { result: IterationResult, start: Expression, condition: Expression, next: Expression },
+}
+
+/// `a in 1..=100, b in a..=100 if FILTER`. Each variable takes the next slot.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Header {
+    /// Never empty. The last variable runs fastest.
+    pub variables: Vec<RangeVariable>,
+    /// Boolean. It sees all variables.
+    pub filter: Option<Expression>,
+}
+
+/// `name in first..=end` or `name in first..end`. The bounds see the earlier variables of the header.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RangeVariable {
+    pub name: String,
+    pub first: Expression,
+    pub end: Expression,
+    pub includes_end: bool,
+}
+
+/// `Count`, `Exists` and `All` have a boolean body, and the others a number.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Reducer {
+    Sum,
+    Product,
+    Count,
+    Min,
+    Max,
+    Exists,
+    All,
+}
+
+impl Reducer {
+    pub const ALL: [Self; 7] =
+        [Self::Sum, Self::Product, Self::Count, Self::Min, Self::Max, Self::Exists, Self::All];
+
+    /// Returns the name used in expressions.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Sum => "sum",
+            Self::Product => "product",
+            Self::Count => "count",
+            Self::Min => "min",
+            Self::Max => "max",
+            Self::Exists => "exists",
+            Self::All => "all",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum IterationResult {
+    /// `iterate`: the first value that fails the condition.
+    Last,
+    /// `steps`: how often `next` was evaluated.
+    Steps,
 }
 
 /// A numeric literal: `digits` times ten to the power `exponent`.
@@ -196,12 +275,45 @@ pub enum Function {
     PowMod,
     /// The n-th Fibonacci number.
     Fib,
-    /// The Riemann zeta function at an integer of at least 2.
+    /// The Riemann zeta function of a real number.
     Zeta,
+    Totient,
+    /// `sigma(n, k)`: the sum of the k-th powers of the divisors. `sigma(n)` becomes `sigma(n, 1)`.
+    Sigma,
+    DivisorCount,
+    Moebius,
+    /// The smallest prime above the argument.
+    NextPrime,
+    /// The number of primes up to and including the argument.
+    PrimePi,
+    Isqrt,
+    /// `jacobi(a, n)`, for odd positive n.
+    Jacobi,
+    /// The sum of the decimal digits of the magnitude.
+    DigitSum,
+    /// `bernoulli(1)` is -1/2.
+    Bernoulli,
+    /// The nearest integer. A half rounds up, so it is `floor(x + 1/2)`.
+    Round,
+    /// Takes two arguments. `min(a, b, c)` becomes two calls.
+    Min,
+    /// Takes two arguments. `max(a, b, c)` becomes two calls.
+    Max,
+    /// Like `BitOr` and `BitXor`, takes two arguments, and negative ones in two's complement.
+    BitAnd,
+    BitOr,
+    BitXor,
+    Gamma,
+    Erf,
+    Digamma,
+    /// The logarithmic integral.
+    Li,
+    /// `agm(a, b)`: the arithmetic-geometric mean.
+    Agm,
 }
 
 impl Function {
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 46] = [
         Self::Sqrt,
         Self::Root,
         Self::Exp,
@@ -227,13 +339,46 @@ impl Function {
         Self::PowMod,
         Self::Fib,
         Self::Zeta,
+        Self::Totient,
+        Self::Sigma,
+        Self::DivisorCount,
+        Self::Moebius,
+        Self::NextPrime,
+        Self::PrimePi,
+        Self::Isqrt,
+        Self::Jacobi,
+        Self::DigitSum,
+        Self::Bernoulli,
+        Self::Round,
+        Self::Min,
+        Self::Max,
+        Self::BitAnd,
+        Self::BitOr,
+        Self::BitXor,
+        Self::Gamma,
+        Self::Erf,
+        Self::Digamma,
+        Self::Li,
+        Self::Agm,
     ];
 
     #[must_use]
     pub fn arity(self) -> usize {
         match self {
             Self::PowMod => 3,
-            Self::Root | Self::LogBase | Self::Gcd | Self::Lcm | Self::Binomial => 2,
+            Self::Root
+            | Self::LogBase
+            | Self::Gcd
+            | Self::Lcm
+            | Self::Binomial
+            | Self::Sigma
+            | Self::Jacobi
+            | Self::Min
+            | Self::Max
+            | Self::BitAnd
+            | Self::BitOr
+            | Self::BitXor
+            | Self::Agm => 2,
             _ => 1,
         }
     }
@@ -266,6 +411,27 @@ impl Function {
             Self::PowMod => "powmod",
             Self::Fib => "fib",
             Self::Zeta => "zeta",
+            Self::Totient => "totient",
+            Self::Sigma => "sigma",
+            Self::DivisorCount => "divisor_count",
+            Self::Moebius => "moebius",
+            Self::NextPrime => "next_prime",
+            Self::PrimePi => "prime_pi",
+            Self::Isqrt => "isqrt",
+            Self::Jacobi => "jacobi",
+            Self::DigitSum => "digit_sum",
+            Self::Bernoulli => "bernoulli",
+            Self::Round => "round",
+            Self::Min => "min",
+            Self::Max => "max",
+            Self::BitAnd => "bit_and",
+            Self::BitOr => "bit_or",
+            Self::BitXor => "bit_xor",
+            Self::Gamma => "gamma",
+            Self::Erf => "erf",
+            Self::Digamma => "digamma",
+            Self::Li => "li",
+            Self::Agm => "agm",
         }
     }
 }
@@ -279,6 +445,9 @@ pub enum LogicFormula {
         right: Term,
     },
     IsPrime(Term),
+    IsSquare(Term),
+    /// A term of one [`PostfixStep::Form`] whose value is boolean.
+    Form(Term),
     Not(u32),
     /// Short-circuits: the right operand is skipped if the left one is false.
     And(u32, u32),

@@ -150,7 +150,7 @@ pub(super) fn answer(
     control: &Control,
 ) -> Result<RangeAnswer, GpuError> {
     let RangeTask { agree_digits, body, first, last, answers } = task;
-    let rules = AnswerRules { agree_digits: *agree_digits, answers: *answers };
+    let rules = AnswerRules { agree_digits: *agree_digits, answers: *answers, work: 1 };
     let expression = body.expression().map_err(|_| GpuError::NoKernel)?;
     let code = RangeCode::compile(expression).ok_or(GpuError::NoKernel)?;
     let scanner = RangeScanner::new(expression, rules, control);

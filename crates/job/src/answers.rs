@@ -27,6 +27,9 @@ pub enum Version {
     /// A fold or a stage of a chain names the accepted digests of the tasks that it reads, and a plan may grow. All
     /// else is as in `Second`, so other jobs keep their version, and run on older workers.
     Third,
+    /// Statements have several variables, reducers, iteration and more functions. Ranges are scanned in blocks, a job
+    /// may ask for more work, and only work limits `is_prime`.
+    Fourth,
 }
 
 /// A version that only a newer release supports.
@@ -38,7 +41,7 @@ impl Version {
     /// The version of newly submitted expressions.
     pub const NEWEST: Self = Self::Second;
     /// The highest version that this release supports, for any kind of job.
-    pub const HIGHEST: Self = Self::Third;
+    pub const HIGHEST: Self = Self::Fourth;
 
     #[must_use]
     pub const fn number(self) -> u32 {
@@ -46,6 +49,7 @@ impl Version {
             Self::First => 1,
             Self::Second => 2,
             Self::Third => 3,
+            Self::Fourth => 4,
         }
     }
 
@@ -70,6 +74,7 @@ impl TryFrom<u32> for Version {
             1 => Ok(Self::First),
             2 => Ok(Self::Second),
             3 => Ok(Self::Third),
+            4 => Ok(Self::Fourth),
             _ => Err(UnknownVersion(number)),
         }
     }

@@ -108,6 +108,12 @@ pub const TASK_RANGE_VALUES_MAX: u64 = 1 << 18;
 /// Replaces [`TASK_RANGE_VALUES_MAX`] if a GPU kernel supports the range's body. For a short body this is
 /// about a second on one core, and enough work for a GPU.
 pub const TASK_KERNEL_RANGE_VALUES_MAX: u64 = 1 << 22;
+/// The maximum number of positions in a task that scans a statement, and of points in one of its blocks.
+pub const TASK_SCAN_VALUES_MAX: u64 = 1 << 40;
+/// The maximum number of blocks of such a task. Each has its own checksum.
+pub const TASK_BLOCKS_MAX: u32 = 16;
+/// The maximum size of the sum, product, minimum or maximum of a block.
+pub const BLOCK_VALUE_BITS_MAX: u32 = 1 << 20;
 
 /// The maximum number of decimals of a constant.
 pub const DECIMALS_MAX: u64 = 1_000_000_000;

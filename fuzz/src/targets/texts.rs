@@ -147,7 +147,8 @@ fn check_stack(expression: &Expression) -> FuzzResult {
             PostfixStep::Integer(_)
             | PostfixStep::Number(_)
             | PostfixStep::Constant(_)
-            | PostfixStep::Variable => Some(depth + 1),
+            | PostfixStep::Form(_)
+            | PostfixStep::Variable(_) => Some(depth + 1),
             PostfixStep::Negate => (depth >= 1).then_some(depth),
             PostfixStep::Binary(_) => (depth >= 2).then(|| depth - 1),
             PostfixStep::Call(_) => Some(depth),

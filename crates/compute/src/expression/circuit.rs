@@ -6,6 +6,7 @@
 //! agree is unknown.
 
 use expression::{Comparison, Expression, LogicFormula, Term};
+pub use job::expressions::Uncertainty;
 
 /// The three-valued result of a formula.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,15 +17,6 @@ pub(super) enum Truth {
     False(Option<u32>),
     /// Neither proven nor disproven.
     Unknown(Uncertainty),
-}
-
-/// The reason that a formula is neither proven nor disproven.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Uncertainty {
-    /// Two sides agree to the requested number of digits.
-    SidesAgree,
-    /// A number is a probable prime but was not proven prime.
-    ProbablePrime,
 }
 
 impl Truth {
@@ -82,7 +74,10 @@ impl Circuit {
         for (index, formula) in (0_u32..).zip(formulas) {
             let begin = |operand: u32| begins.get(operand as usize).copied().unwrap_or(index);
             begins.push(match *formula {
-                LogicFormula::Compare { .. } | LogicFormula::IsPrime(_) => index,
+                LogicFormula::Compare { .. }
+                | LogicFormula::IsPrime(_)
+                | LogicFormula::IsSquare(_)
+                | LogicFormula::Form(_) => index,
                 LogicFormula::Not(operand) => begin(operand),
                 LogicFormula::And(left, right) | LogicFormula::Or(left, right) => {
                     gates[begin(right) as usize] = Some(index);
@@ -108,6 +103,7 @@ impl Circuit {
                 LogicFormula::IsPrime(term) => {
                     CircuitOp::Evaluate { formula: index, atom: Atom::IsPrime(term) }
                 }
+                LogicFormula::IsSquare(_) | LogicFormula::Form(_) => todo!(),
                 LogicFormula::Not(operand) => CircuitOp::Not { operand },
                 LogicFormula::And(..) => CircuitOp::And,
                 LogicFormula::Or(..) => CircuitOp::Or,

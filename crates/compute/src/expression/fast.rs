@@ -112,7 +112,7 @@ impl FastTerm {
             let previous = operations.last().copied();
             let operation = match step {
                 PostfixStep::Integer(value) => FastOp::Integer(i128::from(*value)),
-                PostfixStep::Variable => FastOp::Variable,
+                PostfixStep::Variable(_) => FastOp::Variable,
                 PostfixStep::Negate => FastOp::Negate,
                 PostfixStep::Binary(operator) => match (operator, previous) {
                     (BinaryOperator::Power, Some(FastOp::Integer(exponent @ 0..=1000))) => {
@@ -128,10 +128,13 @@ impl FastTerm {
                     _ => FastOp::Binary(*operator),
                 },
                 PostfixStep::Call(function) if has_integer_form(*function) => FastOp::Call(*function),
-                PostfixStep::Number(_) | PostfixStep::Constant(_) | PostfixStep::Call(_) => return None,
+                PostfixStep::Number(_)
+                | PostfixStep::Constant(_)
+                | PostfixStep::Call(_)
+                | PostfixStep::Form(_) => return None,
             };
             match step {
-                PostfixStep::Integer(_) | PostfixStep::Variable => depth += 1,
+                PostfixStep::Integer(_) | PostfixStep::Variable(_) => depth += 1,
                 PostfixStep::Binary(_) => depth -= 1,
                 PostfixStep::Call(function) => depth -= function.arity() - 1,
                 _ => {}
@@ -198,7 +201,7 @@ fn has_integer_form(function: Function) -> bool {
 }
 
 #[inline]
-pub(super) fn binary(operator: BinaryOperator, left: i128, right: i128) -> Option<i128> {
+pub(crate) fn binary(operator: BinaryOperator, left: i128, right: i128) -> Option<i128> {
     match operator {
         BinaryOperator::Add => left.checked_add(right),
         BinaryOperator::Subtract => left.checked_sub(right),
@@ -228,7 +231,7 @@ fn divide_floor(left: i128, right: i128) -> Option<(i128, i128)> {
     Some(if is_above { (quotient - 1, remainder + right) } else { (quotient, remainder) })
 }
 
-pub(super) fn call(function: Function, arguments: &[i128]) -> Option<i128> {
+pub(crate) fn call(function: Function, arguments: &[i128]) -> Option<i128> {
     let first = *arguments.first()?;
     let second = arguments.get(1).copied().unwrap_or_default();
     match function {

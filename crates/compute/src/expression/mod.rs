@@ -48,11 +48,12 @@ mod evaluator;
 mod evidence;
 mod exact;
 mod exact_function;
-mod fast;
+pub(crate) mod fast;
 mod history;
 mod integers;
 mod interval;
 mod interval_function;
+pub(crate) mod point;
 mod prime;
 mod range;
 mod relation;
@@ -88,13 +89,15 @@ pub struct AnswerRules {
     pub agree_digits: u32,
     /// The version of the rules, as the task names it.
     pub answers: Version,
+    /// Multiplies the budgets of work. At least 1.
+    pub work: u32,
 }
 
 impl AnswerRules {
     /// Returns the rules for newly submitted tasks.
     #[must_use]
     pub fn newest(agree_digits: u32) -> Self {
-        Self { agree_digits, answers: Version::NEWEST }
+        Self { agree_digits, answers: Version::NEWEST, work: 1 }
     }
 
     fn digits(self) -> u32 {

@@ -210,7 +210,7 @@ mod tests {
 
     use super::*;
 
-    const RULES: AnswerRules = AnswerRules { agree_digits: 20, answers: Version::NEWEST };
+    const RULES: AnswerRules = AnswerRules { agree_digits: 20, answers: Version::NEWEST, work: 1 };
 
     /// Generates random terms over `n` with every operation of the fast path and some unsupported values.
     fn term() -> impl Strategy<Value = String> {

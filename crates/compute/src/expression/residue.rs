@@ -116,7 +116,10 @@ fn compile_side(
             PostfixStep::Number(number) => compiler.number(work, number)?,
             PostfixStep::Negate => compiler.negate()?,
             PostfixStep::Binary(operator) => compiler.binary(work, *operator)?,
-            PostfixStep::Constant(_) | PostfixStep::Variable | PostfixStep::Call(_) => {
+            PostfixStep::Constant(_)
+            | PostfixStep::Variable(_)
+            | PostfixStep::Form(_)
+            | PostfixStep::Call(_) => {
                 return Err(ResidueCompileError::Unsupported);
             }
         }

@@ -55,10 +55,11 @@ pub(super) fn evaluate(
                 let value = literal(folder.work, number)?;
                 folder.items.push(Item::Exact(value));
             }
-            PostfixStep::Variable => {
+            PostfixStep::Variable(_) => {
                 folder.items.push(Item::Exact(Rational::from(variable.unwrap_or_default())));
             }
             PostfixStep::Constant(constant) => folder.push_deferred(EnclosedStep::Constant(*constant)),
+            PostfixStep::Form(_) => todo!(),
             PostfixStep::Negate => folder.negate(),
             PostfixStep::Binary(operator) => folder.binary(*operator)?,
             PostfixStep::Call(function) => folder.call(*function)?,

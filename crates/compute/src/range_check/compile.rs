@@ -64,7 +64,7 @@ impl RangeCode {
             match step {
                 PostfixStep::Integer(value) => self.load_constant(i128::from(*value), must_save),
                 PostfixStep::Number(number) => self.load_constant(number.to_integer()?, must_save),
-                PostfixStep::Variable => self.instructions.push(RangeInstruction::Binary {
+                PostfixStep::Variable(_) => self.instructions.push(RangeInstruction::Binary {
                     operation: RangeOp::Load,
                     source: OperandSource::Variable,
                     keep: must_save,
@@ -76,7 +76,7 @@ impl RangeCode {
                 // No-ops, because every value is an integer.
                 PostfixStep::Call(Function::Floor | Function::Ceil) => {}
                 PostfixStep::Call(Function::PowMod) => self.instructions.push(RangeInstruction::PowerModulo),
-                PostfixStep::Call(_) | PostfixStep::Constant(_) => return None,
+                PostfixStep::Call(_) | PostfixStep::Constant(_) | PostfixStep::Form(_) => return None,
             }
             must_save = true;
         }

@@ -117,7 +117,7 @@ fn version_1_refusals_keep_their_message_text() {
             "at n = 2: `1 / 0` divides by zero; keep the divisor away from it",
         ),
     ] {
-        let rules = AnswerRules { agree_digits: 50, answers: Version::First };
+        let rules = AnswerRules { agree_digits: 50, answers: Version::First, work: 1 };
         let Answer::Refused(refusal) = answer(text, rules, &Control::default()).unwrap() else {
             panic!("{text}")
         };

@@ -188,7 +188,7 @@ fn named(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
     }
     let (name, span) = word(input)?;
     if Some(name) == input.state.variable {
-        return Ok(push_value(input, PostfixStep::Variable, start));
+        return Ok(push_value(input, PostfixStep::Variable(crate::Slot(0)), start));
     }
     if let Some(constant) = NamedConstant::ALL.into_iter().find(|constant| constant.name() == name) {
         return Ok(push_value(input, PostfixStep::Constant(constant), start));

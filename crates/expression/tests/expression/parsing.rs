@@ -31,10 +31,11 @@ fn step_text(step: &PostfixStep) -> String {
         PostfixStep::Integer(value) => value.to_string(),
         PostfixStep::Number(number) => format!("{}e{}", number.digits, number.exponent),
         PostfixStep::Constant(constant) => constant.name().to_owned(),
-        PostfixStep::Variable => "n".to_owned(),
+        PostfixStep::Variable(_) => "n".to_owned(),
         PostfixStep::Negate => "neg".to_owned(),
         PostfixStep::Binary(operator) => operator.symbol().to_owned(),
         PostfixStep::Call(function) => format!("{function:?}"),
+        PostfixStep::Form(form) => format!("{form:?}"),
     }
 }
 

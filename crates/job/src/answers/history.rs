@@ -9,6 +9,12 @@ impl Version {
         *self == Self::First
     }
 
+    /// Versions 1 to 3 have ranges of one variable instead of scans, and another checksum and other costs of work.
+    #[must_use]
+    pub fn has_scans(self) -> bool {
+        self >= Self::Fourth
+    }
+
     /// In versions 1 and 2 no plan grows.
     pub(crate) fn lets_plans_grow(self) -> bool {
         self >= Self::Third

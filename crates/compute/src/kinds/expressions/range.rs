@@ -43,7 +43,7 @@ impl ComputeKind for RangeTask {
 
 /// Evaluates the task's expression over `first..=last`.
 fn answer(task: &RangeTask, first: i128, last: i128, control: &Control) -> Result<RangeAnswer, Cancelled> {
-    let rules = AnswerRules { agree_digits: task.agree_digits, answers: task.answers };
+    let rules = AnswerRules { agree_digits: task.agree_digits, answers: task.answers, work: 1 };
     expression::answer_range(&task.body, first, last, rules, control)
 }
 

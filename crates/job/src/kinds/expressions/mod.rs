@@ -12,6 +12,7 @@ mod packed_strings;
 mod plan;
 mod range;
 mod refusal;
+mod scan_task;
 mod source;
 mod split;
 
@@ -25,6 +26,10 @@ pub use batch::{Batch, RangeTask};
 pub use body::RangeBody;
 pub use packed_strings::PackedStrings;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
+pub use scan_task::{
+    BlockEnd, Point, ScanTask, ScanText, ScannedBlock, ScannedBlocks, SignedBytes, Uncertainty,
+    UnsettledPoints,
+};
 pub use source::InlineChecks;
 
 use crate::{

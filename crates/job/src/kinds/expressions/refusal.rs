@@ -102,6 +102,9 @@ words! {
     NoExpression = "the text is no expression, at byte {}",
     SameResidues = "{}; both sides agree modulo {} primes of {} bits, which proves nothing",
     AtValue = "at {} = {}: {}",
+    TooManyPoints = "a block of this statement has more than the limit of {} values; narrow the ranges whose bounds \
+                     depend on other variables",
+    TooLargeTotal = "the `{}` of a part of the range has more than the limit of {} bits; make the numbers smaller",
     // Fragments that name an operation or a value.
     Operation = "`{} {} {}`",
     PowerForPowmod = "{} (which powmod can take modulo a number)",

@@ -97,7 +97,7 @@ impl Polynomial {
                 PostfixStep::Number(number) => {
                     Self::constant(integer_literal(&number.digits, number.exponent)?)
                 }
-                PostfixStep::Variable => Self {
+                PostfixStep::Variable(_) => Self {
                     constant: 1,
                     factors: vec![PolynomialFactor { coefficients: vec![0, 1], power: 1 }],
                 },
@@ -111,7 +111,9 @@ impl Polynomial {
                     let left = stack.pop().ok_or(SeriesFault::NotPolynomial)?;
                     left.combined(*operator, right)?
                 }
-                PostfixStep::Constant(_) | PostfixStep::Call(_) => return Err(SeriesFault::NotPolynomial),
+                PostfixStep::Constant(_) | PostfixStep::Call(_) | PostfixStep::Form(_) => {
+                    return Err(SeriesFault::NotPolynomial);
+                }
             };
             stack.push(value);
         }
