@@ -114,6 +114,10 @@ pub const TASK_SCAN_VALUES_MAX: u64 = 1 << 40;
 pub const TASK_BLOCKS_MAX: u32 = 16;
 /// The maximum size of the sum, product, minimum or maximum of a block.
 pub const BLOCK_VALUE_BITS_MAX: u32 = 1 << 20;
+/// The maximum number of hits that the answer to a `find` lists.
+pub const HITS_LISTED_MAX: u32 = 100_000;
+/// The maximum factor by which a job multiplies the budgets of work.
+pub const WORK_FACTOR_MAX: u32 = 1_000_000;
 
 /// The maximum number of decimals of a constant.
 pub const DECIMALS_MAX: u64 = 1_000_000_000;

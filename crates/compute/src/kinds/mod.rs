@@ -37,5 +37,6 @@ pub(crate) fn of(task: &Task) -> &dyn ComputeKind {
         Task::Comparison(task) => task,
         Task::Excerpts(task) => task,
         Task::RadixComparison(task) => task,
+        Task::Scan(task) => task,
     }
 }

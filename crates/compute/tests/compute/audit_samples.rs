@@ -29,6 +29,7 @@ fn expressions(texts: impl IntoIterator<Item = String>) -> Task {
         agree_digits: 20,
         expressions: texts.iter().map(String::as_str).collect(),
         answers: Version::NEWEST,
+        work: 1,
     })
 }
 

@@ -164,6 +164,7 @@ fn a_batch_of_both_kinds_is_answered_in_order() {
         agree_digits: 50,
         expressions: texts.into_iter().collect(),
         answers: Version::NEWEST,
+        work: 1,
     });
     let outcome = run_on_cpu(&task, Formula::Direct, &Control::default()).unwrap();
     assert_eq!(outcome, Outcome::Answers(texts.into_iter().map(ask).collect()));
@@ -175,6 +176,7 @@ fn a_cancelled_batch_has_no_outcome() {
         agree_digits: 50,
         expressions: ["1 == 1"].into_iter().collect(),
         answers: Version::NEWEST,
+        work: 1,
     });
     let control = Control::default();
     control.cancel();

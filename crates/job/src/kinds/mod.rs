@@ -98,6 +98,8 @@ registry! {
         Excerpts(claims::Excerpts),
         /// The digits in a file against those of a multiple of a constant, in any base.
         RadixComparison(claims::RadixComparison),
+        /// A range of the points of a statement.
+        Scan(expressions::ScanTask),
     }
 }
 
@@ -116,6 +118,7 @@ registry! {
         Runs(Vec<programs::Run>),
         Converted(claims::ConvertedDecimals),
         Compared(claims::CommonPrefix),
+        Scan(expressions::ScannedBlocks),
     }
 }
 

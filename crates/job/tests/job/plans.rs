@@ -56,6 +56,7 @@ fn batch(expressions: &[&str]) -> Task {
         agree_digits: 100,
         expressions: expressions.iter().copied().collect(),
         answers: Version::NEWEST,
+        work: 1,
     })
 }
 

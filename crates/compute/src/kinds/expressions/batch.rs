@@ -65,7 +65,7 @@ impl ComputeKind for Batch {
 }
 
 fn rules(batch: &Batch) -> AnswerRules {
-    AnswerRules { agree_digits: batch.agree_digits, answers: batch.answers, work: 1 }
+    AnswerRules { agree_digits: batch.agree_digits, answers: batch.answers, work: batch.work }
 }
 
 /// Evaluates a batch. Checks on small integers cost less than a handoff to another thread, so they run first,

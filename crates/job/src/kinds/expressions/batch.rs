@@ -31,6 +31,21 @@ pub struct Batch {
     pub expressions: PackedStrings,
     #[serde(default, skip_serializing_if = "Version::is_first")]
     pub answers: Version,
+    /// Multiplies the budgets of work.
+    #[serde(default = "default_work", skip_serializing_if = "is_default_work")]
+    pub work: u32,
+}
+
+/// The factor of the budgets unless the job asks for more.
+pub const WORK_DEFAULT: u32 = 1;
+
+const fn default_work() -> u32 {
+    WORK_DEFAULT
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+const fn is_default_work(work: &u32) -> bool {
+    *work == WORK_DEFAULT
 }
 
 /// One expression, checked for every integer from `first` to `last` inclusive.
@@ -92,11 +107,12 @@ impl TaskKind for Batch {
     }
 
     fn weight(&self) -> Weight {
-        if self.expressions.len() > LIGHT_EXPRESSIONS_MAX { Weight::Heavy } else { Weight::Light }
+        let is_light = self.expressions.len() <= LIGHT_EXPRESSIONS_MAX && self.work == WORK_DEFAULT;
+        if is_light { Weight::Light } else { Weight::Heavy }
     }
 
     fn is_cheap_to_recompute(&self) -> bool {
-        true
+        self.work == WORK_DEFAULT
     }
 }
 

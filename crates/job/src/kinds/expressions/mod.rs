@@ -12,7 +12,9 @@ mod packed_strings;
 mod plan;
 mod range;
 mod refusal;
+mod scan_shape;
 mod scan_task;
+mod scanned;
 mod source;
 mod split;
 
@@ -22,14 +24,13 @@ use wire::limits::{AGREE_DIGITS_MAX, EXPRESSIONS_MAX, TASK_EXPRESSIONS_MAX, TASK
 
 pub use answer::{Answer, Checksum, RangeAnswer};
 pub(crate) use answer::{decode_all_true, encode_all_true};
-pub use batch::{Batch, RangeTask};
+pub use batch::{Batch, RangeTask, WORK_DEFAULT};
 pub use body::RangeBody;
 pub use packed_strings::PackedStrings;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
-pub use scan_task::{
-    BlockEnd, Point, ScanTask, ScanText, ScannedBlock, ScannedBlocks, SignedBytes, Uncertainty,
-    UnsettledPoints,
-};
+pub use scan_shape::ShapeFault;
+pub use scan_task::{ScanTask, ScanText};
+pub use scanned::{BlockEnd, Point, ScannedBlock, ScannedBlocks, SignedBytes, Uncertainty, UnsettledPoints};
 pub use source::InlineChecks;
 
 use crate::{

@@ -108,7 +108,7 @@ impl TaskList for ExpressionPlan {
         Some(match self.locate(index)? {
             TaskLocation::Batch(unit) => {
                 let expressions = self.source.texts(unit).collect();
-                Task::Expressions(Batch { agree_digits, expressions, answers })
+                Task::Expressions(Batch { agree_digits, expressions, answers, work: 1 })
             }
             TaskLocation::Range { range, number, .. } => {
                 let (first, last) = range.subrange(number);

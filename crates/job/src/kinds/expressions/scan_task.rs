@@ -1,4 +1,4 @@
-//! Defines the task that scans a range of a statement's [positions](expression::Scan), and its outcome.
+//! Defines the task that scans a range of a statement's [positions](expression::Scan).
 
 use std::{
     ops::RangeInclusive,
@@ -7,10 +7,30 @@ use std::{
 
 use expression::{Goal, Scan, parse_scan};
 use serde::{Deserialize, Serialize};
-use wire::limits::{RANGE_VALUE_WORK_UNITS_MAX, TASK_BLOCKS_MAX, WORK_UNITS_MAX};
+use wire::{
+    domain::Engine,
+    formula::Formula,
+    limits::{
+        BLOCK_VALUE_BITS_MAX, HITS_LISTED_MAX, OUTCOME_OVERHEAD_BYTES_MAX, RANGE_VALUE_WORK_UNITS_MAX,
+        TASK_BLOCKS_MAX, TASK_SCAN_VALUES_MAX, WORK_FACTOR_MAX, WORK_UNITS_MAX,
+    },
+};
 
-use super::Refusal;
-use crate::answers::Version;
+use crate::{
+    answers::Version,
+    capability::Need,
+    kinds::traits::{Execution, TaskKind, TaskSample, Weight},
+    policy::AuditMethod,
+};
+
+/// A task without loops whose ends are at most this far apart takes milliseconds.
+const LIGHT_SCAN_SPAN_MAX: u128 = 10_000;
+/// Each sample for an estimate has this many times the positions of the one before.
+const SAMPLE_GROWTH: u128 = 16;
+/// The encoded size of one value of a point, and an upper bound on that of the header of an array.
+const COORDINATE_BYTES: u64 = 18;
+/// An upper bound on the encoded size of a block without its points, its value and its refusal.
+const BLOCK_FRAME_BYTES: u64 = 128;
 
 /// The positions from `first` to `last` of one statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,6 +63,15 @@ impl ScanText {
     pub fn scan(&self) -> Option<&Scan> {
         self.0.1.get_or_init(|| parse_scan(self.text()).ok().flatten()).as_ref()
     }
+
+    /// Returns whether a position may stand for many steps: the text has a range that is no side of the box, or an
+    /// iteration. The rule reads only words, so that a verifier can follow it easily.
+    pub(super) fn has_loops(&self) -> bool {
+        let sides = self.scan().map_or(0, |scan| scan.box_sides.len());
+        let words = self.text().split(|sign: char| !sign.is_ascii_alphanumeric() && sign != '_');
+        words.clone().filter(|word| *word == "in").count() > sides
+            || words.into_iter().any(|word| matches!(word, "iterate" | "steps"))
+    }
 }
 
 impl From<String> for ScanText {
@@ -66,6 +95,18 @@ impl PartialEq for ScanText {
 impl Eq for ScanText {}
 
 impl ScanTask {
+    /// Returns the statement, or `None` if no plan has such a task. Only a faulty coordinator sends one.
+    #[must_use]
+    pub fn checked_scan(&self) -> Option<&Scan> {
+        let scan = self.statement.scan()?;
+        let is_planned = self.answers.has_scans()
+            && self.last.checked_sub(self.first)? < u128::from(TASK_SCAN_VALUES_MAX)
+            && self.last < scan.positions()?
+            && (1..=WORK_FACTOR_MAX).contains(&self.work)
+            && self.hits <= HITS_LISTED_MAX;
+        is_planned.then_some(scan)
+    }
+
     /// Returns the positions of each block. All but the last are equally long.
     pub fn blocks(&self) -> impl Iterator<Item = RangeInclusive<u128>> + use<> {
         let Self { first, last, .. } = *self;
@@ -96,58 +137,59 @@ impl ScanTask {
     }
 }
 
-/// A value for each variable. Where a bound is refused, only the variables before it have one.
-pub type Point = Vec<i128>;
+impl TaskKind for ScanTask {
+    fn engines(&self) -> &'static [Engine] {
+        let has_kernel = self.statement.scan().is_some_and(Scan::has_kernel);
+        if has_kernel { &[Engine::Cpu, Engine::Gpu] } else { &[Engine::Cpu] }
+    }
 
-/// The outcome of a scan task: its blocks in order, up to the first that has an end.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ScannedBlocks(pub Vec<ScannedBlock>);
+    fn needs(&self) -> Vec<Need> {
+        self.answers.max(Version::Fourth).need().into_iter().collect()
+    }
 
-/// The result of one block. If it has an end, the other fields cover the points before that.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ScannedBlock {
-    /// The sum of the points' checksums, modulo 2^64.
-    pub checksum: u64,
-    /// The number of points at which the body of a `find` or `count` is proven true.
-    pub hits: u64,
-    /// The first of them, up to [`ScanTask::listed_max`].
-    pub listed: Vec<Point>,
-    /// The sum, product, minimum or maximum. `None` if the block has no term.
-    pub value: Option<SignedBytes>,
-    pub unsettled: Option<UnsettledPoints>,
-    pub end: Option<BlockEnd>,
+    fn execution(&self) -> Execution {
+        Execution { is_resumable: self.weight() == Weight::Heavy, ..Execution::default() }
+    }
+
+    /// Returns the first 1, 16, 256 and so on of the positions, and last the whole task.
+    #[expect(clippy::cast_precision_loss, reason = "an estimate")]
+    fn samples(&self, formula: Formula) -> Vec<TaskSample> {
+        let positions = self.last.saturating_sub(self.first).saturating_add(1);
+        let longer = |length: &u128| {
+            (*length < positions).then(|| length.saturating_mul(SAMPLE_GROWTH).min(positions))
+        };
+        let sample = |length: u128| TaskSample {
+            task: Self { last: self.first + (length - 1), ..self.clone() }.into(),
+            formula,
+            time_factor: positions as f64 / length as f64,
+        };
+        std::iter::successors(Some(1), longer).map(sample).collect()
+    }
+
+    fn audits(&self) -> AuditMethod {
+        AuditMethod::SampledItems
+    }
+
+    fn outcome_bytes_max(&self) -> u64 {
+        // The overhead covers a refusal.
+        let overhead_bytes = 2 * OUTCOME_OVERHEAD_BYTES_MAX;
+        let Some(scan) = self.checked_scan() else { return overhead_bytes };
+        let point_bytes = COORDINATE_BYTES * (1 + scan.header.variables.len() as u64);
+        let value_bytes = if is_arithmetic(scan.goal) { u64::from(BLOCK_VALUE_BITS_MAX / 8) } else { 0 };
+        // A block names its first unsettled point, and its end. That of a `count` also names its first hit.
+        let block_bytes = BLOCK_FRAME_BYTES + 3 * point_bytes + value_bytes;
+        overhead_bytes
+            + self.blocks().count() as u64 * block_bytes
+            + self.listed_max(scan.goal, 0) * point_bytes
+    }
+
+    fn weight(&self) -> Weight {
+        let is_short = self.last.abs_diff(self.first) <= LIGHT_SCAN_SPAN_MAX;
+        if is_short && self.work == 1 && !self.statement.has_loops() { Weight::Light } else { Weight::Heavy }
+    }
 }
 
-/// An integer of any size.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SignedBytes {
-    pub is_negative: bool,
-    /// Little-endian, without high zero bytes.
-    #[serde(with = "serde_bytes")]
-    pub magnitude: Vec<u8>,
-}
-
-/// The points at which the filter or the body is neither proven nor disproven, so that the answer is not either.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UnsettledPoints {
-    pub count: u64,
-    pub first: Point,
-    /// The reason at the first.
-    pub reason: Uncertainty,
-}
-
-/// The reason that a formula is neither proven nor disproven.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Uncertainty {
-    /// Two sides agree to the requested number of digits.
-    SidesAgree,
-    /// A number is a probable prime but was not proven prime.
-    ProbablePrime,
-}
-
-/// The point at which a scan stops.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum BlockEnd {
-    Counterexample(Point),
-    Refused(Point, Refusal),
+/// Returns whether the blocks of such a scan have a value.
+pub(super) fn is_arithmetic(goal: Goal) -> bool {
+    matches!(goal, Goal::Sum | Goal::Product | Goal::Min | Goal::Max)
 }

@@ -1,0 +1,114 @@
+//! Defines the outcome of a task that scans a statement: a result for each of its blocks.
+
+use serde::{Deserialize, Serialize};
+
+use super::Refusal;
+use crate::kinds::{Outcome, traits::OutcomeKind};
+
+/// A value for each variable. Where a bound is refused, only the variables before it have one.
+pub type Point = Vec<i128>;
+
+/// The outcome of a scan task: its blocks in order, up to the first that has an end.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScannedBlocks(pub Vec<ScannedBlock>);
+
+/// The result of one block. If it has an end, the other fields cover the points before that.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScannedBlock {
+    /// The sum of the points' checksums, modulo 2^64.
+    pub checksum: u64,
+    /// The number of points at which the body of a `find` or `count` is proven true.
+    pub hits: u64,
+    /// The first of them, up to [`ScanTask::listed_max`](super::ScanTask::listed_max).
+    pub listed: Vec<Point>,
+    /// The sum, product, minimum or maximum. `None` if the block has no term.
+    pub value: Option<SignedBytes>,
+    pub unsettled: Option<UnsettledPoints>,
+    pub end: Option<BlockEnd>,
+}
+
+/// An integer of any size.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignedBytes {
+    pub is_negative: bool,
+    /// Little-endian, without high zero bytes.
+    #[serde(with = "serde_bytes")]
+    pub magnitude: Vec<u8>,
+}
+
+/// The points at which the filter or the body is neither proven nor disproven, so that the answer is not either.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnsettledPoints {
+    pub count: u64,
+    pub first: Point,
+    /// The reason at the first.
+    pub reason: Uncertainty,
+}
+
+/// The reason that a formula is neither proven nor disproven.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Uncertainty {
+    /// Two sides agree to the requested number of digits.
+    SidesAgree,
+    /// A number is a probable prime but was not proven prime.
+    ProbablePrime,
+}
+
+/// The point at which a scan stops.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BlockEnd {
+    Counterexample(Point),
+    Refused(Point, Refusal),
+}
+
+impl BlockEnd {
+    #[must_use]
+    pub fn point(&self) -> &Point {
+        match self {
+            Self::Counterexample(point) | Self::Refused(point, _) => point,
+        }
+    }
+}
+
+impl OutcomeKind for ScannedBlocks {
+    fn mismatch_message(&self) -> &'static str {
+        "the blocks of a scan where none were asked for"
+    }
+
+    /// Denies a listed hit if there is one. Otherwise changes the value or the checksum of the first block.
+    fn falsified(&self) -> Outcome {
+        let mut blocks = self.0.clone();
+        let has_unlisted_hits = |block: &ScannedBlock| block.hits > block.listed.len() as u64;
+        let is_cut = blocks.iter().any(has_unlisted_hits);
+        let denies = |block: &ScannedBlock| !block.listed.is_empty() && has_unlisted_hits(block) == is_cut;
+        let index = blocks.iter().position(denies);
+        match (index, blocks.get_mut(index.unwrap_or(0))) {
+            (Some(_), Some(block)) => block.deny_last_listed_hit(),
+            (None, Some(block)) => block.falsify_totals(),
+            (_, None) => blocks.push(ScannedBlock::default()),
+        }
+        Outcome::Scan(Self(blocks))
+    }
+}
+
+impl ScannedBlock {
+    /// Counts one hit less. If the list must keep its length, the next point takes the place of the hit.
+    fn deny_last_listed_hit(&mut self) {
+        self.hits = self.hits.saturating_sub(1);
+        if self.hits < self.listed.len() as u64 {
+            self.listed.pop();
+        } else if let Some(value) = self.listed.last_mut().and_then(|point| point.last_mut()) {
+            *value = value.wrapping_add(1);
+        }
+    }
+
+    fn falsify_totals(&mut self) {
+        self.checksum ^= 1;
+        if let Some(value) = &mut self.value {
+            match value.magnitude.first_mut() {
+                Some(low) => *low = low.checked_add(1).unwrap_or(1),
+                None => value.magnitude.push(1),
+            }
+        }
+    }
+}
