@@ -7,6 +7,7 @@
 //! |---|---|---|
 //! | digits from sums of series | checks the whole computation modulo two random primes | [`Strength::ErrorBelow`] |
 //! | expressions, ranges | recomputes a random sample | [`Strength::Sampled`] |
+//! | scans | recomputes a random block, and points that the outcome names | [`Strength::Sampled`] |
 //! | runs of a program whose job has a check program | runs the check program on each output | as strong as the check program |
 //! | other digits, hexadecimal digits, other programs | cannot be audited | |
 //!
@@ -17,7 +18,7 @@
 //!
 //! Every defect in an outcome or a witness is reported as [`AuditFinding::Failed`].
 
-use job::task::Task;
+use job::{outcome::Outcome, task::Task};
 use wire::formula::Formula;
 
 use crate::{
@@ -27,7 +28,7 @@ use crate::{
 
 pub use crate::{
     constants::{Witness, WitnessPart},
-    kinds::{AuditFault, CpuSeriesSums, SeriesSums, Strength},
+    kinds::{AuditFault, CpuSeriesSums, RangeSpots, SeriesSums, Spot, Strength},
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,6 +59,15 @@ pub fn is_auditable(task: &Task, formula: Formula) -> bool {
 /// The maximum size of a witness for this task, or 0 if the audit needs no witness.
 pub fn witness_bytes_max(task: &Task, formula: Formula) -> u64 {
     kinds::of(task).witness_bytes_max(formula)
+}
+
+/// Splits an outcome into the parts that a spot check can recompute alone. Returns `None` unless the task covers some
+/// of a range.
+///
+/// # Errors
+/// Returns the fault if no correct outcome has this shape.
+pub fn spots(task: &Task, outcome: &Outcome) -> Result<Option<RangeSpots>, AuditFault> {
+    kinds::of(task).spots(outcome)
 }
 
 /// Audits the canonical bytes of an outcome with a challenge derived from `seed`. The seed must be drawn at

@@ -10,6 +10,7 @@
 //! | a series | a node of the binary splitting: P, B Q, B and T of a range of terms |
 //! | the Bessel sums for Euler's constant, the continued fraction of e | a node of the tree |
 //! | an arithmetic-geometric mean | the state after an iteration |
+//! | a scan | its blocks up to a position |
 //!
 //! Each node tracks the computing time that a crash would lose. When that time reaches the interval given to
 //! [`Checkpoints::new`], the node is saved and the checkpoints that it covers are removed. If a tree has any
@@ -30,6 +31,7 @@
 //! - A tree node must match its terms, recomputed modulo a second prime. That prime is derived from the
 //!   checkpoint's digest, so it was unknown when the numbers were computed. Numbers truncated near the root
 //!   and the states of means satisfy no such relation, so only their digest and residues are checked.
+//! - A scan has no such numbers. Its blocks must fit the position that the checkpoint names.
 //!
 //! A checkpoint that fails a check is reported to the store with the reason, removed and recomputed.
 
@@ -97,7 +99,7 @@ pub enum CheckpointEvent<'e> {
         kind: &'static str,
         /// The first term of the range, or 0 for an iteration.
         from: u64,
-        /// The exclusive end of the range, or the number of completed iterations.
+        /// The exclusive end of the range, or the number of completed iterations or positions.
         to: u64,
     },
     Saved {
@@ -266,6 +268,16 @@ impl CheckpointStage<'_> {
     /// in a later stage does not repeat this stage.
     pub(crate) fn has_checkpoints(&self) -> bool {
         self.state.entries().keys().any(|key| key.stage == self.id)
+    }
+
+    /// Removes all checkpoints of this stage.
+    pub(crate) fn discard(&self) {
+        let is_own = |key: &CheckpointKey| key.stage == self.id;
+        let own: Vec<CheckpointKey> = self.state.entries().keys().copied().filter(is_own).collect();
+        for key in own {
+            self.state.store.remove(&key.to_string());
+            self.state.entries().remove(&key);
+        }
     }
 
     /// Saves a checkpoint for `range`, and removes the checkpoints that it covers.

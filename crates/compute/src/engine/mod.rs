@@ -12,7 +12,7 @@ use wire::formula::Formula;
 
 use crate::{audit::Witness, control::Control, kinds};
 
-pub use crate::kinds::{EXPRESSION_BYTES, EngineError, run_reports};
+pub use crate::kinds::{EXPRESSION_BYTES, EngineError, run_reports, run_scan};
 pub use device::cpu_name;
 
 /// Computes a task on the caller's rayon pool.

@@ -1,6 +1,6 @@
 //! Defines the reasons why an outcome can fail its audit.
 
-use job::series::SeriesFault;
+use job::{expressions::ShapeFault, series::SeriesFault};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AuditFault {
@@ -67,6 +67,11 @@ pub enum AuditFault {
     /// One value of the range's variable contradicts the outcome.
     #[error("the outcome claims `{claimed}`, but at {value} the answer is `{computed}`")]
     Value { value: i128, claimed: String, computed: String },
+    #[error(transparent)]
+    Shape(#[from] ShapeFault),
+    /// A block of a scan differs from its recomputation.
+    #[error("the block {place} claims {claimed}, but has {computed}")]
+    Block { place: String, claimed: String, computed: String },
 }
 
 impl AuditFault {

@@ -12,6 +12,7 @@ mod hex_digits;
 mod programs;
 mod rng;
 mod series;
+mod spot;
 mod traits;
 
 use job::task::Task;
@@ -19,9 +20,10 @@ use traits::ComputeKind;
 
 pub(crate) use challenge::{AuditAbort, Challenge};
 pub use challenge::{CpuSeriesSums, SeriesSums, Strength};
-pub use expressions::EXPRESSION_BYTES;
+pub use expressions::{EXPRESSION_BYTES, run_scan};
 pub use fault::AuditFault;
 pub use programs::run_reports;
+pub use spot::{RangeSpots, Spot};
 pub use traits::EngineError;
 
 /// Returns the implementation that computes and audits `task`.

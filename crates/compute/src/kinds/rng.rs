@@ -15,6 +15,12 @@ impl ChallengeRng {
         Self { hasher, counter: 0 }
     }
 
+    /// Removes a random item and returns it. The order of the others changes.
+    pub(super) fn take<T>(&mut self, items: &mut Vec<T>) -> Option<T> {
+        let index = usize::try_from(self.below(items.len() as u128)).ok()?;
+        (index < items.len()).then(|| items.swap_remove(index))
+    }
+
     /// Returns a number below `bound`. A 256-bit digest is reduced modulo a bound of at most 128 bits, so the
     /// bias is negligible.
     pub(super) fn below(&mut self, bound: u128) -> u128 {

@@ -8,6 +8,7 @@ use wire::formula::Formula;
 use super::{
     challenge::{AuditAbort, Challenge, Strength},
     fault::AuditFault,
+    spot::RangeSpots,
 };
 use crate::{
     constants::Witness,
@@ -69,5 +70,11 @@ pub(crate) trait ComputeKind {
     /// Tests an outcome with a random challenge. A correct outcome always passes.
     fn audit(&self, _challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
         Err(AuditFault::NotAuditable.into())
+    }
+
+    /// Splits an outcome into the parts that can be recomputed alone, if the task covers some of a range. Computes
+    /// nothing, and fails only if no correct outcome has this shape.
+    fn spots(&self, _outcome: &Outcome) -> Result<Option<RangeSpots>, AuditFault> {
+        Ok(None)
     }
 }

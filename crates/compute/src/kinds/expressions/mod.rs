@@ -4,6 +4,10 @@
 mod batch;
 mod range;
 mod scan;
+mod scan_checkpoint;
+mod scan_claim;
+
+pub use scan::run_scan;
 
 /// The memory limit for evaluating one expression or one value of a range. It covers numbers of up to
 /// [`EXACT_HELD_BITS_MAX`](wire::limits::EXACT_HELD_BITS_MAX) bits and the scratch space for multiplying two

@@ -14,6 +14,7 @@ use crate::{
     kinds::{
         AuditAbort, AuditFault, Challenge, Strength,
         rng::ChallengeRng,
+        spot::{RangeSpots, Spot},
         traits::{ComputeKind, EngineError},
     },
 };
@@ -38,6 +39,47 @@ impl ComputeKind for RangeTask {
         let rng = ChallengeRng::new(challenge.seed);
         let control = challenge.control;
         RangeAuditor { task: self, claimed: &claimed, rng, control }.run()
+    }
+
+    fn spots(&self, outcome: &Outcome) -> Result<Option<RangeSpots>, AuditFault> {
+        let Outcome::Range(claimed) = outcome else { return Err(AuditFault::wrong_kind()) };
+        let mut named = Vec::new();
+        let positions = match *claimed {
+            RangeAnswer::Counterexample { value, .. } => {
+                named.push(counterexample_spot(self, claimed, value)?);
+                value.abs_diff(self.first)
+            }
+            RangeAnswer::Refused { .. } => 0,
+            _ => self.last.abs_diff(self.first).saturating_add(1),
+        };
+        Ok(Some(RangeSpots {
+            statement: self.body.text().to_owned(),
+            start: self.first.abs_diff(i128::MIN),
+            positions,
+            blocks: Vec::new(),
+            named,
+            named_max: 1,
+        }))
+    }
+}
+
+fn counterexample_spot(task: &RangeTask, claimed: &RangeAnswer, value: i128) -> Result<Spot, AuditFault> {
+    require_in_range(task, value)?;
+    let task = task.clone();
+    let claimed = claimed.to_string();
+    Ok(Spot::new(move |control| {
+        Ok(match answer(&task, value, value, control)? {
+            RangeAnswer::Counterexample { .. } => None,
+            other => Some(AuditFault::Value { value, claimed: claimed.clone(), computed: other.to_string() }),
+        })
+    }))
+}
+
+fn require_in_range(task: &RangeTask, value: i128) -> Result<(), AuditFault> {
+    if (task.first..=task.last).contains(&value) {
+        Ok(())
+    } else {
+        Err(AuditFault::Outcome { reason: format!("the value {value} is not in the range") })
     }
 }
 
@@ -86,10 +128,7 @@ impl RangeAuditor<'_> {
             }
         };
         if let Some(value) = named {
-            if !(first..=last).contains(&value) {
-                let reason = format!("the value {value} is not in the range");
-                return Err(AuditFault::Outcome { reason }.into());
-            }
+            require_in_range(self.task, value)?;
             self.check_named(value)?;
             checked += 1;
         }

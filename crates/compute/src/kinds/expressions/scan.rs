@@ -1,20 +1,155 @@
-//! Computes a task that scans a range of a statement's points.
+//! Computes and audits a scan task.
+//!
+//! The audit checks the outcome's shape, and recomputes one random block and the point at which the scan ends. If a
+//! position is a single point, it also recomputes up to 32 random listed hits, and a tiny task completely.
 
+use std::sync::Arc;
+
+use expression::{Goal, Scan};
 use job::{
-    expressions::{ScanTask, ScannedBlocks},
+    expressions::{BlockEnd, ScanTask, ScannedBlocks, ShapeFault},
     outcome::Outcome,
 };
-use wire::formula::Formula;
+use wire::{domain::Engine, formula::Formula};
 
+use super::{
+    scan_checkpoint::ScanCheckpoints,
+    scan_claim::{ClaimedBlock, claimed_blocks},
+};
 use crate::{
     control::Control,
-    kinds::traits::{ComputeKind, EngineError},
-    scan::{CpuOnly, ScanProgress, scan_task},
+    kinds::{
+        AuditAbort, AuditFault, Challenge, Strength,
+        rng::ChallengeRng,
+        spot::{RangeSpots, Spot, SpotFinding},
+        traits::{ComputeKind, EngineError},
+    },
+    scan::{Accelerator, CpuOnly, ScanProgress, scan_task},
 };
+
+/// An audit recomputes a task of at most this many points completely.
+const TINY_TASK_POINTS_MAX: u128 = 256;
+/// The most listed hits that an audit recomputes outside its block.
+const AUDITED_HITS_MAX: usize = 32;
+
+/// Computes a scan task with `accelerator`, which stands for `engine`. If `control` has checkpoints, the task resumes
+/// from those of that engine, and adds to them.
+///
+/// # Errors
+/// Fails if the task is cancelled, or the accelerator fails. A failed accelerator's checkpoints are removed.
+pub fn run_scan<A: Accelerator>(
+    task: &ScanTask,
+    accelerator: &A,
+    engine: Engine,
+    control: &Control,
+) -> Result<ScannedBlocks, A::Error> {
+    let mut checkpoints = control.checkpoints().map(|store| ScanCheckpoints::new(store, task, engine));
+    let resumed = checkpoints.as_ref().map(ScanCheckpoints::load).unwrap_or_default();
+    let mut save = |progress: &ScanProgress| {
+        if let Some(checkpoints) = &mut checkpoints {
+            checkpoints.save_if_due(progress);
+        }
+    };
+    let blocks = scan_task(task, resumed, accelerator, &mut save, control);
+    let has_failed = blocks.is_err() && control.check().is_ok();
+    if let Some(checkpoints) = checkpoints.filter(|_| has_failed) {
+        checkpoints.discard();
+    }
+    blocks.map(ScannedBlocks)
+}
 
 impl ComputeKind for ScanTask {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
-        let blocks = scan_task(self, ScanProgress::default(), &CpuOnly, &mut |_| (), control)?;
-        Ok(Outcome::Scan(ScannedBlocks(blocks)))
+        if self.checked_scan().is_none() {
+            return Err(EngineError::Impossible(ShapeFault::Unplanned.into()));
+        }
+        Ok(Outcome::Scan(run_scan(self, &CpuOnly, Engine::Cpu, control)?))
     }
+
+    fn is_auditable(&self, _formula: Formula) -> bool {
+        true
+    }
+
+    fn audit(&self, challenge: &Challenge<'_>) -> Result<Strength, AuditAbort> {
+        let Outcome::Scan(outcome) = challenge.outcome()? else {
+            return Err(AuditFault::wrong_kind().into());
+        };
+        let Some(scan) = self.checked_scan() else {
+            return Err(AuditAbort::Impossible(ShapeFault::Unplanned.to_string()));
+        };
+        let blocks = claimed_blocks(self, &outcome)?;
+        let members = self.last - self.first + 1;
+        let checked = if has_single_points(scan) && members <= TINY_TASK_POINTS_MAX {
+            blocks.iter().try_for_each(|block| passed(block.check(challenge.control)))?;
+            members
+        } else {
+            audit_sample(scan, &blocks, challenge)?
+        };
+        Ok(Strength::Sampled { checked: u64::try_from(checked).unwrap_or(u64::MAX), members })
+    }
+
+    fn spots(&self, outcome: &Outcome) -> Result<Option<RangeSpots>, AuditFault> {
+        let Outcome::Scan(outcome) = outcome else { return Err(AuditFault::wrong_kind()) };
+        let scan = self.checked_scan().ok_or(ShapeFault::Unplanned)?;
+        let mut spots = RangeSpots {
+            statement: self.statement.text().to_owned(),
+            start: self.first,
+            positions: 0,
+            blocks: Vec::new(),
+            named: Vec::new(),
+            named_max: match scan.goal {
+                Goal::Holds => 1,
+                Goal::Find => self.hits.into(),
+                _ => 0,
+            },
+        };
+        for block in claimed_blocks(self, outcome)?.into_iter().map(Arc::new) {
+            for point in block.claimed.listed.iter().cloned() {
+                let block = Arc::clone(&block);
+                spots.named.push(Spot::new(move |control| block.check_hit(&point, control)));
+            }
+            match block.claimed.end {
+                None => spots.positions += block.length(),
+                Some(BlockEnd::Counterexample(_)) => {
+                    let block = Arc::clone(&block);
+                    spots.named.push(Spot::new(move |control| block.check_end(control)));
+                }
+                Some(BlockEnd::Refused(..)) => {}
+            }
+            spots.blocks.push(Spot::new(move |control| block.check(control)));
+        }
+        Ok(Some(spots))
+    }
+}
+
+/// Returns whether each position of the scan is a single point.
+fn has_single_points(scan: &Scan) -> bool {
+    scan.box_sides.len() == scan.header.variables.len()
+}
+
+/// Recomputes a random block, and points that the other blocks name. Returns the number of positions recomputed.
+fn audit_sample(scan: &Scan, blocks: &[ClaimedBlock], challenge: &Challenge<'_>) -> Result<u128, AuditAbort> {
+    let control = challenge.control;
+    let mut rng = ChallengeRng::new(challenge.seed);
+    let mut others: Vec<&ClaimedBlock> = blocks.iter().collect();
+    let Some(drawn) = rng.take(&mut others) else { return Ok(0) };
+    let mut checked = drawn.length();
+    for block in others.iter().filter(|block| block.claimed.end.is_some()) {
+        passed(block.check_end(control))?;
+        checked += 1;
+    }
+    let mut hits = Vec::new();
+    for block in others.iter().filter(|_| has_single_points(scan)) {
+        hits.extend(block.claimed.listed.iter().map(|point| (block, point)));
+    }
+    for (block, point) in std::iter::from_fn(|| rng.take(&mut hits)).take(AUDITED_HITS_MAX) {
+        passed(block.check_hit(point, control))?;
+        checked += 1;
+    }
+    passed(drawn.check(control))?;
+    Ok(checked)
+}
+
+fn passed(finding: SpotFinding) -> Result<(), AuditAbort> {
+    finding?.map_or(Ok(()), |fault| Err(fault.into()))
 }

@@ -1,0 +1,135 @@
+//! Compares the blocks that an outcome claims with their recomputation.
+//!
+//! A block is computed with the number of hits that the outcome claims before it. By induction, an outcome of the right
+//! shape is therefore right if each of its blocks is.
+
+use std::ops::RangeInclusive;
+
+use expression::Scan;
+use job::expressions::{BlockEnd, Point, ScanTask, ScannedBlock, ScannedBlocks};
+use wire::thousands::counted;
+
+use crate::{
+    control::Control,
+    kinds::{AuditFault, spot::SpotFinding},
+    scan::scan_block,
+};
+
+/// One block of an outcome.
+pub(super) struct ClaimedBlock {
+    task: ScanTask,
+    positions: RangeInclusive<u128>,
+    earlier_hits: u64,
+    pub(super) claimed: ScannedBlock,
+}
+
+/// Pairs the blocks of an outcome with their positions, and checks what needs no computing.
+pub(super) fn claimed_blocks(
+    task: &ScanTask,
+    outcome: &ScannedBlocks,
+) -> Result<Vec<ClaimedBlock>, AuditFault> {
+    task.check_shape(outcome)?;
+    let mut claims = Vec::with_capacity(outcome.0.len());
+    let mut earlier_hits = 0;
+    for (positions, block) in task.blocks().zip(&outcome.0) {
+        claims.push(ClaimedBlock { task: task.clone(), positions, earlier_hits, claimed: block.clone() });
+        earlier_hits += block.hits;
+    }
+    Ok(claims)
+}
+
+impl ClaimedBlock {
+    /// The number of positions.
+    pub(super) fn length(&self) -> u128 {
+        self.positions.end() - self.positions.start() + 1
+    }
+
+    /// Recomputes the whole block.
+    pub(super) fn check(&self, control: &Control) -> SpotFinding {
+        let computed = scan_block(&self.task, self.positions.clone(), self.earlier_hits, control)?;
+        Ok((computed != self.claimed).then(|| self.fault(&computed)))
+    }
+
+    /// Checks that a listed point is a hit.
+    pub(super) fn check_hit(&self, point: &Point, control: &Control) -> SpotFinding {
+        self.check_point(point, &|alone| alone.listed.contains(point), control)
+    }
+
+    /// Checks that the claimed end, if there is one, is an end.
+    pub(super) fn check_end(&self, control: &Control) -> SpotFinding {
+        let Some(end) = &self.claimed.end else { return Ok(None) };
+        self.check_point(end.point(), &|alone| alone.end == self.claimed.end, control)
+    }
+
+    /// Recomputes the position of `point` alone. If that does not confirm the claim, the whole block decides: a refusal
+    /// may be due to the limits of a block.
+    fn check_point(
+        &self,
+        point: &Point,
+        confirms: &dyn Fn(&ScannedBlock) -> bool,
+        control: &Control,
+    ) -> SpotFinding {
+        let position = self.task.statement.scan().and_then(|scan| position_of(scan, point));
+        if let Some(position) = position
+            && confirms(&scan_block(&self.task, position..=position, 0, control)?)
+        {
+            return Ok(None);
+        }
+        self.check(control)
+    }
+
+    /// Names the first of the block's fields that differs, beginning with those that name a point.
+    fn fault(&self, computed: &ScannedBlock) -> AuditFault {
+        let same_hits =
+            self.claimed.listed.iter().zip(&computed.listed).take_while(|(one, other)| one == other);
+        let same_hits = same_hits.count();
+        let fields = |block: &ScannedBlock| {
+            let next_hit = block.listed.get(same_hits).map(|point| format!("a hit at {}", self.name(point)));
+            let unsettled = block.unsettled.as_ref().map(|points| {
+                format!("{} from {} on", counted(points.count, "unsettled point"), self.name(&points.first))
+            });
+            [
+                self.describe_end(block),
+                next_hit.unwrap_or_else(|| "no further hit".to_owned()),
+                counted(block.hits, "hit"),
+                unsettled.unwrap_or_else(|| "no unsettled point".to_owned()),
+                format!("the checksum {:016x}", block.checksum),
+            ]
+        };
+        let mut pairs = fields(&self.claimed).into_iter().zip(fields(computed));
+        let unnamed = || ("one result".to_owned(), "another".to_owned());
+        let (claimed, computed) =
+            pairs.find(|(claimed, computed)| claimed != computed).unwrap_or_else(unnamed);
+        let point_at = |position: &u128| {
+            self.name(&self.task.statement.scan().map(|scan| scan.point_at(*position)).unwrap_or_default())
+        };
+        let place =
+            format!("from {} to {}", point_at(self.positions.start()), point_at(self.positions.end()));
+        AuditFault::Block { place, claimed, computed }
+    }
+
+    fn describe_end(&self, block: &ScannedBlock) -> String {
+        match &block.end {
+            None => "no counterexample or refusal".to_owned(),
+            Some(BlockEnd::Counterexample(point)) => format!("a counterexample at {}", self.name(point)),
+            Some(BlockEnd::Refused(point, _)) => format!("a refusal at {}", self.name(point)),
+        }
+    }
+
+    fn name(&self, point: &Point) -> String {
+        let variables = self.task.statement.scan().into_iter().flat_map(|scan| &scan.header.variables);
+        let values: Vec<String> =
+            variables.zip(point).map(|(variable, value)| format!("{} = {value}", variable.name)).collect();
+        if values.is_empty() { "the start".to_owned() } else { values.join(", ") }
+    }
+}
+
+/// The inverse of [`Scan::point_at`]. Returns `None` if the point is not in the box.
+fn position_of(scan: &Scan, point: &Point) -> Option<u128> {
+    let leading = point.get(..scan.box_sides.len())?;
+    scan.box_sides.iter().zip(leading).try_fold(0_u128, |position, (side, value)| {
+        let length = side.end().abs_diff(*side.start()).checked_add(1)?;
+        let offset = side.contains(value).then(|| value.abs_diff(*side.start()))?;
+        position.checked_mul(length)?.checked_add(offset)
+    })
+}
