@@ -25,7 +25,7 @@ const SAMPLE_MIN: Duration = Duration::from_millis(250);
 const SAMPLE_MAX: Duration = Duration::from_secs(1);
 /// The maximum number of sampled tasks. They are spread evenly over the job.
 const SAMPLES: u8 = 64;
-/// No further sample starts after this long.
+/// No further sample starts after this long, and none runs longer.
 const SAMPLING_MAX: Duration = Duration::from_secs(3);
 
 /// Returns the formulas that workers will use for a task.
@@ -62,8 +62,8 @@ pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
     {
         let task = plan.task(position * plan.tasks() / sample_count)?;
         samples += 1;
-        let time = |formula| match &task.samples(formula)[..] {
-            [] => seconds_by_progress(task.clone(), formula),
+        let time = |formula| match task.samples(formula) {
+            none if none.is_empty() => seconds_by_progress(task.clone(), formula, SAMPLE_MAX),
             smaller => seconds_by_samples(smaller),
         };
         total_s +=
@@ -72,34 +72,35 @@ pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
     Some(total_s * plan.tasks() as f64 / samples as f64)
 }
 
-/// Extrapolates from the first sample that takes long enough, or else from the last.
-fn seconds_by_samples(samples: &[TaskSample]) -> Option<f64> {
+/// Extrapolates from the first sample that takes long enough, or else from the last that has a time.
+fn seconds_by_samples(samples: Vec<TaskSample>) -> Option<f64> {
     let mut seconds = None;
-    for sample in samples {
-        let began = Instant::now();
-        engine::run_on_cpu(&sample.task, sample.formula, &Control::default()).ok()?;
-        let elapsed = began.elapsed();
-        seconds = Some(elapsed.as_secs_f64() * sample.time_factor);
-        if elapsed >= SAMPLE_MIN {
+    for TaskSample { task, formula, time_factor } in samples {
+        // Even the smallest sample of a scan may take hours, because a position can hold a whole range.
+        let Some(sample_s) = seconds_by_progress(task, formula, SAMPLING_MAX) else { break };
+        seconds = Some(sample_s * time_factor);
+        if sample_s >= SAMPLE_MIN.as_secs_f64() {
             break;
         }
     }
     seconds
 }
 
-fn seconds_by_progress(task: Task, formula: Formula) -> Option<f64> {
+/// Times a task. If it takes longer than `deadline`, cancels it and extrapolates its progress.
+fn seconds_by_progress(task: Task, formula: Formula, deadline: Duration) -> Option<f64> {
     let control = Control::default();
-    let began = Instant::now();
     let (done, ended) = mpsc::sync_channel(1);
     let running = control.clone();
-    thread::spawn(move || done.send(engine::run_on_cpu(&task, formula, &running).is_ok()));
-    let permille = match ended.recv_timeout(SAMPLE_MAX) {
-        Ok(true) => 1000,
-        Ok(false) => 0,
-        Err(_) => control.permille(),
-    };
+    thread::spawn(move || {
+        let began = Instant::now();
+        done.send(engine::run_on_cpu(&task, formula, &running).ok().map(|_| began.elapsed()))
+    });
+    if let Ok(elapsed) = ended.recv_timeout(deadline) {
+        return elapsed.as_ref().map(Duration::as_secs_f64);
+    }
+    let permille = control.permille();
     control.cancel();
-    (permille > 0).then(|| began.elapsed().as_secs_f64() * 1000.0 / f64::from(permille))
+    (permille > 0).then(|| deadline.as_secs_f64() * 1000.0 / f64::from(permille))
 }
 
 /// Describes where the first two formulas of the job's first task differ on its smallest sample. Returns `None` if they
