@@ -372,7 +372,7 @@ pub struct ResultArgs {
 }
 
 #[derive(Debug, Args)]
-#[command(group = ArgGroup::new("claim").multiple(true).conflicts_with_all(["value", "trust", "recheck", "data"])
+#[command(group = ArgGroup::new("claim").multiple(true).conflicts_with_all(["value", "trust", "recheck", "sample", "seed", "data"])
     .args(["constant", "decimals", "method", "strict", "out", "embedded", "workers", "embedded_liar", "no_gpu"]))]
 pub struct Verify {
     /// The certificate, such as results/NAME/certificate.quorate, or a file of digits
@@ -386,6 +386,13 @@ pub struct Verify {
     /// Recompute every accepted task on this machine
     #[arg(long)]
     pub recheck: bool,
+    /// With --recheck: recompute only N blocks or tasks, drawn at random, and say what that would have caught
+    #[arg(long, value_name = "N", requires = "recheck")]
+    pub sample: Option<std::num::NonZeroU32>,
+    /// Repeat the draw of an earlier --sample; a seed that the certificate's author could know proves nothing
+    /// [default: random]
+    #[arg(long, value_name = "SEED", requires = "sample")]
+    pub seed: Option<u64>,
     /// A file that the certificate names only by digests, and that --recheck needs: a file of digits, a data
     /// file, or long inputs. May be given several times
     #[arg(long, value_name = "FILE")]

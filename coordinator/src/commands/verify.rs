@@ -2,7 +2,7 @@
 
 use std::{fs::File, process::ExitCode};
 
-use checker::verification::{self, CertificateCheck, VerifyOptions};
+use checker::verification::{self, CertificateCheck, RecheckScope, VerifyOptions};
 use job::{Attachment, JobSpec, claims::Claim, digits::ClaimedConstant, policy::Policy};
 use user_files::{
     digit_file,
@@ -34,7 +34,9 @@ pub(super) async fn run(arguments: Verify) -> Result<ExitCode, CommandError> {
             path.display()
         )));
     }
-    let Verify { file, value, trust, recheck, data, json, .. } = arguments;
+    let Verify { file, value, trust, recheck, sample, seed, data, json, .. } = arguments;
+    let recheck =
+        recheck.then(|| sample.map_or(RecheckScope::All, |size| RecheckScope::Sample { size, seed }));
     match CertificateCheck::of(&VerifyOptions { file, value, trust, data, recheck, is_quiet: json }) {
         Ok(check) if json => println!("{}", check.to_json()),
         Ok(check) => print!("{}", check.to_text()),

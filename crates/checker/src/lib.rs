@@ -6,4 +6,5 @@ mod comparison;
 pub mod job_check;
 mod kinds;
 mod recheck;
+mod sample;
 pub mod verification;

@@ -2,14 +2,17 @@
 
 use std::sync::Arc;
 
+use client::exit::CommandError;
+use indicatif::{ProgressBar, ProgressStyle};
 use job::{outcome::Outcome, plan::Plan, task::Task};
 use user_files::local_pieces::LocalPieces;
-use worker::{
-    alone::AloneError,
-    programs::{LocalPrograms, NoSandbox},
-};
+use wire::digest::Digest;
+use worker::programs::LocalPrograms;
 
-/// Recomputes the tasks of one job.
+/// What follows from a difference between this machine and a certificate.
+pub(crate) const WRONG_PARTY: &str = "the workers that agreed are wrong, or this machine is";
+
+/// Recomputes the tasks of one job. An error of its methods is a sentence on what is not proven.
 pub(crate) struct Recheck {
     programs: Option<Arc<LocalPrograms>>,
     pieces: Arc<LocalPieces>,
@@ -20,22 +23,60 @@ impl Recheck {
     ///
     /// # Errors
     /// If the job has a program, and this machine has no sandbox.
-    pub(crate) fn of(plan: &Plan, pieces: Arc<LocalPieces>) -> Result<Self, NoSandbox> {
-        Ok(Self { programs: LocalPrograms::of(plan, &pieces)?, pieces })
+    pub(crate) fn of(plan: &Plan, pieces: Arc<LocalPieces>) -> Result<Self, CommandError> {
+        let programs = LocalPrograms::of(plan, &pieces);
+        Ok(Self { programs: programs.map_err(|error| CommandError::Unproven(error.to_string()))?, pieces })
     }
 
     /// Computes a task and returns the canonical bytes of its outcome. Blocks and uses all CPUs. The caller
-    /// must first compute any earlier tasks that this one depends on.
-    ///
-    /// # Errors
-    /// If this machine cannot compute the task.
-    pub(crate) fn compute(&self, index: u64, task: &Task) -> Result<Vec<u8>, AloneError> {
-        let bytes = worker::alone::outcome_of(task, self.programs.as_ref(), &self.pieces)?;
+    /// must first record or supply the outcomes that the task reads.
+    pub(crate) fn compute(&self, index: u64, task: &Task) -> Result<Vec<u8>, String> {
+        worker::alone::outcome_of(task, self.programs.as_ref(), &self.pieces)
+            .map_err(|reason| format!("task {index} cannot be computed here: {reason}"))
+    }
+
+    /// Like [`Recheck::compute`], but fails unless the outcome is the accepted one.
+    pub(crate) fn confirm(
+        &self,
+        plan: &Plan,
+        index: u64,
+        task: &Task,
+        accepted: Digest,
+    ) -> Result<Vec<u8>, String> {
+        let outcome = self.compute(index, task)?;
+        let found = Outcome::digest_of_bytes(&outcome);
+        if found != accepted {
+            return Err(format!(
+                "task {index} ({}), computed here, has the digest {found}, and {accepted} was accepted: {WRONG_PARTY}",
+                plan.summary(index)
+            ));
+        }
+        Ok(outcome)
+    }
+
+    /// Keeps an outcome for the tasks that follow, if all are computed in order.
+    pub(crate) fn record(&self, index: u64, bytes: &[u8]) {
         if let Some(programs) = &self.programs
-            && let Ok(outcome) = Outcome::from_bytes(&bytes, bytes.len())
+            && let Ok(outcome) = Outcome::from_bytes(bytes, bytes.len())
         {
             programs.record(index, &outcome);
         }
-        Ok(bytes)
     }
+
+    /// Keeps an outcome for any task that reads it.
+    pub(crate) fn supply(&self, index: u64, outcome: &Outcome) {
+        if let Some(programs) = &self.programs {
+            programs.supply(index, outcome);
+        }
+    }
+}
+
+/// Returns a bar that counts `count` recomputed `items`.
+pub(crate) fn progress_bar(count: u64, items: &str, is_quiet: bool) -> ProgressBar {
+    let bar = if is_quiet { ProgressBar::hidden() } else { ProgressBar::new(count) };
+    let template = format!("{{bar:30}} {{pos}} of {{len}} {items} computed again, {{eta}} left");
+    if let Ok(style) = ProgressStyle::with_template(&template) {
+        bar.set_style(style.progress_chars("=> "));
+    }
+    bar
 }

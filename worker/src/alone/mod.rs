@@ -8,6 +8,7 @@
 //! the tasks that the CPU computed for lack of a kernel.
 
 pub mod estimate;
+pub mod spot_check;
 
 use std::{
     fs::File,

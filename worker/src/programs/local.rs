@@ -123,6 +123,11 @@ impl LocalPrograms {
             outcomes.insert(index, outcome.clone());
         }
     }
+
+    /// Keeps an outcome that a task will read. Unlike [`LocalPrograms::record`], it forgets no other.
+    pub fn supply(&self, index: u64, outcome: &Outcome) {
+        self.outcomes.lock().unwrap_or_else(PoisonError::into_inner).insert(index, outcome.clone());
+    }
 }
 
 impl ProgramRunner for LocalPrograms {

@@ -1,6 +1,6 @@
 //! Defines what a kind of job can add to `coordinator check` and `coordinator verify`. Every method is optional.
 
-use std::{fs::File, io, path::Path, time::Duration};
+use std::{fs::File, io, ops::Range, path::Path, time::Duration};
 
 use client::exit::CommandError;
 use job::plan::Plan;
@@ -44,6 +44,11 @@ pub(crate) trait LocalChecks {
         Vec::new()
     }
 
+    /// Returns the inputs of each task, if tasks can read the outcomes of earlier ones.
+    fn inputs(&self, _plan: &Plan) -> Option<TaskInputs> {
+        None
+    }
+
     /// Names the part of a job with an assessment that a task belongs to.
     fn part_of(&self, plan: &Plan, index: u64) -> JobPart {
         JobPart { name: plan.summary(index), formula: None }
@@ -55,6 +60,9 @@ pub(crate) trait LocalChecks {
         Ok(None)
     }
 }
+
+/// Maps the index of a task to the tasks whose outcomes it reads.
+pub(crate) type TaskInputs = Box<dyn Fn(u64) -> Range<u64>>;
 
 /// Consecutive tasks that an explanation names together.
 pub(crate) struct JobPart {

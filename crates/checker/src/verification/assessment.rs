@@ -10,10 +10,10 @@ use job::{
     Assessment,
     plan::{ResultAssembler, ValueForm},
 };
-use record::certificate::{CertificateFault, CertificateReader};
+use record::certificate::CertificateFault;
 use wire::formula::Formula;
 
-use super::value;
+use super::{outcomes::OutcomePass, value};
 use crate::{
     comparison::Compared,
     kinds::{self, JobPart},
@@ -34,21 +34,21 @@ pub(super) struct ProvenAssessment {
 
 /// Reads the outcomes and derives the assessment. Returns `None`, and reads nothing, if the job makes none.
 pub(super) fn read<R: Read>(
-    reader: &mut CertificateReader<R>,
+    pass: &mut OutcomePass<R>,
     assembler: &mut ResultAssembler<'_>,
     data: Option<PathBuf>,
 ) -> Result<Option<ProvenAssessment>, CertificateFault> {
-    if reader.plan().value_form() != ValueForm::Assessment {
+    if pass.reader.plan().value_form() != ValueForm::Assessment {
         return Ok(None);
     }
-    let plan = reader.plan().clone();
+    let plan = pass.reader.plan().clone();
     let mut outcomes = BTreeMap::new();
-    while let Some((index, outcome)) = reader.next_outcome()? {
+    while let Some((index, outcome)) = pass.next_outcome()? {
         assembler.push(outcome.as_ref(), &mut io::sink()).map_err(CertificateFault::Read)?;
         outcomes.extend(outcome.map(|outcome| (index, outcome)));
     }
     let Some(assessment) = assembler.assessment() else { return Ok(None) };
-    let checks = kinds::of(&reader.spec().work);
+    let checks = kinds::of(&pass.reader.spec().work);
     let mut stage_values = Vec::new();
     for stage in plan.stages() {
         let mut value = Vec::new();
@@ -62,7 +62,7 @@ pub(super) fn read<R: Read>(
             Some(position) => format!("stage {}, {name}", position + 1),
             None => name,
         };
-        let methods = reader.winning_methods(index).map(|(formula, engine)| {
+        let methods = pass.reader.winning_methods(index).map(|(formula, engine)| {
             match fixed_formula.or((formula != Formula::Direct).then(|| formula.name())) {
                 Some(formula) => format!("by {formula} on the {engine}"),
                 None => format!("on the {engine}"),

@@ -10,10 +10,12 @@ use serde::Serialize;
 use serde_json::json;
 use wire::identity::NodeId;
 
-use super::{CertificateCheck, Compared, ProvenAssessment, VersionChanges};
+use super::{CertificateCheck, Compared, ProvenAssessment, SampleReport, VersionChanges};
 
 /// The maximum number of workers listed individually.
 const WORKERS_SHOWN_MAX: usize = 50;
+/// The suggested size of a sample. It catches a tenth of false blocks with a probability above 99.9 %.
+const SUGGESTED_SAMPLE_SIZE: u32 = 80;
 
 /// A titled list of sentences about a certificate.
 #[derive(Debug, Serialize)]
@@ -40,6 +42,7 @@ impl CertificateCheck {
             "claim": null,
             "rechecked_tasks": self.rechecked.as_ref().map(|rechecked| rechecked.tasks),
             "newer_answers": self.rechecked.as_ref().and_then(|rechecked| rechecked.version_changes.as_ref()).map(VersionChanges::to_json),
+            "sample": self.sample.as_ref().map(SampleReport::to_json),
             "assumes": assumptions(self),
             "does_not_prove": LIMITS,
         });
@@ -58,13 +61,14 @@ impl CertificateCheck {
         let verdict = |proven: &ProvenAssessment| {
             section(&format!("the verdict on {}", proven.assessment.subject()), assessment_sentences(proven))
         };
+        let spot_check = self.sample.iter().map(|sample| section("spot check", sample.sentences()));
         let others = [
-            section("proven", proven(self)),
             section("by", signers(&self.findings)),
             section("if", assumptions(self)),
             section("not proven", LIMITS.map(str::to_owned).into()),
         ];
-        self.assessment.iter().map(verdict).chain(others).collect()
+        let verdict = self.assessment.iter().map(verdict);
+        verdict.chain([section("proven", proven(self))]).chain(spot_check).chain(others).collect()
     }
 
     pub fn to_text(&self) -> String {
@@ -76,8 +80,14 @@ impl CertificateCheck {
                 let _ = writeln!(text, "  - {sentence}");
             }
         }
+        let file = self.file.display();
+        if self.rechecked.is_none() && self.sample.is_none() && self.findings.accepted > 0 {
+            let _ = writeln!(
+                text,
+                "to test it without trusting any key: coordinator verify {file} --recheck --sample {SUGGESTED_SAMPLE_SIZE}"
+            );
+        }
         if let Some(value) = &self.uncompared_value {
-            let file = self.file.display();
             let value = value.display();
             let _ = writeln!(text, "to compare the value: coordinator verify {file} --value {value}");
         }

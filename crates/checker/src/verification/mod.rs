@@ -4,31 +4,35 @@ mod assessment;
 mod data;
 mod explanation;
 mod history;
+mod outcomes;
 mod value;
 
 use std::{
     fs::File,
     io::{self, BufReader},
+    num::NonZeroU32,
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 use client::exit::CommandError;
-use indicatif::{ProgressBar, ProgressStyle};
 use job::{
-    outcome::Outcome,
     plan::{Plan, ResultAssembler, VoteEnding},
     policy::Electorate,
 };
 use record::certificate::{CertificateFault, CertificateReader, Findings};
-use user_files::local_pieces::LocalPieces;
 use wire::{conclusion::Conclusion, digest::Digest, identity::NodeId, status::JobState};
 
 use self::{
     assessment::{ProvenAssessment, StageComparison},
     history::VersionChanges,
+    outcomes::OutcomePass,
 };
-use crate::{comparison::Compared, kinds, recheck::Recheck};
+use crate::{
+    comparison::Compared,
+    kinds,
+    recheck::{Recheck, progress_bar},
+    sample::{self, Draw, SampleReport},
+};
 
 pub use explanation::{ExplanationSection, unproven_to_json};
 
@@ -42,10 +46,18 @@ pub struct VerifyOptions {
     pub trust: Vec<NodeId>,
     /// Files that the certificate names only by digests.
     pub data: Vec<PathBuf>,
-    /// Whether to recompute every accepted task.
-    pub recheck: bool,
+    /// What to recompute.
+    pub recheck: Option<RecheckScope>,
     /// Whether to recompute without a progress bar.
     pub is_quiet: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RecheckScope {
+    /// Every accepted task.
+    All,
+    /// `size` random blocks or tasks. Without a seed, the operating system supplies one.
+    Sample { size: NonZeroU32, seed: Option<u64> },
 }
 
 /// The result of a successful verification.
@@ -60,8 +72,10 @@ pub struct CertificateCheck {
     value: Option<(PathBuf, Compared)>,
     /// The number of the stage whose value that file is, if it is not the job's.
     value_stage: Option<usize>,
-    /// Present with `--recheck`.
+    /// Present if every accepted task was recomputed.
     rechecked: Option<Rechecked>,
+    /// Present with `--sample`.
+    sample: Option<SampleReport>,
     /// A value file next to the certificate that was not compared.
     uncompared_value: Option<PathBuf>,
 }
@@ -89,10 +103,10 @@ impl CertificateCheck {
             )),
             fault => CommandError::Unproven(format!("{}: {fault}", options.file.display())),
         };
-        let mut reader = CertificateReader::open(input, &options.trust).map_err(to_error)?;
+        let reader = CertificateReader::open(input, &options.trust).map_err(to_error)?;
         let plan = reader.plan().clone();
         let pieces = data::read(&options.data, reader.spec(), &plan)?;
-        if options.recheck {
+        if options.recheck.is_some() {
             data::require_all(reader.spec(), &plan, &pieces)?;
         }
         let data = kinds::of(&reader.spec().work).describe_data(&plan, &pieces);
@@ -102,9 +116,16 @@ impl CertificateCheck {
                 CommandError::File { action: "read", path: path.to_owned(), source }
             }
         };
+        let draw = match options.recheck {
+            Some(RecheckScope::Sample { size, seed }) => {
+                Some(Draw::new(size.get(), seed.map_or_else(random_seed, Ok)?, &reader))
+            }
+            Some(RecheckScope::All) | None => None,
+        };
+        let mut pass = OutcomePass { reader, draw };
         let mut assembler = ResultAssembler::new(&plan);
         let assessment =
-            assessment::read(&mut reader, &mut assembler, options.data.first().cloned()).map_err(to_error)?;
+            assessment::read(&mut pass, &mut assembler, options.data.first().cloned()).map_err(to_error)?;
         let mut value_stage = None;
         let compared = match (&options.value, &assessment) {
             (Some(path), Some(assessment)) => {
@@ -114,15 +135,20 @@ impl CertificateCheck {
                 Some((path.clone(), compared))
             }
             (Some(path), None) => {
-                let compared = value::compare(&mut reader, &mut assembler, path, &plan);
+                let compared = value::compare(&mut pass, &mut assembler, path, &plan);
                 Some((path.clone(), compared.map_err(|error| compare_error(error, path))?))
             }
             (None, _) => None,
         };
-        let reading = value::assemble(&mut reader, &mut assembler, &mut io::sink());
+        let reading = value::assemble(&mut pass, &mut assembler, &mut io::sink());
         let reading = reading.map_err(|error| compare_error(error, &options.file))?;
+        let OutcomePass { reader, mut draw } = pass;
+        if let Some(draw) = &mut draw {
+            draw.finish(&reader);
+        }
+        let rechecks_all = options.recheck == Some(RecheckScope::All);
         let accepted = |index: u64| reader.accepted(index);
-        let tasks: Vec<(u64, Digest)> = if options.recheck {
+        let tasks: Vec<(u64, Digest)> = if rechecks_all {
             (0..plan.tasks()).filter_map(|index| Some((index, accepted(index)?))).collect()
         } else {
             Vec::new()
@@ -133,8 +159,18 @@ impl CertificateCheck {
             let shown = path.display();
             return Err(CommandError::Unproven(format!("{shown} is not the accepted value: {difference}")));
         }
-        let rechecked = options.recheck.then(|| recheck(&plan, pieces, &tasks, options.is_quiet));
-        let rechecked = rechecked.transpose()?;
+        let mut rechecked = None;
+        let mut sample = None;
+        if let Some(draw) = draw {
+            sample::compare(&draw, &plan, &Recheck::of(&plan, pieces)?, options.is_quiet)?;
+            let is_seed_given = matches!(options.recheck, Some(RecheckScope::Sample { seed: Some(_), .. }));
+            let report = SampleReport::of(&draw, is_seed_given, findings.tasks - findings.accepted);
+            rechecked =
+                report.is_complete().then_some(Rechecked { tasks: findings.accepted, version_changes: None });
+            sample = Some(report);
+        } else if rechecks_all {
+            rechecked = Some(recheck(&plan, &Recheck::of(&plan, pieces)?, &tasks, options.is_quiet)?);
+        }
         let uncompared_value =
             sibling_value_file(&options.file).filter(|_| compared.is_none() && assessment.is_none());
         let file = options.file.clone();
@@ -148,6 +184,7 @@ impl CertificateCheck {
             value: compared,
             value_stage,
             rechecked,
+            sample,
             uncompared_value,
         })
     }
@@ -181,41 +218,31 @@ fn sibling_value_file(certificate: &Path) -> Option<PathBuf> {
 /// Recomputes every accepted task locally and compares the digests.
 fn recheck(
     plan: &Plan,
-    pieces: Arc<LocalPieces>,
+    recomputer: &Recheck,
     tasks: &[(u64, Digest)],
-    quiet: bool,
+    is_quiet: bool,
 ) -> Result<Rechecked, CommandError> {
     let mut rechecked = Rechecked { tasks: tasks.len() as u64, version_changes: None };
-    let bar = if quiet { ProgressBar::hidden() } else { ProgressBar::new(tasks.len() as u64) };
-    if let Ok(style) =
-        ProgressStyle::with_template("{bar:30} {pos} of {len} tasks computed again, {eta} left")
-    {
-        bar.set_style(style.progress_chars("=> "));
-    }
-    let recomputer = Recheck::of(plan, pieces).map_err(|error| CommandError::Unproven(error.to_string()))?;
+    let bar = progress_bar(tasks.len() as u64, "tasks", is_quiet);
+    let unproven = |reason| {
+        bar.abandon();
+        CommandError::Unproven(reason)
+    };
     for (index, accepted) in tasks {
         let Some(task) = plan.task(*index) else { continue };
-        let outcome_of = |task| {
-            recomputer.compute(*index, task).map_err(|reason| {
-                CommandError::Unproven(format!("task {index} cannot be computed here: {reason}"))
-            })
-        };
-        let outcome = outcome_of(&task)?;
-        let found = Outcome::digest_of_bytes(&outcome);
-        if found != *accepted {
-            bar.abandon();
-            return Err(CommandError::Unproven(format!(
-                "task {index} ({}), computed here, has the digest {found}, and {accepted} was accepted: the workers \
-                 that agreed are wrong, or this machine is",
-                plan.summary(*index)
-            )));
-        }
+        let outcome = recomputer.confirm(plan, *index, &task, *accepted).map_err(unproven)?;
         if let Some(newest) = task.upgraded() {
-            let newer = outcome_of(&newest)?;
+            let newer = recomputer.compute(*index, &newest).map_err(unproven)?;
             rechecked.version_changes.get_or_insert_default().add(plan, *index, &outcome, &newer);
         }
+        recomputer.record(*index, &outcome);
         bar.inc(1);
     }
     bar.finish_and_clear();
     Ok(rechecked)
+}
+
+/// Returns a seed from the operating system.
+fn random_seed() -> Result<u64, CommandError> {
+    getrandom::u64().map_err(|error| CommandError::Runtime(io::Error::other(error)))
 }

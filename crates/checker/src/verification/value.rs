@@ -12,9 +12,10 @@ use std::{
 };
 
 use job::plan::{OutcomeReading, Plan, ResultAssembler};
-use record::certificate::{CertificateFault, CertificateReader, DigitsHasher};
+use record::certificate::{CertificateFault, DigitsHasher};
 use wire::digest::Digest;
 
+use super::outcomes::OutcomePass;
 use crate::{
     comparison::{Compared, Difference},
     kinds,
@@ -49,15 +50,15 @@ pub(super) fn open_file(path: &Path) -> io::Result<File> {
 
 /// Compares a file with the value that a certificate proves.
 pub(super) fn compare<R: Read>(
-    reader: &mut CertificateReader<R>,
+    pass: &mut OutcomePass<R>,
     assembler: &mut ResultAssembler<'_>,
     path: &Path,
     plan: &Plan,
 ) -> Result<Compared, CompareError> {
     let mut file = open_file(path)?;
     let bytes = file.metadata()?.len();
-    match reader.accepted(0) {
-        Some(accepted) if !reader.holds_outcomes() => {
+    match pass.reader.accepted(0) {
+        Some(accepted) if !pass.reader.holds_outcomes() => {
             let limit =
                 HEADER_BYTES_MAX.saturating_add(plan.outcome_bytes_max(0).saturating_mul(LAYOUT_FACTOR));
             if bytes > limit {
@@ -68,10 +69,10 @@ pub(super) fn compare<R: Read>(
                 return Ok(compared);
             }
             // If the file cannot be read twice, such as a pipe, report only the digest mismatch.
-            let loosely = kinds::of(&reader.spec().work).compare_loosely(&mut file, accepted);
+            let loosely = kinds::of(&pass.reader.spec().work).compare_loosely(&mut file, accepted);
             Ok(loosely.ok().flatten().unwrap_or(compared))
         }
-        _ => compare_outcomes(reader, assembler, BufReader::with_capacity(1 << 16, file)),
+        _ => compare_outcomes(pass, assembler, BufReader::with_capacity(1 << 16, file)),
     }
 }
 
@@ -107,27 +108,27 @@ fn compare_digits(mut file: impl Read, bytes: u64, accepted: Digest) -> io::Resu
 }
 
 fn compare_outcomes<R: Read>(
-    reader: &mut CertificateReader<R>,
+    pass: &mut OutcomePass<R>,
     assembler: &mut ResultAssembler<'_>,
     file: impl BufRead,
 ) -> Result<Compared, CompareError> {
     let mut comparison = ValueComparer::of(file)?;
-    assemble(reader, assembler, &mut comparison)?;
+    assemble(pass, assembler, &mut comparison)?;
     Ok(comparison.end()?)
 }
 
 /// Writes what the certificate's unread outcomes add to the value, and returns what all its outcomes say.
 pub(super) fn assemble<R: Read>(
-    reader: &mut CertificateReader<R>,
+    pass: &mut OutcomePass<R>,
     assembler: &mut ResultAssembler<'_>,
     out: &mut impl Write,
 ) -> Result<OutcomeReading, CompareError> {
-    if !reader.holds_outcomes() && reader.accepted(0).is_some() {
+    if !pass.reader.holds_outcomes() && pass.reader.accepted(0).is_some() {
         assembler.push_unread_value();
     }
-    while let Some((_, outcome)) = reader.next_outcome().map_err(CompareError::Certificate)? {
+    while let Some((_, outcome)) = pass.next_outcome().map_err(CompareError::Certificate)? {
         assembler.push(outcome.as_ref(), out)?;
-        assembler.skip(reader.skip_absent(), out)?;
+        assembler.skip(pass.reader.skip_absent(), out)?;
     }
     Ok(assembler.reading(out)?)
 }

@@ -18,13 +18,18 @@ use user_files::{
 };
 use wire::thousands::with_commas;
 
-use super::traits::{LocalChecks, Trial};
+use super::traits::{LocalChecks, TaskInputs, Trial};
 pub use runs::SingleRun;
 use runs::TrialRun;
 
 impl LocalChecks for Program {
     fn trial(&self, job: &CheckedJob) -> Result<Option<Box<dyn Trial>>, CommandError> {
         Ok(TrialRun::of(job)?.map(|trial| Box::new(trial) as _))
+    }
+
+    fn inputs(&self, plan: &Plan) -> Option<TaskInputs> {
+        let layout = plan.task_list::<ProgramTasks>()?.first().layout;
+        Some(Box::new(move |index| layout.inputs(index)))
     }
 
     fn data_noun(&self, plan: &Plan) -> Option<&'static str> {
