@@ -3,59 +3,80 @@
 //! Each function returns `None` unless its result is defined, is an integer, fits, and is quick to compute. Exact
 //! arithmetic then takes over. Where a function returns a value, the exact evaluator charges the cost that stands
 //! here and nothing else. So a [routine](crate::routine) can bound that work from the bounds of its registers.
+//!
+//! Signed outcomes depend on these costs, and on the arguments for which [`call`] returns a value. A change to either
+//! needs a new version of answers.
+//!
+//! The functions whose names end in `_each` take a block of values. They work on several at once, and are faster than
+//! a loop.
 
-use expression::{BinaryOperator, Function};
+mod arithmetic;
+mod factor;
+mod gcd;
+mod power;
+mod prime;
+mod sieve;
+mod units;
 
-/// The cost of a literal, a variable, an operator, a comparison, a connective, and of entering a form.
-pub const STEP_UNITS: u64 = 10;
-/// The cost of one turn of a reducer or an iteration, apart from its filter, condition and body.
-pub const TURN_UNITS: u64 = 20;
-/// Integers of up to this many bits are *wide*.
-pub const WIDE_BITS_MAX: u32 = 1024;
-/// The most that a literal, a variable, a comparison, unary minus, `abs`, `min`, `max` or `+ - * / // % ^` costs if its
-/// operands and its result are wide integers. The same holds for adding a wide term to a sum, a product, a minimum or a
-/// maximum that stays wide. That costs [`STEP_UNITS`] if all fit 128 bits.
-pub const WIDE_STEP_UNITS: u64 = 200;
+use expression::Function;
 
-#[inline]
-#[must_use]
-pub fn binary(operator: BinaryOperator, left: i128, right: i128) -> Option<i128> {
-    crate::expression::fast::binary(operator, left, right)
-}
+pub(crate) use self::factor::for_each_prime_power;
+pub use self::{
+    arithmetic::{binary, digit_sum_u64, is_square, is_square_u64, isqrt_u64},
+    factor::{divisor_count_u64, moebius_u64, sigma_u64, totient_u64},
+    gcd::{gcd_each, gcd_u32, gcd_u64, gcd_u128, jacobi_u64},
+    power::{powmod_each, powmod_u64},
+    prime::{is_prime, is_prime_each, is_prime_u32, is_prime_u64, next_prime_u64},
+    sieve::SIEVE_END,
+    units::{
+        IS_SQUARE_UNITS, STEP_UNITS, TURN_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS, call_units, is_prime_units,
+    },
+};
 
+/// The smallest prime above 2^64.
+const FIRST_WIDE_PRIME: i128 = (1 << 64) + 13;
+
+/// Applies `function`. Factoring and `next_prime` take arguments below 2^64, and `prime_pi` below [`SIEVE_END`].
 #[must_use]
 pub fn call(function: Function, arguments: &[i128]) -> Option<i128> {
-    crate::expression::fast::call(function, arguments)
+    let first = *arguments.first()?;
+    let second = || arguments.get(1).copied();
+    let positive = || u64::try_from(first).ok().filter(|n| *n > 0);
+    match function {
+        Function::Abs => first.checked_abs(),
+        Function::Floor | Function::Ceil | Function::Round => Some(first),
+        Function::Min => Some(first.min(second()?)),
+        Function::Max => Some(first.max(second()?)),
+        Function::BitAnd => Some(first & second()?),
+        Function::BitOr => Some(first | second()?),
+        Function::BitXor => Some(first ^ second()?),
+        Function::Isqrt => arithmetic::isqrt(first),
+        Function::Sqrt => arithmetic::isqrt(first).filter(|root| root * root == first),
+        Function::DigitSum => Some(arithmetic::digit_sum(first.unsigned_abs()).into()),
+        Function::Factorial => arithmetic::factorial(first),
+        Function::Binomial => {
+            arithmetic::binomial(u64::try_from(first).ok()?, u64::try_from(second()?).ok()?)
+        }
+        Function::Fib => arithmetic::fibonacci(first),
+        Function::Gcd => i128::try_from(gcd_u128(first.unsigned_abs(), second()?.unsigned_abs())).ok(),
+        Function::Lcm => i128::try_from(gcd::lcm(first.unsigned_abs(), second()?.unsigned_abs())?).ok(),
+        Function::Jacobi => gcd::jacobi(first, second()?).map(i128::from),
+        Function::PowMod => power::powmod(first, second()?, *arguments.get(2)?),
+        Function::Totient => Some(totient_u64(positive()?).into()),
+        Function::DivisorCount => Some(divisor_count_u64(positive()?).into()),
+        Function::Moebius => Some(moebius_u64(positive()?).into()),
+        Function::Sigma if first == 1 => Some(1),
+        Function::Sigma => sigma_u64(positive()?, u32::try_from(second()?).ok()?),
+        Function::NextPrime => {
+            Some(next_prime_u64(u64::try_from(first.max(0)).ok()?).map_or(FIRST_WIDE_PRIME, i128::from))
+        }
+        Function::PrimePi => sieve::prime_count(u64::try_from(first.max(0)).ok()?).map(i128::from),
+        _ => None,
+    }
 }
 
 /// Returns whether [`call`] can return a value for `function`.
 #[must_use]
 pub fn has_function(function: Function) -> bool {
-    !matches!(function, Function::Sin | Function::Ln)
+    call(function, &[1, 1, 1]).is_some()
 }
-
-/// Returns the cost of a [`call`] whose largest argument has a magnitude of `bits` bits. It never falls as `bits` grows.
-#[must_use]
-pub fn call_units(_function: Function, bits: u32) -> u64 {
-    STEP_UNITS + 10 * u64::from(bits)
-}
-
-/// Returns `None` from 2^64 on.
-#[must_use]
-pub fn is_prime(value: i128) -> Option<bool> {
-    Some(value > 1 && crate::residues::is_prime(u64::try_from(value).ok()?))
-}
-
-/// Like [`call_units`], for [`is_prime`].
-#[must_use]
-pub fn is_prime_units(bits: u32) -> u64 {
-    STEP_UNITS + 10 * u64::from(bits)
-}
-
-/// It costs [`IS_SQUARE_UNITS`].
-#[must_use]
-pub fn is_square(value: i128) -> bool {
-    value.checked_isqrt().is_some_and(|root| root * root == value)
-}
-
-pub const IS_SQUARE_UNITS: u64 = 40;

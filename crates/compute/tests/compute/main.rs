@@ -18,3 +18,4 @@ mod faults;
 mod products;
 mod residues;
 mod series;
+mod words;

@@ -1,0 +1,128 @@
+//! Keeps tables of small primes: the divisors for trial division, and a sieve of Eratosthenes.
+//!
+//! A segment of the sieve is computed at its first use, in a fifth of a millisecond. All segments take 1.5 MiB.
+
+use std::sync::OnceLock;
+
+pub(super) const SIEVE_BITS: u32 = 24;
+/// The sieve has the numbers below this.
+pub const SIEVE_END: u64 = 1 << SIEVE_BITS;
+/// Every composite number of the sieve has a prime factor below this.
+pub(super) const TRIAL_END: u64 = SIEVE_END.isqrt();
+const SEGMENT_NUMBERS: usize = 1 << 18;
+const SEGMENTS: usize = (1 << SIEVE_BITS) / SEGMENT_NUMBERS;
+/// A word has a bit for each odd one of this many numbers.
+const WORD_NUMBERS: usize = 128;
+const SEGMENT_WORDS: usize = SEGMENT_NUMBERS / WORD_NUMBERS;
+
+/// An odd prime p that divides without a division. Multiplication by 1/p modulo 2^64 permutes the words, and takes the
+/// multiples of p to their quotients, so it takes all other words to larger values.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct TrialDivisor {
+    pub(super) prime: u64,
+    inverse: u64,
+    quotient_max: u64,
+}
+
+impl TrialDivisor {
+    const fn new(prime: u64) -> Self {
+        // An odd number is its own inverse modulo 8, and each Newton iteration doubles the correct bits.
+        let mut inverse = prime;
+        while prime.wrapping_mul(inverse) != 1 {
+            inverse = inverse.wrapping_mul(2_u64.wrapping_sub(prime.wrapping_mul(inverse)));
+        }
+        Self { prime, inverse, quotient_max: u64::MAX / prime }
+    }
+
+    /// Returns `None` unless the prime divides `n`.
+    #[inline]
+    pub(super) fn quotient(&self, n: u64) -> Option<u64> {
+        let quotient = n.wrapping_mul(self.inverse);
+        (quotient <= self.quotient_max).then_some(quotient)
+    }
+}
+
+/// The odd primes below [`TRIAL_END`], ascending.
+pub(super) static TRIAL_DIVISORS: [TrialDivisor; 563] = {
+    let mut divisors = [TrialDivisor::new(3); 563];
+    let mut count = 1;
+    let mut candidate = 5;
+    while candidate < TRIAL_END {
+        let mut index = 0;
+        while divisors[index].prime.pow(2) < candidate && candidate % divisors[index].prime != 0 {
+            index += 1;
+        }
+        if candidate % divisors[index].prime != 0 {
+            divisors[count] = TrialDivisor::new(candidate);
+            count += 1;
+        }
+        candidate += 2;
+    }
+    assert!(count == divisors.len());
+    divisors
+};
+
+/// Returns a bit for each odd number of a segment, which is set if the number is prime.
+#[inline]
+fn segment(index: usize) -> &'static [u64; SEGMENT_WORDS] {
+    static SIEVED: [OnceLock<Box<[u64; SEGMENT_WORDS]>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
+    SIEVED[index].get_or_init(|| sieve_segment(index))
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "a trial divisor has 12 bits")]
+fn sieve_segment(index: usize) -> Box<[u64; SEGMENT_WORDS]> {
+    let start = index * SEGMENT_NUMBERS;
+    let mut words = Box::new([u64::MAX; SEGMENT_WORDS]);
+    if index == 0 {
+        // The number 1.
+        words[0] ^= 1;
+    }
+    for divisor in &TRIAL_DIVISORS {
+        let prime = divisor.prime as usize;
+        let first_multiple = prime * (start.div_ceil(prime) | 1).max(prime);
+        for bit in ((first_multiple - start) / 2..SEGMENT_NUMBERS / 2).step_by(prime) {
+            words[bit / 64] &= !(1 << (bit % 64));
+        }
+    }
+    words
+}
+
+/// Returns `None` from [`SIEVE_END`] on.
+#[inline]
+pub(super) fn lookup(n: u64) -> Option<bool> {
+    let n = position(n)?;
+    let word = segment(n / SEGMENT_NUMBERS)[n % SEGMENT_NUMBERS / WORD_NUMBERS];
+    Some((word >> (n % WORD_NUMBERS / 2) & n as u64 & 1 == 1) | (n == 2))
+}
+
+/// Returns the number of primes up to `n`, or `None` from [`SIEVE_END`] on.
+pub(super) fn prime_count(n: u64) -> Option<u32> {
+    let n = position(n)?;
+    if n < 2 {
+        return Some(0);
+    }
+    let word_index = n % SEGMENT_NUMBERS / WORD_NUMBERS;
+    let odd_numbers = (n % WORD_NUMBERS).div_ceil(2);
+    let word = u128::from(segment(n / SEGMENT_NUMBERS)[word_index]) & ((1 << odd_numbers) - 1);
+    Some(counts(n / SEGMENT_NUMBERS)[word_index] + word.count_ones())
+}
+
+#[inline]
+fn position(n: u64) -> Option<usize> {
+    usize::try_from(n).ok().filter(|_| n < SIEVE_END)
+}
+
+/// Returns the number of primes before each word of a segment, and before its end. The prime 2 counts from the start.
+fn counts(index: usize) -> &'static [u32] {
+    static COUNTED: [OnceLock<Vec<u32>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
+    COUNTED[index].get_or_init(|| {
+        let mut count = index.checked_sub(1).map_or(1, |previous| counts(previous)[SEGMENT_WORDS]);
+        let mut counts = Vec::with_capacity(SEGMENT_WORDS + 1);
+        counts.push(count);
+        for word in segment(index) {
+            count += word.count_ones();
+            counts.push(count);
+        }
+        counts
+    })
+}

@@ -1,0 +1,49 @@
+//! States the work that arithmetic on words is charged.
+//!
+//! A unit is about a nanosecond for a typical argument. A cost depends on the size of the arguments alone, so the worst
+//! argument takes longer: a product of two primes of 32 bits about ten times as long as it is charged.
+
+use expression::Function;
+
+/// The cost of a literal, a variable, an operator, a comparison, a connective, and of entering a form.
+pub const STEP_UNITS: u64 = 10;
+/// The cost of one turn of a reducer or an iteration, apart from its filter, condition and body.
+pub const TURN_UNITS: u64 = 20;
+/// Integers of up to this many bits are *wide*.
+pub const WIDE_BITS_MAX: u32 = 1024;
+/// The most that a literal, a variable, a comparison, unary minus, `abs`, `min`, `max` or `+ - * / // % ^` costs if its
+/// operands and its result are wide integers. The same holds for adding a wide term to a sum, a product, a minimum or a
+/// maximum that stays wide. That costs [`STEP_UNITS`] if all fit 128 bits.
+pub const WIDE_STEP_UNITS: u64 = 200;
+/// The cost of [`is_square`](super::is_square).
+pub const IS_SQUARE_UNITS: u64 = 40;
+
+/// Returns the cost of a [`call`](super::call) whose largest argument has a magnitude of `bits` bits. It never falls as
+/// `bits` grows.
+#[must_use]
+pub fn call_units(function: Function, bits: u32) -> u64 {
+    let bits = bits.min(u128::BITS);
+    let word_bits = u64::from(bits.min(u64::BITS));
+    let further_bits = u64::from(bits) - word_bits;
+    let extra = match function {
+        Function::Sqrt | Function::Isqrt | Function::DigitSum | Function::PrimePi => 10 + further_bits / 2,
+        Function::Gcd | Function::Lcm | Function::Jacobi => 10 + 2 * word_bits + 8 * further_bits,
+        // These loop up to their argument, and overflow within 200 turns.
+        Function::Factorial | Function::Fib => 1 << word_bits.min(7),
+        Function::Binomial => 4 << word_bits.min(7),
+        Function::PowMod => 30 + 6 * word_bits + 40 * further_bits,
+        // Pollard's method takes about the fourth root of the argument.
+        Function::Totient | Function::Sigma | Function::DivisorCount | Function::Moebius => {
+            20 + 4 * word_bits + (1 << (word_bits / 4))
+        }
+        Function::NextPrime => 4 * is_prime_units(bits),
+        _ => 0,
+    };
+    STEP_UNITS + extra
+}
+
+/// Like [`call_units`], for [`is_prime`](super::is_prime).
+#[must_use]
+pub fn is_prime_units(bits: u32) -> u64 {
+    if bits <= super::sieve::SIEVE_BITS { 2 * STEP_UNITS } else { 8 * u64::from(bits.min(u64::BITS)) }
+}
