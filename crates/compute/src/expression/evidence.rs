@@ -176,7 +176,7 @@ impl EvidenceSink for MixedEvidence {
     }
 }
 
-pub(super) fn range_checksum(sum: u128) -> Checksum {
+pub(crate) fn range_checksum(sum: u128) -> Checksum {
     let mut hasher = Hasher::new(Domain::Values);
     hasher.update(b"range");
     hasher.update(&sum.to_le_bytes());

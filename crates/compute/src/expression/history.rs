@@ -41,12 +41,12 @@ pub(super) fn settled_bits_max(version: Version, precision_bits_max: u32) -> Opt
 }
 
 /// Returns a refusal in the form that workers vote on in `version`.
-pub(super) fn canonical_refusal(version: Version, refusal: Refusal) -> Refusal {
+pub(crate) fn canonical_refusal(version: Version, refusal: Refusal) -> Refusal {
     if version.is_first() { refusal.rendered() } else { refusal }
 }
 
 /// Returns the refusal of `version` for a text that does not parse.
-pub(super) fn parse_refusal(version: Version, error: &ParseError) -> Refusal {
+pub(crate) fn parse_refusal(version: Version, error: &ParseError) -> Refusal {
     Refusal::from_parse_error(error, version.is_first())
 }
 

@@ -49,7 +49,7 @@ mod evidence;
 mod exact;
 mod exact_function;
 pub(crate) mod fast;
-mod history;
+pub(crate) mod history;
 mod integers;
 mod interval;
 mod interval_function;
@@ -80,7 +80,11 @@ pub use self::{
     evidence::BodyValue,
     range::{RangeScanner, ScanEnd, SegmentResult},
 };
-pub(crate) use self::{evidence::MixedEvidence, integers::IntegerAnswers, work::EvalStop};
+pub(crate) use self::{
+    evidence::{MixedEvidence, range_checksum},
+    integers::IntegerAnswers,
+    work::EvalStop,
+};
 
 /// The evaluation settings of a task.
 #[derive(Debug, Clone, Copy)]
@@ -100,7 +104,7 @@ impl AnswerRules {
         Self { agree_digits, answers: Version::NEWEST, work: 1 }
     }
 
-    fn digits(self) -> u32 {
+    pub(crate) fn digits(self) -> u32 {
         self.agree_digits.clamp(1, AGREE_DIGITS_MAX)
     }
 }

@@ -6,105 +6,21 @@
 //! exact arithmetic evaluates it. So an engine may defer whatever it likes, and never changes an answer.
 
 mod bounds;
+mod builder;
 mod checksum;
+mod code;
+mod inference;
+mod lowering;
+mod polynomial;
 
-use expression::{BinaryOperator, Comparison, Function, Goal};
 use rug::Integer;
 
+pub(crate) use self::lowering::RoutineSource;
 pub use self::{
     bounds::{Bounds, RegisterWidth},
     checksum::{ChecksumKind, FOLD_FACTORS, FoldedChecksum, STATE_FACTOR, STATE_SHIFT, STATE_START},
+    code::{Instruction, Operand, Operation, Register, Routine},
 };
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Routine {
-    /// The first registers hold the point, and are never written.
-    pub variables: usize,
-    /// Each register keeps its bounds at every point that is not deferred.
-    pub registers: Vec<Bounds>,
-    pub code: Vec<Instruction>,
-    /// Never [`Goal::Product`].
-    pub goal: Goal,
-    pub checksum: ChecksumKind,
-    /// An engine must defer a point before the `turn_units` of all its turns exceed this.
-    pub loop_units_max: u64,
-}
-
-/// An index into [`Routine::registers`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Register(pub u32);
-
-/// A boolean is 0 or 1.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum Operand {
-    Register(Register),
-    /// It fits 256 bits.
-    Constant(Integer),
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Instruction {
-    /// The only write to `target`, which only later instructions of the same list read, and those nested in them.
-    Compute {
-        target: Register,
-        operation: Operation,
-        operands: Vec<Operand>,
-        /// Whether the result may not fit the width of `target`. If it fits, it is within the bounds.
-        may_overflow: bool,
-    },
-    /// Writes a register that has several writes: the result of a branch, or the state of a loop. The source is within
-    /// the bounds of `target`.
-    Assign {
-        target: Register,
-        source: Operand,
-    },
-    If {
-        condition: Register,
-        then: Vec<Instruction>,
-        otherwise: Vec<Instruction>,
-    },
-    /// Runs `test`, leaves if `condition` is false, counts `turn_units`, runs `body`, and repeats. `body` may read what
-    /// `test` computes.
-    Loop {
-        test: Vec<Instruction>,
-        condition: Register,
-        body: Vec<Instruction>,
-        turn_units: u64,
-    },
-    /// Absorbs a value into the point's checksum. Never stands in a loop.
-    Observe(Operand),
-    /// Gives the value of the body. It occurs once, is the last instruction to run, and is skipped if the filter is
-    /// false.
-    Yield(Operand),
-}
-
-/// Operands may be wider or narrower than the target. A point is deferred where the result is undefined or no integer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Operation {
-    /// The operand itself, in the width of the target.
-    Narrow,
-    Negate,
-    /// `Power` has a variable exponent, or one above 64.
-    Binary(BinaryOperator),
-    Compare(Comparison),
-    Not,
-    /// Defers at least where [`crate::words::is_prime`] returns `None`. Its operand fits 128 bits.
-    IsPrime,
-    /// Its operand fits 128 bits.
-    IsSquare,
-    /// Defers at least where [`crate::words::call`] returns `None`. Its operands and its target fit 128 bits.
-    Call(Function),
-}
-
-impl Routine {
-    #[must_use]
-    pub fn bounds(&self, operand: &Operand) -> Bounds {
-        match operand {
-            Operand::Register(register) => self.registers[register.0 as usize].clone(),
-            Operand::Constant(value) => Bounds::exactly(value.clone()),
-        }
-    }
-}
 
 /// Consecutive points that differ only in their last variable.
 #[derive(Debug, Clone, PartialEq, Eq)]

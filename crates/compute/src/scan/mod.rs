@@ -1,53 +1,30 @@
-//! Scans the points of a statement.
+//! Scans the points of a statement, block by block. A [routine](crate::routine) settles most of them, on the CPU or an
+//! [`Accelerator`]. Exact arithmetic evaluates the rest, and every counterexample.
+
+mod accelerator;
+mod chunk;
+mod history;
+mod part;
+mod scanner;
+mod walk;
 
 use std::ops::RangeInclusive;
 
-use job::expressions::{RangeAnswer, RangeTask, ScanTask, ScannedBlock};
+use job::expressions::{BlockEnd, Refusal, RefusalKind, ScanTask, ScannedBlock, Words};
 
+pub use self::{
+    accelerator::{Accelerator, BatchShape, CpuOnly, RunReport},
+    history::answer_range,
+};
+use self::{
+    part::ScanPart,
+    scanner::{BlockScanner, ScanTuning},
+};
 use crate::{
     control::{Cancelled, Control},
-    routine::{PointRun, Routine, Totals},
+    expression::{AnswerRules, EvalStop},
+    routine::Routine,
 };
-
-/// A device that runs routines, and leaves the rest to the CPU.
-pub trait Accelerator {
-    type Error: From<Cancelled>;
-
-    /// Prepares `routine` for about `points` points. Returns `None` if the CPU should compute them.
-    ///
-    /// # Errors
-    /// Fails if the device does.
-    fn batch_shape(&self, routine: &Routine, points: u128) -> Result<Option<BatchShape>, Self::Error>;
-
-    /// Returns a report for each run. `on_cpu` returns the true report of a run, which is never `Deferred`.
-    ///
-    /// # Errors
-    /// Fails if the device does, or if the CPU contradicts it.
-    fn run(
-        &self,
-        routine: &Routine,
-        runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, Self::Error>;
-}
-
-/// The most that the next call of [`Accelerator::run`] takes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct BatchShape {
-    /// At most 2^20.
-    pub run_length: u32,
-    pub runs: usize,
-    pub points: u64,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RunReport {
-    /// Every point is settled, and none ends the scan.
-    Settled(Totals),
-    /// The run has a counterexample, or from the CPU also a refused or unsettled point.
-    Ends,
-    Deferred,
-}
 
 /// The state of a task's scan, from which it can resume.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -56,7 +33,7 @@ pub struct ScanProgress {
     pub blocks: Vec<ScannedBlock>,
     /// The number of the task's positions that the blocks cover.
     pub positions: u128,
-    /// The number of points that the last block has had.
+    /// The total length of the ranges that the last block has evaluated for variables outside the box.
     pub block_points: u64,
 }
 
@@ -71,8 +48,52 @@ pub fn scan_task<A: Accelerator>(
     save: &mut dyn FnMut(&ScanProgress),
     control: &Control,
 ) -> Result<Vec<ScannedBlock>, A::Error> {
-    let _ = (task, resumed, accelerator, save, control);
-    todo!()
+    let scanner = match scanner(task, task.first..=task.last, control) {
+        Ok(scanner) => scanner,
+        Err(stop) => return Ok(vec![refused_block(stop)?]),
+    };
+    let mut tuning = ScanTuning::new(true);
+    let mut progress = resumed;
+    let resumed_position = task.first.saturating_add(progress.positions);
+    for (index, positions) in task.blocks().enumerate() {
+        if *positions.end() < resumed_position {
+            continue;
+        }
+        let mut walk = scanner.walk(&(resumed_position.max(*positions.start())..=*positions.end()));
+        let mut part = ScanPart::default();
+        if *positions.start() < resumed_position {
+            part = progress.blocks.pop().unwrap_or_default().into();
+            walk.evaluated_values = progress.block_points;
+        }
+        let earlier_hits = progress.blocks.iter().fold(0, |hits: u64, block| hits.saturating_add(block.hits));
+        scanner.scan(
+            &mut walk,
+            &mut part,
+            listed_max(task, earlier_hits),
+            &mut tuning,
+            accelerator,
+            &mut |walk, part| {
+                if let Some(position) = walk.position().filter(|_| walk.is_between_positions()) {
+                    progress.blocks.truncate(index);
+                    progress.blocks.push(part.to_block());
+                    progress.positions = position - task.first;
+                    progress.block_points = walk.evaluated_values;
+                    save(&progress);
+                }
+            },
+        )?;
+        progress.blocks.truncate(index);
+        progress.blocks.push(part.to_block());
+        if part.end.is_some() || *positions.end() == task.last {
+            break;
+        }
+        progress.positions = positions.end() - task.first + 1;
+        progress.block_points = 0;
+        scanner.report_progress(positions.end() + 1);
+        save(&progress);
+    }
+    control.set_permille(1000);
+    Ok(progress.blocks)
 }
 
 /// Computes one block of a task on the CPU. `earlier_hits` is the number of hits in the blocks before it.
@@ -85,8 +106,7 @@ pub fn scan_block(
     earlier_hits: u64,
     control: &Control,
 ) -> Result<ScannedBlock, Cancelled> {
-    let _ = (task, positions, earlier_hits, control);
-    todo!()
+    block_on_cpu(task, positions, earlier_hits, ScanTuning::new(true), control)
 }
 
 /// Like [`scan_block`], with exact arithmetic alone. Every other way must give the same.
@@ -99,47 +119,75 @@ pub fn scan_block_exactly(
     earlier_hits: u64,
     control: &Control,
 ) -> Result<ScannedBlock, Cancelled> {
-    let _ = (task, positions, earlier_hits, control);
-    todo!()
+    block_on_cpu(task, positions, earlier_hits, ScanTuning::new(false), control)
 }
 
-/// Returns the routines for the points at `positions`: the one that is tried first, and a wider one if that differs.
+/// Returns the routines for the first points at `positions`: the one that is tried first, and a wider one if that differs.
 #[must_use]
 pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine> {
-    let _ = (task, positions);
-    todo!()
+    let control = Control::default();
+    let Ok(scanner) = scanner(task, positions.clone(), &control) else { return Vec::new() };
+    let mut walk = scanner.walk(&positions);
+    let Ok(Some(row)) = walk.row() else { return Vec::new() };
+    scanner.routines(&scanner.sides_with(row, &[]))
 }
 
-/// Answers a range of the answer versions 1 to 3.
-///
-/// # Errors
-/// Fails if the task is cancelled, or the accelerator fails.
-pub fn answer_range<A: Accelerator>(
-    task: &RangeTask,
-    accelerator: &A,
+fn block_on_cpu(
+    task: &ScanTask,
+    positions: RangeInclusive<u128>,
+    earlier_hits: u64,
+    mut tuning: ScanTuning,
     control: &Control,
-) -> Result<RangeAnswer, A::Error> {
-    let _ = (task, accelerator, control);
-    todo!()
+) -> Result<ScannedBlock, Cancelled> {
+    let scanner = match scanner(task, positions.clone(), control) {
+        Ok(scanner) => scanner,
+        Err(stop) => return refused_block(stop),
+    };
+    let mut part = ScanPart::default();
+    let listed_max = listed_max(task, earlier_hits);
+    scanner.scan(
+        &mut scanner.walk(&positions),
+        &mut part,
+        listed_max,
+        &mut tuning,
+        &CpuOnly,
+        &mut |_, _| {},
+    )?;
+    Ok(part.to_block())
 }
 
-/// Leaves everything to the CPU.
-#[derive(Debug, Clone, Copy)]
-pub struct CpuOnly;
+/// Refuses a task that no plan has, and one whose constants are refused.
+fn scanner<'s>(
+    task: &'s ScanTask,
+    positions: RangeInclusive<u128>,
+    control: &'s Control,
+) -> Result<BlockScanner<'s>, EvalStop> {
+    control.check()?;
+    let has_positions = |count| task.first <= task.last && task.last < count && !positions.is_empty();
+    let scan = task
+        .statement
+        .scan()
+        .filter(|scan| task.answers.has_scans() && scan.positions().is_some_and(has_positions));
+    let Some(scan) = scan else {
+        return Err(EvalStop::Refused(Box::new(Refusal {
+            kind: RefusalKind::Syntax,
+            message: Words::Malformed.into(),
+        })));
+    };
+    let rules = AnswerRules { agree_digits: task.agree_digits, answers: task.answers, work: task.work };
+    BlockScanner::new(scan, positions, rules, task.point_units(scan), control)
+}
 
-impl Accelerator for CpuOnly {
-    type Error = Cancelled;
-
-    fn batch_shape(&self, _routine: &Routine, _points: u128) -> Result<Option<BatchShape>, Cancelled> {
-        Ok(None)
+fn refused_block(stop: EvalStop) -> Result<ScannedBlock, Cancelled> {
+    match stop {
+        EvalStop::Refused(refusal) => {
+            Ok(ScannedBlock { end: Some(BlockEnd::Refused(Vec::new(), *refusal)), ..ScannedBlock::default() })
+        }
+        EvalStop::Cancelled(cancelled) => Err(cancelled),
     }
+}
 
-    fn run(
-        &self,
-        _routine: &Routine,
-        runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, Cancelled> {
-        runs.iter().map(on_cpu).collect()
-    }
+fn listed_max(task: &ScanTask, earlier_hits: u64) -> usize {
+    let listed_max = task.statement.scan().map_or(0, |scan| task.listed_max(scan.goal, earlier_hits));
+    usize::try_from(listed_max).unwrap_or(usize::MAX)
 }

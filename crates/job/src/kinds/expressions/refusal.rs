@@ -104,7 +104,7 @@ words! {
     AtValue = "at {} = {}: {}",
     TooManyPoints = "a block of this statement has more than the limit of {} values; narrow the ranges whose bounds \
                      depend on other variables",
-    TooLargeTotal = "the `{}` of a part of the range has more than the limit of {} bits; make the numbers smaller",
+    TooLargeTotal = "a term, or the product of a block of terms, has more than the limit of {} bits; make the numbers smaller",
     // Fragments that name an operation or a value.
     Operation = "`{} {} {}`",
     PowerForPowmod = "{} (which powmod can take modulo a number)",

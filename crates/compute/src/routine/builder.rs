@@ -1,0 +1,263 @@
+//! Appends instructions to a routine. It folds constants, reuses results, and gives each register its bounds.
+//!
+//! Nothing bounds the state of an iteration, and the bounds of some other values are far above their usual size. Such
+//! values are *guessed* to fit a given width, and so is what is computed from them. A point where they do not is
+//! deferred.
+//!
+//! A method returns `None` if the routine cannot express the operation.
+
+use std::collections::HashMap;
+
+use expression::{BinaryOperator, Comparison, Function};
+use rug::{
+    Integer,
+    ops::{DivRounding, RemRounding},
+};
+
+use super::{
+    bounds::{Bounds, RegisterWidth},
+    code::{Instruction, Operand, Operation, Register},
+    inference,
+};
+use crate::words;
+
+/// An operand, with what is known about it at this place of the code.
+#[derive(Debug, Clone)]
+pub(super) struct Bounded {
+    pub(super) operand: Operand,
+    pub(super) bounds: Bounds,
+    pub(super) is_guessed: bool,
+}
+
+impl Bounded {
+    pub(super) fn constant(value: impl Into<Integer>) -> Self {
+        let value = value.into();
+        Self { operand: Operand::Constant(value.clone()), bounds: Bounds::exactly(value), is_guessed: false }
+    }
+
+    pub(super) fn register(register: Register, bounds: Bounds, is_guessed: bool) -> Self {
+        Self { operand: Operand::Register(register), bounds, is_guessed }
+    }
+
+    pub(super) fn as_constant(&self) -> Option<&Integer> {
+        match &self.operand {
+            Operand::Constant(value) => Some(value),
+            Operand::Register(_) => None,
+        }
+    }
+
+    /// Returns `None` for a constant that is too large for an instruction.
+    pub(super) fn to_operand(&self) -> Option<Operand> {
+        let is_too_large =
+            self.as_constant().is_some_and(|value| value.signed_bits() > RegisterWidth::I256.bits());
+        (!is_too_large).then(|| self.operand.clone())
+    }
+}
+
+type Computation = (Operation, Vec<Operand>);
+
+#[derive(Debug)]
+pub(super) struct RoutineBuilder {
+    pub(super) guessed_width: RegisterWidth,
+    /// Whether a guess has narrowed a register.
+    pub(super) has_guess: bool,
+    pub(super) registers: Vec<Bounds>,
+    /// The lists of instructions that are open, the innermost last.
+    lists: Vec<OpenList>,
+}
+
+#[derive(Debug, Default)]
+struct OpenList {
+    code: Vec<Instruction>,
+    results: HashMap<Computation, Bounded>,
+}
+
+impl RoutineBuilder {
+    pub(super) fn new(guessed_width: RegisterWidth) -> Self {
+        Self { guessed_width, has_guess: false, registers: Vec::new(), lists: vec![OpenList::default()] }
+    }
+
+    /// Begins a nested list of instructions.
+    pub(super) fn open(&mut self) {
+        self.lists.push(OpenList::default());
+    }
+
+    /// Ends the innermost list, and returns it.
+    pub(super) fn close(&mut self) -> Vec<Instruction> {
+        self.lists.pop().map(|list| list.code).unwrap_or_default()
+    }
+
+    pub(super) fn push(&mut self, instruction: Instruction) {
+        self.lists.last_mut().expect("a list is open").code.push(instruction);
+    }
+
+    pub(super) fn new_register(&mut self, bounds: Bounds) -> Register {
+        let register = Register(u32::try_from(self.registers.len()).expect("the number of steps is limited"));
+        self.registers.push(bounds);
+        register
+    }
+
+    pub(super) fn set_bounds(&mut self, register: Register, bounds: Bounds) {
+        self.registers[register.0 as usize] = bounds;
+    }
+
+    pub(super) fn assign(&mut self, target: Register, source: &Bounded) -> Option<()> {
+        self.push(Instruction::Assign { target, source: source.to_operand()? });
+        Some(())
+    }
+
+    /// Returns a register that holds a boolean.
+    pub(super) fn condition(&mut self, boolean: &Bounded) -> Option<Register> {
+        if let Operand::Register(register) = boolean.operand {
+            return Some(register);
+        }
+        let register = self.new_register(Bounds::boolean());
+        self.assign(register, boolean)?;
+        Some(register)
+    }
+
+    /// Appends an operation whose result is within `bounds`. Its register is at most `widest`.
+    pub(super) fn compute(
+        &mut self,
+        operation: Operation,
+        operands: &[&Bounded],
+        bounds: &Bounds,
+        is_guessed: bool,
+        widest: RegisterWidth,
+    ) -> Option<Bounded> {
+        // A guess is never narrower than an operand.
+        let widths = operands.iter().map(|operand| operand.bounds.width());
+        let guessed_width = widths.fold(self.guessed_width, RegisterWidth::max).min(widest);
+        let width = if is_guessed { guessed_width } else { widest };
+        let operands = operands.iter().map(|operand| operand.to_operand()).collect::<Option<Vec<_>>>()?;
+        let computation = (operation, operands);
+        if let Some(known) = self.lists.iter().find_map(|list| list.results.get(&computation)) {
+            return Some(known.clone());
+        }
+        let fitting = bounds.intersection(&width.bounds())?;
+        let may_overflow = fitting != *bounds;
+        self.has_guess |= may_overflow && width < widest;
+        let target = self.new_register(fitting.clone());
+        self.push(Instruction::Compute { target, operation, operands: computation.1.clone(), may_overflow });
+        let is_guessed = is_guessed && fitting.bits() > RegisterWidth::U32.bits();
+        let result = Bounded::register(target, fitting, is_guessed);
+        self.lists.last_mut()?.results.insert(computation, result.clone());
+        Some(result)
+    }
+
+    /// Returns `value` in a register of at most this width.
+    pub(super) fn narrow(&mut self, value: &Bounded, width: RegisterWidth) -> Option<Bounded> {
+        let allocated = match value.operand {
+            Operand::Register(register) => &self.registers[register.0 as usize],
+            Operand::Constant(_) => return width.bounds().contains(&value.bounds).then(|| value.clone()),
+        };
+        if allocated.width() <= width {
+            return Some(value.clone());
+        }
+        // An earlier result for the same operand may have another width, so none is reused.
+        let bounds = value.bounds.intersection(&width.bounds())?;
+        let target = self.new_register(bounds.clone());
+        let may_overflow = bounds != value.bounds;
+        let operands = vec![value.operand.clone()];
+        self.push(Instruction::Compute { target, operation: Operation::Narrow, operands, may_overflow });
+        Some(Bounded::register(target, bounds, value.is_guessed))
+    }
+
+    pub(super) fn negate(&mut self, value: &Bounded) -> Option<Bounded> {
+        if let Some(constant) = value.as_constant() {
+            return Some(Bounded::constant(-constant));
+        }
+        self.compute(
+            Operation::Negate,
+            &[value],
+            &value.bounds.negated(),
+            value.is_guessed,
+            RegisterWidth::I256,
+        )
+    }
+
+    pub(super) fn binary(
+        &mut self,
+        operator: BinaryOperator,
+        left: &Bounded,
+        right: &Bounded,
+    ) -> Option<Bounded> {
+        if let (Some(left), Some(right)) = (left.as_constant(), right.as_constant()) {
+            return fold(operator, left, right).map(Bounded::constant);
+        }
+        let is_division =
+            matches!(operator, BinaryOperator::Divide | BinaryOperator::FloorDivide | BinaryOperator::Modulo);
+        if is_division && right.as_constant().is_some_and(Integer::is_zero) {
+            return None;
+        }
+        let is_square = operator == BinaryOperator::Multiply && left.operand == right.operand;
+        let known = if is_square {
+            Some(left.bounds.power(2))
+        } else {
+            inference::binary(operator, &left.bounds, &right.bounds)
+        };
+        let is_guessed =
+            known.is_none() || right.is_guessed || (left.is_guessed && operator != BinaryOperator::Modulo);
+        let bounds = known.unwrap_or_else(|| Bounds::unbounded(left.bounds.min < 0));
+        self.compute(Operation::Binary(operator), &[left, right], &bounds, is_guessed, RegisterWidth::I256)
+    }
+
+    pub(super) fn compare(
+        &mut self,
+        operator: Comparison,
+        left: &Bounded,
+        right: &Bounded,
+    ) -> Option<Bounded> {
+        if let (Some(left), Some(right)) = (left.as_constant(), right.as_constant()) {
+            return Some(Bounded::constant(operator.accepts(left.cmp(right))));
+        }
+        self.test(Operation::Compare(operator), &[left, right])
+    }
+
+    pub(super) fn not(&mut self, boolean: &Bounded) -> Option<Bounded> {
+        match boolean.as_constant() {
+            Some(constant) => Some(Bounded::constant(constant.is_zero())),
+            None => self.test(Operation::Not, &[boolean]),
+        }
+    }
+
+    /// Appends an operation whose result is boolean.
+    pub(super) fn test(&mut self, operation: Operation, operands: &[&Bounded]) -> Option<Bounded> {
+        self.compute(operation, operands, &Bounds::boolean(), false, RegisterWidth::U32)
+    }
+
+    /// The arguments fit 128 bits.
+    pub(super) fn call(&mut self, function: Function, arguments: &[Bounded]) -> Option<Bounded> {
+        if !words::has_function(function) {
+            return None;
+        }
+        if let (Function::Floor | Function::Ceil | Function::Round, [integer]) = (function, arguments) {
+            return Some(integer.clone());
+        }
+        let constants: Option<Vec<i128>> =
+            arguments.iter().map(|argument| argument.as_constant()?.to_i128()).collect();
+        if let Some(constants) = constants {
+            return words::call(function, &constants).map(Bounded::constant);
+        }
+        let arguments: Vec<&Bounded> = arguments.iter().collect();
+        let known =
+            inference::call(function, &arguments.iter().map(|argument| &argument.bounds).collect::<Vec<_>>());
+        let is_guessed = known.is_none() || arguments.iter().any(|argument| argument.is_guessed);
+        let bounds = known.unwrap_or_else(|| Bounds::unbounded(true));
+        self.compute(Operation::Call(function), &arguments, &bounds, is_guessed, RegisterWidth::I128)
+    }
+}
+
+/// Returns `None` if the result is undefined, or no integer.
+fn fold(operator: BinaryOperator, left: &Integer, right: &Integer) -> Option<Integer> {
+    Some(match operator {
+        BinaryOperator::Add => (left + right).into(),
+        BinaryOperator::Subtract => (left - right).into(),
+        BinaryOperator::Multiply => (left * right).into(),
+        BinaryOperator::Power => words::binary(operator, left.to_i128()?, right.to_i128()?)?.into(),
+        _ if right.is_zero() => return None,
+        BinaryOperator::Divide if !left.is_divisible(right) => return None,
+        BinaryOperator::Divide | BinaryOperator::FloorDivide => left.div_floor(right).into(),
+        BinaryOperator::Modulo => left.rem_floor(right).into(),
+    })
+}

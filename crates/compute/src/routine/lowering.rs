@@ -1,0 +1,329 @@
+//! Translates the filter and the body of a scan to a routine.
+//!
+//! A routine must not answer where exact arithmetic runs out of work. So the translation also adds up the most that
+//! exact arithmetic charges, by the costs in [`crate::words`]: for the code outside loops, and for one turn of each loop.
+//!
+//! A method returns `None` if a routine cannot express the statement.
+
+mod loops;
+
+use expression::{BinaryOperator, Expression, Form, Function, Goal, LogicFormula, PostfixStep, Scan};
+use rug::{Integer, ops::Pow};
+
+use super::{
+    bounds::{Bounds, RegisterWidth},
+    builder::{Bounded, RoutineBuilder},
+    checksum::ChecksumKind,
+    code::{Instruction, Operation, Routine},
+    polynomial::PendingPolynomial,
+};
+use crate::words::{self, STEP_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS};
+
+/// The most steps that a translation visits, and the most registers of a routine. Each call visits its function anew.
+const STEPS_MAX: usize = 1 << 16;
+/// Every operation on integers of at most this many bits is one of [`crate::words`], or its result is wider.
+const WORD_BITS_MAX: u32 = 126;
+/// A literal with more digits than this is not wide.
+const LITERAL_DIGITS_MAX: usize = WIDE_BITS_MAX as usize * 3 / 10;
+
+/// What is known about the points that a routine will get.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RoutineSource<'s> {
+    pub(crate) scan: &'s Scan,
+    /// The value of each of the scan's constants that is an integer.
+    pub(crate) constants: &'s [Option<Integer>],
+    pub(crate) variables: &'s [Bounds],
+    pub(crate) checksum: ChecksumKind,
+    /// The budget of exact arithmetic for one point.
+    pub(crate) point_units: u64,
+}
+
+impl RoutineSource<'_> {
+    /// Returns the routine that guesses 64 bits, and then one that guesses 128 bits if anything is guessed.
+    pub(crate) fn routines(self) -> Vec<Routine> {
+        let mut routines = Vec::new();
+        for guessed_width in [RegisterWidth::I64, RegisterWidth::I128] {
+            let mut lowering = Lowering::new(self, guessed_width);
+            routines.extend(lowering.routine(self));
+            if !lowering.builder.has_guess {
+                break;
+            }
+        }
+        routines
+    }
+}
+
+struct Lowering {
+    builder: RoutineBuilder,
+    /// The variables in scope. `None` stands for a constant that is no wide integer.
+    slots: Vec<Option<Bounded>>,
+    /// The work so far, in this turn of the innermost loop or else outside all loops.
+    units: u64,
+    point_units: u64,
+    is_in_loop: bool,
+    steps: usize,
+}
+
+impl Lowering {
+    fn new(source: RoutineSource<'_>, guessed_width: RegisterWidth) -> Self {
+        let wide =
+            |value: &Option<Integer>| value.clone().filter(|value| value.significant_bits() <= WIDE_BITS_MAX);
+        Self {
+            builder: RoutineBuilder::new(guessed_width),
+            slots: source.constants.iter().map(|value| wide(value).map(Bounded::constant)).collect(),
+            units: 0,
+            point_units: source.point_units,
+            is_in_loop: false,
+            steps: 0,
+        }
+    }
+
+    fn routine(&mut self, source: RoutineSource<'_>) -> Option<Routine> {
+        let Scan { header, goal, body, .. } = source.scan;
+        if *goal == Goal::Product {
+            return None;
+        }
+        for bounds in source.variables {
+            let variable =
+                Bounded::register(self.builder.new_register(bounds.clone()), bounds.clone(), false);
+            self.observe(&variable)?;
+            self.slots.push(Some(variable));
+        }
+        self.filtered(header.filter.as_ref(), &mut |lowering| {
+            let value = lowering.expression(body)?;
+            if body.is_value() {
+                lowering.observe(&value)?;
+            }
+            lowering.builder.push(Instruction::Yield(value.to_operand()?));
+            Some(())
+        })?;
+        (self.builder.registers.len() <= STEPS_MAX).then_some(())?;
+        Some(Routine {
+            variables: source.variables.len(),
+            registers: std::mem::take(&mut self.builder.registers),
+            code: self.builder.close(),
+            goal: *goal,
+            checksum: source.checksum,
+            loop_units_max: source.point_units.checked_sub(self.units)?,
+        })
+    }
+
+    /// Lowers `then` so that it runs only where the filter is true.
+    fn filtered(
+        &mut self,
+        filter: Option<&Expression>,
+        then: &mut dyn FnMut(&mut Self) -> Option<()>,
+    ) -> Option<()> {
+        let Some(filter) = filter else { return then(self) };
+        let passes = self.expression(filter)?;
+        self.only_if(&passes, then)
+    }
+
+    fn only_if(&mut self, boolean: &Bounded, then: &mut dyn FnMut(&mut Self) -> Option<()>) -> Option<()> {
+        let condition = self.builder.condition(boolean)?;
+        self.builder.open();
+        then(self)?;
+        let then = self.builder.close();
+        self.builder.push(Instruction::If { condition, then, otherwise: Vec::new() });
+        Some(())
+    }
+
+    /// Counts one step of exact arithmetic, whose operands and result have at most `bits` bits.
+    fn count_step(&mut self, bits: u32) -> Option<()> {
+        self.count_units(if bits <= WORD_BITS_MAX { STEP_UNITS } else { WIDE_STEP_UNITS });
+        self.steps += 1;
+        (self.steps <= STEPS_MAX).then_some(())
+    }
+
+    fn count_units(&mut self, units: u64) {
+        self.units = self.units.saturating_add(units);
+    }
+
+    fn observe(&mut self, value: &Bounded) -> Option<()> {
+        if !self.is_in_loop {
+            self.builder.push(Instruction::Observe(value.to_operand()?));
+        }
+        Some(())
+    }
+
+    fn expression(&mut self, expression: &Expression) -> Option<Bounded> {
+        match expression.formulas().len().checked_sub(1) {
+            Some(root) => self.formula(expression, u32::try_from(root).ok()?),
+            None => self.term(expression.steps()),
+        }
+    }
+
+    fn term(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
+        let mut stack: Vec<PendingPolynomial> = Vec::new();
+        for step in steps {
+            let mut operand_bits = 0;
+            let result = match step {
+                PostfixStep::Integer(value) => Bounded::constant(*value).into(),
+                PostfixStep::Number(number) => Bounded::constant(integer_literal(number)?).into(),
+                PostfixStep::Variable(slot) => self.slots.get(slot.0 as usize)?.clone()?.into(),
+                PostfixStep::Constant(_) => return None,
+                PostfixStep::Negate => stack.pop()?.negated(),
+                PostfixStep::Binary(operator) => {
+                    let right = stack.pop()?;
+                    let left = stack.pop()?;
+                    operand_bits = left.bounds.bits().max(right.bounds.bits());
+                    // A power of 0, 1 or -1 may have an exponent that `words` does not take.
+                    let is_plain_exponent = RegisterWidth::U32.bounds().contains(&right.bounds);
+                    if *operator == BinaryOperator::Power && !is_plain_exponent {
+                        operand_bits = WIDE_BITS_MAX;
+                    }
+                    left.combine(*operator, right, &mut self.builder)?
+                }
+                PostfixStep::Call(function) => {
+                    let arguments = stack.split_off(stack.len().checked_sub(function.arity())?);
+                    self.call(*function, arguments)?.into()
+                }
+                PostfixStep::Form(form) => self.form(form)?.into(),
+            };
+            self.count_step(result.bounds.bits().max(operand_bits))?;
+            stack.push(result);
+        }
+        stack.pop()?.value(&mut self.builder)
+    }
+
+    fn call(&mut self, function: Function, pending: Vec<PendingPolynomial>) -> Option<Bounded> {
+        let mut arguments = Vec::new();
+        for argument in pending {
+            let value = argument.value(&mut self.builder)?;
+            arguments.push(self.builder.narrow(&value, RegisterWidth::I128)?);
+        }
+        let bits = arguments.iter().map(|argument| argument.bounds.bits()).max()?;
+        self.count_units(words::call_units(function, bits));
+        self.builder.call(function, &arguments)
+    }
+
+    /// A chain of connectives is walked in a loop, since only nesting is limited.
+    fn formula(&mut self, expression: &Expression, root: u32) -> Option<Bounded> {
+        let mut connectives = Vec::new();
+        let mut first = *expression.formulas().get(root as usize)?;
+        while let LogicFormula::And(left, _) | LogicFormula::Or(left, _) | LogicFormula::Not(left) = first {
+            connectives.push(first);
+            first = *expression.formulas().get(left as usize)?;
+        }
+        let mut value = self.atom(expression, first)?;
+        for connective in connectives.into_iter().rev() {
+            self.count_step(1)?;
+            value = match connective {
+                LogicFormula::And(_, right) => self.branch(&value, &mut |lowering, is_true| {
+                    if is_true { lowering.formula(expression, right) } else { Some(Bounded::constant(false)) }
+                })?,
+                LogicFormula::Or(_, right) => self.branch(&value, &mut |lowering, is_true| {
+                    if is_true { Some(Bounded::constant(true)) } else { lowering.formula(expression, right) }
+                })?,
+                _ => self.builder.not(&value)?,
+            };
+        }
+        Some(value)
+    }
+
+    fn atom(&mut self, expression: &Expression, atom: LogicFormula) -> Option<Bounded> {
+        match atom {
+            LogicFormula::Compare { operator, left, right } => {
+                let left = self.term(expression.term(left))?;
+                self.observe(&left)?;
+                let right = self.term(expression.term(right))?;
+                self.observe(&right)?;
+                self.count_step(left.bounds.bits().max(right.bounds.bits()))?;
+                self.builder.compare(operator, &left, &right)
+            }
+            LogicFormula::IsPrime(term) => self.predicate(Operation::IsPrime, expression.term(term)),
+            LogicFormula::IsSquare(term) => self.predicate(Operation::IsSquare, expression.term(term)),
+            LogicFormula::Form(term) => self.term(expression.term(term)),
+            LogicFormula::Not(_) | LogicFormula::And(..) | LogicFormula::Or(..) => None,
+        }
+    }
+
+    /// Lowers `is_prime` or `is_square`.
+    fn predicate(&mut self, operation: Operation, steps: &[PostfixStep]) -> Option<Bounded> {
+        let argument = self.term(steps)?;
+        let argument = self.builder.narrow(&argument, RegisterWidth::I128)?;
+        self.observe(&argument)?;
+        let is_primality = operation == Operation::IsPrime;
+        self.count_step(1)?;
+        self.count_units(if is_primality {
+            words::is_prime_units(argument.bounds.bits())
+        } else {
+            words::IS_SQUARE_UNITS
+        });
+        let result = match argument.as_constant().and_then(Integer::to_i128) {
+            Some(constant) if is_primality => Bounded::constant(words::is_prime(constant)?),
+            Some(constant) => Bounded::constant(words::is_square(constant)),
+            None => self.builder.test(operation, &[&argument])?,
+        };
+        self.observe(&result)?;
+        Some(result)
+    }
+
+    /// Returns the value of `arm(true)` where `boolean` is true, and that of `arm(false)` elsewhere.
+    fn branch(
+        &mut self,
+        boolean: &Bounded,
+        arm: &mut dyn FnMut(&mut Self, bool) -> Option<Bounded>,
+    ) -> Option<Bounded> {
+        if let Some(constant) = boolean.as_constant() {
+            return arm(self, !constant.is_zero());
+        }
+        let condition = self.builder.condition(boolean)?;
+        let target = self.builder.new_register(Bounds::boolean());
+        let units_before = self.units;
+
+        self.builder.open();
+        let if_true = arm(self, true)?;
+        self.builder.assign(target, &if_true)?;
+        let then = self.builder.close();
+        let units_if_true = std::mem::replace(&mut self.units, units_before);
+
+        self.builder.open();
+        let if_false = arm(self, false)?;
+        self.builder.assign(target, &if_false)?;
+        let otherwise = self.builder.close();
+
+        self.units = self.units.max(units_if_true);
+        self.builder.push(Instruction::If { condition, then, otherwise });
+        let bounds = if_true.bounds.hull(&if_false.bounds);
+        self.builder.set_bounds(target, bounds.clone());
+        Some(Bounded::register(target, bounds, if_true.is_guessed || if_false.is_guessed))
+    }
+
+    fn form(&mut self, form: &Form) -> Option<Bounded> {
+        match form {
+            Form::Let { value, body } => {
+                let value = self.expression(value)?;
+                self.slots.push(Some(value));
+                let result = self.expression(body);
+                self.slots.pop();
+                result
+            }
+            Form::Apply { captured, arguments, body } => {
+                let mut slots = self.slots.get(..*captured as usize)?.to_vec();
+                for argument in arguments {
+                    slots.push(Some(self.expression(argument)?));
+                }
+                let callers = std::mem::replace(&mut self.slots, slots);
+                let result = self.expression(body);
+                self.slots = callers;
+                result
+            }
+            Form::If { condition, then, otherwise } => {
+                let condition = self.expression(condition)?;
+                self.branch(&condition, &mut |lowering, is_true| {
+                    lowering.expression(if is_true { then } else { otherwise })
+                })
+            }
+            Form::Reduce { reducer, header, body } => self.reduce(*reducer, header, body),
+            Form::Iterate { result, start, condition, next } => self.iterate(*result, start, condition, next),
+        }
+    }
+}
+
+/// Returns `None` unless the literal is a wide integer.
+fn integer_literal(number: &expression::Number) -> Option<Integer> {
+    let zeros = u32::try_from(number.exponent).ok()?;
+    (number.digits.len() + zeros as usize <= LITERAL_DIGITS_MAX).then_some(())?;
+    Some(number.digits.parse::<Integer>().ok()? * Integer::from(10).pow(zeros))
+}

@@ -1,0 +1,282 @@
+//! Translates reducers and iterations to loops.
+//!
+//! A register that a loop changes is assigned once before the loop, and then at the end of a turn. So everything that
+//! is computed from it within a turn stays valid for that turn.
+
+use expression::{BinaryOperator, Comparison, Expression, Header, IterationResult, RangeVariable, Reducer};
+use rug::Integer;
+
+use super::Lowering;
+use crate::{
+    routine::{
+        bounds::{Bounds, RegisterWidth},
+        builder::Bounded,
+        code::{Instruction, Operation, Register},
+    },
+    words::TURN_UNITS,
+};
+
+/// A reducer that is being lowered.
+struct LoweredReducer<'e> {
+    reducer: Reducer,
+    header: &'e Header,
+    body: &'e Expression,
+    /// The sum, product, count, minimum or maximum so far. For `exists` and `all`, whether the answer is still open.
+    state: Register,
+    /// The value of `state` before the first turn.
+    initial: Bounded,
+    is_guessed: bool,
+    /// For `min` and `max`, whether there has been a term.
+    has_term: Register,
+    turns: Option<Register>,
+}
+
+impl Lowering {
+    /// No point that keeps its budget has more turns.
+    fn turns_max(&self) -> Integer {
+        Integer::from(self.point_units / TURN_UNITS) + 1
+    }
+
+    fn new_counter(&mut self) -> Option<Register> {
+        let counter = self.builder.new_register(Bounds::new(0, self.turns_max()));
+        self.builder.assign(counter, &Bounded::constant(0))?;
+        Some(counter)
+    }
+
+    fn counter_value(&self, counter: Register) -> Bounded {
+        Bounded::register(counter, Bounds::new(0, self.turns_max()), false)
+    }
+
+    fn count_turn(&mut self, counter: Option<Register>) -> Option<()> {
+        let Some(counter) = counter else { return Some(()) };
+        let turns = self.counter_value(counter);
+        self.accumulate(BinaryOperator::Add, counter, &Bounded::constant(1), &turns.bounds, false).map(drop)
+    }
+
+    /// Appends `state = state operator operand`, where every state is within `bounds`. Returns the new state.
+    fn accumulate(
+        &mut self,
+        operator: BinaryOperator,
+        state: Register,
+        operand: &Bounded,
+        bounds: &Bounds,
+        is_guessed: bool,
+    ) -> Option<Bounded> {
+        // The state gets its bounds from the result, so they must not widen the guess.
+        let old = Bounded::register(state, Bounds::boolean(), is_guessed);
+        let operation = Operation::Binary(operator);
+        let new =
+            self.builder.compute(operation, &[&old, operand], bounds, is_guessed, RegisterWidth::I256)?;
+        self.builder.set_bounds(state, new.bounds.clone());
+        self.builder.assign(state, &new)?;
+        Some(new)
+    }
+
+    /// Ends a reducer or an iteration that began with `was_in_loop`.
+    fn leave_loop(&mut self, was_in_loop: bool, turns: Option<Register>) -> Option<()> {
+        self.is_in_loop = was_in_loop;
+        turns.map_or(Some(()), |turns| self.observe(&self.counter_value(turns)))
+    }
+
+    pub(super) fn reduce(&mut self, reducer: Reducer, header: &Header, body: &Expression) -> Option<Bounded> {
+        let was_in_loop = std::mem::replace(&mut self.is_in_loop, true);
+        let turns = if was_in_loop { None } else { Some(self.new_counter()?) };
+        let initial = Bounded::constant(matches!(reducer, Reducer::Product | Reducer::Exists | Reducer::All));
+        let state = self.builder.new_register(Bounds::boolean());
+        let has_term = self.builder.new_register(Bounds::boolean());
+        let mut lowered =
+            LoweredReducer { reducer, header, body, state, initial, is_guessed: false, has_term, turns };
+
+        self.builder.open();
+        self.range_loop(&mut lowered, &header.variables, &Integer::from(1))?;
+        let loops = self.builder.close();
+        self.builder.assign(state, &lowered.initial)?;
+        let is_extreme = matches!(reducer, Reducer::Min | Reducer::Max);
+        if is_extreme {
+            self.builder.assign(has_term, &Bounded::constant(false))?;
+        }
+        for instruction in loops {
+            self.builder.push(instruction);
+        }
+        self.leave_loop(was_in_loop, turns)?;
+
+        let result =
+            Bounded::register(state, self.builder.registers[state.0 as usize].clone(), lowered.is_guessed);
+        if is_extreme {
+            // Without a term this divides by zero, and so defers the point.
+            let divisor = Bounded::register(has_term, Bounds::boolean(), false);
+            let division = Operation::Binary(BinaryOperator::FloorDivide);
+            self.builder.compute(
+                division,
+                &[&Bounded::constant(1), &divisor],
+                &Bounds::boolean(),
+                false,
+                RegisterWidth::U32,
+            )?;
+        }
+        if reducer == Reducer::Exists { self.builder.not(&result) } else { Some(result) }
+    }
+
+    /// Appends the loops over `variables`. The loops around them have at most `outer_points` turns together.
+    fn range_loop(
+        &mut self,
+        lowered: &mut LoweredReducer<'_>,
+        variables: &[RangeVariable],
+        outer_points: &Integer,
+    ) -> Option<()> {
+        let Some((variable, inner)) = variables.split_first() else {
+            self.count_turn(lowered.turns)?;
+            return self.filtered(lowered.header.filter.as_ref(), &mut |lowering| {
+                lowering.add_term(lowered, outer_points)
+            });
+        };
+        let first = self.expression(&variable.first)?;
+        let end = self.expression(&variable.end)?;
+        self.count_step(first.bounds.bits().max(end.bounds.bits()))?;
+        let is_guessed = first.is_guessed || end.is_guessed;
+        let last_max = Integer::from(&end.bounds.max - u32::from(!variable.includes_end));
+        let values = Bounds::new(&first.bounds.min, last_max.max(first.bounds.min.clone()));
+        let length = Integer::from(&values.max - &values.min) + 1_u32;
+        let points = (length * outer_points).min(self.turns_max());
+
+        // The register also holds the value that ends the loop.
+        let held = first.bounds.hull(&values.sum(&Bounds::boolean()));
+        let register = self.builder.new_register(held.clone());
+        self.builder.assign(register, &first)?;
+        self.builder.open();
+        let comparison = if variable.includes_end { Comparison::LessOrEqual } else { Comparison::Less };
+        let mut goes_on =
+            self.builder.compare(comparison, &Bounded::register(register, held, is_guessed), &end)?;
+        if matches!(lowered.reducer, Reducer::Exists | Reducer::All) {
+            let is_open = Bounded::register(lowered.state, Bounds::boolean(), false);
+            goes_on = self.builder.binary(BinaryOperator::Multiply, &goes_on, &is_open)?;
+        }
+        let condition = self.builder.condition(&goes_on)?;
+        let test = self.builder.close();
+
+        let outer_units = std::mem::replace(&mut self.units, TURN_UNITS);
+        let value = Bounded::register(register, values, is_guessed);
+        self.builder.open();
+        self.slots.push(Some(value.clone()));
+        self.range_loop(lowered, inner, &points)?;
+        self.slots.pop();
+        let next = self.builder.binary(BinaryOperator::Add, &value, &Bounded::constant(1))?;
+        self.builder.assign(register, &next)?;
+        let body = self.builder.close();
+        self.builder.set_bounds(register, first.bounds.hull(&next.bounds));
+        let turn_units = std::mem::replace(&mut self.units, outer_units);
+        self.builder.push(Instruction::Loop { test, condition, body, turn_units });
+        Some(())
+    }
+
+    /// Evaluates the body, and adds it to the state. There are at most `terms_max` terms.
+    fn add_term(&mut self, lowered: &mut LoweredReducer<'_>, terms_max: &Integer) -> Option<()> {
+        let term = self.expression(lowered.body)?;
+        let state = lowered.state;
+        let new = match lowered.reducer {
+            Reducer::Sum | Reducer::Count => {
+                let bounds = term.bounds.product(&Bounds::new(0, terms_max));
+                self.accumulate(BinaryOperator::Add, state, &term, &bounds, true)?
+            }
+            Reducer::Product => {
+                let is_unit = term.bounds.bits() <= 1;
+                let bounds =
+                    if is_unit { Bounds::new(-1, 1) } else { Bounds::unbounded(term.bounds.min < 0) };
+                self.accumulate(BinaryOperator::Multiply, state, &term, &bounds, true)?
+            }
+            Reducer::Min | Reducer::Max => {
+                let is_min = lowered.reducer == Reducer::Min;
+                lowered.initial = Bounded::constant(if is_min { &term.bounds.max } else { &term.bounds.min });
+                self.builder.set_bounds(state, term.bounds.clone());
+                let extreme = Bounded::register(state, term.bounds.clone(), term.is_guessed);
+                let comparison = if is_min { Comparison::Less } else { Comparison::Greater };
+                let is_beyond = self.builder.compare(comparison, &term, &extreme)?;
+                self.only_if(&is_beyond, &mut |lowering| lowering.builder.assign(state, &term))?;
+                self.builder.assign(lowered.has_term, &Bounded::constant(true))?;
+                extreme
+            }
+            Reducer::Exists | Reducer::All => {
+                let is_open =
+                    if lowered.reducer == Reducer::All { term.clone() } else { self.builder.not(&term)? };
+                self.builder.assign(state, &is_open)?;
+                is_open
+            }
+        };
+        lowered.is_guessed = new.is_guessed;
+        self.count_step(new.bounds.bits().max(term.bounds.bits()))
+    }
+
+    pub(super) fn iterate(
+        &mut self,
+        result: IterationResult,
+        start: &Expression,
+        condition: &Expression,
+        next: &Expression,
+    ) -> Option<Bounded> {
+        let was_in_loop = std::mem::replace(&mut self.is_in_loop, true);
+        let needs_turns = !was_in_loop || result == IterationResult::Steps;
+        let turns = if needs_turns { Some(self.new_counter()?) } else { None };
+        let start = self.expression(start)?;
+        let state = self.builder.new_register(start.bounds.clone());
+        self.builder.assign(state, &start)?;
+        self.builder.has_guess = true;
+
+        // Most iterations stay natural numbers, which are cheaper to divide.
+        let signed = self.builder.guessed_width.max(start.bounds.width()).bounds();
+        let natural = Bounds::new(0, &signed.max);
+        let iteration = LoweredIteration { state, turns, start: &start, condition, next };
+        let stays_natural = start.bounds.min >= 0 && self.iteration_loop(&iteration, natural)?;
+        if !stays_natural {
+            self.iteration_loop(&iteration, signed)?.then_some(())?;
+        }
+        self.leave_loop(was_in_loop, turns)?;
+        match result {
+            IterationResult::Last => {
+                Some(Bounded::register(state, self.builder.registers[state.0 as usize].clone(), true))
+            }
+            IterationResult::Steps => turns.map(|turns| self.counter_value(turns)),
+        }
+    }
+
+    /// Appends the loop if its state keeps the `assumed` bounds, and returns whether it does.
+    fn iteration_loop(&mut self, iteration: &LoweredIteration<'_>, assumed: Bounds) -> Option<bool> {
+        let registers = self.builder.registers.len();
+        let outer_units = std::mem::take(&mut self.units);
+        self.builder.set_bounds(iteration.state, assumed.clone());
+        self.slots.push(Some(Bounded::register(iteration.state, assumed.clone(), true)));
+
+        self.builder.open();
+        let goes_on = self.expression(iteration.condition)?;
+        let condition = self.builder.condition(&goes_on)?;
+        let test = self.builder.close();
+        let test_units = self.units;
+
+        self.builder.open();
+        let next = self.expression(iteration.next)?;
+        let next = self.builder.narrow(&next, assumed.width())?;
+        self.builder.assign(iteration.state, &next)?;
+        self.count_turn(iteration.turns)?;
+        let body = self.builder.close();
+
+        self.slots.pop();
+        let turn_units = std::mem::replace(&mut self.units, outer_units).saturating_add(TURN_UNITS);
+        if !assumed.contains(&next.bounds) {
+            self.builder.registers.truncate(registers);
+            return Some(false);
+        }
+        self.builder.set_bounds(iteration.state, iteration.start.bounds.hull(&next.bounds));
+        self.builder.push(Instruction::Loop { test, condition, body, turn_units });
+        // The last test belongs to no turn.
+        self.count_units(test_units);
+        Some(true)
+    }
+}
+
+/// An iteration that is being lowered.
+struct LoweredIteration<'e> {
+    state: Register,
+    turns: Option<Register>,
+    start: &'e Bounded,
+    condition: &'e Expression,
+    next: &'e Expression,
+}

@@ -1,0 +1,67 @@
+//! Defines what a GPU offers to a scan.
+
+use crate::{
+    control::Cancelled,
+    routine::{PointRun, Routine, Totals},
+};
+
+/// A device that runs routines, and leaves the rest to the CPU.
+pub trait Accelerator {
+    type Error: From<Cancelled>;
+
+    /// Prepares `routine` for about `points` points. Returns `None` if the CPU should compute them.
+    ///
+    /// # Errors
+    /// Fails if the device does.
+    fn batch_shape(&self, routine: &Routine, points: u128) -> Result<Option<BatchShape>, Self::Error>;
+
+    /// Returns a report for each run. `on_cpu` returns the true report of a run, which is never `Deferred`.
+    ///
+    /// # Errors
+    /// Fails if the device does, or if the CPU contradicts it.
+    fn run(
+        &self,
+        routine: &Routine,
+        runs: &[PointRun],
+        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
+    ) -> Result<Vec<RunReport>, Self::Error>;
+}
+
+/// The most that the next call of [`Accelerator::run`] takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BatchShape {
+    /// At most 2^20.
+    pub run_length: u32,
+    pub runs: usize,
+    pub points: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RunReport {
+    /// Every point is settled, and none ends the scan.
+    Settled(Totals),
+    /// The run has a counterexample, or from the CPU also a refused or unsettled point.
+    Ends,
+    Deferred,
+}
+
+/// Leaves everything to the CPU.
+#[derive(Debug, Clone, Copy)]
+pub struct CpuOnly;
+
+impl Accelerator for CpuOnly {
+    type Error = Cancelled;
+
+    fn batch_shape(&self, _routine: &Routine, _points: u128) -> Result<Option<BatchShape>, Cancelled> {
+        Ok(None)
+    }
+
+    fn run(
+        &self,
+        _routine: &Routine,
+        runs: &[PointRun],
+        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
+    ) -> Result<Vec<RunReport>, Cancelled> {
+        runs.iter().map(on_cpu).collect()
+    }
+}

@@ -1,0 +1,91 @@
+//! Adds up the results of consecutive points.
+
+use expression::Goal;
+use job::expressions::{BlockEnd, Point, ScannedBlock, SignedBytes, UnsettledPoints};
+use rug::{Integer, integer::Order};
+
+use crate::routine::Totals;
+
+/// The result of consecutive points, up to the first that ends the scan.
+#[derive(Debug, Clone, Default)]
+pub(super) struct ScanPart {
+    pub(super) totals: Totals,
+    /// The first hits, ascending.
+    pub(super) listed: Vec<Point>,
+    pub(super) unsettled: Option<UnsettledPoints>,
+    pub(super) end: Option<BlockEnd>,
+    /// The checksum of the counterexample, which `totals` leaves out.
+    pub(super) end_checksum: u128,
+}
+
+impl ScanPart {
+    pub(super) fn add_totals(&mut self, goal: Goal, other: Totals) {
+        self.totals.checksum = self.totals.checksum.wrapping_add(other.checksum);
+        self.totals.hits = self.totals.hits.saturating_add(other.hits);
+        if let Some(value) = other.value {
+            self.add_term(goal, value);
+        }
+    }
+
+    pub(super) fn add_term(&mut self, goal: Goal, term: Integer) {
+        self.totals.value = Some(match (self.totals.value.take(), goal) {
+            (None, _) => term,
+            (Some(value), Goal::Product) => value * term,
+            (Some(value), Goal::Min) => value.min(term),
+            (Some(value), Goal::Max) => value.max(term),
+            (Some(value), _) => value + term,
+        });
+    }
+
+    pub(super) fn add_unsettled(&mut self, later: UnsettledPoints) {
+        match &mut self.unsettled {
+            Some(unsettled) => unsettled.count = unsettled.count.saturating_add(later.count),
+            None => self.unsettled = Some(later),
+        }
+    }
+
+    /// Adds the points that follow, unless the scan has ended.
+    pub(super) fn append(&mut self, goal: Goal, next: Self, listed_max: usize) {
+        if self.end.is_some() {
+            return;
+        }
+        self.add_totals(goal, next.totals);
+        self.listed.extend(next.listed);
+        self.listed.truncate(listed_max);
+        if let Some(unsettled) = next.unsettled {
+            self.add_unsettled(unsettled);
+        }
+        self.end = next.end;
+        self.end_checksum = next.end_checksum;
+    }
+
+    pub(super) fn to_block(&self) -> ScannedBlock {
+        let to_bytes =
+            |value: &Integer| SignedBytes { is_negative: *value < 0, magnitude: value.to_digits(Order::Lsf) };
+        ScannedBlock {
+            #[expect(clippy::cast_possible_truncation, reason = "a block's checksum is taken modulo 2^64")]
+            checksum: self.totals.checksum as u64,
+            hits: self.totals.hits,
+            listed: self.listed.clone(),
+            value: self.totals.value.as_ref().map(to_bytes),
+            unsettled: self.unsettled.clone(),
+            end: self.end.clone(),
+        }
+    }
+}
+
+impl From<ScannedBlock> for ScanPart {
+    fn from(block: ScannedBlock) -> Self {
+        let value = block.value.map(|value| {
+            let magnitude = Integer::from_digits(&value.magnitude, Order::Lsf);
+            if value.is_negative { -magnitude } else { magnitude }
+        });
+        Self {
+            totals: Totals { checksum: block.checksum.into(), hits: block.hits, value },
+            listed: block.listed,
+            unsettled: block.unsettled,
+            end: block.end,
+            end_checksum: 0,
+        }
+    }
+}

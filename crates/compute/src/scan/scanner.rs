@@ -1,0 +1,326 @@
+//! Takes the points of a block in batches, and spreads each over the threads or hands it to an accelerator. Parts are
+//! merged in order, so neither the size of a batch nor the number of threads changes the result.
+
+use std::{
+    ops::RangeInclusive,
+    sync::atomic::{AtomicUsize, Ordering},
+    time::{Duration, Instant},
+};
+
+use expression::{Goal, Scan};
+use rayon::prelude::*;
+use rug::Integer;
+
+use super::{
+    accelerator::{Accelerator, BatchShape, RunReport},
+    chunk::{ChunkScanner, RoutineTiers, points_in},
+    part::ScanPart,
+    walk::{PointRow, PointWalk},
+};
+use crate::{
+    control::{Cancelled, Control},
+    expression::{AnswerRules, EvalStop, point::PointEvaluator},
+    routine::{Bounds, ChecksumKind, PointRun, Routine, RoutineSource},
+};
+
+/// A batch on the CPU has this many chunks for each thread, so that the threads end together.
+const CHUNKS_PER_THREAD: u32 = 4;
+/// The first chunks are short, so a statement that fails at once is answered at once.
+const FIRST_CHUNK_POINTS: u32 = 8;
+const CHUNK_POINTS_MAX: u32 = 1 << 18;
+/// Bounds the memory of a batch whose rows are short.
+const CHUNK_RUNS_MAX: usize = 1 << 10;
+/// Chunks grow while a batch takes less than this.
+const BATCH_TIME: Duration = Duration::from_millis(100);
+/// An accelerator gets the wide routine once it defers more than one in this many runs.
+const DEFERRED_SHARE_MAX: usize = 8;
+
+/// Scans the blocks of one task.
+pub(super) struct BlockScanner<'s> {
+    scan: &'s Scan,
+    evaluator: PointEvaluator<'s>,
+    checksum: ChecksumKind,
+    point_units: u64,
+    positions: RangeInclusive<u128>,
+    control: &'s Control,
+}
+
+/// What a scanner has learned about its task. It affects only the speed.
+#[derive(Debug)]
+pub(super) struct ScanTuning {
+    uses_routines: bool,
+    /// The values of each variable for which `tiers` is valid. Empty before the first batch.
+    sides: Vec<RangeInclusive<i128>>,
+    tiers: RoutineTiers,
+    /// The index of the routine that the accelerator gets.
+    accelerated: usize,
+    chunk_points: u32,
+}
+
+impl ScanTuning {
+    pub(super) fn new(uses_routines: bool) -> Self {
+        Self {
+            uses_routines,
+            sides: Vec::new(),
+            tiers: RoutineTiers::default(),
+            accelerated: 0,
+            chunk_points: FIRST_CHUNK_POINTS,
+        }
+    }
+}
+
+/// A share of a batch.
+enum BatchPiece<'r> {
+    Settled(ScanPart),
+    Open(&'r [PointRun]),
+}
+
+impl<'s> BlockScanner<'s> {
+    /// `positions` are those of the whole task.
+    pub(super) fn new(
+        scan: &'s Scan,
+        positions: RangeInclusive<u128>,
+        rules: AnswerRules,
+        point_units: u64,
+        control: &'s Control,
+    ) -> Result<Self, EvalStop> {
+        let evaluator = PointEvaluator::new(scan, rules, point_units, control)?;
+        let checksum = if rules.answers.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
+        Ok(Self { scan, evaluator, checksum, point_units, positions, control })
+    }
+
+    pub(super) fn walk(&self, positions: &RangeInclusive<u128>) -> PointWalk<'_> {
+        PointWalk::new(self.scan, &self.evaluator, positions, self.control)
+    }
+
+    /// Adds the remaining points of `walk` to `part`. Calls `after_batch` while points are left.
+    pub(super) fn scan<A: Accelerator>(
+        &self,
+        walk: &mut PointWalk<'_>,
+        part: &mut ScanPart,
+        listed_max: usize,
+        tuning: &mut ScanTuning,
+        accelerator: &A,
+        after_batch: &mut dyn FnMut(&PointWalk<'_>, &ScanPart),
+    ) -> Result<(), A::Error> {
+        while part.end.is_none() {
+            let Some(row) = walk.row()? else {
+                part.end = walk.end.take();
+                break;
+            };
+            self.prepare(row, tuning);
+            let shape = match tuning.tiers.routines.get(tuning.accelerated) {
+                Some(routine) => accelerator.batch_shape(routine, self.estimated_points(&tuning.sides))?,
+                None => None,
+            };
+            match shape {
+                Some(shape) => {
+                    let runs = walk.take(shape, &tuning.sides)?;
+                    let chunks = self.chunk_scanner(tuning, 0);
+                    let routine = &tuning.tiers.routines[tuning.accelerated];
+                    let reports = accelerator.run(routine, &runs, &|run| report_on_cpu(chunks, run))?;
+                    self.add_reports(&runs, reports, part, listed_max, tuning)?;
+                }
+                None => self.batch_on_cpu(walk, part, listed_max, tuning)?,
+            }
+            if part.end.is_none()
+                && let Some(position) = walk.position()
+            {
+                self.report_progress(position);
+                after_batch(walk, part);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn report_progress(&self, position: u128) {
+        let done = Integer::from(position - self.positions.start());
+        let all = Integer::from(self.positions.end() - self.positions.start()) + 1_u32;
+        self.control.set_permille((done * 1000_u32 / all).to_u16().unwrap_or(1000));
+    }
+
+    /// Estimates the points of the task, as if every row were as long as the longest.
+    fn estimated_points(&self, sides: &[RangeInclusive<i128>]) -> u128 {
+        let positions = (self.positions.end() - self.positions.start()).saturating_add(1);
+        let lengths =
+            sides[self.scan.box_sides.len()..].iter().map(|side| side.end().abs_diff(*side.start()).max(1));
+        lengths.fold(positions, u128::saturating_mul)
+    }
+
+    /// Makes sure that the routines of `tuning` are valid for `row`.
+    fn prepare(&self, row: &PointRow, tuning: &mut ScanTuning) {
+        let sides = self.sides_with(row, &tuning.sides);
+        if sides != tuning.sides {
+            let routines = if tuning.uses_routines { self.routines(&sides) } else { Vec::new() };
+            tuning.accelerated = tuning.accelerated.min(routines.len().saturating_sub(1));
+            tuning.tiers = RoutineTiers::new(routines);
+            tuning.sides = sides;
+        }
+    }
+
+    /// Returns sides that hold `row`, the `earlier` sides, and the task's part of the box.
+    pub(super) fn sides_with(
+        &self,
+        row: &PointRow,
+        earlier: &[RangeInclusive<i128>],
+    ) -> Vec<RangeInclusive<i128>> {
+        let mut known = earlier.to_vec();
+        if known.is_empty() {
+            known.clone_from(&self.scan.box_sides);
+            if let Some(leading) = known.first_mut() {
+                *leading = self.scan.point_at(*self.positions.start())[0]
+                    ..=self.scan.point_at(*self.positions.end())[0];
+            }
+        }
+        let widened = row.sides().enumerate().map(|(index, side)| {
+            let other = known.get(index).unwrap_or(&side);
+            rounded_outwards(*side.start().min(other.start()), *side.end().max(other.end()))
+        });
+        widened.collect()
+    }
+
+    pub(super) fn routines(&self, sides: &[RangeInclusive<i128>]) -> Vec<Routine> {
+        let variables: Vec<Bounds> =
+            sides.iter().map(|side| Bounds::new(*side.start(), *side.end())).collect();
+        let source = RoutineSource {
+            scan: self.scan,
+            constants: &self.evaluator.integer_constants(),
+            variables: &variables,
+            checksum: self.checksum,
+            point_units: self.point_units,
+        };
+        source.routines()
+    }
+
+    fn chunk_scanner<'t>(&'t self, tuning: &'t ScanTuning, listed_max: usize) -> ChunkScanner<'t> {
+        ChunkScanner {
+            goal: self.scan.goal,
+            evaluator: &self.evaluator,
+            tiers: &tuning.tiers,
+            listed_max,
+            control: self.control,
+        }
+    }
+
+    fn batch_on_cpu(
+        &self,
+        walk: &mut PointWalk<'_>,
+        part: &mut ScanPart,
+        listed_max: usize,
+        tuning: &mut ScanTuning,
+    ) -> Result<(), Cancelled> {
+        let began = Instant::now();
+        let chunks = rayon::current_num_threads() * CHUNKS_PER_THREAD as usize;
+        let points = u64::from(tuning.chunk_points) * chunks as u64;
+        let shape = BatchShape { run_length: tuning.chunk_points, runs: CHUNK_RUNS_MAX * chunks, points };
+        let runs = walk.take(shape, &tuning.sides)?;
+        let taken = points_in(&runs);
+        if self.scan.goal == Goal::Product {
+            // Where a product grows too large depends on all earlier terms.
+            self.chunk_scanner(tuning, 0).scan_exactly(&runs, part)?;
+        } else {
+            let chunks = in_chunks(runs, taken.div_ceil(chunks as u64));
+            let pieces = chunks.iter().map(|runs| BatchPiece::Open(runs)).collect();
+            self.add_pieces(pieces, part, listed_max, tuning)?;
+        }
+        let elapsed = began.elapsed();
+        if elapsed > 4 * BATCH_TIME {
+            tuning.chunk_points = (tuning.chunk_points / 2).max(FIRST_CHUNK_POINTS);
+        } else if elapsed < BATCH_TIME && taken > points / 2 {
+            tuning.chunk_points = (tuning.chunk_points * 4).min(CHUNK_POINTS_MAX);
+        }
+        Ok(())
+    }
+
+    /// Adds what an accelerator has settled. The CPU computes the other runs, and those whose hits must be listed.
+    fn add_reports(
+        &self,
+        runs: &[PointRun],
+        reports: Vec<RunReport>,
+        part: &mut ScanPart,
+        listed_max: usize,
+        tuning: &mut ScanTuning,
+    ) -> Result<(), Cancelled> {
+        assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
+        let deferred = reports.iter().filter(|report| **report == RunReport::Deferred).count();
+        let mut hits_wanted = listed_max.saturating_sub(part.listed.len()) as u64;
+        let pieces = runs.iter().zip(reports).map(|(run, report)| match report {
+            RunReport::Settled(totals) if totals.hits == 0 || hits_wanted == 0 => {
+                BatchPiece::Settled(ScanPart { totals, ..ScanPart::default() })
+            }
+            RunReport::Settled(totals) => {
+                hits_wanted = hits_wanted.saturating_sub(totals.hits);
+                BatchPiece::Open(std::slice::from_ref(run))
+            }
+            RunReport::Ends | RunReport::Deferred => BatchPiece::Open(std::slice::from_ref(run)),
+        });
+        self.add_pieces(pieces.collect(), part, listed_max, tuning)?;
+        if deferred * DEFERRED_SHARE_MAX > runs.len() {
+            tuning.accelerated = tuning.tiers.routines.len() - 1;
+        }
+        Ok(())
+    }
+
+    fn add_pieces(
+        &self,
+        pieces: Vec<BatchPiece<'_>>,
+        part: &mut ScanPart,
+        listed_max: usize,
+        tuning: &ScanTuning,
+    ) -> Result<(), Cancelled> {
+        let chunks = self.chunk_scanner(tuning, listed_max.saturating_sub(part.listed.len()));
+        let first_end = AtomicUsize::new(usize::MAX);
+        let compute = |(index, piece)| match piece {
+            BatchPiece::Settled(settled) => Ok(settled),
+            // An earlier piece has ended the scan.
+            BatchPiece::Open(_) if index > first_end.load(Ordering::Relaxed) => Ok(ScanPart::default()),
+            BatchPiece::Open(runs) => chunks.scan(runs).inspect(|computed| {
+                if computed.end.is_some() {
+                    first_end.fetch_min(index, Ordering::Relaxed);
+                }
+            }),
+        };
+        let computed: Vec<Result<ScanPart, Cancelled>> =
+            pieces.into_par_iter().enumerate().map(compute).collect();
+        for next in computed {
+            part.append(self.scan.goal, next?, listed_max);
+        }
+        Ok(())
+    }
+}
+
+fn report_on_cpu(chunks: ChunkScanner<'_>, run: &PointRun) -> Result<RunReport, Cancelled> {
+    let part = chunks.scan(std::slice::from_ref(run))?;
+    let is_settled = part.end.is_none() && part.unsettled.is_none();
+    Ok(if is_settled { RunReport::Settled(part.totals) } else { RunReport::Ends })
+}
+
+/// Regroups the points into chunks of `chunk_points`.
+fn in_chunks(runs: Vec<PointRun>, chunk_points: u64) -> Vec<Vec<PointRun>> {
+    let chunk_points = u32::try_from(chunk_points).unwrap_or(CHUNK_POINTS_MAX).max(1);
+    let mut chunks = Vec::new();
+    let mut chunk = Vec::new();
+    let mut room = chunk_points;
+    for mut run in runs {
+        while run.length > room {
+            if room > 0 {
+                chunk.push(PointRun { length: room, ..run.clone() });
+                run.first += i128::from(room);
+                run.length -= room;
+            }
+            chunks.push(std::mem::take(&mut chunk));
+            room = chunk_points;
+        }
+        room -= run.length;
+        chunk.push(run);
+    }
+    chunks.push(chunk);
+    chunks
+}
+
+/// Widens a range to powers of two, so that many tasks share a routine. A positive range stays positive.
+fn rounded_outwards(first: i128, last: i128) -> RangeInclusive<i128> {
+    let all_ones = |value: i128| if value > 0 { i128::MAX >> (value.leading_zeros() - 1) } else { 0 };
+    let first = if first < 0 { !all_ones(!first) } else { first.min(1) };
+    first..=all_ones(last)
+}
