@@ -134,9 +134,9 @@ impl RoutineBuilder {
         if let Some(known) = self.lists.iter().find_map(|list| list.results.get(&computation)) {
             return Some(known.clone());
         }
-        let fitting = bounds.intersection(&width.bounds())?;
-        let may_overflow = fitting != *bounds;
+        let may_overflow = !width.bounds().contains(bounds);
         self.has_guess |= may_overflow && width < widest;
+        let fitting = bounds.intersection(&width.bounds())?;
         let target = self.new_register(fitting.clone());
         self.push(Instruction::Compute { target, operation, operands: computation.1.clone(), may_overflow });
         let is_guessed = is_guessed && fitting.bits() > RegisterWidth::U32.bits();

@@ -29,7 +29,10 @@ pub fn answer_range<A: Accelerator>(
     let body = match task.body.expression() {
         Ok(body) => body.clone(),
         Err(error) => {
-            return Ok(RangeAnswer::Refused { value: first, refusal: history::parse_refusal(answers, error) });
+            return Ok(RangeAnswer::Refused {
+                value: first,
+                refusal: history::parse_refusal(answers, error),
+            });
         }
     };
     let rules = AnswerRules { agree_digits, answers, work: 1 };

@@ -163,12 +163,7 @@ fn scanner<'s>(
     control: &'s Control,
 ) -> Result<BlockScanner<'s>, EvalStop> {
     control.check()?;
-    let has_positions = |count| task.first <= task.last && task.last < count && !positions.is_empty();
-    let scan = task
-        .statement
-        .scan()
-        .filter(|scan| task.answers.has_scans() && scan.positions().is_some_and(has_positions));
-    let Some(scan) = scan else {
+    let Some(scan) = task.checked_scan().filter(|_| !positions.is_empty()) else {
         return Err(EvalStop::Refused(Box::new(Refusal {
             kind: RefusalKind::Syntax,
             message: Words::Malformed.into(),

@@ -27,6 +27,8 @@ use crate::{
 const CHUNKS_PER_THREAD: u32 = 4;
 /// The first chunks are short, so a statement that fails at once is answered at once.
 const FIRST_CHUNK_POINTS: u32 = 8;
+/// A routine takes about as long for this many points as for fewer.
+const LANE_CHUNK_POINTS_MIN: u32 = 128;
 const CHUNK_POINTS_MAX: u32 = 1 << 18;
 /// Bounds the memory of a batch whose rows are short.
 const CHUNK_RUNS_MAX: usize = 1 << 10;
@@ -65,6 +67,16 @@ impl ScanTuning {
             tiers: RoutineTiers::default(),
             accelerated: 0,
             chunk_points: FIRST_CHUNK_POINTS,
+        }
+    }
+
+    /// Sizes the chunks of the next batch by the time of the last.
+    fn pace(&mut self, elapsed: Duration, was_full: bool) {
+        let least = if self.tiers.routines.is_empty() { FIRST_CHUNK_POINTS } else { LANE_CHUNK_POINTS_MIN };
+        if was_full && (elapsed < BATCH_TIME || self.chunk_points < least) {
+            self.chunk_points = (self.chunk_points * 4).min(CHUNK_POINTS_MAX);
+        } else if elapsed > 4 * BATCH_TIME && self.chunk_points >= 2 * least {
+            self.chunk_points /= 2;
         }
     }
 }
@@ -223,12 +235,7 @@ impl<'s> BlockScanner<'s> {
             let pieces = chunks.iter().map(|runs| BatchPiece::Open(runs)).collect();
             self.add_pieces(pieces, part, listed_max, tuning)?;
         }
-        let elapsed = began.elapsed();
-        if elapsed > 4 * BATCH_TIME {
-            tuning.chunk_points = (tuning.chunk_points / 2).max(FIRST_CHUNK_POINTS);
-        } else if elapsed < BATCH_TIME && taken > points / 2 {
-            tuning.chunk_points = (tuning.chunk_points * 4).min(CHUNK_POINTS_MAX);
-        }
+        tuning.pace(began.elapsed(), taken > points / 2);
         Ok(())
     }
 

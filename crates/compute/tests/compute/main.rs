@@ -16,6 +16,8 @@ mod expression_range;
 mod expression_residues;
 mod faults;
 mod products;
+mod random_statements;
 mod residues;
+mod scans;
 mod series;
 mod words;
