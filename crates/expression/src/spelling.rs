@@ -77,9 +77,11 @@ fn first_symbol(text: &str) -> (usize, Option<String>) {
         return (symbol.len(), Some((*ascii).to_owned()));
     }
     if let Some(radicand) = text.strip_prefix('√') {
-        let after =
+        let rest =
             radicand.trim_start_matches(|character: char| character.is_ascii_digit() || character == '.');
-        let number = &radicand[..radicand.len() - after.len()];
+        let digits = &radicand[..radicand.len() - rest.len()];
+        // Two points belong to a range.
+        let (number, after) = radicand.split_at(digits.find("..").unwrap_or(digits.len()));
         let ascii = if number.is_empty() {
             after.starts_with('(').then(|| "sqrt".to_owned())
         } else {
@@ -106,5 +108,6 @@ fn ends_operand(after: &str) -> bool {
     let binds = next.starts_with(['^', '!', '⁻']) && !next.starts_with("!=")
         || next.starts_with("**")
         || next.starts_with(SUPERSCRIPTS);
-    !binds && !after.starts_with(|first: char| first.is_alphanumeric() || matches!(first, '.' | '_'))
+    let continues = after.starts_with(|first: char| first.is_alphanumeric() || matches!(first, '.' | '_'));
+    !binds && (!continues || after.starts_with(".."))
 }

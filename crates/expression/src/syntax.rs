@@ -3,30 +3,10 @@
 //! Arithmetic is a list of [`PostfixStep`]s in postfix order. An evaluator needs only a value stack, so evaluating
 //! or dropping a sum of ten thousand terms does not recurse. Logic is a list of [`LogicFormula`]s that refer to
 //! ranges of those steps, and `and`, `or` and `not` refer to earlier formulas by index. These types cannot
-//! represent a mix of arithmetic and booleans such as `(1 < 2) + 3`.
+//! represent a mix of arithmetic and booleans such as `(1 < 2) + 3`. Only a [`Form`] holds further expressions, and
+//! the parser bounds how deep forms nest.
 
-use std::{ops::Range, sync::Arc};
-
-/// A parsed input.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Statement {
-    Plain(Expression),
-    /// An expression to check for every value of a variable.
-    Range(RangeStatement),
-}
-
-/// `for VARIABLE in FIRST..=LAST: BODY`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RangeStatement {
-    pub variable: String,
-    pub first: i128,
-    /// Inclusive, and at least `first`.
-    pub last: i128,
-    /// The byte range of the body in the source.
-    pub body_span: Range<usize>,
-    /// Always boolean.
-    pub body: Expression,
-}
+use std::{fmt, sync::Arc};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expression {
@@ -58,11 +38,6 @@ impl Expression {
     pub fn term(&self, term: Term) -> &[PostfixStep] {
         &self.steps[term.first as usize..term.end as usize]
     }
-
-    #[must_use]
-    pub fn uses_variable(&self) -> bool {
-        self.steps.iter().any(|step| matches!(step, PostfixStep::Variable(_)))
-    }
 }
 
 /// A range of steps that leaves exactly one value on the stack.
@@ -90,18 +65,33 @@ pub enum PostfixStep {
     Form(Box<Form>),
 }
 
+impl PostfixStep {
+    /// Returns the number of values that the step pops.
+    #[must_use]
+    pub fn operands(&self) -> usize {
+        match self {
+            Self::Integer(_) | Self::Number(_) | Self::Constant(_) | Self::Variable(_) | Self::Form(_) => 0,
+            Self::Negate => 1,
+            Self::Binary(_) => 2,
+            Self::Call(function) => function.arity(),
+        }
+    }
+}
+
 /// Identifies a variable by the number of variables that were in scope where it was bound. An evaluator keeps their
 /// values on a stack, and the slot is the index there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Slot(pub u32);
 
 /// A construct that binds variables, or evaluates only some of its parts.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub enum Form {
     /// `let NAME = value: body`. The value is a number, and `body` sees it in the next slot.
     Let { value: Expression, body: Expression },
     /// A call of a function that the user has defined. The arguments are numbers, evaluated from the left. `body` sees
     /// the first `captured` variables of the caller, and then the arguments.
+    ///
+    /// A filter that stands before a later variable is such a call, without arguments.
     Apply { captured: u32, arguments: Vec<Expression>, body: Arc<Expression> },
     /// `if(condition, then, otherwise)`. Both branches are numbers, or both are boolean.
     If { condition: Expression, then: Expression, otherwise: Expression },
@@ -109,6 +99,40 @@ pub enum Form {
     Reduce { reducer: Reducer, header: Header, body: Expression },
     /// `iterate(x = start, condition, next)` and `steps(…)`. `condition` and `next` see x in the next slot.
     Iterate { result: IterationResult, start: Expression, condition: Expression, next: Expression },
+}
+
+impl Form {
+    /// Returns whether the form is numeric rather than boolean.
+    #[must_use]
+    pub fn is_value(&self) -> bool {
+        match self {
+            Self::Let { body, .. } | Self::If { then: body, .. } => body.is_value(),
+            Self::Apply { body, .. } => body.is_value(),
+            Self::Reduce { reducer, .. } => !matches!(reducer, Reducer::Exists | Reducer::All),
+            Self::Iterate { .. } => true,
+        }
+    }
+}
+
+/// Leaves out the body of a called function, which would make the output exponentially long.
+impl fmt::Debug for Form {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Let { value, body } => f.debug_tuple("Let").field(value).field(body).finish(),
+            Self::Apply { captured, arguments, .. } => {
+                f.debug_tuple("Apply").field(captured).field(arguments).finish_non_exhaustive()
+            }
+            Self::If { condition, then, otherwise } => {
+                f.debug_tuple("If").field(condition).field(then).field(otherwise).finish()
+            }
+            Self::Reduce { reducer, header, body } => {
+                f.debug_tuple("Reduce").field(reducer).field(header).field(body).finish()
+            }
+            Self::Iterate { result, start, condition, next } => {
+                f.debug_tuple("Iterate").field(result).field(start).field(condition).field(next).finish()
+            }
+        }
+    }
 }
 
 /// `a in 1..=100, b in a..=100 if FILTER`. Each variable takes the next slot.
@@ -129,7 +153,6 @@ pub struct RangeVariable {
     pub includes_end: bool,
 }
 
-/// `Count`, `Exists` and `All` have a boolean body, and the others a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Reducer {
     Sum,
@@ -158,6 +181,11 @@ impl Reducer {
             Self::All => "all",
         }
     }
+
+    #[must_use]
+    pub fn has_boolean_body(self) -> bool {
+        matches!(self, Self::Count | Self::Exists | Self::All)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -168,6 +196,19 @@ pub enum IterationResult {
     Steps,
 }
 
+impl IterationResult {
+    pub const ALL: [Self; 2] = [Self::Last, Self::Steps];
+
+    /// Returns the name used in expressions.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Last => "iterate",
+            Self::Steps => "steps",
+        }
+    }
+}
+
 /// A numeric literal: `digits` times ten to the power `exponent`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Number {
@@ -175,6 +216,16 @@ pub struct Number {
     pub digits: String,
     /// Saturates at the limits of `i64`.
     pub exponent: i64,
+}
+
+impl Number {
+    /// Returns `None` unless the number is an integer below 2^127 with a non-negative `exponent`.
+    #[must_use]
+    pub fn to_integer(&self) -> Option<i128> {
+        let shift = u32::try_from(self.exponent).ok()?;
+        let digits: i128 = self.digits.parse().ok()?;
+        10_i128.checked_pow(shift).and_then(|power| digits.checked_mul(power))
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -472,6 +523,18 @@ pub enum Comparison {
 }
 
 impl Comparison {
+    /// Returns the comparison that says the same with its sides swapped.
+    #[must_use]
+    pub fn mirrored(self) -> Self {
+        match self {
+            Self::Equal | Self::NotEqual => self,
+            Self::Less => Self::Greater,
+            Self::LessOrEqual => Self::GreaterOrEqual,
+            Self::Greater => Self::Less,
+            Self::GreaterOrEqual => Self::LessOrEqual,
+        }
+    }
+
     /// Returns whether operands with the ordering `order` satisfy the comparison.
     #[must_use]
     pub fn accepts(self, order: std::cmp::Ordering) -> bool {

@@ -7,7 +7,9 @@
 use std::{borrow::Cow, fmt, ops::Range};
 
 use super::{
-    ErrorKind, Function, NamedConstant, ParseError, PostfixStep, Statement, grammar::token::shortened, parse,
+    ErrorKind, Expression, Function, NamedConstant, ParseError, PostfixStep,
+    grammar::token::{shortened, starts_with_keyword},
+    parse,
 };
 
 /// The maximum number of gaps that are tested as column separators.
@@ -118,7 +120,7 @@ fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
     gaps.take(COLUMNS_MAX).find_map(|(at, left, right, is_tab)| {
         let are_two_columns = match (is_expression(left), is_expression(right)) {
             (true, true) => true,
-            (true, false) | (false, true) => is_tab && !is_expression(text),
+            (true, false) | (false, true) => is_tab && !is_joined(left, right) && !is_expression(text),
             (false, false) => false,
         };
         let what = if is_tab { "a tab" } else { "blanks" };
@@ -128,6 +130,16 @@ fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
         );
         are_two_columns.then_some((at..at + 1, message))
     })
+}
+
+/// Returns whether an operator or a keyword at the gap joins the two sides. Then they are one line, even if it does not
+/// parse alone, because it is a definition or uses one.
+fn is_joined(left: &str, right: &str) -> bool {
+    const JOINING_WORDS: [&str; 4] = ["and", "or", "if", "in"];
+    let last_word = &left[left.trim_end_matches(is_word).len()..];
+    left.ends_with(['+', '-', '*', '/', '%', '^', '<', '>', '=', ',', '('])
+        || (left.ends_with(':') && (left.contains("..") || starts_with_keyword(left, "let")))
+        || JOINING_WORDS.iter().any(|word| *word == last_word || starts_with_keyword(right, word))
 }
 
 /// A warning that the input may not mean what its author intended.
@@ -198,13 +210,9 @@ fn is_spreadsheet_error(line: &str) -> bool {
 }
 
 fn has_common_logarithm(text: &str) -> bool {
-    let calls_log10 = |steps: &[PostfixStep]| steps.contains(&PostfixStep::Call(Function::Log10));
-    text.contains("log")
-        && match parse(text) {
-            Ok(Statement::Plain(expression)) => calls_log10(expression.steps()),
-            Ok(Statement::Range(range)) => calls_log10(range.body.steps()),
-            Err(_) => false,
-        }
+    let calls_log10 =
+        |expression: &&Expression| expression.steps().contains(&PostfixStep::Call(Function::Log10));
+    text.contains("log") && parse(text).is_ok_and(|statement| statement.expressions().iter().any(calls_log10))
 }
 
 /// Detects thousands separators in an argument list, as in `gcd(12,345, 5)` and `lcm(1,000, 2)`. Three digits

@@ -118,6 +118,7 @@ fn statement(text: &str) -> FuzzResult {
     }
     match expression::parse(text) {
         Ok(Statement::Plain(expression)) => check_stack(&expression),
+        Ok(Statement::Scan(scan)) => check_stack(&scan.body),
         Ok(Statement::Range(range)) => {
             assert!(range.first <= range.last, "{} to {}", range.first, range.last);
             let body = &text[range.body_span.clone()];

@@ -137,6 +137,8 @@ pub(crate) fn answer_generally(
         Ok(Statement::Range(statement)) => {
             answer_statement(&statement, rules, control).map_err(EvalStop::from)
         }
+        // A plan makes scan tasks of these, so only a faulty coordinator puts one into a batch.
+        Ok(Statement::Scan(_)) => Err(work::refuse(RefusalKind::Syntax, Words::Malformed)),
         Err(error) => Ok(Answer::Refused(history::parse_refusal(rules.answers, &error))),
     };
     match outcome {

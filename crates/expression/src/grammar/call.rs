@@ -6,6 +6,9 @@ use crate::{
     grammar::{OperandKind, PrattOperand, any_expression, enter, leave},
 };
 
+/// What may follow an argument, for error messages.
+pub(crate) const ANOTHER_ARGUMENT: &str = "an operator, `,` or `)`";
+
 /// A resolved function name.
 pub(crate) struct Callee {
     name: &'static str,
@@ -19,15 +22,20 @@ enum CalleeKind {
     Folded(Function),
     /// Calls the first function for one argument and the second for two.
     Either(Function, Function),
+    /// Takes two arguments, of which the second is 1 if it is left out.
+    SecondIsOne(Function),
     /// Takes one argument and yields a boolean.
-    IsPrime,
+    Test(fn(Term) -> LogicFormula),
 }
 
 impl Callee {
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    /// Resolves a function of the basic grammar. Their names are reserved, so none may be added.
+    pub(crate) fn basic(name: &str) -> Option<Self> {
         use Function as F;
         let function = match name {
-            "is_prime" => return Some(Self { name: "is_prime", kind: CalleeKind::IsPrime }),
+            "is_prime" => {
+                return Some(Self { name: "is_prime", kind: CalleeKind::Test(LogicFormula::IsPrime) });
+            }
             "log" => return Some(Self { name: "log", kind: CalleeKind::Either(F::Log10, F::LogBase) }),
             "gcd" => return Some(Self { name: "gcd", kind: CalleeKind::Folded(F::Gcd) }),
             "lcm" => return Some(Self { name: "lcm", kind: CalleeKind::Folded(F::Lcm) }),
@@ -56,14 +64,43 @@ impl Callee {
         };
         Some(Self { name: function.name(), kind: CalleeKind::Fixed(function) })
     }
+
+    /// Resolves a name that [`Self::basic`] does not.
+    pub(crate) fn extended(name: &str) -> Option<Self> {
+        if name == "is_square" {
+            return Some(Self { name: "is_square", kind: CalleeKind::Test(LogicFormula::IsSquare) });
+        }
+        let function = Function::ALL.into_iter().find(|function| function.name() == name)?;
+        let kind = match function {
+            Function::Min | Function::Max => CalleeKind::Folded(function),
+            Function::Sigma => CalleeKind::SecondIsOne(function),
+            _ => CalleeKind::Fixed(function),
+        };
+        Some(Self { name: function.name(), kind })
+    }
 }
 
-pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -> Parsed<PrattOperand> {
+/// Consumes the `(` after `name`, which is a level of nesting.
+pub(crate) fn open(input: &mut ParserInput<'_>, name: &str) -> Parsed<()> {
     if !rest(input).starts_with('(') {
-        return expected(input, &format!("`(` after `{}`", callee.name));
+        return expected(input, &format!("`(` after `{name}`"));
     }
     enter(input)?;
     take_token(input, 1);
+    Ok(())
+}
+
+pub(crate) fn arguments_in_words(count: usize) -> String {
+    match count {
+        1 => "one argument".to_owned(),
+        2 => "two arguments".to_owned(),
+        3 => "three arguments".to_owned(),
+        _ => format!("{count} arguments"),
+    }
+}
+
+pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -> Parsed<PrattOperand> {
+    open(input, callee.name)?;
     let first = input.state.steps_len();
     let mut arguments = 0;
     loop {
@@ -79,36 +116,34 @@ pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -
         }
         take_token(input, 1);
     }
-    require(input, ")", "an operator, `,` or `)`")?;
+    require(input, ")", ANOTHER_ARGUMENT)?;
     leave(input);
     let span = start..input.state.token_end;
     let arity_error = |takes: &str| {
         let message = format!("`{}` takes {takes}, found {arguments}", callee.name);
         fail(ErrorKind::Syntax, span.clone(), message)
     };
-    let is_prime = match callee.kind {
+    let steps = &mut input.state.steps;
+    match callee.kind {
         CalleeKind::Fixed(function) if arguments == function.arity() => {
-            input.state.steps.push(PostfixStep::Call(function));
-            false
+            steps.push(PostfixStep::Call(function))
         }
-        CalleeKind::Fixed(function) => {
-            return arity_error(
-                ["no argument", "one argument", "two arguments", "three arguments"][function.arity()],
-            );
+        CalleeKind::Fixed(function) => return arity_error(&arguments_in_words(function.arity())),
+        CalleeKind::Folded(_) if arguments < 2 => return arity_error("two arguments or more"),
+        CalleeKind::Either(..) | CalleeKind::SecondIsOne(_) if arguments > 2 => {
+            return arity_error("one argument or two");
         }
-        CalleeKind::Folded(_) if arguments >= 2 => false,
-        CalleeKind::Folded(_) => return arity_error("two arguments or more"),
-        CalleeKind::Either(one, two) if arguments <= 2 => {
-            input.state.steps.push(PostfixStep::Call(if arguments == 1 { one } else { two }));
-            false
+        CalleeKind::Either(one, two) => steps.push(PostfixStep::Call(if arguments == 1 { one } else { two })),
+        CalleeKind::SecondIsOne(function) => {
+            steps.extend((arguments == 1).then_some(PostfixStep::Integer(1)));
+            steps.push(PostfixStep::Call(function));
         }
-        CalleeKind::Either(..) => return arity_error("one argument or two"),
-        CalleeKind::IsPrime if arguments == 1 => true,
-        CalleeKind::IsPrime => return arity_error("one argument"),
-    };
+        CalleeKind::Test(_) if arguments > 1 => return arity_error("one argument"),
+        CalleeKind::Folded(_) | CalleeKind::Test(_) => {}
+    }
     let term = Term { first, end: input.state.steps_len() };
-    let kind = if is_prime {
-        OperandKind::Boolean { formula: input.state.push_formula(LogicFormula::IsPrime(term)), tail: None }
+    let kind = if let CalleeKind::Test(formula) = callee.kind {
+        OperandKind::Boolean { formula: input.state.push_formula(formula(term)), tail: None }
     } else {
         OperandKind::Number(term)
     };

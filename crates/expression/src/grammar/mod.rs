@@ -1,11 +1,16 @@
 //! Implements the full grammar with winnow's Pratt parser, which emits postfix steps as it folds.
 //!
 //! The parser folds operands before operators, which is postfix order, so it builds an expression by pushing
-//! onto two lists. Only nesting recurses (parentheses, prefix operators and the right-associative `^`), and
+//! onto two lists. Only nesting recurses (parentheses, forms, prefix operators and the right-associative `^`), and
 //! each level counts towards [`EXPRESSION_DEPTH_MAX`]. Left-associative chains are parsed in a loop.
 
+pub(crate) mod binding;
 mod call;
+mod form;
+pub(crate) mod header;
 mod operator;
+mod radix;
+pub(crate) mod scope;
 pub(crate) mod token;
 
 use std::ops::Range;
@@ -15,13 +20,16 @@ use winnow::{Parser, combinator::expression, stream::Location};
 use self::{
     call::{Callee, call},
     operator::{infix, postfix, prefix},
+    scope::{NameMeaning, NameScope, ScopeMark},
     token::{
-        Parsed, ParserInput, at_keyword, expected, fail, no_match, number, require, rest, shortened,
-        take_token, word,
+        Parsed, ParserInput, at_keyword, expected, fail, is_at_range, is_range_call, no_match, number,
+        require, rest, shortened, take_token, word, word_ahead,
     },
 };
-use super::{ErrorKind, Expression, LogicFormula, NamedConstant, PostfixStep, Term};
-use crate::limits::EXPRESSION_DEPTH_MAX;
+use super::{
+    ErrorKind, Expression, IterationResult, LogicFormula, NamedConstant, PostfixStep, Reducer, Term,
+};
+use crate::limits::{EXPRESSION_DEPTH_MAX, VARIABLE_BYTES_MAX};
 
 /// The tokens that can start an operand, for error messages.
 pub(super) const OPERAND: &str = "a number, a name, `(` or `-`";
@@ -29,9 +37,14 @@ pub(super) const OPERAND: &str = "a number, a name, `(` or `-`";
 /// The parser state, which accumulates the expression.
 #[derive(Debug)]
 pub(super) struct ExpressionBuilder<'t> {
-    /// The range variable in scope, if any.
-    pub(super) variable: Option<&'t str>,
+    pub(super) scope: NameScope<'t>,
     depth: usize,
+    /// The greatest depth so far in the function that is being defined.
+    deepest: usize,
+    /// The name of that function.
+    defining: Option<&'t str>,
+    /// The first construct that the basic grammar lacks.
+    pub(super) extension: Option<Range<usize>>,
     /// The end offset of the last token, excluding trailing white space.
     pub(super) token_end: usize,
     pub(super) steps: Vec<PostfixStep>,
@@ -39,14 +52,27 @@ pub(super) struct ExpressionBuilder<'t> {
 }
 
 impl<'t> ExpressionBuilder<'t> {
-    pub(super) fn new(variable: Option<&'t str>) -> Self {
-        Self { variable, depth: 0, token_end: 0, steps: Vec::new(), formulas: Vec::new() }
+    pub(super) fn new(scope: NameScope<'t>) -> Self {
+        Self {
+            scope,
+            depth: 0,
+            deepest: 0,
+            defining: None,
+            extension: None,
+            token_end: 0,
+            steps: Vec::new(),
+            formulas: Vec::new(),
+        }
     }
 
-    /// Returns the expression built so far and starts a new one with `variable` in scope.
-    pub(super) fn restart(&mut self, variable: Option<&'t str>) -> Expression {
-        let built = std::mem::replace(self, Self::new(variable));
-        Expression { steps: built.steps, formulas: built.formulas }
+    /// Returns the expression built so far and starts a new one.
+    pub(super) fn take_expression(&mut self) -> Expression {
+        Expression { steps: std::mem::take(&mut self.steps), formulas: std::mem::take(&mut self.formulas) }
+    }
+
+    /// Records that the basic grammar lacks the construct of `bytes` bytes at `start`.
+    pub(super) fn note_extension(&mut self, start: usize, bytes: usize) {
+        self.extension.get_or_insert(start..start + bytes);
     }
 
     pub(super) fn steps_len(&self) -> u32 {
@@ -89,6 +115,14 @@ impl PrattOperand {
         self.start..self.end
     }
 
+    /// Returns the operand as a unit from `start` to the last token, from which no chain of comparisons continues.
+    fn closed(mut self, start: usize, input: &ParserInput<'_>) -> Self {
+        if let OperandKind::Boolean { tail, .. } = &mut self.kind {
+            *tail = None;
+        }
+        Self { kind: self.kind, start, end: input.state.token_end }
+    }
+
     pub(super) fn number(&self) -> Parsed<Term> {
         match self.kind {
             OperandKind::Number(term) => Ok(term),
@@ -117,25 +151,55 @@ pub(super) fn any_expression(input: &mut ParserInput<'_>) -> Parsed<PrattOperand
     expression(operand).prefix(prefix).postfix(postfix).infix(infix).parse_next(input)
 }
 
-/// Parses a numeric expression and returns its span.
-pub(super) fn value(input: &mut ParserInput<'_>) -> Parsed<Range<usize>> {
+/// Parses an expression that must extend to the end of the input.
+pub(super) fn complete_expression(input: &mut ParserInput<'_>) -> Parsed<PrattOperand> {
     let operand = any_expression(input)?;
-    operand.number()?;
-    Ok(operand.span())
+    if rest(input).is_empty() { Ok(operand) } else { expected(input, "an operator or the end") }
 }
 
-/// Fails with a type error unless the operand is boolean.
-pub(super) fn require_boolean(operand: &PrattOperand) -> Parsed<()> {
-    operand.boolean().map(|_| ())
+/// Parses a part of a form, as an expression of its own.
+fn part(input: &mut ParserInput<'_>) -> Parsed<(Expression, PrattOperand)> {
+    let outer = input.state.take_expression();
+    let operand = any_expression(input)?;
+    let inner = input.state.take_expression();
+    input.state.steps = outer.steps;
+    input.state.formulas = outer.formulas;
+    Ok((inner, operand))
+}
+
+fn any_part(input: &mut ParserInput<'_>) -> Parsed<Expression> {
+    part(input).map(|(expression, _)| expression)
+}
+
+fn boolean_part(input: &mut ParserInput<'_>) -> Parsed<Expression> {
+    let (expression, operand) = part(input)?;
+    operand.boolean()?;
+    Ok(expression)
+}
+
+struct NumericPart {
+    expression: Expression,
+    span: Range<usize>,
+}
+
+fn numeric_part(input: &mut ParserInput<'_>) -> Parsed<NumericPart> {
+    let (expression, operand) = part(input)?;
+    operand.number()?;
+    Ok(NumericPart { expression, span: operand.span() })
 }
 
 pub(super) fn enter(input: &mut ParserInput<'_>) -> Parsed<()> {
     input.state.depth += 1;
-    if input.state.depth > EXPRESSION_DEPTH_MAX {
-        let start = input.current_token_start();
+    reach(input, input.state.depth, input.current_token_start())
+}
+
+/// Records that the nesting reaches `depth` at the offset `start`, and fails if that is too deep.
+fn reach(input: &mut ParserInput<'_>, depth: usize, start: usize) -> Parsed<()> {
+    if depth > EXPRESSION_DEPTH_MAX {
         let message = format!("nested deeper than the limit of {EXPRESSION_DEPTH_MAX}; split the expression");
         return fail(ErrorKind::Depth, start..start + 1, message);
     }
+    input.state.deepest = input.state.deepest.max(depth);
     Ok(())
 }
 
@@ -169,41 +233,115 @@ fn push_value(input: &mut ParserInput<'_>, step: PostfixStep, start: usize) -> P
 fn parenthesised(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
     enter(input)?;
     take_token(input, 1);
-    let mut inner = any_expression(input)?;
+    let inner = any_expression(input)?;
     require(input, ")", "an operator or `)`")?;
     leave(input);
-    if let OperandKind::Boolean { tail, .. } = &mut inner.kind {
-        *tail = None;
-    }
-    Ok(PrattOperand { kind: inner.kind, start, end: input.state.token_end })
+    Ok(inner.closed(start, input))
 }
 
 fn named(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
-    if at_keyword(input, "for") {
-        let message = "a range `for … in …:` may only stand at the very start".to_owned();
-        return fail(ErrorKind::Syntax, start..start + 3, message);
+    let name = word_ahead(input);
+    if name == "for" {
+        let message = "a range `for … in …:` may only stand at the start; within a statement write \
+                       `all(n in 1..=9: …)`";
+        return fail(ErrorKind::Syntax, start..start + name.len(), message.to_owned());
     }
-    if ["and", "or", "in"].iter().any(|keyword| at_keyword(input, keyword)) {
+    if ["and", "or", "in"].contains(&name) {
         return expected(input, OPERAND);
     }
-    let (name, span) = word(input)?;
-    if Some(name) == input.state.variable {
-        return Ok(push_value(input, PostfixStep::Variable(crate::Slot(0)), start));
+    let meaning = input.state.scope.resolve(name);
+    if meaning.is_none() && name == "let" {
+        return form::let_form(input, start);
     }
+    take_token(input, name.len());
+    match meaning {
+        Some(NameMeaning::Variable(slot)) => Ok(push_value(input, PostfixStep::Variable(slot), start)),
+        Some(NameMeaning::Function(function)) => form::apply(input, name, function, start),
+        None => built_in(input, name, start),
+    }
+}
+
+/// Parses what follows a name that the user has not bound.
+fn built_in(input: &mut ParserInput<'_>, name: &str, start: usize) -> Parsed<PrattOperand> {
     if let Some(constant) = NamedConstant::ALL.into_iter().find(|constant| constant.name() == name) {
         return Ok(push_value(input, PostfixStep::Constant(constant), start));
     }
-    if let Some(callee) = Callee::named(name) {
+    if let Some(callee) = Callee::basic(name) {
         return call(input, &callee, start);
     }
-    let hint = if rest(input).starts_with('(') { "function" } else { "constant or variable" };
-    let message = format!("`{}` is no known {hint}", shortened(name));
+    let callee = Callee::extended(name);
+    let reducer = Reducer::ALL.into_iter().find(|reducer| reducer.name() == name);
+    let iteration = IterationResult::ALL.into_iter().find(|result| result.name() == name);
+    if callee.is_some() || reducer.is_some() || iteration.is_some() || name == "if" {
+        input.state.note_extension(start, name.len());
+    }
+    match (callee, reducer, iteration) {
+        // `min` and `max` are both functions and reducers.
+        (Some(_), Some(reducer), _) if is_range_call(input) => form::reduce(input, reducer, start),
+        (Some(callee), ..) => call(input, &callee, start),
+        (_, Some(reducer), _) => form::reduce(input, reducer, start),
+        (.., Some(result)) => form::iterate(input, result, start),
+        _ if name == "if" => form::if_form(input, start),
+        _ => unknown_name(input, name, start),
+    }
+}
+
+fn unknown_name(input: &ParserInput<'_>, name: &str, start: usize) -> Parsed<PrattOperand> {
+    let shown = shortened(name);
+    let message = if input.state.defining == Some(name) {
+        format!("`{shown}` cannot call itself; repeat with `iterate`, `sum` or `product`")
+    } else if name == "find" && is_at_range(input) {
+        "`find` may only stand at the start; within a statement write `exists(n in 1..=9: …)`".to_owned()
+    } else if rest(input).starts_with('(') {
+        format!("`{shown}` is no known function")
+    } else {
+        format!("`{shown}` is no known constant or variable")
+    };
+    fail(ErrorKind::Syntax, start..start + name.len(), message)
+}
+
+/// Consumes a name that is about to be bound. Returns it and its span.
+fn new_name<'t>(input: &mut ParserInput<'t>) -> Parsed<(&'t str, Range<usize>)> {
+    let Ok((name, span)) = word(input) else { return expected(input, "the name of a variable") };
+    check_variable(name, span.clone())?;
+    Ok((name, span))
+}
+
+/// Like [`new_name`], for a name that must differ from those bound since `mark`.
+fn distinct_name<'t>(input: &mut ParserInput<'t>, mark: ScopeMark) -> Parsed<&'t str> {
+    let (name, span) = new_name(input)?;
+    if input.state.scope.has_since(mark, name) {
+        return fail(
+            ErrorKind::Syntax,
+            span,
+            format!("`{name}` is named twice; choose another name for one"),
+        );
+    }
+    Ok(name)
+}
+
+/// Fails unless `name` is a valid variable name.
+pub(super) fn check_variable(name: &str, span: Range<usize>) -> Parsed<()> {
+    let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+        && name.bytes().next().is_some_and(|first| !first.is_ascii_digit());
+    let message = if !is_word {
+        format!("`{}` is no name for a variable; use letters, digits and `_`", shortened(name).escape_debug())
+    } else if name.len() > VARIABLE_BYTES_MAX {
+        format!(
+            "the variable's name has {} bytes, more than the limit of {VARIABLE_BYTES_MAX}; shorten it",
+            name.len()
+        )
+    } else if is_reserved(name) {
+        format!("`{name}` already has a meaning; choose another name for the variable")
+    } else {
+        return Ok(());
+    };
     fail(ErrorKind::Syntax, span, message)
 }
 
-/// Returns whether `name` is a keyword, a constant or a function.
-pub(super) fn is_reserved(name: &str) -> bool {
+/// Returns whether `name` is a keyword, a constant or a function of the basic grammar.
+fn is_reserved(name: &str) -> bool {
     ["and", "or", "not", "for", "in"].contains(&name)
         || NamedConstant::ALL.iter().any(|constant| constant.name() == name)
-        || Callee::named(name).is_some()
+        || Callee::basic(name).is_some()
 }

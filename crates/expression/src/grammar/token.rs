@@ -6,7 +6,10 @@ use winnow::{
     stream::{Location, Stateful, Stream},
 };
 
-use crate::{ErrorKind, Number, ParseError, PostfixStep, grammar::ExpressionBuilder};
+use crate::{
+    ErrorKind, Number, ParseError, PostfixStep, grammar::ExpressionBuilder, grammar::radix::radix_step,
+    limits::RADIX_LITERAL_BITS_MAX,
+};
 
 /// The source, the position in it, and the expression built so far.
 pub(crate) type ParserInput<'t> = Stateful<LocatingSlice<&'t str>, ExpressionBuilder<'t>>;
@@ -119,18 +122,54 @@ pub(crate) fn word<'t>(input: &mut ParserInput<'t>) -> Parsed<(&'t str, std::ops
     Ok((word, start..start + word.len()))
 }
 
-/// Returns whether the next word is exactly `keyword`.
-pub(crate) fn at_keyword(input: &ParserInput<'_>, keyword: &str) -> bool {
-    let rest = rest(input);
-    rest.starts_with(keyword) && rest.as_bytes().get(keyword.len()).is_none_or(|&byte| !is_word(byte))
+/// Returns the next word, which is empty if none follows.
+pub(crate) fn word_ahead<'t>(input: &ParserInput<'t>) -> &'t str {
+    &rest(input)[..word_bytes(rest(input))]
 }
 
-/// Consumes a number such as `12`, `1_000_000`, `1.5` or `2.5e-9`, and the white space after it.
+/// Returns whether the next word is exactly `keyword`.
+pub(crate) fn at_keyword(input: &ParserInput<'_>, keyword: &str) -> bool {
+    starts_with_keyword(rest(input), keyword)
+}
+
+pub(crate) fn starts_with_keyword(text: &str, keyword: &str) -> bool {
+    text.starts_with(keyword) && text.as_bytes().get(keyword.len()).is_none_or(|&byte| !is_word(byte))
+}
+
+/// Returns what follows the name at the start of `text`.
+fn after_name(text: &str) -> Option<&str> {
+    let is_name = text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_');
+    is_name.then(|| text[word_bytes(text)..].trim_ascii_start())
+}
+
+fn starts_with_range(text: &str) -> bool {
+    after_name(text).is_some_and(|after| starts_with_keyword(after, "in"))
+}
+
+/// Returns whether `NAME in` follows.
+pub(crate) fn is_at_range(input: &ParserInput<'_>) -> bool {
+    starts_with_range(rest(input))
+}
+
+/// Returns whether `(NAME in` follows.
+pub(crate) fn is_range_call(input: &ParserInput<'_>) -> bool {
+    rest(input).strip_prefix('(').is_some_and(|inner| starts_with_range(inner.trim_ascii_start()))
+}
+
+/// Returns whether `NAME =` follows.
+pub(crate) fn is_at_start(input: &ParserInput<'_>) -> bool {
+    after_name(rest(input)).is_some_and(|after| after.starts_with('='))
+}
+
+/// Consumes a number such as `12`, `1_000_000`, `1.5`, `2.5e-9` or `0xFF`, and the white space after it.
 pub(crate) fn number(input: &mut ParserInput<'_>) -> Parsed<PostfixStep> {
     let text = rest(input);
     let bytes = text.as_bytes();
-    if !bytes.first().is_some_and(u8::is_ascii_digit) {
-        return no_match();
+    match bytes {
+        [b'0', b'x' | b'X', first, ..] if first.is_ascii_hexdigit() => return radix_number(input, 16),
+        [b'0', b'b' | b'B', b'0'..=b'9', ..] => return radix_number(input, 2),
+        [b'0'..=b'9', ..] => {}
+        _ => return no_match(),
     }
     let whole_end = digits_end(bytes, 0);
     let has_fraction =
@@ -148,6 +187,33 @@ pub(crate) fn number(input: &mut ParserInput<'_>) -> Parsed<PostfixStep> {
     let step = literal_step(&text[..whole_end], &text[whole_end..fraction_end], exponent);
     take_token(input, end);
     Ok(step)
+}
+
+/// Consumes `0x…` or `0b…`.
+fn radix_number(input: &mut ParserInput<'_>, radix: u32) -> Parsed<PostfixStep> {
+    let literal = word_ahead(input);
+    let start = input.current_token_start();
+    let span = start..start + literal.len();
+    input.state.note_extension(start, literal.len());
+    let characters = literal["0x".len()..].chars().filter(|character| *character != '_');
+    let digits: Option<Vec<u32>> = characters.map(|character| character.to_digit(radix)).collect();
+    let after = &rest(input)[literal.len()..];
+    let has_point = after.starts_with('.') && !after.starts_with("..");
+    let Some(digits) = digits.filter(|_| !literal.ends_with('_') && !has_point) else {
+        let example = if radix == 2 { "0b1011" } else { "0xFF" };
+        let message =
+            format!("expected `{example}` or a like integer in base {radix}, found `{}`", shortened(literal));
+        return fail(ErrorKind::Syntax, span, message);
+    };
+    let bits = digits.len() * radix.ilog2() as usize;
+    if bits > RADIX_LITERAL_BITS_MAX {
+        let message = format!(
+            "the number has {bits} bits, more than the limit of {RADIX_LITERAL_BITS_MAX}; write it in decimal"
+        );
+        return fail(ErrorKind::Syntax, span, message);
+    }
+    take_token(input, literal.len());
+    Ok(radix_step(&digits, radix))
 }
 
 fn digits_end(bytes: &[u8], start: usize) -> usize {

@@ -19,10 +19,10 @@ use super::{ErrorKind, ParseError, grammar::token::shortened};
 /// The maximum length of a remedy. Every fixed remedy in the catalogue fits, and a longer one is truncated.
 const REMEDY_BYTES_MAX: usize = 200;
 /// Words that are not operands.
-const KEYWORDS: [&str; 5] = ["and", "or", "not", "in", "for"];
+const KEYWORDS: [&str; 8] = ["and", "or", "not", "in", "for", "find", "let", "if"];
 
-const SUM: &str = "there is no sum over a range; write its closed form, as `100 * 101 / 2` for 1 to 100, or for an infinite series a job of kind `series`";
-const PRODUCT: &str = "there is no product over a range; write `10!` for 1 to 10, and `10! / 4!` for 5 to 10";
+const SUM: &str = "write `sum(k in 1..=n: k^2)`; for an infinite series, submit a job of kind `series`";
+const PRODUCT: &str = "write `product(k in 1..=n: k^2)`";
 const CALCULUS: &str =
     "there are no limits, integrals or derivatives; expressions are numbers and comparisons";
 
@@ -39,20 +39,26 @@ pub fn catalogue() -> impl Iterator<Item = (String, &'static str)> {
     symbols::catalogue().chain(names::catalogue())
 }
 
-/// Adds a remedy to `error` if the catalogue has one. `variable` is the range variable in scope.
-pub(super) fn add_hint(text: &str, variable: Option<&str>, error: ParseError) -> ParseError {
+/// Adds a remedy to `error` if the catalogue has one. `bound` has the names in scope.
+pub(super) fn add_hint(text: &str, bound: &[&str], error: ParseError) -> ParseError {
     // Only syntax errors get hints. Workers vote on the other kinds of refusal, so those messages must be
-    // identical everywhere. A message that expects one specific token needs no hint.
-    if error.kind != ErrorKind::Syntax || error.message.starts_with("expected `") {
+    // identical everywhere.
+    if error.kind != ErrorKind::Syntax {
         return error;
     }
-    if let Some(remedy) = names::unknown_name_remedy(text, variable, &error.span) {
+    if let Some(remedy) = names::name_remedy(text, bound, &error) {
         return ParseError { message: format!("{}; {remedy}", error.message), ..error };
     }
+    // A message that expects one specific token, or that names a limit, needs no hint.
+    if error.message.starts_with("expected `") || error.message.contains("the limit of") {
+        return error;
+    }
     let offset = error.span.start;
-    let others = || names::hint(text, variable, offset).or_else(|| symbols::hint(text, offset));
-    // In a range header, the parser's message already lists the valid tokens.
-    let hint = numbers::hint(text, &error).or_else(|| if is_header(text, offset) { None } else { others() });
+    let others = || names::hint(text, bound, offset).or_else(|| symbols::hint(text, offset));
+    // In a header, the parser's message already lists the valid tokens.
+    let is_header =
+        is_header(text, offset) || ["`..`", "`:`"].iter().any(|sign| error.message.contains(sign));
+    let hint = numbers::hint(text, &error).or_else(|| if is_header { None } else { others() });
     let Some(Hint { span, remedy }) = hint else { return error };
     let found = shortened(&text[span.clone()]);
     // A remedy may quote a long number from the input.
@@ -60,9 +66,10 @@ pub(super) fn add_hint(text: &str, variable: Option<&str>, error: ParseError) ->
     ParseError { message: format!("cannot read `{found}`: {remedy}"), span, ..error }
 }
 
-/// Returns whether `offset` is before the `:` of a range.
+/// Returns whether `offset` is before the `:` of a `for` or a `find`.
 fn is_header(text: &str, offset: usize) -> bool {
-    text.trim_start().starts_with("for ") && !text[..offset].contains(':')
+    ["for ", "find "].iter().any(|keyword| text.trim_start().starts_with(keyword))
+        && !text[..offset].contains(':')
 }
 
 /// Returns whether a complete operand precedes `offset`, so that an operator is expected.

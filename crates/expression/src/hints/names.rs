@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::{
-    super::{Function, NamedConstant, grammar::token::shortened},
+    super::{Function, IterationResult, NamedConstant, ParseError, Reducer, grammar::token::shortened},
     CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, is_after_operand, is_header,
 };
 
@@ -37,7 +37,8 @@ const NAMES: &[(&str, &str)] = &[
     ("degrees rad2deg", "write `x * 180 / pi`"),
     ("fabs", "write `abs(x)`"),
     ("int trunc truncate integerpart", "write `floor(x)`, which rounds down below zero, too"),
-    ("round rint nint", "write `floor(x + 1/2)`"),
+    ("rint nint", "write `round(x)`"),
+    ("frac fractionalpart", "write `x - floor(x)`"),
     ("ceiling", "write `ceil(x)`"),
     ("mod rem modulo remainder fmod", "write `a % b`"),
     ("div quo quot quotient idiv", "write `a // b`"),
@@ -45,31 +46,68 @@ const NAMES: &[(&str, &str)] = &[
     ("igcd gcf hcf ggt", "write `gcd(a, b)`"),
     ("ilcm kgv", "write `lcm(a, b)`"),
     ("fact fac", "write `factorial(n)`"),
-    ("gamma", "write `factorial(n - 1)` for a whole n"),
     ("binom comb combin ncr choose nchoosek", "write `binomial(n, k)`"),
     ("perm permut npr", "write `factorial(n) / factorial(n - k)`"),
     ("fibonacci", "write `fib(n)`"),
     ("primeq isprime ispseudoprime is_pseudoprime isprobableprime prime_test", "write `is_prime(n)`"),
-    ("sum nsum fsum summation total", SUM),
-    ("prod product nproduct", PRODUCT),
+    ("nsum fsum summation total vecsum suminf sumalt sumpos", SUM),
+    ("prod nproduct vecprod", PRODUCT),
+    ("sumdiv divisorsum", "write `sum(d in 1..=n if n % d == 0: d^2)`"),
+    ("primorial prodeuler", "write `product(p in 2..=n if is_prime(p): p)`"),
+    ("harmonic harmonicnumber", "write `sum(k in 1..=n: 1/k)`"),
+    ("any anytrue", "write `exists(k in 1..=n: is_prime(k))`"),
+    ("alltrue forall every", "write `all(k in 1..=n: k^2 >= k)`"),
+    ("countif len length", "write `count(k in 1..=n: is_prime(k))`"),
+    ("forprime primerange primes", "write `for p in 2..=n if is_prime(p): p > 1`"),
+    ("forvec forstep do table", "write `for a in 1..=n, b in a..=n if b % 2 == 1: a <= b`"),
+    ("select filter cases", "write `find k in 1..=n: is_prime(k)`"),
+    ("while until nestwhile", "write `iterate(x = 100, x > 1, x // 2)`, or `steps` for the number of steps"),
+    ("piecewise ifelse iif which", "write `if(n < 0, -n, n)`"),
+    ("def lambda function my local with module", "write `let f(n) = n^2: f(3)`"),
     ("lim limit integral integrate diff derivative inf infinity", CALCULUS),
-    ("min minimum", "there is no `min`; write `(a + b - abs(a - b)) / 2`"),
-    ("max maximum", "there is no `max`; write `(a + b + abs(a - b)) / 2`"),
+    ("minimum vecmin", "write `min(a, b)`, or `min(k in 1..=n: k^2)` over a range"),
+    ("maximum vecmax", "write `max(a, b)`, or `max(k in 1..=n: k^2)` over a range"),
     ("sign sgn signum", "write `x / abs(x)`"),
     ("sinc", "write `sin(x) / x`"),
     ("average avg mean", "write the sum over the count, as in `(1 + 2 + 3) / 3`"),
     (
         "factor factors factorint factorize factorise factorinteger ifactor divisors",
-        "numbers are not factored; `is_prime(n)` tests one, and `n % d == 0` tests a divisor",
+        "write `find d in 1..=n: n % d == 0` for the divisors, and add `and is_prime(d)` for the prime ones",
     ),
+    ("nextprime", "write `next_prime(n)`, which is the smallest prime above n"),
+    ("prevprime precprime", "write `iterate(p = n, not is_prime(p), p - 1)` for the largest prime up to n"),
     (
-        "nextprime next_prime prevprime prime primes nthprime",
-        "primes are tested with `is_prime(n)`; `for n in 101..=200: not is_prime(n)` finds the first one after 100",
+        "prime nthprime",
+        "write `next_prime(n)` for the prime after n, or `prime_pi(n)` for their number up to n",
     ),
-    ("totient eulerphi", TOTIENT),
+    ("primepi", "write `prime_pi(n)`"),
+    ("eulerphi euler_phi", "write `totient(n)`"),
+    ("numdiv ndivisors number_of_divisors", "write `divisor_count(n)`"),
+    ("divisorsigma divisor_sigma", "write `sigma(n, k)`, with the number before the power"),
+    ("moebiusmu mobius mobiusmu mu", "write `moebius(n)`"),
+    ("issquare squareq is_perfect_square", "write `is_square(n)`"),
+    ("issquarefree squarefreeq is_squarefree", "write `moebius(n) != 0`"),
+    ("evenq", "write `n % 2 == 0`"),
+    ("oddq", "write `n % 2 == 1`"),
+    ("coprimeq", "write `gcd(a, b) == 1`"),
+    ("sqrtint integer_sqrt", "write `isqrt(n)`"),
+    (
+        "kronecker kroneckersymbol jacobisymbol jacobi_symbol legendre legendre_symbol",
+        "write `jacobi(a, n)`, for an odd positive n",
+    ),
+    ("sumdigits digitsum", "write `digit_sum(n)`"),
+    ("bernfrac bernreal bernoullib", "write `bernoulli(n)`"),
+    ("bitand", "write `bit_and(a, b)`"),
+    ("bitor", "write `bit_or(a, b)`"),
+    ("bitxor xor", "write `bit_xor(a, b)`"),
+    ("psi polygamma", "write `digamma(x)`"),
+    ("lngamma loggamma lgamma", "write `ln(gamma(x))`"),
+    ("beta", "write `gamma(a) * gamma(b) / gamma(a + b)`"),
+    ("erfc", "write `1 - erf(x)`"),
+    ("logintegral", "write `li(x)`"),
+    ("arithmeticgeometricmean", "write `agm(a, b)`"),
     ("solve roots", "equations are not solved; put in a number, and compare with `==`"),
-    ("beta eta theta erf", "there is no such special function"),
-    ("isqrt", "write `floor(sqrt(n))`"),
+    ("eta theta", "there is no such special function"),
     ("exp2", "write `2^x`"),
     ("coth", "write `1 / tanh(x)`"),
     ("acot", "write `atan(1 / x)`"),
@@ -77,7 +115,7 @@ const NAMES: &[(&str, &str)] = &[
     ("add", "write `a + b`: there is no function for it"),
     ("mul", "write `a * b`: there is no function for it"),
     ("range", "a range is written `for n in 1..=10: …`"),
-    ("tau", "write `2 * pi`"),
+    ("tau", "write `2 * pi`, or `divisor_count(n)` for the number of divisors"),
     ("goldenratio golden_ratio golden", "write `phi`"),
     ("eulergamma euler", "write `euler_gamma`"),
     ("m_pi", "write `pi`"),
@@ -86,7 +124,14 @@ const NAMES: &[(&str, &str)] = &[
     ("false", "write `1 == 0`"),
 ];
 
-const TOTIENT: &str = "`phi` is the golden ratio, and Euler's totient function is not available";
+/// Our own words, which other software capitalizes and gives other arguments. The format is that of `NAMES`.
+const CAPITALIZED: &[(&str, &str)] = &[
+    ("sum", SUM),
+    ("product", PRODUCT),
+    ("count", "write `count(k in 1..=n: is_prime(k))`"),
+    ("if", "write `if(n < 0, -n, n)`"),
+    ("for", "write `for k in 1..=n: k^2 >= k`"),
+];
 
 /// Words used as infix operators, in the same format as `NAMES`.
 const OPERATORS: &[(&str, &str)] = &[
@@ -100,6 +145,8 @@ const OPERATORS: &[(&str, &str)] = &[
     ),
     ("minus", "write `-`"),
     ("choose", "write `binomial(n, k)`"),
+    ("xor", "write `bit_xor(a, b)`"),
+    ("if else", "write `if(n < 0, -n, n)`, with the condition first"),
     ("is eq equals", "write `==`"),
     ("ne neq", "write `!=`"),
     ("and", "write `and`"),
@@ -148,12 +195,14 @@ fn listed(words: &[&str]) -> String {
     }
 }
 
-/// Returns the names of all functions and constants, and of the variable if there is one.
-fn known_names(variable: Option<&str>) -> Vec<&str> {
+/// Returns the names of all functions, forms and constants, and those that the user has bound.
+fn known_names<'n>(bound: &[&'n str]) -> Vec<&'n str> {
     let mut names: Vec<&str> = Function::ALL.map(Function::name).into();
-    names.push("is_prime");
+    names.extend(["is_prime", "is_square"]);
+    names.extend(Reducer::ALL.map(Reducer::name));
+    names.extend(IterationResult::ALL.map(IterationResult::name));
     names.extend(NamedConstant::ALL.map(NamedConstant::name));
-    names.extend(variable);
+    names.extend(bound);
     names
 }
 
@@ -171,10 +220,17 @@ fn word_at(text: &str, offset: usize) -> Option<&str> {
     word.starts_with(|first: char| first.is_ascii_alphabetic()).then_some(word)
 }
 
-/// Returns the remedy for an unknown name.
-pub(super) fn unknown_name_remedy(text: &str, variable: Option<&str>, span: &Range<usize>) -> Option<String> {
+/// Returns the remedy for an error that is about a name.
+pub(super) fn name_remedy(text: &str, bound: &[&str], error: &ParseError) -> Option<String> {
+    if error.message.starts_with("expected `(` after `gamma`") {
+        return Some("Euler's constant is `euler_gamma`".to_owned());
+    }
+    error.message.contains("is no known").then(|| unknown_name_remedy(text, bound, &error.span))?
+}
+
+fn unknown_name_remedy(text: &str, bound: &[&str], span: &Range<usize>) -> Option<String> {
     let word = word_at(text, span.start).filter(|word| word.len() == span.len())?;
-    let known = known_names(variable);
+    let known = known_names(bound);
     if is_after_operand(text, span.start) || known.contains(&word) || KEYWORDS.contains(&word) {
         return None;
     }
@@ -189,16 +245,19 @@ pub(super) fn unknown_name_remedy(text: &str, variable: Option<&str>, span: &Ran
     if let Some(subject) = subject.filter(|_| word.eq_ignore_ascii_case("is")) {
         return Some(format!("write `is_prime({})`", shortened(subject.trim_end_matches(" a").trim())));
     }
-    if let Some(remedy) = find_remedy(NAMES, word) {
+    if let Some(remedy) = find_remedy(NAMES, word).or_else(|| find_remedy(CAPITALIZED, word)) {
         return Some(remedy.to_owned());
     }
+    if rest.trim_start().strip_prefix('=').is_some_and(|after| !after.starts_with('=')) && bound.is_empty() {
+        return Some(format!("define it as in `let {0} = 3: {0}^2`", shortened(word)));
+    }
     let near = nearest(word, &known).map(|near| format!("did you mean `{near}`?"));
-    let needs_range = word.len() == 1 && variable.is_none() && !is_header(text, span.start);
+    let needs_range = word.len() == 1 && bound.is_empty() && !is_header(text, span.start);
     near.or_else(|| needs_range.then(|| format!("a variable needs a range, as in `for {word} in 1..=10: …`")))
 }
 
 /// Returns a hint for a word or parenthesis that directly follows an operand.
-pub(super) fn hint(text: &str, variable: Option<&str>, offset: usize) -> Option<Hint> {
+pub(super) fn hint(text: &str, bound: &[&str], offset: usize) -> Option<Hint> {
     if !is_after_operand(text, offset) {
         return None;
     }
@@ -209,14 +268,18 @@ pub(super) fn hint(text: &str, variable: Option<&str>, offset: usize) -> Option<
     let operand = &before[start..];
     if text[offset..].starts_with('(') {
         let end = offset + 1;
-        if known_names(None).contains(&operand) && text[end..].trim_start().starts_with(')') {
+        if bound.contains(&operand) && known_names(&[]).contains(&operand) {
+            let remedy = format!("`{operand}` is a variable here; rename it to call the function");
+            return Some(Hint { span: start..end, remedy });
+        }
+        if known_names(&[]).contains(&operand) && text[end..].trim_start().starts_with(')') {
             return Some(Hint { span: start..end, remedy: format!("write `{operand}` without parentheses") });
         }
         // A constant before a parenthesis is probably meant as a function call. Suggesting a product would
         // lead to a wrong answer.
         let function = match operand {
-            "phi" => Some(TOTIENT),
-            "pi" => Some("`pi` is 3.14…, and the prime-counting function is not available"),
+            "phi" => Some("`phi` is the golden ratio; write `totient(n)` for Euler's function"),
+            "pi" => Some("`pi` is 3.14…; write `prime_pi(n)` for the number of primes"),
             "catalan" => {
                 Some("`catalan` is Catalan's constant; a Catalan number is `binomial(2*n, n) / (n + 1)`")
             }
@@ -242,7 +305,7 @@ pub(super) fn hint(text: &str, variable: Option<&str>, offset: usize) -> Option<
         .trim_start()
         .starts_with(|first: char| first.is_ascii_digit() || first == '(' && before.len() < offset);
     let is_letter = word.len() == 1 && !(is_between && word.eq_ignore_ascii_case("x"));
-    if is_letter && variable.is_none() && !known_names(None).contains(&word) {
+    if is_letter && bound.is_empty() && !known_names(&[]).contains(&word) {
         let remedy = format!(
             "`{word}` has no value, and equations are not solved; put in a number, or give a range, as in `for {word} in 1..=10: …`"
         );
@@ -255,9 +318,12 @@ pub(super) fn hint(text: &str, variable: Option<&str>, offset: usize) -> Option<
         && before.len() == offset
         && matches!(word.as_bytes(), [b'x' | b'X' | b'b' | b'o', _, ..])
     {
-        return Some(Hint { span: start..span.end, remedy: "write the number in decimal".to_owned() });
+        return Some(Hint {
+            span: start..span.end,
+            remedy: "write the number as `255`, `0xFF` or `0b1111_1111`".to_owned(),
+        });
     }
-    let is_factor = known_names(variable).contains(&word);
+    let is_factor = known_names(bound).contains(&word);
     let remedy = if operand.is_empty() {
         format!("write `* {word}` for a product")
     } else {
@@ -274,5 +340,7 @@ pub(super) fn catalogue() -> impl Iterator<Item = (String, &'static str)> {
     let operators = OPERATORS.iter().flat_map(|(words, remedy)| {
         words.split(' ').map(move |word| (format!("5 {} 5", word.to_uppercase()), *remedy))
     });
-    names.chain(operators)
+    let capitalized =
+        CAPITALIZED.iter().map(|(name, remedy)| (format!("{}[2]", name.to_uppercase()), *remedy));
+    names.chain(capitalized).chain(operators)
 }

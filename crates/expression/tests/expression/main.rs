@@ -1,4 +1,7 @@
 //! Tests the expression parser and the lints for typed or pasted input.
 
+mod definitions;
+mod forms;
 mod parsing;
+mod scans;
 mod typed;

@@ -154,14 +154,6 @@ fn the_end_of_a_range_is_left_out_or_included_as_in_rust() {
 fn an_invalid_range_is_rejected_with_a_reason() {
     for (text, message) in [
         ("for n in 5..5: n == n", "the range from 5 to 5 holds no value; swap or widen its bounds"),
-        (
-            "for n in 1..=pi: n == n",
-            "the bound of a range must be made of integers, `+`, `-`, `*` and `^` only",
-        ),
-        (
-            "for n in 1..=10/2: n == n",
-            "the bound of a range must be made of integers, `+`, `-`, `*` and `^` only",
-        ),
         ("for n in 1..=n: n == n", "`n` is no known constant or variable"),
         (
             "for n in 1..=2^127: n == n",
@@ -181,7 +173,10 @@ fn an_invalid_range_is_rejected_with_a_reason() {
             "for n in 1..=2: n + 1",
             "expected a comparison, found a number (compare it with something, as in `x != 0`)",
         ),
-        ("1 + for n in 1..=2: n == n", "a range `for … in …:` may only stand at the very start"),
+        (
+            "1 + for n in 1..=2: n == n",
+            "a range `for … in …:` may only stand at the start; within a statement write `all(n in 1..=9: …)`",
+        ),
     ] {
         assert_eq!(error(text).message, message, "{text}");
     }

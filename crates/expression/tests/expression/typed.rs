@@ -26,25 +26,19 @@ fn every_hint_is_triggered_and_its_suggestion_parses() {
         let Some(written) = remedy.strip_prefix("write ").and_then(|written| quoted(written).next()) else {
             continue;
         };
-        // Substitute a number for each placeholder letter, and keep symbols as they are.
-        let letters = ["a", "b", "k", "m", "n", "x", "y"];
-        let words = written.split_inclusive(|character: char| !character.is_ascii_alphanumeric());
-        let numbers: String = words
-            .map(|word| {
-                let name = word.trim_end_matches(|character: char| !character.is_ascii_alphanumeric());
-                if letters.contains(&name) { word.replacen(name, "2", 1) } else { word.to_owned() }
-            })
-            .collect();
         let forms = [
-            numbers.clone(),
-            format!("5{numbers}5"),
-            format!("5{numbers}"),
-            format!("5 {numbers} 5"),
-            format!("{numbers} 5 == 5"),
-            format!("1 == 1 {numbers} 2 == 2"),
-            format!("{numbers}5)"),
-            format!("(5{numbers}"),
+            written.to_owned(),
+            format!("5{written}5"),
+            format!("5{written}"),
+            format!("5 {written} 5"),
+            format!("{written} 5 == 5"),
+            format!("1 == 1 {written} 2 == 2"),
+            format!("{written}5)"),
+            format!("(5{written}"),
         ];
+        let placeholders =
+            ["a", "b", "k", "m", "n", "x", "y"].map(|letter| format!("let {letter} = 2: ")).concat();
+        let forms = forms.map(|form| format!("{placeholders}{form}"));
         assert!(forms.iter().any(|form| parse(form).is_ok()), "`{written}` does not parse: {remedy}");
     }
 }
@@ -90,7 +84,26 @@ fn foreign_notation_gets_a_hint() {
         ("2pi > 6", "cannot read `2pi`: write `2*pi`"),
         ("2 pi > 6", "write `2*pi`"),
         ("2(3 + 4) == 14", "cannot read `(`: write `*` before it"),
-        ("0x10 == 16", "write the number in decimal"),
+        ("0o20 == 16", "write the number as `255`, `0xFF` or"),
+        ("EulerPhi[10] == 4", "write `totient(n)`"),
+        ("phi(10) == 4", "write `totient(n)`"),
+        ("pi(10) == 4", "write `prime_pi(n)`"),
+        ("DivisorSigma[1, 6]", "write `sigma(n, k)`, with the number before the power"),
+        ("Sum[k^2, {k, 1, 9}]", "write `sum(k in 1..=n: k^2)`"),
+        ("sum(k=1, 9, k^2)", "write `sum(k in 1..=n: k^2)`"),
+        ("sum(k^2 for k in range(9))", "write `sum(k in 1..=n: k^2)`"),
+        ("sum[k]", "write `sum(k in 1..=n: k^2)`"),
+        ("all(k > 0 for k in range(9))", "write `all(k in 1..=n: is_prime(k))`"),
+        ("prod(k=1, 9, k)", "write `product(k in 1..=n: k^2)`"),
+        ("forprime(p=2, 9, p)", "write `for p in 2..=n if is_prime(p)"),
+        ("Max[1, 2]", "did you mean `max`?"),
+        ("gamma > 0.5", "Euler's constant is `euler_gamma`"),
+        ("x = 27", "define it as in `let x = 3: x^2`"),
+        ("let size = 3: sise", "did you mean `size`?"),
+        ("let sum = 3: sum(k in 1..9: k)", "`sum` is a variable here"),
+        ("sum(k in 1:9: k)", "expected an operator, `..` or `..=`, found `:`"),
+        ("for n in 1..=1,000: n > 0", "write `1_000`"),
+        ("1 if 2 > 1 else 3", "write `if(n < 0, -n, n)`"),
         ("* 2 + 2 == 4", "remove the sign of the list"),
         ("1. 2 + 2 == 4", "no numbers before the lines of a list"),
         ("for n in 1..=9: 2n > 0", "cannot read `2n`: write `2*n`"),
@@ -129,6 +142,12 @@ fn only_ambiguous_input_is_reported() {
         "gcd(12,\t18)",
         "2  -  3",
         "10 - 3",
+        "for a in 1..=100,\tb in a..=100\tif a < b:\ta != b",
+        "let f(n) =\t5",
+        "let x = f(1):\t2 > 1",
+        "f(1) +\t2",
+        "2 > 1\tand f(1)",
+        "steps(x = 27, x != 1, x  -1)",
     ] {
         assert_eq!(find_ambiguity(text), None, "{text}");
     }
@@ -158,6 +177,9 @@ fn misleading_input_gets_a_note() {
         ("for n in 1..=9: log(n) < 1", Some(Note::CommonLogarithm)),
         ("gcd(12,345, 5) == 1", Some(Note::GroupedArguments)),
         ("lcm(1,000, 2) == 0", Some(Note::GroupedArguments)),
+        ("let f(n) = log(n): find n in 1..=9: f(n) < 1", Some(Note::CommonLogarithm)),
+        ("sum(k in 1..=20: log(k))", Some(Note::CommonLogarithm)),
+        ("for a in 1..=100,b in 1..=100, c in 1..=0xFF: a > 0", None),
         ("-2 + 2 == 4", None),
         ("log(8, 2) == 3", None),
         ("gcd(123,456) == 3", None),
@@ -226,6 +248,7 @@ fn only_unambiguous_symbols_are_respelled() {
         ("√2 * π * 3²", "sqrt(2) * pi * 3^2"),
         ("6 × 7 − 2**3 ≥ 10⁻¹²", "6 * 7 - 2^3 >= 10^-12"),
         ("5≠3", "5 !=3"),
+        ("sum(k in 10²..=10³, j in √4..√16: k²)", "sum(k in 10^2..=10^3, j in sqrt(4)..sqrt(16): k^2)"),
         ("# π\n√(2) ÷ 2\n", "# π\nsqrt(2) / 2\n"),
     ] {
         assert_eq!(respell(written), plain);

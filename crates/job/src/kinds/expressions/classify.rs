@@ -94,7 +94,7 @@ pub(super) fn classify(text: &str) -> Result<ExpressionClass, (usize, Expression
             let excerpt = excerpt(&error, text);
             return Err((error.span.start, ExpressionsFault::Syntax { message: error.message, excerpt }));
         }
-        Ok(Statement::Plain(_)) | Err(_) => return Ok(ExpressionClass::Batched),
+        Ok(Statement::Plain(_) | Statement::Scan(_)) | Err(_) => return Ok(ExpressionClass::Batched),
     };
     // The width can be 2^128 - 1, so the number of values (width + 1) may overflow a `u128`.
     let width = range.last.abs_diff(range.first);

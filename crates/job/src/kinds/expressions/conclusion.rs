@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use expression::{Comparison, LogicFormula, Statement};
+use expression::{Comparison, Expression, LogicFormula};
 use wire::{
     conclusion::{AnswerCounts, Conclusion, ConclusionKind},
     thousands::with_commas,
@@ -47,18 +47,15 @@ impl LineClass {
         if !text.contains(['<', '>']) {
             return Self::OpenEquality;
         }
-        let expression = match expression::parse(text) {
-            Ok(Statement::Plain(expression)) => expression,
-            Ok(Statement::Range(range)) => range.body,
-            Err(_) => return Self::OpenComparison,
-        };
+        let Ok(statement) = expression::parse(text) else { return Self::OpenComparison };
         let is_equation = |formula: &LogicFormula| {
             matches!(
                 formula,
                 LogicFormula::Compare { operator: Comparison::Equal | Comparison::NotEqual, .. }
             )
         };
-        if expression.formulas().iter().any(is_equation) { Self::OpenComparison } else { Self::OpenOrder }
+        let mut formulas = statement.expressions().into_iter().flat_map(Expression::formulas);
+        if formulas.any(is_equation) { Self::OpenComparison } else { Self::OpenOrder }
     }
 
     fn kind(self) -> ConclusionKind {

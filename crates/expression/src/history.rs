@@ -1,21 +1,17 @@
-//! Decides whether the GPU kernel supports the body of a range. The planner, the dispatcher and the worker
-//! must agree on this.
-//!
-//! The decision is a pure function of the expression, so it lives here and not in the GPU crate. It considers
-//! only the operations and the size of the code. A value that overflows the kernel's integers is detected at run
-//! time and evaluated on the CPU.
+//! Decides whether the body of a range has a kernel in answer versions 1 to 3. That sets the length of their tasks
+//! and the number of their engines, so nothing here may change.
 
-use super::{BinaryOperator, Expression, Function, LogicFormula, Number, PostfixStep};
+use super::{BinaryOperator, Expression, Function, LogicFormula, PostfixStep};
 
 /// The maximum number of arithmetic steps in a body.
 const STEPS_MAX: usize = 256;
-/// The maximum number of comparisons and connectives. The kernel holds their results in the bits of one word.
+/// The maximum number of comparisons and connectives.
 const FORMULAS_MAX: usize = 30;
 /// The maximum stack depth of a term.
 const DEPTH_MAX: usize = 8;
 
 impl Expression {
-    /// Returns whether the `range_check` kernel supports this body. It supports integers below 2^127, the
+    /// Returns whether this body has a kernel in answer versions 1 to 3. It may use integers below 2^127, the
     /// variable, `+ - * / // % ^`, unary minus, `abs`, `floor`, `ceil`, `gcd`, `powmod`, `is_prime`,
     /// comparisons, `and`, `or` and `not`, with at most 256 steps, 30 formulas and a stack depth of 8.
     #[must_use]
@@ -66,16 +62,6 @@ fn is_supported_operator(operator: BinaryOperator) -> bool {
 
 fn is_supported_function(function: Function) -> bool {
     matches!(function, Function::Abs | Function::Floor | Function::Ceil | Function::Gcd | Function::PowMod)
-}
-
-impl Number {
-    /// Returns `None` unless the number is an integer below 2^127 with a non-negative `exponent`.
-    #[must_use]
-    pub fn to_integer(&self) -> Option<i128> {
-        let shift = u32::try_from(self.exponent).ok()?;
-        let digits: i128 = self.digits.parse().ok()?;
-        10_i128.checked_pow(shift).and_then(|power| digits.checked_mul(power))
-    }
 }
 
 #[cfg(test)]

@@ -4,9 +4,17 @@
 //! and a *position* is the index of a point of that box, in the order of the statement. Tasks and blocks are ranges of
 //! positions. All values of the remaining variables belong to the position of the leading ones.
 
+mod integral;
+mod kernel;
+mod sharing;
+
 use std::ops::{Range, RangeInclusive};
 
-use crate::{Comparison, Expression, Header, ParseError, PostfixStep, RangeVariable, Statement, parse};
+pub(crate) use self::sharing::PlainStatement;
+use crate::{
+    Comparison, Expression, Header, Number, PostfixStep, RangeVariable,
+    folding::{ConstantBounds, Folded},
+};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scan {
@@ -41,7 +49,7 @@ pub enum Goal {
 pub struct ComparedValue {
     /// With the reducer on the left.
     pub operator: Comparison,
-    /// The bytes of the statement that hold the leading `let`s.
+    /// The bytes of the statement that hold the leading `let`s, with the last `:`.
     pub definitions: Range<usize>,
     /// The bytes that hold the value.
     pub value: Range<usize>,
@@ -86,30 +94,17 @@ impl Scan {
         }
         point
     }
-
-    /// Returns whether a GPU can evaluate the filter and the body.
-    #[must_use]
-    pub fn has_kernel(&self) -> bool {
-        self.body.has_kernel()
-    }
 }
 
 fn literal(value: i128) -> Expression {
-    let number = crate::Number { digits: value.unsigned_abs().to_string(), exponent: 0 };
+    let number = Number { digits: value.unsigned_abs().to_string(), exponent: 0 };
     let mut steps = vec![PostfixStep::Number(Box::new(number))];
     steps.extend((value < 0).then_some(PostfixStep::Negate));
     Expression { steps, formulas: Vec::new() }
 }
 
-/// Parses a statement, and returns it as a scan if a cluster shares it.
-///
-/// # Errors
-/// Returns a [`ParseError`] for the first error in `text`.
-pub fn parse_scan(text: &str) -> Result<Option<Scan>, ParseError> {
-    Ok(match parse(text)? {
-        Statement::Range(range) => {
-            Some(Scan::of_range(&range.variable, range.first..=range.last, range.body))
-        }
-        Statement::Plain(_) => None,
-    })
+/// Returns the values of the leading variables whose ranges are constant and not empty. `known` has the values of the
+/// leading `let`s.
+pub(crate) fn box_sides(header: &Header, known: &[Folded]) -> Vec<RangeInclusive<i128>> {
+    header.variables.iter().map_while(|variable| ConstantBounds::of(variable, known)?.values()).collect()
 }

@@ -1,0 +1,109 @@
+//! Parses `let NAME = value` and `let NAME(a, b) = body`.
+//!
+//! A name is not in scope in its own definition, so no function can call itself.
+
+use std::sync::Arc;
+
+use winnow::stream::Location;
+
+use crate::{
+    ErrorKind, Expression,
+    grammar::scope::{NameMeaning, UserFunction},
+    grammar::token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
+    grammar::{any_part, distinct_name, enter, new_name, numeric_part},
+    limits::BOUND_NAMES_MAX,
+};
+
+/// Words that `let` cannot bind, because the statement after it may need them.
+const STATEMENT_WORDS: [&str; 3] = ["let", "if", "find"];
+
+#[derive(Debug)]
+pub(crate) enum Defined {
+    Value(Expression),
+    Function(UserFunction),
+}
+
+/// Parses a definition, from `let` to the end of its value. Binds nothing.
+pub(crate) fn definition<'t>(input: &mut ParserInput<'t>) -> Parsed<(&'t str, Defined)> {
+    input.state.note_extension(input.current_token_start(), "let".len());
+    enter(input)?;
+    take_token(input, "let".len());
+    let (name, span) = new_name(input)?;
+    if STATEMENT_WORDS.contains(&name) {
+        return fail(ErrorKind::Syntax, span, format!("`{name}` already has a meaning; choose another name"));
+    }
+    if rest(input).starts_with('(') {
+        return Ok((name, Defined::Function(function(input, name)?)));
+    }
+    equals_sign(input)?;
+    Ok((name, Defined::Value(numeric_part(input)?.expression)))
+}
+
+/// Parses a definition with its `:`, and leaves the name in scope as a level of nesting. Returns the value, unless it
+/// defines a function.
+pub(crate) fn binding(input: &mut ParserInput<'_>) -> Parsed<Option<Expression>> {
+    let (name, defined) = definition(input)?;
+    if rest(input).is_empty() {
+        return expected(input, "`:` and what uses the name, as in `let x = 3: x^2`");
+    }
+    require(input, ":", "an operator or `:`")?;
+    Ok(match defined {
+        Defined::Value(value) => {
+            input.state.scope.bind_variable(name);
+            Some(value)
+        }
+        Defined::Function(function) => {
+            input.state.scope.bind(name, function);
+            None
+        }
+    })
+}
+
+impl Defined {
+    /// Returns a meaning with which later lines can be parsed, but not evaluated.
+    pub(crate) fn outline(self) -> NameMeaning {
+        match self {
+            Self::Value(_) => NameMeaning::Variable(crate::Slot(u32::MAX)),
+            Self::Function(function) => {
+                let formulas = function.body.formulas().last().copied().into_iter().collect();
+                let body = Arc::new(Expression { steps: Vec::new(), formulas });
+                NameMeaning::Function(UserFunction { body, ..function })
+            }
+        }
+    }
+}
+
+/// Parses `(a, b) = body`.
+fn function<'t>(input: &mut ParserInput<'t>, name: &'t str) -> Parsed<UserFunction> {
+    let mark = input.state.scope.mark();
+    let mut parameters = 0;
+    while parameters == 0 || rest(input).starts_with(',') {
+        if parameters == BOUND_NAMES_MAX {
+            let comma = input.current_token_start();
+            let message =
+                format!("`{name}` has more than the limit of {BOUND_NAMES_MAX} parameters; use fewer");
+            return fail(ErrorKind::Syntax, comma..comma + 1, message);
+        }
+        take_token(input, 1);
+        let parameter = distinct_name(input, mark)?;
+        input.state.scope.bind_variable(parameter);
+        parameters += 1;
+    }
+    require(input, ")", "`,` or `)`")?;
+    equals_sign(input)?;
+    let outer_deepest = std::mem::replace(&mut input.state.deepest, input.state.depth);
+    let outer_function = input.state.defining.replace(name);
+    let body = any_part(input)?;
+    let depth = input.state.deepest - input.state.depth;
+    input.state.deepest = outer_deepest;
+    input.state.defining = outer_function;
+    input.state.scope.return_to(mark);
+    Ok(UserFunction { captured: mark.variables, parameters, depth, body: Arc::new(body) })
+}
+
+pub(crate) fn equals_sign(input: &mut ParserInput<'_>) -> Parsed<()> {
+    if rest(input).starts_with("==") {
+        return expected(input, "`=` only once");
+    }
+    require(input, "=", "`=`")
+}

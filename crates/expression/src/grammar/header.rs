@@ -1,0 +1,122 @@
+//! Parses the header of a `for`, a `find` or a reducer: `a in 1..=100, b in a..=100 if gcd(a, b) == 1:`.
+
+use std::{ops::Range, sync::Arc};
+
+use winnow::stream::Location;
+
+use crate::{
+    ErrorKind, Expression, Form, Header, LogicFormula, PostfixStep, RangeVariable, Term,
+    grammar::token::{
+        Parsed, ParserInput, at_keyword, expected, fail, is_at_range, require, rest, take_token,
+    },
+    grammar::{boolean_part, distinct_name, enter, index, leave, numeric_part},
+    limits::BOUND_NAMES_MAX,
+};
+
+/// A header, and where its bounds stand in the source.
+#[derive(Debug)]
+pub(crate) struct LocatedHeader {
+    pub(crate) header: Header,
+    /// One for each variable.
+    pub(crate) spans: Vec<BoundSpans>,
+}
+
+#[derive(Debug)]
+pub(crate) struct BoundSpans {
+    pub(crate) first: Range<usize>,
+    pub(crate) end: Range<usize>,
+}
+
+/// A filter, and the number of variables that it sees.
+struct HeaderFilter {
+    captured: u32,
+    condition: Expression,
+}
+
+/// Parses a header with its `:`, and leaves its variables in scope. Each variable after the first is a level of
+/// nesting.
+pub(crate) fn header(input: &mut ParserInput<'_>) -> Parsed<LocatedHeader> {
+    let mark = input.state.scope.mark();
+    let mut variables = Vec::new();
+    let mut spans = Vec::new();
+    let mut filters = Vec::new();
+    loop {
+        let name = distinct_name(input, mark)?;
+        let (variable, bounds) = range(input, name)?;
+        variables.push(variable);
+        spans.push(bounds);
+        input.state.scope.bind_variable(name);
+        if at_keyword(input, "if") {
+            filters.push(filter(input)?);
+        }
+        if !rest(input).starts_with(',') {
+            break;
+        }
+        next_variable(input, variables.len())?;
+    }
+    require(input, ":", "an operator or `:`")?;
+    let filter = conjunction(filters, input.state.scope.mark().variables);
+    Ok(LocatedHeader { header: Header { variables, filter }, spans })
+}
+
+/// Parses `in FIRST..END` or `in FIRST..=END`.
+fn range(input: &mut ParserInput<'_>, name: &str) -> Parsed<(RangeVariable, BoundSpans)> {
+    if !at_keyword(input, "in") {
+        return expected(input, "`in`");
+    }
+    take_token(input, "in".len());
+    let first = numeric_part(input)?;
+    let includes_end = rest(input).starts_with("..=");
+    require(input, if includes_end { "..=" } else { ".." }, "an operator, `..` or `..=`")?;
+    let end = numeric_part(input)?;
+    let variable =
+        RangeVariable { name: name.to_owned(), first: first.expression, end: end.expression, includes_end };
+    Ok((variable, BoundSpans { first: first.span, end: end.span }))
+}
+
+fn filter(input: &mut ParserInput<'_>) -> Parsed<HeaderFilter> {
+    input.state.note_extension(input.current_token_start(), "if".len());
+    enter(input)?;
+    take_token(input, "if".len());
+    let condition = boolean_part(input)?;
+    leave(input);
+    Ok(HeaderFilter { captured: input.state.scope.mark().variables, condition })
+}
+
+/// Consumes the comma that follows `earlier` variables.
+fn next_variable(input: &mut ParserInput<'_>, earlier: usize) -> Parsed<()> {
+    let comma = input.current_token_start();
+    input.state.note_extension(comma, 1);
+    enter(input)?;
+    take_token(input, 1);
+    let message = if !is_at_range(input) {
+        "a comma begins another variable, as in `, b in 1..=9`; write `:` before the body".to_owned()
+    } else if earlier == BOUND_NAMES_MAX {
+        format!("the header has more than the limit of {BOUND_NAMES_MAX} variables; use fewer")
+    } else {
+        return Ok(());
+    };
+    fail(ErrorKind::Syntax, comma..comma + 1, message)
+}
+
+/// Joins the filters with `and`, for evaluation with `variables` in scope.
+///
+/// The forms in an early filter have taken the slots that later variables take too. So each filter becomes a call
+/// without arguments, which sees only the variables before it.
+fn conjunction(mut filters: Vec<HeaderFilter>, variables: u32) -> Option<Expression> {
+    if filters.iter().all(|filter| filter.captured == variables) {
+        return filters.pop().map(|filter| filter.condition);
+    }
+    let mut steps = Vec::new();
+    let mut formulas = Vec::new();
+    for (first, HeaderFilter { captured, condition }) in (0..).zip(filters) {
+        let call = Form::Apply { captured, arguments: Vec::new(), body: Arc::new(condition) };
+        steps.push(PostfixStep::Form(Box::new(call)));
+        let own = index(formulas.len());
+        formulas.push(LogicFormula::Form(Term { first, end: first + 1 }));
+        if own > 0 {
+            formulas.push(LogicFormula::And(own - 1, own));
+        }
+    }
+    Some(Expression { steps, formulas })
+}

@@ -1,0 +1,64 @@
+//! Lists the expressions within a form.
+//!
+//! Calls share the body of their function. A walk that enters it at each call takes exponential time on functions that
+//! call each other twice, unless it has a limit, as [`Expression::written_out`] has.
+
+use crate::{Expression, Form, Header, LogicFormula, PostfixStep};
+
+impl Header {
+    /// Returns the bounds and the filter.
+    pub(crate) fn parts(&self) -> impl Iterator<Item = &Expression> {
+        self.variables.iter().flat_map(|variable| [&variable.first, &variable.end]).chain(&self.filter)
+    }
+}
+
+impl Form {
+    /// Returns the expressions directly within the form, which include the body of a called function.
+    pub(crate) fn parts(&self) -> Vec<&Expression> {
+        match self {
+            Self::Let { value, body } => vec![value, body],
+            Self::Apply { arguments, body, .. } => arguments.iter().chain([&**body]).collect(),
+            Self::If { condition, then, otherwise } => vec![condition, then, otherwise],
+            Self::Reduce { header, body, .. } => header.parts().chain([body]).collect(),
+            Self::Iterate { start, condition, next, .. } => vec![start, condition, next],
+        }
+    }
+}
+
+impl Expression {
+    pub(crate) fn forms(&self) -> impl Iterator<Item = &Form> {
+        self.steps().iter().filter_map(|step| match step {
+            PostfixStep::Form(form) => Some(&**form),
+            _ => None,
+        })
+    }
+
+    /// Returns this expression, `others` and all expressions within them, with a function's body once for each call.
+    /// Returns `None` if they have more than `steps_max` steps.
+    pub(crate) fn written_out<'e>(
+        &'e self,
+        others: impl IntoIterator<Item = &'e Self>,
+        steps_max: usize,
+    ) -> Option<Vec<&'e Self>> {
+        let mut found: Vec<&Self> = others.into_iter().chain([self]).collect();
+        let mut steps_left = steps_max;
+        let mut next = 0;
+        while let Some(&expression) = found.get(next) {
+            steps_left = steps_left.checked_sub(expression.own_steps())?;
+            found.extend(expression.forms().flat_map(Form::parts));
+            next += 1;
+        }
+        Some(found)
+    }
+
+    /// Counts the numbers, names, operators, comparisons, calls and forms, but not `and` and `or`.
+    fn own_steps(&self) -> usize {
+        // The parser makes a call without arguments of a filter, and the text shows no such call.
+        let filters =
+            self.forms().filter(|form| matches!(form, Form::Apply { arguments, .. } if arguments.is_empty()));
+        let tests = self.formulas().iter().filter(|formula| {
+            !matches!(formula, LogicFormula::Form(_) | LogicFormula::And(..) | LogicFormula::Or(..))
+        });
+        self.steps().len() - filters.count() + tests.count()
+    }
+}

@@ -1,0 +1,134 @@
+//! Decides from its form alone whether an expression is an integer wherever it has a value.
+//!
+//! A quotient `/` never is. A power is if its base is an integer and its exponent is natural, so the rule also tracks
+//! which values cannot be negative.
+
+use crate::{
+    BinaryOperator, Expression, Form, Function, Header, IterationResult, PostfixStep, Reducer, Slot,
+    folding::Folded,
+};
+
+/// Each set lies within the next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum NumberSet {
+    Naturals,
+    Integers,
+    Reals,
+}
+
+/// The set that is known to hold the value of each slot.
+#[derive(Debug, Clone, Default)]
+pub(super) struct SlotSets(pub(super) Vec<NumberSet>);
+
+/// A longer expression, with its calls written out, counts as real. This bounds the time of the analysis.
+const STEPS_MAX: usize = 4096;
+
+impl SlotSets {
+    /// Returns the sets of the leading `let`s, whose folded values are `known`.
+    pub(super) fn of_constants(constants: &[Expression], known: &[Folded]) -> Self {
+        let mut sets = Self::default();
+        for (constant, value) in constants.iter().zip(known) {
+            let set = match value {
+                Ok(0..) => NumberSet::Naturals,
+                Ok(_) => NumberSet::Integers,
+                Err(_) => sets.bounded(constant),
+            };
+            sets.0.push(set);
+        }
+        sets
+    }
+
+    /// Returns the set of `body`, which sees the variables of `header`.
+    pub(super) fn of_body(mut self, header: &Header, body: &Expression) -> NumberSet {
+        for variable in &header.variables {
+            let set = self.bounded(&variable.first).min(NumberSet::Integers);
+            self.0.push(set);
+        }
+        self.bounded(body)
+    }
+
+    fn bounded(&mut self, expression: &Expression) -> NumberSet {
+        if expression.written_out([], STEPS_MAX).is_some() { self.of(expression) } else { NumberSet::Reals }
+    }
+
+    fn of(&mut self, expression: &Expression) -> NumberSet {
+        let mut stack = Vec::new();
+        for step in expression.steps() {
+            let operands = stack.len().saturating_sub(step.operands());
+            let set = match (step, &stack[operands..]) {
+                (PostfixStep::Integer(_), _) => NumberSet::Naturals,
+                (PostfixStep::Number(number), _) if number.exponent >= 0 => NumberSet::Naturals,
+                (PostfixStep::Variable(Slot(slot)), _) => {
+                    self.0.get(*slot as usize).copied().unwrap_or(NumberSet::Reals)
+                }
+                (PostfixStep::Negate, [operand]) => NumberSet::Integers.max(*operand),
+                (PostfixStep::Binary(operator), [left, right]) => of_binary(*operator, *left, *right),
+                (PostfixStep::Call(function), arguments) => of_call(*function, arguments),
+                (PostfixStep::Form(form), _) => self.of_form(form),
+                _ => NumberSet::Reals,
+            };
+            stack.truncate(operands);
+            stack.push(set);
+        }
+        stack.pop().unwrap_or(NumberSet::Reals)
+    }
+
+    fn of_form(&mut self, form: &Form) -> NumberSet {
+        let outer = self.0.len();
+        let set = match form {
+            Form::Let { value, body } => {
+                let value = self.of(value);
+                self.0.push(value);
+                self.of(body)
+            }
+            Form::Apply { captured, arguments, body } => {
+                let mut inner: Vec<NumberSet> = self.0.iter().copied().take(*captured as usize).collect();
+                inner.extend(arguments.iter().map(|argument| self.of(argument)));
+                Self(inner).of(body)
+            }
+            Form::If { then, otherwise, .. } => self.of(then).max(self.of(otherwise)),
+            Form::Reduce { reducer: Reducer::Count, .. }
+            | Form::Iterate { result: IterationResult::Steps, .. } => NumberSet::Naturals,
+            Form::Reduce { header, body, .. } => {
+                for variable in &header.variables {
+                    let set = self.of(&variable.first).min(NumberSet::Integers);
+                    self.0.push(set);
+                }
+                self.of(body)
+            }
+            // By induction: x is an integer at the start, and `next` makes an integer of an integer.
+            Form::Iterate { start, next, .. } => {
+                let start = self.of(start).max(NumberSet::Integers);
+                self.0.push(NumberSet::Integers);
+                start.max(self.of(next))
+            }
+        };
+        self.0.truncate(outer);
+        set
+    }
+}
+
+fn of_binary(operator: BinaryOperator, left: NumberSet, right: NumberSet) -> NumberSet {
+    let both = left.max(right);
+    match operator {
+        BinaryOperator::Add | BinaryOperator::Multiply | BinaryOperator::Modulo => both,
+        BinaryOperator::Subtract => both.max(NumberSet::Integers),
+        BinaryOperator::FloorDivide => both.min(NumberSet::Integers),
+        BinaryOperator::Power if right == NumberSet::Naturals => left,
+        BinaryOperator::Power | BinaryOperator::Divide => NumberSet::Reals,
+    }
+}
+
+fn of_call(function: Function, arguments: &[NumberSet]) -> NumberSet {
+    use Function as F;
+    match (function, arguments) {
+        (F::Gcd | F::Lcm | F::Factorial | F::PowMod | F::Totient | F::DivisorCount | F::NextPrime, _)
+        | (F::PrimePi | F::Isqrt | F::DigitSum, _)
+        | (F::Sigma, [_, NumberSet::Naturals])
+        | (F::Abs, [NumberSet::Naturals | NumberSet::Integers]) => NumberSet::Naturals,
+        (F::Floor | F::Ceil | F::Round | F::Binomial | F::Fib | F::Moebius | F::Jacobi, _)
+        | (F::BitAnd | F::BitOr | F::BitXor, _) => NumberSet::Integers,
+        (F::Min | F::Max, [left, right]) => *left.max(right),
+        _ => NumberSet::Reals,
+    }
+}
