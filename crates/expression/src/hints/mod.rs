@@ -56,8 +56,8 @@ pub(super) fn add_hint(text: &str, bound: &[&str], error: ParseError) -> ParseEr
     let offset = error.span.start;
     let others = || names::hint(text, bound, offset).or_else(|| symbols::hint(text, offset));
     // In a header, the parser's message already lists the valid tokens.
-    let is_header =
-        is_header(text, offset) || ["`..`", "`:`"].iter().any(|sign| error.message.contains(sign));
+    let expectation = error.message.split(", found").next().unwrap_or_default();
+    let is_header = is_header(text, offset) || ["`..`", "`:`"].iter().any(|sign| expectation.contains(sign));
     let hint = numbers::hint(text, &error).or_else(|| if is_header { None } else { others() });
     let Some(Hint { span, remedy }) = hint else { return error };
     let found = shortened(&text[span.clone()]);
@@ -78,5 +78,5 @@ fn is_after_operand(text: &str, offset: usize) -> bool {
     let is_word = |character: char| character.is_alphanumeric() || character == '_';
     let word = &before[before.trim_end_matches(is_word).len()..];
     let ends_operand = |character: char| is_word(character) || matches!(character, ')' | '!' | '.');
-    before.ends_with(ends_operand) && !KEYWORDS.contains(&word)
+    before.ends_with(ends_operand) && !before.ends_with("..") && !KEYWORDS.contains(&word)
 }
