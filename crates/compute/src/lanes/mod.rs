@@ -1,32 +1,48 @@
 //! Runs a [`Routine`] on the CPU, one instruction at a time for a block of points.
+//!
+//! `compile` turns the routine into steps on columns of 64-bit words (`code`), and picks each step by the bounds of its
+//! operands. A step costs a dispatch for some hundreds of points, and then runs on vectors (`kernels`) with the fastest
+//! [`InstructionSet`] of the CPU. No machine code is generated.
+//!
+//! Both sides of a branch run under masks. Functions and products of more than 64 bits run lane by lane, for the lanes
+//! that need them (`scalar`). A loop has lanes of its own, which it refills as points leave (`runner`).
 
+mod block;
+mod code;
+mod compile;
+mod divisor;
+mod instruction_set;
+mod kernels;
+mod memory;
+mod runner;
+mod scalar;
+mod vector;
+mod wide;
+
+pub use self::{block::LaneResult, instruction_set::InstructionSet};
 use crate::{
     control::{Cancelled, Control},
-    routine::{PointRun, Routine, Totals},
+    routine::{PointRun, Routine},
 };
 
 /// A routine that is prepared for the CPU. Threads share it.
 #[derive(Debug)]
 pub struct LaneCode {
-    routine: Routine,
-}
-
-/// Points are identified by their index among all points of the runs.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LaneResult {
-    /// Covers every point that is not set aside.
-    pub totals: Totals,
-    /// The first of the hits among them, ascending.
-    pub first_hits: Vec<u32>,
-    /// The points that are deferred, and the counterexamples of a `for`, ascending.
-    pub set_aside: Vec<u32>,
+    /// `None` if the routine needs too much memory, so that all points are deferred.
+    code: Option<code::BlockCode>,
+    instructions: InstructionSet,
 }
 
 impl LaneCode {
     /// Takes microseconds, so a short range does not wait for it.
     #[must_use]
     pub fn new(routine: &Routine) -> Self {
-        Self { routine: routine.clone() }
+        Self::with_instructions(routine, InstructionSet::fastest())
+    }
+
+    #[must_use]
+    pub fn with_instructions(routine: &Routine, instructions: InstructionSet) -> Self {
+        Self { code: compile::compile(routine), instructions }
     }
 
     /// Runs on the calling thread, and lists up to `hits_wanted` hits. The runs have at most 2^20 points together, all
@@ -40,6 +56,10 @@ impl LaneCode {
         hits_wanted: usize,
         control: &Control,
     ) -> Result<LaneResult, Cancelled> {
-        todo!("{:?} {runs:?} {hits_wanted} {control:?}", self.routine)
+        let Some(code) = &self.code else {
+            let points = runs.iter().map(|run| run.length).sum();
+            return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
+        };
+        block::run_blocks(code, self.instructions, runs, hits_wanted, control)
     }
 }

@@ -1,0 +1,234 @@
+//! Defines the steps that a routine is compiled to.
+//!
+//! A *lane* holds one point. A *column* has a 64-bit word for each lane, and a *mask* has a bit. A number takes one, two
+//! or four columns, its *limbs*, in two's complement and from the lowest.
+//!
+//! A vector step computes in all lanes, so the lanes that a branch does not select hold garbage, and so do those that
+//! are deferred. No vector step traps or hangs on garbage, and a mask keeps it from having any effect.
+
+use expression::{BinaryOperator, Function, Goal};
+
+use super::divisor::WordDivisor;
+use crate::routine::{ChecksumKind, RegisterWidth};
+
+/// Vector steps process this many lanes at a time.
+pub(super) const GROUP_LANES: usize = 16;
+/// Masks are combined this many lanes at a time.
+pub(super) const MASK_WORD_LANES: usize = 64;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Column {
+    /// The index of its first word in memory.
+    pub(super) offset: u32,
+    /// 1, or 0 for a constant, which repeats one group.
+    pub(super) stride: u32,
+}
+
+/// The index of its first group in the memory of masks.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Mask(pub(super) u32);
+
+/// The fields that its kernel does not name are unused.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LaneStep {
+    pub(super) kernel: LaneKernel,
+    pub(super) target: Column,
+    pub(super) left: Column,
+    pub(super) right: Column,
+    /// The lanes for which the step has an effect.
+    pub(super) mask: Mask,
+    /// The mask that it writes. To *flag* a lane is to set its bit here if it is set in `mask`.
+    pub(super) flags: Mask,
+}
+
+/// Arithmetic wraps.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum LaneKernel {
+    /// `target = left`
+    Copy,
+    /// `target = if mask { left } else { right }`
+    Select,
+    Add,
+    Subtract,
+    Multiply,
+    /// Multiplies the low 32 bits of both operands.
+    MultiplyHalves,
+    And,
+    Or,
+    Xor,
+    /// Shifts `left` arithmetically.
+    ShiftRight(u32),
+    /// Like `ShiftRight`, and flags the lanes that lose a set bit.
+    ShiftExactly(u32),
+    /// Flags overflows.
+    CheckedAdd,
+    /// Flags overflows.
+    CheckedSubtract,
+    /// Multiplies, and flags the lanes in which `left` is outside the interval.
+    MultiplyWithin(WordInterval),
+    /// Flags the lanes in which `left` is outside the interval.
+    FlagOutside(WordInterval),
+    /// Divides `left` by `right`. Both are below 2^32, and the quotient is `left * multiplier >> shift`.
+    DivideHalves {
+        multiplier: u32,
+        shift: u32,
+        part: DivisionPart,
+    },
+    /// Divides `left` by the positive constant `right`. The quotient has at most [`QUOTIENT_BITS_MAX`] bits.
+    DivideByConstant {
+        reciprocal: f64,
+        part: DivisionPart,
+    },
+    /// Flags the lanes in which `right` is not positive, or the quotient may exceed [`QUOTIENT_BITS_MAX`] bits.
+    Divide(DivisionPart),
+    /// Rounds down. `left` is not negative, and has at most [`FLOAT_BITS_MAX`] bits.
+    SquareRoot,
+    /// Flags the lanes in which an operand has more than [`FLOAT_BITS_MAX`] bits.
+    Gcd {
+        scratch: Column,
+    },
+    /// Folds the limbs `left` and `right` into 32 bits, as the checksum defines it.
+    Fold,
+    /// Absorbs the folded value `right` into the state `left`. With `is_masked`, the other lanes keep their state.
+    Absorb {
+        is_masked: bool,
+    },
+    /// `flags = left == right`, in all lanes.
+    Equal,
+    /// `flags = left > right`, in all lanes.
+    Greater,
+    /// `flags = first and second`, in all lanes.
+    Intersect(MaskTest, MaskTest),
+    /// Skips this many steps if `mask` is empty.
+    SkipIfEmpty(u32),
+    /// Removes the lanes that fail the condition or are deferred from the loop's `mask`, and leaves the loop's steps if
+    /// none remains. `flags` are the deferred lanes. It adds the cost of a turn to `target`, and flags the lanes that
+    /// exceed their budget.
+    Turn {
+        condition: MaskTest,
+        units: i64,
+        units_max: i64,
+    },
+    /// Runs [`LaneFrame::calls`] at this index, for the lanes of `mask`.
+    Call(u32),
+}
+
+/// A double holds integers of this many bits, their sums, and the constant that rounds them, exactly.
+pub(super) const FLOAT_BITS_MAX: u32 = 50;
+/// Four roundings change a quotient of this many bits by at most 1/4.
+pub(super) const QUOTIENT_BITS_MAX: u32 = 49;
+
+/// The words from `min` to `max`.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct WordInterval {
+    pub(super) min: i64,
+    pub(super) max: i64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum DivisionPart {
+    /// Rounded down.
+    Quotient,
+    Remainder,
+}
+
+/// A mask or its complement.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct MaskTest {
+    pub(super) mask: Mask,
+    pub(super) is_inverted: bool,
+}
+
+/// The code and the lanes of a routine, or of one of its loops.
+#[derive(Debug, Default)]
+pub(super) struct LaneFrame {
+    /// The number of lanes, a multiple of [`MASK_WORD_LANES`].
+    pub(super) capacity: usize,
+    pub(super) steps: Vec<LaneStep>,
+    pub(super) calls: Vec<LaneCall>,
+    /// The lanes that hold a point, and in a loop those that have not left it.
+    pub(super) active: Mask,
+    pub(super) deferred: Mask,
+}
+
+/// Work that is done only for the lanes that need it.
+#[derive(Debug)]
+pub(super) enum LaneCall {
+    Scalar(ScalarStep),
+    /// Absorbs two limbs into the checksum of the kind `Mixed`.
+    Mix([Column; 2]),
+    Loop(LaneLoop),
+}
+
+/// An operation that runs lane by lane, and defers the lanes whose result is undefined or does not fit.
+#[derive(Debug)]
+pub(super) struct ScalarStep {
+    pub(super) operation: ScalarOperation,
+    /// The limbs of each operand: all have two, or all have four.
+    pub(super) operands: Vec<Vec<Column>>,
+    pub(super) target: Vec<Column>,
+    pub(super) width: RegisterWidth,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum ScalarOperation {
+    Binary(BinaryOperator),
+    /// `/`, `//` or `%` by a positive constant.
+    ByConstant(BinaryOperator, WordDivisor),
+    IsPrime,
+    IsSquare,
+    Call(Function),
+}
+
+/// A loop has its own lanes. It fills them from those of its parent, and returns each point that has left it.
+#[derive(Debug)]
+pub(super) struct LaneLoop {
+    pub(super) frame: LaneFrame,
+    pub(super) inputs: Vec<LoopColumn>,
+    pub(super) outputs: Vec<LoopColumn>,
+    /// The parent's lane of each lane. It is one of the inputs.
+    pub(super) origin: Column,
+    /// Takes the origins of the points that leave.
+    pub(super) leaving_origins: Column,
+    /// Takes one output of the points that leave.
+    pub(super) leaving_values: Column,
+    /// Takes the parent's lanes that enter.
+    pub(super) entering: Mask,
+    pub(super) leaving: Mask,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LoopColumn {
+    pub(super) outer: Column,
+    pub(super) inner: Column,
+}
+
+/// A compiled routine.
+#[derive(Debug)]
+pub(super) struct BlockCode {
+    pub(super) frame: LaneFrame,
+    pub(super) layout: MemoryLayout,
+    pub(super) goal: Goal,
+    pub(super) checksum_kind: ChecksumKind,
+    /// The limbs of each variable.
+    pub(super) variables: Vec<Vec<Column>>,
+    /// The state of the checksum of the kind `Folded`.
+    pub(super) checksum: Column,
+    /// The lanes that have reached the body, and are true if it is boolean.
+    pub(super) accepted: Mask,
+    /// The lanes at which a boolean body is false.
+    pub(super) rejected: Mask,
+    /// The limbs of a numeric body, and one more that extends its sign.
+    pub(super) term: Vec<Column>,
+    /// Takes the lanes that count.
+    pub(super) settled: Mask,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct MemoryLayout {
+    pub(super) words: usize,
+    pub(super) mask_groups: usize,
+    pub(super) constants: Vec<(Column, i64)>,
+    /// Holds the index of each lane.
+    pub(super) lane_indexes: Column,
+}

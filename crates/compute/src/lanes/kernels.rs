@@ -1,0 +1,462 @@
+//! Runs the vector steps of a frame. This is the code that is compiled once for each instruction set.
+//!
+//! # Division
+//!
+//! No instruction set divides vectors of integers. The quotient is estimated in doubles, with at most four roundings of
+//! 2^-53 each. For a quotient of up to [`QUOTIENT_BITS_MAX`] bits that is an error of about 1/4, and rounding to an
+//! integer q adds 1/2. So `x - q * d` lies strictly between -d and d. It fits a word, wrapping arithmetic finds it
+//! exactly, and one correction makes it the remainder. The result does not depend on how the estimate was rounded.
+#![expect(
+    clippy::inline_always,
+    reason = "a kernel gets vector instructions only inside a function that enables them"
+)]
+
+use super::{
+    code::{
+        Column, DivisionPart, FLOAT_BITS_MAX, GROUP_LANES, LaneKernel, LaneStep, Mask, MaskTest,
+        QUOTIENT_BITS_MAX, WordInterval,
+    },
+    memory::{LaneMemory, lane_sum},
+    vector::WordVector,
+};
+use crate::routine::{FOLD_FACTORS, STATE_FACTOR, STATE_SHIFT};
+
+const LOW_HALF: i64 = 0xffff_ffff;
+
+/// A position in the steps of a frame.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct StepCursor {
+    /// The index of the next step.
+    pub(super) next: usize,
+    /// The number of lanes in use.
+    pub(super) lanes: usize,
+    /// The number of lanes that have begun the current turn of a loop.
+    pub(super) looping: usize,
+    /// The steps are repeated only while more lanes than this are looping.
+    pub(super) looping_min: usize,
+    /// How often they may still be repeated.
+    pub(super) repeats: u32,
+}
+
+/// Runs steps until they end, or until one is a call. Returns the index and the mask of that call.
+#[inline(always)]
+pub(super) fn run<V: WordVector>(
+    memory: LaneMemory<'_>,
+    steps: &[LaneStep],
+    cursor: &mut StepCursor,
+) -> Option<(u32, Mask)> {
+    let lanes = cursor.lanes;
+    let groups = group_count(lanes);
+    let mut next = cursor.next;
+    loop {
+        let Some(step) = steps.get(next) else {
+            if cursor.repeats == 0 || cursor.looping <= cursor.looping_min {
+                return None;
+            }
+            cursor.repeats -= 1;
+            next = 0;
+            continue;
+        };
+        next += 1;
+        let sweep = StepSweep { memory, groups, step };
+        match step.kernel {
+            LaneKernel::Copy => sweep.unary(
+                #[inline(always)]
+                |value: V| value,
+            ),
+            LaneKernel::Select => sweep.masked(
+                #[inline(always)]
+                |left: V, right, bits| V::select(bits, left, right),
+            ),
+            LaneKernel::Add => sweep.binary(
+                #[inline(always)]
+                |left: V, right| left.plus(right),
+            ),
+            LaneKernel::Subtract => sweep.binary(
+                #[inline(always)]
+                |left: V, right| left.minus(right),
+            ),
+            LaneKernel::Multiply => sweep.binary(
+                #[inline(always)]
+                |left: V, right| left.times(right),
+            ),
+            LaneKernel::MultiplyHalves => sweep.binary(
+                #[inline(always)]
+                |left: V, right| left.times_halves(right),
+            ),
+            LaneKernel::And => sweep.binary(
+                #[inline(always)]
+                |left: V, right| left.and(right),
+            ),
+            LaneKernel::Or => sweep.binary(
+                #[inline(always)]
+                |left: V, right| left.or(right),
+            ),
+            LaneKernel::Xor => sweep.binary(
+                #[inline(always)]
+                |left: V, right| left.xor(right),
+            ),
+            LaneKernel::ShiftRight(count) => sweep.unary(
+                #[inline(always)]
+                |value: V| value.shift_right_signed(count),
+            ),
+            LaneKernel::ShiftExactly(count) => {
+                let lost = V::all(!(-1 << count));
+                sweep.flagging(
+                    Some(step.target),
+                    [step.left],
+                    #[inline(always)]
+                    |[value]: [V; 1], _| {
+                        (value.shift_right_signed(count), value.and(lost).greater_bits(V::all(0)))
+                    },
+                );
+            }
+            LaneKernel::CheckedAdd => sweep.checked(
+                #[inline(always)]
+                |left: V, right| {
+                    let sum = left.plus(right);
+                    (sum, sum.xor(left).and(sum.xor(right)).sign_bits())
+                },
+            ),
+            LaneKernel::CheckedSubtract => sweep.checked(
+                #[inline(always)]
+                |left: V, right| {
+                    let difference = left.minus(right);
+                    (difference, left.xor(right).and(left.xor(difference)).sign_bits())
+                },
+            ),
+            LaneKernel::MultiplyWithin(interval) => {
+                sweep.checked(
+                    #[inline(always)]
+                    |left: V, right| (left.times(right), outside_bits(left, interval)),
+                );
+            }
+            LaneKernel::FlagOutside(interval) => {
+                sweep.flagging(
+                    None,
+                    [step.left],
+                    #[inline(always)]
+                    |[value]: [V; 1], _| (value, outside_bits(value, interval)),
+                );
+            }
+            LaneKernel::DivideHalves { multiplier, shift, part } => sweep.binary(
+                #[inline(always)]
+                |left: V, right| {
+                    let quotient = left.times_halves(V::all(multiplier.into())).shift_right(shift);
+                    if part == DivisionPart::Quotient {
+                        quotient
+                    } else {
+                        left.minus(quotient.times_halves(right))
+                    }
+                },
+            ),
+            LaneKernel::DivideByConstant { reciprocal, part } => sweep.binary(
+                #[inline(always)]
+                |left: V, right| {
+                    correct_division(left, right, left.to_float().float_times(V::float_all(reciprocal)), part)
+                },
+            ),
+            LaneKernel::Divide(part) => sweep.checked(
+                #[inline(always)]
+                |left: V, right| {
+                    let estimate = left.to_float().float_over(right.to_float());
+                    // The magnitudes of doubles are ordered as their words are.
+                    let is_large =
+                        estimate.float_magnitude().greater_bits(V::all(1 << QUOTIENT_BITS_MAX).to_float());
+                    (correct_division(left, right, estimate, part), is_large | V::all(1).greater_bits(right))
+                },
+            ),
+            LaneKernel::SquareRoot => sweep.unary(
+                #[inline(always)]
+                |value: V| {
+                    let nearest = value.to_float().float_root().float_to_word();
+                    nearest.minus(value.minus(nearest.times_halves(nearest)).shift_right(63))
+                },
+            ),
+            LaneKernel::Gcd { scratch } => sweep.gcd::<V>(scratch),
+            LaneKernel::Fold => sweep.binary(
+                #[inline(always)]
+                |low: V, high| {
+                    let [_, second, third, fourth] = FOLD_FACTORS.map(i64::from);
+                    low.plus(low.shift_right(32).times_halves(V::all(second)))
+                        .plus(high.times_halves(V::all(third)))
+                        .plus(high.shift_right(32).times_halves(V::all(fourth)))
+                },
+            ),
+            LaneKernel::Absorb { is_masked: false } => sweep.binary(
+                #[inline(always)]
+                |state: V, folded| absorb(state, folded),
+            ),
+            LaneKernel::Absorb { is_masked: true } => {
+                sweep.masked(
+                    #[inline(always)]
+                    |state: V, folded, bits| V::select(bits, absorb(state, folded), state),
+                );
+            }
+            LaneKernel::Equal => sweep.compare(
+                #[inline(always)]
+                |left: V, right| left.equal_bits(right),
+            ),
+            LaneKernel::Greater => sweep.compare(
+                #[inline(always)]
+                |left: V, right| left.greater_bits(right),
+            ),
+            LaneKernel::Intersect(first, second) => memory.intersect(step.flags, first, second, lanes),
+            LaneKernel::SkipIfEmpty(count) => {
+                if memory.mask_words(step.mask, lanes).all(|word| word.get() == 0) {
+                    next += count as usize;
+                }
+            }
+            LaneKernel::Turn { condition, units, units_max } => {
+                cursor.looping = sweep.turn::<V>(condition, units, units_max);
+                if cursor.looping == 0 {
+                    return None;
+                }
+            }
+            LaneKernel::Call(index) => {
+                cursor.next = next;
+                return Some((index, step.mask));
+            }
+        }
+    }
+}
+
+/// Returns the sum of the words of `column` in the lanes of `mask`, read without a sign.
+#[inline(always)]
+pub(super) fn sum<V: WordVector>(memory: LaneMemory<'_>, column: Column, mask: Mask, lanes: usize) -> u128 {
+    let mut wrapped = V::all(0);
+    let mut high = V::all(0);
+    memory.sweep(
+        group_count(lanes),
+        None,
+        [column],
+        Some(mask),
+        #[inline(always)]
+        |[value]: [V; 1], bits| {
+            let value = V::select(bits, value, V::all(0));
+            wrapped = wrapped.plus(value);
+            high = high.plus(value.shift_right(32));
+            (value, 0)
+        },
+        |_, _, _| {},
+    );
+    let high = lane_sum(high).cast_unsigned();
+    let low = lane_sum(wrapped).cast_unsigned().wrapping_sub(high << 32);
+    (u128::from(high) << 32) + u128::from(low)
+}
+
+#[inline(always)]
+fn group_count(lanes: usize) -> u16 {
+    u16::try_from(lanes.div_ceil(GROUP_LANES)).expect("a frame has some thousands of lanes")
+}
+
+#[inline(always)]
+fn outside_bits<V: WordVector>(value: V, interval: WordInterval) -> u32 {
+    // The subtraction moves the interval to the smallest words.
+    let shift = interval.min.wrapping_sub(i64::MIN);
+    value.minus(V::all(shift)).greater_bits(V::all(interval.max.wrapping_sub(shift)))
+}
+
+#[inline(always)]
+fn correct_division<V: WordVector>(dividend: V, divisor: V, estimate: V, part: DivisionPart) -> V {
+    let quotient = estimate.float_to_word();
+    let remainder = dividend.minus(quotient.times(divisor));
+    match part {
+        DivisionPart::Quotient => quotient.minus(remainder.shift_right(63)),
+        DivisionPart::Remainder => remainder.if_negative(remainder.plus(divisor), remainder),
+    }
+}
+
+/// The vector form of [`crate::routine::FoldedChecksum::absorb_folded`]. It ignores the high halves of its operands.
+#[inline(always)]
+fn absorb<V: WordVector>(state: V, folded: V) -> V {
+    let product = state.xor(folded).times_halves(V::all(STATE_FACTOR.into())).and(V::all(LOW_HALF));
+    product.xor(product.shift_right(STATE_SHIFT))
+}
+
+/// Applies a function of vectors to the columns of a step.
+#[derive(Clone, Copy)]
+struct StepSweep<'a> {
+    memory: LaneMemory<'a>,
+    groups: u16,
+    step: &'a LaneStep,
+}
+
+impl StepSweep<'_> {
+    #[inline(always)]
+    fn map<V: WordVector, const SOURCES: usize>(
+        self,
+        target: Column,
+        sources: [Column; SOURCES],
+        mask: Option<Mask>,
+        function: impl Fn([V; SOURCES], u32) -> V,
+    ) {
+        let memory = self.memory;
+        memory.sweep(
+            self.groups,
+            Some(target),
+            sources,
+            mask,
+            #[inline(always)]
+            |values, bits| (function(values, bits), 0),
+            |_, _, _| {},
+        );
+    }
+
+    #[inline(always)]
+    fn unary<V: WordVector>(self, function: impl Fn(V) -> V) {
+        self.map(
+            self.step.target,
+            [self.step.left],
+            None,
+            #[inline(always)]
+            |[value], _| function(value),
+        );
+    }
+
+    #[inline(always)]
+    fn binary<V: WordVector>(self, function: impl Fn(V, V) -> V) {
+        let step = self.step;
+        self.map(
+            step.target,
+            [step.left, step.right],
+            None,
+            #[inline(always)]
+            |[left, right], _| function(left, right),
+        );
+    }
+
+    #[inline(always)]
+    fn masked<V: WordVector>(self, function: impl Fn(V, V, u32) -> V) {
+        let step = self.step;
+        self.map(
+            step.target,
+            [step.left, step.right],
+            Some(step.mask),
+            #[inline(always)]
+            |[left, right], bits| function(left, right, bits),
+        );
+    }
+
+    /// `function` also returns the lanes to flag.
+    #[inline(always)]
+    fn flagging<V: WordVector, const SOURCES: usize>(
+        self,
+        target: Option<Column>,
+        sources: [Column; SOURCES],
+        function: impl Fn([V; SOURCES], u32) -> (V, u32),
+    ) {
+        let flags = self.memory.groups(self.step.flags, self.groups.into());
+        self.memory.sweep(
+            self.groups,
+            target,
+            sources,
+            Some(self.step.mask),
+            function,
+            |group, bits, selected| {
+                if bits & selected != 0 {
+                    std::hint::cold_path();
+                    flags[group].set(flags[group].get() | bits & selected);
+                }
+            },
+        );
+    }
+
+    #[inline(always)]
+    fn checked<V: WordVector>(self, function: impl Fn(V, V) -> (V, u32)) {
+        let step = self.step;
+        self.flagging(
+            Some(step.target),
+            [step.left, step.right],
+            #[inline(always)]
+            |[left, right], _| function(left, right),
+        );
+    }
+
+    #[inline(always)]
+    fn compare<V: WordVector>(self, function: impl Fn(V, V) -> u32) {
+        let flags = self.memory.groups(self.step.flags, self.groups.into());
+        self.memory.sweep(
+            self.groups,
+            None,
+            [self.step.left, self.step.right],
+            None,
+            #[inline(always)]
+            |[left, right], _| (left, function(left, right)),
+            |group, bits, _| flags[group].set(bits),
+        );
+    }
+
+    /// Returns the number of lanes that begin the turn.
+    #[inline(always)]
+    fn turn<V: WordVector>(self, condition: MaskTest, units: i64, units_max: i64) -> usize {
+        let lanes = usize::from(self.groups) * GROUP_LANES;
+        let active = MaskTest { mask: self.step.mask, is_inverted: false };
+        self.memory.intersect(active.mask, active, condition, lanes);
+        self.memory.intersect(
+            active.mask,
+            active,
+            MaskTest { mask: self.step.flags, is_inverted: true },
+            lanes,
+        );
+        self.flagging(
+            Some(self.step.target),
+            [self.step.target],
+            #[inline(always)]
+            |[spent]: [V; 1], bits| {
+                let spent = V::select(bits, spent.plus(V::all(units)), spent);
+                (spent, spent.greater_bits(V::all(units_max)))
+            },
+        );
+        self.memory.count(active.mask, lanes)
+    }
+
+    /// Runs Euclid's algorithm on doubles, with the nearest quotients. All products and differences are exact, and a
+    /// remainder has at most 5/8 of the magnitude of its divisor.
+    #[inline(always)]
+    fn gcd<V: WordVector>(self, scratch: Column) {
+        let step = self.step;
+        let exact = WordInterval { min: -(1 << FLOAT_BITS_MAX), max: 1 << FLOAT_BITS_MAX };
+        for (target, source) in [(step.target, step.left), (scratch, step.right)] {
+            self.flagging(
+                Some(target),
+                [source],
+                #[inline(always)]
+                |[value]: [V; 1], bits| {
+                    let outside = outside_bits(value, exact);
+                    (V::select(bits & !outside, value, V::all(0)).to_float(), outside)
+                },
+            );
+        }
+        let mut pair = [step.target, scratch];
+        loop {
+            let mut unfinished = 0;
+            self.memory.sweep(
+                self.groups,
+                Some(pair[0]),
+                pair,
+                None,
+                #[inline(always)]
+                |[dividend, divisor]: [V; 2], _| {
+                    let quotient = dividend.float_over(divisor).float_round();
+                    let remainder = dividend.float_minus(quotient.float_times(divisor));
+                    let has_divisor = divisor.float_magnitude().greater_bits(V::all(0));
+                    let has_remainder = remainder.float_magnitude().greater_bits(V::all(0));
+                    (V::select(has_divisor, remainder, dividend), has_divisor & has_remainder)
+                },
+                |_, bits, _| unfinished |= bits,
+            );
+            if unfinished == 0 {
+                break;
+            }
+            pair.reverse();
+        }
+        self.map(
+            step.target,
+            pair,
+            None,
+            #[inline(always)]
+            |[first, second]: [V; 2], _| first.float_plus(second).float_magnitude().float_to_word(),
+        );
+    }
+}

@@ -1,0 +1,201 @@
+//! Runs the operations that have no vector form, lane by lane and only where they are needed.
+#![expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
+
+use expression::{BinaryOperator, Function};
+
+use super::{
+    code::{Column, Mask, ScalarOperation, ScalarStep},
+    divisor::WordDivisor,
+    memory::{ColumnWords, LaneMemory},
+    wide::FourLimbs,
+};
+use crate::{routine::RegisterWidth, words};
+
+const OPERANDS_MAX: usize = 3;
+
+/// The lanes for which a step runs.
+#[derive(Clone, Copy)]
+pub(super) struct ScalarLanes<'a> {
+    pub(super) memory: LaneMemory<'a>,
+    pub(super) mask: Mask,
+    /// These are left out, and the lanes without a result are added.
+    pub(super) deferred: Mask,
+    pub(super) lanes: usize,
+}
+
+/// Lists for the functions that take many values at once. They are kept to save allocations.
+#[derive(Default)]
+pub(super) struct PackedLanes {
+    lanes: Vec<usize>,
+    operands: [Vec<u64>; OPERANDS_MAX],
+    numbers: Vec<u64>,
+    booleans: Vec<bool>,
+}
+
+impl ScalarLanes<'_> {
+    pub(super) fn run(self, step: &ScalarStep, packed: &mut PackedLanes) {
+        if step.operands[0].len() > 2 {
+            return self.run_wide(step);
+        }
+        match step.operation {
+            ScalarOperation::Binary(BinaryOperator::Add) => {
+                self.map(step, |[left, right]| left.checked_add(right))
+            }
+            ScalarOperation::Binary(BinaryOperator::Subtract) => {
+                self.map(step, |[left, right]| left.checked_sub(right))
+            }
+            ScalarOperation::Binary(BinaryOperator::Multiply) => {
+                self.map(step, |[left, right]| words::binary(BinaryOperator::Multiply, left, right));
+            }
+            ScalarOperation::Binary(operator) => {
+                self.map(step, |[left, right]| words::binary(operator, left, right))
+            }
+            ScalarOperation::ByConstant(operator, divisor) => self.map(step, |[value]| {
+                let [low, high] = divide(operator, [value as u64, (value >> 64) as u64], divisor)?;
+                Some(i128::from(high.cast_signed()) << 64 | i128::from(low))
+            }),
+            ScalarOperation::IsPrime => {
+                self.pack(step, packed, |[value, ..]| words::is_prime(value).map(i128::from));
+                packed.booleans.resize(packed.lanes.len(), false);
+                words::is_prime_each(&packed.operands[0], &mut packed.booleans);
+                let store = self.store(step);
+                for (lane, is_prime) in packed.lanes.iter().zip(&packed.booleans) {
+                    store(*lane, Some(i128::from(*is_prime)));
+                }
+            }
+            ScalarOperation::Call(Function::PowMod) => {
+                self.pack(step, packed, |arguments| words::call(Function::PowMod, &arguments));
+                packed.numbers.resize(packed.lanes.len(), 0);
+                let [bases, exponents, moduli] = &packed.operands;
+                words::powmod_each(bases, exponents, moduli, &mut packed.numbers);
+                let store = self.store(step);
+                for ((lane, power), modulus) in packed.lanes.iter().zip(&packed.numbers).zip(moduli) {
+                    store(*lane, (*modulus != 0).then_some(i128::from(*power)));
+                }
+            }
+            ScalarOperation::IsSquare => self.map(step, |[value]| Some(i128::from(words::is_square(value)))),
+            ScalarOperation::Call(function) => self.map(step, |arguments: [i128; OPERANDS_MAX]| {
+                words::call(function, &arguments[..step.operands.len()])
+            }),
+        }
+    }
+
+    fn run_wide(self, step: &ScalarStep) {
+        let left = self.limbs::<4>(&step.operands[0]);
+        let right = self.limbs::<4>(&step.operands[1]);
+        let targets: Vec<_> = step.target.iter().map(|limb| self.memory.words(*limb, self.lanes)).collect();
+        self.for_each(|lane| {
+            let left = FourLimbs(left.map(|limb| limb.get(lane).cast_unsigned()));
+            let result = match step.operation {
+                ScalarOperation::Binary(operator) => {
+                    left.binary(operator, FourLimbs(right.map(|limb| limb.get(lane).cast_unsigned())))
+                }
+                ScalarOperation::ByConstant(operator, divisor) => {
+                    divide(operator, left.0, divisor).map(FourLimbs)
+                }
+                ScalarOperation::IsPrime | ScalarOperation::IsSquare | ScalarOperation::Call(_) => None,
+            };
+            let Some(result) = result.filter(|result| result.fits(step.width)) else {
+                return self.memory.insert(self.deferred, lane);
+            };
+            for (target, limb) in targets.iter().zip(result.0) {
+                target[lane].set(limb.cast_signed());
+            }
+        });
+    }
+
+    #[inline]
+    pub(super) fn for_each(self, visit: impl FnMut(usize)) {
+        self.memory.for_each_lane(self.mask, Some(self.deferred), self.lanes, visit);
+    }
+
+    fn limbs<const LIMBS: usize>(&self, columns: &[Column]) -> [ColumnWords<'_>; LIMBS] {
+        std::array::from_fn(|index| self.memory.column(columns[index]))
+    }
+
+    /// Returns a function that reads the first operands in a lane. It repeats the last one if there are fewer.
+    #[inline]
+    fn load<const OPERANDS: usize>(&self, step: &ScalarStep) -> impl Fn(usize) -> [i128; OPERANDS] {
+        let operands: [_; OPERANDS] =
+            std::array::from_fn(|index| self.limbs::<2>(&step.operands[index.min(step.operands.len() - 1)]));
+        move |lane| std::array::from_fn(|index| two_limbs(&operands[index], lane))
+    }
+
+    /// Returns a function that stores the result of a lane, or defers the lane.
+    #[inline]
+    fn store(&self, step: &ScalarStep) -> impl Fn(usize, Option<i128>) {
+        let fitting = match step.width {
+            RegisterWidth::U32 => 0..=u32::MAX.into(),
+            RegisterWidth::I64 => i64::MIN.into()..=i64::MAX.into(),
+            RegisterWidth::I128 | RegisterWidth::I256 => i128::MIN..=i128::MAX,
+        };
+        let low = self.memory.words(step.target[0], self.lanes);
+        let high = step.target.get(1).map(|high| self.memory.words(*high, self.lanes));
+        move |lane, result| match result {
+            Some(result) if fitting.contains(&result) => {
+                low[lane].set(result as i64);
+                if let Some(high) = high {
+                    high[lane].set((result >> 64) as i64);
+                }
+            }
+            _ => self.memory.insert(self.deferred, lane),
+        }
+    }
+
+    #[inline]
+    fn map<const OPERANDS: usize>(
+        self,
+        step: &ScalarStep,
+        function: impl Fn([i128; OPERANDS]) -> Option<i128>,
+    ) {
+        let load = self.load(step);
+        let store = self.store(step);
+        self.for_each(|lane| store(lane, function(load(lane))));
+    }
+
+    /// Lists the lanes whose operands are unsigned words, and gives the others to `function`.
+    fn pack(
+        self,
+        step: &ScalarStep,
+        packed: &mut PackedLanes,
+        function: fn([i128; OPERANDS_MAX]) -> Option<i128>,
+    ) {
+        packed.lanes.clear();
+        let load = self.load(step);
+        let store = self.store(step);
+        let highs: [_; OPERANDS_MAX] = std::array::from_fn(|index| {
+            self.memory.column(step.operands[index.min(step.operands.len() - 1)][1])
+        });
+        self.for_each(|lane| {
+            if highs.iter().all(|high| high.get(lane) == 0) {
+                packed.lanes.push(lane);
+            } else {
+                store(lane, function(load(lane)));
+            }
+        });
+        for (values, limbs) in packed.operands.iter_mut().zip(&step.operands) {
+            let low = self.memory.column(limbs[0]);
+            values.clear();
+            values.extend(packed.lanes.iter().map(|lane| low.get(*lane).cast_unsigned()));
+        }
+    }
+}
+
+#[inline]
+pub(super) fn two_limbs(limbs: &[ColumnWords<'_>; 2], lane: usize) -> i128 {
+    i128::from(limbs[1].get(lane)) << 64 | i128::from(limbs[0].get(lane).cast_unsigned())
+}
+
+#[inline]
+fn divide<const LIMBS: usize>(
+    operator: BinaryOperator,
+    value: [u64; LIMBS],
+    divisor: WordDivisor,
+) -> Option<[u64; LIMBS]> {
+    let (quotient, remainder) = divisor.divide(value);
+    match operator {
+        BinaryOperator::Modulo => Some(std::array::from_fn(|index| if index == 0 { remainder } else { 0 })),
+        BinaryOperator::Divide if remainder != 0 => None,
+        _ => Some(quotient),
+    }
+}
