@@ -20,7 +20,8 @@ pub(super) enum NumberSet {
 #[derive(Debug, Clone, Default)]
 pub(super) struct SlotSets(pub(super) Vec<NumberSet>);
 
-/// A longer expression, with its calls written out, counts as real. This bounds the time of the analysis.
+/// A longer expression, with its calls written out, counts as real unless it is a floor or a ceiling. This
+/// bounds the time of the analysis.
 const STEPS_MAX: usize = 4096;
 
 impl SlotSets {
@@ -48,6 +49,9 @@ impl SlotSets {
     }
 
     fn bounded(&mut self, expression: &Expression) -> NumberSet {
+        if let Some(PostfixStep::Call(Function::Floor | Function::Ceil)) = expression.steps().last() {
+            return NumberSet::Integers;
+        }
         if expression.written_out([], STEPS_MAX).is_some() { self.of(expression) } else { NumberSet::Reals }
     }
 

@@ -3,7 +3,8 @@
 //!
 //! The reducer is the whole statement after its leading `let`s, or a whole side of its only comparison. Its box has a
 //! side, and none of its constant ranges is empty. Then a `count` is shared. A `sum`, `min`, `max` or `product` is
-//! shared if its body is an integer by its form and its header is large enough.
+//! shared if its body is an integer by its form and its header is large enough. So is a `sum` of one position: by
+//! such sums the plan asks for the floor and the ceiling of a compared value.
 
 use std::ops::Range;
 
@@ -65,9 +66,12 @@ impl PlainStatement<'_> {
         let box_sides = box_sides(header, &known);
         let mut constant_bounds =
             header.variables.iter().filter_map(|variable| ConstantBounds::of(variable, &known));
+        let is_one_term = goal == Goal::Sum
+            && box_sides.len() == header.variables.len()
+            && box_sides.iter().all(|side| side.start() == side.end());
         let is_shared = !box_sides.is_empty()
             && constant_bounds.all(|bounds| bounds.values().is_some())
-            && estimated_points(header, known.clone()) >= points_min
+            && (is_one_term || estimated_points(header, known.clone()) >= points_min)
             && (goal == Goal::Count
                 || SlotSets::of_constants(self.constants, &known).of_body(header, body) != NumberSet::Reals);
         is_shared.then(|| Scan {

@@ -346,6 +346,7 @@ proptest! {
     fn no_mix_of_tokens_panics(tokens in prop::collection::vec(prop::sample::select(vec![
         "1", "2.5", "pi", "n", "(", ")", "+", "-", "*", "/", "//", "%", "^", "!", "==", "<", "and", "or", "not ",
         "for", "in", "..", "..=", ":", ",", "gcd", "log", "is_prime", " ", "1e5", "_", "é",
+        "let x = ", "let f(n) = ", "f(", "x", "if(", " if ", "sum(n in ", "min(", "steps(x = ", "find n in ", "0x", "0b1",
     ]), 0..40)) {
         let text = tokens.concat();
         prop_assert_eq!(is_expression(&text), parse(&text).err().is_none_or(|error| error.kind != ErrorKind::Syntax));
