@@ -210,6 +210,8 @@ pub const AGREE_DIGITS_MAX: u32 = 10_000;
 pub const EXACT_BITS_MAX: u64 = 32 * 1024 * 1024;
 /// The maximum total size of the exact values that one term may hold at once alongside inexact values.
 pub const EXACT_HELD_BITS_MAX: u64 = 4 * EXACT_BITS_MAX;
+/// The maximum total size of the operands, variables and partial results that an expression may hold at once.
+pub const EVALUATION_HELD_BITS_MAX: u64 = 32 * EXACT_BITS_MAX;
 /// The work limit for one expression. A unit is about a nanosecond on one core of an ordinary machine.
 pub const WORK_UNITS_MAX: u64 = 2_000_000_000;
 /// The work limit for checking an equation by residues when it exceeds the other limits.

@@ -6,28 +6,9 @@
 //! agree is unknown.
 
 use expression::{Comparison, Expression, LogicFormula, Term};
-pub use job::expressions::Uncertainty;
+pub(super) use job::expressions::Uncertainty;
 
-/// The three-valued result of a formula.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Truth {
-    /// Proven true.
-    True,
-    /// Proven false. Holds the index of the deciding formula if a single comparison decides.
-    False(Option<u32>),
-    /// Neither proven nor disproven.
-    Unknown(Uncertainty),
-}
-
-impl Truth {
-    fn not(self, formula: Option<u32>) -> Self {
-        match self {
-            Self::True => Self::False(formula),
-            Self::False(_) => Self::True,
-            Self::Unknown(unknown) => Self::Unknown(unknown),
-        }
-    }
-}
+pub(super) use super::truth::Truth;
 
 /// An atomic formula, which the caller of `Circuit::run` evaluates.
 #[derive(Debug, Clone, Copy)]
@@ -145,7 +126,7 @@ impl Circuit {
             next += 1;
             let result = match instruction {
                 CircuitOp::Evaluate { formula, atom } => evaluate(*formula, atom)?,
-                CircuitOp::Not { operand } => pop(stack).not(Some(*operand)),
+                CircuitOp::Not { .. } => pop(stack).not(),
                 CircuitOp::And => {
                     let right = pop(stack);
                     match (pop(stack), right) {

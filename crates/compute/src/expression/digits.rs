@@ -12,9 +12,12 @@ use super::{
     enclosed::{EnclosureResult, precisions, unsettled},
     interval::{Interval, IntervalSign},
     relation::enclose_value,
-    term::TermValue,
+    value::TermValue,
     work::{EvalStop, WorkBudget, bits, integer_bits, linear_units, product_units},
 };
+
+/// A shared value counts as a boundary only if it matches it in so many further digits.
+const BOUNDARY_DIGITS: u32 = 10;
 
 /// The leading digits of a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -80,6 +83,16 @@ pub(super) fn leading_digits(
     precision_bits_max: u32,
 ) -> Result<LeadingDigits, EvalStop> {
     let last_bits = precision_bits_max.max(4 * count + 128);
+    try_leading_digits(work, value, count, last_bits)?.map_err(|reason| unsettled(reason, last_bits))
+}
+
+/// Like [`leading_digits`], but returns the reason if `last_bits` do not settle the digits.
+pub(super) fn try_leading_digits(
+    work: &mut WorkBudget<'_>,
+    value: &TermValue,
+    count: u32,
+    last_bits: u32,
+) -> Result<Result<LeadingDigits, Words>, EvalStop> {
     let mut reason = Words::DigitsOpen;
     for (bits, is_last) in precisions(last_bits) {
         let interval = match enclose_value(work, value, bits)? {
@@ -90,11 +103,14 @@ pub(super) fn leading_digits(
             }
         };
         work.charge(4 * product_units(u64::from(bits)) + 20 * u64::from(count))?;
-        if let Some(found) = leading_of(&interval, count, is_last) {
-            return Ok(found);
+        // A fixed interval may be wide at the last precision, and then it may hold a boundary by chance.
+        let accepts_boundary =
+            is_last && (!value.is_shared() || leading_of(&interval, count + BOUNDARY_DIGITS, true).is_some());
+        if let Some(found) = leading_of(&interval, count, accepts_boundary) {
+            return Ok(Ok(found));
         }
     }
-    Err(unsettled(reason, last_bits))
+    Ok(Err(reason))
 }
 
 /// Returns the leading digits if both ends of the interval share them. At the last precision, also accepts a

@@ -5,26 +5,146 @@
 //! until their question is decided or the precision limit is reached. The limit depends only on the requested
 //! digits, so every machine stops at the same precision.
 
+use std::sync::{Arc, PoisonError, RwLock};
+
 use expression::{BinaryOperator, Function, NamedConstant};
 use job::expressions::{Message, RefusalKind, Words};
-use rug::Rational;
+use rug::{Float, Integer, Rational, float::Round};
 
 use super::{
+    interim as special,
     interval::{Interval, IntervalError},
     interval_function,
-    work::{EvalStop, WorkBudget, bits, elementary_units, linear_units, product_units, refuse},
+    work::{EvalStop, WorkBudget, bits, elementary_units, integer_bits, linear_units, product_units, refuse},
 };
 
-const PRECISION_BITS_FIRST: u32 = 128;
+pub(super) const PRECISION_BITS_FIRST: u32 = 128;
+/// The memory that a step takes, apart from the digits of its number.
+const STEP_BITS: u64 = 1024;
+/// The higher precisions that a question goes on to are expected to multiply the cost of an enclosure by this.
+const REFINEMENT_FACTOR: u64 = 4;
+/// The cost of fewer steps says nothing about the rest of the code.
+const SAMPLE_STEPS_MIN: usize = 16;
 
-/// Returns the maximum precision for comparing sides to `digits` significant digits: four times the bits of
-/// those digits, plus room for 1,200 digits of cancellation.
-pub(super) fn precision_bits_max(digits: u32) -> u32 {
-    4096 + 4 * (digits.saturating_mul(10) / 3 + 1)
+/// The precisions for comparing sides to a number of significant digits.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct PrecisionLimits {
+    /// The maximum: four times the bits of those digits, plus room for 1,200 digits of cancellation.
+    pub(super) last_bits: u32,
+    /// That of an [`EnclosedStep::Fixed`]: those digits, or 100 if that is more, plus 28 for rounding errors.
+    pub(super) fixed_bits: u32,
+}
+
+impl PrecisionLimits {
+    pub(super) fn for_digits(digits: u32) -> Self {
+        Self { last_bits: 4096 + 4 * (digits * 10 / 3 + 1), fixed_bits: digits.max(100) * 10 / 3 + 96 }
+    }
+}
+
+/// Code that encloses a value.
+#[derive(Debug, Clone)]
+pub(super) struct EnclosedTerm {
+    steps: Vec<EnclosedStep>,
+    held_bits: u64,
+    depth: u32,
+}
+
+impl EnclosedTerm {
+    pub(super) fn new(step: EnclosedStep) -> Self {
+        Self { steps: Vec::new(), held_bits: 0, depth: 0 }.then(step)
+    }
+
+    pub(super) fn then(mut self, step: EnclosedStep) -> Self {
+        self.held_bits += step.held_bits();
+        self.depth = self.depth.max(step.depth());
+        self.steps.push(step);
+        self
+    }
+
+    /// Returns code that leaves both values on the stack.
+    pub(super) fn followed_by(mut self, mut other: Self) -> Self {
+        self.held_bits += other.held_bits;
+        self.depth = self.depth.max(other.depth);
+        self.steps.append(&mut other.steps);
+        self
+    }
+
+    pub(super) fn pop(&mut self) -> Option<EnclosedStep> {
+        self.steps.pop().inspect(|step| self.held_bits -= step.held_bits())
+    }
+
+    pub(super) fn steps(&self) -> &[EnclosedStep] {
+        &self.steps
+    }
+
+    /// Returns the size of the code, without the shared terms that it refers to.
+    pub(super) fn held_bits(&self) -> u64 {
+        self.held_bits
+    }
+
+    /// Returns the length of the longest chain of shared and fixed steps.
+    pub(super) fn depth(&self) -> u32 {
+        self.depth
+    }
+}
+
+/// A term that other code refers to. It remembers its narrowest enclosure, which serves all lower precisions.
+#[derive(Debug)]
+pub(super) struct SharedTerm {
+    term: EnclosedTerm,
+    /// An enclosure of a higher precision is not remembered.
+    remembered_bits_max: u32,
+    remembered: RwLock<RememberedInterval>,
+}
+
+#[derive(Debug, Default)]
+struct RememberedInterval {
+    interval: Option<Interval>,
+    is_frozen: bool,
+}
+
+impl SharedTerm {
+    pub(super) fn new(term: EnclosedTerm, remembered_bits_max: u32) -> Self {
+        Self { term, remembered_bits_max, remembered: RwLock::default() }
+    }
+
+    /// Returns the largest size that the term and its enclosure can reach.
+    pub(super) fn held_bits(&self) -> u64 {
+        self.term.held_bits + 2 * (STEP_BITS + u64::from(self.remembered_bits_max))
+    }
+
+    /// Keeps the remembered enclosure as it is.
+    pub(super) fn freeze(&self) {
+        self.remembered.write().unwrap_or_else(PoisonError::into_inner).is_frozen = true;
+    }
+
+    fn enclose(&self, work: &mut WorkBudget<'_>, precision_bits: u32) -> Result<EnclosureResult, EvalStop> {
+        let remembered = self.remembered.read().unwrap_or_else(PoisonError::into_inner);
+        if let Some(interval) =
+            remembered.interval.as_ref().filter(|interval| interval.bits() >= precision_bits)
+        {
+            return Ok(EnclosureResult::Within(with_precision(interval, precision_bits)));
+        }
+        let remembers = !remembered.is_frozen && precision_bits <= self.remembered_bits_max;
+        drop(remembered);
+        let result = run_steps(work, &self.term.steps, precision_bits)?;
+        if remembers && let EnclosureResult::Within(interval) = &result {
+            self.remembered.write().unwrap_or_else(PoisonError::into_inner).interval = Some(interval.clone());
+        }
+        Ok(result)
+    }
+}
+
+/// Rounds outward.
+fn with_precision(interval: &Interval, precision_bits: u32) -> Interval {
+    Interval {
+        low: Float::with_val_round(precision_bits, &interval.low, Round::Down).0,
+        high: Float::with_val_round(precision_bits, &interval.high, Round::Up).0,
+    }
 }
 
 /// A step of the code, which operates on a stack of intervals.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) enum EnclosedStep {
     /// Pushes an exact value.
     Exact(Rational),
@@ -41,6 +161,32 @@ pub(super) enum EnclosedStep {
     ExactLeft(IntervalOp, Rational),
     /// An operator with an exact right operand.
     ExactRight(IntervalOp, Rational),
+    /// Raises the top value to this power.
+    IntegerPower(Integer),
+    /// Pushes the value of another term.
+    Shared(Arc<SharedTerm>),
+    /// Pushes an interval that no precision narrows.
+    Fixed(Box<Interval>),
+}
+
+impl EnclosedStep {
+    fn held_bits(&self) -> u64 {
+        let number_bits = match self {
+            Self::Exact(value) | Self::ExactLeft(_, value) | Self::ExactRight(_, value) => bits(value),
+            Self::IntegerPower(exponent) => integer_bits(exponent),
+            Self::Fixed(interval) => 2 * u64::from(interval.bits()),
+            _ => 0,
+        };
+        STEP_BITS + number_bits
+    }
+
+    fn depth(&self) -> u32 {
+        match self {
+            Self::Shared(shared) => shared.term.depth + 1,
+            Self::Fixed(_) => 1,
+            _ => 0,
+        }
+    }
 }
 
 /// A binary operation on intervals.
@@ -53,6 +199,10 @@ pub(super) enum IntervalOp {
     Power,
     /// The logarithm of the left operand, with the right operand as the base.
     Logarithm,
+    Minimum,
+    Maximum,
+    /// The arithmetic-geometric mean.
+    Agm,
 }
 
 impl IntervalOp {
@@ -69,22 +219,34 @@ impl IntervalOp {
 
     fn units(self, precision_bits: u32) -> u64 {
         match self {
-            Self::Add | Self::Subtract => 100 + linear_units(u64::from(precision_bits)),
+            Self::Add | Self::Subtract | Self::Minimum | Self::Maximum => {
+                100 + linear_units(u64::from(precision_bits))
+            }
             Self::Multiply | Self::Divide => 400 + 8 * product_units(u64::from(precision_bits)),
             Self::Logarithm => 2 * function_units(Function::Ln, precision_bits),
             Self::Power => 12 * elementary_units(u64::from(precision_bits)),
+            // It charges for itself.
+            Self::Agm => 0,
         }
     }
 
-    fn apply(self, left: Interval, right: Interval) -> Result<Interval, IntervalError> {
-        match self {
+    fn apply(
+        self,
+        work: &mut WorkBudget<'_>,
+        left: Interval,
+        right: Interval,
+    ) -> Result<Result<Interval, IntervalError>, EvalStop> {
+        Ok(match self {
             Self::Add => Ok(left.sum(&right)),
             Self::Subtract => Ok(left.difference(&right)),
             Self::Multiply => Ok(left.product(&right)),
             Self::Divide => left.quotient(&right),
             Self::Power => interval_function::power(left, &right),
             Self::Logarithm => interval_function::logarithm(left, right),
-        }
+            Self::Minimum => Ok(special::minimum(left, &right)),
+            Self::Maximum => Ok(special::maximum(left, &right)),
+            Self::Agm => special::agm(work, &left, &right)?,
+        })
     }
 }
 
@@ -99,12 +261,27 @@ pub(super) enum EnclosureResult {
 /// Runs the code at one precision.
 pub(super) fn enclose(
     work: &mut WorkBudget<'_>,
+    term: &EnclosedTerm,
+    precision_bits: u32,
+) -> Result<EnclosureResult, EvalStop> {
+    let spent_before = work.spent();
+    run_steps(work, &term.steps, precision_bits)
+        .inspect_err(|_| work.multiply_need(spent_before, REFINEMENT_FACTOR))
+}
+
+fn run_steps(
+    work: &mut WorkBudget<'_>,
     steps: &[EnclosedStep],
     precision_bits: u32,
 ) -> Result<EnclosureResult, EvalStop> {
     let mut stack: Vec<Interval> = Vec::new();
-    for step in steps {
-        let outcome = run_step(work, &mut stack, step, precision_bits)?;
+    let spent_before = work.spent();
+    for (index, step) in steps.iter().enumerate() {
+        let outcome = run_step(work, &mut stack, step, precision_bits).inspect_err(|_| {
+            // The remaining steps are expected to cost as much as the earlier ones, unless those are few.
+            let times = steps.len().div_ceil((index + 1).max(SAMPLE_STEPS_MIN));
+            work.multiply_need(spent_before, times as u64);
+        })?;
         match outcome.and_then(Interval::checked) {
             Ok(interval) => stack.push(interval),
             Err(IntervalError::Unclear(reason)) => return Ok(EnclosureResult::Unclear(reason)),
@@ -131,6 +308,13 @@ fn function_units(function: Function, precision_bits: u32) -> u64 {
         _ => 3,
     };
     factor * elementary_units(u64::from(precision_bits))
+}
+
+/// Each bit of the exponent takes up to two products at each end. A longer exponent than a word is refused.
+fn integer_power_units(exponent: &Integer, precision_bits: u32) -> u64 {
+    let products = 6 * integer_bits(exponent).min(u64::BITS.into());
+    let inverse_units = if *exponent < 0 { IntervalOp::Divide.units(precision_bits) } else { 0 };
+    1_000 + products * product_units(u64::from(precision_bits)) + inverse_units
 }
 
 fn run_step(
@@ -160,6 +344,9 @@ fn run_step(
             work.charge(linear_units(u64::from(precision_bits)))?;
             Ok(pop().negated())
         }
+        EnclosedStep::Function(function, _) if special::is_special(*function) => {
+            special::apply(work, *function, pop())?
+        }
         EnclosedStep::Function(function, degree) => {
             work.charge(function_units(*function, precision_bits))?;
             interval_function::apply(*function, *degree, pop())
@@ -167,11 +354,11 @@ fn run_step(
         EnclosedStep::Binary(operation) => {
             work.charge(operation.units(precision_bits))?;
             let right = pop();
-            operation.apply(pop(), right)
+            operation.apply(work, pop(), right)?
         }
         EnclosedStep::ExactLeft(operation, left) => {
             work.charge(operation.units(precision_bits) + linear_units(bits(left)))?;
-            operation.apply(Interval::of_rational(precision_bits, left), pop())
+            operation.apply(work, Interval::of_rational(precision_bits, left), pop())?
         }
         EnclosedStep::ExactRight(IntervalOp::Power, exponent) if *exponent.denom() == 1 => {
             work.charge(IntervalOp::Power.units(precision_bits))?;
@@ -179,14 +366,33 @@ fn run_step(
         }
         EnclosedStep::ExactRight(operation, right) => {
             work.charge(operation.units(precision_bits) + linear_units(bits(right)))?;
-            operation.apply(pop(), Interval::of_rational(precision_bits, right))
+            operation.apply(work, pop(), Interval::of_rational(precision_bits, right))?
+        }
+        EnclosedStep::IntegerPower(exponent) => {
+            work.charge(integer_power_units(exponent, precision_bits))?;
+            pop().integer_power(exponent)
+        }
+        EnclosedStep::Shared(shared) => {
+            work.charge(IntervalOp::Add.units(precision_bits))?;
+            match shared.enclose(work, precision_bits)? {
+                EnclosureResult::Within(interval) => Ok(interval),
+                EnclosureResult::Unclear(reason) => Err(IntervalError::Unclear(reason)),
+            }
+        }
+        EnclosedStep::Fixed(interval) => {
+            work.charge(IntervalOp::Add.units(precision_bits))?;
+            Ok(with_precision(interval, precision_bits))
         }
     })
 }
 
 /// Returns the precisions to try in order, each with a flag that marks the last one.
 pub(super) fn precisions(last_bits: u32) -> impl Iterator<Item = (u32, bool)> {
-    let mut next = Some(PRECISION_BITS_FIRST.min(last_bits));
+    precisions_from(PRECISION_BITS_FIRST, last_bits)
+}
+
+pub(super) fn precisions_from(first_bits: u32, last_bits: u32) -> impl Iterator<Item = (u32, bool)> {
+    let mut next = Some(first_bits.min(last_bits));
     std::iter::from_fn(move || {
         let bits = next?;
         next = (bits < last_bits).then(|| bits.saturating_mul(2).min(last_bits));

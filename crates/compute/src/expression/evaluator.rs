@@ -1,166 +1,455 @@
-//! Evaluates the comparisons of any expression, exactly or with enclosures. This is the general evaluator,
-//! with which every fast path must agree.
+//! Runs the code of any expression, exactly or with enclosures. This is the general evaluator, with which every fast
+//! path must agree. It does not recurse, so its use of the stack does not depend on the expression.
 
-use std::collections::BTreeMap;
-
-use expression::{Comparison, Expression, LogicFormula, PostfixStep};
-use job::expressions::{RefusalKind, Words};
-use wire::limits::SEPARATION_BITS_MAX;
+use expression::{BinaryOperator, Comparison, Function, Slot};
+use job::expressions::{Message, RefusalKind, Uncertainty, Words};
+use wire::limits::EVALUATION_HELD_BITS_MAX;
 
 use super::{
-    AnswerRules,
-    circuit::{Atom, Circuit, Truth, Uncertainty},
+    advice::WorkSituation,
+    code::{Address, EvalCode, EvalOp, RangeShape},
     digits::{ValueText, value_text},
-    enclosed::precision_bits_max,
-    evidence::EvidenceSink,
-    history,
-    prime::{self, Primality},
-    relation::{Relation, exact_parts_after, relate, try_separate},
-    term::{TermValue, evaluate},
-    work::{EvalStop, WorkBudget, refuse},
+    enclosed::{EnclosedStep, EnclosedTerm},
+    evidence::Evidence,
+    history, literal,
+    loops::{EndedLoop, LoopResult, OpenLoops, count_values},
+    predicate,
+    prime::Primality,
+    term::Arithmetic,
+    truth::Truth,
+    value::{StackValue, TermValue},
+    variables::Variables,
+    work::{EvalStop, malformed, refuse},
 };
+use crate::words::STEP_UNITS;
 
-/// Evaluates one expression, at one value of its variable if it has one.
-pub(super) struct Evaluator<'e, 'c, E> {
-    expression: &'e Expression,
-    variable: Option<i128>,
-    rules: AnswerRules,
-    precision_bits_max: u32,
-    work: WorkBudget<'c>,
-    evidence: E,
-    /// If enabled, maps the index of a comparison to the number of digits after which its sides differ.
-    parts_after: Option<BTreeMap<u32, u32>>,
+/// The memory that an evaluation holds is measured whenever values of this total size have been computed.
+const UNMEASURED_BITS_MAX: u64 = EVALUATION_HELD_BITS_MAX / 16;
+
+/// Evaluates expressions that share their variables, their budget and their evidence. A refusal ends its use.
+pub(super) struct Evaluator<'a> {
+    code: &'a EvalCode,
+    arithmetic: Arithmetic<'a>,
+    variables: Variables<'a>,
+    evidence: Evidence,
+    values: Vec<StackValue>,
+    truths: Vec<Truth>,
+    /// The address after each open call of a user's function.
+    returns: Vec<Address>,
+    loops: OpenLoops,
+    unmeasured_bits: u64,
 }
 
-impl<'e, 'c, E: EvidenceSink> Evaluator<'e, 'c, E> {
+impl<'a> Evaluator<'a> {
     pub(super) fn new(
-        expression: &'e Expression,
-        variable: Option<i128>,
-        rules: AnswerRules,
-        work: WorkBudget<'c>,
-        evidence: E,
+        code: &'a EvalCode,
+        arithmetic: Arithmetic<'a>,
+        variables: Variables<'a>,
+        evidence: Evidence,
     ) -> Self {
-        let precision_bits_max = precision_bits_max(rules.digits());
-        Self { expression, variable, rules, precision_bits_max, work, evidence, parts_after: None }
+        Self {
+            code,
+            arithmetic,
+            variables,
+            evidence,
+            values: Vec::new(),
+            truths: Vec::new(),
+            returns: Vec::new(),
+            loops: OpenLoops::default(),
+            unmeasured_bits: 0,
+        }
     }
 
-    /// Enables counting the digits after which the sides of a false comparison differ.
-    pub(super) fn with_digit_counts(mut self) -> Self {
-        self.parts_after = Some(BTreeMap::new());
-        self
+    /// Evaluates the boolean expression at `start`.
+    pub(super) fn truth(&mut self, start: Address) -> Result<Truth, EvalStop> {
+        self.run(start)?;
+        self.pop_truth()
     }
 
-    pub(super) fn run(&mut self, circuit: &Circuit, stack: &mut Vec<Truth>) -> Result<Truth, EvalStop> {
-        circuit.run(stack, |formula, atom| self.evaluate_atom(formula, atom))
+    /// Evaluates the numeric expression at `start`.
+    pub(super) fn value(&mut self, start: Address) -> Result<StackValue, EvalStop> {
+        self.run(start)?;
+        self.pop()
     }
 
-    /// Formats the value of a numeric expression.
-    pub(super) fn value(&mut self) -> Result<ValueText, EvalStop> {
-        let value = self.evaluate(self.expression.steps())?;
-        value_text(&mut self.work, &value, self.rules.digits(), self.precision_bits_max)
+    /// Evaluates and formats the numeric expression at `start`.
+    pub(super) fn value_text(&mut self, start: Address) -> Result<ValueText, EvalStop> {
+        let value = self.value(start)?.into_term();
+        let Arithmetic { work, rules, limits, .. } = &mut self.arithmetic;
+        value_text(work, &value, rules.digits(), limits.last_bits).map_err(|stop| self.advise(stop, None))
     }
 
-    pub(super) fn evidence(&self) -> &E {
+    /// Evaluates the constants of a scan, each of which sees those before it. Threads may share the values.
+    pub(super) fn constants(mut self, starts: &[Address]) -> Result<Vec<StackValue>, EvalStop> {
+        for (slot, start) in (0..).map(Slot).zip(starts) {
+            self.run(*start)?;
+            let value = self.pop_bound().map_err(|stop| self.advise(stop, None))?;
+            self.variables.bind(slot, value);
+        }
+        let mut constants: Vec<StackValue> = std::iter::from_fn(|| self.variables.unbind()).collect();
+        constants.reverse();
+        for constant in &constants {
+            if let StackValue::General(TermValue::Enclosed(term)) = constant {
+                self.arithmetic.sharing.narrow(&mut self.arithmetic.work, term)?;
+            }
+        }
+        self.arithmetic.sharing.freeze();
+        Ok(constants)
+    }
+
+    /// Adds a value to the evidence.
+    pub(super) fn absorb(&mut self, value: &StackValue) -> Result<(), EvalStop> {
+        self.evidence.side(&mut self.arithmetic.work, value, self.arithmetic.limits)
+    }
+
+    pub(super) fn evidence(&self) -> &Evidence {
         &self.evidence
     }
 
-    /// Returns the number of digits after which the sides of comparison `formula` differ, if that was
-    /// recorded.
-    pub(super) fn parts_after(&self, formula: u32) -> Option<u32> {
-        self.parts_after.as_ref()?.get(&formula).copied()
-    }
-
-    fn evaluate_atom(&mut self, formula: u32, atom: &Atom) -> Result<Truth, EvalStop> {
-        match *atom {
-            Atom::Compare { operator, left, right } => {
-                let left = self.side(left)?;
-                let right = self.side(right)?;
-                let relation = self.relate(operator, &left, &right)?;
-                let (Relation::Exact(ordering) | Relation::Apart { ordering, .. }) = relation else {
-                    return Ok(Truth::Unknown(Uncertainty::SidesAgree));
-                };
-                let is_true = operator.accepts(ordering);
-                self.record_digit_count(formula, is_true, relation, &left, &right)?;
-                Ok(if is_true { Truth::True } else { Truth::False(Some(formula)) })
+    fn run(&mut self, start: Address) -> Result<(), EvalStop> {
+        let operations = self.code.operations();
+        let mut address = start;
+        loop {
+            let operation = &operations[address];
+            if matches!(operation, EvalOp::Return) && self.returns.is_empty() {
+                return Ok(());
             }
-            Atom::IsPrime(term) => {
-                let value = self.side(term)?;
-                let integer = match &value {
-                    TermValue::Exact(value) if *value.denom() == 1 => value.numer(),
-                    _ => {
-                        return Err(refuse(RefusalKind::Type, Words::PrimeOfInteger));
-                    }
-                };
-                let test = history::primality_test(self.rules.answers).unwrap_or(prime::primality);
-                let primality = test(&mut self.work, integer)?;
-                self.evidence.primality(primality);
-                Ok(match primality {
-                    Primality::Prime => Truth::True,
-                    Primality::Composite => Truth::False(None),
-                    Primality::Probable => Truth::Unknown(Uncertainty::ProbablePrime),
-                })
+            match self.execute(operation, address + 1) {
+                Ok(next) => address = next,
+                Err(stop) => return Err(self.advise(stop, Some(address))),
             }
         }
     }
 
-    fn relate(
-        &mut self,
-        operator: Comparison,
-        left: &TermValue,
-        right: &TermValue,
-    ) -> Result<Relation, EvalStop> {
-        let work = &mut self.work;
-        let bits_max = self.precision_bits_max;
-        match relate(work, left, right, self.rules.digits(), bits_max)? {
-            Relation::Agree if !history::stops_at_agreement(self.rules.answers) => {
-                // Most sides that are claimed to be equal are equal, so more precision would be wasted on an
-                // equation.
-                let is_equation = operator == Comparison::Equal;
-                try_separate(work, left, right, if is_equation { bits_max } else { SEPARATION_BITS_MAX })
+    /// Returns the address of the operation that follows, which is `next` unless this one jumps.
+    #[inline]
+    fn execute(&mut self, operation: &EvalOp, next: Address) -> Result<Address, EvalStop> {
+        let jump_if = |jumps: bool, target: &Address| Ok(if jumps { *target } else { next });
+        match operation {
+            EvalOp::Word(word) => {
+                self.arithmetic.charge_step()?;
+                self.values.push(StackValue::Word(*word));
             }
-            relation => Ok(relation),
+            EvalOp::Literal(value) => {
+                let copy = self.arithmetic.copy(value)?;
+                self.push(copy)?;
+            }
+            EvalOp::Number(number) => {
+                self.arithmetic.charge_step()?;
+                let value = literal::value(&mut self.arithmetic.work, number)?;
+                self.push(value.into())?;
+            }
+            EvalOp::Constant(constant) => {
+                self.arithmetic.charge_step()?;
+                self.push(EnclosedTerm::new(EnclosedStep::Constant(*constant)).into())?;
+            }
+            EvalOp::Variable(slot) => self.variable(*slot)?,
+            EvalOp::Negate => {
+                let operand = self.pop()?;
+                let value = self.arithmetic.negate(operand)?;
+                self.push(value)?;
+            }
+            EvalOp::Binary(operator) => self.binary(*operator)?,
+            EvalOp::Call(function) => self.call(*function)?,
+            EvalOp::Side => self.side()?,
+            EvalOp::Compare { operator, is_negated } => self.compare(*operator, *is_negated)?,
+            EvalOp::IsPrime => self.test_prime()?,
+            EvalOp::IsSquare => self.test_square()?,
+            EvalOp::Not => {
+                self.arithmetic.charge_logic()?;
+                let operand = self.pop_truth()?;
+                self.truths.push(operand.not());
+            }
+            EvalOp::SkipIfFalse(target) => {
+                self.arithmetic.charge_logic()?;
+                return jump_if(self.truths.last().is_some_and(|left| left.is_false()), target);
+            }
+            EvalOp::And => self.join(Truth::and)?,
+            EvalOp::SkipIfTrue(target) => {
+                self.arithmetic.charge_logic()?;
+                return jump_if(self.truths.last() == Some(&Truth::True), target);
+            }
+            EvalOp::Or => self.join(Truth::or)?,
+            EvalOp::Enter => self.arithmetic.charge_step()?,
+            EvalOp::Branch(target) => return jump_if(!self.pop_truth()?.settled("if")?, target),
+            EvalOp::Jump(target) => return Ok(*target),
+            EvalOp::Bind(slot) => {
+                let value = self.pop_bound()?;
+                self.variables.bind(*slot, value);
+            }
+            EvalOp::Unbind(count) => {
+                for _ in 0..*count {
+                    self.variables.unbind();
+                }
+            }
+            EvalOp::Apply(index) => {
+                self.returns.push(next);
+                return Ok(self.code.function(*index));
+            }
+            EvalOp::Return => return self.returns.pop().ok_or_else(malformed),
+            EvalOp::BeginReducer(reducer) => {
+                self.arithmetic.charge_step()?;
+                self.loops.begin_reducer(*reducer, &self.arithmetic);
+            }
+            EvalOp::BeginRange(shape) => self.begin_range(*shape)?,
+            EvalOp::NextValue(target) => {
+                return jump_if(
+                    !self.loops.next_value(&mut self.variables, &mut self.arithmetic.work)?,
+                    target,
+                );
+            }
+            EvalOp::Filter(target) => {
+                let filter = self.pop_truth()?;
+                return jump_if(!self.loops.filter(filter)?, target);
+            }
+            EvalOp::Accumulate(target) => {
+                let is_decided =
+                    self.loops.accumulate(&mut self.arithmetic, &mut self.values, &mut self.truths)?;
+                return jump_if(!is_decided, target);
+            }
+            EvalOp::EndReducer => {
+                let ended = self.loops.end_reducer(&mut self.arithmetic, &mut self.variables)?;
+                self.end_loop(ended)?;
+            }
+            EvalOp::BeginIteration(result) => {
+                self.arithmetic.charge_step()?;
+                self.loops.begin_iteration(*result, &self.arithmetic.work);
+            }
+            EvalOp::TestIteration(target) => {
+                let condition = self.pop_truth()?;
+                return jump_if(!self.loops.test_iteration(condition, &mut self.arithmetic.work)?, target);
+            }
+            EvalOp::Rebind { slot, turn } => {
+                self.rebind(*slot)?;
+                return Ok(*turn);
+            }
+            EvalOp::EndIteration => {
+                let ended = self.loops.end_iteration(&mut self.variables)?;
+                self.end_loop(ended)?;
+            }
+        }
+        Ok(next)
+    }
+
+    #[inline]
+    fn pop(&mut self) -> Result<StackValue, EvalStop> {
+        self.values.pop().ok_or_else(malformed)
+    }
+
+    #[inline]
+    fn pop_truth(&mut self) -> Result<Truth, EvalStop> {
+        self.truths.pop().ok_or_else(malformed)
+    }
+
+    /// Pops the value for a variable.
+    fn pop_bound(&mut self) -> Result<StackValue, EvalStop> {
+        match self.pop()? {
+            StackValue::General(TermValue::Enclosed(term)) => {
+                let sharing = &mut self.arithmetic.sharing;
+                let bits_before = sharing.created_bits();
+                let term = sharing.bind(&mut self.arithmetic.work, term)?;
+                self.unmeasured_bits += sharing.created_bits() - bits_before;
+                Ok(term.into())
+            }
+            value => Ok(value),
         }
     }
 
-    fn evaluate(&mut self, steps: &[PostfixStep]) -> Result<TermValue, EvalStop> {
-        let settled_bits_max = history::settled_bits_max(self.rules.answers, self.precision_bits_max)
-            .unwrap_or(SEPARATION_BITS_MAX);
-        evaluate(&mut self.work, steps, self.variable, self.precision_bits_max, settled_bits_max)
-    }
-
-    /// Evaluates a side and adds it to the evidence.
-    fn side(&mut self, term: expression::Term) -> Result<TermValue, EvalStop> {
-        let value = self.evaluate(self.expression.term(term))?;
-        self.evidence.side(&mut self.work, &value, self.precision_bits_max)?;
-        Ok(value)
-    }
-
-    /// Records the number of digits to which two unequal sides agree, if this comparison can make the answer
-    /// false.
-    fn record_digit_count(
-        &mut self,
-        formula: u32,
-        is_true: bool,
-        relation: Relation,
-        left: &TermValue,
-        right: &TermValue,
-    ) -> Result<(), EvalStop> {
-        let is_negated =
-            self.expression.formulas().get(formula as usize + 1) == Some(&LogicFormula::Not(formula));
-        if is_true && !is_negated {
+    /// Wide integers are not counted, because the text bounds how many of them are held.
+    fn push(&mut self, value: StackValue) -> Result<(), EvalStop> {
+        if value.is_wide() {
+            self.values.push(value);
             return Ok(());
         }
-        let Some(parts) = &mut self.parts_after else { return Ok(()) };
-        let count = match (relation, left, right) {
-            (Relation::Apart { parts_after, .. }, ..) => parts_after,
-            (Relation::Exact(ordering), TermValue::Exact(left), TermValue::Exact(right))
-                if ordering.is_ne() =>
-            {
-                exact_parts_after(&mut self.work, left, right)?
-            }
-            _ => return Ok(()),
-        };
-        parts.insert(formula, count);
+        self.unmeasured_bits += value.held_bits();
+        self.values.push(value);
+        if self.unmeasured_bits > UNMEASURED_BITS_MAX { self.check_memory() } else { Ok(()) }
+    }
+
+    #[cold]
+    fn check_memory(&mut self) -> Result<(), EvalStop> {
+        self.unmeasured_bits = 0;
+        if !history::has_flat_costs(self.arithmetic.rules.answers) {
+            return Ok(());
+        }
+        let mut held_bits =
+            self.loops.held_bits() + self.arithmetic.sharing.held_bits(&mut self.arithmetic.work)?;
+        for value in self.values.iter().chain(self.variables.values()) {
+            self.arithmetic.work.charge(STEP_UNITS)?;
+            held_bits += value.held_bits();
+        }
+        if held_bits > EVALUATION_HELD_BITS_MAX {
+            return Err(refuse(
+                RefusalKind::Size,
+                Words::TooMuchHeld.of([Message::shown(EVALUATION_HELD_BITS_MAX)]),
+            ));
+        }
         Ok(())
+    }
+
+    #[inline]
+    fn variable(&mut self, slot: Slot) -> Result<(), EvalStop> {
+        match self.variables.get(slot).ok_or_else(malformed)? {
+            StackValue::Word(word) => {
+                self.values.push(StackValue::Word(*word));
+                self.arithmetic.charge_step()
+            }
+            value @ StackValue::General(_) => {
+                let copy = self.arithmetic.copy(value)?;
+                self.push(copy)
+            }
+        }
+    }
+
+    #[inline]
+    fn rebind(&mut self, slot: Slot) -> Result<(), EvalStop> {
+        if let (Some(StackValue::Word(variable)), Some(StackValue::Word(word))) =
+            (self.variables.get_mut(slot), self.values.last())
+        {
+            *variable = *word;
+            self.values.pop();
+            return Ok(());
+        }
+        let value = self.pop_bound()?;
+        *self.variables.get_mut(slot).ok_or_else(malformed)? = value;
+        Ok(())
+    }
+
+    #[inline]
+    fn binary(&mut self, operator: BinaryOperator) -> Result<(), EvalStop> {
+        if let [.., StackValue::Word(left), StackValue::Word(right)] = self.values.as_mut_slice()
+            && let Some(word) = self.arithmetic.binary_of_words(operator, *left, *right)?
+        {
+            *left = word;
+            self.values.pop();
+            return Ok(());
+        }
+        let right = self.pop()?;
+        let left = self.pop()?;
+        let value = self.arithmetic.binary(operator, left, right)?;
+        self.push(value)
+    }
+
+    fn call(&mut self, function: Function) -> Result<(), EvalStop> {
+        let first = self.values.len().checked_sub(function.arity()).ok_or_else(malformed)?;
+        if let Some(word) = self.arithmetic.call_of_words(function, &self.values[first..])? {
+            self.values.truncate(first);
+            self.values.push(StackValue::Word(word));
+            return Ok(());
+        }
+        let value = self.arithmetic.call(function, self.values.split_off(first))?;
+        self.push(value)
+    }
+
+    fn side(&mut self) -> Result<(), EvalStop> {
+        self.arithmetic.end_side();
+        if !self.loops.is_empty() {
+            return Ok(());
+        }
+        let value = self.values.last().ok_or_else(malformed)?;
+        self.evidence.side(&mut self.arithmetic.work, value, self.arithmetic.limits)
+    }
+
+    #[inline]
+    fn compare(&mut self, operator: Comparison, is_negated: bool) -> Result<(), EvalStop> {
+        self.arithmetic.charge_logic()?;
+        if is_negated {
+            self.arithmetic.charge_logic()?;
+        }
+        // Only the answer to a plain expression says after how many digits two sides differ.
+        let counts_digits = self.loops.is_empty() && self.evidence.is_digest();
+        if let [.., StackValue::Word(left), StackValue::Word(right)] = self.values.as_slice()
+            && self.arithmetic.has_flat_costs
+            && !counts_digits
+        {
+            self.truths.push((operator.accepts(left.cmp(right)) != is_negated).into());
+            self.values.pop();
+            self.values.pop();
+            return Ok(());
+        }
+        let right = self.pop()?.into_term();
+        let left = self.pop()?.into_term();
+        let question = predicate::OrderQuestion { operator, is_negated, counts_digits };
+        self.truths.push(predicate::compare(&mut self.arithmetic, question, &left, &right)?);
+        Ok(())
+    }
+
+    fn test_prime(&mut self) -> Result<(), EvalStop> {
+        let value = self.pop()?;
+        let primality = predicate::primality(&mut self.arithmetic, &value)?;
+        if self.loops.is_empty() {
+            self.evidence.primality(primality);
+        }
+        self.truths.push(match primality {
+            Primality::Prime => Truth::True,
+            Primality::Composite => Truth::False(None),
+            Primality::Probable => Truth::Unknown(Uncertainty::ProbablePrime),
+        });
+        Ok(())
+    }
+
+    fn test_square(&mut self) -> Result<(), EvalStop> {
+        let value = self.pop()?;
+        let is_square = predicate::is_square(&mut self.arithmetic, &value)?;
+        if self.loops.is_empty() {
+            self.evidence.decision(is_square.into());
+        }
+        self.truths.push(is_square.into());
+        Ok(())
+    }
+
+    #[inline]
+    fn join(&mut self, connective: impl Fn(Truth, Truth) -> Truth) -> Result<(), EvalStop> {
+        let right = self.pop_truth()?;
+        let left = self.pop_truth()?;
+        self.truths.push(connective(left, right));
+        Ok(())
+    }
+
+    fn begin_range(&mut self, shape: RangeShape) -> Result<(), EvalStop> {
+        self.arithmetic.charge_step()?;
+        let end = self.pop()?;
+        let first = self.pop()?;
+        let values = count_values(&first, &end, shape.includes_end)?;
+        self.variables.bind(shape.slot, first);
+        self.loops.begin_range(shape, values, &self.arithmetic.work)
+    }
+
+    fn end_loop(&mut self, ended: EndedLoop) -> Result<(), EvalStop> {
+        if self.loops.is_empty() {
+            self.absorb(&StackValue::Word(ended.turns.into()))?;
+            if self.evidence.is_digest() {
+                match &ended.result {
+                    LoopResult::Value(value) => self.absorb(value)?,
+                    LoopResult::Truth(truth) => self.evidence.decision(*truth),
+                }
+            }
+        }
+        match ended.result {
+            LoopResult::Value(value) => self.push(value)?,
+            LoopResult::Truth(truth) => self.truths.push(truth),
+        }
+        Ok(())
+    }
+
+    /// Rewords a refusal for work, so that it says which factor would do. `address` is that of the refused operation.
+    #[cold]
+    fn advise(&self, stop: EvalStop, address: Option<Address>) -> EvalStop {
+        let rules = self.arithmetic.rules;
+        let (EvalStop::Refused(_), Some(shortfall)) = (&stop, self.arithmetic.work.shortfall()) else {
+            return stop;
+        };
+        if !history::takes_work_factor(rules.answers) {
+            return stop;
+        }
+        let address = self.returns.first().copied().or(address);
+        let situation = WorkSituation {
+            shortfall,
+            factor: rules.work_factor(),
+            ranges: self.loops.progress(),
+            spent_before_iteration: self.loops.spent_before_iteration(),
+            later_reducers: address.map_or(0, |address| self.code.reducers_after(address)),
+        };
+        refuse(RefusalKind::Work, situation.message())
     }
 }

@@ -7,7 +7,11 @@
 //! right, each with its left side first. Comparisons that `and` and `or` skip are omitted: `and` skips its
 //! right operand if the left is false, and `or` if the left is true. A chain `a < b < c` is
 //! `a < b and b < c`. `is_prime(n)` has one side, n, followed by one byte: `P` if n is prime, `C` if not, and
-//! `Q` if it is only a probable prime.
+//! `Q` if it is only a probable prime. `is_square(n)` has the side n, followed by `T` or `F`.
+//!
+//! Nothing inside a *loop* is a side. A loop is a reducer or an iteration, with its bounds or its start. At the end of a
+//! loop that stands in no other, the number of its turns is a side, and then its value. The value of `exists` or `all`
+//! is one byte: `T`, `F`, or `Q` if it is unsettled.
 //!
 //! A side is encoded as follows:
 //! - An exact value is `X`, then the numerator and the denominator in lowest terms. Each is a sign byte (1 if
@@ -16,35 +20,41 @@
 //!   then `e` and the exponent of 0.DIGITS in decimal.
 //! - If the value lies on a truncation boundary that the maximum precision does not resolve, `B` replaces `D`
 //!   and the digits are the boundary's. A value that is indistinguishable from zero is `Z` alone.
+//! - An enclosed value that has passed through a variable or a loop has a lower maximum precision, that of a fixed
+//!   interval (`sharing`). It is `U` alone if that does not settle its digits.
 //! - A side known only by its residues (`residue`) is `R`, then each prime and the residue modulo that prime,
 //!   as 8 little-endian bytes each. An answer encodes either both sides this way or neither.
 //!
 //! The checksum of one expression is the digest of its encoded sides in `Domain::Values`, truncated to 16
 //! bytes.
 //!
-//! A range uses a faster checksum whose values can be processed in any order. For each value n, a 64-bit
+//! A point of a scan has a [`FoldedChecksum`], which absorbs the words that are defined below.
+//!
+//! A range of the answer versions 1 to 3 has a checksum whose values can be processed in any order. For each value n, a 64-bit
 //! state h starts at 0 and absorbs n and then every side, by
 //! `h = mix(h ^ low ^ rotate_left(high * 0x9e3779b97f4a7c15, 32)) + 0x9e3779b97f4a7c15`. `mix` is the
 //! finalizer of `SplitMix64`, and (low, high) are the halves of a 128-bit word:
 //! - For n and for an exact integer, the word is the value modulo 2^128 in two's complement.
 //! - For any other side, it is the first 16 bytes, little-endian, of the digest of the encoded side.
-//! - For `P`, `C` and `Q`, it is 1, 0 and 2.
+//! - For `P` and `T` it is 1, for `C` and `F` 0, and for `Q` 2.
 //!
 //! The range's sum adds `h * (h ^ 0xbf58476d1ce4e5b9)` (a 64 by 64 to 128-bit product) over all n, modulo
 //! 2^128. The checksum is the digest of the string `"range"` and the sum's 16 little-endian bytes, truncated
 //! to 16 bytes.
 
-use job::expressions::Checksum;
+use job::{answers::Version, expressions::Checksum};
 use rug::{Integer, Rational, integer::Order};
 use wire::digest::{Digest, Domain, Hasher};
 
 use super::{
-    digits::{Decimal, LeadingDigits, leading_digits},
+    digits::{Decimal, LeadingDigits, leading_digits, try_leading_digits},
+    enclosed::PrecisionLimits,
     prime::Primality,
-    term::TermValue,
+    truth::Truth,
+    value::{StackValue, TermValue},
     work::{EvalStop, WorkBudget, bits, linear_units},
 };
-use crate::residues::Modulus;
+use crate::{residues::Modulus, routine::FoldedChecksum};
 
 /// The number of digits of an enclosed side that enter the checksum.
 const SIDE_DIGITS: u32 = 32;
@@ -53,16 +63,107 @@ const MIX_FIRST: u64 = 0xbf58_476d_1ce4_e5b9;
 const MIX_SECOND: u64 = 0x94d0_49bb_1331_11eb;
 
 /// Absorbs the sides of an answer in evaluation order.
-pub(super) trait EvidenceSink {
-    /// Absorbs one side of a comparison, or the argument of `is_prime`.
-    fn side(
+#[derive(Debug)]
+pub(super) enum Evidence {
+    /// For a value that is shown whole, a constant of a scan, and the bounds of its variables.
+    Ignored,
+    Digest(Box<DigestEvidence>),
+    Folded(FoldedChecksum),
+    Mixed(MixedEvidence),
+}
+
+impl Evidence {
+    /// Returns the evidence of a scan that has absorbed the variables of `point`.
+    pub(super) fn of_point(version: Version, point: &[i128]) -> Self {
+        let mut evidence = if version.has_scans() {
+            Self::Folded(FoldedChecksum::default())
+        } else {
+            Self::Mixed(MixedEvidence(0))
+        };
+        for value in point {
+            evidence.word(value.cast_unsigned());
+        }
+        evidence
+    }
+
+    pub(super) fn is_digest(&self) -> bool {
+        matches!(self, Self::Digest(_))
+    }
+
+    /// Absorbs one side of a comparison, or the argument of `is_prime` or `is_square`.
+    pub(super) fn side(
         &mut self,
         work: &mut WorkBudget<'_>,
-        value: &TermValue,
-        precision_bits_max: u32,
-    ) -> Result<(), EvalStop>;
+        value: &StackValue,
+        limits: PrecisionLimits,
+    ) -> Result<(), EvalStop> {
+        match (&mut *self, value) {
+            (Self::Ignored, _) => {}
+            (Self::Digest(digest), StackValue::Word(word)) => {
+                digest.0.update(&side_bytes(work, &TermValue::Exact((*word).into()), limits)?);
+            }
+            (Self::Digest(digest), StackValue::General(value)) => {
+                digest.0.update(&side_bytes(work, value, limits)?);
+            }
+            (_, StackValue::Word(word)) => self.word(word.cast_unsigned()),
+            (_, StackValue::General(TermValue::Exact(exact))) if exact.is_integer() => {
+                self.word(exact.numer().to_u128_wrapping());
+            }
+            (_, StackValue::General(value)) => {
+                let digest = Digest::of(Domain::Values, &side_bytes(work, value, limits)?);
+                self.word(u128::from_le_bytes(Checksum::from_digest(digest).0));
+            }
+        }
+        Ok(())
+    }
+
     /// Absorbs the result of `is_prime`.
-    fn primality(&mut self, primality: Primality);
+    pub(super) fn primality(&mut self, primality: Primality) {
+        match primality {
+            Primality::Prime => self.result(b'P', 1),
+            Primality::Composite => self.result(b'C', 0),
+            Primality::Probable => self.result(b'Q', 2),
+        }
+    }
+
+    /// Absorbs the result of `is_square`, `exists` or `all`.
+    pub(super) fn decision(&mut self, truth: Truth) {
+        match truth {
+            Truth::True => self.result(b'T', 1),
+            Truth::False(_) => self.result(b'F', 0),
+            Truth::Unknown(_) => self.result(b'Q', 2),
+        }
+    }
+
+    fn result(&mut self, byte: u8, word: u128) {
+        if let Self::Digest(digest) = self {
+            digest.0.update(&[byte]);
+        } else {
+            self.word(word);
+        }
+    }
+
+    fn word(&mut self, word: u128) {
+        match self {
+            Self::Folded(checksum) => checksum.absorb(word),
+            Self::Mixed(evidence) => evidence.word(word),
+            Self::Ignored | Self::Digest(_) => {}
+        }
+    }
+
+    /// Returns the checksum of a plain expression.
+    pub(super) fn checksum(&self) -> Option<Checksum> {
+        if let Self::Digest(digest) = self { Some(digest.checksum()) } else { None }
+    }
+
+    /// Returns the contribution of a point to the sum of its scan.
+    pub(super) fn point_checksum(&self) -> u128 {
+        match self {
+            Self::Folded(checksum) => checksum.0.into(),
+            Self::Mixed(evidence) => evidence.term(),
+            Self::Ignored | Self::Digest(_) => 0,
+        }
+    }
 }
 
 /// The checksum state of a single expression.
@@ -85,26 +186,6 @@ impl DigestEvidence {
 
     pub(super) fn checksum(&self) -> Checksum {
         Checksum::from_digest(self.0.finish())
-    }
-}
-
-impl EvidenceSink for DigestEvidence {
-    fn side(
-        &mut self,
-        work: &mut WorkBudget<'_>,
-        value: &TermValue,
-        precision_bits_max: u32,
-    ) -> Result<(), EvalStop> {
-        self.0.update(&side_bytes(work, value, precision_bits_max)?);
-        Ok(())
-    }
-
-    fn primality(&mut self, primality: Primality) {
-        self.0.update(match primality {
-            Primality::Prime => b"P",
-            Primality::Composite => b"C",
-            Primality::Probable => b"Q",
-        });
     }
 }
 
@@ -148,34 +229,6 @@ impl MixedEvidence {
     }
 }
 
-impl EvidenceSink for MixedEvidence {
-    fn side(
-        &mut self,
-        work: &mut WorkBudget<'_>,
-        value: &TermValue,
-        precision_bits_max: u32,
-    ) -> Result<(), EvalStop> {
-        match value {
-            TermValue::Exact(exact) if *exact.denom() == 1 => self.word(exact.numer().to_u128_wrapping()),
-            _ => {
-                let digest = Digest::of(Domain::Values, &side_bytes(work, value, precision_bits_max)?);
-                let mut half = [0; 16];
-                half.copy_from_slice(&digest.0[..16]);
-                self.word(u128::from_le_bytes(half));
-            }
-        }
-        Ok(())
-    }
-
-    fn primality(&mut self, primality: Primality) {
-        match primality {
-            Primality::Prime => self.prime(true),
-            Primality::Composite => self.prime(false),
-            Primality::Probable => self.word(2),
-        }
-    }
-}
-
 pub(crate) fn range_checksum(sum: u128) -> Checksum {
     let mut hasher = Hasher::new(Domain::Values);
     hasher.update(b"range");
@@ -198,19 +251,25 @@ fn mix(mut word: u64) -> u64 {
 fn side_bytes(
     work: &mut WorkBudget<'_>,
     value: &TermValue,
-    precision_bits_max: u32,
+    limits: PrecisionLimits,
 ) -> Result<Vec<u8>, EvalStop> {
-    match value {
+    let digits = match value {
         TermValue::Exact(value) => {
             work.charge(linear_units(bits(value)))?;
-            Ok(exact_bytes(value))
+            return Ok(exact_bytes(value));
         }
-        TermValue::Enclosed(_) => Ok(match leading_digits(work, value, SIDE_DIGITS, precision_bits_max)? {
-            LeadingDigits::Truncated(decimal) => decimal_bytes('D', &decimal),
-            LeadingDigits::Boundary(decimal) => decimal_bytes('B', &decimal),
-            LeadingDigits::Zero => b"Z".to_vec(),
-        }),
-    }
+        // Its code may be long, and its interval may be fixed, so the last precision would be wasted on it.
+        TermValue::Enclosed(_) if value.is_shared() => {
+            try_leading_digits(work, value, SIDE_DIGITS, limits.fixed_bits)?.ok()
+        }
+        TermValue::Enclosed(_) => Some(leading_digits(work, value, SIDE_DIGITS, limits.last_bits)?),
+    };
+    Ok(match digits {
+        Some(LeadingDigits::Truncated(decimal)) => decimal_bytes('D', &decimal),
+        Some(LeadingDigits::Boundary(decimal)) => decimal_bytes('B', &decimal),
+        Some(LeadingDigits::Zero) => b"Z".to_vec(),
+        None => b"U".to_vec(),
+    })
 }
 
 fn exact_bytes(value: &Rational) -> Vec<u8> {

@@ -1,4 +1,4 @@
-//! Keeps the rules of the first answer version, by which stored jobs are still answered and audited. Nothing here may
+//! Keeps the rules of the earlier answer versions, by which stored jobs are still answered and audited. Nothing here may
 //! change, not even a charge to the work budget, because signed outcomes depend on it.
 //!
 //! | in the first version | function |
@@ -7,17 +7,28 @@
 //! | sides that agree to the compared digits are not examined further | [`stops_at_agreement`] |
 //! | a value that must be an integer gets no extra precision | [`settled_bits_max`] |
 //! | refusals are text | [`canonical_refusal`], [`parse_refusal`] |
+//!
+//! | in the versions 1 to 3 | function |
+//! |---|---|
+//! | the grammar has no forms, and fewer functions | [`parser`] |
+//! | small integers and literals cost what their sizes say | [`has_flat_costs`] |
+//! | an arithmetic step has a smaller base cost, and logic is free | [`step_units`], [`logic_units`] |
+//! | the budgets are constant, and a refusal gives no advice | [`takes_work_factor`] |
+//! | memory is limited for each side | [`side_memory`] |
+//! | `zeta` takes only integers from 2 on | [`check_zeta_argument`] |
 
-use expression::ParseError;
+use expression::{ParseError, Statement, parse_basic};
 use job::{
     answers::Version,
-    expressions::{Message, Refusal, RefusalKind},
+    expressions::{Message, Refusal, RefusalKind, Words},
 };
-use rug::{Complete, Integer, integer::IsPrime};
+use rug::{Complete, Integer, Rational, integer::IsPrime};
+use wire::limits::EXACT_HELD_BITS_MAX;
 
 use super::{
+    exact_function::zeta_argument,
     prime::{BAILLIE_PSW_REPETITIONS, BASES_WIDE, Primality, is_prime_u64, power_units, quick_test},
-    work::{EvalStop, WorkBudget, integer_bits, refuse},
+    work::{EvalStop, WorkBudget, bits, integer_bits, refuse},
 };
 
 /// The trial division bound for factoring n - 1 in Pocklington's criterion.
@@ -48,6 +59,64 @@ pub(crate) fn canonical_refusal(version: Version, refusal: Refusal) -> Refusal {
 /// Returns the refusal of `version` for a text that does not parse.
 pub(crate) fn parse_refusal(version: Version, error: &ParseError) -> Refusal {
     Refusal::from_parse_error(error, version.is_first())
+}
+
+type StatementParser = fn(&str) -> Result<Statement, ParseError>;
+
+/// Returns the parser of `version`, unless that is the current one.
+pub(super) fn parser(version: Version) -> Option<StatementParser> {
+    (!version.has_scans()).then_some(parse_basic)
+}
+
+/// Returns whether `version` has the costs of [`crate::words`], and the shortcuts that go with them.
+pub(super) fn has_flat_costs(version: Version) -> bool {
+    version.has_scans()
+}
+
+/// Returns the cost of an arithmetic step in `version`, unless that is the current one.
+pub(super) fn step_units(version: Version) -> Option<u64> {
+    (!has_flat_costs(version)).then_some(5)
+}
+
+/// Returns the cost of a comparison or a connective in `version`, unless that is the current one.
+pub(super) fn logic_units(version: Version) -> Option<u64> {
+    (!has_flat_costs(version)).then_some(0)
+}
+
+/// Returns whether a job of `version` can ask for more work.
+pub(super) fn takes_work_factor(version: Version) -> bool {
+    version.has_scans()
+}
+
+/// The total size of the exact values that have entered the enclosed code of one side.
+#[derive(Debug)]
+pub(super) struct SideMemory(u64);
+
+/// Returns `None` if `version` limits the memory of the whole evaluation instead.
+pub(super) fn side_memory(version: Version) -> Option<SideMemory> {
+    (!version.has_scans()).then_some(SideMemory(0))
+}
+
+impl SideMemory {
+    pub(super) fn hold(&mut self, value: &Rational) -> Result<(), EvalStop> {
+        self.0 += bits(value);
+        if self.0 > EXACT_HELD_BITS_MAX {
+            return Err(refuse(
+                RefusalKind::Size,
+                Words::TooLargeTogether.of([Message::shown(EXACT_HELD_BITS_MAX)]),
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// Refuses an argument of `zeta` that `version` does not take. `exact` is `None` for an enclosed one.
+pub(super) fn check_zeta_argument(version: Version, exact: Option<&Rational>) -> Result<(), EvalStop> {
+    match exact {
+        _ if version.has_scans() => Ok(()),
+        Some(argument) => zeta_argument(argument).map(drop),
+        None => Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of(["zeta".into()]))),
+    }
 }
 
 /// Tests `n` for primality, and refuses a number that it cannot prove.

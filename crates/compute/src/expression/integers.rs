@@ -19,7 +19,8 @@ use wire::{
     limits::WORK_UNITS_MAX,
 };
 
-use super::{evidence::integer_bytes, fast};
+use super::evidence::integer_bytes;
+use crate::words;
 
 /// An upper bound on the work units that the general evaluator charges per input byte if all values are below
 /// 2^127. The most expensive case is a false comparison, whose agreeing digits are counted with two 192-bit
@@ -92,12 +93,12 @@ impl IntegerAlgebra for IntegerAnswers {
     }
 
     fn factorial(&mut self, operand: i128) -> Option<i128> {
-        fast::call(Function::Factorial, &[operand])
+        words::call(Function::Factorial, &[operand])
     }
 
     #[inline]
     fn binary(&mut self, operator: BinaryOperator, left: i128, right: i128) -> Option<i128> {
-        fast::binary(operator, left, right)
+        words::binary(operator, left, right)
     }
 
     #[inline]

@@ -41,7 +41,10 @@
 //!
 //! The module comment of `evidence` defines the checksum of the values behind an answer.
 
+mod accumulator;
+mod advice;
 pub(crate) mod circuit;
+mod code;
 mod digits;
 mod enclosed;
 mod evaluator;
@@ -51,63 +54,51 @@ mod exact_function;
 pub(crate) mod fast;
 pub(crate) mod history;
 mod integers;
+mod interim;
 mod interval;
 mod interval_function;
+mod literal;
+mod loops;
 pub(crate) mod point;
+mod predicate;
 mod prime;
 mod range;
 mod relation;
 mod residue;
+mod rules;
+mod sharing;
 mod term;
+mod truth;
+mod value;
+mod variables;
+mod wide;
 mod work;
 
 use expression::{Expression, RangeStatement, Statement, parse};
-use job::{
-    answers::Version,
-    expressions::{Answer, Message, RangeAnswer, RangeBody, Refusal, RefusalKind, Words},
-};
-use wire::limits::{AGREE_DIGITS_MAX, TASK_RANGE_VALUES_MAX, WORK_UNITS_MAX};
+use job::expressions::{Answer, Message, RangeAnswer, RangeBody, Refusal, RefusalKind, Uncertainty, Words};
+use wire::limits::{TASK_RANGE_VALUES_MAX, WORK_UNITS_MAX};
 
 use self::{
-    circuit::{Circuit, Truth, Uncertainty},
+    code::CodeBuilder,
     evaluator::Evaluator,
-    evidence::DigestEvidence,
-    work::WorkBudget,
+    evidence::{DigestEvidence, Evidence},
+    term::Arithmetic,
+    truth::Truth,
+    variables::Variables,
+    work::{WorkBudget, malformed},
 };
 use crate::control::{Cancelled, Control};
 
 pub use self::{
     evidence::BodyValue,
     range::{RangeScanner, ScanEnd, SegmentResult},
+    rules::AnswerRules,
 };
 pub(crate) use self::{
     evidence::{MixedEvidence, range_checksum},
     integers::IntegerAnswers,
     work::EvalStop,
 };
-
-/// The evaluation settings of a task.
-#[derive(Debug, Clone, Copy)]
-pub struct AnswerRules {
-    /// The number of significant digits to which inexact sides are compared, from 1 to [`AGREE_DIGITS_MAX`].
-    pub agree_digits: u32,
-    /// The version of the rules, as the task names it.
-    pub answers: Version,
-    /// Multiplies the budgets of work. At least 1.
-    pub work: u32,
-}
-
-impl AnswerRules {
-    /// Returns the rules for newly submitted tasks.
-    #[must_use]
-    pub fn newest(agree_digits: u32) -> Self {
-        Self { agree_digits, answers: Version::NEWEST, work: 1 }
-    }
-
-    pub(crate) fn digits(self) -> u32 {
-        self.agree_digits.clamp(1, AGREE_DIGITS_MAX)
-    }
-}
 
 /// Answers one expression.
 ///
@@ -129,16 +120,18 @@ pub(crate) fn answer_generally(
     rules: AnswerRules,
     control: &Control,
 ) -> Result<Answer, Cancelled> {
-    let outcome = match parse(text) {
+    let outcome = match history::parser(rules.answers).unwrap_or(parse)(text) {
         Ok(Statement::Plain(expression)) => match answer_plain(&expression, rules, control) {
-            Err(EvalStop::Refused(first)) => residue::retry_modulo_primes(text, &expression, *first, control),
+            Err(EvalStop::Refused(first)) => {
+                residue::retry_modulo_primes(text, &expression, *first, rules, control)
+            }
             other => other,
         },
         Ok(Statement::Range(statement)) => {
             answer_statement(&statement, rules, control).map_err(EvalStop::from)
         }
         // A plan makes scan tasks of these, so only a faulty coordinator puts one into a batch.
-        Ok(Statement::Scan(_)) => Err(work::refuse(RefusalKind::Syntax, Words::Malformed)),
+        Ok(Statement::Scan(_)) => Err(work::refuse(RefusalKind::Type, Words::ScanInBatch)),
         Err(error) => Ok(Answer::Refused(history::parse_refusal(rules.answers, &error))),
     };
     match outcome {
@@ -154,21 +147,22 @@ pub(crate) fn answer_generally(
 }
 
 fn answer_plain(expression: &Expression, rules: AnswerRules, control: &Control) -> Result<Answer, EvalStop> {
-    let work = WorkBudget::new(WORK_UNITS_MAX, control);
-    let mut evaluator =
-        Evaluator::new(expression, None, rules, work, DigestEvidence::new()).with_digit_counts();
+    let mut builder = CodeBuilder::new(rules.answers);
+    let start = builder.add(expression, 0);
+    let code = builder.finish();
+    let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
+    let variables = Variables::new(&[], &[]);
     if expression.is_value() {
-        let value = evaluator.value()?;
+        let value = Evaluator::new(&code, arithmetic, variables, Evidence::Ignored).value_text(start)?;
         return Ok(Answer::Value { text: value.text, exact: value.is_exact });
     }
-    let truth = evaluator.run(&Circuit::compile(expression), &mut Vec::new())?;
-    let checksum = evaluator.evidence().checksum();
+    let evidence = Evidence::Digest(Box::new(DigestEvidence::new()));
+    let mut evaluator = Evaluator::new(&code, arithmetic, variables, evidence);
+    let truth = evaluator.truth(start)?;
+    let checksum = evaluator.evidence().checksum().ok_or_else(malformed)?;
     Ok(match truth {
         Truth::True => Answer::True { checksum },
-        Truth::False(formula) => Answer::False {
-            equal_digits: formula.and_then(|formula| evaluator.parts_after(formula)),
-            checksum,
-        },
+        Truth::False(equal_digits) => Answer::False { equal_digits, checksum },
         Truth::Unknown(Uncertainty::SidesAgree) => Answer::Agrees { digits: rules.digits(), checksum },
         Truth::Unknown(Uncertainty::ProbablePrime) => Answer::ProbablePrime { checksum },
     })

@@ -16,10 +16,13 @@ use wire::limits::RANGE_VALUE_WORK_UNITS_MAX;
 use super::{
     AnswerRules,
     circuit::{Circuit, Truth, Uncertainty},
+    code::{CodeBuilder, EvalCode},
     evaluator::Evaluator,
-    evidence::{BodyValue, MixedEvidence, range_checksum},
+    evidence::{BodyValue, Evidence, range_checksum},
     fast::FastBody,
     history,
+    term::Arithmetic,
+    variables::Variables,
     work::{EvalStop, WorkBudget},
 };
 use crate::control::{Cancelled, Control};
@@ -32,7 +35,7 @@ const WAVE_CHUNKS: u64 = 256;
 /// A compiled body that can be evaluated over ranges.
 #[derive(Debug)]
 pub struct RangeScanner<'e> {
-    expression: &'e Expression,
+    code: EvalCode,
     circuit: Circuit,
     fast: Option<FastBody>,
     rules: AnswerRules,
@@ -58,7 +61,9 @@ impl<'e> RangeScanner<'e> {
     pub fn new(expression: &'e Expression, rules: AnswerRules, control: &'e Control) -> Self {
         let circuit = Circuit::compile(expression);
         let fast = FastBody::compile(expression, &circuit);
-        Self { expression, circuit, fast, rules, control }
+        let mut builder = CodeBuilder::new(rules.answers);
+        builder.add(expression, 1);
+        Self { code: builder.finish(), circuit, fast, rules, control }
     }
 
     /// Disables the fast path, which must not change the answer.
@@ -140,7 +145,7 @@ impl<'e> RangeScanner<'e> {
                 Some(BodyValue { is_true, term }) => {
                     (if is_true { Truth::True } else { Truth::False(None) }, term)
                 }
-                None => match self.general(&mut stack, value) {
+                None => match self.general(value) {
                     Ok(answer) => answer,
                     Err(EvalStop::Cancelled(cancelled)) => return Err(cancelled),
                     Err(EvalStop::Refused(refusal)) => {
@@ -164,12 +169,16 @@ impl<'e> RangeScanner<'e> {
         Ok(segment)
     }
 
-    fn general(&self, stack: &mut Vec<Truth>, value: i128) -> Result<(Truth, u128), EvalStop> {
+    fn general(&self, value: i128) -> Result<(Truth, u128), EvalStop> {
         let work = WorkBudget::new(RANGE_VALUE_WORK_UNITS_MAX, self.control);
-        let mut evaluator =
-            Evaluator::new(self.expression, Some(value), self.rules, work, MixedEvidence::new(value));
-        let truth = evaluator.run(&self.circuit, stack)?;
-        Ok((truth, evaluator.evidence().term()))
+        let evidence = Evidence::of_point(job::answers::Version::Third, &[value]);
+        let mut evaluator = Evaluator::new(
+            &self.code,
+            Arithmetic::new(self.rules, work),
+            Variables::new(&[], &[value]),
+            evidence,
+        );
+        Ok((evaluator.truth(0)?, evaluator.evidence().point_checksum()))
     }
 }
 

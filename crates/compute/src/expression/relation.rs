@@ -13,10 +13,10 @@ use job::expressions::Words;
 use rug::{Complete, Float, Integer, Rational, float::Round, ops::Pow};
 
 use super::{
-    enclosed::{EnclosureResult, enclose, precisions, unsettled},
+    enclosed::{EnclosureResult, PRECISION_BITS_FIRST, enclose, precisions, unsettled},
     exact,
     interval::{Interval, IntervalSign},
-    term::TermValue,
+    value::TermValue,
     work::{EvalStop, WorkBudget, bits, elementary_units, linear_units, product_units},
 };
 
@@ -47,10 +47,7 @@ pub(super) fn relate(
     precision_bits_max: u32,
 ) -> Result<Relation, EvalStop> {
     if let (TermValue::Exact(left), TermValue::Exact(right)) = (left, right) {
-        let has_same_denominator = left.denom() == right.denom();
-        let size = bits(left) + bits(right);
-        work.charge(if has_same_denominator { linear_units(size) } else { 2 * product_units(size) })?;
-        return Ok(Relation::Exact(left.cmp(right)));
+        return exact_order(work, left, right).map(Relation::Exact);
     }
     let is_absolute = is_zero(left) || is_zero(right);
     let mut reason = Words::SidesAlike;
@@ -83,6 +80,38 @@ pub(super) fn relate(
         }
     }
     Err(unsettled(reason, precision_bits_max))
+}
+
+fn exact_order(work: &mut WorkBudget<'_>, left: &Rational, right: &Rational) -> Result<Ordering, EvalStop> {
+    let has_same_denominator = left.denom() == right.denom();
+    let size = bits(left) + bits(right);
+    work.charge(if has_same_denominator { linear_units(size) } else { 2 * product_units(size) })?;
+    Ok(left.cmp(right))
+}
+
+/// Returns the order of two values if both are exact, or if the first precision proves it. It counts no digits, which
+/// makes it much cheaper than [`relate`].
+pub(super) fn evident_order(
+    work: &mut WorkBudget<'_>,
+    left: &TermValue,
+    right: &TermValue,
+) -> Result<Option<Ordering>, EvalStop> {
+    /// Covers the allocations for two enclosures.
+    const ENCLOSURES_UNITS: u64 = 400;
+    if let (TermValue::Exact(left), TermValue::Exact(right)) = (left, right) {
+        return exact_order(work, left, right).map(Some);
+    }
+    work.charge(ENCLOSURES_UNITS)?;
+    let (EnclosureResult::Within(left), EnclosureResult::Within(right)) =
+        (enclose_value(work, left, PRECISION_BITS_FIRST)?, enclose_value(work, right, PRECISION_BITS_FIRST)?)
+    else {
+        return Ok(None);
+    };
+    Ok(if left.high < right.low {
+        Some(Ordering::Less)
+    } else {
+        (left.low > right.high).then_some(Ordering::Greater)
+    })
 }
 
 /// Tries to order two values that agree.
@@ -167,7 +196,7 @@ pub(super) fn enclose_value(
             work.charge(linear_units(bits(value)))?;
             Ok(EnclosureResult::Within(Interval::of_rational(precision_bits, value)))
         }
-        TermValue::Enclosed(code) => enclose(work, code, precision_bits),
+        TermValue::Enclosed(term) => enclose(work, term, precision_bits),
     }
 }
 

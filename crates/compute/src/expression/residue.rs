@@ -18,6 +18,7 @@ use wire::limits::RESIDUE_WORK_UNITS_MAX;
 
 use super::{
     evidence::DigestEvidence,
+    rules::AnswerRules,
     work::{EvalStop, WorkBudget, product_units},
 };
 use crate::{
@@ -40,6 +41,7 @@ pub(super) fn retry_modulo_primes(
     text: &str,
     expression: &Expression,
     refusal: Refusal,
+    rules: AnswerRules,
     control: &Control,
 ) -> Result<Answer, EvalStop> {
     let [
@@ -55,7 +57,7 @@ pub(super) fn retry_modulo_primes(
     if !matches!(refusal.kind, RefusalKind::Size | RefusalKind::Work) {
         return Ok(Answer::Refused(refusal));
     }
-    let mut work = WorkBudget::new(RESIDUE_WORK_UNITS_MAX, control);
+    let mut work = WorkBudget::new(rules.budget_units(RESIDUE_WORK_UNITS_MAX), control);
     let sides = compile_side(&mut work, expression.term(*left)).and_then(|left| {
         let right = compile_side(&mut work, expression.term(*right))?;
         work.charge((left.products() + right.products()) * PRODUCT_UNITS + PRIMES_UNITS)?;

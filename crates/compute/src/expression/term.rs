@@ -1,289 +1,358 @@
-//! Evaluates a term to either an exact number or code that encloses it.
+//! Applies operators and functions to values, which yields either an exact number or code that encloses it.
 //!
-//! The postfix steps run on a stack whose items are either exact or deferred. Exact operands give an exact
-//! result if it is found to be rational. Otherwise the item becomes deferred, and every later operation on it
-//! is appended to the code instead of executed. `floor`, `ceil`, `//` and `%` of a deferred item are
-//! resolved immediately, by narrowing its enclosure until only one integer is possible.
+//! Integers are first given to [`words`] and to `wide`, which have flat costs. Other exact operands give an exact
+//! result if it is found to be rational. Otherwise the operation is appended to the code of its operands instead of
+//! executed. `floor`, `ceil`, `round`, `//` and `%` of an enclosed value are resolved immediately, by narrowing its
+//! enclosure until only one integer is possible.
 
-use expression::{BinaryOperator, Function, Number, PostfixStep};
-use job::expressions::{Message, RefusalKind, Words};
-use rug::{Integer, Rational, ops::Pow};
-use wire::limits::{EXACT_BITS_MAX, EXACT_HELD_BITS_MAX};
+use expression::{BinaryOperator, Function};
+use job::expressions::{RefusalKind, Words};
+use rug::{Integer, Rational};
+use wire::limits::SEPARATION_BITS_MAX;
 
 use super::{
-    enclosed::{EnclosedStep, EnclosureResult, IntervalOp, enclose, precisions, unsettled},
+    enclosed::{
+        EnclosedStep, EnclosedTerm, EnclosureResult, IntervalOp, PrecisionLimits, enclose, precisions,
+        unsettled,
+    },
     exact,
-    exact_function::{self, root_degree, zeta_argument},
-    work::{EvalStop, WorkBudget, bits, check_bits, product_units, refuse},
+    exact_function::{self, root_degree},
+    history::{self, SideMemory},
+    relation::evident_order,
+    rules::AnswerRules,
+    sharing::Sharing,
+    value::{StackValue, TermValue, word_bits},
+    wide,
+    work::{EvalStop, WorkBudget, check_bits, malformed, refuse},
 };
+use crate::words::{self, STEP_UNITS, WIDE_STEP_UNITS};
 
 /// Rounding with extra precision may use one in this many parts of the remaining work budget.
 const ROUNDING_SHARES: u64 = 4;
+const ARITY_MAX: usize = 3;
 
+/// The budget and the settings of one evaluation.
 #[derive(Debug)]
-pub(super) enum TermValue {
-    Exact(Rational),
-    /// Code that encloses the value.
-    Enclosed(Vec<EnclosedStep>),
+pub(super) struct Arithmetic<'c> {
+    pub(super) work: WorkBudget<'c>,
+    pub(super) rules: AnswerRules,
+    pub(super) limits: PrecisionLimits,
+    pub(super) sharing: Sharing,
+    /// Whether the costs of [`words`] apply.
+    pub(super) has_flat_costs: bool,
+    step_units: u64,
+    logic_units: u64,
+    side_memory: Option<SideMemory>,
 }
 
-/// An operand on the stack. A deferred operand consists of the steps of the code from `start` up to the start of
-/// the next deferred operand.
-enum Item {
-    Exact(Rational),
-    Deferred { start: usize },
-}
-
-/// Evaluates a term at the given value of the variable. A value that must be rounded to an integer is
-/// enclosed with up to `precision_bits_max` bits. If that does not determine the integer, a share of the
-/// remaining work budget is spent on up to `settled_bits_max` bits.
-pub(super) fn evaluate(
-    work: &mut WorkBudget<'_>,
-    steps: &[PostfixStep],
-    variable: Option<i128>,
-    precision_bits_max: u32,
-    settled_bits_max: u32,
-) -> Result<TermValue, EvalStop> {
-    let items = Vec::new();
-    let code = Vec::new();
-    let mut folder = TermFolder { work, precision_bits_max, settled_bits_max, held_bits: 0, items, code };
-    for step in steps {
-        folder.work.charge(5)?;
-        match step {
-            PostfixStep::Integer(value) => folder.items.push(Item::Exact(Rational::from(*value))),
-            PostfixStep::Number(number) => {
-                let value = literal(folder.work, number)?;
-                folder.items.push(Item::Exact(value));
-            }
-            PostfixStep::Variable(_) => {
-                folder.items.push(Item::Exact(Rational::from(variable.unwrap_or_default())));
-            }
-            PostfixStep::Constant(constant) => folder.push_deferred(EnclosedStep::Constant(*constant)),
-            PostfixStep::Form(_) => todo!(),
-            PostfixStep::Negate => folder.negate(),
-            PostfixStep::Binary(operator) => folder.binary(*operator)?,
-            PostfixStep::Call(function) => folder.call(*function)?,
-        }
-    }
-    match folder.items.pop() {
-        Some(Item::Exact(value)) => Ok(TermValue::Exact(value)),
-        Some(Item::Deferred { .. }) => Ok(TermValue::Enclosed(folder.code)),
-        None => Err(refuse(RefusalKind::Syntax, Words::Malformed)),
-    }
-}
-
-/// Converts a numeric literal to a rational.
-fn literal(work: &mut WorkBudget<'_>, number: &Number) -> Result<Rational, EvalStop> {
-    // A digit takes at most four bits, and ten is below 2^(10/3).
-    let size = number.digits.len() as u128 * 4 + u128::from(number.exponent.unsigned_abs()) * 10 / 3;
-    check_bits(size, || Words::Exponent.of([Message::shown(number.exponent)]))?;
-    work.charge(4 * product_units(u64::try_from(size).unwrap_or(EXACT_BITS_MAX)))?;
-    let digits = Integer::from_str_radix(&number.digits, 10)
-        .map_err(|_| refuse(RefusalKind::Syntax, Words::Malformed))?;
-    let power = u32::try_from(number.exponent.unsigned_abs()).unwrap_or(u32::MAX);
-    let power = Integer::from(10).pow(power);
-    Ok(if number.exponent < 0 { Rational::from((digits, power)) } else { Rational::from(digits * power) })
-}
-
-struct TermFolder<'w, 'c> {
-    work: &'w mut WorkBudget<'c>,
-    precision_bits_max: u32,
-    settled_bits_max: u32,
-    held_bits: u64,
-    items: Vec<Item>,
-    code: Vec<EnclosedStep>,
-}
-
-impl TermFolder<'_, '_> {
-    /// Pushes a deferred item that starts with `step`.
-    fn push_deferred(&mut self, step: EnclosedStep) {
-        self.items.push(Item::Deferred { start: self.code.len() });
-        self.code.push(step);
-    }
-
-    /// Counts an exact value that the code retains against `EXACT_HELD_BITS_MAX`.
-    fn hold(&mut self, value: Rational) -> Result<Rational, EvalStop> {
-        self.held_bits += bits(&value);
-        if self.held_bits > EXACT_HELD_BITS_MAX {
-            let message = Words::TooLargeTogether.of([Message::shown(EXACT_HELD_BITS_MAX)]);
-            return Err(refuse(RefusalKind::Size, message));
-        }
-        Ok(value)
-    }
-
-    fn pop(&mut self) -> Result<Item, EvalStop> {
-        // The parser never emits a step whose operands are missing.
-        self.items.pop().ok_or_else(|| refuse(RefusalKind::Syntax, Words::Malformed))
-    }
-
-    fn negate(&mut self) {
-        match self.items.last_mut() {
-            Some(Item::Exact(value)) => *value = -std::mem::take(value),
-            _ => self.code.push(EnclosedStep::Negate),
+impl<'c> Arithmetic<'c> {
+    pub(super) fn new(rules: AnswerRules, work: WorkBudget<'c>) -> Self {
+        let limits = PrecisionLimits::for_digits(rules.digits());
+        Self {
+            work,
+            rules,
+            limits,
+            sharing: Sharing::new(limits),
+            has_flat_costs: history::has_flat_costs(rules.answers),
+            step_units: history::step_units(rules.answers).unwrap_or(STEP_UNITS),
+            logic_units: history::logic_units(rules.answers).unwrap_or(STEP_UNITS),
+            side_memory: history::side_memory(rules.answers),
         }
     }
 
-    fn binary(&mut self, operator: BinaryOperator) -> Result<(), EvalStop> {
-        let right = self.pop()?;
-        let left = self.pop()?;
-        if let (Item::Exact(left), Item::Exact(right)) = (&left, &right)
-            && let Some(value) = exact::binary(self.work, operator, left, right)?
+    #[inline]
+    pub(super) fn charge_step(&mut self) -> Result<(), EvalStop> {
+        self.work.charge(self.step_units)
+    }
+
+    /// Charges for a comparison or a connective.
+    #[inline]
+    pub(super) fn charge_logic(&mut self) -> Result<(), EvalStop> {
+        self.work.charge(self.logic_units)
+    }
+
+    pub(super) fn end_side(&mut self) {
+        self.side_memory = history::side_memory(self.rules.answers);
+    }
+
+    /// Returns the value of a variable or a literal.
+    pub(super) fn copy(&mut self, value: &StackValue) -> Result<StackValue, EvalStop> {
+        self.work.charge(self.step_units + value.copy_units())?;
+        Ok(value.clone())
+    }
+
+    pub(super) fn negate(&mut self, operand: StackValue) -> Result<StackValue, EvalStop> {
+        self.charge_step()?;
+        if let StackValue::Word(word) = operand
+            && let Some(negated) = word.checked_neg()
         {
-            self.items.push(Item::Exact(value));
-            return Ok(());
+            return Ok(StackValue::Word(negated));
+        }
+        Ok(match operand.into_term() {
+            TermValue::Exact(value) => (-value).into(),
+            TermValue::Enclosed(term) => term.then(EnclosedStep::Negate).into(),
+        })
+    }
+
+    /// Returns `None`, and charges nothing, where [`Self::binary`] must take over.
+    #[inline]
+    pub(super) fn binary_of_words(
+        &mut self,
+        operator: BinaryOperator,
+        left: i128,
+        right: i128,
+    ) -> Result<Option<i128>, EvalStop> {
+        if self.has_flat_costs
+            && let Some(word) = words::binary(operator, left, right)
+        {
+            self.work.charge(STEP_UNITS)?;
+            return Ok(Some(word));
+        }
+        Ok(None)
+    }
+
+    pub(super) fn binary(
+        &mut self,
+        operator: BinaryOperator,
+        left: StackValue,
+        right: StackValue,
+    ) -> Result<StackValue, EvalStop> {
+        if self.has_flat_costs
+            && let Some(value) = wide::binary(operator, &left, &right)
+        {
+            self.work.charge(WIDE_STEP_UNITS)?;
+            return Ok(value.into());
+        }
+        self.charge_step()?;
+        let left = left.into_term();
+        let right = right.into_term();
+        if let (TermValue::Exact(left), TermValue::Exact(right)) = (&left, &right)
+            && let Some(value) = exact::binary(&mut self.work, operator, left, right)?
+        {
+            return Ok(value.into());
         }
         if matches!(operator, BinaryOperator::FloorDivide | BinaryOperator::Modulo) {
             return self.floor_division(operator, left, right);
         }
-        self.operate(IntervalOp::of(operator), left, right)
+        Ok(self.operate(IntervalOp::of(operator), left, right)?.into())
     }
 
-    /// Appends an operation that has an inexact operand or result.
-    fn operate(&mut self, operation: IntervalOp, left: Item, right: Item) -> Result<(), EvalStop> {
-        match (left, right) {
-            (Item::Exact(left), Item::Exact(right)) => {
-                let left = self.hold(left)?;
-                let right = self.hold(right)?;
-                self.push_deferred(EnclosedStep::Exact(left));
-                self.code.push(EnclosedStep::ExactRight(operation, right));
+    /// Passes on an exact value that code is about to retain.
+    fn hold(&mut self, value: Rational) -> Result<Rational, EvalStop> {
+        if let Some(memory) = &mut self.side_memory {
+            memory.hold(&value)?;
+        }
+        Ok(value)
+    }
+
+    fn enclosed(&mut self, value: TermValue) -> Result<EnclosedTerm, EvalStop> {
+        Ok(match value {
+            TermValue::Exact(value) => EnclosedTerm::new(EnclosedStep::Exact(self.hold(value)?)),
+            TermValue::Enclosed(term) => term,
+        })
+    }
+
+    /// Returns the code for an operation that has an inexact operand or result.
+    fn operate(
+        &mut self,
+        operation: IntervalOp,
+        left: TermValue,
+        right: TermValue,
+    ) -> Result<EnclosedTerm, EvalStop> {
+        Ok(match (left, right) {
+            (TermValue::Exact(left), TermValue::Enclosed(right)) => {
+                right.then(EnclosedStep::ExactLeft(operation, self.hold(left)?))
             }
-            (Item::Exact(left), Item::Deferred { start }) => {
-                let left = self.hold(left)?;
-                self.code.push(EnclosedStep::ExactLeft(operation, left));
-                self.items.push(Item::Deferred { start });
+            (TermValue::Enclosed(left), TermValue::Enclosed(right)) => {
+                self.work.charge(if self.has_flat_costs { right.steps().len() as u64 } else { 0 })?;
+                left.followed_by(right).then(EnclosedStep::Binary(operation))
             }
-            (Item::Deferred { start }, Item::Exact(right)) => {
+            (left, TermValue::Exact(right)) => {
                 if operation == IntervalOp::Divide && right.is_zero() {
                     return Err(refuse(
                         RefusalKind::Undefined,
                         Words::NotDefined.of([Words::DivisionByZero.into()]),
                     ));
                 }
+                let left = self.enclosed(left)?;
                 let right = self.hold(right)?;
-                self.code.push(EnclosedStep::ExactRight(operation, right));
-                self.items.push(Item::Deferred { start });
+                if operation == IntervalOp::Power && right.is_integer() && self.has_flat_costs {
+                    left.then(EnclosedStep::IntegerPower(right.into_numer_denom().0))
+                } else {
+                    left.then(EnclosedStep::ExactRight(operation, right))
+                }
             }
-            (Item::Deferred { start }, Item::Deferred { .. }) => {
-                self.code.push(EnclosedStep::Binary(operation));
-                self.items.push(Item::Deferred { start });
-            }
-        }
-        Ok(())
+        })
     }
 
-    /// Computes `a // b` or `a % b` when an operand is deferred. The floor of the quotient is an exact
+    /// Computes `a // b` or `a % b` when an operand is enclosed. The floor of the quotient is an exact
     /// integer q, and the remainder is `a - b * q`.
-    fn floor_division(&mut self, operator: BinaryOperator, left: Item, right: Item) -> Result<(), EvalStop> {
-        let is_modulo = operator == BinaryOperator::Modulo;
-        let exact_left = if let Item::Exact(left) = &left { Some(left.clone()) } else { None };
-        let exact_right = if let Item::Exact(right) = &right { Some(right.clone()) } else { None };
-        let start = match (&left, &right) {
-            (Item::Deferred { start }, _) | (_, Item::Deferred { start }) => *start,
-            (Item::Exact(_), Item::Exact(_)) => self.code.len(),
-        };
-        self.operate(IntervalOp::Divide, left, right)?;
-        let quotient = self.round_to_integer(operator.symbol(), start, false)?;
-        self.items.pop();
-        self.code.pop();
-        if !is_modulo {
-            self.code.truncate(start);
-            self.items.push(Item::Exact(quotient.into()));
-            return Ok(());
+    fn floor_division(
+        &mut self,
+        operator: BinaryOperator,
+        left: TermValue,
+        right: TermValue,
+    ) -> Result<StackValue, EvalStop> {
+        let mut term = self.operate(IntervalOp::Divide, left, right)?;
+        let quotient = self.round_to_integer(operator.symbol(), &term, false)?;
+        if operator == BinaryOperator::FloorDivide {
+            return Ok(quotient.into());
         }
         let quotient = Rational::from(quotient);
-        if let Some(right) = exact_right {
-            let multiple =
-                exact::binary(self.work, BinaryOperator::Multiply, &right, &quotient)?.unwrap_or_default();
-            let multiple = self.hold(multiple)?;
-            self.code.push(EnclosedStep::ExactRight(IntervalOp::Subtract, multiple));
-        } else {
-            let quotient = self.hold(quotient)?;
-            self.code.push(EnclosedStep::ExactRight(IntervalOp::Multiply, quotient));
-            let subtraction = match exact_left {
-                Some(left) => EnclosedStep::ExactLeft(IntervalOp::Subtract, self.hold(left)?),
-                None => EnclosedStep::Binary(IntervalOp::Subtract),
-            };
-            self.code.push(subtraction);
+        // Without the division, the code leaves its enclosed operands on the stack.
+        let division = term.pop();
+        if let Some(EnclosedStep::ExactRight(_, right)) = &division {
+            let multiple = exact::binary(&mut self.work, BinaryOperator::Multiply, right, &quotient)?
+                .unwrap_or_default();
+            return Ok(term
+                .then(EnclosedStep::ExactRight(IntervalOp::Subtract, self.hold(multiple)?))
+                .into());
         }
-        self.items.push(Item::Deferred { start });
-        Ok(())
+        let term = term.then(EnclosedStep::ExactRight(IntervalOp::Multiply, self.hold(quotient)?));
+        let subtraction = match division {
+            Some(EnclosedStep::ExactLeft(_, left)) => {
+                EnclosedStep::ExactLeft(IntervalOp::Subtract, self.hold(left)?)
+            }
+            _ => EnclosedStep::Binary(IntervalOp::Subtract),
+        };
+        Ok(term.then(subtraction).into())
     }
 
-    fn call(&mut self, function: Function) -> Result<(), EvalStop> {
-        let first = self.items.len().saturating_sub(function.arity());
-        let mut arguments: Vec<Item> = self.items.split_off(first);
-        let exact: Option<Vec<Rational>> = arguments
-            .iter()
-            .map(|item| if let Item::Exact(value) = item { Some(value.clone()) } else { None })
-            .collect();
-        if let Some(exact) = &exact
-            && let Some(value) = exact_function::call(self.work, function, exact)?
+    /// Returns `None`, and charges nothing, where [`Self::call`] must take over.
+    pub(super) fn call_of_words(
+        &mut self,
+        function: Function,
+        arguments: &[StackValue],
+    ) -> Result<Option<i128>, EvalStop> {
+        if !self.has_flat_costs {
+            return Ok(None);
+        }
+        let mut operands = [0; ARITY_MAX];
+        let mut bits = 0;
+        for (operand, argument) in operands.iter_mut().zip(arguments) {
+            let StackValue::Word(word) = *argument else { return Ok(None) };
+            *operand = word;
+            bits = bits.max(word_bits(word));
+        }
+        let result = operands.get(..arguments.len()).and_then(|operands| words::call(function, operands));
+        if result.is_some() {
+            self.work.charge(words::call_units(function, bits))?;
+        }
+        Ok(result)
+    }
+
+    pub(super) fn call(
+        &mut self,
+        function: Function,
+        arguments: Vec<StackValue>,
+    ) -> Result<StackValue, EvalStop> {
+        if self.has_flat_costs
+            && let Some(value) = wide::call(function, &arguments)
         {
-            self.items.push(Item::Exact(value));
-            return Ok(());
+            self.work.charge(WIDE_STEP_UNITS)?;
+            return Ok(value.into());
         }
-        match (function, arguments.pop(), arguments.pop()) {
-            (Function::Zeta, Some(Item::Exact(argument)), None) => {
-                self.push_deferred(EnclosedStep::Zeta(zeta_argument(&argument)?));
-                Ok(())
-            }
-            (Function::Floor | Function::Ceil, Some(Item::Deferred { start }), None) => {
-                let value = self.round_to_integer(function.name(), start, function == Function::Ceil)?;
-                self.code.truncate(start);
-                self.items.push(Item::Exact(value.into()));
-                Ok(())
-            }
-            (Function::Root, Some(Item::Exact(degree)), Some(radicand)) => {
-                let degree = root_degree(&degree)?;
-                self.apply(function, degree, radicand)
-            }
-            (Function::LogBase, Some(base), Some(argument)) => {
-                self.operate(IntervalOp::Logarithm, argument, base)
-            }
-            (
-                Function::Root
-                | Function::Gcd
-                | Function::Lcm
-                | Function::Binomial
-                | Function::PowMod
-                | Function::Factorial
-                | Function::Fib
-                | Function::Zeta,
-                ..,
-            ) => Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([function.name().into()]))),
-            (_, Some(argument), None) => {
-                let degree = if function == Function::Sqrt { 2 } else { 0 };
-                self.apply(function, degree, argument)
-            }
-            _ => Err(refuse(RefusalKind::Syntax, Words::Malformed)),
+        self.charge_step()?;
+        if self.has_flat_costs {
+            self.work.charge(arguments.iter().map(StackValue::copy_units).sum())?;
         }
+        let mut arguments: Vec<TermValue> = arguments.into_iter().map(StackValue::into_term).collect();
+        if let (Function::Zeta, [argument]) = (function, arguments.as_slice())
+            && let Some(integer) = self.integer_zeta_argument(argument)?
+        {
+            return Ok(EnclosedTerm::new(EnclosedStep::Zeta(integer)).into());
+        }
+        let exact: Option<Vec<Rational>> =
+            arguments.iter().map(|argument| argument.exact().cloned()).collect();
+        if let Some(exact) = &exact
+            && let Some(value) = exact_function::call(&mut self.work, function, exact)?
+        {
+            return Ok(value.into());
+        }
+        let needs_integers =
+            || refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([function.name().into()]));
+        if super::interim::needs_integers(function) {
+            return Err(needs_integers());
+        }
+        let last = arguments.pop().ok_or_else(malformed)?;
+        let Some(first) = arguments.pop() else { return self.call_enclosed(function, last) };
+        let term = match function {
+            Function::Root => {
+                let degree = root_degree(last.exact().ok_or_else(needs_integers)?)?;
+                self.enclosed(first)?.then(EnclosedStep::Function(function, degree))
+            }
+            Function::LogBase => self.operate(IntervalOp::Logarithm, first, last)?,
+            Function::Agm => self.operate(IntervalOp::Agm, first, last)?,
+            Function::Min => return self.extreme(IntervalOp::Minimum, first, last),
+            Function::Max => return self.extreme(IntervalOp::Maximum, first, last),
+            _ => return Err(malformed()),
+        };
+        Ok(term.into())
     }
 
-    /// Appends a unary function.
-    fn apply(&mut self, function: Function, degree: u32, argument: Item) -> Result<(), EvalStop> {
-        match argument {
-            Item::Exact(value) => {
-                let value = self.hold(value)?;
-                self.push_deferred(EnclosedStep::Exact(value));
-            }
-            deferred @ Item::Deferred { .. } => self.items.push(deferred),
-        }
-        self.code.push(EnclosedStep::Function(function, degree));
-        Ok(())
+    /// Returns the argument of `zeta` if it is an integer from 2 on, for which there is a faster method.
+    fn integer_zeta_argument(&self, argument: &TermValue) -> Result<Option<u32>, EvalStop> {
+        history::check_zeta_argument(self.rules.answers, argument.exact())?;
+        let integer =
+            argument.exact().filter(|value| value.is_integer()).and_then(|value| value.numer().to_u32());
+        Ok(integer.filter(|integer| *integer >= 2))
     }
 
-    /// Returns the floor (or ceiling) of the deferred item whose steps begin at `start`.
-    fn round_to_integer(&mut self, name: &str, start: usize, is_ceiling: bool) -> Result<Integer, EvalStop> {
-        let code = &self.code[start..];
-        let bits_max = self.precision_bits_max;
-        let settled_bits_max = self.settled_bits_max;
-        let (reason, last_bits) = match round_within(self.work, code, name, is_ceiling, 0, bits_max)? {
+    /// Applies a function of one argument, which is enclosed or gives no exact value.
+    fn call_enclosed(&mut self, function: Function, argument: TermValue) -> Result<StackValue, EvalStop> {
+        let term = self.enclosed(argument)?;
+        let name = function.name();
+        Ok(match function {
+            Function::Floor => self.round_to_integer(name, &term, false)?.into(),
+            Function::Ceil => self.round_to_integer(name, &term, true)?.into(),
+            Function::Round => {
+                let shifted = term.then(EnclosedStep::ExactRight(IntervalOp::Add, Rational::from((1, 2))));
+                self.round_to_integer(name, &shifted, false)?.into()
+            }
+            Function::PrimePi => {
+                let floor = self.round_to_integer(name, &term, false)?;
+                self.call(function, vec![floor.into()])?
+            }
+            Function::Sqrt => term.then(EnclosedStep::Function(function, 2)).into(),
+            _ => term.then(EnclosedStep::Function(function, 0)).into(),
+        })
+    }
+
+    /// Returns the minimum or maximum of two values, of which at least one is enclosed. It is exact if the exact
+    /// one evidently wins.
+    fn extreme(
+        &mut self,
+        operation: IntervalOp,
+        left: TermValue,
+        right: TermValue,
+    ) -> Result<StackValue, EvalStop> {
+        if (left.exact().is_some() || right.exact().is_some())
+            && let Some(ordering) = evident_order(&mut self.work, &left, &right)?
+        {
+            let winner = if ordering.is_lt() == (operation == IntervalOp::Minimum) { left } else { right };
+            return Ok(winner.into());
+        }
+        Ok(self.operate(operation, left, right)?.into())
+    }
+
+    /// Returns the floor (or ceiling) of an enclosed value. If the precision for comparisons does not determine it, a
+    /// share of the remaining work budget is spent on more.
+    fn round_to_integer(
+        &mut self,
+        name: &str,
+        term: &EnclosedTerm,
+        is_ceiling: bool,
+    ) -> Result<Integer, EvalStop> {
+        let bits_max = self.limits.last_bits;
+        let (reason, last_bits) = match round_within(&mut self.work, term, name, is_ceiling, 0, bits_max)? {
             RoundingResult::Integer(value) => return Ok(value),
             RoundingResult::Undecided { reason, last_bits } => (reason, last_bits),
         };
 
+        let settled_bits_max =
+            history::settled_bits_max(self.rules.answers, bits_max).unwrap_or(SEPARATION_BITS_MAX);
         let further = self.work.attempt(ROUNDING_SHARES, |work| {
-            round_within(work, code, name, is_ceiling, last_bits, settled_bits_max)
+            round_within(work, term, name, is_ceiling, last_bits, settled_bits_max)
         })?;
         match further {
             Some(RoundingResult::Integer(value)) => Ok(value),
@@ -302,7 +371,7 @@ enum RoundingResult {
 /// at `bits_max` fractional bits.
 fn round_within(
     work: &mut WorkBudget<'_>,
-    code: &[EnclosedStep],
+    term: &EnclosedTerm,
     name: &str,
     is_ceiling: bool,
     mut bits: u32,
@@ -313,7 +382,7 @@ fn round_within(
     while bits < last_bits {
         // Follows `precisions`, except that the limit rises once a large value's magnitude is known.
         bits = precisions(last_bits).map(|(next, _)| next).find(|next| *next > bits).unwrap_or(last_bits);
-        let interval = match enclose(work, code, bits)? {
+        let interval = match enclose(work, term, bits)? {
             EnclosureResult::Within(interval) => interval,
             EnclosureResult::Unclear(cause) => {
                 reason = cause;

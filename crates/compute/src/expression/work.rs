@@ -29,21 +29,38 @@ pub(super) fn refuse(kind: RefusalKind, message: impl Into<Message>) -> EvalStop
     EvalStop::Refused(Box::new(Refusal { kind, message: message.into() }))
 }
 
+/// Returns the refusal for something that the parser never emits, such as a step without its operands.
+#[cold]
+pub(super) fn malformed() -> EvalStop {
+    refuse(RefusalKind::Syntax, Words::Malformed)
+}
+
+/// A charge that a budget has refused.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Shortfall {
+    pub(super) limit: u64,
+    pub(super) spent: u64,
+    /// The charge, and any further work that is known to follow it.
+    pub(super) denied: u64,
+}
+
 /// The remaining work budget of an evaluation.
 #[derive(Debug)]
 pub(super) struct WorkBudget<'c> {
     control: &'c Control,
     limit: u64,
     remaining: u64,
+    denied: Option<u64>,
 }
 
 impl<'c> WorkBudget<'c> {
     /// Creates a budget of `limit` units. Every charge also checks `control` for cancellation.
     pub(super) fn new(limit: u64, control: &'c Control) -> Self {
-        Self { control, limit, remaining: limit }
+        Self { control, limit, remaining: limit, denied: None }
     }
 
     /// Charges for an operation that is about to run.
+    #[inline]
     pub(super) fn charge(&mut self, units: u64) -> Result<(), EvalStop> {
         self.control.check()?;
         match self.remaining.checked_sub(units) {
@@ -51,8 +68,36 @@ impl<'c> WorkBudget<'c> {
                 self.remaining = left;
                 Ok(())
             }
-            None => Err(refuse(RefusalKind::Work, Words::TooMuchWork.of([Message::shown(self.limit)]))),
+            None => Err(self.deny(units)),
         }
+    }
+
+    /// Returns the refusal for a charge of `units`.
+    #[cold]
+    pub(super) fn deny(&mut self, units: u64) -> EvalStop {
+        self.denied = Some(units);
+        refuse(RefusalKind::Work, Words::TooMuchWork.of([Message::shown(self.limit)]))
+    }
+
+    /// If a charge was refused, notes that the work since `spent_before` and that charge together are needed `times`
+    /// times.
+    pub(super) fn multiply_need(&mut self, spent_before: u64, times: u64) {
+        let done = self.spent() - spent_before;
+        if let Some(denied) = &mut self.denied {
+            *denied = denied.saturating_add(done).saturating_mul(times).saturating_sub(done);
+        }
+    }
+
+    pub(super) fn shortfall(&self) -> Option<Shortfall> {
+        self.denied.map(|denied| Shortfall { limit: self.limit, spent: self.spent(), denied })
+    }
+
+    pub(super) fn spent(&self) -> u64 {
+        self.limit - self.remaining
+    }
+
+    pub(super) fn remaining(&self) -> u64 {
+        self.remaining
     }
 
     /// Runs an optional computation with `1 / shares` of the remaining budget. Returns `None` if the

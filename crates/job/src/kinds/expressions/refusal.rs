@@ -105,6 +105,27 @@ words! {
     TooManyPoints = "a block of this statement has more than the limit of {} values; narrow the ranges whose bounds \
                      depend on other variables",
     TooLargeTotal = "a term, or the product of a block of terms, has more than the limit of {} bits; make the numbers smaller",
+    EstimatedWork = "the expression needs more than the limit of {} units of work; by an estimate, the key `work = {}` \
+                     or `ask --work {}` is enough",
+    UnknownWork = "the expression needs more than the limit of {} units of work, and how much more is not known; try the \
+                   key `work = {}` or `ask --work {}`",
+    BeyondAllWork = "the expression needs more than the limit of {} units of work, and by an estimate more than the key \
+                     `work` or `ask --work` can give, which is {} times the default; make its ranges or numbers smaller",
+    EndlessIteration = "an iteration has reached the limit of {} units of work, and may never end; if it does end, try \
+                        the key `work = {}` or `ask --work {}`",
+    TooMuchHeld = "the values that the expression holds at once need more than the limit of {} bits; split it or make \
+                   its numbers smaller",
+    TooLargeVariable = "the variable `{}` reaches {}, beyond the limit of 127 bits and a sign; let it start at 0, and \
+                        add the large number to it",
+    BoundOfRange = "the bounds of a range must be integers, but one is {}; divide with `//`, or round it with floor or \
+                    ceil",
+    NoTerms = "`{}` of no values is not defined; widen its range or its filter",
+    ConditionAgrees = "a condition of `{}` is neither proven nor disproven, because its sides cannot be told apart; make \
+                       both exact, or ask for more digits",
+    ConditionProbablePrime = "a condition of `{}` is neither proven nor disproven, because it depends on a probable \
+                              prime; the key `work` or `ask --work` gives the proof more work",
+    ScanInBatch = "a `for` or a `find` of this form cannot be answered as one expression; submit it as a job, which cuts \
+                   it into tasks",
     // Fragments that name an operation or a value.
     Operation = "`{} {} {}`",
     PowerForPowmod = "{} (which powmod can take modulo a number)",
@@ -116,6 +137,7 @@ words! {
     Exponent = "the number with the exponent {}",
     LongInteger = "(an integer of {} bits)",
     LongFraction = "(a fraction of {} bits)",
+    InexactValue = "a value that is not exact",
     About = "about 2^{}",
     MoreThan = "more than 2^{}",
     DivisionByZero = "a division by zero",

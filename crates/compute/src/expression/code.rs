@@ -1,0 +1,428 @@
+//! Compiles expressions to flat code with jumps, which the evaluator runs without recursion.
+//!
+//! The compiler recurses only into the forms that the text nests, and the parser bounds those. The body of a user's
+//! function is compiled once, however often it is called. The loops have these shapes:
+//!
+//! ```text
+//!        BeginReducer                              BeginIteration
+//!        first, end, BeginRange                    start, Bind
+//! outer: NextValue, or go to done           turn:  condition, TestIteration, or go to done
+//!        first, end, BeginRange                    next, Rebind, go to turn
+//! inner: NextValue, or go to outer          done:  EndIteration
+//!        filter, Filter, or go to inner
+//!        body, Accumulate, go to inner
+//! done:  EndReducer
+//! ```
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use expression::{
+    BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, LogicFormula,
+    NamedConstant, Number, PostfixStep, RangeVariable, Reducer, Slot,
+};
+use job::answers::Version;
+
+use super::{history, literal, value::StackValue};
+
+/// The index of an operation.
+pub(super) type Address = usize;
+
+/// The target of a jump until it is known.
+const OPEN: Address = Address::MAX;
+
+/// An operation on a stack of values and a stack of truths.
+#[derive(Debug)]
+pub(super) enum EvalOp {
+    Word(i128),
+    /// A literal that is converted in advance.
+    Literal(Box<StackValue>),
+    Number(Box<Number>),
+    Constant(NamedConstant),
+    Variable(Slot),
+    Negate,
+    Binary(BinaryOperator),
+    Call(Function),
+    /// Adds the top value to the evidence, unless a loop is running.
+    Side,
+    /// With `is_negated`, includes the `not` in front of the comparison.
+    Compare {
+        operator: Comparison,
+        is_negated: bool,
+    },
+    IsPrime,
+    IsSquare,
+    Not,
+    /// Short-circuits an `and`: jumps if the top truth is false.
+    SkipIfFalse(Address),
+    And,
+    /// Short-circuits an `or`: jumps if the top truth is true.
+    SkipIfTrue(Address),
+    Or,
+    /// Charges for entering a `let`, an `if` or a user's function.
+    Enter,
+    /// Pops the condition of an `if`, and jumps if it is false.
+    Branch(Address),
+    Jump(Address),
+    /// Pops the value of a variable.
+    Bind(Slot),
+    /// Ends so many bindings.
+    Unbind(usize),
+    /// Calls the user's function with this index.
+    Apply(usize),
+    Return,
+    BeginReducer(Reducer),
+    /// Pops the bounds of a variable.
+    BeginRange(RangeShape),
+    /// Jumps if the innermost range is exhausted.
+    NextValue(Address),
+    /// Pops the filter, and jumps if it is false.
+    Filter(Address),
+    /// Pops the body, and jumps unless that decides the reducer.
+    Accumulate(Address),
+    EndReducer,
+    BeginIteration(IterationResult),
+    /// Pops the condition, and jumps if it is false.
+    TestIteration(Address),
+    /// Pops the next value of an iteration.
+    Rebind {
+        slot: Slot,
+        turn: Address,
+    },
+    EndIteration,
+}
+
+/// A variable of a reducer's header.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct RangeShape {
+    pub(super) slot: Slot,
+    pub(super) includes_end: bool,
+    pub(super) is_last: bool,
+    /// Whether no bound of the header can depend on its variables.
+    pub(super) is_box: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct EvalCode {
+    operations: Vec<EvalOp>,
+    functions: Vec<Address>,
+}
+
+impl EvalCode {
+    pub(super) fn operations(&self) -> &[EvalOp] {
+        &self.operations
+    }
+
+    pub(super) fn function(&self, index: usize) -> Address {
+        self.functions[index]
+    }
+
+    /// Counts the outermost reducers that begin after `address`, up to the end of its expression.
+    pub(super) fn reducers_after(&self, address: Address) -> u32 {
+        let mut count = 0;
+        let mut depth = 0_u32;
+        for operation in self.operations.iter().skip(address) {
+            match operation {
+                EvalOp::Return => break,
+                EvalOp::BeginReducer(_) => {
+                    count += u32::from(depth == 0);
+                    depth += 1;
+                }
+                // Those that were counted stand in the reducer that ends here.
+                EvalOp::EndReducer if depth == 0 => count = 0,
+                EvalOp::EndReducer => depth -= 1,
+                _ => {}
+            }
+        }
+        count
+    }
+}
+
+/// The place of an expression.
+#[derive(Debug, Clone, Copy)]
+struct CodeScope {
+    /// The number of variables that it sees.
+    variables: u32,
+    is_in_loop: bool,
+}
+
+impl CodeScope {
+    fn outside_loops(variables: usize) -> Self {
+        Self { variables: u32::try_from(variables).unwrap_or(u32::MAX), is_in_loop: false }
+    }
+
+    fn next_slot(self) -> Slot {
+        Slot(self.variables)
+    }
+
+    fn with_variable(self) -> Self {
+        Self { variables: self.variables + 1, ..self }
+    }
+
+    fn in_loop(self) -> Self {
+        Self { is_in_loop: true, ..self }
+    }
+}
+
+/// The remaining work on a formula.
+enum PendingFormula {
+    Begin(u32),
+    Not,
+    /// The left operand of this connective is compiled.
+    Right {
+        operand: u32,
+        is_and: bool,
+    },
+    /// Both are.
+    Join {
+        skip: Address,
+        is_and: bool,
+    },
+}
+
+struct UserFunction<'e> {
+    body: &'e Expression,
+    scope: CodeScope,
+}
+
+pub(super) struct CodeBuilder<'e> {
+    version: Version,
+    code: EvalCode,
+    functions: Vec<UserFunction<'e>>,
+    /// Maps the address of a function's body, and the number of variables that it sees, to the function's index.
+    indices: BTreeMap<(*const Expression, u32), usize>,
+}
+
+impl<'e> CodeBuilder<'e> {
+    pub(super) fn new(version: Version) -> Self {
+        Self { version, code: EvalCode::default(), functions: Vec::new(), indices: BTreeMap::new() }
+    }
+
+    /// Compiles an expression that sees so many variables, and returns its address.
+    pub(super) fn add(&mut self, expression: &'e Expression, variables: usize) -> Address {
+        self.add_in(expression, CodeScope::outside_loops(variables))
+    }
+
+    pub(super) fn finish(mut self) -> EvalCode {
+        while let Some(&UserFunction { body, scope }) = self.functions.get(self.code.functions.len()) {
+            let address = self.add_in(body, scope);
+            self.code.functions.push(address);
+        }
+        self.code
+    }
+
+    fn add_in(&mut self, expression: &'e Expression, scope: CodeScope) -> Address {
+        let address = self.code.operations.len();
+        self.expression(expression, scope);
+        self.emit(EvalOp::Return);
+        address
+    }
+
+    fn emit(&mut self, operation: EvalOp) -> Address {
+        self.code.operations.push(operation);
+        self.code.operations.len() - 1
+    }
+
+    /// Lets the operation at `address` jump to the next one that is emitted.
+    fn close_jump(&mut self, address: Address) {
+        let here = self.code.operations.len();
+        if let EvalOp::SkipIfFalse(target)
+        | EvalOp::SkipIfTrue(target)
+        | EvalOp::Branch(target)
+        | EvalOp::Jump(target)
+        | EvalOp::NextValue(target)
+        | EvalOp::TestIteration(target) = &mut self.code.operations[address]
+        {
+            *target = here;
+        }
+    }
+
+    fn expression(&mut self, expression: &'e Expression, scope: CodeScope) {
+        let formulas = expression.formulas();
+        let Some(root) = (0_u32..).zip(formulas).map(|(index, _)| index).last() else {
+            return self.steps(expression.steps(), scope);
+        };
+        let mut pending = vec![PendingFormula::Begin(root)];
+        while let Some(next) = pending.pop() {
+            match next {
+                PendingFormula::Begin(index) => match formulas[index as usize] {
+                    LogicFormula::Compare { operator, left, right } => {
+                        self.side(expression.term(left), scope);
+                        self.side(expression.term(right), scope);
+                        let is_negated = pending.pop_if(|next| matches!(next, PendingFormula::Not)).is_some();
+                        self.emit(EvalOp::Compare { operator, is_negated });
+                    }
+                    LogicFormula::IsPrime(term) => {
+                        self.side(expression.term(term), scope);
+                        self.emit(EvalOp::IsPrime);
+                    }
+                    LogicFormula::IsSquare(term) => {
+                        self.side(expression.term(term), scope);
+                        self.emit(EvalOp::IsSquare);
+                    }
+                    LogicFormula::Form(term) => self.steps(expression.term(term), scope),
+                    LogicFormula::Not(operand) => {
+                        pending.extend([PendingFormula::Not, PendingFormula::Begin(operand)])
+                    }
+                    formula @ (LogicFormula::And(left, operand) | LogicFormula::Or(left, operand)) => {
+                        let is_and = matches!(formula, LogicFormula::And(..));
+                        pending
+                            .extend([PendingFormula::Right { operand, is_and }, PendingFormula::Begin(left)]);
+                    }
+                },
+                PendingFormula::Not => {
+                    self.emit(EvalOp::Not);
+                }
+                PendingFormula::Right { operand, is_and } => {
+                    let skip =
+                        self.emit(if is_and { EvalOp::SkipIfFalse(OPEN) } else { EvalOp::SkipIfTrue(OPEN) });
+                    pending.extend([PendingFormula::Join { skip, is_and }, PendingFormula::Begin(operand)]);
+                }
+                PendingFormula::Join { skip, is_and } => {
+                    self.emit(if is_and { EvalOp::And } else { EvalOp::Or });
+                    self.close_jump(skip);
+                }
+            }
+        }
+    }
+
+    fn side(&mut self, steps: &'e [PostfixStep], scope: CodeScope) {
+        self.steps(steps, scope);
+        if !scope.is_in_loop {
+            self.emit(EvalOp::Side);
+        }
+    }
+
+    fn steps(&mut self, steps: &'e [PostfixStep], scope: CodeScope) {
+        for step in steps {
+            let operation = match step {
+                PostfixStep::Integer(value) => EvalOp::Word(i128::from(*value)),
+                PostfixStep::Number(number) => self.number(number),
+                PostfixStep::Constant(constant) => EvalOp::Constant(*constant),
+                PostfixStep::Variable(slot) => EvalOp::Variable(*slot),
+                PostfixStep::Negate => EvalOp::Negate,
+                PostfixStep::Binary(operator) => EvalOp::Binary(*operator),
+                PostfixStep::Call(function) => EvalOp::Call(*function),
+                PostfixStep::Form(form) => {
+                    self.form(form, scope);
+                    continue;
+                }
+            };
+            self.emit(operation);
+        }
+    }
+
+    fn number(&self, number: &Number) -> EvalOp {
+        let converted = history::has_flat_costs(self.version).then(|| literal::short_value(number)).flatten();
+        match converted.map(StackValue::from) {
+            Some(StackValue::Word(word)) => EvalOp::Word(word),
+            Some(value) => EvalOp::Literal(Box::new(value)),
+            None => EvalOp::Number(Box::new(number.clone())),
+        }
+    }
+
+    fn form(&mut self, form: &'e Form, scope: CodeScope) {
+        match form {
+            Form::Let { value, body } => {
+                self.emit(EvalOp::Enter);
+                self.expression(value, scope);
+                self.emit(EvalOp::Bind(scope.next_slot()));
+                self.expression(body, scope.with_variable());
+                self.emit(EvalOp::Unbind(1));
+            }
+            Form::Apply { captured, arguments, body } => self.application(*captured, arguments, body, scope),
+            Form::If { condition, then, otherwise } => {
+                self.emit(EvalOp::Enter);
+                self.expression(condition, scope);
+                let branch = self.emit(EvalOp::Branch(OPEN));
+                self.expression(then, scope);
+                let jump = self.emit(EvalOp::Jump(OPEN));
+                self.close_jump(branch);
+                self.expression(otherwise, scope);
+                self.close_jump(jump);
+            }
+            Form::Reduce { reducer, header, body } => self.reduction(*reducer, header, body, scope.in_loop()),
+            Form::Iterate { result, start, condition, next } => {
+                let scope = scope.in_loop();
+                let slot = scope.next_slot();
+                self.emit(EvalOp::BeginIteration(*result));
+                self.expression(start, scope);
+                let turn = self.emit(EvalOp::Bind(slot)) + 1;
+                self.expression(condition, scope.with_variable());
+                let test = self.emit(EvalOp::TestIteration(OPEN));
+                self.expression(next, scope.with_variable());
+                self.emit(EvalOp::Rebind { slot, turn });
+                self.close_jump(test);
+                self.emit(EvalOp::EndIteration);
+            }
+        }
+    }
+
+    fn application(
+        &mut self,
+        captured: u32,
+        arguments: &'e [Expression],
+        body: &'e Arc<Expression>,
+        scope: CodeScope,
+    ) {
+        self.emit(EvalOp::Enter);
+        for argument in arguments {
+            self.expression(argument, scope);
+        }
+        let body_scope = CodeScope::outside_loops(captured as usize + arguments.len());
+        for slot in (captured..body_scope.variables).rev() {
+            self.emit(EvalOp::Bind(Slot(slot)));
+        }
+        let index = *self.indices.entry((Arc::as_ptr(body), body_scope.variables)).or_insert_with(|| {
+            self.functions.push(UserFunction { body, scope: body_scope });
+            self.functions.len() - 1
+        });
+        self.emit(EvalOp::Apply(index));
+        self.emit(EvalOp::Unbind(arguments.len()));
+    }
+
+    fn reduction(
+        &mut self,
+        reducer: Reducer,
+        header: &'e Header,
+        body: &'e Expression,
+        mut scope: CodeScope,
+    ) {
+        self.emit(EvalOp::BeginReducer(reducer));
+        let is_box =
+            header.variables.iter().skip(1).all(|variable| is_independent(variable, scope.next_slot()));
+        let mut outermost = None;
+        let mut innermost = OPEN;
+        for (index, variable) in header.variables.iter().enumerate() {
+            self.expression(&variable.first, scope);
+            self.expression(&variable.end, scope);
+            self.emit(EvalOp::BeginRange(RangeShape {
+                slot: scope.next_slot(),
+                includes_end: variable.includes_end,
+                is_last: index + 1 == header.variables.len(),
+                is_box,
+            }));
+            innermost = self.emit(EvalOp::NextValue(innermost));
+            outermost.get_or_insert(innermost);
+            scope = scope.with_variable();
+        }
+        if let Some(filter) = &header.filter {
+            self.expression(filter, scope);
+            self.emit(EvalOp::Filter(innermost));
+        }
+        self.expression(body, scope);
+        self.emit(EvalOp::Accumulate(innermost));
+        if let Some(outermost) = outermost {
+            self.close_jump(outermost);
+        }
+        self.emit(EvalOp::EndReducer);
+    }
+}
+
+/// Returns whether the bounds of `variable` surely use no slot from `first` on.
+fn is_independent(variable: &RangeVariable, first: Slot) -> bool {
+    variable.first.steps().iter().chain(variable.end.steps()).all(|step| match step {
+        PostfixStep::Variable(slot) => *slot < first,
+        PostfixStep::Form(_) => false,
+        _ => true,
+    })
+}

@@ -1,0 +1,300 @@
+//! Keeps the state of the reducers and iterations that are running.
+
+use expression::{IterationResult, Reducer, Slot};
+use job::expressions::{RefusalKind, Words};
+use rug::Integer;
+
+use super::{
+    accumulator::{Accumulator, Combination},
+    advice::RangeProgress,
+    code::RangeShape,
+    term::Arithmetic,
+    truth::Truth,
+    value::{StackValue, TermValue},
+    variables::Variables,
+    work::{EvalStop, WorkBudget, malformed, refuse, shown},
+};
+use crate::words::{STEP_UNITS, TURN_UNITS};
+
+/// A reducer that cannot finish within the budget runs for so much work, to learn the cost of its turns.
+const SAMPLE_UNITS: u64 = 5_000_000;
+
+#[derive(Debug)]
+pub(super) enum LoopResult {
+    Value(StackValue),
+    Truth(Truth),
+}
+
+#[derive(Debug)]
+pub(super) struct EndedLoop {
+    pub(super) result: LoopResult,
+    pub(super) turns: u64,
+}
+
+#[derive(Debug)]
+enum Reduced {
+    Terms(Accumulator),
+    Count(u64),
+    Exists(Truth),
+    All(Truth),
+}
+
+#[derive(Debug)]
+struct OpenReducer {
+    reducer: Reducer,
+    reduced: Reduced,
+    /// The filter at the current point, which is not false.
+    filter: Truth,
+    turns: u64,
+    /// The number of ranges that belong to the reducers around it.
+    outer_ranges: usize,
+}
+
+#[derive(Debug)]
+struct OpenRange {
+    slot: Slot,
+    is_last: bool,
+    progress: RangeProgress,
+}
+
+#[derive(Debug)]
+struct OpenIteration {
+    result: IterationResult,
+    turns: u64,
+    spent_before: u64,
+}
+
+/// Each list ends with its innermost element.
+#[derive(Debug, Default)]
+pub(super) struct OpenLoops {
+    reducers: Vec<OpenReducer>,
+    ranges: Vec<OpenRange>,
+    iterations: Vec<OpenIteration>,
+    /// The spent work at which a reducer that cannot finish is refused.
+    sample_end: Option<u64>,
+}
+
+impl OpenLoops {
+    #[inline]
+    pub(super) fn is_empty(&self) -> bool {
+        self.reducers.is_empty() && self.iterations.is_empty()
+    }
+
+    pub(super) fn begin_reducer(&mut self, reducer: Reducer, arithmetic: &Arithmetic<'_>) {
+        let terms = |combination| Reduced::Terms(Accumulator::new(combination, arithmetic));
+        let reduced = match reducer {
+            Reducer::Sum => terms(Combination::Sum),
+            Reducer::Product => terms(Combination::Product),
+            Reducer::Min => terms(Combination::Min),
+            Reducer::Max => terms(Combination::Max),
+            Reducer::Count => Reduced::Count(0),
+            Reducer::Exists => Reduced::Exists(Truth::False(None)),
+            Reducer::All => Reduced::All(Truth::True),
+        };
+        let outer_ranges = self.ranges.len();
+        self.reducers.push(OpenReducer { reducer, reduced, filter: Truth::True, turns: 0, outer_ranges });
+    }
+
+    /// Opens a range of so many values. Its variable must be bound to the first.
+    pub(super) fn begin_range(
+        &mut self,
+        shape: RangeShape,
+        values: u64,
+        work: &WorkBudget<'_>,
+    ) -> Result<(), EvalStop> {
+        let open = self.reducers.last().ok_or_else(malformed)?;
+        let may_stop_early = matches!(open.reducer, Reducer::Exists | Reducer::All);
+        let mut units = values.saturating_mul(value_units(shape.is_last));
+        if shape.is_last && shape.is_box && open.turns == 0 && values > 0 {
+            for outer in &self.ranges[open.outer_ranges..] {
+                units = units.saturating_mul(outer.progress.remaining() + 1);
+            }
+        }
+        if !may_stop_early && units > work.remaining() {
+            self.sample_end.get_or_insert(work.spent().saturating_add(SAMPLE_UNITS));
+        }
+        let progress = RangeProgress::new(values, may_stop_early, work.spent());
+        self.ranges.push(OpenRange { slot: shape.slot, is_last: shape.is_last, progress });
+        Ok(())
+    }
+
+    /// Gives the innermost variable its next value. If there is none, ends its range and returns false.
+    #[inline]
+    pub(super) fn next_value(
+        &mut self,
+        variables: &mut Variables<'_>,
+        work: &mut WorkBudget<'_>,
+    ) -> Result<bool, EvalStop> {
+        let range = self.ranges.last_mut().ok_or_else(malformed)?;
+        if range.progress.remaining() == 0 {
+            self.ranges.pop();
+            variables.unbind();
+            return Ok(false);
+        }
+        if range.progress.begun() > 0 {
+            if self.sample_end.is_some_and(|end| work.spent() > end) {
+                return Err(work.deny(0));
+            }
+            increment(variables.get_mut(range.slot).ok_or_else(malformed)?);
+        }
+        range.progress.begin_value(work.spent());
+        work.charge(value_units(range.is_last))?;
+        self.reducers.last_mut().ok_or_else(malformed)?.turns += u64::from(range.is_last);
+        Ok(true)
+    }
+
+    /// Returns whether the body must be evaluated. A boolean body may make an unknown filter irrelevant.
+    #[inline]
+    pub(super) fn filter(&mut self, filter: Truth) -> Result<bool, EvalStop> {
+        let open = self.reducers.last_mut().ok_or_else(malformed)?;
+        if matches!(open.reduced, Reduced::Terms(_)) {
+            return filter.settled(open.reducer.name());
+        }
+        open.filter = filter;
+        Ok(!filter.is_false())
+    }
+
+    /// Pops the body from one of the stacks. Returns whether that decides the reducer.
+    #[inline]
+    pub(super) fn accumulate(
+        &mut self,
+        arithmetic: &mut Arithmetic<'_>,
+        values: &mut Vec<StackValue>,
+        truths: &mut Vec<Truth>,
+    ) -> Result<bool, EvalStop> {
+        let open = self.reducers.last_mut().ok_or_else(malformed)?;
+        let mut body = || truths.pop().ok_or_else(malformed);
+        match &mut open.reduced {
+            Reduced::Terms(accumulator) => {
+                accumulator.add(arithmetic, values.pop().ok_or_else(malformed)?)?
+            }
+            Reduced::Count(count) => {
+                *count += u64::from(open.filter.and(body()?).settled(open.reducer.name())?)
+            }
+            Reduced::Exists(truth) => {
+                *truth = truth.or(open.filter.and(body()?));
+                return Ok(*truth == Truth::True);
+            }
+            Reduced::All(truth) => {
+                *truth = truth.and(open.filter.not().or(body()?));
+                return Ok(truth.is_false());
+            }
+        }
+        Ok(false)
+    }
+
+    pub(super) fn end_reducer(
+        &mut self,
+        arithmetic: &mut Arithmetic<'_>,
+        variables: &mut Variables<'_>,
+    ) -> Result<EndedLoop, EvalStop> {
+        let open = self.reducers.pop().ok_or_else(malformed)?;
+        for _ in self.ranges.drain(open.outer_ranges..) {
+            variables.unbind();
+        }
+        let result = match open.reduced {
+            Reduced::Terms(accumulator) => {
+                LoopResult::Value(accumulator.finish(arithmetic)?.ok_or_else(|| {
+                    refuse(RefusalKind::Undefined, Words::NoTerms.of([open.reducer.name().into()]))
+                })?)
+            }
+            Reduced::Count(count) => LoopResult::Value(StackValue::Word(count.into())),
+            Reduced::Exists(truth) | Reduced::All(truth) => LoopResult::Truth(truth),
+        };
+        Ok(EndedLoop { result, turns: open.turns })
+    }
+
+    pub(super) fn begin_iteration(&mut self, result: IterationResult, work: &WorkBudget<'_>) {
+        self.iterations.push(OpenIteration { result, turns: 0, spent_before: work.spent() });
+    }
+
+    /// Returns whether the innermost iteration takes another turn.
+    #[inline]
+    pub(super) fn test_iteration(
+        &mut self,
+        condition: Truth,
+        work: &mut WorkBudget<'_>,
+    ) -> Result<bool, EvalStop> {
+        let open = self.iterations.last_mut().ok_or_else(malformed)?;
+        let continues = condition.settled(open.result.name())?;
+        if continues {
+            work.charge(TURN_UNITS)?;
+            open.turns += 1;
+        }
+        Ok(continues)
+    }
+
+    pub(super) fn end_iteration(&mut self, variables: &mut Variables<'_>) -> Result<EndedLoop, EvalStop> {
+        let open = self.iterations.pop().ok_or_else(malformed)?;
+        let last = variables.unbind().ok_or_else(malformed)?;
+        let value = match open.result {
+            IterationResult::Last => last,
+            IterationResult::Steps => StackValue::Word(open.turns.into()),
+        };
+        Ok(EndedLoop { result: LoopResult::Value(value), turns: open.turns })
+    }
+
+    pub(super) fn progress(&self) -> Vec<&RangeProgress> {
+        self.ranges.iter().map(|range| &range.progress).collect()
+    }
+
+    /// Returns the work that was spent before the outermost iteration, unless a reducer in it cannot finish.
+    pub(super) fn spent_before_iteration(&self) -> Option<u64> {
+        self.iterations.first().filter(|_| self.sample_end.is_none()).map(|iteration| iteration.spent_before)
+    }
+
+    pub(super) fn held_bits(&self) -> u64 {
+        let held_bits = |open: &OpenReducer| match &open.reduced {
+            Reduced::Terms(accumulator) => accumulator.held_bits(),
+            _ => 0,
+        };
+        self.reducers.iter().map(held_bits).sum()
+    }
+}
+
+/// Returns the cost of giving a variable one of its values.
+fn value_units(is_last: bool) -> u64 {
+    if is_last { TURN_UNITS } else { STEP_UNITS }
+}
+
+#[inline]
+fn increment(variable: &mut StackValue) {
+    match variable {
+        StackValue::Word(word) if *word < i128::MAX => *word += 1,
+        _ => increment_large(variable),
+    }
+}
+
+/// Works in place, so the time does not grow with the size.
+fn increment_large(variable: &mut StackValue) {
+    if let TermValue::Exact(mut value) = std::mem::replace(variable, StackValue::Word(0)).into_term() {
+        value += 1;
+        *variable = value.into();
+    }
+}
+
+/// Returns the number of values of a range, or `u64::MAX` if it has more. Refuses a bound that is no integer.
+pub(super) fn count_values(
+    first: &StackValue,
+    end: &StackValue,
+    includes_end: bool,
+) -> Result<u64, EvalStop> {
+    if let (StackValue::Word(first), StackValue::Word(end)) = (first, end) {
+        let distance = u64::try_from(end.abs_diff(*first)).unwrap_or(u64::MAX);
+        return Ok(if end < first { 0 } else { distance.saturating_add(includes_end.into()) });
+    }
+    let first = bound(first)?;
+    let count = bound(end)? - first + u32::from(includes_end);
+    Ok(if count < 0 { 0 } else { count.to_u64().unwrap_or(u64::MAX) })
+}
+
+/// Refuses a bound of a range unless it is an exact integer.
+pub(super) fn bound(value: &StackValue) -> Result<Integer, EvalStop> {
+    value.integer().map(std::borrow::Cow::into_owned).ok_or_else(|| {
+        let described = match value {
+            StackValue::General(TermValue::Exact(fraction)) => shown(fraction),
+            _ => Words::InexactValue.into(),
+        };
+        refuse(RefusalKind::Type, Words::BoundOfRange.of([described]))
+    })
+}

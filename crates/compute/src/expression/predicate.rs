@@ -1,0 +1,98 @@
+//! Decides the atoms of a formula: comparisons, `is_prime` and `is_square`.
+
+use expression::Comparison;
+use job::expressions::{RefusalKind, Uncertainty, Words};
+use wire::limits::SEPARATION_BITS_MAX;
+
+use super::{
+    history,
+    prime::{self, Primality},
+    relation::{Relation, evident_order, exact_parts_after, relate, try_separate},
+    term::Arithmetic,
+    truth::Truth,
+    value::{StackValue, TermValue, word_bits},
+    work::{EvalStop, refuse},
+};
+use crate::words;
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct OrderQuestion {
+    pub(super) operator: Comparison,
+    /// Whether a `not` stands in front of the comparison.
+    pub(super) is_negated: bool,
+    /// Whether a false result must say after how many digits the sides differ.
+    pub(super) counts_digits: bool,
+}
+
+pub(super) fn compare(
+    arithmetic: &mut Arithmetic<'_>,
+    question: OrderQuestion,
+    left: &TermValue,
+    right: &TermValue,
+) -> Result<Truth, EvalStop> {
+    let OrderQuestion { operator, is_negated, counts_digits } = question;
+    if arithmetic.has_flat_costs
+        && !counts_digits
+        && let Some(ordering) = evident_order(&mut arithmetic.work, left, right)?
+    {
+        return Ok((operator.accepts(ordering) != is_negated).into());
+    }
+    let relation = relation(arithmetic, operator, left, right)?;
+    let (Relation::Exact(ordering) | Relation::Apart { ordering, .. }) = relation else {
+        return Ok(Truth::Unknown(Uncertainty::SidesAgree));
+    };
+    let is_accepted = operator.accepts(ordering);
+    let parts_after = match (relation, left, right) {
+        _ if !counts_digits || (is_accepted && !is_negated) => None,
+        (Relation::Apart { parts_after, .. }, ..) => Some(parts_after),
+        (_, TermValue::Exact(left), TermValue::Exact(right)) if ordering.is_ne() => {
+            Some(exact_parts_after(&mut arithmetic.work, left, right)?)
+        }
+        _ => None,
+    };
+    Ok(if is_accepted == is_negated { Truth::False(parts_after) } else { Truth::True })
+}
+
+fn relation(
+    arithmetic: &mut Arithmetic<'_>,
+    operator: Comparison,
+    left: &TermValue,
+    right: &TermValue,
+) -> Result<Relation, EvalStop> {
+    let Arithmetic { work, rules, limits, .. } = arithmetic;
+    match relate(work, left, right, rules.digits(), limits.last_bits)? {
+        Relation::Agree if !history::stops_at_agreement(rules.answers) => {
+            // Most sides that are claimed to be equal are equal, so more precision would be wasted on an equation.
+            let is_equation = operator == Comparison::Equal;
+            try_separate(work, left, right, if is_equation { limits.last_bits } else { SEPARATION_BITS_MAX })
+        }
+        relation => Ok(relation),
+    }
+}
+
+pub(super) fn primality(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> Result<Primality, EvalStop> {
+    if let StackValue::Word(word) = *value
+        && arithmetic.has_flat_costs
+        && let Some(is_prime) = words::is_prime(word)
+    {
+        arithmetic.work.charge(words::is_prime_units(word_bits(word)))?;
+        return Ok(is_prime.into());
+    }
+    arithmetic.charge_logic()?;
+    let integer = value.integer().ok_or_else(|| refuse(RefusalKind::Type, Words::PrimeOfInteger))?;
+    let test = history::primality_test(arithmetic.rules.answers).unwrap_or(prime::primality);
+    test(&mut arithmetic.work, &integer)
+}
+
+pub(super) fn is_square(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> Result<bool, EvalStop> {
+    arithmetic.work.charge(words::IS_SQUARE_UNITS)?;
+    match value {
+        StackValue::Word(word) => Ok(words::is_square(*word)),
+        StackValue::General(TermValue::Exact(value)) => {
+            super::interim::is_square(&mut arithmetic.work, value)
+        }
+        StackValue::General(TermValue::Enclosed(_)) => {
+            Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of(["is_square".into()])))
+        }
+    }
+}

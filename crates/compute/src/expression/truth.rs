@@ -1,0 +1,73 @@
+//! Implements Kleene's three-valued logic: a result that depends on an unknown operand is unknown.
+
+use job::expressions::{RefusalKind, Uncertainty, Words};
+
+use super::work::{EvalStop, refuse};
+
+/// The result of a formula.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Truth {
+    /// Proven true.
+    True,
+    /// Proven false. If a single comparison decides, and its digits were counted, holds the number of digits after
+    /// which its sides differ.
+    False(Option<u32>),
+    /// Neither proven nor disproven.
+    Unknown(Uncertainty),
+}
+
+impl From<bool> for Truth {
+    fn from(is_true: bool) -> Self {
+        if is_true { Self::True } else { Self::False(None) }
+    }
+}
+
+impl Truth {
+    pub(super) fn is_false(self) -> bool {
+        matches!(self, Self::False(_))
+    }
+
+    pub(super) fn not(self) -> Self {
+        match self {
+            Self::True => Self::False(None),
+            Self::False(_) => Self::True,
+            Self::Unknown(_) => self,
+        }
+    }
+
+    pub(super) fn and(self, right: Self) -> Self {
+        match (self, right) {
+            (Self::False(_), _) => self,
+            (_, Self::False(_)) | (Self::True, _) => right,
+            (Self::Unknown(_), _) => self,
+        }
+    }
+
+    pub(super) fn or(self, right: Self) -> Self {
+        match (self, right) {
+            (Self::True, _) | (_, Self::True) => Self::True,
+            (Self::False(_), Self::False(_)) => Self::False(None),
+            (Self::False(_), _) => right,
+            (Self::Unknown(_), _) => self,
+        }
+    }
+
+    /// Returns a condition of the form `name`, or refuses it if it is unknown.
+    #[inline]
+    pub(super) fn settled(self, name: &str) -> Result<bool, EvalStop> {
+        match self {
+            Self::True => Ok(true),
+            Self::False(_) => Ok(false),
+            Self::Unknown(uncertainty) => Err(unsettled_condition(name, uncertainty)),
+        }
+    }
+}
+
+#[cold]
+fn unsettled_condition(name: &str, uncertainty: Uncertainty) -> EvalStop {
+    let words = match uncertainty {
+        Uncertainty::SidesAgree => Words::ConditionAgrees,
+        Uncertainty::ProbablePrime => Words::ConditionProbablePrime,
+    };
+    refuse(RefusalKind::Undefined, words.of([name.into()]))
+}

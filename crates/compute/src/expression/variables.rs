@@ -1,0 +1,61 @@
+//! Holds the values of variables, by their slots.
+//!
+//! A function's parameters may take slots that its caller uses. A binding therefore saves the value that it hides, and
+//! restores it at its end. So a call takes no time for the variables that it does not bind.
+
+use expression::Slot;
+
+use super::value::StackValue;
+
+#[derive(Debug)]
+pub(super) struct Variables<'s> {
+    /// The constants of a scan. They show through the first slots while those are not bound.
+    constants: &'s [StackValue],
+    slots: Vec<Option<StackValue>>,
+    hidden: Vec<HiddenValue>,
+}
+
+#[derive(Debug)]
+struct HiddenValue {
+    index: usize,
+    value: Option<StackValue>,
+}
+
+impl<'s> Variables<'s> {
+    /// The values of `point` take the slots after the constants.
+    pub(super) fn new(constants: &'s [StackValue], point: &[i128]) -> Self {
+        let point = point.iter().map(|value| Some(StackValue::Word(*value)));
+        Self { constants, slots: constants.iter().map(|_| None).chain(point).collect(), hidden: Vec::new() }
+    }
+
+    #[inline]
+    pub(super) fn get(&self, slot: Slot) -> Option<&StackValue> {
+        let index = slot.0 as usize;
+        self.slots.get(index)?.as_ref().or_else(|| self.constants.get(index))
+    }
+
+    /// Returns `None` unless [`Self::bind`] has given `slot` a value.
+    #[inline]
+    pub(super) fn get_mut(&mut self, slot: Slot) -> Option<&mut StackValue> {
+        self.slots.get_mut(slot.0 as usize)?.as_mut()
+    }
+
+    pub(super) fn bind(&mut self, slot: Slot, value: StackValue) {
+        let index = slot.0 as usize;
+        if index >= self.slots.len() {
+            self.slots.resize(index + 1, None);
+        }
+        self.hidden.push(HiddenValue { index, value: self.slots[index].replace(value) });
+    }
+
+    /// Ends the latest binding, and returns its value.
+    pub(super) fn unbind(&mut self) -> Option<StackValue> {
+        let HiddenValue { index, value } = self.hidden.pop()?;
+        std::mem::replace(&mut self.slots[index], value)
+    }
+
+    /// Returns the values of all bindings, hidden or not.
+    pub(super) fn values(&self) -> impl Iterator<Item = &StackValue> {
+        self.slots.iter().chain(self.hidden.iter().map(|hidden| &hidden.value)).flatten()
+    }
+}
