@@ -24,7 +24,7 @@ const HUGE_LENGTHS: [&[u8]; 9] = [
 ];
 /// Prefixes that open a nested value: one-element `MessagePack` arrays and maps, and the brackets and prefix
 /// operators of TOML, JSON and expressions.
-const OPENINGS: [&[u8]; 12] = [
+const OPENINGS: [&[u8]; 17] = [
     b"\x91",
     b"\x81\x01",
     b"\xdc\x00\x01",
@@ -35,12 +35,26 @@ const OPENINGS: [&[u8]; 12] = [
     b"not ",
     b"sqrt(",
     b"2^",
+    b"let x=1:",
+    b"let f(n)=",
+    b"if(",
+    b"sum(k in ",
+    b"steps(x=",
     b"a.",
     b"{\"a\":",
 ];
 /// Fragments that are significant to at least one parser.
-const DICTIONARY: [&[u8]; 24] = [
+const DICTIONARY: [&[u8]; 33] = [
     b"for n in 1..=",
+    b"find ",
+    b", k in 1..n",
+    b" if n > 0",
+    b"let n = 2: ",
+    b"let f(n) = f(n) + f(n): ",
+    b"f(n)",
+    b"count",
+    b"0x",
+    b":",
     b"10^30",
     b"99999999999999999999",
     b"1e-9999999999",

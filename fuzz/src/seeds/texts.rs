@@ -36,8 +36,8 @@ pub const SMALL_JOB_LINES: &str =
 pub const LINES: &str = "\u{feff}# first\n1 + 1 == 2\n\n  pi > 3  \r\nfor k in 0..2^30: k % 2 == k % 2\nsqrt(2)^2 == 2\nfor n \
                          in -10..=10^7: n*n >= 0\n1.5e-3 // 7 < 2 ^ -1 and not is_prime(9)\n";
 
-/// Plain expressions and ranges.
-pub const EXPRESSIONS: [&str; 9] = [
+/// Statements with every construct.
+pub const EXPRESSIONS: [&str; 18] = [
     "2 * 2 * 2 * 2 == 16",
     "(1 + 2.5e-9) / -3 ^ 2 ^ 3 % 4 // 5!",
     "sin(pi)^2 + cos(pi)^2 == 1 and not (e < phi or ln2 >= catalan)",
@@ -47,6 +47,21 @@ pub const EXPRESSIONS: [&str; 9] = [
     "for n in 1..=10^9: n^5 % 30 == n % 30",
     "for k in -2^7..(3 + 4) * 10: abs(k) >= floor(k / 2) + ceil(0.5)",
     "for Zahl_1 in 0 .. 1_000_000 : not Zahl_1 < 0",
+    "for a in 1..=30 if all(k in 2..a: a % k != 0), b in a..=5! if b > a: not is_square(a^2 + b^2)",
+    "let m = 10^6 // 3: find p in 3..=isqrt(m) if is_prime(p): powmod(2, p - 1, p^2) == 1",
+    "let f(n) = n < 0xFF: count(n in 1..=10^7, k in 0b1..n: f(n + k)) >= -sigma(6, 2)",
+    "let h = 1/2: 5! != sum(n in 0..=2^20: (-1)^n * floor(n * h) + moebius(n))",
+    "max(n in 1..=100000: steps(x = n, x != 1, if(x % 2 == 0, x / 2, 3*x + 1)))",
+    "let f(a, b) = a*b: let g(n) = f(n, n) + f(1, n): g(g(2)) < iterate(x = 1, x < 9, let y = x: g(y))",
+    "if(exists(k in 1..9: k == 3), product(k in 2..=9: 1 - 1/k^2) > 0, min(1, 2, 3) < min(k in 1..3: k))",
+    "for count in 1..=9: count * (count + 1) > 0",
+    "gamma(1/2)^2 == pi or agm(1, 2) < li(3) + bit_xor(5, round(erf(1)))",
+];
+
+/// Lists whose lines define names for later ones.
+pub const DEFINING_LISTS: [&str; 2] = [
+    "let a = 1\nlet f(n) = sigma(n) + a\nlet a = a + 1\nlet odd(n) = n % 2 == 1\nfind n in 1..=a: odd(f(n))\n",
+    "let sum = 3\nlet g(a, b) = let c = a: c * b\nlet a = 2: g(a, sum)\ncount(k in 1..g(2, 9): k > sum) == 14\n",
 ];
 
 /// Bodies of ranges over `n`.

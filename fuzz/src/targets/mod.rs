@@ -5,6 +5,7 @@ mod certificates;
 mod digit_files;
 mod messages;
 mod records;
+mod statements;
 mod texts;
 
 pub use certificates::framed;
@@ -35,8 +36,9 @@ pub const ALL: &[FuzzTarget] = &[
     certificates::JOB_CERTIFICATES,
     certificates::SIGNED_LIES,
     texts::JOB_FILES,
-    texts::EXPRESSIONS,
-    texts::RANGE_BODIES,
+    statements::EXPRESSIONS,
+    statements::RANGE_BODIES,
+    statements::DEFINITIONS,
     texts::EXPRESSION_FILES,
     texts::TOKENS,
     texts::TOKEN_CONTENTS,

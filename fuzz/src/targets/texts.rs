@@ -1,10 +1,9 @@
-//! Fuzzes the parsers of user text (job files, expressions, expression files, tokens and names) and of JSON
+//! Fuzzes the parsers of user text (job files, expression files, tokens and names) and of JSON
 //! output.
 
 use std::{io, sync::Arc};
 
 use data_encoding::BASE32_NOPAD;
-use expression::{self, Expression, ParseError, Statement, typed};
 use job::{
     JobFileErrors, JobSpec,
     digits::Constant,
@@ -17,7 +16,7 @@ use wire::{
     head::SignedHead,
     identity::NodeId,
     ids::JobId,
-    limits::{FILE_ERRORS_MAX, TEXT_BYTES_MAX},
+    limits::FILE_ERRORS_MAX,
     merkle::MerkleTree,
     token::{Role, Token},
 };
@@ -29,18 +28,6 @@ pub(super) const JOB_FILES: FuzzTarget = FuzzTarget {
     read: |bytes| job_file(&String::from_utf8_lossy(bytes)),
     seeds: || texts(&seeds::texts::JOBS),
     memory: MemoryBound::TOML.and(MemoryBound::EXPRESSION).and(MemoryBound::TEXT),
-};
-pub(super) const EXPRESSIONS: FuzzTarget = FuzzTarget {
-    name: "expressions",
-    read: |bytes| statement(&String::from_utf8_lossy(bytes)),
-    seeds: || texts(&seeds::texts::EXPRESSIONS),
-    memory: MemoryBound::EXPRESSION.and(MemoryBound::TEXT),
-};
-pub(super) const RANGE_BODIES: FuzzTarget = FuzzTarget {
-    name: "range_bodies",
-    read: |bytes| body(&String::from_utf8_lossy(bytes)),
-    seeds: || texts(&seeds::texts::BODIES),
-    memory: MemoryBound::EXPRESSION.and(MemoryBound::TEXT),
 };
 pub(super) const EXPRESSION_FILES: FuzzTarget = FuzzTarget {
     name: "expression_files",
@@ -85,7 +72,7 @@ pub(super) const PRINTED_HEADS: FuzzTarget = FuzzTarget {
     memory: MemoryBound::TEXT,
 };
 
-fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
+pub(super) fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
     texts.iter().map(|text| text.as_bytes().to_vec()).collect()
 }
 
@@ -108,68 +95,6 @@ fn check_file_errors(errors: &JobFileErrors) -> FuzzResult {
     let shown = errors.render("a folder/job.toml");
     assert!(!shown.chars().any(|character| character.is_control() && character != '\n'), "{shown:?}");
     refused(errors)
-}
-
-fn statement(text: &str) -> FuzzResult {
-    let plain = typed::normalize(text);
-    let _ = typed::notes(&plain).count();
-    if let Some(ambiguity) = typed::find_ambiguity(&plain) {
-        check_parse_error(&ambiguity, &plain);
-    }
-    match expression::parse(text) {
-        Ok(Statement::Plain(expression)) => check_stack(&expression),
-        Ok(Statement::Scan(scan)) => check_stack(&scan.body),
-        Ok(Statement::Range(range)) => {
-            assert!(range.first <= range.last, "{} to {}", range.first, range.last);
-            let body = &text[range.body_span.clone()];
-            let reread = expression::parse_body(body, &range.variable);
-            assert_eq!(reread.as_ref(), Ok(&range.body), "a body parses differently on its own: {body:?}");
-            check_stack(&range.body)
-        }
-        Err(error) => check_parse_error(&error, text),
-    }
-}
-
-fn body(text: &str) -> FuzzResult {
-    match expression::parse_body(text, "n") {
-        Ok(expression) => {
-            let _ = expression.has_kernel();
-            check_stack(&expression)
-        }
-        Err(error) => check_parse_error(&error, text),
-    }
-}
-
-/// Checks that the steps of a value without calls never underflow the stack and leave exactly one value.
-fn check_stack(expression: &Expression) -> FuzzResult {
-    use expression::PostfixStep;
-    let depth = |steps: &[PostfixStep]| {
-        steps.iter().try_fold(0_usize, |depth, step| match step {
-            PostfixStep::Integer(_)
-            | PostfixStep::Number(_)
-            | PostfixStep::Constant(_)
-            | PostfixStep::Form(_)
-            | PostfixStep::Variable(_) => Some(depth + 1),
-            PostfixStep::Negate => (depth >= 1).then_some(depth),
-            PostfixStep::Binary(_) => (depth >= 2).then(|| depth - 1),
-            PostfixStep::Call(_) => Some(depth),
-        })
-    };
-    let has_calls = expression.steps().iter().any(|step| matches!(step, PostfixStep::Call(_)));
-    if expression.is_value() && !has_calls {
-        assert_eq!(depth(expression.steps()), Some(1), "{expression:?}");
-    }
-    FuzzResult::Valid
-}
-
-/// Checks that the error has a well-formed span and renders within its bounds.
-fn check_parse_error(error: &ParseError, text: &str) -> FuzzResult {
-    let span = &error.span;
-    assert!(span.start <= span.end, "{span:?}");
-    assert!(error.message.len() <= TEXT_BYTES_MAX, "a message of {} bytes", error.message.len());
-    let shown = error.render(text);
-    assert_eq!(shown.lines().count(), 4, "{shown:?}");
-    refused(error)
 }
 
 /// Plans an expression file and checks that its first, middle and last task exist.

@@ -69,6 +69,7 @@ no_input_breaks! {
     the_parser_of_job_files: "job_files",
     the_parser_of_expressions: "expressions",
     the_parser_of_range_bodies: "range_bodies",
+    the_reader_of_definitions: "definitions",
     the_parser_of_expression_files: "expression_files",
     the_parser_of_tokens: "tokens",
     the_decoder_of_token_contents: "token_contents",

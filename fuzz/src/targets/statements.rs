@@ -1,0 +1,222 @@
+//! Fuzzes the parser of statements, and checks what evaluators and the planner rely on in its results.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use expression::{
+    Definitions, ErrorKind, Expression, Form, Header, LogicFormula, ParseError, PostfixStep, Scan, Statement,
+    is_expression, limits::EXPRESSION_DEPTH_MAX, parse, parse_basic, parse_body, parse_scan, typed,
+};
+use wire::limits::TEXT_BYTES_MAX;
+
+use super::{FuzzResult, FuzzTarget, MemoryBound, refused, seeds, texts::texts};
+
+/// Two parsed forms of a text, and the text itself.
+const TWO_PARSES: MemoryBound = MemoryBound::EXPRESSION.and(MemoryBound::EXPRESSION).and(MemoryBound::TEXT);
+/// A line is compared with a statement that has all definitions only within this many lines, as that takes quadratic
+/// time.
+const COMPARED_LINES_MAX: usize = 12;
+
+pub(super) const EXPRESSIONS: FuzzTarget = FuzzTarget {
+    name: "expressions",
+    read: |bytes| statement(&String::from_utf8_lossy(bytes)),
+    seeds: || texts(&seeds::texts::EXPRESSIONS),
+    memory: TWO_PARSES,
+};
+pub(super) const RANGE_BODIES: FuzzTarget = FuzzTarget {
+    name: "range_bodies",
+    read: |bytes| body(&String::from_utf8_lossy(bytes)),
+    seeds: || texts(&seeds::texts::BODIES),
+    memory: MemoryBound::EXPRESSION.and(MemoryBound::TEXT),
+};
+pub(super) const DEFINITIONS: FuzzTarget = FuzzTarget {
+    name: "definitions",
+    read: |bytes| list(&String::from_utf8_lossy(bytes)),
+    seeds: || texts(&seeds::texts::DEFINING_LISTS),
+    memory: TWO_PARSES,
+};
+
+fn statement(text: &str) -> FuzzResult {
+    let plain = typed::normalize(text);
+    let _ = typed::notes(&plain).count();
+    if let Some(ambiguity) = typed::find_ambiguity(&plain) {
+        check_parse_error(&ambiguity, &plain);
+    }
+    match parse(text) {
+        Ok(Statement::Plain(expression)) => {
+            FormChecker::default().check(&expression, 0);
+        }
+        Ok(Statement::Scan(_)) => assert!(parse_basic(text).is_err(), "an old plan would have a scan"),
+        Ok(Statement::Range(range)) => {
+            let body = &text[range.body_span.clone()];
+            let reread = parse_body(body, &range.variable);
+            assert_eq!(reread.as_ref(), Ok(&range.body), "a body parses differently on its own: {body:?}");
+        }
+        Err(error) => {
+            assert_eq!(is_expression(text), error.kind != ErrorKind::Syntax);
+            return check_parse_error(&error, text);
+        }
+    }
+    if let Some(scan) = parse_scan(text).expect("the text has parsed") {
+        check_scan(&scan);
+        if let Some(compared) = scan.compared {
+            let value = format!("{}{}", &text[compared.definitions], &text[compared.value]);
+            assert!(matches!(parse(&value), Ok(Statement::Plain(plain)) if plain.is_value()), "{value:?}");
+        }
+    }
+    FuzzResult::Valid
+}
+
+fn check_scan(scan: &Scan) {
+    let mut checker = FormChecker::default();
+    for (slots, constant) in scan.constants.iter().enumerate() {
+        checker.check_typed(constant, slots, true);
+    }
+    checker.check_header(&scan.header, scan.constants.len());
+    checker.check(&scan.body, scan.constants.len() + scan.header.variables.len());
+    assert!(scan.box_sides.len() <= scan.header.variables.len());
+    assert!(scan.box_sides.iter().all(|side| !side.is_empty()), "{:?}", scan.box_sides);
+    let _ = scan.has_kernel();
+}
+
+fn body(text: &str) -> FuzzResult {
+    match parse_body(text, "n") {
+        Ok(body) => {
+            assert_eq!(FormChecker::default().check(&body, 1), 0, "a body has a form");
+            let had_kernel = body.has_kernel();
+            assert!(!had_kernel || Scan::of_range("n", 1..=1, body).has_kernel(), "a range loses its kernel");
+            FuzzResult::Valid
+        }
+        Err(error) => check_parse_error(&error, text),
+    }
+}
+
+/// A line with the definitions that it uses must parse if it does with all of them.
+fn list(text: &str) -> FuzzResult {
+    let mut definitions = Definitions::default();
+    let mut all = String::new();
+    for (number, line) in text.lines().enumerate() {
+        match definitions.take(line) {
+            Ok(true) => all.extend([line, ": "]),
+            Ok(false) => match definitions.complete(line, definitions.count()) {
+                Ok(completed) => {
+                    assert_eq!(&completed.statement[completed.line_start..], line);
+                    if number < COMPARED_LINES_MAX && parse(&format!("{all}{line}")).is_ok() {
+                        assert_eq!(parse(&completed.statement).err(), None, "{:?}", completed.statement);
+                    }
+                }
+                Err(error) => return check_parse_error(&error, line),
+            },
+            Err(error) => return check_parse_error(&error, line),
+        }
+    }
+    FuzzResult::Valid
+}
+
+/// Checks that each term leaves one value, each slot is in scope, each part has its type, and forms nest within the
+/// limit. Its methods return how deep they nest.
+#[derive(Default)]
+struct FormChecker {
+    /// The depth of each function that was checked.
+    functions: BTreeMap<*const Expression, usize>,
+}
+
+impl FormChecker {
+    fn check(&mut self, expression: &Expression, slots: usize) -> usize {
+        if expression.is_value() {
+            check_term(expression.steps());
+        }
+        for (index, formula) in (0..).zip(expression.formulas()) {
+            match *formula {
+                LogicFormula::Compare { left, right, .. } => {
+                    check_term(expression.term(left));
+                    check_term(expression.term(right));
+                }
+                LogicFormula::IsPrime(term) | LogicFormula::IsSquare(term) => {
+                    check_term(expression.term(term))
+                }
+                LogicFormula::Form(term) => {
+                    assert!(matches!(expression.term(term), [PostfixStep::Form(form)] if !form.is_value()));
+                }
+                LogicFormula::Not(operand) => assert!(operand < index),
+                LogicFormula::And(left, right) | LogicFormula::Or(left, right) => {
+                    assert!(left.max(right) < index)
+                }
+            }
+        }
+        let mut depth = 0;
+        for step in expression.steps() {
+            match step {
+                PostfixStep::Variable(slot) => assert!((slot.0 as usize) < slots, "{slot:?} of {slots}"),
+                PostfixStep::Form(form) => depth = depth.max(1 + self.check_form(form, slots)),
+                _ => {}
+            }
+        }
+        assert!(depth <= EXPRESSION_DEPTH_MAX, "forms nest {depth} deep");
+        depth
+    }
+
+    fn check_typed(&mut self, expression: &Expression, slots: usize, is_value: bool) -> usize {
+        assert_eq!(expression.is_value(), is_value);
+        self.check(expression, slots)
+    }
+
+    fn check_form(&mut self, form: &Form, slots: usize) -> usize {
+        match form {
+            Form::Let { value, body } => {
+                self.check_typed(value, slots, true).max(self.check(body, slots + 1))
+            }
+            Form::Apply { captured, arguments, body } => {
+                let captured = *captured as usize;
+                assert!(captured <= slots);
+                let known = self.functions.get(&Arc::as_ptr(body)).copied();
+                let depth = known.unwrap_or_else(|| self.check(body, captured + arguments.len()));
+                self.functions.insert(Arc::as_ptr(body), depth);
+                arguments
+                    .iter()
+                    .map(|argument| self.check_typed(argument, slots, true))
+                    .fold(depth, usize::max)
+            }
+            Form::If { condition, then, otherwise } => self
+                .check_typed(condition, slots, false)
+                .max(self.check(then, slots))
+                .max(self.check_typed(otherwise, slots, then.is_value())),
+            Form::Reduce { reducer, header, body } => self.check_header(header, slots).max(self.check_typed(
+                body,
+                slots + header.variables.len(),
+                !reducer.has_boolean_body(),
+            )),
+            Form::Iterate { start, condition, next, .. } => self
+                .check_typed(start, slots, true)
+                .max(self.check_typed(condition, slots + 1, false))
+                .max(self.check_typed(next, slots + 1, true)),
+        }
+    }
+
+    fn check_header(&mut self, header: &Header, slots: usize) -> usize {
+        assert!(!header.variables.is_empty());
+        let inner = slots + header.variables.len();
+        let mut depth = header.filter.as_ref().map_or(0, |filter| self.check_typed(filter, inner, false));
+        for (slots, variable) in (slots..).zip(&header.variables) {
+            depth = depth.max(self.check_typed(&variable.first, slots, true));
+            depth = depth.max(self.check_typed(&variable.end, slots, true));
+        }
+        depth
+    }
+}
+
+fn check_term(steps: &[PostfixStep]) {
+    let values =
+        steps.iter().try_fold(0_usize, |values, step| Some(values.checked_sub(step.operands())? + 1));
+    assert_eq!(values, Some(1), "{steps:?}");
+    assert!(!steps.iter().any(|step| matches!(step, PostfixStep::Form(form) if !form.is_value())));
+}
+
+/// Checks that the error has a well-formed span and renders within its bounds.
+fn check_parse_error(error: &ParseError, text: &str) -> FuzzResult {
+    let span = &error.span;
+    assert!(span.start <= span.end, "{span:?}");
+    assert!(error.message.len() <= TEXT_BYTES_MAX, "a message of {} bytes", error.message.len());
+    let shown = error.render(text);
+    assert_eq!(shown.lines().count(), 4, "{shown:?}");
+    refused(error)
+}
