@@ -107,12 +107,12 @@ fn is_statement(line: &[u8]) -> bool {
             .skip(1)
             .any(|argument| argument[leading_digits(argument.as_bytes())..].starts_with('.'))
     };
-    let is_more_than_a_number =
-        |text: &&str| ["<", ">", "==", "!="].iter().any(|sign| text.contains(sign)) || has_argument(text);
-    str::from_utf8(line)
-        .ok()
-        .filter(is_more_than_a_number)
-        .is_some_and(|text| expression::parse(text).is_ok())
+    let compares = |text: &str| ["<", ">", "==", "!="].iter().any(|sign| text.contains(sign));
+    // The basic grammar has no `gamma`, so a heading such as `gamma(0.25)` is not taken for a statement.
+    str::from_utf8(line).is_ok_and(|text| {
+        (compares(text) && expression::parse(text).is_ok())
+            || (has_argument(text) && expression::parse_basic(text).is_ok())
+    })
 }
 
 /// Returns the next byte at which a number could begin: not within a word or another number, and not after a minus.
