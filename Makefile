@@ -80,6 +80,7 @@ browser: ## of these tests, those in Python: the page in headless Chromium, the 
 test-long: ## the tests that take minutes, with a summary: a thousand million digits skipped, and the like
 	@scripts/setup test
 	@scripts/setup tint
+	@scripts/setup pari
 	$(CARGO) build --workspace --bins --tests --locked
 	@CARGO="$(CARGO)" $(TEST_ENVIRONMENT) scripts/test-long
 

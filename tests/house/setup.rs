@@ -252,6 +252,17 @@ fn the_vulkan_driver_is_wanted_for_tests_only_and_never_on_macos() {
     assert!(machine.setup("test").succeeded);
 }
 
+#[test]
+fn pari_is_wanted_only_by_name() {
+    let machine = StubMachine::new(1000).has("apt-get", "exit 1");
+    assert!(machine.setup("test").succeeded);
+    let result = machine.setup("pari");
+    assert!(!result.succeeded, "{result:?}");
+    assert_eq!(result.suggested_command, "apt-get update && apt-get install -y pari-gp");
+    machine.stub("gp", "exit 0");
+    assert!(machine.setup("pari").succeeded);
+}
+
 const PEERS: &[&str] = &["python3", "redis-server", "etcd", "nats-server"];
 
 #[test]
@@ -492,8 +503,8 @@ fn an_unknown_purpose_is_refused() {
     let result = StubMachine::new(0).setup("everything");
     assert!(
         !result.succeeded
-            && result
-                .stderr
-                .contains("usage: scripts/setup build|lints|test|tint|peers|packages (got 'everything')")
+            && result.stderr.contains(
+                "usage: scripts/setup build|lints|test|tint|pari|peers|packages (got 'everything')"
+            )
     );
 }
