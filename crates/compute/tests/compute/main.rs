@@ -15,6 +15,7 @@ mod expression_integers;
 mod expression_range;
 mod expression_residues;
 mod faults;
+mod lanes;
 mod products;
 mod random_statements;
 mod residues;
