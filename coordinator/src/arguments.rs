@@ -221,6 +221,9 @@ pub struct Ask {
     /// The expression, such as "2 * 2 * 2 * 2 == 16"
     #[arg(allow_hyphen_values = true)]
     pub expression: String,
+    /// Multiply the budgets of work by this factor
+    #[arg(long, value_name = "FACTOR", value_parser = clap::value_parser!(u32).range(1..=i64::from(wire::limits::WORK_FACTOR_MAX)))]
+    pub work: Option<u32>,
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,

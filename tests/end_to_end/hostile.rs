@@ -221,6 +221,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
             (
                 Request::Submit {
                     is_question: None,
+                    answers: None,
                     user: 0,
                     job_bytes: 1 << 60,
                     file_bytes: None,
@@ -232,6 +233,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
             (
                 Request::Submit {
                     is_question: None,
+                    answers: None,
                     user: 0,
                     job_bytes: 0,
                     file_bytes: Some(1 << 60),
@@ -257,6 +259,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
         let text = "name = \"x\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\n";
         let submit = Request::Submit {
             is_question: None,
+            answers: None,
             user: 0,
             job_bytes: text.len() as u64,
             file_bytes: None,
@@ -272,6 +275,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
         for _ in 0..32 {
             let submit = Request::Submit {
                 is_question: None,
+                answers: None,
                 user: 0,
                 job_bytes: 1000,
                 file_bytes: None,

@@ -95,6 +95,7 @@ async fn connect_client(token: &Token, protocol_version: u32) -> (Connection, We
 async fn submit(connection: &Connection, text: &str, nonce: [u8; 16], follow: bool) -> Vec<Response> {
     let submit = Request::Submit {
         is_question: None,
+        answers: None,
         user: 0,
         job_bytes: text.len() as u64,
         file_bytes: None,

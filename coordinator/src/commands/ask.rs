@@ -21,7 +21,7 @@ use crate::{
         Client, Target,
         display::Display,
         headline::in_colour,
-        question::{self, Answered},
+        question::{self, Answered, PosedQuestion},
         summary::DIGEST_SHOWN_CHARS,
     },
     embedded::{EmbeddedCluster, EmbeddedConfig},
@@ -116,9 +116,9 @@ async fn show_progress(mut progress: watch::Receiver<JobProgress>, quiet: bool) 
 
 async fn answer(client: &Client, arguments: &Ask, started: Instant) -> Result<u8, CommandError> {
     let (latest, progress) = watch::channel(JobProgress::starting());
-    let mut pending = pin!(question::ask(client, 0, &arguments.expression, move |now| drop(
-        latest.send_replace(now.clone())
-    )));
+    let question = PosedQuestion { expression: &arguments.expression, work: arguments.work };
+    let mut pending =
+        pin!(question::ask(client, 0, question, move |now| drop(latest.send_replace(now.clone()))));
     let answered = tokio::select! {
         answered = &mut pending => answered?,
         () = show_progress(progress, arguments.json) => pending.await?,
@@ -179,11 +179,15 @@ fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {
     let conclusion = &answered.conclusion;
     println!("{}", in_colour(conclusion.kind, &answered.answer));
     let is_undecided = conclusion.kind == ConclusionKind::Undecided;
-    match is_undecided.then(|| conclusion.sentence.clone()).or_else(|| explanation(&answered.answer)) {
-        Some(line) if std::io::stdout().is_terminal() => println!("  {line}"),
-        // Scripts read standard output.
-        Some(line) => eprintln!("note: {line}"),
-        None => {}
+    let explained =
+        is_undecided.then(|| conclusion.sentence.clone()).or_else(|| explanation(&answered.answer));
+    for line in explained.iter().chain(&conclusion.remarks) {
+        if std::io::stdout().is_terminal() {
+            println!("  {line}");
+        } else {
+            // Scripts read standard output.
+            eprintln!("note: {line}");
+        }
     }
     for ballot in answered.ballots().take(BALLOTS_SHOWN_MAX) {
         let digest = &ballot.digest[..ballot.digest.len().min(DIGEST_SHOWN_CHARS)];

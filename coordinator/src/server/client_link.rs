@@ -51,6 +51,7 @@ use self::reports::ResultParts;
 use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Requester, Submission, SubmitResult},
+    history::{ReleaseCounts, plan_for_earlier_peers},
     peer_group::{MemberChangeError, PeerGroup},
     queries,
     refusal::RequestRefusal,
@@ -170,8 +171,8 @@ async fn handle_request(
     let requester = Requester { key: client, is_owner: shared.admission.is_owner(client) };
     let response = match request {
         request if shared.read_only && !is_read_only(&request) => return Err(RequestRefusal::ReadOnly.into()),
-        Request::Submit { job_bytes, file_bytes, follow, nonce, user, is_question } => {
-            let origin = SubmissionOrigin { client, user, nonce, is_question };
+        Request::Submit { job_bytes, file_bytes, follow, nonce, user, is_question, answers } => {
+            let origin = SubmissionOrigin { client, user, nonce, is_question, answers };
             match submit(stream, job_bytes, file_bytes, follow, origin, shared).await? {
                 SubmitResult::New(admitted) if follow && admitted.is_question => {
                     return follow_question(stream, admitted, shared).await;
@@ -404,6 +405,8 @@ struct SubmissionOrigin {
     user: u64,
     nonce: [u8; 16],
     is_question: Option<bool>,
+    /// The highest version of answers that the client can read.
+    answers: Option<u32>,
 }
 
 /// Receives one file of a submission. `what` names it in a refusal.
@@ -440,10 +443,11 @@ async fn submit(
         None => None,
         Some(count) => Some(receive_file(stream, "expression file", count, ATTACHED_FILE_BYTES_MAX).await?),
     };
+    let workers = shared.worker_releases.counts();
     let planned = if file.is_none() && text.len() <= PLAN_INLINE_BYTES_MAX {
-        plan(text, file, origin)
+        plan(text, file, origin, workers)
     } else {
-        let planned = task::spawn_blocking(move || plan(text, file, origin)).await;
+        let planned = task::spawn_blocking(move || plan(text, file, origin, workers)).await;
         planned.map_err(|_| ClientRequestError::Stopping)?
     };
     let mut submission = Box::new(planned?);
@@ -474,7 +478,8 @@ async fn submit(
 fn plan(
     text: Vec<u8>,
     file: Option<Vec<u8>>,
-    SubmissionOrigin { client, user, nonce, is_question }: SubmissionOrigin,
+    SubmissionOrigin { client, user, nonce, is_question, answers }: SubmissionOrigin,
+    workers: ReleaseCounts,
 ) -> Result<Submission, RequestRefusal> {
     let text = String::from_utf8(text).map_err(|_| RequestRefusal::NotText("job file"))?;
     let spec = JobSpec::parse(&text)?;
@@ -486,7 +491,10 @@ fn plan(
         None => None,
     };
     let file: Option<Arc<str>> = file.map(Into::into);
-    let plan = Plan::new(&spec, file.clone())?;
+    let plan = match plan_for_earlier_peers(&spec, file.clone(), answers, workers) {
+        Some(plan) => plan,
+        None => Plan::new(&spec, file.clone())?,
+    };
     let is_question = is_question.unwrap_or_else(|| reads_as_question(&text));
     // The coordinator drops finished questions and cannot detect a resubmission, so each question gets a
     // fresh nonce.

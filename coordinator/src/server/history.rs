@@ -1,8 +1,17 @@
-//! Reads what earlier servers stored beside the ledger, and answers the requests that only they send.
+//! Reads what earlier servers stored beside the ledger, answers the requests that only they send, and plans jobs that
+//! earlier clients and workers must understand.
 
-use std::{fs, io, path::Path};
+use std::{
+    fs, io,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
+};
 
-use wire::{group::GroupResponse, identity::NodeId};
+use job::{JobSpec, answers::Version, history::plan_without_scans, plan::Plan};
+use wire::{capability::Capabilities, group::GroupResponse, identity::NodeId};
 
 /// The list of revoked keys in the state directory, with one hexadecimal key per line.
 const REVOKED_FILE: &str = "revoked";
@@ -50,4 +59,57 @@ mod tests {
         write(format!("{}\n12ab", keys[0]));
         assert!(read().expect_err("the file is damaged").to_string().contains("`12ab` is not a key"));
     }
+}
+
+/// Counts the connected workers that know scans, and those that do not.
+#[derive(Debug, Default)]
+pub(crate) struct WorkerReleases {
+    current: Arc<AtomicU32>,
+    earlier: Arc<AtomicU32>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ReleaseCounts {
+    current: u32,
+    earlier: u32,
+}
+
+/// Keeps a worker in the count until it is dropped.
+#[derive(Debug)]
+pub(crate) struct CountedWorker(Arc<AtomicU32>);
+
+impl WorkerReleases {
+    pub(crate) fn count(&self, capabilities: &Capabilities) -> CountedWorker {
+        let is_current = Version::Fourth.need().is_none_or(|need| need.lack(capabilities).is_none());
+        let count = if is_current { &self.current } else { &self.earlier };
+        count.fetch_add(1, Ordering::Relaxed);
+        CountedWorker(Arc::clone(count))
+    }
+
+    pub(crate) fn counts(&self) -> ReleaseCounts {
+        ReleaseCounts {
+            current: self.current.load(Ordering::Relaxed),
+            earlier: self.earlier.load(Ordering::Relaxed),
+        }
+    }
+}
+
+impl Drop for CountedWorker {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Plans a job without scans if its client cannot read them, or if it needs workers that cannot compute them. Returns
+/// `None` otherwise, and for a job that only the newest version takes. `client_answers` is the highest version that
+/// the client has named.
+pub(crate) fn plan_for_earlier_peers(
+    spec: &JobSpec,
+    file: Option<Arc<str>>,
+    client_answers: Option<u32>,
+    workers: ReleaseCounts,
+) -> Option<Plan> {
+    let is_client_earlier = client_answers.is_none_or(|answers| answers < Version::Fourth.number());
+    let needs_earlier_workers = workers.earlier > 0 && workers.current < spec.policy.replicas;
+    if is_client_earlier || needs_earlier_workers { plan_without_scans(spec, file) } else { None }
 }

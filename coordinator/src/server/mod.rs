@@ -133,6 +133,7 @@ pub struct ServerContext {
     pub heartbeat_ms: u64,
     /// The next session number. Each admitted connection takes one.
     pub sessions: Arc<AtomicU64>,
+    pub(crate) worker_releases: Arc<history::WorkerReleases>,
     /// Looks up task certificates in the ledger.
     pub(crate) proofs: Arc<Proofs>,
     pub(crate) conclusions: Arc<Conclusions>,
@@ -172,6 +173,7 @@ impl ServerContext {
             long_files: Arc::new(Semaphore::new(client_link::LONG_FILES_MAX)),
             heartbeat_ms: options.vote.liveness.unwrap_or_default().heartbeat_ms(),
             sessions: Arc::default(),
+            worker_releases: Arc::default(),
             proofs: Arc::default(),
             conclusions: Arc::new(conclusions),
             stop: stop.clone(),

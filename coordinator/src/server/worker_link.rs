@@ -59,6 +59,7 @@ impl WorkerLink {
         let Self { connection, stream, session, shared } = self;
         let worker = connection.peer();
         let (outbox, mut messages) = mpsc::channel(PEER_QUEUE_MAX);
+        let counted = shared.worker_releases.count(&introduction.capabilities);
         let admitted = AdmittedWorker {
             worker,
             operator,
@@ -76,6 +77,7 @@ impl WorkerLink {
                 end = serve_blobs(&connection, &shared) => end,
                 () = shared.stop.cancelled() => DisconnectReason::Stopped,
             };
+            drop(counted);
             match end {
                 DisconnectReason::Gone(reason) => {
                     debug!(worker = %worker.short(), %reason, "a worker's connection ended");

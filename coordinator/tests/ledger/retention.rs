@@ -207,7 +207,9 @@ async fn a_result_outlives_more_questions_than_are_kept_and_a_restart() {
     assert!(before.iter().all(|outcomes| outcomes.len() == 1));
     let mut questions = Vec::new();
     for number in 0..QUESTIONS_RETAINED + 4 {
-        let answered = client::question::ask(&client, 0, &format!("{number} == {number}"), |_| {}).await;
+        let expression = format!("{number} == {number}");
+        let question = client::question::PosedQuestion { expression: &expression, work: None };
+        let answered = client::question::ask(&client, 0, question, |_| {}).await;
         questions.push(JobId::from_hex(&answered.expect("an answer").report.job_id).expect("a job id"));
     }
     let retained: BTreeSet<JobId> = questions.split_off(4).into_iter().chain(jobs).collect();

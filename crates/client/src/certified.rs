@@ -62,12 +62,12 @@ pub(super) async fn receive(
         }
         None => None,
     };
-    let mut plan = match plan
-        .filter(|plan| plan.answer_version() == submitted.answers || submitted.file.is_some())
-    {
-        Some(plan) => plan.without_stages(submitted.answers),
-        None => submitted.plan(file.clone()).map_err(|errors| CommandError::Broken(errors.to_string()))?.1,
-    };
+    let plan =
+        match plan.filter(|plan| plan.answer_version() == submitted.answers || submitted.file.is_some()) {
+            Some(plan) => plan.as_recorded(submitted.answers),
+            None => submitted.plan(file.clone()).map(|(_, plan)| plan),
+        };
+    let mut plan = plan.map_err(|errors| CommandError::Broken(errors.to_string()))?;
     let mut entries = SpooledTempFile::new(SPOOLED_BYTES);
     let mut unread = Vec::new();
     let mut writing = None;

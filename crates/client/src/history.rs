@@ -4,7 +4,14 @@
 //! health, members, a job's text, open votes, the ledger's head, its listing and its archive, and the log of a standby.
 //! It also writes a job's report itself, and sends it in place of the entries.
 
+use job::{answers::Version, plan::Plan};
+
 use crate::exit::CommandError;
+
+/// Returns the version of a job on a coordinator that names none in its results. Such a coordinator has no scans.
+pub(crate) fn unnamed_version(own: &Plan) -> Version {
+    if own.answer_version().has_scans() { Version::BEFORE_SCANS } else { own.answer_version() }
+}
 
 /// Returns the error for a stream that ends without a response.
 pub(crate) fn unknown_request() -> CommandError {

@@ -613,6 +613,7 @@ impl Client {
             nonce,
             user,
             is_question: Some(attendance == Attendance::Asks),
+            answers: Some(job::answers::Version::HIGHEST.number()),
         };
         let mut parts = vec![Bytes::copy_from_slice(text.as_bytes())];
         parts.extend(file);

@@ -2,7 +2,7 @@
 
 use expression::{ErrorKind, spelling::Respeller, typed};
 use job::{
-    JobSpec, ask_job_text,
+    JobSpec, ask_job_text, ask_job_text_with_work,
     outcome::Outcome,
     plan::{AnswerCounts, Plan, ResultAssembler},
 };
@@ -15,6 +15,14 @@ use crate::exit::CommandError;
 
 /// The maximum size of the report on one expression. A ballot takes about a kilobyte.
 const REPORT_BYTES_MAX: usize = 16 * 1024 * 1024;
+
+/// What a user asks.
+#[derive(Debug, Clone, Copy)]
+pub struct PosedQuestion<'e> {
+    pub expression: &'e str,
+    /// Multiplies the budgets of work.
+    pub work: Option<u32>,
+}
 
 /// The cluster's answer to a question.
 #[derive(Debug)]
@@ -78,10 +86,11 @@ fn check(expression: &str) -> Result<(), CommandError> {
 pub async fn ask(
     client: &Client,
     user: u64,
-    expression: &str,
+    question: PosedQuestion<'_>,
     show: impl FnMut(&JobProgress),
 ) -> Result<Answered, CommandError> {
-    let text = ask_job_text(expression);
+    let PosedQuestion { expression, work } = question;
+    let text = work.map_or_else(|| ask_job_text(expression), |work| ask_job_text_with_work(expression, work));
     let (_, _, mut stream) = client.run_for(user, &text, None, Attendance::Asks, show).await?;
     let mut report = Vec::new();
     while let Some(chunk) = stream.next_report_chunk().await? {
@@ -95,6 +104,7 @@ pub async fn ask(
         .map_err(|error| CommandError::Broken(format!("the report is damaged: {error}")))?;
     let spec = JobSpec::parse(&text).map_err(|errors| CommandError::Input(errors.to_string()))?;
     let plan = Plan::new(&spec, None).map_err(|errors| CommandError::Input(errors.to_string()))?;
+    let plan = stream.take_plan(&plan)?;
     let mut assembler = ResultAssembler::new(&plan);
     let mut line = Vec::new();
     for index in 0..stream.tasks {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use job::plan::Plan;
+use job::{answers::Version, plan::Plan};
 use transport::{Connection, Stream, blob};
 use wire::{
     digest::Digest,
@@ -19,6 +19,7 @@ use wire::{
 use super::{CHUNK_BYTES_MAX, RESPONSE_TIMEOUT, accepted, unexpected};
 use crate::{
     exit::CommandError,
+    history,
     report::{ReportPart, WrittenReport},
 };
 
@@ -31,6 +32,8 @@ pub struct ResultStream {
     pub file: Option<Arc<str>>,
     /// The job's plan with its stages, if it was needed for the report.
     pub plan: Option<Plan>,
+    /// The version of the job's answers, if the coordinator has named it.
+    answers: Option<u32>,
     /// A copy of a long report with only the first few verdicts, for display. `None` if the report is short.
     pub brief: Option<Vec<u8>>,
     /// The number of tasks whose outcomes follow.
@@ -99,6 +102,7 @@ impl ResultStream {
             file,
             brief: written.brief,
             tasks: plan.tasks(),
+            answers: Some(plan.answer_version().number()),
             plan: Some(plan),
             stage_reports,
             connection,
@@ -124,8 +128,15 @@ impl ResultStream {
         connection: &Connection,
         mut stream: Stream,
     ) -> Result<Self, CommandError> {
-        let Response::Result { job_bytes, file_bytes, brief_bytes, report_bytes, ballots_bytes, tasks } =
-            header
+        let Response::Result {
+            job_bytes,
+            file_bytes,
+            brief_bytes,
+            report_bytes,
+            ballots_bytes,
+            tasks,
+            answers,
+        } = header
         else {
             return Err(unexpected(&header));
         };
@@ -151,11 +162,23 @@ impl ResultStream {
             connection: connection.clone(),
             stream,
             plan: None,
+            answers,
             stage_reports: Vec::new(),
             report: JsonSource::Arriving(report_bytes),
             ballots: JsonSource::Arriving(ballots_bytes),
             absent: 0,
         })
+    }
+
+    /// Takes the plan by which the outcomes are read. `own` is the plan that this client would make of the job. A
+    /// coordinator may have chosen an earlier version of answers.
+    pub(super) fn take_plan(&mut self, own: &Plan) -> Result<Plan, CommandError> {
+        if let Some(plan) = self.plan.take() {
+            return Ok(plan);
+        }
+        let answers = self.answers.map_or_else(|| Ok(history::unnamed_version(own)), Version::try_from);
+        let answers = answers.map_err(|error| CommandError::Refused(error.to_string()))?;
+        own.as_recorded(answers).map_err(|errors| CommandError::Broken(errors.to_string()))
     }
 
     /// Returns the next chunk of the report's JSON, or `None` at its end.

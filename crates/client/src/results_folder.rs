@@ -160,7 +160,7 @@ pub async fn collect(
     phase: JobPhase,
 ) -> Result<WrittenResults, CommandError> {
     check(folder)?;
-    let plan = &stream.plan.take().unwrap_or_else(|| plan.clone());
+    let plan = &stream.take_plan(plan)?;
     let failed = |source| CommandError::File { action: "write", path: folder.to_owned(), source };
     let partial = make_partial(folder).map_err(failed)?;
     let path = partial.path().join(CERTIFICATE_FILE);

@@ -155,7 +155,9 @@ fn write_failures(text: &mut String, written: &WrittenResults) {
     let WrittenResults { report, counts, first_failing, .. } = written;
     if let ValueForm::Answers { item } = written.value_form {
         for ValueLine { number, text: line } in first_failing {
-            let (answer, asked) = line.split_once('\t').unwrap_or((line, ""));
+            let mut columns = line.split('\t');
+            let answer = columns.next().unwrap_or_default();
+            let asked = columns.next().unwrap_or_default();
             let _ = writeln!(text, "  {item} {number}, `{}`: {answer}", quoted(asked));
         }
     }

@@ -39,7 +39,7 @@ pub struct UnknownVersion(u32);
 
 impl Version {
     /// The version of newly submitted expressions.
-    pub const NEWEST: Self = Self::Second;
+    pub const NEWEST: Self = Self::Fourth;
     /// The highest version that this release supports, for any kind of job.
     pub const HIGHEST: Self = Self::Fourth;
 

@@ -1,8 +1,10 @@
 //! Reads the text of a job file as earlier releases did. Nothing here changes.
 
+use std::sync::Arc;
+
 use wire::history::RETIRED_KEYS;
 
-use crate::{file::JobFileErrors, spec::JobSpec};
+use crate::{answers::Version, file::JobFileErrors, plan::Plan, spec::JobSpec};
 
 /// Version 0.2 has no mark for a question. It takes every job file with this start for one.
 const QUESTION_START: &str = "name = \"ask\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [";
@@ -18,6 +20,13 @@ pub fn reads_as_question(text: &str) -> bool {
 #[must_use]
 pub fn unlike_a_question(text: String) -> String {
     if reads_as_question(&text) { text.replacen('\n', " \n", 1) } else { text }
+}
+
+/// Plans a new job as the releases without scans do. Returns `None` if they plan it as this one does, or refuse it.
+#[must_use]
+pub fn plan_without_scans(spec: &JobSpec, file: Option<Arc<str>>) -> Option<Plan> {
+    let has_scans = spec.work.kind().answer_version().has_scans();
+    has_scans.then(|| Plan::with_version(spec, file, Version::BEFORE_SCANS).ok()).flatten()
 }
 
 impl JobSpec {

@@ -84,7 +84,7 @@ impl Task {
         self.kind().audits()
     }
 
-    /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.
+    /// Returns the same task with the version that corrects its answers, or `None` if none does.
     #[must_use]
     pub fn upgraded(&self) -> Option<Self> {
         self.kind().upgraded()

@@ -18,8 +18,8 @@ pub enum ValueForm {
     Outcome,
     /// A text that is derived from the outcomes.
     Text,
-    /// A line for each item, in job order: the answer, a tab, the item. Summaries count the answers, and list the
-    /// first that are false or refused.
+    /// A line for each item, in job order: the answer, a tab, the item, and perhaps a tab and a note. Summaries count
+    /// the answers, and list the first that are false or refused.
     Answers {
         /// What summaries call an item, such as "expression".
         item: &'static str,
@@ -85,6 +85,7 @@ impl ValueWriter<'_> {
         &mut self,
         answer: Option<(AnswerClass, &dyn fmt::Display)>,
         expression: &str,
+        note: Option<&str>,
     ) -> io::Result<()> {
         let (class, answer) = answer.unwrap_or((AnswerClass::Undecided, &UNDECIDED));
         self.count(class);
@@ -92,10 +93,10 @@ impl ValueWriter<'_> {
         // Any I/O error is stored in `result`.
         let _ = write!(line, "{answer}");
         line.result?;
-        self.out.write_all(b"\t")?;
-        let mut line = OneLine { out: self.out, result: Ok(()) };
-        let _ = line.write_str(expression);
-        line.result?;
+        for column in [expression].into_iter().chain(note) {
+            self.out.write_all(b"\t")?;
+            OneLine { out: self.out, result: Ok(()) }.write(column)?;
+        }
         self.out.write_all(b"\n")
     }
 }

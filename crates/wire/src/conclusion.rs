@@ -51,12 +51,15 @@ pub struct Conclusion {
     /// Present for a program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_runs: Option<u64>,
+    /// Present for a single `find` that is settled at every value: the number of all hits, listed or not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hits: Option<u64>,
 }
 
 impl Conclusion {
     #[must_use]
     pub fn new(kind: ConclusionKind, sentence: String) -> Self {
-        Self { kind, sentence, remarks: Vec::new(), answers: None, failed_runs: None }
+        Self { kind, sentence, remarks: Vec::new(), answers: None, failed_runs: None, hits: None }
     }
 
     /// Returns the conclusion with its texts as single lines, and within its limits. The texts quote users'

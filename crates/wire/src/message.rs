@@ -264,6 +264,9 @@ pub enum Request {
         /// Whether the job is a question. `None` leaves that to the text of the job file.
         #[serde(default)]
         is_question: Option<bool>,
+        /// The highest version of answers that the client can read. A release without scans does not say.
+        #[serde(default)]
+        answers: Option<u32>,
     },
     /// Streams a job's progress until the job is finished.
     Watch(JobId),
@@ -451,6 +454,9 @@ pub enum Response {
         /// requested or the report is that short already.
         #[serde(default)]
         brief_bytes: u64,
+        /// The version of the job's answers. A release without scans does not say.
+        #[serde(default)]
+        answers: Option<u32>,
     },
     /// The bytes of a certificate follow.
     Certificate {

@@ -137,6 +137,7 @@ pub fn requests() -> Vec<Request> {
     vec![
         Request::Submit {
             is_question: Some(true),
+            answers: Some(4),
             user: 0,
             job_bytes: 100,
             file_bytes: Some(200),
@@ -304,6 +305,7 @@ pub fn responses() -> Vec<Response> {
             brief_bytes: 5,
             report_bytes: 1,
             ballots_bytes: 2,
+            answers: Some(4),
             tasks: 4,
         },
         Response::Certificate { length_bytes: 9 },

@@ -3,11 +3,15 @@
 
 use job::{
     JobSpec, Stage,
+    answers::Version,
     claims::{
         CommonPrefix, Conversion, ConvertedDecimals, Excerpts, FileComparison, PackedDecimals, SearchStage,
     },
     digits::{Constant, Digits},
-    expressions::{Answer, Checksum, RangeAnswer, Refusal, RefusalKind, Words},
+    expressions::{
+        Answer, BlockEnd, Checksum, RangeAnswer, Refusal, RefusalKind, ScannedBlock, ScannedBlocks,
+        SignedBytes, Uncertainty, UnsettledPoints, Words,
+    },
     hex_digits::Fraction,
     outcome::Outcome,
     plan::Plan,
@@ -54,6 +58,26 @@ fn true_outcome(number: u8) -> Outcome {
     Outcome::Answers(vec![Answer::True { checksum: Checksum([number; 16]) }])
 }
 
+/// The outcome of a scan task with this first block. Its other blocks have no hits and no value.
+fn scanned(first: ScannedBlock, blocks: usize) -> Outcome {
+    let mut all = vec![first];
+    all.resize(blocks, ScannedBlock { checksum: u64::MAX, ..ScannedBlock::default() });
+    Outcome::Scan(ScannedBlocks(all))
+}
+
+/// Expressions with each kind of task, under the keys of the newest version.
+const SCANS: &str = "name = \"scans\"\nkind = \"expressions\"\n[expressions]\nwork = 3\nhits = 2\ntasks = 1\ncheck = [\"let f(n) \
+                     = n^2\", \"f(3)\", \"find a in 1..9, b in a..9 if a < b: is_square(f(a) + f(b))\", \"count(n in \
+                     1..=99: is_prime(n)) < pi\"]\n";
+
+/// The tasks of [`SCANS`], and a range of an earlier version.
+fn expression_tasks() -> Vec<Task> {
+    let range = job::ask_job_text("for n in -9..=9: n^2 >= 0");
+    let plan = |text: &str, answers| Plan::with_version(&JobSpec::parse(text).ok()?, None, answers).ok();
+    let plans = plan(SCANS, Version::NEWEST).into_iter().chain(plan(&range, Version::BEFORE_SCANS));
+    plans.flat_map(|plan| (0..plan.tasks()).filter_map(move |index| plan.task(index))).collect()
+}
+
 /// One outcome of each kind.
 #[must_use]
 pub fn outcomes() -> Vec<Outcome> {
@@ -72,7 +96,23 @@ pub fn outcomes() -> Vec<Outcome> {
         Outcome::Range(RangeAnswer::AllTrue { checksum }),
         Outcome::Range(RangeAnswer::Counterexample { value: -7, checksum }),
         Outcome::Range(RangeAnswer::Unsettled { value: i128::MAX, digits: 10, checksum }),
-        Outcome::Range(RangeAnswer::Refused { value: 0, refusal }),
+        Outcome::Range(RangeAnswer::Refused { value: 0, refusal: refusal.clone() }),
+        scanned(ScannedBlock::default(), 16),
+        scanned(ScannedBlock { end: Some(BlockEnd::Counterexample(vec![2])), ..ScannedBlock::default() }, 1),
+        scanned(ScannedBlock { hits: 2, listed: vec![vec![2], vec![3]], ..ScannedBlock::default() }, 16),
+        scanned(
+            ScannedBlock {
+                value: Some(SignedBytes { is_negative: true, magnitude: vec![7; 20] }),
+                unsettled: Some(UnsettledPoints {
+                    count: 2,
+                    first: vec![1, 2],
+                    reason: Uncertainty::ProbablePrime,
+                }),
+                end: Some(BlockEnd::Refused(vec![i128::MAX], refusal)),
+                ..ScannedBlock::default()
+            },
+            1,
+        ),
         Outcome::HexSum(Fraction::from_limbs(&[1, u64::MAX])),
         Outcome::Converted(ConvertedDecimals { windows: vec![7; 32], ending: "1415".to_owned() }),
         Outcome::Compared(CommonPrefix { decimals: 3, claimed: "69".to_owned(), computed: "59".to_owned() }),
@@ -110,7 +150,7 @@ pub fn tasks() -> Vec<Task> {
         FileComparison { constant: Constant::E, file, decimals: 15_000 }.into(),
         Excerpts { constant: Constant::Pi, spots: vec![(100, 10), (u64::MAX, 1)] }.into(),
     ];
-    bundled.chain(digits).chain([program.into()]).chain(claims).collect()
+    bundled.chain(digits).chain([program.into()]).chain(claims).chain(expression_tasks()).collect()
 }
 
 #[must_use]
@@ -188,7 +228,7 @@ pub fn task_certificate() -> TaskCertificate {
 /// Records a run of the job [`texts::SMALL_JOB`].
 #[must_use]
 pub fn recorded_job() -> RecordedJob {
-    let Some((plan, submitted)) = submission(texts::SMALL_JOB_LINES.to_owned()) else {
+    let Some((plan, submitted)) = submission(texts::SMALL_JOB_LINES.to_owned(), Version::NEWEST) else {
         return RecordedJob::default();
     };
     let job = submitted.job;
@@ -198,7 +238,7 @@ pub fn recorded_job() -> RecordedJob {
     };
     let correct = true_outcome(1);
     let wrong = true_outcome(2);
-    let range = Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([3; 16]) });
+    let range = scanned(ScannedBlock::default(), 10);
     let first = (1..=3).map(|number| cast(0, number, &correct).sign(&worker(number))).collect();
     let mut second = vec![cast(1, 1, &wrong).sign(&worker(1))];
     let mut third = Vec::new();
@@ -227,17 +267,16 @@ pub fn recorded_job() -> RecordedJob {
 }
 
 /// Plans [`texts::SMALL_JOB`] with the expression file `file`, and builds its submission record.
-fn submission(file: String) -> Option<(Plan, Submitted)> {
+fn submission(file: String, answers: Version) -> Option<(Plan, Submitted)> {
     let text = texts::SMALL_JOB;
     let digest = Some(Digest::of(Domain::AttachedFile, file.as_bytes()));
     let job = JobId::of_submission(text, digest, [42; 16]);
     let spec = JobSpec::parse(text).ok()?;
-    let plan = Plan::new(&spec, Some(file.into())).ok()?;
+    let plan = Plan::with_version(&spec, Some(file.into()), answers).ok()?;
     let nonce = [42; 16];
     let submitter = worker(200).node_id();
     let policy = spec.policy;
     let text = text.to_owned();
-    let answers = plan.answer_version();
     Some((plan, Submitted { job, nonce, submitter, policy, text, file: digest, answers, is_question: false }))
 }
 
@@ -246,7 +285,9 @@ fn submission(file: String) -> Option<(Plan, Submitted)> {
 #[must_use]
 pub fn undecided_job(undecided: u64) -> RecordedJob {
     let file = format!("for n in 1..=2^31: {}n >= 0\n", "n + ".repeat(8000));
-    let Some((plan, submitted)) = submission(file.clone()) else { return RecordedJob::default() };
+    let Some((plan, submitted)) = submission(file.clone(), Version::BEFORE_SCANS) else {
+        return RecordedJob::default();
+    };
     let job = submitted.job;
     let without_ballots = |index| {
         let task = plan.task(index)?.id();

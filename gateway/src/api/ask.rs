@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use axum::{Extension, Json, body::Body, extract::State, http::StatusCode};
-use client::question;
+use client::question::{self, PosedQuestion};
 use record::report::BallotReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,8 @@ use crate::{
 #[serde(deny_unknown_fields)]
 pub(super) struct AskBody {
     expression: String,
+    /// Multiplies the budgets of work.
+    work: Option<u32>,
 }
 
 /// What `coordinator ask --json` prints, with notes.
@@ -60,23 +62,29 @@ pub(super) async fn ask(
         )
     };
     let body = body::text(body, "the body", JOB_FILE_BYTES_MAX).await?;
-    let AskBody { expression } = serde_json::from_str(&body).map_err(invalid)?;
+    let AskBody { expression, work } = serde_json::from_str(&body).map_err(invalid)?;
     let (expression, notes) = question::read(&expression)?;
     let _permit = shared.questions.admit(user)?;
     let client = shared.cluster.client_for_questions().await?;
     let began = Instant::now();
-    let answered = match question::ask(&client, user.0, &expression, |_| {}).await {
+    let question = PosedQuestion { expression: &expression, work };
+    let answered = match question::ask(&client, user.0, question, |_| {}).await {
         // The connection may predate a restart of the coordinator, so retry once.
         Err(_) if client.has_broken() => {
-            question::ask(&*shared.cluster.client_for_questions().await?, user.0, &expression, |_| {}).await?
+            question::ask(&*shared.cluster.client_for_questions().await?, user.0, question, |_| {}).await?
         }
         answered => answered?,
     };
     shared.cluster.forget_waiting_question(began);
-    let accepted = answered.report.verdicts.first().and_then(|verdict| verdict.digest.as_deref());
-    let judged =
-        |ballot: &BallotReport| JudgedBallot { ballot: ballot.clone(), right: is_right(ballot, accepted) };
-    let ballots = answered.ballots().map(judged).collect();
+    let mut ballots = Vec::new();
+    for verdict in &answered.report.verdicts {
+        let accepted = verdict.digest.as_deref();
+        let judged = |ballot: &BallotReport| JudgedBallot {
+            ballot: ballot.clone(),
+            right: is_right(ballot, accepted),
+        };
+        ballots.extend(verdict.ballots.iter().map(judged));
+    }
     Ok(Json(AskAnswer {
         expression,
         answer: answered.answer,

@@ -180,9 +180,9 @@ class AsyncCluster:
         """Finds an earlier job by its id, or the newest with this name."""
         return AsyncJob(self._gateway, (await self._gateway.status(name))["job"])
 
-    async def ask(self, expression: str) -> dict[str, Any]:
-        """Answers an expression at once: a dictionary with `answer`, `conclusion`, `ballots` and `worth`."""
-        return await self._gateway.ask(expression)
+    async def ask(self, expression: str, *, work: int | None = None) -> dict[str, Any]:
+        """Answers an expression at once: a dictionary with `answer`, `conclusion`, `ballots` and `worth`. `work` multiplies its budgets."""
+        return await self._gateway.ask(expression, work)
 
     async def propose(self, key: str, value: str, if_version: int | None = None) -> Value:
         """Writes an agreed value. With `if_version` the key must have that version, where 0 means no value.

@@ -169,9 +169,9 @@ class Cluster:
         """Finds an earlier job by its id, or the newest with this name."""
         return Job(self._gateway, _run(self._gateway.status(name))["job"])
 
-    def ask(self, expression: str) -> dict[str, Any]:
-        """Answers an expression at once: a dictionary with `answer`, `conclusion`, `ballots` and `worth`."""
-        return _run(self._gateway.ask(expression))
+    def ask(self, expression: str, *, work: int | None = None) -> dict[str, Any]:
+        """Answers an expression at once: a dictionary with `answer`, `conclusion`, `ballots` and `worth`. `work` multiplies its budgets."""
+        return _run(self._gateway.ask(expression, work))
 
     def propose(self, key: str, value: str, if_version: int | None = None) -> Value:
         """Writes an agreed value. With `if_version` the key must have that version, where 0 means no value.

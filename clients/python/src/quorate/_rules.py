@@ -166,9 +166,12 @@ class Outcome:
 
     @property
     def answers(self) -> list[dict[str, str]]:
-        """Of a job with expressions: a dictionary with `expression` and `answer` for each, in their order."""
-        lines = (line.split("\t", 1) for line in self.value.splitlines())
-        return [{"expression": expression, "answer": answer} for answer, expression in lines]
+        """Of a job with expressions: a dictionary with `expression` and `answer` for each, in their order.
+
+        That of a `find` also has `note`, with the number of all hits.
+        """
+        lines = (line.split("\t", 2) for line in self.value.splitlines())
+        return [dict(zip(("expression", "answer", "note"), (expression, answer, *note), strict=False)) for answer, expression, *note in lines]
 
     def _rows(self) -> dict[str, str]:
         first = self.value[: SHOWN_CHARACTERS + 2].rstrip()
@@ -319,8 +322,10 @@ class Gateway:
     async def stop(self, job: str) -> None:
         await self.read(f"{path_of(job)}/stop", {})
 
-    async def ask(self, expression: str) -> dict[str, Any]:
-        return dict(json.loads(await self.read("/api/v1/ask", {"expression": expression})))
+    async def ask(self, expression: str, work: int | None) -> dict[str, Any]:
+        # An older gateway refuses the key.
+        more = {} if work is None else {"work": work}
+        return dict(json.loads(await self.read("/api/v1/ask", {"expression": expression, **more})))
 
     async def propose(self, key: str, value: str, if_version: int | None) -> Value:
         headers = {"Content-Type": "text/plain; charset=utf-8", **condition_on(if_version)}

@@ -90,6 +90,7 @@ pub(super) async fn send(
         report_bytes: report.iter().map(ReportPart::length_bytes).sum(),
         ballots_bytes: ballots.iter().map(ReportPart::length_bytes).sum(),
         tasks: result.definition.plan.tasks(),
+        answers: Some(result.definition.submitted.answers.number()),
     };
     stream.writer.feed(&header).await?;
     stream.writer.feed_bytes(text.as_bytes()).await?;

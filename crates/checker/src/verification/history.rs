@@ -28,7 +28,7 @@ impl VersionChanges {
     }
 
     pub(super) fn sentence(&self) -> String {
-        let newest = Version::NEWEST.number();
+        let newest = Version::BEFORE_SCANS.number();
         let tasks = if self.changed == 1 { "1 task".to_owned() } else { format!("{} tasks", self.changed) };
         let changed = match (self.changed, &self.first_change) {
             (0, _) => "which says the same".to_owned(),
@@ -39,6 +39,6 @@ impl VersionChanges {
     }
 
     pub(super) fn to_json(&self) -> Value {
-        json!({ "version": Version::NEWEST.number(), "changed_tasks": self.changed, "first_change": self.first_change })
+        json!({ "version": Version::BEFORE_SCANS.number(), "changed_tasks": self.changed, "first_change": self.first_change })
     }
 }

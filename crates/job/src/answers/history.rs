@@ -15,6 +15,14 @@ impl Version {
         self >= Self::Fourth
     }
 
+    /// The version of expressions for a peer that does not know scans.
+    pub const BEFORE_SCANS: Self = Self::Second;
+
+    /// Returns the version that corrects the answers of this one. Versions after the second only answer more.
+    pub(crate) fn upgraded(self) -> Option<Self> {
+        self.is_first().then_some(Self::BEFORE_SCANS)
+    }
+
     /// In versions 1 and 2 no plan grows.
     pub(crate) fn lets_plans_grow(self) -> bool {
         self >= Self::Third

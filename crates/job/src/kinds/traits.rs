@@ -169,6 +169,12 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_>;
 
+    /// Plans the same job under another version of answers. Returns `None` if its kind always gives a job the same
+    /// version.
+    fn with_version(&self, _answers: Version) -> Option<Result<Arc<dyn TaskList>, JobFileErrors>> {
+        None
+    }
+
     /// Describes the whole job for display, if its number of tasks or its only task would say too little.
     fn description(&self) -> Option<String> {
         None
@@ -275,7 +281,7 @@ pub(crate) trait TaskKind {
         Vec::new()
     }
 
-    /// Returns the same task with the newest answer version, or `None` if it needs no upgrade.
+    /// Returns the same task with the version that corrects its answers, or `None` if none does.
     fn upgraded(&self) -> Option<Task> {
         None
     }

@@ -72,6 +72,21 @@ impl Plan {
         Ok(Self { growth_rule, ..Self::of(&spec.work, tasks, answer_version) }.without_stages(answer_version))
     }
 
+    /// Returns the plan without stages that a coordinator has made, if it recorded the job with this version.
+    ///
+    /// # Errors
+    /// [`JobFileErrors`] if the job is not valid under that version.
+    pub fn as_recorded(&self, answer_version: Version) -> Result<Self, JobFileErrors> {
+        let plan = self.clone().without_stages(answer_version);
+        if answer_version == self.answer_version {
+            return Ok(plan);
+        }
+        Ok(match self.tasks.with_version(answer_version) {
+            Some(tasks) => Self { tasks: tasks?, answer_version, ..plan },
+            None => plan,
+        })
+    }
+
     fn of(work: &Work, tasks: Arc<dyn TaskList>, answer_version: Version) -> Self {
         let value_form = work.kind().value_form();
         Self { tasks, growth_rule: None, stages: Vec::new(), value_form, answer_version }

@@ -37,3 +37,9 @@ impl JobSpec {
 pub fn ask_job_text(expression: &str) -> String {
     format!("name = \"ask\"\nkind = \"expressions\"\n\n[expressions]\ncheck = [{}]\n", string(expression))
 }
+
+/// Like [`ask_job_text`], with the key `work`.
+#[must_use]
+pub fn ask_job_text_with_work(expression: &str, work: u32) -> String {
+    format!("{}work = {work}\n", ask_job_text(expression))
+}

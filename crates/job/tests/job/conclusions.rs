@@ -4,6 +4,7 @@ use std::{io, sync::Arc};
 
 use job::{
     AttachmentData, JobSpec,
+    answers::Version,
     expressions::{Answer, Checksum, RangeAnswer, Refusal, RefusalKind},
     hex_digits::Fraction,
     outcome::Outcome,
@@ -129,7 +130,7 @@ fn sides_that_agree_leave_an_order_undecided_and_an_equality_unproven() {
 #[test]
 fn a_counterexample_stands_although_a_part_of_its_range_is_undecided() {
     let line = format!("for n in 1..={}: n > 0", 2 * TASK_KERNEL_RANGE_VALUES_MAX);
-    let plan = plan_of_lines(&line);
+    let plan = plan_of_lines(&line).as_recorded(Version::BEFORE_SCANS).expect("an earlier range");
     let counterexample = Outcome::Range(RangeAnswer::Counterexample { value: 5, checksum: CHECKSUM });
     let conclusion = conclude(&plan, &[Some(counterexample), None]);
     assert_says(&conclusion, DoesNotHold, &format!("false (smallest counterexample 5): `{line}`"));

@@ -33,6 +33,10 @@ fn expressions_with(keys: &str) -> String {
     format!("{EXPRESSIONS}{keys}")
 }
 
+fn with_default_keys(source: ExpressionSource) -> Work {
+    Expressions { agree_digits: 100, batch: None, work: None, hits: None, tasks: None, source }.into()
+}
+
 #[test]
 fn a_job_of_digits_is_read_with_every_default() {
     let expected = JobSpec {
@@ -57,6 +61,9 @@ fn every_key_of_a_job_of_expressions_is_read() {
         name: "all-keys-9".to_owned(),
         description: "what it is".to_owned(),
         work: Work::Expressions(Expressions {
+            work: None,
+            hits: None,
+            tasks: None,
             agree_digits: 50,
             batch: Some(7),
             source: ExpressionSource::Inline(check.into()),
@@ -80,7 +87,7 @@ fn every_key_of_a_job_of_expressions_is_read() {
 fn an_expression_file_is_named_by_a_path_below_the_job_file() {
     let spec = parsed(&expressions_with("file = \"lists/lines.txt\"\n"));
     let source = ExpressionSource::File("lists/lines.txt".to_owned());
-    assert_eq!(spec.work, Work::Expressions(Expressions { agree_digits: 100, batch: None, source }));
+    assert_eq!(spec.work, with_default_keys(source));
 }
 
 #[test]
@@ -176,7 +183,7 @@ fn expressions_over_a_limit_are_accepted_because_their_refusal_is_voted_on() {
     for expression in ["9^9^9^9", "(10^9)!", "1/0", "(1 < 2) + 3", &deep, &long] {
         let spec = parsed(&ask_job_text(expression));
         let source = ExpressionSource::Inline(vec![expression.to_owned()].into());
-        assert_eq!(spec.work, Work::Expressions(Expressions { agree_digits: 100, batch: None, source }));
+        assert_eq!(spec.work, with_default_keys(source));
     }
 }
 
@@ -256,7 +263,7 @@ fn ask_makes_a_valid_job_of_any_expression() {
         assert_eq!(spec.name, "ask");
         assert_eq!(spec.policy, Policy::default());
         let source = ExpressionSource::Inline(vec![expression.to_owned()].into());
-        assert_eq!(spec.work, Work::Expressions(Expressions { agree_digits: 100, batch: None, source }));
+        assert_eq!(spec.work, with_default_keys(source));
     }
     let errors = refused(&ask_job_text("\"]\nname = \"\\u{1}'''"));
     assert_eq!(errors.errors().len(), 1, "quotes and escapes stay inside the string: {errors}");

@@ -149,12 +149,12 @@ const EXPRESSIONS: &[Case] = &[
         "j:4:8: `file` is `/etc/passwd`; write a path relative to the job file's directory, with `/` between names and without `..`, of at most 1024 bytes",
     ),
     (
-        "check = [\"for n in 1..=10^16: n == n\"]\n",
-        "j:4:11: the range has 10000000000000000 values, which is more than 1000000000 tasks of 4194304 values; split it into several jobs",
+        "check = [\"for n in 1..=10^22: n == n\"]\n",
+        "j:4:11: the range has 10000000000000000000000 values, which is more than 1000000000 tasks of 1099511627776 values; split it into several jobs",
     ),
     (
-        "check = [\"for n in 1..=10^15: sqrt(n) > 0\"]\n",
-        "j:4:11: the range has 1000000000000000 values, which is more than 1000000000 tasks of 262144 values; split it into several jobs",
+        "check = [\"for a in 1..=2^64, b in 1..=2^64: a != b\"]\n",
+        "j:4:11: the range has at least 2^128 values, which is more than 1000000000 tasks of 1099511627776 values; split it into several jobs",
     ),
     (
         "check = [\"1\"]\n[policy]\ndistinct = [\"formula\"]\n",

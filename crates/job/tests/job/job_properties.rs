@@ -91,10 +91,12 @@ fn work() -> impl Strategy<Value = Work> {
         prop::collection::vec(expression, 1..5).prop_map(|texts| ExpressionSource::Inline(texts.into()));
     let file = "[a-zé\"' ]{1,9}(/[a-z0-9.]{0,2}[a-z])?".prop_map(ExpressionSource::File);
     let batch = prop::option::of(1..=1024_u16);
-    let expressions =
-        (1..=10_000_u32, batch, prop_oneof![inline, file]).prop_map(|(agree_digits, batch, source)| {
-            Work::Expressions(Expressions { agree_digits, batch, source })
-        });
+    let key = || prop::option::of(1..=100_000_u32);
+    let expressions = (1..=10_000_u32, batch, key(), key(), key(), prop_oneof![inline, file]).prop_map(
+        |(agree_digits, batch, work, hits, tasks, source)| {
+            Work::Expressions(Expressions { agree_digits, batch, work, hits, tasks, source })
+        },
+    );
     let hex_digits = (0..4_usize, 0..=300_000_000_u64, 1..=32_u32, 8..=64_u32).prop_map(
         |(number, after, digits, guard_bits)| {
             let constant = HexConstant::ALL[number];

@@ -5,7 +5,9 @@
 use std::sync::Arc;
 
 use job::{
-    JobSpec, ask_job_text,
+    JobSpec,
+    answers::Version,
+    ask_job_text,
     expressions::{Answer, Checksum, RangeAnswer, Refusal, RefusalKind},
     outcome::Outcome,
     plan::{AnswerCounts, Plan, ResultAssembler},
@@ -15,9 +17,11 @@ use wire::limits::TASK_KERNEL_RANGE_VALUES_MAX;
 
 const CHECKSUM: Checksum = Checksum([7; 16]);
 
+/// Plans a file as the versions without scans do. `scan_results.rs` tests the newest.
 fn plan_of_lines(text: &str) -> Plan {
     let job = "name = \"lines\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\n";
-    Plan::new(&JobSpec::parse(job).expect("valid"), Some(Arc::from(text))).expect("valid lines")
+    let spec = JobSpec::parse(job).expect("valid");
+    Plan::with_version(&spec, Some(Arc::from(text)), Version::BEFORE_SCANS).expect("valid lines")
 }
 
 fn plan_of_digits() -> Plan {

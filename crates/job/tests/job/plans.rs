@@ -6,7 +6,6 @@ use std::sync::Arc;
 use job::{
     JobFileErrors, JobSpec,
     answers::Version,
-    ask_job_text,
     expressions::{Batch, RangeBody, RangeTask},
     plan::Plan,
     task::Task,
@@ -33,6 +32,11 @@ fn file_job() -> JobSpec {
 
 fn plan_of_file(text: &str) -> Result<Plan, JobFileErrors> {
     Plan::new(&file_job(), Some(Arc::from(text)))
+}
+
+/// Plans a file as the versions without scans do.
+fn earlier_plan(text: &str) -> Result<Plan, JobFileErrors> {
+    Plan::with_version(&file_job(), Some(Arc::from(text)), Version::BEFORE_SCANS)
 }
 
 fn plan_of(job: &str) -> Plan {
@@ -126,12 +130,12 @@ fn blank_lines_and_comments_do_not_count_and_line_ends_may_be_anything() {
 fn a_range_without_a_kernel_is_split_into_shorter_subranges() {
     let values = i128::from(TASK_RANGE_VALUES_MAX);
     for (body, pieces) in [("n^2 >= 0", 1), ("sqrt(n^2) >= 0", 2)] {
-        let plan = plan_of_file(&format!("for n in 0..={values}: {body}")).expect("valid");
+        let plan = earlier_plan(&format!("for n in 0..={values}: {body}")).expect("valid");
         assert_eq!(plan.tasks(), pieces, "{body}");
         assert_eq!(plan.has_kernel(), pieces == 1, "{body}");
     }
     let Some(Task::Range(RangeTask { first, last, .. })) =
-        plan_of_file(&format!("for n in 0..={values}: sqrt(n^2) >= 0")).expect("valid").task(1)
+        earlier_plan(&format!("for n in 0..={values}: sqrt(n^2) >= 0")).expect("valid").task(1)
     else {
         panic!("a piece")
     };
@@ -142,15 +146,19 @@ fn a_range_without_a_kernel_is_split_into_shorter_subranges() {
 fn the_subranges_of_a_range_lie_between_the_adjacent_batches() {
     let values = i128::from(TASK_KERNEL_RANGE_VALUES_MAX);
     let text = format!("1 == 1\n2 == 2\nfor n in -5..={}: n^2 >= 0\n3 == 3\n", values - 5);
-    let plan = plan_of_file(&text).expect("valid");
+    let plan = earlier_plan(&text).expect("valid");
     let piece = |first, last| {
         Task::Range(RangeTask {
             agree_digits: 100,
             body: RangeBody::new("n", "n^2 >= 0"),
             first,
             last,
-            answers: Version::NEWEST,
+            answers: Version::BEFORE_SCANS,
         })
+    };
+    let batch = |expressions: &[&str]| {
+        let expressions = expressions.iter().copied().collect();
+        Task::Expressions(Batch { agree_digits: 100, expressions, answers: Version::BEFORE_SCANS, work: 1 })
     };
     let expected = [
         batch(&["1 == 1", "2 == 2"]),
@@ -179,7 +187,7 @@ fn ranges_at_the_i128_limits_are_split_without_overflow() {
         (format!("{most} - 5000000"), most.to_owned(), 2),
         (least.to_owned(), format!("{least} + 5000000"), 2),
     ] {
-        let plan = plan_of(&ask_job_text(&format!("for n in {first}..={last}: n == n")));
+        let plan = earlier_plan(&format!("for n in {first}..={last}: n == n")).expect("valid");
         assert_eq!(plan.tasks(), pieces);
         let mut next = None;
         for task in tasks(&plan) {
@@ -189,8 +197,7 @@ fn ranges_at_the_i128_limits_are_split_without_overflow() {
         }
         assert_eq!(next.is_none(), last == most, "the last value is in the last piece");
     }
-    let errors =
-        JobSpec::parse(&ask_job_text(&format!("for n in {least}..={most}: n == n"))).expect_err("too long");
+    let errors = earlier_plan(&format!("for n in {least}..={most}: n == n")).expect_err("too long");
     assert!(errors.to_string().contains("340282366920938463463374607431768211455 values"), "{errors}");
 }
 
@@ -199,7 +206,7 @@ fn the_body_of_a_range_is_an_expression_by_itself() {
     for body in
         ["(n) == (n)", " ( n == n ) ", "not (n == 1) or (n == n)", "-n < (n + 1)", "is_prime(n) or n > 0"]
     {
-        let plan = plan_of(&ask_job_text(&format!("for n in 1..=9:{body}")));
+        let plan = earlier_plan(&format!("for n in 1..=9:{body}")).expect("valid");
         let Some(Task::Range(piece)) = plan.task(0) else { panic!("{body} makes a range") };
         let body = piece.body.text();
         assert!(expression::parse_body(body, piece.body.variable()).is_ok(), "{body}");
@@ -308,7 +315,9 @@ fn an_empty_or_missing_expression_file_is_an_error() {
 
 #[test]
 fn too_many_tasks_are_an_error_before_they_are_made() {
-    let range = "for n in 1..=16 * 10^14: n == n\n";
+    let errors = earlier_plan(&"for n in 1..=16 * 10^14: n == n\n".repeat(4)).expect_err("too many");
+    assert!(errors.to_string().contains(":3:1: the job has more than 1000000000 tasks"), "{errors}");
+    let range = "for n in 1..=38 * 10^7 * 2^40: n == n\n";
     let errors = plan_of_file(&range.repeat(4)).expect_err("4 * 380 million tasks");
     let expected = "sub/lines.txt:3:1: the job has more than 1000000000 tasks; split it into several jobs";
     assert_eq!(errors.render("x.toml"), expected);
@@ -350,13 +359,15 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn every_expression_is_in_exactly_one_place_in_order(lines in prop::collection::vec(line(), 1..200)) {
+    fn every_expression_is_in_exactly_one_place_in_order(lines in prop::collection::vec(line(), 1..200), has_scans: bool) {
+        let plan_of_file = if has_scans { plan_of_file } else { earlier_plan };
         let kept: Vec<&str> = lines.iter().map(|line| line.trim()).filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
         prop_assume!(!kept.is_empty());
         let plan = plan_of_file(&lines.join("\n")).expect("valid lines");
         let again = plan_of_file(&lines.join("\r\n")).expect("valid lines");
         prop_assert_eq!(expression_count(&plan), Some(kept.len() as u64));
         let mut seen: Vec<String> = Vec::new();
+        let mut next_position = None;
         let mut open_range: Option<(String, i128)> = None;
         for index in 0..plan.tasks() {
             let task = plan.task(index).expect("there");
@@ -383,6 +394,15 @@ proptest! {
                         seen.push(whole);
                     } else {
                         open_range = Some((begin, last + 1));
+                    }
+                }
+                Task::Scan(scan) => {
+                    let expected_first = next_position.take().unwrap_or(0);
+                    prop_assert_eq!(scan.first, expected_first);
+                    if scan.checked_scan().and_then(expression::Scan::positions) == Some(scan.last + 1) {
+                        seen.push(scan.statement.text().to_owned());
+                    } else {
+                        next_position = Some(scan.last + 1);
                     }
                 }
                 _ => prop_assert!(false, "no digits were asked for"),

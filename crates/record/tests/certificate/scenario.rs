@@ -6,7 +6,7 @@ use job::{
     JobSpec,
     answers::Version,
     ask_job_text,
-    expressions::{Answer, Checksum, RangeAnswer},
+    expressions::{Answer, Checksum, RangeAnswer, ScannedBlock, ScannedBlocks},
     outcome::Outcome,
     plan::Plan,
 };
@@ -272,7 +272,13 @@ pub(crate) fn expressions_with_version(answers: Version) -> JobScenario {
     let mut scenario = JobScenario::with_version(EXPRESSIONS, Some(LINES), answers);
     let right = true_answer(1);
     let wrong = true_answer(2);
-    let range = Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([3; 16]) });
+    let range = if answers.has_scans() {
+        Outcome::Scan(ScannedBlocks(
+            (1..=10).map(|checksum| ScannedBlock { checksum, ..ScannedBlock::default() }).collect(),
+        ))
+    } else {
+        Outcome::Range(RangeAnswer::AllTrue { checksum: Checksum([3; 16]) })
+    };
     // Task 0: three workers sign individually.
     let ballots = (1..=3).map(|number| scenario.ballot(0, number, &right).sign(&worker(number))).collect();
     let first = scenario.decided(0, Some(&right), ballots);

@@ -3,13 +3,16 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use expression::{Comparison, Expression, LogicFormula};
 use wire::{
     conclusion::{AnswerCounts, Conclusion, ConclusionKind},
-    thousands::with_commas,
+    thousands::{counted, with_commas},
 };
 
+use super::shared_line::LineAnswer;
 use crate::{file::quoted, value::AnswerClass};
+
+/// The conclusion repeats the notes of this many lines. The value has them all.
+const NOTES_REMARKED_MAX: usize = 10;
 
 /// The classes of a line, the worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,19 +46,10 @@ impl LineClass {
     }
 
     fn of_agreeing(text: &str) -> Self {
-        // Most such lines are identities, which need no parsing.
         if !text.contains(['<', '>']) {
             return Self::OpenEquality;
         }
-        let Ok(statement) = expression::parse(text) else { return Self::OpenComparison };
-        let is_equation = |formula: &LogicFormula| {
-            matches!(
-                formula,
-                LogicFormula::Compare { operator: Comparison::Equal | Comparison::NotEqual, .. }
-            )
-        };
-        let mut formulas = statement.expressions().into_iter().flat_map(Expression::formulas);
-        if formulas.any(is_equation) { Self::OpenComparison } else { Self::OpenOrder }
+        if text.contains("==") || text.contains("!=") { Self::OpenComparison } else { Self::OpenOrder }
     }
 
     fn kind(self) -> ConclusionKind {
@@ -99,6 +93,20 @@ struct LineGroup {
 pub(super) struct LineGroups {
     lines: u64,
     groups: BTreeMap<LineClass, LineGroup>,
+    /// The first few notes.
+    notes: Vec<LineNote>,
+    noted_lines: u64,
+    /// The number of hits of the last line that the cluster shared.
+    hits: Option<u64>,
+}
+
+/// What stands beside the answer to a line.
+#[derive(Debug)]
+struct LineNote {
+    /// Counted from 1.
+    number: u64,
+    expression: String,
+    note: String,
 }
 
 impl LineGroups {
@@ -113,6 +121,32 @@ impl LineGroups {
             answer: answer.to_string(),
         });
         group.count += 1;
+    }
+
+    /// Adds the next line, which the cluster has shared.
+    pub(super) fn add_shared(&mut self, answer: &LineAnswer, expression: &str) {
+        self.add(Some((answer.class, &answer.text)), expression);
+        self.hits = answer.hits;
+        let Some(note) = &answer.note else { return };
+        self.noted_lines += 1;
+        if self.notes.len() < NOTES_REMARKED_MAX {
+            self.notes.push(LineNote {
+                number: self.lines,
+                expression: quoted(expression),
+                note: note.clone(),
+            });
+        }
+    }
+
+    fn note_remarks(&self) -> impl Iterator<Item = String> {
+        let remarks = self.notes.iter().map(|LineNote { number, expression, note }| match self.lines {
+            1 => note.clone(),
+            _ => format!("expression {number}, `{expression}`: {note}"),
+        });
+        let more = self.noted_lines - self.notes.len() as u64;
+        remarks.chain(
+            (more > 0).then(|| format!("the value has the hits of {}", counted(more, "more expression"))),
+        )
     }
 
     pub(super) fn conclusion(&self, counts: &AnswerCounts) -> Conclusion {
@@ -150,7 +184,11 @@ impl LineGroups {
         };
         let remarkable = self.groups.iter().filter(|(other, _)| is_remarkable(**other));
         Conclusion {
-            remarks: remarkable.map(|(class, group)| self.describe(*class, group)).collect(),
+            remarks: remarkable
+                .map(|(class, group)| self.describe(*class, group))
+                .chain(self.note_remarks())
+                .collect(),
+            hits: self.hits.filter(|_| self.lines == 1),
             answers: Some(*counts),
             ..Conclusion::new(class.kind(), sentence)
         }

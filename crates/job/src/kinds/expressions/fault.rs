@@ -1,7 +1,10 @@
 //! Defines the errors in a job's expressions. Each message is one sentence that names the value, the limit
 //! and the remedy.
 
-use wire::limits::{ATTACHED_FILE_BYTES_MAX, EXPRESSIONS_MAX, TASK_BYTES_MAX, TASKS_MAX};
+use wire::limits::{
+    ATTACHED_FILE_BYTES_MAX, DEFINITION_COPIES_BYTES_MAX, DEFINITIONS_MAX, EXPRESSIONS_MAX, TASK_BYTES_MAX,
+    TASKS_MAX,
+};
 
 use crate::file::TableFault;
 
@@ -55,6 +58,15 @@ pub(super) enum ExpressionsFault {
     TooManyExpressions,
     #[error("the job has more than {TASKS_MAX} tasks; split it into several jobs")]
     TooManyTasks,
+    #[error("the job has more than {DEFINITIONS_MAX} definitions; split it into several jobs")]
+    TooManyDefinitions,
+    #[error(
+        "each expression gets a copy of the definitions that it uses, and the copies have more than \
+         {DEFINITION_COPIES_BYTES_MAX} bytes; split the job into several"
+    )]
+    DefinitionCopiesTooLong,
+    #[error("version {answers} of answers has no keys `work`, `hits` and `tasks`; submit the job again")]
+    NewerKeys { answers: u32 },
 }
 
 impl TableFault for ExpressionsFault {

@@ -1,43 +1,50 @@
-//! Implements the job kind `expressions`. Plain expressions are grouped into batches, and each range is split
-//! into subranges.
+//! Implements the job kind `expressions`. Plain expressions are grouped into batches. A `for`, a `find` or a long
+//! reducer is cut into tasks that scan it (`scan_cut.rs`), and their blocks are joined into its answer (`scan_join.rs`).
 
 mod answer;
 mod batch;
-mod body;
 mod classify;
 mod conclusion;
 mod fault;
+mod history;
+mod inline;
 mod normalize;
 mod packed_strings;
 mod plan;
-mod range;
+mod point_names;
 mod refusal;
+mod scan_cut;
+mod scan_join;
+mod scan_line;
 mod scan_shape;
 mod scan_task;
 mod scanned;
+mod shared_line;
 mod source;
 mod split;
+mod total;
 
 use std::sync::Arc;
 
-use wire::limits::{AGREE_DIGITS_MAX, EXPRESSIONS_MAX, TASK_EXPRESSIONS_MAX, TASKS_MAX};
+use wire::limits::{
+    AGREE_DIGITS_MAX, HITS_LISTED_MAX, SCAN_TASKS_REQUESTED_MAX, TASK_EXPRESSIONS_MAX, WORK_FACTOR_MAX,
+};
 
-pub use answer::{Answer, Checksum, RangeAnswer};
+pub use answer::{Answer, Checksum};
 pub(crate) use answer::{decode_all_true, encode_all_true};
-pub use batch::{Batch, RangeTask, WORK_DEFAULT};
-pub use body::RangeBody;
+pub use batch::Batch;
+pub use history::{RangeAnswer, RangeBody, RangeTask};
+pub use inline::InlineChecks;
 pub use packed_strings::PackedStrings;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
 pub use scan_shape::ShapeFault;
 pub use scan_task::{ScanTask, ScanText};
 pub use scanned::{BlockEnd, Point, ScannedBlock, ScannedBlocks, SignedBytes, Uncertainty, UnsettledPoints};
-pub use source::InlineChecks;
+pub use shared_line::{AGREE_DIGITS_DEFAULT, HITS_DEFAULT, WORK_DEFAULT};
 
 use crate::{
     answers::Version,
-    file::{
-        AtOffset, JobFaults, JobFileErrors, JobKeys, Section, TableWriter, TomlString, TomlStrings as Strings,
-    },
+    file::{JobFaults, JobFileErrors, JobKeys, Section, TableWriter},
     kinds::{
         Attachment, AttachmentData, NormalizedInput,
         traits::{BareFileJob, RepairedJob, Table, TaskList, WorkKind},
@@ -45,11 +52,9 @@ use crate::{
     policy::TaskMethods,
     value::ValueForm,
 };
-use classify::classify;
 use fault::ExpressionsFault;
-
-/// The default number of significant digits to which two sides are compared.
-pub const AGREE_DIGITS_DEFAULT: u32 = 100;
+use inline::file_offset;
+use shared_line::PlanRules;
 
 const CHECK_EXAMPLE: &str = "`check = [\"2 * 2 * 2 * 2 == 16\"]`";
 
@@ -60,6 +65,12 @@ pub struct Expressions {
     /// The maximum number of expressions per task, at most [`TASK_EXPRESSIONS_MAX`]. `None` means that limit,
     /// or a larger one for quick expressions.
     pub batch: Option<u16>,
+    /// Multiplies the budgets of work. `None` means [`WORK_DEFAULT`].
+    pub work: Option<u32>,
+    /// The most hits that the answer to a `find` lists. `None` means [`HITS_DEFAULT`].
+    pub hits: Option<u32>,
+    /// The number of tasks into which each scan is cut. `None` leaves that to its length.
+    pub tasks: Option<u32>,
     pub source: ExpressionSource,
 }
 
@@ -72,8 +83,10 @@ pub enum ExpressionSource {
 }
 
 impl Table for Expressions {
-    const KEYS: JobKeys =
-        JobKeys { table: "expressions", known: &["check", "file", "agree_digits", "batch"] };
+    const KEYS: JobKeys = JobKeys {
+        table: "expressions",
+        known: &["check", "file", "agree_digits", "batch", "work", "hits", "tasks"],
+    };
     const EXAMPLE: &'static str = "a table [expressions] with `check` or `file`";
     // The expression file has not been read yet, so assume both engines. If a task supports only one engine,
     // the policy requires only that engine for the task.
@@ -87,6 +100,12 @@ impl Table for Expressions {
         let agree_digits = agree_digits.or(AGREE_DIGITS_DEFAULT);
         let batch = section.number("batch", 1..=TASK_EXPRESSIONS_MAX.into(), "`batch = 1024`", faults);
         let batch = batch.and_then(|batch, _| u16::try_from(batch).ok().map(Some)).or(None);
+        let mut optional = |key: &str, limit: u32, example: &str| {
+            section.number(key, 1..=limit, example, faults).and_then(|number, _| Some(Some(number))).or(None)
+        };
+        let work = optional("work", WORK_FACTOR_MAX, "`work = 10`");
+        let hits = optional("hits", HITS_LISTED_MAX, "`hits = 100`");
+        let tasks = optional("tasks", SCAN_TASKS_REQUESTED_MAX, "`tasks = 1000`");
         if !check.is_absent() && !file.is_absent() {
             let later = section.offset_of("check").max(section.offset_of("file"));
             faults.push(later, ExpressionsFault::TwoSources);
@@ -94,10 +113,24 @@ impl Table for Expressions {
         if check.is_absent() && file.is_absent() && !faults.has_syntax_errors() {
             faults.push(section.offset(), ExpressionsFault::NoSource);
         }
-        let check = check.valid().and_then(|located| parse_inline(text, &located, faults));
+        // Only these keys decide whether the list has too many tasks.
+        let rules = PlanRules {
+            batch: batch.flatten(),
+            work: work.flatten().unwrap_or(WORK_DEFAULT),
+            tasks: tasks.flatten(),
+            ..PlanRules::default()
+        };
+        let check = check.valid().and_then(|located| InlineChecks::read(text, &located, rules, faults));
         let file = file.valid().map(|located| ExpressionSource::File(located.value));
         let source = check.map(ExpressionSource::Inline).or(file);
-        Some(Self { agree_digits: agree_digits?, batch: batch?, source: source? })
+        Some(Self {
+            agree_digits: agree_digits?,
+            batch: batch?,
+            work: work?,
+            hits: hits?,
+            tasks: tasks?,
+            source: source?,
+        })
     }
 
     fn check_ambiguity(section: &Section<'_>, text: &str, faults: &mut JobFaults) {
@@ -124,46 +157,12 @@ impl Table for Expressions {
     }
 }
 
-fn parse_inline(text: &str, check: &AtOffset<Strings<'_>>, faults: &mut JobFaults) -> Option<InlineChecks> {
-    let Strings { texts, all_strings } = &check.value;
-    if texts.is_empty() && *all_strings {
-        faults.push(check.offset, ExpressionsFault::NoExpressions);
-        return None;
-    }
-    if texts.len() > EXPRESSIONS_MAX {
-        faults.push(check.offset, ExpressionsFault::TooManyExpressions);
-        return None;
-    }
-    let mut range_tasks: u64 = 0;
-    let mut classes = Vec::with_capacity(texts.len());
-    for expression in texts {
-        match classify(expression.value) {
-            Ok(class) => {
-                range_tasks = range_tasks.saturating_add(class.subranges());
-                classes.push(class);
-            }
-            Err((at, fault)) => faults.push(file_offset(text, expression, at), fault),
-        }
-    }
-    if range_tasks.saturating_add(texts.len() as u64) > TASKS_MAX {
-        faults.push(check.offset, ExpressionsFault::TooManyTasks);
-        return None;
-    }
-    let all_classified = *all_strings && classes.len() == texts.len();
-    all_classified.then(|| InlineChecks::new(texts.iter().map(|text| text.value.to_owned()).zip(classes)))
-}
-
-/// Maps byte `at` of a TOML string's value to an offset in the file. For a string with escapes, returns the
-/// start of the string.
-fn file_offset(text: &str, string: &TomlString<'_>, at: usize) -> usize {
-    let written = &text[string.span.clone()];
-    let start = string.span.start;
-    // Without escapes, the value appears verbatim after one quote, or after three quotes and a newline.
-    match written.find(string.value) {
-        Some(value_start) if written.len() - string.value.len() <= 2 * value_start && value_start <= 5 => {
-            start + value_start + at
-        }
-        _ => start,
+impl Expressions {
+    fn rules(&self, answers: Version) -> PlanRules {
+        let Self { agree_digits, batch, tasks, .. } = *self;
+        let work = self.work.unwrap_or(WORK_DEFAULT);
+        let hits = self.hits.unwrap_or(HITS_DEFAULT);
+        PlanRules { agree_digits, batch, work, hits, tasks, answers }
     }
 }
 
@@ -203,8 +202,16 @@ impl WorkKind for Expressions {
             ExpressionSource::File(path) => table.text("file", path),
         }
         table.plain("agree_digits", self.agree_digits);
-        if let Some(batch) = self.batch {
-            table.plain("batch", batch);
+        let optional = [
+            ("batch", self.batch.map(u32::from)),
+            ("work", self.work),
+            ("hits", self.hits),
+            ("tasks", self.tasks),
+        ];
+        for (key, value) in optional {
+            if let Some(value) = value {
+                table.plain(key, value);
+            }
         }
     }
 

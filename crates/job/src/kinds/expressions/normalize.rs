@@ -81,8 +81,8 @@ pub(super) fn respelled_job(text: &str) -> Option<RepairedJob> {
     Some(RepairedJob { text: job + &text[copied..], note: respeller.note()? })
 }
 
-/// Returns whether `text` is a bare list of expressions: its first lines include an expression and nothing
-/// that looks like a job file.
+/// Returns whether `text` is a bare list of expressions: its first lines include an expression or a
+/// definition, and nothing that looks like a job file.
 pub(super) fn is_list(text: &str) -> bool {
     const LINES: usize = 20;
     let mut lines =
@@ -92,7 +92,10 @@ pub(super) fn is_list(text: &str) -> bool {
             || line.split_once('=').is_some_and(|(_, value)| value.trim_start().starts_with(['"', '\'']))
     };
     !lines.clone().any(looks_like_toml)
-        && lines.any(|line| expression::is_expression(&Respeller::default().respell(&typed::normalize(line))))
+        && lines.any(|line| {
+            let line = Respeller::default().respell(&typed::normalize(line)).into_owned();
+            expression::is_expression(&line) || expression::is_definition(&line)
+        })
 }
 
 /// Generates a job file that checks the expressions in `file_name`.

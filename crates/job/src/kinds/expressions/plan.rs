@@ -1,6 +1,6 @@
 //! Builds the tasks of an `expressions` job and writes one line of the result per expression.
 
-use std::{collections::BTreeMap, io, sync::Arc};
+use std::{io, sync::Arc};
 
 use wire::{
     conclusion::{AnswerCounts, Conclusion},
@@ -8,14 +8,13 @@ use wire::{
 };
 
 use super::{
-    Answer, Batch, ExpressionSource, Expressions, RangeAnswer, RangeTask,
+    Answer, Batch, ExpressionSource, Expressions,
     batch::{answers_bytes_max, batch_bytes},
-    classify::{ExpressionClass, ParsedRange},
     conclusion::LineGroups,
     fault::ExpressionsFault,
-    range::JoinedRange,
-    source::ExpressionStore,
-    split::{ExpressionSplit, Unit, UnitKind, split},
+    shared_line::{LineJoin, PlanRules, SharedLine, WrittenLine},
+    source::{ExpressionStore, SourceExpression},
+    split::{ExpressionSplit, Unit, UnitKind},
 };
 use crate::{
     answers::Version,
@@ -30,19 +29,14 @@ use crate::{
 
 #[derive(Debug)]
 pub(super) struct ExpressionPlan {
-    agree_digits: u32,
-    answers: Version,
-    source: ExpressionStore,
-    units: Vec<Unit>,
-    /// The parsed long ranges, keyed by the index of their first task.
-    cached_ranges: BTreeMap<u32, ParsedRange>,
-    has_kernel: bool,
+    work: Expressions,
+    split: ExpressionSplit,
 }
 
-/// The unit that contains a task and, for a range, the task's index within it.
+/// The unit that contains a task and, for a shared line, the task's index within it.
 enum TaskLocation<'p> {
     Batch(&'p Unit),
-    Range { unit: &'p Unit, range: ParsedRange, number: u64 },
+    Shared { unit: &'p Unit, line: Arc<dyn SharedLine>, number: u64 },
 }
 
 impl ExpressionPlan {
@@ -52,10 +46,12 @@ impl ExpressionPlan {
         answers: Version,
     ) -> Result<Self, JobFileErrors> {
         let mut faults = JobFaults::default();
+        if !answers.has_scans() && work.work.or(work.hits).or(work.tasks).is_some() {
+            faults.push(0, ExpressionsFault::NewerKeys { answers: answers.number() });
+            return Err(faults.into_errors("", None));
+        }
         let (source, text, path) = match (&work.source, file) {
-            (ExpressionSource::Inline(checks), _) => {
-                (ExpressionStore::Inline(checks.clone()), Arc::from(""), None)
-            }
+            (ExpressionSource::Inline(checks), _) => (checks.store(), Arc::from(""), None),
             (ExpressionSource::File(path), Some(text)) => {
                 (ExpressionStore::File(Arc::clone(&text)), text, Some(path.as_str()))
             }
@@ -68,89 +64,90 @@ impl ExpressionPlan {
             faults.push(0, ExpressionsFault::FileTooLong { bytes: text.len() });
             return Err(faults.into_errors(&text, path));
         }
-        let ExpressionSplit { units, cached_ranges, has_kernel } = split(&source, work.batch, &mut faults);
+        // The text of the job file is not at hand, so an error in `check` has no position.
+        let offset_of = |found: &SourceExpression<'_>, at: usize| (found.offset + at).min(text.len());
+        let split = ExpressionSplit::new(&source, work.rules(answers), &offset_of, &mut faults);
+        if split.units.is_empty() && faults.is_empty() {
+            faults.push(0, ExpressionsFault::NoExpressions);
+        }
         if !faults.is_empty() {
             return Err(faults.into_errors(&text, path));
         }
-        Ok(Self { agree_digits: work.agree_digits, answers, source, units, cached_ranges, has_kernel })
+        Ok(Self { work: work.clone(), split })
     }
 
     fn locate(&self, index: u64) -> Option<TaskLocation<'_>> {
+        let units = &self.split.units;
         let index = u32::try_from(index).ok().filter(|index| u64::from(*index) < self.count())?;
-        let unit = &self.units[self.units.partition_point(|unit| unit.first_task <= index).checked_sub(1)?];
-        match unit.kind {
-            UnitKind::Batch(_) => Some(TaskLocation::Batch(unit)),
-            UnitKind::Range(_) => {
-                let range = if let Some(cached) = self.cached_ranges.get(&unit.first_task) {
-                    cached.clone()
-                } else {
-                    // Cannot fail: the text parsed as a range during splitting, and parsing is deterministic.
-                    let found = self.source.find(unit.cursor)?;
-                    let Ok(ExpressionClass::Ranged(range)) = self.source.classify(&found) else {
-                        return None;
-                    };
-                    range
-                };
+        let unit = &units[units.partition_point(|unit| unit.first_task <= index).checked_sub(1)?];
+        Some(match unit.kind {
+            UnitKind::Batch(_) => TaskLocation::Batch(unit),
+            UnitKind::Shared(_) => {
                 let number = u64::from(index - unit.first_task);
-                Some(TaskLocation::Range { unit, range, number })
+                TaskLocation::Shared { unit, line: self.split.shared_line(unit)?, number }
             }
+        })
+    }
+
+    /// Returns the first expression of a unit as the user wrote it.
+    fn first_line(&self, unit: &Unit) -> WrittenLine<'_> {
+        WrittenLine {
+            number: unit.first_expression + 1,
+            text: self.split.written(unit).next().unwrap_or_default(),
         }
     }
 }
 
 impl TaskList for ExpressionPlan {
     fn count(&self) -> u64 {
-        self.units.last().map_or(0, |last| u64::from(last.first_task) + u64::from(last.tasks()))
+        self.split.units.last().map_or(0, |last| u64::from(last.first_task) + u64::from(last.tasks()))
     }
 
     fn task(&self, index: u64) -> Option<Task> {
-        let Self { agree_digits, answers, .. } = *self;
+        let PlanRules { agree_digits, answers, work, .. } = self.split.rules;
         Some(match self.locate(index)? {
             TaskLocation::Batch(unit) => {
-                let expressions = self.source.texts(unit).collect();
-                Task::Expressions(Batch { agree_digits, expressions, answers, work: 1 })
+                let lines: Vec<_> = self.split.completed(unit).collect();
+                let expressions = lines.iter().map(|line| &*line.statement).collect();
+                Task::Expressions(Batch { agree_digits, expressions, answers, work })
             }
-            TaskLocation::Range { range, number, .. } => {
-                let (first, last) = range.subrange(number);
-                Task::Range(RangeTask { agree_digits, body: range.body, first, last, answers })
-            }
+            TaskLocation::Shared { line, number, .. } => line.task(number),
         })
     }
 
     fn task_bytes(&self, index: u64) -> Option<Vec<u8>> {
-        match self.locate(index)? {
-            TaskLocation::Batch(unit) => {
-                Some(batch_bytes(&self.source, unit, self.agree_digits, self.answers))
-            }
-            TaskLocation::Range { .. } => self.task(index).map(|task| task.to_bytes()),
-        }
+        Some(match self.locate(index)? {
+            TaskLocation::Batch(unit) => batch_bytes(&self.split, unit),
+            TaskLocation::Shared { line, number, .. } => line.task(number).to_bytes(),
+        })
+    }
+
+    fn with_version(&self, answers: Version) -> Option<Result<Arc<dyn TaskList>, JobFileErrors>> {
+        let file = match &self.split.source {
+            ExpressionStore::Inline(_) => None,
+            ExpressionStore::File(text) => Some(Arc::clone(text)),
+        };
+        Some(Self::new(&self.work, file, answers).map(|plan| Arc::new(plan) as _))
     }
 
     fn outcome_bytes_max(&self, index: u64) -> u64 {
         match self.locate(index) {
             Some(TaskLocation::Batch(unit)) => answers_bytes_max(u64::from(unit.expressions())),
-            _ => self.task(index).map_or(0, |task| task.outcome_bytes_max()),
+            Some(TaskLocation::Shared { line, number, .. }) => line.task(number).outcome_bytes_max(),
+            None => 0,
         }
     }
 
     fn summary(&self, index: u64) -> Option<String> {
         Some(match self.locate(index)? {
             TaskLocation::Batch(unit) => {
-                let first = unit.first_expression + 1;
+                let WrittenLine { number: first, text } = self.first_line(unit);
                 match unit.expressions() {
-                    1 => format!(
-                        "expression {first}: `{}`",
-                        quoted(self.source.texts(unit).next().unwrap_or(""))
-                    ),
+                    1 => format!("expression {first}: `{}`", quoted(text)),
                     count => format!("expressions {first} to {}", first + count - 1),
                 }
             }
-            TaskLocation::Range { range, number, .. } => {
-                let (first, last) = range.subrange(number);
-                let variable = quoted(range.body.variable());
-                let body = quoted(range.body.text());
-                format!("{variable} = {first} to {last} of `{body}`")
-            }
+            TaskLocation::Shared { unit, line, number } => line.summary(number, self.first_line(unit).text),
         })
     }
 
@@ -159,18 +156,10 @@ impl TaskList for ExpressionPlan {
             (TaskLocation::Batch(unit), Outcome::Answers(accepted), Outcome::Answers(other)) => {
                 Some(self.different_answer(unit, accepted, other))
             }
-            (TaskLocation::Range { unit, range, .. }, Outcome::Range(accepted), Outcome::Range(other)) => {
-                let body = quoted(range.body.text());
-                let values = [accepted.value(), other.value()];
-                let same_variant = std::mem::discriminant(accepted) == std::mem::discriminant(other);
-                Some(match values.into_iter().flatten().min() {
-                    Some(value) if values[0] != values[1] || !same_variant => {
-                        format!("{} = {value} of `{body}`", quoted(range.body.variable()))
-                    }
-                    _ => format!("the values of expression {}: `{body}`", unit.first_expression + 1),
-                })
+            (TaskLocation::Batch(_), ..) => None,
+            (TaskLocation::Shared { unit, line, number }, ..) => {
+                line.difference(number, [accepted, other], self.first_line(unit))
             }
-            _ => None,
         }
     }
 
@@ -184,7 +173,7 @@ impl TaskList for ExpressionPlan {
     }
 
     fn has_kernel(&self) -> bool {
-        self.has_kernel
+        self.split.has_kernel
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
@@ -192,7 +181,7 @@ impl TaskList for ExpressionPlan {
             plan: self,
             unit: 0,
             received: 0,
-            range: JoinedRange::default(),
+            join: None,
             groups: LineGroups::default(),
         })
     }
@@ -201,7 +190,7 @@ impl TaskList for ExpressionPlan {
 impl ExpressionPlan {
     fn different_answer(&self, unit: &Unit, accepted: &[Answer], other: &[Answer]) -> String {
         let same = accepted.iter().zip(other).take_while(|(accepted, other)| accepted == other).count();
-        match self.source.texts(unit).nth(same) {
+        match self.split.written(unit).nth(same) {
             Some(text) if same < accepted.len().min(other.len()) => {
                 format!("expression {}: `{}`", unit.first_expression as usize + same + 1, quoted(text))
             }
@@ -210,20 +199,7 @@ impl ExpressionPlan {
     }
 }
 
-impl RangeAnswer {
-    /// The value of the variable that the answer refers to.
-    fn value(&self) -> Option<i128> {
-        match self {
-            Self::AllTrue { .. } => None,
-            Self::Counterexample { value, .. }
-            | Self::Unsettled { value, .. }
-            | Self::ProbablePrime { value, .. }
-            | Self::Refused { value, .. } => Some(*value),
-        }
-    }
-}
-
-/// Writes one line per expression. A range's line is written after the outcome of its last task.
+/// Writes one line per expression. A shared line is written after the outcome of its last task.
 #[derive(Debug)]
 struct LineAssembler<'p> {
     plan: &'p ExpressionPlan,
@@ -231,49 +207,52 @@ struct LineAssembler<'p> {
     unit: usize,
     /// The number of outcomes received for that unit.
     received: u32,
-    range: JoinedRange,
+    /// Combines those outcomes, if the unit is a shared line.
+    join: Option<Box<dyn LineJoin>>,
     groups: LineGroups,
 }
 
 impl Assembler for LineAssembler<'_> {
     fn push(&mut self, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()> {
-        let ExpressionPlan { source, units, .. } = self.plan;
-        let Some(unit) = units.get(self.unit) else { return Ok(()) };
+        let split = &self.plan.split;
+        let Some(unit) = split.units.get(self.unit) else { return Ok(()) };
         match unit.kind {
             UnitKind::Batch(_) => {
                 let answers = match outcome {
                     Some(Outcome::Answers(answers)) => answers.as_slice(),
                     _ => &[],
                 };
-                for (number, text) in source.texts(unit).enumerate() {
+                for (number, text) in split.written(unit).enumerate() {
                     let answer = answers.get(number).map(|answer| (class_of(answer), answer as _));
                     self.groups.add(answer, text);
-                    value.line(answer, text)?;
+                    value.line(answer, text, None)?;
                 }
-                self.unit += 1;
             }
-            UnitKind::Range(subranges) => {
-                self.range.join(outcome);
+            UnitKind::Shared(tasks) => {
+                let begin = || split.shared_line(unit).expect("the line was shared during splitting").join();
+                let mut join = self.join.take().unwrap_or_else(begin);
+                join.add(self.received.into(), outcome);
                 self.received += 1;
-                if self.received == subranges {
-                    let range = std::mem::take(&mut self.range);
-                    let text = source.texts(unit).next().unwrap_or_default();
-                    self.groups.add(Some((range.class(), &range)), text);
-                    value.line(Some((range.class(), &range)), text)?;
-                    self.received = 0;
-                    self.unit += 1;
+                if self.received < tasks {
+                    self.join = Some(join);
+                    return Ok(());
                 }
+                let answer = join.answer();
+                let text = self.plan.first_line(unit).text;
+                self.groups.add_shared(&answer, text);
+                value.line(Some((answer.class, &answer.text)), text, answer.note.as_deref())?;
+                self.received = 0;
             }
         }
+        self.unit += 1;
         Ok(())
     }
 
     fn skip_missing(&mut self, absent: u64) -> u64 {
-        match self.plan.units.get(self.unit).map(|unit| unit.kind) {
-            // Missing subranges can be skipped together: after the first, they do not change the range's
-            // answer.
-            Some(UnitKind::Range(subranges)) => {
-                let covered = u32::try_from(absent).unwrap_or(u32::MAX).min(subranges - self.received);
+        match self.plan.split.units.get(self.unit).map(|unit| unit.kind) {
+            // One missing task of a line changes its answer as much as several do.
+            Some(UnitKind::Shared(tasks)) => {
+                let covered = u32::try_from(absent).unwrap_or(u32::MAX).min(tasks - self.received);
                 self.received += covered - 1;
                 covered.into()
             }

@@ -53,6 +53,11 @@ pub struct ScanTask {
 pub struct ScanText(Arc<(String, OnceLock<Option<Scan>>)>);
 
 impl ScanText {
+    /// Keeps a statement with the result of parsing it.
+    pub(super) fn parsed(text: &str, scan: Scan) -> Self {
+        Self(Arc::new((text.to_owned(), OnceLock::from(Some(scan)))))
+    }
+
     #[must_use]
     pub fn text(&self) -> &str {
         &self.0.0

@@ -4,20 +4,15 @@
 //! A cursor is the position at which the search for the next expression starts: an index in a list, or a byte
 //! offset in a file.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use wire::limits::ATTACHED_FILE_BYTES_MAX;
 
-use super::{
-    classify::{ExpressionClass, ParsedRange, classify},
-    fault::ExpressionsFault,
-};
-
-/// The expressions of a job, in order.
+/// The lines of a job, in order: its expressions and its definitions.
 #[derive(Debug, Clone)]
 pub(super) enum ExpressionStore {
     /// In the job file.
-    Inline(InlineChecks),
+    Inline(Arc<[String]>),
     /// One expression per line. Blank lines and lines that start with `#` are ignored.
     File(Arc<str>),
 }
@@ -40,8 +35,8 @@ impl ExpressionStore {
     /// Returns the first expression at or after `cursor`.
     pub(super) fn find(&self, cursor: u32) -> Option<SourceExpression<'_>> {
         match self {
-            Self::Inline(checks) => {
-                let text = checks.texts.get(cursor as usize)?;
+            Self::Inline(texts) => {
+                let text = texts.get(cursor as usize)?;
                 Some(SourceExpression { text, offset: 0, cursor, next: cursor + 1 })
             }
             Self::File(text) => find_line(text, cursor),
@@ -55,71 +50,6 @@ impl ExpressionStore {
             cursor = found.next;
             Some(found)
         })
-    }
-
-    /// Classifies an expression. Inline expressions were already classified when the job file was parsed.
-    pub(super) fn classify(
-        &self,
-        found: &SourceExpression<'_>,
-    ) -> Result<ExpressionClass, (usize, ExpressionsFault)> {
-        match self {
-            Self::Inline(checks) => {
-                let range = checks.ranges.get(&found.cursor).cloned();
-                Ok(range.map_or(ExpressionClass::Batched, ExpressionClass::Ranged))
-            }
-            Self::File(_) => classify(found.text),
-        }
-    }
-}
-
-/// The `check` list of a job file, with its ranges already parsed.
-#[derive(Debug, Clone)]
-pub struct InlineChecks {
-    texts: Arc<[String]>,
-    /// Keyed by index in `texts`.
-    ranges: Arc<BTreeMap<u32, ParsedRange>>,
-}
-
-impl InlineChecks {
-    pub(super) fn new(classified: impl Iterator<Item = (String, ExpressionClass)>) -> Self {
-        let mut ranges = BTreeMap::new();
-        let extract_range = |(index, (text, class)): (u32, (String, ExpressionClass))| {
-            if let ExpressionClass::Ranged(range) = class {
-                ranges.insert(index, range);
-            }
-            text
-        };
-        let texts = (0..).zip(classified).map(extract_range).collect();
-        Self { texts, ranges: Arc::new(ranges) }
-    }
-
-    #[must_use]
-    pub fn texts(&self) -> &[String] {
-        &self.texts
-    }
-
-    /// Returns whether a GPU kernel can evaluate any of the ranges.
-    pub(super) fn has_kernel(&self) -> bool {
-        self.ranges.values().any(|range| range.has_kernel)
-    }
-}
-
-/// Ignores `ranges`, which is determined by the texts.
-impl PartialEq for InlineChecks {
-    fn eq(&self, other: &Self) -> bool {
-        self.texts == other.texts
-    }
-}
-
-impl Eq for InlineChecks {}
-
-/// Classifies each text. A text that fails to parse is treated as batched.
-impl From<Vec<String>> for InlineChecks {
-    fn from(texts: Vec<String>) -> Self {
-        Self::new(texts.into_iter().map(|text| {
-            let class = classify(&text).unwrap_or(ExpressionClass::Batched);
-            (text, class)
-        }))
     }
 }
 

@@ -1,23 +1,25 @@
-//! Splits a job's expressions into tasks: consecutive expressions into batches, and ranges into subranges.
+//! Splits a job's lines into tasks: consecutive expressions into batches, and each shared line into its own.
 //!
-//! A unit is one batch or one range. It stores only the position of its first expression and its number of
-//! tasks. The tasks are built on demand.
+//! A unit is one batch or one shared line. It stores only the position of its first expression and its number of
+//! tasks. The tasks are built on demand. A definition belongs to no unit: the expressions that use it get a copy.
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
-use expression::is_expression;
+use expression::{CompletedLine, Definitions, is_expression};
 use wire::limits::{
-    EXPRESSIONS_MAX, QUICK_PER_EXPRESSION, TASK_EXPRESSIONS_MAX, TASK_TEXT_BYTES_MAX, TASKS_MAX,
+    DEFINITION_COPIES_BYTES_MAX, DEFINITIONS_MAX, EXPRESSIONS_MAX, QUICK_PER_EXPRESSION,
+    TASK_EXPRESSIONS_MAX, TASK_TEXT_BYTES_MAX, TASKS_MAX,
 };
 
 use super::{
-    classify::{ExpressionClass, ParsedRange, is_quick},
+    classify::{ExpressionClass, LineFault, classify, is_quick, syntax_fault},
     fault::ExpressionsFault,
+    shared_line::{PlanRules, SharedLine},
     source::{ExpressionStore, SourceExpression},
 };
 use crate::file::JobFaults;
 
-/// One batch or one range.
+/// One batch or one shared line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Unit {
     /// The index of the unit's first task in the job.
@@ -34,7 +36,7 @@ pub(super) enum UnitKind {
     /// One task with this number of expressions.
     Batch(u16),
     /// One expression, split into this number of tasks.
-    Range(u32),
+    Shared(u32),
 }
 
 const _: () = assert!(TASKS_MAX <= u32::MAX as u64);
@@ -45,78 +47,113 @@ impl Unit {
     pub(super) fn tasks(&self) -> u32 {
         match self.kind {
             UnitKind::Batch(_) => 1,
-            UnitKind::Range(subranges) => subranges,
+            UnitKind::Shared(tasks) => tasks,
         }
     }
 
     pub(super) fn expressions(&self) -> u32 {
         match self.kind {
             UnitKind::Batch(count) => u32::from(count),
-            UnitKind::Range(_) => 1,
+            UnitKind::Shared(_) => 1,
         }
     }
 }
 
-impl ExpressionStore {
-    pub(super) fn texts<'s>(&'s self, unit: &Unit) -> impl Iterator<Item = &'s str> {
-        self.iter_from(unit.cursor).take(unit.expressions() as usize).map(|found| found.text)
-    }
-}
-
-/// Ranges with at least this number of tasks are cached instead of being parsed for each task. A job may have
+/// Lines with at least this number of tasks are cached instead of being parsed for each task. A job may have
 /// millions of shorter ranges, which cost more to cache than to parse again.
-const CACHED_RANGE_TASKS_MIN: u32 = 16;
+const CACHED_LINE_TASKS_MIN: u32 = 16;
 
-/// All units, and the parsed long ranges keyed by the index of their first task.
-#[derive(Debug, Default)]
+/// The lines of a job, and their units.
+#[derive(Debug)]
 pub(super) struct ExpressionSplit {
+    pub(super) source: ExpressionStore,
+    pub(super) rules: PlanRules,
     pub(super) units: Vec<Unit>,
-    pub(super) cached_ranges: BTreeMap<u32, ParsedRange>,
-    /// Whether a GPU kernel can evaluate the body of any range.
+    /// Whether a GPU kernel can compute any task.
     pub(super) has_kernel: bool,
+    definitions: Definitions,
+    /// The cursor of each definition, ascending.
+    definition_cursors: Vec<u32>,
+    /// The parsed lines with many tasks, keyed by the index of their first task.
+    cached_lines: BTreeMap<u32, Arc<dyn SharedLine>>,
 }
 
-/// Splits `source` into tasks of at most `batch` expressions, and adds any errors to `faults`. If `batch` is
-/// `None`, a quick expression counts as a fraction of a normal one, because a task of only a thousand quick
-/// expressions would take less time than its protocol overhead.
-pub(super) fn split(source: &ExpressionStore, batch: Option<u16>, faults: &mut JobFaults) -> ExpressionSplit {
-    let mut splitter = ExpressionSplitter { batch, ..ExpressionSplitter::default() };
-    for (number, found) in source.iter_from(0).enumerate() {
-        if number == EXPRESSIONS_MAX {
-            faults.push(found.offset, ExpressionsFault::TooManyExpressions);
-            break;
-        }
-        // Planning has failed, so only count further errors. A file of the wrong type may have millions of
-        // invalid lines.
-        if faults.is_full() {
-            if !is_expression(found.text) {
-                faults.count();
+impl ExpressionSplit {
+    /// Splits `source` into tasks, and adds any errors to `faults`. `offset_of` converts an offset in a line to one in
+    /// the file that holds it.
+    pub(super) fn new(
+        source: &ExpressionStore,
+        rules: PlanRules,
+        offset_of: &dyn Fn(&SourceExpression<'_>, usize) -> usize,
+        faults: &mut JobFaults,
+    ) -> Self {
+        let split = Self {
+            source: source.clone(),
+            rules,
+            units: Vec::new(),
+            has_kernel: false,
+            definitions: Definitions::default(),
+            definition_cursors: Vec::new(),
+            cached_lines: BTreeMap::new(),
+        };
+        let mut splitter =
+            ExpressionSplitter { split, tasks: 0, expressions: 0, copied_bytes: 0, open: None };
+        for (number, found) in source.iter_from(0).enumerate() {
+            if let Err((at, fault)) = splitter.push(&found, faults) {
+                faults.push(offset_of(&found, at), fault);
             }
-            continue;
-        }
-        match source.classify(&found) {
-            Ok(class) => {
-                if !splitter.push(&found, class) {
-                    faults.push(found.offset, ExpressionsFault::TooManyTasks);
-                    break;
-                }
+            if let Some(fault) = splitter.exceeded_limit(number + 1) {
+                faults.push(offset_of(&found, 0), fault);
+                break;
             }
-            Err((at, fault)) => faults.push(found.offset + at, fault),
+        }
+        splitter.split
+    }
+
+    /// Returns the expressions of a unit as the user wrote them.
+    pub(super) fn written<'s>(&'s self, unit: &Unit) -> impl Iterator<Item = &'s str> {
+        self.lines(unit).map(|(text, _)| text)
+    }
+
+    /// Returns the expressions of a unit, each with the definitions that it uses.
+    pub(super) fn completed<'s>(&'s self, unit: &Unit) -> impl Iterator<Item = CompletedLine<'s>> {
+        // Each line was completed during splitting, so this does not fail.
+        self.lines(unit).map(|(text, earlier)| {
+            let alone = CompletedLine { statement: Cow::Borrowed(text), line_start: 0 };
+            if earlier == 0 { alone } else { self.definitions.complete(text, earlier).unwrap_or(alone) }
+        })
+    }
+
+    /// Returns the line of a unit, if the cluster shares it.
+    pub(super) fn shared_line(&self, unit: &Unit) -> Option<Arc<dyn SharedLine>> {
+        if let Some(cached) = self.cached_lines.get(&unit.first_task) {
+            return Some(Arc::clone(cached));
+        }
+        match classify(&self.completed(unit).next()?, self.rules, unit.first_task) {
+            Ok(ExpressionClass::Shared(line)) => Some(line),
+            Ok(ExpressionClass::Batched) | Err(_) => None,
         }
     }
-    if splitter.split.units.is_empty() && faults.is_empty() {
-        faults.push(0, ExpressionsFault::NoExpressions);
+
+    /// Returns the expressions of a unit, each with the number of definitions before it.
+    fn lines<'s>(&'s self, unit: &Unit) -> impl Iterator<Item = (&'s str, usize)> {
+        let mut earlier = self.definition_cursors.partition_point(|cursor| *cursor < unit.cursor);
+        let expressions = self.source.iter_from(unit.cursor).filter_map(move |found| {
+            let is_definition = self.definition_cursors.get(earlier) == Some(&found.cursor);
+            earlier += usize::from(is_definition);
+            (!is_definition).then_some((found.text, earlier))
+        });
+        expressions.take(unit.expressions() as usize)
     }
-    splitter.split
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct ExpressionSplitter {
-    /// The maximum number of expressions per task, if the job sets one.
-    batch: Option<u16>,
     split: ExpressionSplit,
     tasks: u32,
     expressions: u32,
+    /// The total length of the definitions that expressions have received.
+    copied_bytes: u64,
     /// The free capacity of the open batch. `None` if the next expression starts a new batch.
     open: Option<BatchCapacity>,
 }
@@ -147,29 +184,63 @@ impl BatchCapacity {
 }
 
 impl ExpressionSplitter {
-    /// Adds an expression. Returns `false` if the job would have too many tasks.
-    fn push(&mut self, found: &SourceExpression<'_>, class: ExpressionClass) -> bool {
-        match class {
-            ExpressionClass::Batched => self.push_batched(found),
-            ExpressionClass::Ranged(range) => {
-                let Some(subranges) = u32::try_from(range.subranges).ok() else { return false };
-                self.open = None;
-                self.split.has_kernel |= range.has_kernel;
-                if subranges >= CACHED_RANGE_TASKS_MIN {
-                    self.split.cached_ranges.insert(self.tasks, range);
-                }
-                self.start_unit(found.cursor, UnitKind::Range(subranges));
+    /// Adds a line. Once `faults` is full, a line is only counted there if it has an error.
+    fn push(&mut self, found: &SourceExpression<'_>, faults: &mut JobFaults) -> Result<(), LineFault> {
+        let in_line = |error| syntax_fault(error, found.text);
+        let ExpressionSplit { definitions, definition_cursors, rules, .. } = &mut self.split;
+        if rules.answers.has_scans() && definitions.take(found.text).map_err(in_line)? {
+            definition_cursors.push(found.cursor);
+            return Ok(());
+        }
+        let line = definitions.complete(found.text, definitions.count()).map_err(in_line)?;
+        self.copied_bytes += line.line_start as u64;
+        // A file of the wrong type may have millions of invalid lines, and their messages would take long.
+        if faults.is_full() {
+            if !is_expression(&line.statement) {
+                faults.count();
             }
+            return Ok(());
+        }
+        match classify(&line, *rules, self.tasks)? {
+            ExpressionClass::Batched => self.push_batched(found.cursor, &line.statement),
+            ExpressionClass::Shared(shared) => self.push_shared(found.cursor, shared),
         }
         self.expressions += 1;
-        u64::from(self.tasks) <= TASKS_MAX
+        Ok(())
     }
 
-    /// Adds an expression to the open batch if it fits, otherwise starts a new batch.
-    fn push_batched(&mut self, found: &SourceExpression<'_>) {
-        let counts_as_quick = self.batch.is_none() && is_quick(found.text);
+    /// Returns the limit that the first `lines` lines exceed, if any.
+    fn exceeded_limit(&self, lines: usize) -> Option<ExpressionsFault> {
+        if lines > EXPRESSIONS_MAX {
+            Some(ExpressionsFault::TooManyExpressions)
+        } else if u64::from(self.tasks) > TASKS_MAX {
+            Some(ExpressionsFault::TooManyTasks)
+        } else if self.split.definitions.count() > DEFINITIONS_MAX {
+            Some(ExpressionsFault::TooManyDefinitions)
+        } else {
+            (self.copied_bytes > DEFINITION_COPIES_BYTES_MAX)
+                .then_some(ExpressionsFault::DefinitionCopiesTooLong)
+        }
+    }
+
+    fn push_shared(&mut self, cursor: u32, line: Arc<dyn SharedLine>) {
+        let tasks = u32::try_from(line.tasks()).unwrap_or(u32::MAX);
+        self.open = None;
+        self.split.has_kernel = self.split.has_kernel || line.has_kernel();
+        if tasks >= CACHED_LINE_TASKS_MIN {
+            self.split.cached_lines.insert(self.tasks, line);
+        }
+        self.start_unit(cursor, UnitKind::Shared(tasks));
+    }
+
+    /// Adds an expression to the open batch if it fits, otherwise starts a new batch. Unless the job sets `batch`, a
+    /// quick expression counts as a fraction of a normal one, because a task of only a thousand quick expressions
+    /// would take less time than its protocol overhead.
+    fn push_batched(&mut self, cursor: u32, statement: &str) {
+        let batch = self.split.rules.batch;
+        let counts_as_quick = batch.is_none() && is_quick(statement);
         let parts = if counts_as_quick { 1 } else { QUICK_PER_EXPRESSION };
-        let bytes = found.text.len();
+        let bytes = statement.len();
         let left = self.open.and_then(|capacity| capacity.minus(bytes, parts));
         if let (Some(left), Some(Unit { kind: UnitKind::Batch(count), .. })) =
             (left, self.split.units.last_mut())
@@ -179,8 +250,8 @@ impl ExpressionSplitter {
             return;
         }
         // An expression too long for any batch gets a task of its own.
-        self.open = BatchCapacity::full(self.batch.unwrap_or(TASK_EXPRESSIONS_MAX)).minus(bytes, parts);
-        self.start_unit(found.cursor, UnitKind::Batch(1));
+        self.open = BatchCapacity::full(batch.unwrap_or(TASK_EXPRESSIONS_MAX)).minus(bytes, parts);
+        self.start_unit(cursor, UnitKind::Batch(1));
     }
 
     fn start_unit(&mut self, cursor: u32, kind: UnitKind) {

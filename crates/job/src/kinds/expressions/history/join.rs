@@ -5,8 +5,14 @@
 
 use std::fmt;
 
-use super::RangeAnswer;
-use crate::{kinds::Outcome, value::AnswerClass};
+use super::answer::RangeAnswer;
+use crate::{
+    kinds::{
+        Outcome,
+        expressions::shared_line::{LineAnswer, LineJoin},
+    },
+    value::AnswerClass,
+};
 
 /// The combined answer for the subranges seen so far.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -26,9 +32,8 @@ enum Inconclusive {
     Answer(RangeAnswer),
 }
 
-impl JoinedRange {
-    /// Adds the outcome of the next subrange in ascending order, or `None` if no outcome was accepted.
-    pub(super) fn join(&mut self, outcome: Option<&Outcome>) {
+impl LineJoin for JoinedRange {
+    fn add(&mut self, _number: u64, outcome: Option<&Outcome>) {
         if self.counterexample.is_some() {
             return;
         }
@@ -45,7 +50,13 @@ impl JoinedRange {
         self.first_inconclusive.get_or_insert(inconclusive);
     }
 
-    pub(super) fn class(&self) -> AnswerClass {
+    fn answer(self: Box<Self>) -> LineAnswer {
+        LineAnswer::new(self.class(), self.to_string())
+    }
+}
+
+impl JoinedRange {
+    fn class(&self) -> AnswerClass {
         match (&self.counterexample, &self.first_inconclusive) {
             (Some(_), _) => AnswerClass::False,
             (None, None) => AnswerClass::True,

@@ -1,0 +1,45 @@
+//! Names the points of a statement in answers and in reports.
+
+use std::ops::RangeInclusive;
+
+use expression::Scan;
+
+use crate::file::quoted;
+
+/// Formats a hit: `1093`, or `(3, 4)`.
+pub(super) fn bare(point: &[i128]) -> String {
+    tuple(point.iter().map(i128::to_string).collect())
+}
+
+/// Formats a point with the names of its variables: `n = 1093`, or `a = 3, b = 4`.
+pub(super) fn named(scan: &Scan, point: &[i128]) -> String {
+    let pairs = names(scan).zip(point).map(|(name, value)| format!("{name} = {value}"));
+    pairs.collect::<Vec<_>>().join(", ")
+}
+
+/// Formats a point as an answer names it: `1093` if the statement has one variable, and otherwise `a = 3, b = 4`.
+pub(super) fn in_answer(scan: &Scan, point: &[i128]) -> String {
+    match (point, scan.header.variables.len()) {
+        ([value], 1) => value.to_string(),
+        _ => named(scan, point),
+    }
+}
+
+/// Formats a range of positions: `n = 1 to 500`, or `(a, b) = (1, 1) to (2, 9)`.
+pub(super) fn span(scan: &Scan, positions: &RangeInclusive<u128>) -> String {
+    if scan.box_sides.is_empty() {
+        return "all values".to_owned();
+    }
+    let variables = tuple(names(scan).take(scan.box_sides.len()).collect());
+    let first = bare(&scan.point_at(*positions.start()));
+    let last = bare(&scan.point_at(*positions.end()));
+    format!("{variables} = {first} to {last}")
+}
+
+fn names(scan: &Scan) -> impl Iterator<Item = String> {
+    scan.header.variables.iter().map(|variable| quoted(&variable.name))
+}
+
+fn tuple(mut items: Vec<String>) -> String {
+    if items.len() == 1 { items.remove(0) } else { format!("({})", items.join(", ")) }
+}

@@ -1,0 +1,254 @@
+//! Combines the blocks of a statement's tasks into its answer.
+//!
+//! A counterexample makes a `for` false, whatever else is missing. Every other answer needs every point: a task
+//! without an outcome, a refusal or an unsettled point leaves a *gap*, and the answer then names the worst gap. An
+//! outcome that does not fit its task counts as missing.
+
+use std::cmp::Ordering;
+
+use expression::{Comparison, Goal};
+use num_bigint::BigInt;
+use wire::thousands::{counted, with_commas};
+
+use super::{
+    point_names,
+    refusal::Refusal,
+    scan_cut::{ScanCut, ScanPart},
+    scanned::{BlockEnd, Point, ScannedBlock, Uncertainty, UnsettledPoints},
+    shared_line::{LineAnswer, LineJoin},
+    total::{RunningTotal, integer, integer_text},
+};
+use crate::{kinds::Outcome, value::AnswerClass};
+
+#[derive(Debug)]
+pub(super) struct ScanJoin {
+    cut: ScanCut,
+    gaps: ScanGaps,
+    counterexample: Option<Point>,
+    hits: u64,
+    /// The first hits of a `find`.
+    listed: Vec<Point>,
+    total: RunningTotal,
+    /// The floor and the ceiling of the value that the reducer is compared with.
+    floor: Option<BigInt>,
+    ceiling: Option<BigInt>,
+}
+
+/// What is not known of the points so far. A point is empty if the gap is in a `let` or in the compared value.
+#[derive(Debug, Default)]
+struct ScanGaps {
+    first_refusal: Option<(Point, Refusal)>,
+    has_missing_outcome: bool,
+    unsettled: Option<UnsettledPoints>,
+}
+
+impl ScanJoin {
+    pub(super) fn new(cut: ScanCut) -> Self {
+        Self {
+            total: RunningTotal::new(cut.scan().goal),
+            cut,
+            gaps: ScanGaps::default(),
+            counterexample: None,
+            hits: 0,
+            listed: Vec::new(),
+            floor: None,
+            ceiling: None,
+        }
+    }
+
+    fn add_block(&mut self, block: &ScannedBlock) {
+        self.gaps.add(block);
+        if let Some(BlockEnd::Counterexample(point)) = &block.end {
+            self.counterexample = Some(point.clone());
+        }
+        match self.hits.checked_add(block.hits) {
+            Some(hits) => self.hits = hits,
+            // No cluster has evaluated 2^64 points.
+            None => self.gaps.has_missing_outcome = true,
+        }
+        let room = (self.cut.rules.hits as usize).saturating_sub(self.listed.len());
+        self.listed.extend(block.listed.iter().take(room).cloned());
+        if let Some(value) = &block.value {
+            self.total.add(integer(value));
+        }
+    }
+
+    /// Returns the value of a task that rounds the compared value. Its point means nothing to the user.
+    fn rounding(&mut self, block: &ScannedBlock) -> Option<BigInt> {
+        if let Some(BlockEnd::Refused(_, refusal)) = &block.end {
+            self.gaps.first_refusal.get_or_insert_with(|| (Point::new(), refusal.clone()));
+        }
+        if let Some(unsettled) = &block.unsettled {
+            self.gaps.unsettled.get_or_insert(UnsettledPoints {
+                count: 0,
+                first: Point::new(),
+                ..*unsettled
+            });
+        }
+        block.value.as_ref().map(integer)
+    }
+
+    /// Returns the answer that names the worst gap, if there is one.
+    fn gap_answer(&self) -> Option<LineAnswer> {
+        let at = |point: &Point| match point.as_slice() {
+            [] => String::new(),
+            point => format!(" (at {})", point_names::in_answer(self.cut.scan(), point)),
+        };
+        let (class, text) = match &self.gaps {
+            ScanGaps { first_refusal: Some((point, refusal)), .. } => {
+                (AnswerClass::Refused, format!("refused{}: {}", at(point), refusal.message))
+            }
+            ScanGaps { has_missing_outcome: true, .. } => return Some(undecided()),
+            ScanGaps { unsettled: Some(UnsettledPoints { first, reason, .. }), .. } => match reason {
+                Uncertainty::SidesAgree => {
+                    let digits = self.cut.rules.agree_digits;
+                    (AnswerClass::Agrees, format!("agrees to {digits} digits{}", at(first)))
+                }
+                Uncertainty::ProbablePrime => {
+                    (AnswerClass::ProbablePrime, format!("probably prime{}", at(first)))
+                }
+            },
+            ScanGaps { unsettled: None, .. } => return None,
+        };
+        Some(LineAnswer::new(class, text))
+    }
+
+    /// Says how much a `find` or a `count` with gaps has proven.
+    fn partial_count(&self) -> String {
+        let proven = format!("{} proven, and there may be more", counted(self.hits, "hit"));
+        match self.gaps.unsettled.as_ref().map(|unsettled| unsettled.count) {
+            None | Some(0) => proven,
+            Some(count) => format!("{proven}; {} not settled", counted(count, "value")),
+        }
+    }
+
+    fn truth(&self) -> LineAnswer {
+        let Some(point) = &self.counterexample else {
+            return self
+                .gap_answer()
+                .unwrap_or_else(|| LineAnswer::new(AnswerClass::True, "true".to_owned()));
+        };
+        let point = point_names::in_answer(self.cut.scan(), point);
+        let text = match self.gap_answer() {
+            None => format!("false (smallest counterexample {point})"),
+            Some(_) => format!("false (counterexample {point}; not every smaller value is settled)"),
+        };
+        LineAnswer::new(AnswerClass::False, text)
+    }
+
+    fn found(&self) -> LineAnswer {
+        let list = self.listed.iter().map(|point| point_names::bare(point)).collect::<Vec<_>>().join(", ");
+        if let Some(mut answer) = self.gap_answer() {
+            if !list.is_empty() {
+                answer.text = format!("{}; proven hits: {list}, …", answer.text);
+            }
+            return LineAnswer { note: Some(self.partial_count()), ..answer };
+        }
+        let all = format!("{} in all", counted(self.hits, "hit"));
+        let (text, note) = match self.listed.len() as u64 {
+            0 => ("none".to_owned(), all),
+            listed if listed == self.hits => (list, all),
+            listed => (
+                format!("{list}, …"),
+                format!("{all}; the answer lists {}, and the key `hits` allows more", with_commas(listed)),
+            ),
+        };
+        LineAnswer { class: AnswerClass::Value, text, note: Some(note), hits: Some(self.hits) }
+    }
+
+    fn reduced(mut self) -> LineAnswer {
+        let goal = self.cut.scan().goal;
+        if let Some(answer) = self.gap_answer() {
+            return LineAnswer { note: (goal == Goal::Count).then(|| self.partial_count()), ..answer };
+        }
+        if goal == Goal::Count {
+            self.total.add(self.hits.into());
+        }
+        let value = match self.total.value() {
+            Ok(value) => value,
+            Err(fault) => return LineAnswer::new(AnswerClass::Refused, format!("refused: {fault}")),
+        };
+        let text = || integer_text(&value, self.cut.rules.agree_digits);
+        let Some(operator) = self.cut.scan().compared.as_ref().map(|compared| compared.operator) else {
+            return LineAnswer::new(AnswerClass::Value, text());
+        };
+        match compare(&value, operator, self.floor.as_ref().zip(self.ceiling.as_ref())) {
+            None => undecided(),
+            Some(true) => LineAnswer::new(AnswerClass::True, "true".to_owned()),
+            Some(false) => {
+                LineAnswer::new(AnswerClass::False, format!("false (the {} is {})", noun(goal), text()))
+            }
+        }
+    }
+}
+
+impl LineJoin for ScanJoin {
+    fn add(&mut self, number: u64, outcome: Option<&Outcome>) {
+        if self.counterexample.is_some() {
+            return;
+        }
+        let blocks = match outcome {
+            Some(Outcome::Scan(blocks)) if self.cut.scan_task(number).check_shape(blocks).is_ok() => {
+                &blocks.0
+            }
+            _ => {
+                self.gaps.has_missing_outcome = true;
+                return;
+            }
+        };
+        let part = self.cut.part(number);
+        for block in blocks {
+            match part {
+                ScanPart::Positions(_) => self.add_block(block),
+                ScanPart::Floor => self.floor = self.rounding(block),
+                ScanPart::Ceiling => self.ceiling = self.rounding(block),
+            }
+        }
+    }
+
+    fn answer(self: Box<Self>) -> LineAnswer {
+        match self.cut.scan().goal {
+            Goal::Holds => self.truth(),
+            Goal::Find => self.found(),
+            Goal::Count | Goal::Sum | Goal::Product | Goal::Min | Goal::Max => self.reduced(),
+        }
+    }
+}
+
+impl ScanGaps {
+    fn add(&mut self, block: &ScannedBlock) {
+        if let Some(BlockEnd::Refused(point, refusal)) = &block.end {
+            self.first_refusal.get_or_insert_with(|| (point.clone(), refusal.clone()));
+        }
+        if let Some(more) = &block.unsettled {
+            let all = self.unsettled.get_or_insert_with(|| UnsettledPoints { count: 0, ..more.clone() });
+            all.count = all.count.saturating_add(more.count);
+        }
+    }
+}
+
+/// Compares an integer with a real number, of which `roundings` are the floor and the ceiling. Returns `None` if they
+/// are missing, or cannot be those of one number.
+fn compare(value: &BigInt, operator: Comparison, roundings: Option<(&BigInt, &BigInt)>) -> Option<bool> {
+    let (floor, ceiling) = roundings?;
+    if ceiling != floor && *ceiling != floor + 1_u8 {
+        return None;
+    }
+    let order = if value > floor { Ordering::Greater } else { value.cmp(ceiling) };
+    Some(operator.accepts(order))
+}
+
+fn undecided() -> LineAnswer {
+    LineAnswer::new(AnswerClass::Undecided, "undecided".to_owned())
+}
+
+/// Names the value of a reducer.
+fn noun(goal: Goal) -> &'static str {
+    match goal {
+        Goal::Sum => "sum",
+        Goal::Product => "product",
+        Goal::Min => "minimum",
+        Goal::Max => "maximum",
+        Goal::Holds | Goal::Find | Goal::Count => "count",
+    }
+}

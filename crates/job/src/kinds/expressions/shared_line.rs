@@ -1,0 +1,92 @@
+//! Defines what the plan needs of a line that the cluster shares: such a line has tasks of its own, and one answer.
+
+use std::fmt;
+
+use crate::{
+    answers::Version,
+    kinds::{Outcome, Task},
+    value::AnswerClass,
+};
+
+/// The default number of significant digits to which two sides are compared.
+pub const AGREE_DIGITS_DEFAULT: u32 = 100;
+/// The factor of the budgets unless the job asks for more.
+pub const WORK_DEFAULT: u32 = 1;
+/// The number of hits that a `find` lists unless the job says otherwise.
+pub const HITS_DEFAULT: u32 = 100;
+
+/// The keys of a job and its version of answers, which together with its lines determine its tasks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct PlanRules {
+    pub(super) agree_digits: u32,
+    pub(super) batch: Option<u16>,
+    pub(super) work: u32,
+    pub(super) hits: u32,
+    pub(super) tasks: Option<u32>,
+    pub(super) answers: Version,
+}
+
+impl Default for PlanRules {
+    fn default() -> Self {
+        Self {
+            agree_digits: AGREE_DIGITS_DEFAULT,
+            batch: None,
+            work: WORK_DEFAULT,
+            hits: HITS_DEFAULT,
+            tasks: None,
+            answers: Version::NEWEST,
+        }
+    }
+}
+
+/// A line with tasks of its own, which are numbered from 0.
+pub(super) trait SharedLine: fmt::Debug + Send + Sync {
+    /// At least 1.
+    fn tasks(&self) -> u64;
+
+    /// Returns whether a GPU can compute some of the tasks.
+    fn has_kernel(&self) -> bool;
+
+    fn task(&self, number: u64) -> Task;
+
+    /// Describes a task. `written` is the line as the user wrote it.
+    fn summary(&self, number: u64, written: &str) -> String;
+
+    /// Describes where two outcomes of a task first differ. Returns `None` if one is of another kind.
+    fn difference(&self, number: u64, outcomes: [&Outcome; 2], line: WrittenLine<'_>) -> Option<String>;
+
+    fn join(&self) -> Box<dyn LineJoin>;
+}
+
+/// A line as the user wrote it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct WrittenLine<'t> {
+    /// Among the job's expressions, from 1.
+    pub(super) number: u32,
+    pub(super) text: &'t str,
+}
+
+/// Combines the outcomes of a line's tasks into its answer.
+pub(super) trait LineJoin: fmt::Debug + Send {
+    /// Adds the outcome of task `number`, or `None` if it has none. The numbers ascend. Of a run of tasks without an
+    /// outcome, only the last need be added.
+    fn add(&mut self, number: u64, outcome: Option<&Outcome>);
+
+    fn answer(self: Box<Self>) -> LineAnswer;
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct LineAnswer {
+    pub(super) class: AnswerClass,
+    pub(super) text: String,
+    /// What stands beside the answer: how many hits there are, or how many points are not settled.
+    pub(super) note: Option<String>,
+    /// The number of all hits of a `find`, if it is known.
+    pub(super) hits: Option<u64>,
+}
+
+impl LineAnswer {
+    pub(super) fn new(class: AnswerClass, text: String) -> Self {
+        Self { class, text, note: None, hits: None }
+    }
+}
