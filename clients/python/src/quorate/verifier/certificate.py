@@ -75,7 +75,7 @@ class Job:
     def __init__(self, submitted: list[Any], file: bytes | None) -> None:
         """Begin with the submission."""
         self.id, nonce, _, self.policy, text, digest, *answers = submitted
-        demand(answers in ([], [2], [3]), "the answers are of an unknown version")
+        demand(answers in ([], [2], [3], [4]), "the answers are of an unknown version")
         of_file = None if file is None else derive("expression file", file)
         demand(of_file == digest, "the expression file is another")
         raw = text.encode()
@@ -89,7 +89,8 @@ class Job:
         own_policy = policy_of(spec.get("policy", {}))
         demand(self.policy in (own_policy, as_run_today(own_policy)), "the policy is not that of the text")
         self.tasks = tasks_of(spec, file, answers)
-        self.names_inputs = answers == [3]
+        self.names_inputs = answers >= [3]
+        self.has_expressions = spec["kind"] == "expressions"
         self.claim = searching_claim(spec, file, answers)
         self.stages: list[tuple[int, Stage]] = []
         """Each stage that was added, after the number of its first task."""
@@ -437,8 +438,9 @@ def verify(data: bytes) -> str:
     demand(is_signed, "the coordinator has not signed the certificate")
     demand(source.at == len(data), "bytes trail the signature")
     stages = check_stages(job, held)
+    unchecked = "the answers are not derived from the outcomes; " if job.has_expressions else ""
     return (
         f"job {job.name} ({job.id.hex()}): {job.accepted} of {len(job.tasks)} tasks "
         f"accepted, {len(held)} outcomes here, {stages}ended {job.state}; "
-        f"coordinator {coordinator.hex()}"
+        f"{unchecked}coordinator {coordinator.hex()}"
     )

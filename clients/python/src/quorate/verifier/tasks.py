@@ -7,8 +7,9 @@ from typing import Any
 from .claims import Claim
 from .digests import derive
 from .encoding import Fault, demand
+from .expressions import expression_tasks
 from .kernels import has_kernel
-from .series import Task, hex_tasks, series_task, wide
+from .series import Task, hex_tasks, series_task
 
 FORMULAS = {
     "Pi": ["chudnovsky", "gauss-legendre", "ramanujan", "arc-tangents"],
@@ -43,11 +44,6 @@ _CONSTANTS = {
     "gamma(1/3)": "GammaThird",
     "gamma(1/4)": "GammaQuarter",
 }
-_RANGE_VALUES, _KERNEL_RANGE_VALUES = 1 << 18, 1 << 22
-_TASK_BYTES = 48 * 1024
-_RANGE = re.compile(
-    r"\s*for\s+(\w+)\s+in\s+(.+?)\s*\.\.(=?)\s*(.+?)\s*:\s*(.*?)\s*", re.DOTALL
-)
 
 
 def tasks_of(
@@ -66,10 +62,7 @@ def tasks_of(
         case "hex-digits":
             return hex_tasks(table)
         case "expressions":
-            tasks = _expression_tasks(table, file)
-            for task in tasks:
-                next(iter(task.values())).extend(answers)
-            return tasks
+            return expression_tasks(table, file, answers)
         case "program":
             return _program_tasks(table, file, is_first_version=not answers)
     raise Fault(f"jobs of the kind {kind} are unknown")
@@ -79,7 +72,7 @@ def searching_claim(
     job: dict[str, Any], file: bytes | None, answers: list[int]
 ) -> Claim | None:
     """Return the job's claim, if a search may add stages to it."""
-    if answers != [3] or job["kind"] != "digits" or "claim" not in job["digits"]:
+    if answers < [3] or job["kind"] != "digits" or "claim" not in job["digits"]:
         return None
     claim = Claim(job["digits"], _constant_of, file)
     return claim if claim.window_decimals else None
@@ -100,7 +93,8 @@ def ways_of(task: Task) -> tuple[int, int]:
             return len(FORMULAS["Series"]), 1
         case {"Range": [_, variable, body, *_]}:
             return 1, 2 if has_kernel(body, variable) else 1
-        case {"HexTerms": _}:
+        # A verdict records fewer engines where a scan has no kernel.
+        case {"HexTerms": _} | {"Scan": _}:
             return 1, 2
     return 1, 1
 
@@ -178,63 +172,3 @@ def _constant_of(name: str) -> Any:
     demand(found, f"the constant {name} is unknown")
     assert found
     return {found[1].capitalize(): int(found[2])}
-
-
-def _bound(text: str) -> int:
-    """Read the bound of a range; a minus binds looser than `^`."""
-    found = re.fullmatch(r"(-?[\d_]+)(?:\s*\^\s*([\d_]+))?", text)
-    demand(found, "this example reads bounds such as 1_000 and 10^6 only")
-    assert found
-    base = int(found[1])
-    power: int = abs(base) ** int(found[2] or 1)
-    return -power if base < 0 else power
-
-
-def _texts_of(table: dict[str, Any], file: bytes | None) -> list[str]:
-    if "file" not in table:
-        return list(table["check"])
-    demand(file is not None, "the expression file is missing")
-    assert file is not None
-    lines = (line.lstrip("\ufeff").strip() for line in file.decode().split("\n"))
-    return [line for line in lines if line and not line.startswith("#")]
-
-
-def _range_tasks(found: re.Match[str], agree: int) -> list[Task]:
-    _, variable, first_text, is_closed, last_text, body = (found[0], *found.groups())
-    first, last = _bound(first_text), _bound(last_text) - (0 if is_closed else 1)
-    is_fast = has_kernel(body, variable)
-    size = _KERNEL_RANGE_VALUES if is_fast else _RANGE_VALUES
-    return [
-        {
-            "Range": [
-                agree,
-                variable,
-                body,
-                wide(start),
-                wide(min(start + size - 1, last)),
-            ]
-        }
-        for start in range(first, last + 1, size)
-    ]
-
-
-def _expression_tasks(table: dict[str, Any], file: bytes | None) -> list[Task]:
-    agree, most = table.get("agree_digits", 100), table.get("batch", 1024)
-    tasks: list[Task] = []
-    # Of what the last task has room for, in eighths of a text and of a byte.
-    texts_left = bytes_left = 0
-    for text in _texts_of(table, file):
-        if found := _RANGE.fullmatch(text):
-            tasks += _range_tasks(found, agree)
-            texts_left = 0
-            continue
-        size = len(text.encode())
-        is_light = size <= 64 and re.fullmatch(r"[ %(->]*", text)
-        parts = 1 if is_light and "batch" not in table else 8
-        if parts > texts_left or size * parts > bytes_left:
-            tasks.append({"Expressions": [agree, []]})
-            texts_left, bytes_left = 8 * most, 8 * _TASK_BYTES
-        tasks[-1]["Expressions"][1].append(text)
-        texts_left -= parts
-        bytes_left -= size * parts
-    return tasks

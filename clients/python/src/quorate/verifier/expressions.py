@@ -1,0 +1,88 @@
+"""From the lines of a job of the kind `expressions` to its tasks."""
+
+import re
+from typing import Any
+
+from .definitions import Definitions
+from .encoding import demand
+from .grammar import Unanswerable
+from .history import range_tasks
+from .scans import Keys, scan_of, scan_tasks
+from .series import Task
+from .tokens import require
+
+_TASK_TEXT_BYTES = 48 * 1024
+_LINE_BYTES_MAX = (4 << 20) - 1024
+_LINES_MAX = 10**7
+_KEYS_MAX = {"agree_digits": 10_000, "batch": 1024}
+_SCAN_KEYS_MAX = {"work": 10**6, "hits": 10**5, "tasks": 10**6}
+_WHITE_SPACE = " \t\n\v\f\r\x85\xa0\u1680\u2028\u2029\u202f\u205f\u3000" + "".join(map(chr, range(0x2000, 0x200B)))
+
+
+def expression_tasks(table: dict[str, Any], file: bytes | None, answers: list[int]) -> list[Task]:
+    """Make the tasks, in order."""
+    has_scans = answers >= [4]
+    _check_keys(table, _KEYS_MAX | _SCAN_KEYS_MAX if has_scans else _KEYS_MAX)
+    keys = Keys(table.get("agree_digits", 100), table.get("work", 1), table.get("hits", 100), table.get("tasks"))
+    definitions = Definitions()
+    tasks: list[Task] = []
+    # Of what the last task has room for, in eighths of a text and of a byte.
+    texts_left = bytes_left = 0
+    for line in _lines_of(table, file):
+        if has_scans and definitions.take(line):
+            continue
+        text = definitions.complete(line)
+        size = len(text.encode())
+        require(size <= _LINE_BYTES_MAX)
+        try:
+            own = _scan_tasks(text, keys, len(tasks)) if has_scans else range_tasks(text, keys.agree_digits, len(tasks))
+        except Unanswerable:
+            # With definitions, that is an error of the job.
+            require(text == line)
+            own = []
+        if own:
+            tasks += own
+            texts_left = 0
+            continue
+        is_light = size <= 64 and re.fullmatch(r"[ %(->]*", text)
+        parts = 1 if is_light and "batch" not in table else 8
+        if parts > texts_left or size * parts > bytes_left:
+            tasks.append({"Expressions": [keys.agree_digits, []]})
+            texts_left = 8 * table.get("batch", 1024)
+            bytes_left = 8 * _TASK_TEXT_BYTES
+        tasks[-1]["Expressions"][1].append(text)
+        texts_left -= parts
+        bytes_left -= size * parts
+    demand(tasks, "the job has no expressions")
+    for task in tasks:
+        ((kind, fields),) = task.items()
+        fields.extend(answers)
+        if kind == "Expressions" and keys.work != 1:
+            fields.append(keys.work)
+    return tasks
+
+
+def _check_keys(table: dict[str, Any], limits: dict[str, int]) -> None:
+    demand(("check" in table) != ("file" in table), "the job needs either `check` or `file`")
+    for key in table.keys() - {"check", "file"}:
+        is_valid = type(table[key]) is int and 1 <= table[key] <= limits.get(key, 0)
+        demand(is_valid, f"the key {key} is unknown or out of bounds")
+
+
+def _lines_of(table: dict[str, Any], file: bytes | None) -> list[str]:
+    if "file" in table:
+        demand(file is not None, "the expression file is missing")
+        assert file is not None
+        trimmed = (line.lstrip("\ufeff").strip(_WHITE_SPACE) for line in file.decode().split("\n"))
+        lines = [line for line in trimmed if line and not line.startswith("#")]
+    else:
+        lines = table["check"]
+        demand(isinstance(lines, list) and all(isinstance(line, str) for line in lines), "`check` is no list of texts")
+    demand(len(lines) <= _LINES_MAX, "the job has too many expressions")
+    return lines
+
+
+def _scan_tasks(text: str, keys: Keys, earlier_tasks: int) -> list[Task]:
+    """Make the tasks of a statement. It has none if it belongs in a batch."""
+    scan = scan_of(text)
+    return scan_tasks(text, scan, keys, earlier_tasks) if scan else []

@@ -1,0 +1,435 @@
+"""Reads a statement, as far as its tasks depend on it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+from .tokens import BLANKS, Literal, Tokens, require
+
+TEXT_BYTES_MAX = 64 * 1024
+DEPTH_MAX = 128
+_NAMES_MAX = 16
+_NAME_BYTES_MAX = 64
+_CONSTANTS = {"pi", "e", "phi", "ln2", "catalan", "euler_gamma"}
+_RESERVED_CALLS = {
+    **dict.fromkeys(["sqrt", "exp", "ln", "sin", "cos", "tan", "asin", "acos", "atan", "sinh", "cosh", "tanh"], (1,)),
+    **dict.fromkeys(["abs", "floor", "ceil", "factorial", "fib", "zeta", "is_prime"], (1,)),
+    **dict.fromkeys(["root", "binomial", "gcd", "lcm"], (2,)),
+    "log": (1, 2),
+    "powmod": (3,),
+}
+_CALLS = {
+    **_RESERVED_CALLS,
+    **dict.fromkeys(["totient", "divisor_count", "moebius", "next_prime", "prime_pi", "isqrt", "digit_sum"], (1,)),
+    **dict.fromkeys(["bernoulli", "round", "gamma", "erf", "digamma", "li", "is_square"], (1,)),
+    **dict.fromkeys(["jacobi", "min", "max", "bit_and", "bit_or", "bit_xor", "agm"], (2,)),
+    "sigma": (1, 2),
+}
+"""The numbers of arguments that each function takes."""
+_FOLDED = {"gcd", "lcm", "min", "max"}
+"""These also take more arguments, from the left."""
+_RESERVED = {"and", "or", "not", "for", "in", *_CONSTANTS, *_RESERVED_CALLS}
+_REDUCERS = {"sum", "product", "count", "min", "max", "exists", "all"}
+_COMPARISON = 40
+_BINDING = {
+    **dict.fromkeys(["==", "!=", "<=", ">=", "<", ">"], _COMPARISON),
+    **dict.fromkeys(["+", "-"], 50),
+    **dict.fromkeys(["//", "*", "/", "%"], 60),
+    "^": 80,
+}
+_CONNECTIVES = {"or": 10, "and": 20}
+
+
+class Unanswerable(Exception):
+    """The text is too long, is nested too deeply, or has a number in place of a truth or the reverse. Workers refuse it."""
+
+
+class Step(NamedTuple):
+    """An operation in postfix order. It pops `operands` values, and pushes one."""
+
+    name: str
+    operands: int = 0
+    detail: Any = None
+
+
+@dataclass
+class Term:
+    """An expression. Its steps mean something only if it is a number."""
+
+    steps: list[Step]
+    size: int
+    """The number of its steps, with those of forms and called functions."""
+    is_truth: bool = False
+    is_chain: bool = False
+    """Whether another comparison may follow."""
+    sides: tuple[Side, Side] | None = None
+    """Set if it is one comparison without parentheses around it."""
+
+
+class Side(NamedTuple):
+    """One side of a comparison, and its text."""
+
+    term: Term
+    text: str
+
+
+class Variable(NamedTuple):
+    """A variable of a header."""
+
+    name: str
+    first: Term
+    end: Term
+    includes_end: bool
+
+
+class Function(NamedTuple):
+    """A function that the user has defined."""
+
+    captured: int
+    """The number of variables in scope at its definition."""
+    parameters: int
+    depth: int
+    body: Term
+
+
+Meaning = int | Function
+"""What a name stands for: the slot of a variable, or a function."""
+
+
+class Head(NamedTuple):
+    """What stands before the body of a statement."""
+
+    constants: list[Term]
+    """The values of the leading `let`s."""
+    definitions: str
+    """Their text, with the blanks after it."""
+    search: str | None
+    """`for` or `find`."""
+    header: list[Variable]
+
+
+class Parser:
+    """Reads one text, up to its first error."""
+
+    def __init__(self, text: str, outer: Mapping[str, Meaning], *, is_basic: bool = False) -> None:
+        """Begin a text that may use the names in `outer`. The basic grammar is that of the versions 1 to 3 of answers."""
+        if len(text.encode()) > TEXT_BYTES_MAX:
+            raise Unanswerable
+        self.tokens = Tokens(text)
+        self.used: set[str] = set()
+        """The names in `outer` that the text has used."""
+        self._outer = outer
+        self._is_basic = is_basic
+        self._scope: list[tuple[str, Meaning]] = []
+        self._depth = 0
+        self._deepest = 0
+
+    @property
+    def is_at_end(self) -> bool:
+        """Whether the whole text is read."""
+        return self.tokens.at == len(self.tokens.text)
+
+    def head(self) -> Head:
+        """Read a statement up to its body."""
+        constants = []
+        while self.tokens.takes_word("let"):
+            if value := self._binding():
+                constants.append(value)
+        definitions = self.tokens.text[: self.tokens.at]
+        search = self.tokens.word()
+        if search not in ("for", "find"):
+            return Head(constants, definitions, None, [])
+        require(search == "for" or not self._is_basic)
+        self.tokens.takes(search)
+        return Head(constants, definitions, search, self._header()[0])
+
+    def body(self, head: Head) -> Term:
+        """Read the rest of a statement."""
+        body = self._expression()
+        require(self.is_at_end)
+        return _typed(body, is_truth=True) if head.search else body
+
+    def definition(self) -> tuple[str, Term | Function]:
+        """Read what follows `let`, up to the end of its value."""
+        require(not self._is_basic)
+        self._enter()
+        name = self._new_name()
+        require(name not in ("let", "if", "find"))
+        if not self.tokens.takes("("):
+            self._equals_sign()
+            return name, self._number()
+        mark = len(self._scope)
+        captured = self._variables()
+        self._bind(self._distinct_name(mark))
+        while self.tokens.takes(","):
+            self._bind(self._distinct_name(mark))
+        require(self.tokens.takes(")"))
+        self._equals_sign()
+        deepest = self._deepest
+        self._deepest = self._depth
+        body = self._expression()
+        function = Function(captured, len(self._scope) - mark, self._deepest - self._depth, body)
+        self._deepest = deepest
+        del self._scope[mark:]
+        return name, function
+
+    def _binding(self) -> Term | None:
+        name, defined = self.definition()
+        require(self.tokens.takes(":"))
+        if isinstance(defined, Function):
+            self._scope.append((name, defined))
+            return None
+        self._bind(name)
+        return defined
+
+    def _equals_sign(self) -> None:
+        require(not self.tokens.sees("==") and self.tokens.takes("="))
+
+    def _variables(self) -> int:
+        return sum(isinstance(meaning, int) for _, meaning in self._scope)
+
+    def _bind(self, name: str) -> None:
+        self._scope.append((name, self._variables()))
+
+    def _new_name(self) -> str:
+        name = self.tokens.name()
+        require(name not in _RESERVED and len(name) <= _NAME_BYTES_MAX)
+        return name
+
+    def _distinct_name(self, mark: int) -> str:
+        name = self._new_name()
+        names = [bound for bound, _ in self._scope[mark:]]
+        require(name not in names and len(names) < _NAMES_MAX)
+        return name
+
+    def _meaning(self, name: str) -> Meaning | None:
+        for bound, meaning in reversed(self._scope):
+            if bound == name:
+                return meaning
+        if name in self._outer:
+            self.used.add(name)
+        return self._outer.get(name)
+
+    def _enter(self) -> None:
+        self._depth += 1
+        self._reach(self._depth)
+
+    def _reach(self, depth: int) -> None:
+        if depth > DEPTH_MAX:
+            raise Unanswerable
+        self._deepest = max(self._deepest, depth)
+
+    def _open(self) -> None:
+        require(self.tokens.takes("("))
+        self._enter()
+
+    def _close(self) -> None:
+        require(self.tokens.takes(")"))
+        self._depth -= 1
+
+    def _comma(self) -> None:
+        require(self.tokens.takes(","))
+
+    def _number(self, least: int = 0) -> Term:
+        return _typed(self._expression(least), is_truth=False)
+
+    def _truth(self, least: int = 0) -> Term:
+        return _typed(self._expression(least), is_truth=True)
+
+    def _header(self) -> tuple[list[Variable], int]:
+        """Read a header with its colon. Return its variables, and the size of its bounds and filters."""
+        mark = len(self._scope)
+        variables = []
+        size = 0
+        while True:
+            name = self._distinct_name(mark)
+            require(self.tokens.takes_word("in"))
+            first = self._number()
+            includes_end = self.tokens.takes("..=")
+            require(includes_end or self.tokens.takes(".."))
+            end = self._number()
+            variables.append(Variable(name, first, end, includes_end))
+            size += first.size + end.size
+            self._bind(name)
+            if self.tokens.takes_word("if"):
+                require(not self._is_basic)
+                self._enter()
+                size += self._truth().size
+                self._depth -= 1
+            if not self.tokens.takes(","):
+                require(self.tokens.takes(":"))
+                return variables, size
+            require(not self._is_basic)
+            self._enter()
+
+    def _operator(self) -> tuple[str, int]:
+        """Return the infix operator that follows and how tightly it binds, or -1."""
+        require(not self.tokens.sees("**"))
+        word = self.tokens.word()
+        if word in _CONNECTIVES:
+            return word, _CONNECTIVES[word]
+        return next(((sign, binding) for sign, binding in _BINDING.items() if self.tokens.sees(sign)), ("", -1))
+
+    def _expression(self, least: int = 0) -> Term:
+        tokens = self.tokens
+        start = tokens.at
+        left = self._operand()
+        while True:
+            if tokens.sees("!") and (tokens.sees("!==") or not tokens.sees("!=")):
+                tokens.takes("!")
+                left = self._applied("factorial", [left])
+                continue
+            sign, binding = self._operator()
+            if binding < least:
+                return left
+            middle = tokens.at
+            tokens.takes(sign)
+            if sign == "^":
+                self._enter()
+                left = self._applied(sign, [left, self._expression(binding)])
+                self._depth -= 1
+            elif binding > _COMPARISON:
+                left = self._applied(sign, [left, self._expression(binding + 1)])
+            elif binding < _COMPARISON:
+                size = self._truth(binding + 1).size + _typed(left, is_truth=True).size
+                left = Term([Step("truth")], size, is_truth=True)
+            else:
+                right = self._number(binding + 1)
+                _typed(left, is_truth=left.is_chain)
+                left_side = Side(left, tokens.text[start:middle].strip(BLANKS))
+                right_side = Side(right, tokens.text[middle + len(sign) : tokens.at].strip(BLANKS))
+                sides = None if left.is_truth else (left_side, right_side)
+                left = Term([Step("truth")], left.size + right.size + 1, is_truth=True, is_chain=True, sides=sides)
+
+    def _applied(self, name: str, operands: list[Term]) -> Term:
+        steps = operands[0].steps
+        for operand in operands[1:]:
+            steps.extend(operand.steps)
+        steps.append(Step(name, len(operands)))
+        size = sum(_typed(operand, is_truth=False).size for operand in operands) + 1
+        return Term(steps, size, is_truth=name in ("is_prime", "is_square"))
+
+    def _operand(self) -> Term:
+        tokens = self.tokens
+        if tokens.word()[:1].isdigit():
+            require(not self._is_basic or tokens.word()[:2].lower() not in ("0x", "0b"))
+            return Term([Step("number", detail=tokens.literal())], 1)
+        if tokens.sees("("):
+            self._open()
+            inner = self._expression()
+            self._close()
+            return Term(inner.steps, inner.size, inner.is_truth)
+        if tokens.takes("-"):
+            self._enter()
+            term = self._applied("negate", [self._expression(70)])
+        elif tokens.takes_word("not"):
+            self._enter()
+            term = Term([Step("truth")], self._truth(30).size + 1, is_truth=True)
+        else:
+            return self._named(tokens.name())
+        self._depth -= 1
+        return term
+
+    def _named(self, name: str) -> Term:
+        meaning = self._meaning(name)
+        if isinstance(meaning, int):
+            return Term([Step("variable", detail=meaning)], 1)
+        if meaning is not None:
+            return self._user_call(meaning)
+        if name in _CONSTANTS:
+            return Term([Step("constant")], 1)
+        require(name in _RESERVED_CALLS or not self._is_basic)
+        if name in _REDUCERS and (name not in _CALLS or self.tokens.sees_range_call()):
+            return self._reducer(name)
+        match name:
+            case "let":
+                return self._let()
+            case "if":
+                return self._if()
+            case "iterate" | "steps":
+                return self._iteration(name)
+        require(name in _CALLS)
+        return self._call(name)
+
+    def _arguments(self) -> list[Term]:
+        arguments = [self._number()]
+        while self.tokens.takes(","):
+            arguments.append(self._number())
+        self._close()
+        return arguments
+
+    def _call(self, name: str) -> Term:
+        self._open()
+        arguments = self._arguments()
+        while name in _FOLDED and len(arguments) > 2:
+            arguments[:2] = [self._applied(name, arguments[:2])]
+        require(len(arguments) in _CALLS[name])
+        if name == "sigma" and len(arguments) == 1:
+            arguments.append(Term([Step("number", detail=Literal(1, 0))], 1))
+        return self._applied(name, arguments)
+
+    def _user_call(self, function: Function) -> Term:
+        self._open()
+        self._reach(self._depth + function.depth)
+        arguments = self._arguments()
+        require(len(arguments) == function.parameters)
+        return _form("call", (function, arguments), [*arguments, function.body], is_truth=function.body.is_truth)
+
+    def _let(self) -> Term:
+        mark = len(self._scope)
+        value = self._binding()
+        body = self._expression()
+        del self._scope[mark:]
+        self._depth -= 1
+        if value is None:
+            return Term(body.steps, body.size, body.is_truth)
+        return _form("let", (value, body), [value, body], is_truth=body.is_truth)
+
+    def _if(self) -> Term:
+        self._open()
+        condition = self._truth()
+        self._comma()
+        then = self._expression()
+        self._comma()
+        otherwise = _typed(self._expression(), is_truth=then.is_truth)
+        self._close()
+        return _form("if", (then, otherwise), [condition, then, otherwise], is_truth=then.is_truth)
+
+    def _reducer(self, name: str) -> Term:
+        mark = len(self._scope)
+        depth = self._depth
+        self._open()
+        header, header_size = self._header()
+        body = _typed(self._expression(), is_truth=name in ("count", "exists", "all"))
+        self._close()
+        self._depth = depth
+        del self._scope[mark:]
+        term = _form("reducer", (name, header, body), [body], is_truth=name in ("exists", "all"))
+        term.size += header_size
+        return term
+
+    def _iteration(self, name: str) -> Term:
+        self._open()
+        variable = self._new_name()
+        self._equals_sign()
+        start = self._number()
+        self._comma()
+        self._bind(variable)
+        condition = self._truth()
+        self._comma()
+        following = self._number()
+        self._close()
+        self._scope.pop()
+        return _form(name, (start, following), [start, condition, following], is_truth=False)
+
+
+def _form(name: str, detail: object, parts: list[Term], *, is_truth: bool) -> Term:
+    return Term([Step(name, detail=detail)], 1 + sum(part.size for part in parts), is_truth)
+
+
+def _typed(term: Term, *, is_truth: bool) -> Term:
+    if term.is_truth != is_truth:
+        raise Unanswerable
+    return term

@@ -1,0 +1,32 @@
+"""The ranges of the versions 1 to 3 of answers."""
+
+from .constants import values_of
+from .encoding import demand
+from .grammar import Parser
+from .kernels import has_kernel
+from .scans import TASKS_MAX, check_bounds
+from .series import Task, wide
+from .tokens import require
+
+_RANGE_VALUES, _KERNEL_RANGE_VALUES = 1 << 18, 1 << 22
+_STEPS_OF_BOUNDS = {"number", "negate", "+", "-", "*", "^"}
+
+
+def range_tasks(text: str, agree: int, earlier_tasks: int) -> list[Task]:
+    """Make the tasks of a range, without their version. Any other statement has none."""
+    parser = Parser(text, {}, is_basic=True)
+    head = parser.head()
+    if not head.search:
+        parser.body(head)
+        return []
+    (variable,) = head.header
+    check_bounds(head.header, [])
+    values = values_of(variable, [])
+    require(values and all(step.name in _STEPS_OF_BOUNDS for step in variable.first.steps + variable.end.steps))
+    assert values
+    body = text[parser.tokens.at :].rstrip()
+    parser.body(head)
+    size = _KERNEL_RANGE_VALUES if has_kernel(body, variable.name) else _RANGE_VALUES
+    count = -(-(values.stop - values.start) // size)
+    demand(earlier_tasks + count <= TASKS_MAX, f"this verifier takes at most {TASKS_MAX} tasks")
+    return [{"Range": [agree, variable.name, body, wide(start), wide(min(start + size, values.stop) - 1)]} for start in values[::size]]
