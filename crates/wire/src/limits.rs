@@ -232,8 +232,12 @@ pub const INTERVAL_EXPONENT_MAX: i32 = 1 << 28;
 /// integer. Most evaluations reach the work limit first.
 pub const SEPARATION_BITS_MAX: u32 = 1 << 20;
 pub const ROOT_DEGREE_MAX: u32 = 1_000_000;
-/// The maximum size of an integer that is tested for primality.
+/// The maximum size of an integer that the first three versions of answers test for primality.
 pub const PRIME_BITS_MAX: u32 = 4096;
+/// `prime_pi` takes arguments up to ten to this power, for which it needs 80 MB.
+pub const PRIME_PI_DIGITS_MAX: u32 = 14;
+/// The work limit for one call of a special function of MPFR, whatever the budget is. Nothing can cancel such a call.
+pub const SPECIAL_CALL_UNITS_MAX: u64 = 8_000_000_000;
 /// The maximum number of digits that an answer shows of an exact value, or of the leading part of any value.
 pub const VALUE_DIGITS_MAX: u32 = 1000;
 

@@ -12,9 +12,8 @@ use job::expressions::{Message, RefusalKind, Words};
 use rug::{Float, Integer, Rational, float::Round};
 
 use super::{
-    interim as special,
     interval::{Interval, IntervalError},
-    interval_function,
+    interval_function, special,
     work::{EvalStop, WorkBudget, bits, elementary_units, integer_bits, linear_units, product_units, refuse},
 };
 
@@ -243,8 +242,8 @@ impl IntervalOp {
             Self::Divide => left.quotient(&right),
             Self::Power => interval_function::power(left, &right),
             Self::Logarithm => interval_function::logarithm(left, right),
-            Self::Minimum => Ok(special::minimum(left, &right)),
-            Self::Maximum => Ok(special::maximum(left, &right)),
+            Self::Minimum => Ok(left.minimum(&right)),
+            Self::Maximum => Ok(left.maximum(&right)),
             Self::Agm => special::agm(work, &left, &right)?,
         })
     }

@@ -1,13 +1,20 @@
 //! Applies functions to exact arguments. Covers the number-theoretic functions, which are always exact, and
-//! the well-known cases in which an elementary function has a rational value.
+//! the well-known cases in which a real function has a rational value.
 
 use expression::Function;
 use job::expressions::{Message, RefusalKind, Words};
-use rug::{Complete, Float, Integer, Rational, ops::Pow};
+use rug::{
+    Complete, Float, Integer, Rational,
+    ops::{DivRounding, Pow},
+};
 use wire::limits::ROOT_DEGREE_MAX;
 
 use super::{
+    bernoulli::bernoulli,
     exact::perfect_root,
+    multiplicative,
+    prime::next_prime,
+    prime_count::prime_count,
     work::{
         EvalStop, WorkBudget, bits, check_bits, gcd_units, integer_bits, linear_units, product_units, refuse,
         shown,
@@ -41,24 +48,112 @@ pub(super) fn call(
         (Function::Gcd | Function::Lcm, [a, b]) => {
             let a = integer(function, a)?;
             let b = integer(function, b)?;
-            if function == Function::Gcd { gcd(work, a, b) } else { lcm(work, a, b) }
-                .map(|value| Some(value.into()))
+            if function == Function::Gcd { gcd(work, a, b) } else { lcm(work, a, b) }.map(exact)
         }
-        (Function::Factorial, [n]) => factorial(work, integer(function, n)?).map(|value| Some(value.into())),
-        (Function::Fib, [n]) => fibonacci(work, integer(function, n)?).map(|value| Some(value.into())),
+        (Function::Factorial, [n]) => factorial(work, integer(function, n)?).map(exact),
+        (Function::Fib, [n]) => fibonacci(work, integer(function, n)?).map(exact),
         (Function::Binomial, [n, k]) => {
-            binomial(work, integer(function, n)?, integer(function, k)?).map(|value| Some(value.into()))
+            binomial(work, integer(function, n)?, integer(function, k)?).map(exact)
         }
         (Function::PowMod, [base, exponent, modulus]) => {
             let base = integer(function, base)?;
             let exponent = integer(function, exponent)?;
-            power_modulo(work, base, exponent, integer(function, modulus)?).map(|value| Some(value.into()))
+            power_modulo(work, base, exponent, integer(function, modulus)?).map(exact)
         }
-        (Function::Zeta, [n]) => zeta_argument(n).map(|_| None),
+        (Function::Round, [x]) => {
+            work.charge(product_units(bits(x)))?;
+            let doubled = Integer::from(x.numer() << 1_u32) + x.denom();
+            Ok(Some((doubled.div_floor(x.denom()) >> 1_u32).into()))
+        }
+        (Function::Min | Function::Max, [a, b]) => {
+            let size = bits(a) + bits(b);
+            work.charge(if a.denom() == b.denom() { linear_units(size) } else { 2 * product_units(size) })?;
+            Ok(Some(if function == Function::Min { a.min(b) } else { a.max(b) }.clone()))
+        }
+        (Function::BitAnd | Function::BitOr | Function::BitXor, [a, b]) => {
+            bitwise(work, function, integer(function, a)?, integer(function, b)?).map(exact)
+        }
+        (Function::Isqrt, [n]) => {
+            let n = integer(function, not_negative(function, n)?)?;
+            work.charge(3 * product_units(integer_bits(n)))?;
+            Ok(exact(n.sqrt_ref().complete()))
+        }
+        (Function::Jacobi, [a, n]) => jacobi(work, integer(function, a)?, integer(function, n)?).map(exact),
+        (Function::DigitSum, [n]) => digit_sum(work, integer(function, n)?).map(exact),
+        (Function::Totient, [n]) => multiplicative::totient(work, positive(function, n)?).map(exact),
+        (Function::DivisorCount, [n]) => {
+            multiplicative::divisor_count(work, positive(function, n)?).map(exact)
+        }
+        (Function::Moebius, [n]) => multiplicative::moebius(work, positive(function, n)?).map(exact),
+        (Function::Sigma, [n, k]) => {
+            multiplicative::sigma(work, positive(function, n)?, integer(function, k)?).map(Some)
+        }
+        (Function::NextPrime, [n]) => next_prime(work, integer(function, n)?).map(exact),
+        (Function::PrimePi, [x]) => {
+            work.charge(product_units(bits(x)))?;
+            prime_count(work, &Integer::from(x.floor_ref())).map(exact)
+        }
+        (Function::Bernoulli, [n]) => {
+            bernoulli(work, integer(function, not_negative(function, n)?)?).map(Some)
+        }
+        (Function::Gamma | Function::Digamma, [x]) if x.is_integer() && *x <= 0 => Err(pole(function, x)),
+        (Function::Zeta | Function::Li, [x]) if *x == 1 => Err(pole(function, x)),
+        (Function::Gamma, [n]) if n.is_integer() => {
+            factorial(work, &Integer::from(n.numer() - 1_u32)).map(exact)
+        }
+        (Function::Zeta, [n]) if n.is_integer() && *n <= 0 => {
+            // zeta(1 - k) is -B(k) / k, where B(1) has the other sign.
+            let index = Integer::from(1_u32 - n.numer());
+            let quotient = bernoulli(work, &index)? / index;
+            Ok(Some(if n.is_zero() { quotient } else { -quotient }))
+        }
+        (Function::Li, [x]) => Ok(not_negative(function, x)?.is_zero().then(Rational::new)),
+        (Function::Agm, [a, b]) => {
+            work.charge(linear_units(bits(a)))?;
+            let zero =
+                [not_negative(function, a)?, not_negative(function, b)?].into_iter().find(|x| x.is_zero());
+            Ok(zero.or((a == b).then_some(a)).cloned())
+        }
         (_, [x]) => special_value(function, x),
         // Unreachable in practice: the parser checks the number of arguments.
         _ => Err(refuse(RefusalKind::Type, Words::WrongArguments.of([function.name().into()]))),
     }
+}
+
+/// Returns whether `function` refuses every argument that is not an exact integer.
+pub(super) fn needs_integers(function: Function) -> bool {
+    matches!(
+        function,
+        Function::Gcd
+            | Function::Lcm
+            | Function::Factorial
+            | Function::Binomial
+            | Function::PowMod
+            | Function::Fib
+            | Function::Totient
+            | Function::Sigma
+            | Function::DivisorCount
+            | Function::Moebius
+            | Function::NextPrime
+            | Function::Isqrt
+            | Function::Jacobi
+            | Function::DigitSum
+            | Function::Bernoulli
+            | Function::BitAnd
+            | Function::BitOr
+            | Function::BitXor
+    )
+}
+
+/// Returns whether `x` is the square of a rational number. An integer is that only if it is the square of an integer.
+pub(super) fn is_square(work: &mut WorkBudget<'_>, x: &Rational) -> Result<bool, EvalStop> {
+    work.charge(3 * product_units(bits(x)))?;
+    Ok(x.numer().is_perfect_square() && x.denom().is_perfect_square())
+}
+
+#[expect(clippy::unnecessary_wraps, reason = "it converts to the result of `call`")]
+fn exact(value: impl Into<Rational>) -> Option<Rational> {
+    Some(value.into())
 }
 
 /// Returns the argument as an integer, or refuses with a type error.
@@ -68,6 +163,24 @@ fn integer(function: Function, argument: &Rational) -> Result<&Integer, EvalStop
     }
     let message = Words::NeedsIntegers.of([function.name().into(), shown(argument)]);
     Err(refuse(RefusalKind::Type, message))
+}
+
+fn positive(function: Function, argument: &Rational) -> Result<&Integer, EvalStop> {
+    if *argument <= 0 {
+        return Err(undefined(Words::NeedsPositive.of([function.name().into(), shown(argument)])));
+    }
+    integer(function, argument)
+}
+
+fn not_negative(function: Function, argument: &Rational) -> Result<&Rational, EvalStop> {
+    if *argument < 0 {
+        return Err(undefined(Words::NeedsNotNegative.of([function.name().into(), shown(argument)])));
+    }
+    Ok(argument)
+}
+
+fn pole(function: Function, argument: &Rational) -> EvalStop {
+    undefined(Words::Pole.of([function.name().into(), shown(argument)]))
 }
 
 fn undefined(message: Message) -> EvalStop {
@@ -171,6 +284,34 @@ fn lcm(work: &mut WorkBudget<'_>, a: &Integer, b: &Integer) -> Result<Integer, E
     Ok(a.lcm_ref(b).complete())
 }
 
+fn jacobi(work: &mut WorkBudget<'_>, a: &Integer, n: &Integer) -> Result<i32, EvalStop> {
+    if *n < 0 || n.is_even() {
+        return Err(undefined(Words::JacobiModulus.of([shown(&n.into())])));
+    }
+    work.charge(2 * gcd_units(integer_bits(a).max(integer_bits(n))))?;
+    Ok(a.jacobi(n))
+}
+
+fn bitwise(
+    work: &mut WorkBudget<'_>,
+    function: Function,
+    a: &Integer,
+    b: &Integer,
+) -> Result<Integer, EvalStop> {
+    work.charge(2 * linear_units(integer_bits(a).max(integer_bits(b))))?;
+    Ok(match function {
+        Function::BitAnd => (a & b).complete(),
+        Function::BitOr => (a | b).complete(),
+        _ => (a ^ b).complete(),
+    })
+}
+
+fn digit_sum(work: &mut WorkBudget<'_>, n: &Integer) -> Result<u64, EvalStop> {
+    // The conversion to decimal divides and conquers, as a gcd does.
+    work.charge(integer_bits(n) + gcd_units(integer_bits(n)) / 2)?;
+    Ok(n.to_string().bytes().filter(u8::is_ascii_digit).map(|digit| u64::from(digit - b'0')).sum())
+}
+
 fn factorial(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
     let name = || Words::FactorialOf.of([shown(&n.into())]);
     if *n < 0 {
@@ -268,7 +409,13 @@ fn special_value(function: Function, x: &Rational) -> Result<Option<Rational>, E
     }
     let value = match function {
         Function::Exp | Function::Cos | Function::Cosh if x.is_zero() => 1,
-        Function::Sin | Function::Tan | Function::Asin | Function::Atan | Function::Sinh | Function::Tanh
+        Function::Sin
+        | Function::Tan
+        | Function::Asin
+        | Function::Atan
+        | Function::Sinh
+        | Function::Tanh
+        | Function::Erf
             if x.is_zero() =>
         {
             0

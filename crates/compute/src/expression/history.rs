@@ -27,7 +27,11 @@ use wire::limits::EXACT_HELD_BITS_MAX;
 
 use super::{
     exact_function::zeta_argument,
-    prime::{BAILLIE_PSW_REPETITIONS, BASES_WIDE, Primality, is_prime_u64, power_units, quick_test},
+    prime::{
+        self, BASES_WIDE, Primality,
+        history::{BAILLIE_PSW_REPETITIONS, power_units, quick_test},
+        is_prime_u64,
+    },
     work::{EvalStop, WorkBudget, bits, integer_bits, refuse},
 };
 
@@ -38,7 +42,11 @@ type PrimalityTest = fn(&mut WorkBudget<'_>, &Integer) -> Result<Primality, Eval
 
 /// Returns the primality test of `version`, unless that is the current one.
 pub(super) fn primality_test(version: Version) -> Option<PrimalityTest> {
-    version.is_first().then_some(|work, n| Ok(primality_v1(work, n)?.into()))
+    match version {
+        Version::First => Some(|work, n| Ok(primality_v1(work, n)?.into())),
+        Version::Second | Version::Third => Some(prime::history::primality),
+        Version::Fourth => None,
+    }
 }
 
 /// Returns whether `version` makes no attempt to order two sides that agree.

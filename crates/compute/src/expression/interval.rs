@@ -168,6 +168,14 @@ impl Interval {
         }
     }
 
+    pub(super) fn minimum(&self, other: &Self) -> Self {
+        Self { low: self.low.clone().min(&other.low), high: self.high.clone().min(&other.high) }
+    }
+
+    pub(super) fn maximum(&self, other: &Self) -> Self {
+        Self { low: self.low.clone().max(&other.low), high: self.high.clone().max(&other.high) }
+    }
+
     pub(super) fn product(&self, other: &Self) -> Self {
         self.corners(other, |a, b, round| Float::with_val_round(a.prec(), a * b, round).0)
     }

@@ -5,7 +5,7 @@ use job::expressions::{RefusalKind, Uncertainty, Words};
 use wire::limits::SEPARATION_BITS_MAX;
 
 use super::{
-    history,
+    exact_function, history,
     prime::{self, Primality},
     relation::{Relation, evident_order, exact_parts_after, relate, try_separate},
     term::Arithmetic,
@@ -89,7 +89,7 @@ pub(super) fn is_square(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> 
     match value {
         StackValue::Word(word) => Ok(words::is_square(*word)),
         StackValue::General(TermValue::Exact(value)) => {
-            super::interim::is_square(&mut arithmetic.work, value)
+            exact_function::is_square(&mut arithmetic.work, value)
         }
         StackValue::General(TermValue::Enclosed(_)) => {
             Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of(["is_square".into()])))

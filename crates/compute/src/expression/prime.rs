@@ -1,31 +1,43 @@
 //! Tests integers for primality. The result is a proof of either answer, or "probably prime" if no proof is
-//! found.
+//! found. Only the work budget limits the size of a number.
 //!
-//! Up to 2^64, the Miller-Rabin test with seven bases is deterministic ([`crate::residues::is_prime`]). Up to
-//! 3.3 * 10^24, the first thirteen primes suffice as bases (Sorenson and Webster, "Strong pseudoprimes to
-//! twelve prime bases", 2015). Above that, a failed test still proves a number composite. Primality is then
-//! proven by the Lucas-Lehmer test for Mersenne numbers, or from prime factors of n - 1 and n + 1 ([`proof`])
-//! within a share of the work budget. A number that passes every quick test but has no proof is only
-//! "probably prime".
+//! [`words`] decides numbers below 2^64. Up to 3.3 * 10^24, the Miller-Rabin test with the first thirteen primes as
+//! bases is deterministic (Sorenson and Webster, "Strong pseudoprimes to twelve prime bases", 2015). Above that, a
+//! failed test still proves a number composite. Primality is then proven by the Lucas-Lehmer test for Mersenne
+//! numbers, or from prime factors of n - 1 and n + 1 ([`proof`]) within a share of the work budget. A number that
+//! passes every quick test but has no proof is only "probably prime".
 
+mod divisors;
 mod ecm;
+pub(super) mod factor;
+pub(super) mod history;
+mod modular;
+mod probable;
 mod proof;
+mod witnesses;
 
 use job::expressions::{Message, RefusalKind, Words};
-use rug::{Integer, integer::IsPrime};
-use wire::limits::PRIME_BITS_MAX;
+use rug::Integer;
 
-use super::work::{EvalStop, WorkBudget, integer_bits, product_units, refuse};
-pub(super) use crate::residues::is_prime as is_prime_u64;
+use self::{
+    modular::power_units,
+    probable::{is_lucas_probable_prime, is_mersenne_prime, is_strong_probable_prime},
+    proof::{PROOF_SHARES, ProofRules},
+};
+use super::work::{EvalStop, WorkBudget, integer_bits, linear_units, product_units, refuse, shown};
+use crate::words;
+pub(super) use crate::words::is_prime_u64;
 
 /// Miller-Rabin bases that are deterministic for every odd number below [`DETERMINISTIC_BOUND`].
 pub(super) const BASES_WIDE: [u32; 13] = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29, 31, 37, 41];
 /// The smallest strong pseudoprime to all of [`BASES_WIDE`].
 const DETERMINISTIC_BOUND: u128 = 3_317_044_064_679_887_385_961_981;
-/// With this many repetitions, GMP runs the Baillie-PSW test and no further Miller-Rabin test.
-pub(super) const BAILLIE_PSW_REPETITIONS: u32 = 24;
-/// A proof may use one in this many parts of the remaining work budget.
-const PROOF_SHARES: u64 = 2;
+/// Trial division tries the primes below the number's bit length, and below this.
+const TRIAL_END: u64 = 4096;
+/// The quick tests and a proof that needs no ECM cost about this many modular powers.
+const POWERS_WITH_PROOF: u64 = 16;
+
+const RULES: ProofRules = ProofRules { quick_test, curve_units: ecm::units, conclude: witnesses::conclude };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Primality {
@@ -43,124 +55,96 @@ impl From<bool> for Primality {
 
 /// Tests `n` for primality.
 pub(super) fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
-    primality_within(work, n, PROOF_SHARES)
+    RULES.primality(work, n, PROOF_SHARES)
 }
 
-/// Tests `n` for primality. A proof may use `1 / shares` of the remaining work budget.
-fn primality_within(work: &mut WorkBudget<'_>, n: &Integer, shares: u64) -> Result<Primality, EvalStop> {
-    if let Some(is_prime) = quick_test(work, n)? {
-        return Ok(is_prime.into());
+/// Returns the smallest prime above `n`. Refuses if the first candidate that is not composite has no proof.
+pub(super) fn next_prime(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
+    if *n < 2 {
+        return Ok(Integer::from(2));
     }
-    let proven = work.attempt(shares, |work| proof::prove(work, n))?;
-    Ok(proven.unwrap_or(Primality::Probable))
+    let mut candidate = Integer::from(n + 1_u32) | 1_u32;
+    loop {
+        match primality(work, &candidate)? {
+            Primality::Prime => return Ok(candidate),
+            Primality::Composite => candidate += 2_u32,
+            Primality::Probable => {
+                let message = Words::UnprovenNextPrime.of([shown(&n.into()), Message::shown(candidate - n)]);
+                return Err(refuse(RefusalKind::Work, message));
+            }
+        }
+    }
 }
 
 /// Returns whether `n` is prime, or `None` if the quick tests prove neither answer.
-pub(super) fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
+fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
     if *n < 2 {
         return Ok(Some(false));
     }
-    if let Some(n) = n.to_u64() {
-        work.charge(1_000)?;
-        return Ok(Some(is_prime_u64(n)));
+    if let Some(word) = n.to_u64() {
+        work.charge(words::is_prime_units(n.significant_bits()))?;
+        return Ok(Some(is_prime_u64(word)));
     }
     let bits = integer_bits(n);
-    if bits > u64::from(PRIME_BITS_MAX) {
-        let message = Words::TooLongPrime.of([Message::shown(bits), Message::shown(PRIME_BITS_MAX)]);
-        return Err(refuse(RefusalKind::Size, message));
-    }
-    if n.is_even() {
-        return Ok(Some(false));
-    }
-    if n.to_u128().is_some_and(|n| n < DETERMINISTIC_BOUND) {
-        work.charge(BASES_WIDE.len() as u64 * power_units(bits))?;
-        return Ok(Some(BASES_WIDE.iter().all(|&base| is_strong_probable_prime(n, base))));
-    }
-    if Integer::from(n + 1u32).is_power_of_two() {
-        work.charge(2 * power_units(bits))?;
-        return Ok(Some(is_mersenne_prime(n)));
-    }
-    work.charge(4 * power_units(bits))?;
-    // A negative result proves that n is composite.
-    Ok(if n.is_probably_prime(BAILLIE_PSW_REPETITIONS) == IsPrime::No { Some(false) } else { None })
-}
-
-/// Returns the cost of a modular exponentiation with a modulus of `bits` bits.
-pub(super) fn power_units(bits: u64) -> u64 {
-    3 * bits * product_units(bits)
-}
-
-fn is_strong_probable_prime(n: &Integer, base: u32) -> bool {
-    let n_minus_one = Integer::from(n - 1u32);
-    let twos = n_minus_one.find_one(0).unwrap_or(0);
-    let odd = Integer::from(&n_minus_one >> twos);
-    let Ok(mut power) = Integer::from(base).pow_mod(&odd, n) else { return false };
-    if power == 1 || power == n_minus_one {
-        return true;
-    }
-    for _ in 1..twos {
-        power = power.square() % n;
-        if power == n_minus_one {
-            return true;
+    for prime in words::primes().take_while(|prime| *prime < bits.min(TRIAL_END)) {
+        work.charge(linear_units(bits))?;
+        if u32::try_from(prime).is_ok_and(|prime| n.is_divisible_u(prime)) {
+            return Ok(Some(false));
         }
     }
-    false
-}
-
-/// The Lucas-Lehmer test for n = 2^p - 1.
-fn is_mersenne_prime(n: &Integer) -> bool {
-    let exponent = n.significant_bits();
-    if !is_prime_u64(u64::from(exponent)) {
-        return false;
+    if Integer::from(n + 1_u32).is_power_of_two() {
+        if is_prime_u64(bits) {
+            work.charge(bits * product_units(bits))?;
+        }
+        return is_mersenne_prime(work, n).map(Some);
     }
-    let mut state = Integer::from(4);
-    for _ in 2..exponent {
-        state = (state.square() - 2u32) % n;
-        if state < 0 {
-            state += n;
+    let is_deterministic = *n < DETERMINISTIC_BOUND;
+    for &base in if is_deterministic { &BASES_WIDE[..] } else { &BASES_WIDE[..1] } {
+        charge_test(work, 1, bits)?;
+        if !is_strong_probable_prime(work, n, base)? {
+            return Ok(Some(false));
         }
     }
-    state.is_zero()
+    if is_deterministic {
+        return Ok(Some(true));
+    }
+    charge_test(work, 2, bits)?;
+    Ok(if is_lucas_probable_prime(work, n)? { None } else { Some(false) })
+}
+
+/// Charges for a test that takes `powers` modular powers. If the budget lacks them, the refusal names the work for all
+/// tests and a proof, since the number may be prime.
+fn charge_test(work: &mut WorkBudget<'_>, powers: u64, bits: u64) -> Result<(), EvalStop> {
+    let units = powers * power_units(bits);
+    work.charge(if units <= work.remaining() { units } else { POWERS_WITH_PROOF * power_units(bits) })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{proof::TRIAL_LIMIT, *};
+    use crate::control::Control;
 
     #[test]
-    fn small_primes_match_trial_division() {
-        let by_trial = |n: u64| n > 1 && (2..n).take_while(|d| d * d <= n).all(|d| !n.is_multiple_of(d));
-        for n in 0..20_000 {
-            assert_eq!(is_prime_u64(n), by_trial(n), "{n}");
+    fn proofs_of_small_numbers_are_right() {
+        let control = Control::default();
+        for n in (TRIAL_LIMIT.pow(2) + 1..).step_by(2).take(2000) {
+            for rules in [RULES, history::RULES] {
+                let found = rules.prove(&mut WorkBudget::new(1 << 40, &control), &n.into()).unwrap();
+                assert_eq!(found, is_prime_u64(n.into()).into(), "{n}");
+            }
         }
     }
 
+    /// These pass Fermat's test for every base, so only the witnesses and the search for a divisor keep them out.
     #[test]
-    fn the_known_strong_pseudoprimes_are_composite() {
-        // The smallest strong pseudoprimes to the first k prime bases (OEIS A014233), up to 2^64.
-        for n in [
-            2047,
-            1_373_653,
-            25_326_001,
-            3_215_031_751,
-            2_152_302_898_747,
-            3_474_749_660_383,
-            341_550_071_728_321,
-            3_825_123_056_546_413_051,
-        ] {
-            assert!(!is_prime_u64(n), "{n}");
-        }
-        assert!(is_prime_u64(18_446_744_073_709_551_557));
-        assert!(!is_prime_u64(u64::MAX));
-        assert!(!is_prime_u64(4_294_967_291 * 4_294_967_279));
-    }
-
-    #[test]
-    fn sixty_four_bit_primes_match_gmp() {
-        let mut n = 0x9e37_79b9_7f4a_7c15_u64;
-        for _ in 0..20_000 {
-            n = n.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            assert_eq!(is_prime_u64(n), Integer::from(n).is_probably_prime(30) != IsPrime::No, "{n}");
+    fn no_carmichael_number_is_proven_prime() {
+        let control = Control::default();
+        for factors in (1..20_000).map(|k| [6 * k + 1, 12 * k + 1, 18 * k + 1]) {
+            if factors.into_iter().all(is_prime_u64) {
+                let n = Integer::from(factors.iter().product::<u64>());
+                let found = RULES.prove(&mut WorkBudget::new(1 << 40, &control), &n).unwrap();
+                assert_ne!(found, Primality::Prime, "{n}");
+            }
         }
     }
 }

@@ -271,7 +271,7 @@ impl<'c> Arithmetic<'c> {
         }
         let needs_integers =
             || refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([function.name().into()]));
-        if super::interim::needs_integers(function) {
+        if exact_function::needs_integers(function) {
             return Err(needs_integers());
         }
         let last = arguments.pop().ok_or_else(malformed)?;

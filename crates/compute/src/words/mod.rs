@@ -17,10 +17,10 @@ mod power;
 mod prime;
 mod sieve;
 mod units;
+mod wide_modulus;
 
 use expression::Function;
 
-pub(crate) use self::factor::for_each_prime_power;
 pub use self::{
     arithmetic::{binary, digit_sum_u64, is_square, is_square_u64, isqrt_u64},
     factor::{divisor_count_u64, moebius_u64, sigma_u64, totient_u64},
@@ -32,6 +32,7 @@ pub use self::{
         IS_SQUARE_UNITS, STEP_UNITS, TURN_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS, call_units, is_prime_units,
     },
 };
+pub(crate) use self::{factor::for_each_prime_power, prime::primes, wide_modulus::WideModulus};
 
 /// The smallest prime above 2^64.
 const FIRST_WIDE_PRIME: i128 = (1 << 64) + 13;

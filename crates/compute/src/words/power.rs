@@ -7,6 +7,7 @@
 
 use std::{array, hint::select_unpredictable};
 
+use super::wide_modulus::WideModulus;
 use crate::residues::Modulus;
 
 /// The number of powers that are interleaved.
@@ -116,33 +117,21 @@ pub(super) fn powmod(base: i128, exponent: i128, modulus: i128) -> Option<i128> 
     Some(wide_powmod(base.cast_unsigned(), exponent.cast_unsigned(), modulus.cast_unsigned()).cast_signed())
 }
 
-/// Follows [`powmods`] with R = 2^128, for a modulus from 1 to 2^127 - 1.
+/// Follows [`powmods`] with R = 2^128. The modulus must be positive.
 fn wide_powmod(base: u128, exponent: u128, modulus: u128) -> u128 {
     let twos = modulus.trailing_zeros();
-    let odd = modulus >> twos;
-    // An odd number is its own inverse modulo 8, and each Newton iteration doubles the correct bits.
-    let inverse =
-        (0..6).fold(odd, |inverse, _| inverse.wrapping_mul(2_u128.wrapping_sub(odd.wrapping_mul(inverse))));
-    let product = |a: u128, b: u128| {
-        let (low, high) = a.carrying_mul(b, 0);
-        let (_, subtrahend) = low.wrapping_mul(inverse).carrying_mul(odd, 0);
-        let (difference, is_below) = high.overflowing_sub(subtrahend);
-        select_unpredictable(is_below, difference.wrapping_add(odd), difference)
-    };
-    let one = odd.wrapping_neg() % odd;
-    // Seven squarings take the form of 2 to the form of 2^128, which is R^2.
-    let r_squared = (0..7).fold(2 * one % odd, |power, _| product(power, power));
-    let form = product(base, r_squared);
-    let mut power = one;
+    let odd = WideModulus::of_odd(modulus >> twos);
+    let form = odd.montgomery_form(base);
+    let mut power = odd.one;
     let mut wrapped = 1_u128;
     for bit in (0..u128::BITS - exponent.leading_zeros()).rev() {
-        power = product(power, power);
+        power = odd.product(power, power);
         wrapped = wrapped.wrapping_mul(wrapped);
         if exponent >> bit & 1 == 1 {
-            power = product(power, form);
+            power = odd.product(power, form);
             wrapped = wrapped.wrapping_mul(base);
         }
     }
-    let residue = product(power, 1);
-    residue + odd * (wrapped.wrapping_sub(residue).wrapping_mul(inverse) & ((1 << twos) - 1))
+    let residue = odd.product(power, 1);
+    residue + odd.value * (wrapped.wrapping_sub(residue).wrapping_mul(odd.inverse) & ((1 << twos) - 1))
 }

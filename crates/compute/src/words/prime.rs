@@ -54,6 +54,11 @@ pub fn next_prime_u64(n: u64) -> Option<u64> {
     (n.checked_add(1)? | 1..=u64::MAX).step_by(2).find(|candidate| is_prime_u64(*candidate))
 }
 
+/// Returns the primes, ascending.
+pub(crate) fn primes() -> impl Iterator<Item = u64> + Clone {
+    std::iter::successors(Some(2), |prime| next_prime_u64(*prime))
+}
+
 /// Writes whether each value is prime. The slices must have the same length.
 pub fn is_prime_each(values: &[u64], results: &mut [bool]) {
     assert_eq!(values.len(), results.len());

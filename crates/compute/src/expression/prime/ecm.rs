@@ -9,148 +9,225 @@
 
 use rug::{Complete, Integer};
 
-use super::super::work::{EvalStop, WorkBudget, gcd_units, integer_bits, product_units};
+use super::super::work::{EvalStop, WorkBudget, gcd_units, product_units};
+use crate::words::{self, WideModulus};
 
+/// The stage 1 bound of the first curve. Each later curve adds a quarter of this.
+const BOUND_FIRST: u64 = 250;
 /// The ratio of the stage 2 bound to the stage 1 bound.
-const STAGE_2_FACTOR: usize = 100;
+const STAGE_2_FACTOR: u64 = 100;
 /// The giant step of stage 2, which writes each prime as a multiple of `STRIDE` plus or minus an offset.
-const STRIDE: usize = 210;
+const STRIDE: u64 = 210;
+/// The cost of a product modulo a number of up to 128 bits, with its share of the search for primes.
+const WORD_PRODUCT_UNITS: u64 = 20;
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct CurveChoice {
+    /// Suyama's parameter, at least 6.
+    sigma: u32,
+    /// The stage 1 bound.
+    bound: u64,
+}
+
+impl CurveChoice {
+    /// Returns the curve to try on a number of `bits` bits after `curves` others.
+    pub(super) fn after(curves: u32, bits: u64) -> Self {
+        // With too high a bound, a curve finds all prime factors of a small number at once and splits nothing.
+        let bound_max = 8 << (bits / 10).min(32);
+        Self { sigma: curves + 6, bound: (BOUND_FIRST + BOUND_FIRST / 4 * u64::from(curves)).min(bound_max) }
+    }
+
+    /// Stage 1 takes about 1.44 * bound ladder steps of eleven multiplications each. Stage 2 takes three
+    /// multiplications per prime.
+    fn products(self) -> u64 {
+        16 * self.bound + 3 * (STAGE_2_FACTOR * self.bound / 8) + 1_000
+    }
+}
+
+/// Returns the cost of [`divisor`] for a number of `bits` bits.
+pub(super) fn units(bits: u64, choice: CurveChoice) -> u64 {
+    if bits <= u64::from(u128::BITS) {
+        choice.products() * WORD_PRODUCT_UNITS
+    } else {
+        general_units(bits, choice)
+    }
+}
+
+/// Returns the cost of [`divisor`] in GMP's arithmetic.
+pub(super) fn general_units(bits: u64, choice: CurveChoice) -> u64 {
+    choice.products().saturating_mul(150 + 2 * product_units(bits)).saturating_add(4 * gcd_units(bits))
+}
+
+/// Arithmetic modulo n. A residue stands for an integer up to a factor that is coprime to n, so gcds are the same.
+trait Ring {
+    type Residue: Clone + Into<Integer>;
+
+    /// `value` must be from 0 to n - 1.
+    fn residue(&self, value: Integer) -> Self::Residue;
+    fn add(&self, a: &Self::Residue, b: &Self::Residue) -> Self::Residue;
+    fn subtract(&self, a: &Self::Residue, b: &Self::Residue) -> Self::Residue;
+    fn multiply(&self, a: &Self::Residue, b: &Self::Residue) -> Self::Residue;
+
+    fn squared(&self, a: &Self::Residue) -> Self::Residue {
+        self.multiply(a, a)
+    }
+}
+
+/// Only products are reduced.
+impl Ring for Integer {
+    type Residue = Self;
+
+    fn residue(&self, value: Self) -> Self {
+        value
+    }
+
+    fn add(&self, a: &Self, b: &Self) -> Self {
+        (a + b).complete()
+    }
+
+    fn subtract(&self, a: &Self, b: &Self) -> Self {
+        (a - b).complete()
+    }
+
+    fn multiply(&self, a: &Self, b: &Self) -> Self {
+        (a * b).complete() % self
+    }
+}
+
+impl Ring for WideModulus {
+    type Residue = u128;
+
+    fn residue(&self, value: Integer) -> u128 {
+        self.montgomery_form(value.to_u128_wrapping())
+    }
+
+    fn add(&self, a: &u128, b: &u128) -> u128 {
+        self.sum(*a, *b)
+    }
+
+    fn subtract(&self, a: &u128, b: &u128) -> u128 {
+        self.difference(*a, *b)
+    }
+
+    fn multiply(&self, a: &u128, b: &u128) -> u128 {
+        self.product(*a, *b)
+    }
+}
 
 /// A point in projective form, with x = X / Z.
 #[derive(Debug, Clone)]
-struct CurvePoint {
-    x: Integer,
-    z: Integer,
+struct CurvePoint<T> {
+    x: T,
+    z: T,
 }
 
 /// Arithmetic on a curve modulo n.
-struct Curve<'n> {
-    n: &'n Integer,
+struct Curve<'r, R: Ring> {
+    ring: &'r R,
     /// (a + 2) / 4
-    coefficient: Integer,
+    coefficient: R::Residue,
 }
 
-/// Returns a nontrivial divisor of `n` if the curve with Suyama parameter `sigma` (at least 6) finds one.
-/// `bound` is the stage 1 bound.
+/// Returns a nontrivial divisor of the odd number `n`, if the curve finds one. The caller has charged for it.
 pub(super) fn divisor(
     work: &mut WorkBudget<'_>,
     n: &Integer,
-    sigma: u32,
-    bound: usize,
+    choice: CurveChoice,
 ) -> Result<Option<Integer>, EvalStop> {
-    let size = integer_bits(n);
-    // Stage 1 takes about 1.44 * bound ladder steps of eleven multiplications each. Stage 2 takes three
-    // multiplications per prime.
-    let products = 16 * bound as u64 + 3 * (STAGE_2_FACTOR * bound / 8) as u64 + 1_000;
-    work.charge(products * (150 + 2 * product_units(size)) + 4 * gcd_units(size))?;
-    let (curve, start) = match Curve::new(n, sigma) {
-        Ok(found) => found,
-        Err(divisor) => return Ok(nontrivial(&divisor, n)),
+    let found = match n.to_u128() {
+        Some(word) => common_divisor(work, &WideModulus::of_odd(word), n, choice)?,
+        None => common_divisor(work, n, n, choice)?,
     };
-    let primes = primes_to(STAGE_2_FACTOR * bound);
-    let mut point = start;
-    for &prime in primes.iter().take_while(|prime| **prime <= bound) {
-        let mut power = prime;
-        while power * prime <= bound {
-            power *= prime;
-        }
-        point = curve.multiple(&point, power);
+    Ok((found > 1 && found < *n).then_some(found))
+}
+
+/// Runs both stages on Suyama's curve, and returns the first gcd with n that is not 1, or else 1.
+fn common_divisor<R: Ring>(
+    work: &mut WorkBudget<'_>,
+    ring: &R,
+    n: &Integer,
+    choice: CurveChoice,
+) -> Result<Integer, EvalStop> {
+    let CurveChoice { sigma, bound } = choice;
+    let u = Integer::from(sigma).square() - 5_u32;
+    let v = Integer::from(sigma) * 4_u32;
+    let start = CurvePoint { x: u.clone().square() * &u % n, z: v.clone().square() * &v % n };
+    let denominator = Integer::from(&start.x * &v) * 16_u32 % n;
+    let difference = Integer::from(&v - &u);
+    let numerator = difference.clone().square() * difference * (u * 3_u32 + v) % n;
+    let curve = match denominator.invert(n) {
+        Ok(inverse) => Curve { ring, coefficient: ring.residue((numerator * inverse).modulo(n)) },
+        Err(denominator) => return Ok(denominator.gcd(n)),
+    };
+    let mut point = CurvePoint { x: ring.residue(start.x), z: ring.residue(start.z) };
+    for prime in words::primes().take_while(|prime| *prime <= bound) {
+        work.charge(0)?;
+        point = curve.multiple(&point, prime.pow(bound.ilog(prime)));
     }
-    let found = point.z.gcd_ref(n).complete();
+    let found = point.z.clone().into().gcd(n);
     if found != 1 {
-        return Ok(nontrivial(&found, n));
+        return Ok(found);
     }
-    let last = primes.iter().copied().skip_while(|prime| *prime <= bound);
-    Ok(nontrivial(&curve.stage_2(&point, last).gcd(n), n))
+    Ok(curve.stage_2(work, &point, bound)?.into().gcd(n))
 }
 
-fn nontrivial(divisor: &Integer, n: &Integer) -> Option<Integer> {
-    (*divisor > 1 && divisor < n).then(|| divisor.clone())
-}
-
-/// Returns the primes up to `end`, using the sieve of Eratosthenes.
-fn primes_to(end: usize) -> Vec<usize> {
-    let mut is_composite = vec![false; end + 1];
-    let mut primes = Vec::new();
-    for candidate in 2..=end {
-        if is_composite[candidate] {
-            continue;
-        }
-        primes.push(candidate);
-        for multiple in (candidate * candidate..=end).step_by(candidate) {
-            is_composite[multiple] = true;
-        }
-    }
-    primes
-}
-
-impl<'n> Curve<'n> {
-    /// Returns Suyama's curve with parameter `sigma` and a point on it, or a divisor of `n` if an inversion
-    /// fails.
-    fn new(n: &'n Integer, sigma: u32) -> Result<(Self, CurvePoint), Integer> {
-        let u = Integer::from(sigma).square() - 5_u32;
-        let v = Integer::from(sigma) * 4_u32;
-        let start = CurvePoint { x: u.clone().square() * &u % n, z: v.clone().square() * &v % n };
-        let denominator = Integer::from(&start.x * &v) * 16_u32 % n;
-        let difference = Integer::from(&v - &u);
-        let numerator = difference.clone().square() * difference * (u * 3_u32 + v) % n;
-        match denominator.invert(n) {
-            Ok(inverse) => Ok((Self { n, coefficient: (numerator * inverse).modulo(n) }, start)),
-            Err(denominator) => Err(denominator.gcd(n)),
-        }
-    }
-
-    fn product(&self, a: &Integer, b: &Integer) -> Integer {
-        Integer::from(a * b) % self.n
-    }
-
-    fn square(&self, a: &Integer) -> Integer {
-        a.square_ref().complete() % self.n
-    }
-
-    fn doubled(&self, point: &CurvePoint) -> CurvePoint {
-        let sum = self.square(&Integer::from(&point.x + &point.z));
-        let difference = self.square(&Integer::from(&point.x - &point.z));
-        let four_xz = Integer::from(&sum - &difference);
-        let rest = self.product(&self.coefficient, &four_xz) + &difference;
-        CurvePoint { x: self.product(&sum, &difference), z: self.product(&four_xz, &rest) }
+impl<R: Ring> Curve<'_, R> {
+    fn doubled(&self, point: &CurvePoint<R::Residue>) -> CurvePoint<R::Residue> {
+        let ring = self.ring;
+        let sum = ring.squared(&ring.add(&point.x, &point.z));
+        let difference = ring.squared(&ring.subtract(&point.x, &point.z));
+        let four_xz = ring.subtract(&sum, &difference);
+        let rest = ring.add(&ring.multiply(&self.coefficient, &four_xz), &difference);
+        CurvePoint { x: ring.multiply(&sum, &difference), z: ring.multiply(&four_xz, &rest) }
     }
 
     /// Differential addition: returns `a + b`, given `difference = a - b`.
-    fn sum(&self, a: &CurvePoint, b: &CurvePoint, difference: &CurvePoint) -> CurvePoint {
-        let first = self.product(&Integer::from(&a.x - &a.z), &Integer::from(&b.x + &b.z));
-        let second = self.product(&Integer::from(&a.x + &a.z), &Integer::from(&b.x - &b.z));
-        let sum = Integer::from(&first + &second);
-        let rest = first - second;
+    fn sum(
+        &self,
+        a: &CurvePoint<R::Residue>,
+        b: &CurvePoint<R::Residue>,
+        difference: &CurvePoint<R::Residue>,
+    ) -> CurvePoint<R::Residue> {
+        let ring = self.ring;
+        let first = ring.multiply(&ring.subtract(&a.x, &a.z), &ring.add(&b.x, &b.z));
+        let second = ring.multiply(&ring.add(&a.x, &a.z), &ring.subtract(&b.x, &b.z));
         CurvePoint {
-            x: self.product(&difference.z, &self.square(&sum)),
-            z: self.product(&difference.x, &self.square(&rest)),
+            x: ring.multiply(&difference.z, &ring.squared(&ring.add(&first, &second))),
+            z: ring.multiply(&difference.x, &ring.squared(&ring.subtract(&first, &second))),
         }
     }
 
     /// Multiplies a point by `times`, which must be at least 1, using the Montgomery ladder.
-    fn multiple(&self, point: &CurvePoint, times: usize) -> CurvePoint {
+    fn multiple(&self, point: &CurvePoint<R::Residue>, times: u64) -> CurvePoint<R::Residue> {
         let mut low = point.clone();
         let mut high = self.doubled(point);
         for index in (0..times.ilog2()).rev() {
             let middle = self.sum(&low, &high, point);
             if times >> index & 1 == 1 {
-                (low, high) = (middle, self.doubled(&high));
+                high = self.doubled(&high);
+                low = middle;
             } else {
-                (low, high) = (self.doubled(&low), middle);
+                low = self.doubled(&low);
+                high = middle;
             }
         }
         low
     }
 
     /// Runs stage 2. Returns a number that is divisible by a prime factor p of n if q * `point` is the point
-    /// at infinity modulo p for some q in `primes` (ascending). Write q = k * [`STRIDE`] ± d. Then k *
+    /// at infinity modulo p for some prime q of this stage. Write q = k * [`STRIDE`] ± d. Then k *
     /// `STRIDE` * `point` and d * `point` have the same x modulo p, and the result is the product of all such
     /// differences.
-    fn stage_2(&self, point: &CurvePoint, primes: impl Iterator<Item = usize>) -> Integer {
+    fn stage_2(
+        &self,
+        work: &mut WorkBudget<'_>,
+        point: &CurvePoint<R::Residue>,
+        bound: u64,
+    ) -> Result<R::Residue, EvalStop> {
+        let ring = self.ring;
         let mut baby_steps = vec![point.clone(), self.doubled(point)];
         while let [.., before, last] = baby_steps.as_slice()
-            && baby_steps.len() < STRIDE / 2
+            && (baby_steps.len() as u64) < STRIDE / 2
         {
             baby_steps.push(self.sum(last, point, before));
         }
@@ -158,10 +235,12 @@ impl<'n> Curve<'n> {
         let mut strides = 1;
         let mut before = None;
         let mut at = stride.clone();
-        let mut product = Integer::from(1);
-        for prime in primes {
+        let mut product = ring.residue(Integer::from(1));
+        let primes = words::primes().skip_while(|prime| *prime <= bound);
+        for prime in primes.take_while(|prime| *prime <= STAGE_2_FACTOR * bound) {
             let nearest = (prime + STRIDE / 2) / STRIDE;
             while strides < nearest {
+                work.charge(0)?;
                 let next = match &before {
                     Some(before) => self.sum(&at, &stride, before),
                     None => self.doubled(&stride),
@@ -169,14 +248,14 @@ impl<'n> Curve<'n> {
                 before = Some(std::mem::replace(&mut at, next));
                 strides += 1;
             }
-            let distance = prime.abs_diff(strides * STRIDE);
-            let Some(baby_steps) = distance.checked_sub(1).and_then(|index| baby_steps.get(index)) else {
+            let index = prime.abs_diff(strides * STRIDE).checked_sub(1);
+            let Some(baby) = index.and_then(|index| baby_steps.get(usize::try_from(index).ok()?)) else {
                 continue;
             };
-            let difference = self.product(&at.x, &baby_steps.z) - self.product(&baby_steps.x, &at.z);
-            product = self.product(&product, &difference);
+            let difference = ring.subtract(&ring.multiply(&at.x, &baby.z), &ring.multiply(&baby.x, &at.z));
+            product = ring.multiply(&product, &difference);
         }
-        product
+        Ok(product)
     }
 }
 
@@ -192,13 +271,22 @@ mod tests {
         for prime in [1_000_003_u64, 1_099_511_627_791, 281_474_976_710_677] {
             let n = Integer::from(&large * prime);
             let mut work = WorkBudget::new(u64::MAX, &control);
-            let found = (6..200).find_map(|sigma| divisor(&mut work, &n, sigma, 1000).unwrap());
+            let found = (6..200)
+                .find_map(|sigma| divisor(&mut work, &n, CurveChoice { sigma, bound: 1000 }).unwrap());
             assert!(found.is_some_and(|found| found == prime || found == large), "{prime}");
         }
     }
 
     #[test]
-    fn the_sieve_lists_the_primes() {
-        assert_eq!(primes_to(30), [2, 3, 5, 7, 11, 13, 17, 19, 23, 29]);
+    fn both_rings_find_the_same_divisors() {
+        let control = Control::default();
+        let mut work = WorkBudget::new(u64::MAX, &control);
+        for curves in 0..100 {
+            let word = u128::MAX - 2 * u128::from(curves);
+            let n = Integer::from(word);
+            let choice = CurveChoice::after(curves, 40);
+            let in_words = common_divisor(&mut work, &WideModulus::of_odd(word), &n, choice).unwrap();
+            assert_eq!(in_words, common_divisor(&mut work, &n, &n, choice).unwrap(), "{n}");
+        }
     }
 }

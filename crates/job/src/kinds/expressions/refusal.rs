@@ -160,6 +160,20 @@ words! {
     ExponentHuge = "a value that is not exact grows beyond 2^268435456 or below its inverse",
     PowerHuge = "an exponent above 2^64 of a value that is not exact",
     AngleHuge = "the argument of sin, cos or tan is above 2^1024",
+    // Sentences and fragments about the functions of number theory and the special functions.
+    NeedsPositive = "`{}` needs a positive integer, but got {}",
+    NeedsNotNegative = "`{}` needs a number that is not negative, but got {}",
+    JacobiModulus = "`jacobi(a, n)` needs an odd positive n, but got {}",
+    Pole = "`{}` of {} is not defined; the function has a pole there",
+    UnprovenNextPrime = "the next prime after {} is probably {} higher, but no proof was found; more `work` may find one",
+    UnprovenFactor = "`{}` needs the prime factors of {}, and one is only probably prime; more `work` may find a proof",
+    PrimePiHuge = "`prime_pi` of {}, more than the limit of 10^{}; count fewer primes",
+    TooPrecise = "`{}` to {} bits takes too long in one step, whatever `work` is; ask for fewer digits",
+    NearPole = "an argument that cannot be told from a pole of its function",
+    ArgumentOpen = "an argument of gamma or zeta that is known too roughly",
+    MeanNearZero = "agm of a number that cannot be told from zero",
+    MeanNegative = "agm of a negative number",
+    GammaHuge = "the argument of gamma is beyond ±2^24, or that of zeta below -2^24",
 }
 
 impl Words {

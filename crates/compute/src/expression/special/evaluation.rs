@@ -1,0 +1,88 @@
+//! Calls MPFR for a special function, after charging for the call.
+
+use std::cmp::Ordering;
+
+use expression::Function;
+use job::expressions::{Message, RefusalKind, Words};
+use rug::{Float, float::Round};
+use wire::limits::SPECIAL_CALL_UNITS_MAX;
+
+use super::super::{
+    interval::{Interval, IntervalError},
+    work::{EvalStop, WorkBudget, refuse},
+};
+
+/// The reason that a special function yields no interval.
+pub(super) enum Failure {
+    Interval(IntervalError),
+    Stop(EvalStop),
+}
+
+impl From<IntervalError> for Failure {
+    fn from(error: IntervalError) -> Self {
+        Self::Interval(error)
+    }
+}
+
+impl From<EvalStop> for Failure {
+    fn from(stop: EvalStop) -> Self {
+        Self::Stop(stop)
+    }
+}
+
+pub(super) type Enclosure = Result<Interval, Failure>;
+
+pub(super) fn split(enclosure: Enclosure) -> Result<Result<Interval, IntervalError>, EvalStop> {
+    match enclosure {
+        Ok(interval) => Ok(Ok(interval)),
+        Err(Failure::Interval(error)) => Ok(Err(error)),
+        Err(Failure::Stop(stop)) => Err(stop),
+    }
+}
+
+/// A function of MPFR with its cost.
+pub(super) struct MpfrFunction {
+    /// The function that a refusal names.
+    pub(super) name: Function,
+    pub(super) units: fn(&Float) -> u64,
+    pub(super) apply: fn(&mut Float, Round) -> Ordering,
+}
+
+impl MpfrFunction {
+    /// Encloses the value at one number. A value that is not exact lies below the successor of its rounding down.
+    pub(super) fn at(&self, work: &mut WorkBudget<'_>, x: &Float) -> Enclosure {
+        let units = (self.units)(x);
+        if units > SPECIAL_CALL_UNITS_MAX {
+            let message = Words::TooPrecise.of([self.name.name().into(), Message::shown(x.prec())]);
+            return Err(refuse(RefusalKind::Size, message).into());
+        }
+        work.charge(units)?;
+        let mut low = x.clone();
+        let is_exact = (self.apply)(&mut low, Round::Down).is_eq();
+        let mut high = low.clone();
+        if !is_exact {
+            high.next_up();
+        }
+        Ok(Interval { low, high })
+    }
+
+    /// Encloses the values on an interval where the function is monotone, in either direction.
+    pub(super) fn monotone(&self, work: &mut WorkBudget<'_>, x: &Interval) -> Enclosure {
+        let first = self.at(work, &x.low)?;
+        if x.low == x.high {
+            return Ok(first);
+        }
+        let last = self.at(work, &x.high)?;
+        Ok(Interval { low: first.low.min(&last.low), high: first.high.max(&last.high) })
+    }
+}
+
+/// Returns `bits^3 / divisor`, or a cost above every budget.
+pub(super) fn cubic_units(bits: u64, divisor: u64) -> u64 {
+    bits.saturating_pow(3) / divisor
+}
+
+/// Returns the magnitude of `x`, rounded up, but at most `most`.
+pub(super) fn magnitude(x: &Float, most: u32) -> u64 {
+    x.as_abs().to_u32_saturating_round(Round::Up).unwrap_or(most).min(most).into()
+}

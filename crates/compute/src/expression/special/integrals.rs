@@ -1,0 +1,59 @@
+//! Encloses the error function and the logarithmic integral.
+//!
+//! `erf` increases everywhere. `li(x)` is the exponential integral Ei(ln x). The derivative of Ei(y) is exp(y) / y, so it
+//! is monotone on either side of its pole at 0.
+
+use expression::Function;
+use job::expressions::Words;
+use rug::Float;
+
+use super::{
+    super::{
+        interval::{Interval, IntervalError, IntervalSign},
+        interval_function,
+        work::{WorkBudget, elementary_units, product_units},
+    },
+    evaluation::{Enclosure, MpfrFunction, magnitude},
+};
+
+const ERF: MpfrFunction = MpfrFunction {
+    name: Function::Erf,
+    units: |x| {
+        // If x^2 exceeds the precision, the value rounds as 1 does.
+        let square = magnitude(x, x.prec()).pow(2);
+        series_units(x.prec(), if square > u64::from(x.prec()) { 0 } else { square })
+    },
+    apply: Float::erf_round,
+};
+
+const EXPONENTIAL_INTEGRAL: MpfrFunction = MpfrFunction {
+    name: Function::Li,
+    units: |y| {
+        // If |y| exceeds the precision, an asymptotic series takes over. For negative y, MPFR finds the precision that
+        // the cancellation needs in several attempts.
+        let size = magnitude(y, u32::MAX);
+        let attempts = if *y < 0 { 3 } else { 1 };
+        let series = series_units(y.prec(), if size > u64::from(y.prec()) { 0 } else { size });
+        6 * elementary_units(y.prec().into()) + attempts * series
+    },
+    apply: Float::eint_round,
+};
+
+pub(super) fn erf(work: &mut WorkBudget<'_>, x: &Interval) -> Enclosure {
+    ERF.monotone(work, x)
+}
+
+pub(super) fn li(work: &mut WorkBudget<'_>, x: Interval) -> Enclosure {
+    work.charge(3 * elementary_units(x.bits().into()))?;
+    let logarithm = interval_function::apply(Function::Ln, 0, x)?;
+    if logarithm.sign() == IntervalSign::AroundZero {
+        return Err(IntervalError::Unclear(Words::NearPole).into());
+    }
+    EXPONENTIAL_INTEGRAL.monotone(work, &logarithm)
+}
+
+/// Returns the cost of a series like that of exp(z) for |z| = `size`, whose terms may cancel.
+fn series_units(precision_bits: u32, size: u64) -> u64 {
+    let bits = u64::from(precision_bits);
+    (10 + bits / 5 + 4 * size) * (250 + product_units(bits + 2 * size))
+}
