@@ -43,6 +43,7 @@
 
 mod accumulator;
 mod advice;
+mod batched_range;
 mod bernoulli;
 pub(crate) mod circuit;
 mod code;
@@ -77,9 +78,9 @@ mod variables;
 mod wide;
 mod work;
 
-use expression::{Expression, RangeStatement, Statement, parse};
-use job::expressions::{Answer, Message, RangeAnswer, RangeBody, Refusal, RefusalKind, Uncertainty, Words};
-use wire::limits::{TASK_RANGE_VALUES_MAX, WORK_UNITS_MAX};
+use expression::{Expression, Statement, parse};
+use job::expressions::{Answer, RefusalKind, Uncertainty, Words};
+use wire::limits::WORK_UNITS_MAX;
 
 use self::{
     code::CodeBuilder,
@@ -105,7 +106,7 @@ pub(crate) use self::{
 
 /// Answers one expression.
 ///
-/// A range statement is answered as one expression if it has at most [`TASK_RANGE_VALUES_MAX`] values.
+/// A range statement is answered as one expression if it has at most [`wire::limits::TASK_RANGE_VALUES_MAX`] values.
 ///
 /// # Errors
 /// Returns [`Cancelled`] if the task is cancelled. Any other failure, including a parse error, is an answer.
@@ -130,9 +131,7 @@ pub(crate) fn answer_generally(
             }
             other => other,
         },
-        Ok(Statement::Range(statement)) => {
-            answer_statement(&statement, rules, control).map_err(EvalStop::from)
-        }
+        Ok(Statement::Range(statement)) => batched_range::answer(statement, rules, control),
         // A plan makes scan tasks of these, so only a faulty coordinator puts one into a batch.
         Ok(Statement::Scan(_)) => Err(work::refuse(RefusalKind::Type, Words::ScanInBatch)),
         Err(error) => Ok(Answer::Refused(history::parse_refusal(rules.answers, &error))),
@@ -169,55 +168,4 @@ fn answer_plain(expression: &Expression, rules: AnswerRules, control: &Control) 
         Truth::Unknown(Uncertainty::SidesAgree) => Answer::Agrees { digits: rules.digits(), checksum },
         Truth::Unknown(Uncertainty::ProbablePrime) => Answer::ProbablePrime { checksum },
     })
-}
-
-fn answer_statement(
-    statement: &RangeStatement,
-    rules: AnswerRules,
-    control: &Control,
-) -> Result<Answer, Cancelled> {
-    let RangeStatement { first, last, body, variable, .. } = statement;
-    let values = last.checked_sub(*first).and_then(|width| u64::try_from(width).ok());
-    if values.is_none_or(|width| width >= TASK_RANGE_VALUES_MAX) {
-        let [first, last, most] =
-            [Message::shown(first), Message::shown(last), Message::shown(TASK_RANGE_VALUES_MAX)];
-        let message = Words::TooLongRange.of([first, last, most]);
-        return Ok(Answer::Refused(Refusal { kind: RefusalKind::Work, message }));
-    }
-    Ok(match RangeScanner::new(body, rules, control).answer(*first, *last)? {
-        RangeAnswer::AllTrue { checksum } => Answer::True { checksum },
-        RangeAnswer::Counterexample { checksum, .. } => Answer::False { equal_digits: None, checksum },
-        RangeAnswer::Unsettled { digits, checksum, .. } => Answer::Agrees { digits, checksum },
-        RangeAnswer::ProbablePrime { checksum, .. } => Answer::ProbablePrime { checksum },
-        RangeAnswer::Refused { value, refusal: Refusal { kind, message } } => {
-            let message = Words::AtValue.of([variable.as_str().into(), Message::shown(value), message]);
-            Answer::Refused(Refusal { kind, message })
-        }
-    })
-}
-
-/// Evaluates `body` for every value of its variable in `first..=last`, on the caller's rayon pool. The answer
-/// is that the body is true for all values, or the first value at which it is false or refused, or else the
-/// first value at which it only agrees. An empty range is true.
-///
-/// A range may be split anywhere. The answer for the whole range is that of the first part that ends the scan
-/// ([`RangeAnswer::Counterexample`], [`RangeAnswer::Refused`]), or else that of the first part that is
-/// [`RangeAnswer::Unsettled`].
-///
-/// # Errors
-/// Returns [`Cancelled`] if the task is cancelled.
-pub fn answer_range(
-    body: &RangeBody,
-    first: i128,
-    last: i128,
-    rules: AnswerRules,
-    control: &Control,
-) -> Result<RangeAnswer, Cancelled> {
-    match body.expression() {
-        Ok(expression) => RangeScanner::new(expression, rules, control).answer(first, last),
-        Err(error) => {
-            let refusal = history::parse_refusal(rules.answers, error);
-            Ok(RangeAnswer::Refused { value: first, refusal })
-        }
-    }
 }

@@ -66,17 +66,6 @@ impl<'e> RangeScanner<'e> {
         Self { code: builder.finish(), circuit, fast, rules, control }
     }
 
-    /// Disables the fast path, which must not change the answer.
-    #[cfg(test)]
-    pub(super) fn without_fast(mut self) -> Self {
-        self.fast = None;
-        self
-    }
-
-    pub(super) fn answer(&self, first: i128, last: i128) -> Result<RangeAnswer, Cancelled> {
-        Ok(self.scan(first, last)?.answer(self.rules))
-    }
-
     /// Scans `first..=last` in parallel, stopping early at a false or refused value.
     ///
     /// # Errors
@@ -207,91 +196,6 @@ impl SegmentResult {
             self.sum = self.sum.wrapping_add(next.sum);
             self.first_unknown = self.first_unknown.or(next.first_unknown);
             self.end = next.end;
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use expression::parse_body;
-    use job::answers::Version;
-    use proptest::prelude::*;
-
-    use super::*;
-
-    const RULES: AnswerRules = AnswerRules { agree_digits: 20, answers: Version::NEWEST, work: 1 };
-
-    /// Generates random terms over `n` with every operation of the fast path and some unsupported values.
-    fn term() -> impl Strategy<Value = String> {
-        let leaf = prop_oneof![
-            4 => Just("n".to_owned()),
-            3 => (0_u64..40).prop_map(|value| value.to_string()),
-            1 => Just("170141183460469231731687303715884105727".to_owned()),
-            1 => Just("18446744073709551615".to_owned()),
-            1 => Just("1.5".to_owned()),
-        ];
-        leaf.prop_recursive(3, 12, 3, |inner| {
-            let binary = prop::sample::select(vec!["+", "-", "*", "/", "//", "%", "^"]);
-            let unary = prop::sample::select(vec!["-", "abs", "floor", "ceil", "sqrt", "fib", "factorial"]);
-            let pair = prop::sample::select(vec!["gcd", "lcm", "binomial"]);
-            prop_oneof![
-                6 => (inner.clone(), binary, inner.clone()).prop_map(|(a, operator, b)| format!("({a}) {operator} ({b})")),
-                2 => (unary, inner.clone()).prop_map(|(function, a)| format!("{function}({a})")),
-                2 => (pair, inner.clone(), inner.clone()).prop_map(|(function, a, b)| format!("{function}({a}, {b})")),
-                1 => (inner.clone(), inner.clone(), inner).prop_map(|(a, b, c)| format!("powmod({a}, {b}, {c})")),
-            ]
-        })
-    }
-
-    fn body() -> impl Strategy<Value = String> {
-        let comparison = prop::sample::select(vec!["==", "!=", "<", "<=", ">", ">="]);
-        let atom = prop_oneof![
-            4 => (term(), comparison, term()).prop_map(|(a, operator, b)| format!("{a} {operator} {b}")),
-            1 => term().prop_map(|a| format!("is_prime({a})")),
-        ];
-        atom.prop_recursive(2, 4, 2, |inner| {
-            let connective = prop::sample::select(vec!["and", "or"]);
-            prop_oneof![
-                (inner.clone(), connective, inner.clone())
-                    .prop_map(|(a, word, b)| format!("({a}) {word} ({b})")),
-                inner.prop_map(|a| format!("not ({a})")),
-            ]
-        })
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig::with_cases(2000))]
-
-        #[test]
-        fn the_fast_path_matches_the_general_evaluator(
-            body in body(),
-            first in prop_oneof![-20_i128..20, Just(i128::MAX - 3), Just(i128::MIN), Just(1_i128 << 62)],
-            count in 0_i128..12,
-        ) {
-            let expression = parse_body(&body, "n").unwrap();
-            let control = Control::default();
-            let last = first.saturating_add(count);
-            let quick = RangeScanner::new(&expression, RULES, &control).answer(first, last);
-            let general = RangeScanner::new(&expression, RULES, &control).without_fast().answer(first, last);
-            prop_assert_eq!(quick, general, "{}", body);
-        }
-    }
-
-    #[test]
-    fn integer_bodies_take_the_fast_path() {
-        let control = Control::default();
-        for (body, is_fast) in [
-            ("n^5 % 30 == n % 30", true),
-            ("is_prime(n^2 + n + 41) or gcd(n, 6) > 1 and powmod(2, n, 7) != 3", true),
-            ("n + 1.5 > n", false),
-            ("sin(n) < 2", false),
-        ] {
-            let expression = parse_body(body, "n").unwrap();
-            let scanner = RangeScanner::new(&expression, RULES, &control);
-            assert_eq!(scanner.fast.is_some(), is_fast, "{body}");
-            if let Some(fast) = &scanner.fast {
-                assert!(fast.answer(&scanner.circuit, &mut Vec::new(), 12).is_some(), "{body}");
-            }
         }
     }
 }

@@ -1,24 +1,33 @@
-//! Tests answers over ranges: the smallest counterexample is found, the answer does not depend on the threads
+//! Tests the ranges of the answer versions 1 to 3: the smallest counterexample is found, the answer does not depend on the threads
 //! or on how the range is split, and the checksum can be computed in any order.
 
 use std::ops::RangeInclusive;
 
 use compute::{
-    control::Control,
-    expression::{AnswerRules, answer_range},
+    control::{Cancelled, Control},
+    scan::{self, CpuOnly},
 };
-use job::expressions::{Checksum, RangeAnswer, RangeBody, RefusalKind};
+use job::{
+    answers::Version,
+    expressions::{Answer, Checksum, RangeAnswer, RangeBody, RangeTask, RefusalKind},
+};
+use proptest::prelude::*;
 use wire::digest::{Domain, Hasher};
 
+fn try_ask(body: &str, range: RangeInclusive<i128>, control: &Control) -> Result<RangeAnswer, Cancelled> {
+    let (first, last) = range.into_inner();
+    let task = RangeTask {
+        agree_digits: 50,
+        body: RangeBody::new("n", body),
+        first,
+        last,
+        answers: Version::Second,
+    };
+    scan::answer_range(&task, &CpuOnly, control)
+}
+
 fn ask(body: &str, range: RangeInclusive<i128>) -> RangeAnswer {
-    answer_range(
-        &RangeBody::new("n", body),
-        *range.start(),
-        *range.end(),
-        AnswerRules::newest(50),
-        &Control::default(),
-    )
-    .unwrap()
+    try_ask(body, range, &Control::default()).unwrap()
 }
 
 fn counterexample(body: &str, range: RangeInclusive<i128>) -> i128 {
@@ -46,9 +55,7 @@ fn identities_are_true_for_the_whole_range() {
     assert!(is_all_true("2^n > n^3", 10..=300));
     assert!(is_all_true("1/n - 1/(n+1) == 1/(n*(n+1))", 1..=500));
     assert!(is_all_true("ln(n) < sqrt(n)", 1..=300));
-    let nothing =
-        answer_range(&RangeBody::new("n", "1 == 2"), 5, 4, AnswerRules::newest(50), &Control::default());
-    assert!(matches!(nothing, Ok(RangeAnswer::AllTrue { .. })));
+    assert!(is_all_true("1 == 2", RangeInclusive::new(5, 4)));
     assert!(is_all_true("n == n", i128::MAX - 5..=i128::MAX));
     assert!(is_all_true("n < n + 1", i128::MAX - 5..=i128::MAX));
     assert!(is_all_true("n < n + 1", i128::MIN..=i128::MIN + 5));
@@ -191,15 +198,12 @@ fn other_values_have_another_checksum() {
 #[test]
 fn a_long_range_reports_progress_and_can_be_cancelled() {
     let control = Control::default();
-    answer_range(&RangeBody::new("n", "n == n"), 1, 3_000_000, AnswerRules::newest(50), &control).unwrap();
+    try_ask("n == n", 1..=3_000_000, &control).unwrap();
     assert_eq!(control.permille(), 1000);
 
     let control = Control::default();
     control.cancel();
-    assert!(
-        answer_range(&RangeBody::new("n", "n == n"), i128::MIN, i128::MAX, AnswerRules::newest(50), &control)
-            .is_err()
-    );
+    assert!(try_ask("n == n", i128::MIN..=i128::MAX, &control).is_err());
 
     let control = Control::default();
     let (started, waiting) = std::sync::mpsc::sync_channel(1);
@@ -207,10 +211,75 @@ fn a_long_range_reports_progress_and_can_be_cancelled() {
         let control = control.clone();
         std::thread::spawn(move || {
             started.send(()).unwrap();
-            answer_range(&RangeBody::new("n", "n == n"), 0, i128::MAX, AnswerRules::newest(50), &control)
+            try_ask("n == n", 0..=i128::MAX, &control)
         })
     };
     waiting.recv().unwrap();
     control.cancel();
     assert!(walker.join().unwrap().is_err());
+}
+
+/// Generates random terms over `n` with integer operations, and some values that are no integers.
+fn term() -> impl Strategy<Value = String> {
+    let leaf = prop_oneof![
+        4 => Just("n".to_owned()),
+        3 => (0_u64..40).prop_map(|value| value.to_string()),
+        1 => Just("170141183460469231731687303715884105727".to_owned()),
+        1 => Just("18446744073709551615".to_owned()),
+        1 => Just("1.5".to_owned()),
+    ];
+    leaf.prop_recursive(3, 12, 3, |inner| {
+            let binary = prop::sample::select(vec!["+", "-", "*", "/", "//", "%", "^"]);
+            let unary = prop::sample::select(vec!["-", "abs", "floor", "ceil", "sqrt", "fib", "factorial"]);
+            let pair = prop::sample::select(vec!["gcd", "lcm", "binomial"]);
+            prop_oneof![
+                6 => (inner.clone(), binary, inner.clone()).prop_map(|(a, operator, b)| format!("({a}) {operator} ({b})")),
+                2 => (unary, inner.clone()).prop_map(|(function, a)| format!("{function}({a})")),
+                2 => (pair, inner.clone(), inner.clone()).prop_map(|(function, a, b)| format!("{function}({a}, {b})")),
+                1 => (inner.clone(), inner.clone(), inner).prop_map(|(a, b, c)| format!("powmod({a}, {b}, {c})")),
+            ]
+        })
+}
+
+fn body() -> impl Strategy<Value = String> {
+    let comparison = prop::sample::select(vec!["==", "!=", "<", "<=", ">", ">="]);
+    let atom = prop_oneof![
+        4 => (term(), comparison, term()).prop_map(|(a, operator, b)| format!("{a} {operator} {b}")),
+        1 => term().prop_map(|a| format!("is_prime({a})")),
+    ];
+    atom.prop_recursive(2, 4, 2, |inner| {
+        let connective = prop::sample::select(vec!["and", "or"]);
+        prop_oneof![
+            (inner.clone(), connective, inner.clone()).prop_map(|(a, word, b)| format!("({a}) {word} ({b})")),
+            inner.prop_map(|a| format!("not ({a})")),
+        ]
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2000))]
+
+    /// A range in a batch is answered by exact arithmetic alone.
+    #[test]
+    fn routines_match_exact_arithmetic(
+        body in body(),
+        first in prop_oneof![-20_i128..20, Just(i128::MAX - 3), Just(i128::MIN + 1), Just(1_i128 << 62)],
+        count in 0_i128..12,
+    ) {
+        let last = first.saturating_add(count);
+        let rules = compute::expression::AnswerRules { agree_digits: 50, answers: Version::Second, work: 1 };
+        let statement = format!("for n in {first}..={last}: {body}");
+        let exact = compute::expression::answer(&statement, rules, &Control::default()).unwrap();
+        let answer = match ask(&body, first..=last) {
+            RangeAnswer::AllTrue { checksum } => Answer::True { checksum },
+            RangeAnswer::Counterexample { checksum, .. } => Answer::False { equal_digits: None, checksum },
+            RangeAnswer::Unsettled { digits, checksum, .. } => Answer::Agrees { digits, checksum },
+            RangeAnswer::ProbablePrime { checksum, .. } => Answer::ProbablePrime { checksum },
+            RangeAnswer::Refused { value, refusal } => {
+                prop_assert_eq!(exact.to_string(), format!("refused: at n = {value}: {}", refusal.message));
+                return Ok(());
+            }
+        };
+        prop_assert_eq!(answer, exact, "{}", statement);
+    }
 }

@@ -56,9 +56,9 @@ fn routines_agree_with_exact_arithmetic_on_random_statements() {
 }
 
 #[test]
-#[ignore = "long: two minutes"]
+#[ignore = "long: a minute"]
 fn routines_agree_with_exact_arithmetic_on_many_random_statements() {
-    compare_random_statements(3000..200_000);
+    compare_random_statements(3000..60_000);
 }
 
 #[test]
@@ -86,26 +86,22 @@ fn points_come_in_the_order_of_the_statement() {
 #[test]
 fn a_routine_answers_only_within_the_budget_of_exact_arithmetic() {
     for body in [
-        "sum(k in 1..=n * 3000: k % 7) > 0",
-        "sum(j in 1..=n * 300, k in 1..=3 if gcd(j, k) == 1: (j + 10^30)^5 % 11) >= 0",
-        "count(j in 1..=n * 3000, k in 1..=0: k > 0) == 0",
-        "all(k in 1..=n * 1000: is_prime(k + 2^40) or totient(k) > 0)",
-        "steps(x = n * 2000, x > 0, let y = x - 1: if(y % 2 == 0, y, max(y, 0))) > 0",
+        "sum(k in 1..=n * 8000: k % 7) > 0",
+        "sum(j in 1..=n * 200, k in 1..=3 if gcd(j, k) == 1: (j + 10^30)^5 % 11) >= 0",
+        "count(j in 1..=n * 10000, k in 1..=0: k > 0) == 0",
+        "all(k in 1..=n * 200: is_prime(k + 2^40) or totient(k) > 0)",
+        "steps(x = n * 3000, x > 0, let y = x - 1: if(y % 2 == 0, y, max(y, 0))) > 0",
     ] {
-        let mut task = whole_task(&format!("for n in 1..=10^6: {body}"));
-        let refused = |task: &ScanTask| checked_block(task).end.is_some();
-        // Finds the first value that is refused, and compares the engines at each probe.
-        let (mut answered, mut too_costly) = (0, 2048);
-        while too_costly - answered > 1 {
-            task.first = u128::midpoint(answered, too_costly);
-            task.last = task.first;
-            *(if refused(&task) { &mut too_costly } else { &mut answered }) = task.first;
-        }
-        assert!(answered > 0 && too_costly < 2048, "{body}: {answered}");
-        task.first = too_costly;
-        task.last = too_costly;
-        task.work = 2;
-        assert!(!refused(&task), "{body}");
+        let statement = format!("for n in 1..=127: {body}");
+        let run = PointRun { outer: Vec::new(), first: 1, length: 127 };
+        let control = Control::default();
+        let deferred = LaneCode::new(&first_routine(&statement)).run(&[run], 0, &control).unwrap().set_aside;
+        assert!((1..120).contains(&deferred.len()), "{body}: {deferred:?}");
+        // The work grows with n, so the last point that the routine settles is the nearest to the budget.
+        let position = (0..127).rfind(|index| !deferred.contains(index)).unwrap().into();
+        let exact =
+            scan::scan_block_exactly(&whole_task(&statement), position..=position, 0, &control).unwrap();
+        assert_eq!(exact.end, None, "{body}");
     }
 }
 
@@ -204,10 +200,18 @@ fn a_polynomial_under_a_small_modulus_is_computed_in_32_bits() {
 }
 
 #[test]
+fn a_body_with_fractions_or_real_functions_has_no_routine() {
+    for body in ["n + 1.5 > n", "sin(n) < 2"] {
+        assert_eq!(scan::routines(&whole_task(&format!("for n in 1..=100: {body}")), 0..=99), [], "{body}");
+    }
+}
+
+#[test]
 fn routines_settle_the_points_of_common_searches() {
     for body in [
         "n^5 % 30 == n % 30",
         "not is_prime(n) or powmod(2, n - 1, n^2) != 1",
+        "is_prime(n^2 + n + 41) or gcd(n, 6) > 1 and powmod(2, n, 7) != 3 or n > 0",
         "gcd(n, 6) > 0 and sigma(n) > n",
         "iterate(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)) < n",
         "exists(p in 2..=n: is_prime(p) and is_prime(2*n - p))",

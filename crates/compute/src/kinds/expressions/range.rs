@@ -10,13 +10,13 @@ use wire::formula::Formula;
 
 use crate::{
     control::{Cancelled, Control},
-    expression::{self, AnswerRules},
     kinds::{
         AuditAbort, AuditFault, Challenge, Strength,
         rng::ChallengeRng,
         spot::{RangeSpots, Spot},
         traits::{ComputeKind, EngineError},
     },
+    scan::{self, CpuOnly},
 };
 
 /// The number of random values to recompute, in addition to the ends of the range and the value that the
@@ -85,8 +85,7 @@ fn require_in_range(task: &RangeTask, value: i128) -> Result<(), AuditFault> {
 
 /// Evaluates the task's expression over `first..=last`.
 fn answer(task: &RangeTask, first: i128, last: i128, control: &Control) -> Result<RangeAnswer, Cancelled> {
-    let rules = AnswerRules { agree_digits: task.agree_digits, answers: task.answers, work: 1 };
-    expression::answer_range(&task.body, first, last, rules, control)
+    scan::answer_range(&RangeTask { first, last, ..task.clone() }, &CpuOnly, control)
 }
 
 /// The results that are consistent with a claimed answer, for the values on one side of the value that the
