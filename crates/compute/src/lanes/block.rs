@@ -8,7 +8,6 @@ use super::{
     instruction_set::InstructionSet,
     memory::LaneBuffers,
     runner::FrameRunner,
-    scalar::PackedLanes,
     wide::FourLimbs,
 };
 use crate::{
@@ -42,11 +41,9 @@ pub(super) fn run_blocks(
         instructions.fill(memory, *column, 0..GROUP_LANES, *value, 0);
     }
     instructions.fill(memory, code.layout.lane_indexes, 0..code.frame.capacity, 0, 1);
-    let runner =
-        FrameRunner { memory, instructions, control, mixed: Vec::new(), packed: PackedLanes::default() };
     let mut block = PointBlock {
         code,
-        runner,
+        runner: FrameRunner::new(memory, instructions, control),
         hits_wanted,
         first_point: 0,
         lanes: 0,
@@ -59,12 +56,12 @@ pub(super) fn run_blocks(
         while packed < run.length as usize {
             packed += block.pack(run, packed);
             if block.lanes == code.frame.capacity {
-                block.run()?;
+                block.finish()?;
             }
         }
     }
     if block.lanes > 0 {
-        block.run()?;
+        block.finish()?;
     }
     Ok(block.into_result())
 }
@@ -111,10 +108,22 @@ impl PointBlock<'_> {
         }
     }
 
+    /// Runs the block, and begins the next.
+    fn finish(&mut self) -> Result<(), Cancelled> {
+        self.run()?;
+        self.first_point = self.point(self.lanes);
+        self.lanes = 0;
+        Ok(())
+    }
+
     fn run(&mut self) -> Result<(), Cancelled> {
         let code = self.code;
         let memory = self.runner.memory;
         let lanes = self.lanes;
+        if self.runner.has_given_up() {
+            self.result.set_aside.extend(self.point(0)..self.point(lanes));
+            return Ok(());
+        }
         memory.select_first(code.accepted, 0, lanes);
         memory.select_first(code.rejected, 0, lanes);
         if code.checksum_kind == ChecksumKind::Mixed {
@@ -140,8 +149,7 @@ impl PointBlock<'_> {
         }
         let set_aside = self.points(code.frame.active, Some(code.settled));
         self.result.set_aside.extend(set_aside);
-        self.first_point = self.point(lanes);
-        self.lanes = 0;
+
         Ok(())
     }
 

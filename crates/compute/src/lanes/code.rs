@@ -53,6 +53,12 @@ pub(super) enum LaneKernel {
     Multiply,
     /// Multiplies the low 32 bits of both operands.
     MultiplyHalves,
+    /// The high word of the product, without signs.
+    MultiplyHigh,
+    /// The carry of the sum.
+    Carry,
+    /// `target = if mask { left + right } else { left }`
+    AddMasked,
     And,
     Or,
     Xor,
@@ -64,8 +70,12 @@ pub(super) enum LaneKernel {
     CheckedAdd,
     /// Flags overflows.
     CheckedSubtract,
-    /// Multiplies, and flags the lanes in which `left` is outside the interval.
-    MultiplyWithin(WordInterval),
+    /// `target = left * factor + addend`. Flags the lanes in which `left` is outside `domain`.
+    Affine {
+        factor: i64,
+        addend: i64,
+        domain: WordInterval,
+    },
     /// Flags the lanes in which `left` is outside the interval.
     FlagOutside(WordInterval),
     /// Divides `left` by `right`. Both are below 2^32, and the quotient is `left * multiplier >> shift`.
@@ -95,6 +105,8 @@ pub(super) enum LaneKernel {
     },
     /// `flags = left == right`, in all lanes.
     Equal,
+    /// `flags = left & right == 0`, in all lanes.
+    Disjoint,
     /// `flags = left > right`, in all lanes.
     Greater,
     /// `flags = first and second`, in all lanes.
@@ -188,6 +200,9 @@ pub(super) struct LaneLoop {
     pub(super) outputs: Vec<LoopColumn>,
     /// The parent's lane of each lane. It is one of the inputs.
     pub(super) origin: Column,
+    /// The cost of each lane's turns so far, and the most that it may be.
+    pub(super) units: Column,
+    pub(super) units_max: i64,
     /// Takes the origins of the points that leave.
     pub(super) leaving_origins: Column,
     /// Takes one output of the points that leave.

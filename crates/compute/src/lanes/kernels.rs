@@ -21,8 +21,6 @@ use super::{
 };
 use crate::routine::{FOLD_FACTORS, STATE_FACTOR, STATE_SHIFT};
 
-const LOW_HALF: i64 = 0xffff_ffff;
-
 /// A position in the steps of a frame.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct StepCursor {
@@ -48,6 +46,8 @@ pub(super) fn run<V: WordVector>(
     let lanes = cursor.lanes;
     let groups = group_count(lanes);
     let mut next = cursor.next;
+    // If LLVM knows this mask, it replaces products of halves with products of words, which cost three times as much.
+    let low_half = V::all(std::hint::black_box(0xffff_ffff));
     loop {
         let Some(step) = steps.get(next) else {
             if cursor.repeats == 0 || cursor.looping <= cursor.looping_min {
@@ -83,6 +83,21 @@ pub(super) fn run<V: WordVector>(
             LaneKernel::MultiplyHalves => sweep.binary(
                 #[inline(always)]
                 |left: V, right| left.times_halves(right),
+            ),
+            LaneKernel::MultiplyHigh => sweep.binary(
+                #[inline(always)]
+                |left: V, right| high_product(left, right, low_half),
+            ),
+            LaneKernel::Carry => sweep.binary(
+                #[inline(always)]
+                |left: V, right| {
+                    let complement = left.plus(right).xor(V::all(-1));
+                    left.and(right).or(left.or(right).and(complement)).shift_right(63)
+                },
+            ),
+            LaneKernel::AddMasked => sweep.masked(
+                #[inline(always)]
+                |left: V, right, bits| V::select(bits, left.plus(right), left),
             ),
             LaneKernel::And => sweep.binary(
                 #[inline(always)]
@@ -125,10 +140,14 @@ pub(super) fn run<V: WordVector>(
                     (difference, left.xor(right).and(left.xor(difference)).sign_bits())
                 },
             ),
-            LaneKernel::MultiplyWithin(interval) => {
-                sweep.checked(
+            LaneKernel::Affine { factor, addend, domain } => {
+                sweep.flagging(
+                    Some(step.target),
+                    [step.left],
                     #[inline(always)]
-                    |left: V, right| (left.times(right), outside_bits(left, interval)),
+                    |[value]: [V; 1], _| {
+                        (value.times(V::all(factor)).plus(V::all(addend)), outside_bits(value, domain))
+                    },
                 );
             }
             LaneKernel::FlagOutside(interval) => {
@@ -185,17 +204,21 @@ pub(super) fn run<V: WordVector>(
             ),
             LaneKernel::Absorb { is_masked: false } => sweep.binary(
                 #[inline(always)]
-                |state: V, folded| absorb(state, folded),
+                |state: V, folded| absorb(state, folded, low_half),
             ),
             LaneKernel::Absorb { is_masked: true } => {
                 sweep.masked(
                     #[inline(always)]
-                    |state: V, folded, bits| V::select(bits, absorb(state, folded), state),
+                    |state: V, folded, bits| V::select(bits, absorb(state, folded, low_half), state),
                 );
             }
             LaneKernel::Equal => sweep.compare(
                 #[inline(always)]
                 |left: V, right| left.equal_bits(right),
+            ),
+            LaneKernel::Disjoint => sweep.compare(
+                #[inline(always)]
+                |left: V, right| left.and(right).equal_bits(V::all(0)),
             ),
             LaneKernel::Greater => sweep.compare(
                 #[inline(always)]
@@ -267,10 +290,19 @@ fn correct_division<V: WordVector>(dividend: V, divisor: V, estimate: V, part: D
     }
 }
 
+#[inline(always)]
+fn high_product<V: WordVector>(left: V, right: V, low_half: V) -> V {
+    let left_high = left.shift_right(32);
+    let right_high = right.shift_right(32);
+    let first = left_high.times_halves(right).plus(left.times_halves(right).shift_right(32));
+    let second = left.times_halves(right_high).plus(first.and(low_half));
+    left_high.times_halves(right_high).plus(first.shift_right(32)).plus(second.shift_right(32))
+}
+
 /// The vector form of [`crate::routine::FoldedChecksum::absorb_folded`]. It ignores the high halves of its operands.
 #[inline(always)]
-fn absorb<V: WordVector>(state: V, folded: V) -> V {
-    let product = state.xor(folded).times_halves(V::all(STATE_FACTOR.into())).and(V::all(LOW_HALF));
+fn absorb<V: WordVector>(state: V, folded: V, low_half: V) -> V {
+    let product = state.xor(folded).times_halves(V::all(STATE_FACTOR.into())).and(low_half);
     product.xor(product.shift_right(STATE_SHIFT))
 }
 

@@ -4,7 +4,7 @@
 //! operands. A step costs a dispatch for some hundreds of points, and then runs on vectors (`kernels`) with the fastest
 //! [`InstructionSet`] of the CPU. No machine code is generated.
 //!
-//! Both sides of a branch run under masks. Functions and products of more than 64 bits run lane by lane, for the lanes
+//! Both sides of a branch run under masks. Most functions, and operations on several limbs that divide or may overflow, run lane by lane, for the lanes
 //! that need them (`scalar`). A loop has lanes of its own, which it refills as points leave (`runner`).
 
 mod block;

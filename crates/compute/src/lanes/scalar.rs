@@ -166,8 +166,10 @@ impl ScalarLanes<'_> {
         let highs: [_; OPERANDS_MAX] = std::array::from_fn(|index| {
             self.memory.column(step.operands[index.min(step.operands.len() - 1)][1])
         });
+        let are_constant = step.operands.iter().all(|limbs| limbs[1].stride == 0);
+        let is_always_unsigned = are_constant && highs.iter().all(|high| high.get(0) == 0);
         self.for_each(|lane| {
-            if highs.iter().all(|high| high.get(lane) == 0) {
+            if is_always_unsigned || highs.iter().all(|high| high.get(lane) == 0) {
                 packed.lanes.push(lane);
             } else {
                 store(lane, function(load(lane)));

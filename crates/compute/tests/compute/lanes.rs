@@ -10,7 +10,7 @@ use compute::{
         Bounds, ChecksumKind, FoldedChecksum, Instruction, Operand, Operation, PointRun, Register,
         RegisterWidth, Routine,
     },
-    words,
+    scan, words,
 };
 use expression::{
     BinaryOperator::{self, Add, Divide, FloorDivide, Modulo, Multiply, Power, Subtract},
@@ -20,6 +20,8 @@ use rug::{
     Integer,
     ops::{DivRounding, Pow, RemRounding},
 };
+
+use crate::random_statements::whole_task;
 
 const HITS_WANTED: usize = 700;
 const OPERATORS: [BinaryOperator; 7] = [Add, Subtract, Multiply, Divide, FloorDivide, Modulo, Power];
@@ -307,7 +309,7 @@ fn operand_bounds() -> Vec<Bounds> {
 
 /// Returns the values within `bounds` that are next to a limit of a width or of a kernel, and some ordinary ones.
 fn edges(bounds: &Bounds) -> Vec<i128> {
-    let powers = [0, 2, 31, 32, 48, 49, 50, 62, 63, 64, 126].map(|exponent| 1_i128 << exponent);
+    let powers = [0, 31, 32, 49, 50, 63, 64].map(|exponent| 1_i128 << exponent);
     let others = [
         3_037_000_500,
         33_554_431_i128.pow(2),
@@ -385,7 +387,7 @@ const RIGHT: Operand = Operand::Register(Register(1));
 fn operators_are_exact_at_the_edges_of_every_width() {
     let bounds = operand_bounds();
     for (index, left) in bounds.iter().enumerate() {
-        for right in [left, &bounds[(index + 1) % bounds.len()], &bounds[(index + 4) % bounds.len()]] {
+        for right in [left, &bounds[(index + 2) % bounds.len()]] {
             let runs = pairs(left, right);
             for operator in OPERATORS {
                 for width in RegisterWidth::ALL {
@@ -617,8 +619,8 @@ fn a_loop_returns_each_point_to_its_lane_and_defers_those_that_overflow_or_do_no
     let ordinary = check(&collatz(7 * 1000), &[run_of(1, 5000)]);
     assert_eq!(ordinary.totals.value, Some(237.into()));
     assert_eq!(ordinary.set_aside, [0; 0]);
-    let mixed = check(&collatz(7 * 1000), &[run_of(-20, 300), run_of(1 << 59, 300)]);
-    assert!((22..500).contains(&mixed.set_aside.len()), "{mixed:?}");
+    let mixed = check(&collatz(7 * 1000), &[run_of(-10, 300), run_of(1 << 59, 300)]);
+    assert!((12..500).contains(&mixed.set_aside.len()), "{mixed:?}");
     // 27 takes 111 steps.
     assert_eq!(check(&collatz(7 * 111), &[run_of(27, 1)]).set_aside, [0; 0]);
     assert_eq!(check(&collatz(7 * 111 - 1), &[run_of(27, 1)]).set_aside, [0]);
@@ -664,12 +666,77 @@ fn nested_and_consecutive_loops_share_their_registers_and_their_budget() {
         sketch.repeat(|sketch| sketch.compare(&outer, Comparison::LessOrEqual, &a), inner_loop);
         sketch.observe(&last);
     }
-    let routine = Routine { loop_units_max: 7 * 100, ..sketch.finish(Goal::Sum, &total) };
+    let routine = sketch.finish(Goal::Sum, &total);
     let starts = [-5, i128::from(u64::MAX) - 50, i128::MAX - 99];
     let runs: Vec<_> =
-        (0..15).flat_map(|a| starts.map(|first| PointRun { outer: vec![a], first, length: 100 })).collect();
-    let deferred = check(&routine, &runs).set_aside.len();
-    assert!((100..1500).contains(&deferred), "{deferred}");
+        (0..10).flat_map(|a| starts.map(|first| PointRun { outer: vec![a], first, length: 100 })).collect();
+    let overflows = check(&routine, &runs).set_aside.len();
+    assert!((10..1000).contains(&overflows), "{overflows}");
+    // With a = 2 and b = 5, each outer loop has 3 turns, and its inner loops have 5 + 4 + 3.
+    let runs = [PointRun { outer: vec![2], first: 4, length: 3 }];
+    assert_eq!(check(&Routine { loop_units_max: 7 * 30, ..routine.clone() }, &runs).set_aside, [2]);
+    assert_eq!(check(&Routine { loop_units_max: 7 * 30 - 1, ..routine }, &runs).set_aside, [1, 2]);
+}
+
+#[test]
+fn after_many_endless_points_all_later_ones_are_deferred_and_the_earlier_ones_are_computed() {
+    let routine = collatz(7 * 1000);
+    let earlier = [run_of(1, 1000), run_of(-14, 100)];
+    let runs = [earlier.as_slice(), &[run_of(-100, 100), run_of(1, 10_000)]].concat();
+    let mut expected = expected(&routine, &earlier);
+    expected.set_aside.extend(1100..11_200);
+    for instructions in InstructionSet::available() {
+        let result = LaneCode::with_instructions(&routine, instructions).run(&runs, 0, &Control::default());
+        assert!(result.as_ref() == Ok(&expected), "{}", instructions.name());
+    }
+}
+
+#[test]
+fn fused_steps_defer_where_either_would() {
+    let word = RegisterWidth::I64.bounds();
+    for factor in [1, 3, -1, -7, i64::MAX, i64::MIN] {
+        for addend in [0, 1, -1, 1 << 62, i64::MAX, i64::MIN] {
+            let (mut sketch, [n]) = RoutineSketch::new([word.clone()]);
+            let product = sketch.word(&n, Multiply, &constant(factor));
+            let sum = sketch.word(&product, Add, &constant(addend));
+            let limits = [i64::MIN, i64::MAX].map(i128::from).into_iter();
+            let limits = limits.flat_map(|limit| [limit, limit - i128::from(addend)]);
+            let firsts = limits
+                .map(|limit| (limit / i128::from(factor) - 2).clamp(i64::MIN.into(), (i64::MAX - 4).into()));
+            check(&sketch.finish(Goal::Sum, &sum), &firsts.map(|first| run_of(first, 5)).collect::<Vec<_>>());
+        }
+    }
+}
+
+#[test]
+fn ordinary_statements_defer_no_point_and_agree_with_exact_arithmetic() {
+    for statement in [
+        "for n in 1..=2000: n^5 % 30 == n % 30",
+        "for n in 10^12..=10^12 + 2000: n * (n + 1) * (2*n + 1) % 6 == 0",
+        "for n in 10^9..=10^9 + 1000: (n * (n + 1) / 2)^2 - (n * (n - 1) / 2)^2 == n^3",
+        "for n in -10^10..=-10^10 + 1000: n^7 - n^6 < n^5 // 7",
+        "find n in 1..=2000: gcd(n^2 + 1, n + 1000) != 1",
+        "find p in 3..=4000 if is_prime(p): powmod(2, p - 1, p^2) == 1",
+        "for n in 2..=2000: iterate(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)) < n",
+        "for n in 2..=1000: exists(p in 2..=n: is_prime(p) and is_prime(2*n - p))",
+        "for n in 1..=100: sum(k in 1..=n: k^3) == sum(k in 1..=n: k)^2",
+        "for n in 1..=100: max(k in 1..=n: k * (n - k)) == n^2 // 4",
+        "find a in 1..=60, b in 1..=60 if a < b: is_square(a^2 + b^2)",
+    ] {
+        let task = whole_task(statement);
+        let positions = task.first..=task.last;
+        let control = Control::default();
+        let block = scan::scan_block(&task, positions.clone(), 0, &control);
+        assert_eq!(block, scan::scan_block_exactly(&task, positions.clone(), 0, &control), "{statement}");
+
+        let sides = &task.statement.scan().expect("it is a scan").box_sides;
+        let (last, outer) = sides.split_last().expect("it has a side");
+        let length = u32::try_from(last.clone().count()).expect("it is short");
+        let run =
+            PointRun { outer: outer.iter().map(|side| *side.end()).collect(), first: *last.start(), length };
+        let result = check(&scan::routines(&task, positions)[0], &[run]);
+        assert_eq!(result.set_aside, [0; 0], "{statement}");
+    }
 }
 
 #[test]

@@ -36,6 +36,10 @@ impl HeldColumn {
     pub(super) fn is_constant(&self) -> bool {
         self.reservation.is_none()
     }
+
+    fn is_unshared(&self) -> bool {
+        self.reservation.as_ref().is_some_and(|reservation| Rc::strong_count(reservation) == 1)
+    }
 }
 
 /// A handle to a mask or its complement.
@@ -62,6 +66,8 @@ impl HeldMask {
 #[derive(Default)]
 pub(super) struct MemoryPlanner {
     pub(super) layout: MemoryLayout,
+    /// The number of operations that have been composed from steps on limbs.
+    pub(super) composed: usize,
     constants: BTreeMap<i64, Column>,
 }
 
@@ -87,6 +93,8 @@ pub(super) struct StepEmitter<'a> {
     pub(super) frame: LaneFrame,
     /// The lanes that reach the next step.
     pub(super) selected: Mask,
+    /// No branch begins or ends behind the step with this index.
+    straight_from: usize,
     free_columns: FreeOffsets,
     free_masks: FreeOffsets,
 }
@@ -97,6 +105,7 @@ impl<'a> StepEmitter<'a> {
             planner,
             frame: LaneFrame { capacity, ..LaneFrame::default() },
             selected: Mask::default(),
+            straight_from: 0,
             free_columns: FreeOffsets::default(),
             free_masks: FreeOffsets::default(),
         };
@@ -134,7 +143,7 @@ impl<'a> StepEmitter<'a> {
     }
 
     pub(super) fn constant(&self, word: i64) -> HeldColumn {
-        let MemoryPlanner { layout, constants } = &mut *self.planner.borrow_mut();
+        let MemoryPlanner { layout, constants, .. } = &mut *self.planner.borrow_mut();
         let column = *constants.entry(word).or_insert_with(|| {
             let column = Column { offset: MemoryPlanner::reserve(&mut layout.words, GROUP_LANES), stride: 0 };
             layout.constants.push((column, word));
@@ -186,9 +195,20 @@ impl<'a> StepEmitter<'a> {
 
     /// Returns a column with the same words to which there is no other handle.
     pub(super) fn unshared(&mut self, held: HeldColumn) -> HeldColumn {
-        let is_unshared =
-            held.reservation.as_ref().is_some_and(|reservation| Rc::strong_count(reservation) == 1);
-        if is_unshared { held } else { self.unary(LaneKernel::Copy, &held) }
+        if held.is_unshared() { held } else { self.unary(LaneKernel::Copy, &held) }
+    }
+
+    /// Removes and returns the last step, so that the next can do its work too. That step must have computed `operand`,
+    /// for which this is the last use, and `accepts` must hold for it.
+    pub(super) fn fuse(
+        &mut self,
+        operand: &HeldColumn,
+        accepts: impl FnOnce(&LaneStep) -> bool,
+    ) -> Option<LaneStep> {
+        if self.frame.steps.len() <= self.straight_from || !operand.is_unshared() {
+            return None;
+        }
+        self.frame.steps.pop_if(|step| step.target == operand.column && accepts(step))
     }
 
     pub(super) fn select(
@@ -232,6 +252,7 @@ impl<'a> StepEmitter<'a> {
     pub(super) fn enter_branch(&mut self, mask: Mask) -> OpenBranch {
         let outer = std::mem::replace(&mut self.selected, mask);
         self.push(LaneKernel::SkipIfEmpty(0));
+        self.straight_from = self.frame.steps.len();
         OpenBranch { outer, first_step: self.frame.steps.len() }
     }
 
@@ -246,6 +267,7 @@ impl<'a> StepEmitter<'a> {
             let count = u32::try_from(steps.len()).expect("a routine is short");
             self.frame.steps[branch.first_step - 1].kernel = LaneKernel::SkipIfEmpty(count);
         }
+        self.straight_from = self.frame.steps.len();
     }
 
     pub(super) fn call(&mut self, call: LaneCall) -> &mut LaneStep {

@@ -1,6 +1,7 @@
 //! Compiles a routine to steps on columns.
 
 mod emitter;
+mod limbs;
 mod mentions;
 mod operations;
 
@@ -14,16 +15,18 @@ use self::{
     operations::{LaneNumber, LaneValue, ResultShape, limb_count},
 };
 use super::code::{
-    BlockCode, Column, LaneCall, LaneKernel, LaneLoop, LoopColumn, MASK_WORD_LANES, Mask, MaskTest,
+    BlockCode, Column, LaneCall, LaneKernel, LaneLoop, LaneStep, LoopColumn, MASK_WORD_LANES, Mask, MaskTest,
 };
-use crate::routine::{ChecksumKind, Instruction, Operand, Register, RegisterWidth, Routine, STATE_START};
+use crate::routine::{
+    ChecksumKind, Instruction, Operand, Operation, Register, RegisterWidth, Routine, STATE_START,
+};
 
-/// The lanes of a frame that does the bulk of the work. Some ten of its columns fit the first-level cache.
-const BUSY_LANES: usize = 512;
+/// The lanes of a frame that does the bulk of the work. Its busiest columns fit the first-level cache.
+const BUSY_LANES: usize = 768;
 /// The lanes of a routine with a loop. They let the loop refill its own lanes several times before it runs dry.
-const FEEDING_LANES: usize = 4096;
+const FEEDING_LANES: usize = 8 * BUSY_LANES;
 /// A routine that needs more memory gets fewer lanes.
-const WORDS_WANTED: usize = 1 << 18;
+const WORDS_WANTED: usize = 1 << 19;
 /// The most memory that a routine gets, with the fewest lanes: 32 MiB.
 const WORDS_MAX: usize = 1 << 22;
 
@@ -124,15 +127,13 @@ impl FrameCompiler<'_> {
             self.position += 1;
             match instruction {
                 Instruction::Compute { target, operation, operands, may_overflow } => {
-                    let operands: Vec<_> = operands.iter().map(|operand| self.value(operand)).collect();
-                    let result = ResultShape {
-                        bounds: &self.routine.registers[target.0 as usize],
-                        may_overflow: *may_overflow,
-                    };
-                    let value = self.emitter.operate(*operation, operands, result);
-                    let value = self.detached(value);
-                    self.values.insert(*target, value);
-                    self.release(&(self.position..=self.position));
+                    let bounds = &self.routine.registers[target.0 as usize];
+                    self.compute(
+                        *target,
+                        *operation,
+                        operands,
+                        ResultShape { bounds, may_overflow: *may_overflow },
+                    );
                 }
                 Instruction::Assign { target, source } => self.assign(*target, source),
                 Instruction::If { condition, then, otherwise } => self.branch(*condition, then, otherwise),
@@ -172,15 +173,30 @@ impl FrameCompiler<'_> {
         }
     }
 
-    /// Copies the limbs that a result shares with an operand which may be assigned later.
-    fn detached(&mut self, mut value: LaneValue) -> LaneValue {
-        let mentioned = self.mentions.within(&(self.position..=self.position));
+    fn compute(
+        &mut self,
+        target: Register,
+        operation: Operation,
+        operands: &[Operand],
+        result: ResultShape<'_>,
+    ) {
+        let here = self.position..=self.position;
+        let operands = operands.iter().map(|operand| self.value(operand)).collect();
+        self.release(&here);
+        let mut value = self.emitter.operate(operation, operands, result);
+        // The result must share no limb with an operand that may be assigned later.
         if let LaneValue::Number(number) = &mut value
-            && mentioned.iter().any(|mention| self.mentions.of_register(mention.register).is_assigned)
+            && self
+                .mentions
+                .within(&here)
+                .iter()
+                .any(|mention| self.mentions.of_register(mention.register).is_assigned)
         {
             number.limbs = self.unshared(std::mem::take(&mut number.limbs));
         }
-        value
+        if self.mentions.of_register(target).last > self.position {
+            self.values.insert(target, value);
+        }
     }
 
     fn unshared(&mut self, limbs: Vec<HeldColumn>) -> Vec<HeldColumn> {
@@ -196,7 +212,14 @@ impl FrameCompiler<'_> {
         drop(source);
         if let Some(LaneValue::Number(previous)) = previous {
             for (target, source) in previous.limbs.iter().zip(&limbs) {
-                self.emitter.write(LaneKernel::Select, target, source, target);
+                let is_increase =
+                    |step: &LaneStep| matches!(step.kernel, LaneKernel::Add) && step.left == target.column;
+                match self.emitter.fuse(source, is_increase) {
+                    Some(sum) => {
+                        self.emitter.write(LaneKernel::AddMasked, target, target, target).right = sum.right
+                    }
+                    None => _ = self.emitter.write(LaneKernel::Select, target, source, target),
+                }
             }
         } else {
             // No lane has a value to keep.
@@ -281,6 +304,8 @@ impl FrameCompiler<'_> {
             inputs,
             outputs,
             origin,
+            units: units.inner,
+            units_max,
             leaving_origins: inner.emitter.lasting_column(),
             leaving_values: inner.emitter.lasting_column(),
             entering: self.emitter.lasting_mask(),

@@ -12,8 +12,8 @@ use super::emitter::{HeldColumn, HeldMask, StepEmitter};
 use crate::{
     lanes::{
         code::{
-            DivisionPart, FLOAT_BITS_MAX, LaneCall, LaneKernel, Mask, QUOTIENT_BITS_MAX, ScalarOperation,
-            ScalarStep, WordInterval,
+            DivisionPart, FLOAT_BITS_MAX, LaneCall, LaneKernel, LaneStep, Mask, QUOTIENT_BITS_MAX,
+            ScalarOperation, ScalarStep, WordInterval,
         },
         divisor::WordDivisor,
         wide::FourLimbs,
@@ -28,6 +28,9 @@ const SAFE_FACTORS: WordInterval = WordInterval { min: -i64::MAX.isqrt(), max: i
 const FLOAT_RADICANDS: WordInterval = WordInterval { min: 0, max: (1 << FLOAT_BITS_MAX) - 1 };
 /// A divisor that is shifted by this much gives every word a quotient that doubles can estimate.
 const DIVISOR_SHIFT: u32 = 64 - QUOTIENT_BITS_MAX;
+
+/// Further operations on several limbs run lane by lane, so that the steps of a long routine take little memory.
+const COMPOSED_MAX: usize = 1000;
 
 /// A number in each lane.
 #[derive(Clone)]
@@ -74,6 +77,11 @@ pub(super) struct ResultShape<'a> {
 
 pub(super) fn limb_count(bounds: &Bounds) -> usize {
     bounds.width().bits().div_ceil(64) as usize
+}
+
+/// Returns the number of limbs above which all are 0.
+fn nonzero_limbs(bounds: &Bounds) -> usize {
+    if bounds.min < 0 { usize::MAX } else { bounds.bits().div_ceil(64) as usize }
 }
 
 impl StepEmitter<'_> {
@@ -172,6 +180,15 @@ impl StepEmitter<'_> {
     }
 
     fn comparison(&mut self, comparison: Comparison, left: &LaneNumber, right: &LaneNumber) -> HeldMask {
+        if matches!(comparison, Comparison::Equal | Comparison::NotEqual)
+            && left.is_word()
+            && right.constant_word() == Some(0)
+            && let Some(and) = self.fuse(left.word(), |step| matches!(step.kernel, LaneKernel::And))
+        {
+            let is_zero = self.mask();
+            self.frame.steps.push(LaneStep { kernel: LaneKernel::Disjoint, flags: is_zero.mask(), ..and });
+            return if comparison == Comparison::Equal { is_zero } else { is_zero.inverted() };
+        }
         let count = left.limbs.len().max(right.limbs.len());
         let left = self.limbs(left, count);
         let right = self.limbs(right, count);
@@ -235,11 +252,39 @@ impl StepEmitter<'_> {
         }
         let is_division =
             matches!(operator, BinaryOperator::Divide | BinaryOperator::FloorDivide | BinaryOperator::Modulo);
+        if !is_division
+            && operator != BinaryOperator::Power
+            && !result.may_overflow
+            && let Some(limbs) = self.composed(operator, operands, result.bounds)
+        {
+            return limbs;
+        }
         let operation = match operands[1].constant().and_then(Integer::to_u64).and_then(NonZeroU64::new) {
             Some(divisor) if is_division => ScalarOperation::ByConstant(operator, WordDivisor::new(divisor)),
             _ => ScalarOperation::Binary(operator),
         };
         self.scalar(operation, operands, result.bounds)
+    }
+
+    /// Returns a sum, a difference or a product of several limbs, unless the routine has too many of them.
+    fn composed(
+        &mut self,
+        operator: BinaryOperator,
+        operands: &[LaneNumber],
+        bounds: &Bounds,
+    ) -> Option<Vec<HeldColumn>> {
+        let composed = self.planner.borrow().composed;
+        self.planner.borrow_mut().composed = (composed < COMPOSED_MAX).then_some(composed + 1)?;
+        let count = nonzero_limbs(bounds).min(limb_count(bounds));
+        let [left, right] = [&operands[0], &operands[1]].map(|operand| {
+            let limbs = self.limbs(operand, count).into_iter().enumerate();
+            limbs
+                .map(|(index, limb)| (index < nonzero_limbs(&operand.bounds)).then_some(limb))
+                .collect::<Vec<_>>()
+        });
+        let mut limbs = self.wrapping(operator, &left, &right);
+        limbs.resize(limb_count(bounds), self.constant(0));
+        Some(limbs)
     }
 
     /// Returns a sum, a difference or a product, if the result is a word.
@@ -252,6 +297,11 @@ impl StepEmitter<'_> {
         let [left, right] = operands else { return None };
         if limb_count(result.bounds) > 1 || result.may_overflow && !(left.is_word() && right.is_word()) {
             return None;
+        }
+        if operator == BinaryOperator::Add
+            && let Some(sum) = self.affine_sum(left, right)
+        {
+            return Some(sum);
         }
         let kernel = match (operator, result.may_overflow) {
             (BinaryOperator::Add, false) => LaneKernel::Add,
@@ -267,19 +317,27 @@ impl StepEmitter<'_> {
         Some(self.binary(kernel, left.word(), right.word()))
     }
 
+    /// Adds a constant in the step that has multiplied by one.
+    fn affine_sum(&mut self, left: &LaneNumber, right: &LaneNumber) -> Option<HeldColumn> {
+        let addend = right.constant_word().filter(|_| left.is_word())?;
+        let product =
+            self.fuse(left.word(), |step| matches!(step.kernel, LaneKernel::Affine { addend: 0, .. }))?;
+        let LaneKernel::Affine { factor, .. } = product.kernel else { unreachable!("it was accepted") };
+        self.frame.steps.push(LaneStep { kernel: affine(factor, addend), ..product });
+        Some(left.word().clone())
+    }
+
     fn checked_product(&mut self, operands: &[LaneNumber]) -> HeldColumn {
         let [left, right] = [&operands[0], &operands[1]];
         for [varying, constant] in [[left, right], [right, left]] {
             if let Some(factor) = constant.constant_word().filter(|factor| *factor != 0) {
-                let kernel = LaneKernel::MultiplyWithin(cofactors(factor));
-                return self.binary(kernel, varying.word(), constant.word());
+                return self.unary(affine(factor, 0), varying.word());
             }
         }
         let operation = ScalarOperation::Binary(BinaryOperator::Multiply);
         self.with_fallback(operation, operands, false, |emitter, target, flags| {
-            emitter
-                .write(LaneKernel::MultiplyWithin(SAFE_FACTORS), target, left.word(), right.word())
-                .flags = flags;
+            emitter.write(LaneKernel::Multiply, target, left.word(), right.word());
+            emitter.flag_outside(left.word(), SAFE_FACTORS).flags = flags;
             emitter.flag_outside(right.word(), SAFE_FACTORS).flags = flags;
         })
     }
@@ -491,13 +549,15 @@ impl StepEmitter<'_> {
     }
 }
 
-/// Returns the words whose product with `factor`, which is not 0, is a word.
-fn cofactors(factor: i64) -> WordInterval {
-    let factor = i128::from(factor);
-    let [low, high] = if factor > 0 { [i64::MIN, i64::MAX] } else { [i64::MAX, i64::MIN] };
-    // Both quotients round towards 0, which the interval contains.
-    let quotient = |limit: i64| i64::try_from(i128::from(limit) / factor).unwrap_or(i64::MAX);
-    WordInterval { min: quotient(low), max: quotient(high) }
+/// Returns the kernel that flags the lanes in which the product or the sum is no word. `factor` is not 0.
+fn affine(factor: i64, addend: i64) -> LaneKernel {
+    let mut products = [i64::MIN.saturating_sub(addend), i64::MAX.saturating_sub(addend)];
+    if factor < 0 {
+        products.reverse();
+    }
+    // Both quotients round towards 0, which the domain contains.
+    let [min, max] = products.map(|product| product.saturating_div(factor));
+    LaneKernel::Affine { factor, addend, domain: WordInterval { min, max } }
 }
 
 /// Returns a kernel that divides by one multiplication of half words, if that is exact within `bounds`.
