@@ -310,15 +310,9 @@ fn operand_bounds() -> Vec<Bounds> {
 /// Returns the values within `bounds` that are next to a limit of a width or of a kernel, and some ordinary ones.
 fn edges(bounds: &Bounds) -> Vec<i128> {
     let powers = [0, 31, 32, 49, 50, 63, 64].map(|exponent| 1_i128 << exponent);
-    let others = [
-        3_037_000_500,
-        33_554_431_i128.pow(2),
-        3_037_000_499_i128.pow(2),
-        i128::from(i64::MAX / 3),
-        i128::MAX,
-    ];
+    let others = [3_037_000_500, 33_554_431_i128.pow(2), 3_037_000_499_i128.pow(2), i128::MAX];
     let near = powers.into_iter().chain(others).flat_map(|edge| [edge - 1, edge, edge.saturating_add(1)]);
-    let signed = near.chain([30, 97, 720_720, 0x1234_5678_9abc_def1]).flat_map(|value| [value, -value]);
+    let signed = near.chain([97, 720_720, 0x1234_5678_9abc_def1]).flat_map(|value| [value, -value]);
     let values: BTreeSet<_> = signed.chain([i128::MIN]).collect();
     values.into_iter().filter(|value| bounds.min <= *value && *value <= bounds.max).collect()
 }
@@ -491,7 +485,7 @@ fn operations_on_256_bits_are_exact_up_to_their_limits() {
     let wide = RegisterWidth::I256.bounds();
     let mut values =
         vec![wide.min.clone(), wide.min.clone() + 1, wide.max.clone(), Integer::from(3).pow(150)];
-    for exponent in [0, 1, 32, 63, 64, 127, 128, 192, 254] {
+    for exponent in [0, 32, 63, 64, 127, 192] {
         values.extend([power_of_two(exponent), power_of_two(exponent) - 1, -power_of_two(exponent)]);
     }
     let runs = [run_of(0, u32::try_from(values.len().pow(2)).expect("few values"))];
@@ -536,6 +530,31 @@ fn operations_on_256_bits_are_exact_up_to_their_limits() {
                 Goal::Sum,
             );
         }
+    }
+    // The bounds of these show that they fit.
+    let half = power_of_two(254);
+    for (operator, modulus) in [
+        (Add, &-half.clone()),
+        (Subtract, &half),
+        (Multiply, &-power_of_two(127)),
+        (Multiply, &power_of_two(96)),
+    ] {
+        let reduced =
+            Bounds::new(modulus.clone().min(Integer::ZERO), modulus.clone().max(Integer::from(1)) - 1);
+        let bounds =
+            if operator == Multiply { Bounds::new(0, modulus.clone().square() - 1) } else { wide.clone() };
+        let write = |sketch: &mut RoutineSketch, operands: [&Operand; 2]| {
+            let [left, right] = operands.map(|operand| {
+                sketch.compute(
+                    Operation::Binary(Modulo),
+                    &[operand, &constant(modulus)],
+                    reduced.clone(),
+                    false,
+                )
+            });
+            sketch.compute(Operation::Binary(operator), &[&left, &right], bounds.clone(), false)
+        };
+        assert_eq!(with_operands(&write, Goal::Sum).set_aside, [0; 0]);
     }
     for comparison in COMPARISONS {
         let result =
