@@ -1,19 +1,22 @@
 //! Evaluates expressions. An equality is proven only if both sides are exact. Otherwise the sides are either
 //! proven to differ or reported to agree to a number of digits.
 //!
-//! The input is parsed by [`expression`]. Rational terms are evaluated exactly, and other terms are compiled
-//! to code that computes enclosures (`term`, `enclosed`). Two sides are compared until they are proven to
-//! differ or agree to the requested number of digits (`relation`). Checksums depend on which values are
-//! *exact*, so this list is part of the language:
+//! The input is parsed by [`expression`] and compiled to flat code (`code`), which `evaluator` runs. Rational terms are
+//! evaluated exactly, and other terms are compiled to code that computes enclosures (`term`, `enclosed`). Two sides are
+//! compared until they are proven to differ or agree to the requested number of digits (`relation`). Checksums depend
+//! on which values are *exact*, so this list is part of the language:
 //!
 //! - numbers as they are written, and `+ - * / // %` and unary minus of exact values;
 //! - `x ^ y` with an integer y, and with a fraction y where x is not negative and the root is rational; `0^0` is 1;
 //! - `sqrt` and `root` where they are rational; `log(x)` and `log(x, b)` where they are integers; `ln(1)`;
 //! - exp, cos, cosh at 0 (1), sin, tan, asin, atan, sinh, tanh at 0 and acos at 1 (0);
-//! - abs, floor, ceil, gcd, lcm, factorial, binomial, powmod and fib of exact values;
-//! - floor, ceil and `//` of any value, once an enclosure leaves only one integer.
+//! - abs, floor, ceil, round, min, max, and every function of integers, of exact values;
+//! - gamma at positive integers, zeta at integers up to 0, erf and li at 0, and agm of equal values or of 0;
+//! - floor, ceil, round, `prime_pi` and `//` of any value, once an enclosure leaves only one integer;
+//! - min and max of an exact and an enclosed value, if 128 bits prove that the exact one is the result;
+//! - `count`, `steps`, and every other form whose terms, branch or last value are exact.
 //!
-//! Everything else is *enclosed* in an interval: constants, zeta, and any value computed from an enclosed
+//! Everything else is *enclosed* in an interval: constants, real functions, and any value computed from an enclosed
 //! value. Enclosures use MPFR with outward rounding. The precision starts at 128 bits and doubles up to
 //! `4096 + 4 * (10 * D / 3 + 1)` bits for D digits. Exact sides compare as true or false. Other sides are
 //! either proven to differ after k < D digits, or agree to D digits, which is never reported as "true". An
@@ -24,19 +27,32 @@
 //! one side is exactly zero, k is the floor of `-log10(|a - b|)`. Enclosed sides that are indistinguishable
 //! from zero at the maximum precision agree if they differ by less than `10^-D`.
 //!
-//! A work budget refuses an expensive operation before it runs, with the same refusal on every machine
-//! (`work`).
+//! # Forms
 //!
-//! There is one parsed form and several evaluators. Any two evaluators that produce an answer produce the
-//! same one:
+//! - `let` and a call of a user's function evaluate their values first, and refuse an undefined one even if it is unused.
+//! - The bounds of a range are exact integers. An empty range gives 0, 1, false or true, and `min` and `max` refuse it.
+//! - `exists` and `all` stop at the point that decides, and are unknown if only an unknown point could (`truth`).
+//! - Every other unknown condition is refused, except the filter of a `count` where the body is false.
+//! - A sum of thousands of enclosed terms and a long iteration of enclosed values keep only 28 digits more than are
+//!   compared (`sharing`).
+//!
+//! # Work
+//!
+//! A work budget refuses an expensive operation before it runs, with the same refusal on every machine (`work`). The
+//! refusal estimates which factor of work would do (`advice`). Steps on small integers have the flat costs of
+//! [`crate::words`]. In addition, a reducer costs a step each time that the bounds of a variable are evaluated, for each
+//! value of a variable other than the last, and for each term after the first.
+//!
+//! # Evaluators
+//!
+//! Any two evaluators that produce an answer produce the same one:
 //!
 //! | evaluator | purpose |
 //! |---|---|
 //! | `exact` | only exact sides can be proven equal |
 //! | `enclosed` | irrational values can only be bounded by intervals |
 //! | `residue` | an integer equation too large for memory may still be disproven modulo primes |
-//! | `fast` | a range evaluates the same body for millions of values |
-//! | [`crate::range_check`] | a GPU needs fixed-width integers |
+//! | [`crate::routine`] | a scan evaluates one body at billions of points, and leaves only the hard ones to `point` |
 //! | `integers` | most checks are short, and evaluating them while parsing is faster than building the parsed form |
 //!
 //! The module comment of `evidence` defines the checksum of the values behind an answer.

@@ -1,5 +1,7 @@
 //! Evaluates a scan at single points with exact arithmetic, which defines what it means.
 
+mod history;
+
 use std::{borrow::Cow, ops::RangeInclusive};
 
 use expression::{Goal, Reducer, Scan};
@@ -11,7 +13,7 @@ use super::{
     code::{Address, CodeBuilder, EvalCode},
     evaluator::Evaluator,
     evidence::Evidence,
-    history,
+    history::{canonical_refusal, has_flat_costs},
     loops::bound,
     rules::AnswerRules,
     term::Arithmetic,
@@ -97,7 +99,7 @@ impl<'s> PointEvaluator<'s> {
     pub(crate) fn next_values(&self, outer: &[i128]) -> Result<RangeInclusive<i128>, EvalStop> {
         let addresses = self.bounds.get(outer.len()).ok_or_else(malformed)?;
         let variable = &self.scan.header.variables[outer.len()];
-        let mut evaluator = self.evaluator(outer, Evidence::Ignored);
+        let mut evaluator = self.evaluator(outer, self.point_units, Evidence::Ignored);
         let first = evaluator.value(addresses.first)?;
         let end = evaluator.value(addresses.end)?;
         let first = bound(&first)?;
@@ -117,18 +119,27 @@ impl<'s> PointEvaluator<'s> {
 
     /// A refusal has the form that workers vote on.
     pub(crate) fn evaluate(&self, point: &[i128]) -> Result<PointResult, EvalStop> {
-        let mut evaluator = self.evaluator(point, Evidence::of_point(self.rules.answers, point));
-        match self.value(&mut evaluator) {
-            Ok(value) => Ok(PointResult { value, checksum: evaluator.evidence().point_checksum() }),
+        match self.evaluate_within(point, self.point_units) {
+            Err(EvalStop::Refused(_)) if self.is_free(point) => self.evaluate_within(point, u64::MAX),
             Err(EvalStop::Refused(refusal)) => {
-                Err(EvalStop::Refused(Box::new(history::canonical_refusal(self.rules.answers, *refusal))))
+                Err(EvalStop::Refused(Box::new(canonical_refusal(self.rules.answers, *refusal))))
             }
-            Err(cancelled) => Err(cancelled),
+            other => other,
         }
     }
 
-    fn evaluator(&self, point: &[i128], evidence: Evidence) -> Evaluator<'_> {
-        let arithmetic = Arithmetic::new(self.rules, WorkBudget::new(self.point_units, self.control));
+    fn is_free(&self, point: &[i128]) -> bool {
+        !has_flat_costs(self.rules.answers) && history::is_free(&self.scan.body, &self.code, self.body, point)
+    }
+
+    fn evaluate_within(&self, point: &[i128], units: u64) -> Result<PointResult, EvalStop> {
+        let mut evaluator = self.evaluator(point, units, Evidence::of_point(self.rules.answers, point));
+        let value = self.value(&mut evaluator)?;
+        Ok(PointResult { value, checksum: evaluator.evidence().point_checksum() })
+    }
+
+    fn evaluator(&self, point: &[i128], units: u64, evidence: Evidence) -> Evaluator<'_> {
+        let arithmetic = Arithmetic::new(self.rules, WorkBudget::new(units, self.control));
         Evaluator::new(&self.code, arithmetic, Variables::new(&self.constants, point), evidence)
     }
 

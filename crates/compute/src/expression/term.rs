@@ -311,7 +311,7 @@ impl<'c> Arithmetic<'c> {
             }
             Function::PrimePi => {
                 let floor = self.round_to_integer(name, &term, false)?;
-                self.call(function, vec![floor.into()])?
+                exact_function::call(&mut self.work, function, &[floor.into()])?.ok_or_else(malformed)?.into()
             }
             Function::Sqrt => term.then(EnclosedStep::Function(function, 2)).into(),
             _ => term.then(EnclosedStep::Function(function, 0)).into(),

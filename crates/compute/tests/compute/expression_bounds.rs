@@ -41,7 +41,6 @@ fn bombs_are_refused_by_their_size() {
         "3!!!!!!!!",
         "1e999999999999999999",
         "1e-99999999999999999999999 == 0",
-        "is_prime(2^10000 + 1)",
         "exp(10^30)",
         "exp(-10^30) == 0",
         "exp(exp(exp(pi)))",
@@ -50,13 +49,34 @@ fn bombs_are_refused_by_their_size() {
         "floor(exp(10^9))",
         "pi^(10^30)",
         "2^30000000 * 2^30000000",
-        "3^(10^7) * pi + 3^(10^7) * pi + 5^(10^7) * pi + 7^(10^7) * e + 9^(10^7) * e + 9^(10^7) * e > 1",
         "lcm(2^30000000, 3^10000000)",
         "sinh(10^15)",
         "(3^(10^7))^(10^7)",
         "10^(10^8) % 7",
     ] {
         assert_eq!(refusal(text).kind, RefusalKind::Size, "{text}");
+    }
+}
+
+#[test]
+fn earlier_versions_limit_a_prime_and_the_exact_numbers_of_a_side() {
+    for (text, message) in [
+        (
+            "is_prime(2^10000 + 1)",
+            "`is_prime` of an integer of 10001 bits, more than the limit of 4096; test a smaller one",
+        ),
+        (
+            "3^(10^7) * pi + 3^(10^7) * pi + 5^(10^7) * pi + 7^(10^7) * e + 9^(10^7) * e + 9^(10^7) * e > 1",
+            "the exact numbers beside values that are not exact need more than the limit of 134217728 bits together; \
+             split the expression",
+        ),
+    ] {
+        let rules = AnswerRules { answers: Version::Second, ..AnswerRules::newest(50) };
+        let Answer::Refused(refusal) = answer(text, rules, &Control::default()).unwrap() else {
+            panic!("{text}")
+        };
+        assert_eq!(refusal.kind, RefusalKind::Size, "{text}");
+        assert_eq!(refusal.message.to_string(), message);
     }
 }
 
@@ -82,10 +102,6 @@ fn a_message_names_the_value_the_limit_and_the_remedy() {
         (
             "(10^9)!",
             "`1000000000!` could need 29000000001 bits, more than the limit of 33554432; make the numbers smaller",
-        ),
-        (
-            "is_prime(2^10000 + 1)",
-            "`is_prime` of an integer of 10001 bits, more than the limit of 4096; test a smaller one",
         ),
         ("(1/2)!", "`factorial` needs integers, but got (1/2); round it with floor or ceil"),
         (
