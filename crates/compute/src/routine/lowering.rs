@@ -23,6 +23,8 @@ use crate::words::{self, STEP_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS};
 const STEPS_MAX: usize = 1 << 16;
 /// Every operation on integers of at most this many bits is one of [`crate::words`], or its result is wider.
 const WORD_BITS_MAX: u32 = 126;
+/// The answer versions 1 to 3, which have no loops, charge at most this many times the costs of [`crate::words`].
+const EARLIER_COST_RATIO: u64 = 64;
 /// A literal with more digits than this is not wide.
 const LITERAL_DIGITS_MAX: usize = WIDE_BITS_MAX as usize * 3 / 10;
 
@@ -97,6 +99,7 @@ impl Lowering {
             lowering.builder.push(Instruction::Yield(value.to_operand()?));
             Some(())
         })?;
+        let cost_ratio = if source.checksum == ChecksumKind::Mixed { EARLIER_COST_RATIO } else { 1 };
         (self.builder.registers.len() <= STEPS_MAX).then_some(())?;
         Some(Routine {
             variables: source.variables.len(),
@@ -104,7 +107,7 @@ impl Lowering {
             code: self.builder.close(),
             goal: *goal,
             checksum: source.checksum,
-            loop_units_max: source.point_units.checked_sub(self.units)?,
+            loop_units_max: source.point_units.checked_sub(self.units.saturating_mul(cost_ratio))?,
         })
     }
 
