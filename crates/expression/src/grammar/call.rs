@@ -126,7 +126,7 @@ pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -
     let steps = &mut input.state.steps;
     match callee.kind {
         CalleeKind::Fixed(function) if arguments == function.arity() => {
-            steps.push(PostfixStep::Call(function))
+            steps.push(PostfixStep::Call(function));
         }
         CalleeKind::Fixed(function) => return arity_error(&arguments_in_words(function.arity())),
         CalleeKind::Folded(_) if arguments < 2 => return arity_error("two arguments or more"),

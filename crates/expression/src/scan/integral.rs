@@ -125,14 +125,31 @@ fn of_binary(operator: BinaryOperator, left: NumberSet, right: NumberSet) -> Num
 
 fn of_call(function: Function, arguments: &[NumberSet]) -> NumberSet {
     use Function as F;
-    match (function, arguments) {
-        (F::Gcd | F::Lcm | F::Factorial | F::PowMod | F::Totient | F::DivisorCount | F::NextPrime, _)
-        | (F::PrimePi | F::Isqrt | F::DigitSum, _)
-        | (F::Sigma, [_, NumberSet::Naturals])
-        | (F::Abs, [NumberSet::Naturals | NumberSet::Integers]) => NumberSet::Naturals,
-        (F::Floor | F::Ceil | F::Round | F::Binomial | F::Fib | F::Moebius | F::Jacobi, _)
-        | (F::BitAnd | F::BitOr | F::BitXor, _) => NumberSet::Integers,
-        (F::Min | F::Max, [left, right]) => *left.max(right),
+    let widest = arguments.iter().copied().max().unwrap_or(NumberSet::Reals);
+    match function {
+        F::Gcd
+        | F::Lcm
+        | F::Factorial
+        | F::PowMod
+        | F::Totient
+        | F::DivisorCount
+        | F::NextPrime
+        | F::PrimePi
+        | F::Isqrt
+        | F::DigitSum => NumberSet::Naturals,
+        F::Sigma if arguments.last() == Some(&NumberSet::Naturals) => NumberSet::Naturals,
+        F::Abs if widest != NumberSet::Reals => NumberSet::Naturals,
+        F::Floor
+        | F::Ceil
+        | F::Round
+        | F::Binomial
+        | F::Fib
+        | F::Moebius
+        | F::Jacobi
+        | F::BitAnd
+        | F::BitOr
+        | F::BitXor => NumberSet::Integers,
+        F::Min | F::Max => widest,
         _ => NumberSet::Reals,
     }
 }

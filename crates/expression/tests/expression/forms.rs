@@ -187,8 +187,9 @@ fn the_basic_grammar_has_nothing_else() {
 
 #[test]
 fn a_faulty_form_is_rejected_with_a_reason() {
-    let names =
-        |count: usize, suffix: &str| Vec::from_iter((0..count).map(|at| format!("v{at}{suffix}"))).join(", ");
+    let names = |count: usize, suffix: &str| {
+        (0..count).map(|at| format!("v{at}{suffix}")).collect::<Vec<_>>().join(", ")
+    };
     let header = |count: usize| format!("for {}: 1 < 2", names(count, " in 1..3"));
     let function = |count: usize| format!("let f({}) = 1: 1", names(count, ""));
     let hexadecimal = |digits: usize| format!("0x{}", "F".repeat(digits));
@@ -337,8 +338,10 @@ fn nesting_counts_through_called_functions() {
 
 #[test]
 fn functions_that_call_each_other_twice_are_walked_quickly() {
-    let doubling =
-        Vec::from_iter((1..=60).map(|at| format!("let f{at}(n) = f{0}(n) + f{0}(n + 1): ", at - 1))).concat();
+    let doubling = (1..=60)
+        .map(|at| format!("let f{at}(n) = f{0}(n) + f{0}(n + 1): ", at - 1))
+        .collect::<Vec<_>>()
+        .concat();
     for statement in ["f60(1)", "sum(k in 1..10^9: f60(k))", "let c = f60(1): for k in 1..c: f60(k) > log(c)"]
     {
         let text = format!("let f0(n) = n: {doubling}{statement}");
