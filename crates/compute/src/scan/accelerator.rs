@@ -25,6 +25,27 @@ pub trait Accelerator {
         runs: &[PointRun],
         on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
     ) -> Result<Vec<RunReport>, Self::Error>;
+
+    /// Like [`Accelerator::run`], for runs that it has just deferred, with a wider routine.
+    ///
+    /// # Errors
+    /// Fails as [`Accelerator::run`] does.
+    fn rerun(
+        &self,
+        routine: &Routine,
+        runs: &[PointRun],
+        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
+    ) -> Result<Vec<RunReport>, Self::Error> {
+        self.run(routine, runs, on_cpu)
+    }
+
+    /// Is called before the CPU computes points that have no routine.
+    ///
+    /// # Errors
+    /// Fails if the outcome must be the device's own.
+    fn allow_cpu(&self) -> Result<(), Self::Error> {
+        Ok(())
+    }
 }
 
 /// The most that the next call of [`Accelerator::run`] takes.

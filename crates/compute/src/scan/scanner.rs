@@ -123,14 +123,12 @@ impl<'s> BlockScanner<'s> {
             self.prepare(row, tuning);
             let shape = match tuning.tiers.routines.get(tuning.accelerated) {
                 Some(routine) => accelerator.batch_shape(routine, self.estimated_points(&tuning.sides))?,
-                None => None,
+                None => accelerator.allow_cpu().map(|()| None)?,
             };
             match shape {
                 Some(shape) => {
                     let runs = walk.take(shape, &tuning.sides)?;
-                    let chunks = self.chunk_scanner(tuning, 0);
-                    let routine = &tuning.tiers.routines[tuning.accelerated];
-                    let reports = accelerator.run(routine, &runs, &|run| report_on_cpu(chunks, run))?;
+                    let reports = self.accelerate(&runs, tuning, accelerator)?;
                     self.add_reports(&runs, reports, part, listed_max, tuning)?;
                 }
                 None => self.batch_on_cpu(walk, part, listed_max, tuning)?,
@@ -239,6 +237,32 @@ impl<'s> BlockScanner<'s> {
         Ok(())
     }
 
+    /// Returns the accelerator's reports. If it defers many runs, it gets the wide routine for them and all later ones.
+    fn accelerate<A: Accelerator>(
+        &self,
+        runs: &[PointRun],
+        tuning: &mut ScanTuning,
+        accelerator: &A,
+    ) -> Result<Vec<RunReport>, A::Error> {
+        let chunks = self.chunk_scanner(tuning, 0);
+        let on_cpu = |run: &PointRun| report_on_cpu(chunks, run);
+        let routines = &tuning.tiers.routines;
+        let mut reports = accelerator.run(&routines[tuning.accelerated], runs, &on_cpu)?;
+        assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
+        let end = reports.iter().position(|report| *report == RunReport::Ends).unwrap_or(runs.len());
+        let deferred: Vec<usize> = (0..end).filter(|index| reports[*index] == RunReport::Deferred).collect();
+        let widest = routines.len() - 1;
+        if tuning.accelerated < widest && deferred.len() * DEFERRED_SHARE_MAX > end {
+            let again: Vec<PointRun> = deferred.iter().map(|index| runs[*index].clone()).collect();
+            let wide_reports = accelerator.rerun(&routines[widest], &again, &on_cpu)?;
+            for (index, report) in deferred.into_iter().zip(wide_reports) {
+                reports[index] = report;
+            }
+            tuning.accelerated = widest;
+        }
+        Ok(reports)
+    }
+
     /// Adds what an accelerator has settled. The CPU computes the other runs, and those whose hits must be listed.
     fn add_reports(
         &self,
@@ -246,10 +270,8 @@ impl<'s> BlockScanner<'s> {
         reports: Vec<RunReport>,
         part: &mut ScanPart,
         listed_max: usize,
-        tuning: &mut ScanTuning,
+        tuning: &ScanTuning,
     ) -> Result<(), Cancelled> {
-        assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
-        let deferred = reports.iter().filter(|report| **report == RunReport::Deferred).count();
         let mut hits_wanted = listed_max.saturating_sub(part.listed.len()) as u64;
         let pieces = runs.iter().zip(reports).map(|(run, report)| match report {
             RunReport::Settled(totals) if totals.hits == 0 || hits_wanted == 0 => {
@@ -261,11 +283,7 @@ impl<'s> BlockScanner<'s> {
             }
             RunReport::Ends | RunReport::Deferred => BatchPiece::Open(std::slice::from_ref(run)),
         });
-        self.add_pieces(pieces.collect(), part, listed_max, tuning)?;
-        if deferred * DEFERRED_SHARE_MAX > runs.len() {
-            tuning.accelerated = tuning.tiers.routines.len() - 1;
-        }
-        Ok(())
+        self.add_pieces(pieces.collect(), part, listed_max, tuning)
     }
 
     fn add_pieces(
