@@ -1,5 +1,5 @@
 // Proves to the host that a dispatch ran, and that each invocation ran to its end. Every kernel calls
-// `sign_receipt` as its last step, in every invocation.
+// `sign_receipt` as its last step, in every invocation. A scan's kernel calls its two halves apart.
 //
 // The module `receipt` of crates/gpu writes the ticket and checks the receipt.
 
@@ -24,16 +24,24 @@ struct Receipt {
 @group(0) @binding(7) var<storage, read_write> receipt: Receipt;
 
 // Mesa's software driver allows an invocation 65,535 turns in all its loops together. After that it ends every
-// loop at its first turn, and reports nothing. So if this last loop takes both its turns, no loop was cut short.
-fn sign_receipt(group: u32, invocation: u32) {
+// loop at its first turn, and reports nothing. So if this loop takes both its turns, no earlier loop was cut short.
+fn loops_are_whole() -> bool {
     var turns = 0u;
     while turns < ticket.turns {
         turns += 1u;
     }
-    if turns == ticket.turns {
+    return turns == ticket.turns;
+}
+
+fn write_receipt(group: u32, invocation: u32, is_finished: bool) {
+    if is_finished {
         atomicAdd(&receipt.finished[group % COUNTERS], 1u);
     }
     if group == 0u && invocation == 0u {
         receipt.serial = ticket.serial;
     }
+}
+
+fn sign_receipt(group: u32, invocation: u32) {
+    write_receipt(group, invocation, loops_are_whole());
 }

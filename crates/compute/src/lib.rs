@@ -20,7 +20,6 @@ pub mod lanes;
 pub mod multiplier;
 pub mod product;
 pub mod programs;
-pub mod range_check;
 pub mod residues;
 pub mod routine;
 pub mod scan;

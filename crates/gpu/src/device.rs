@@ -20,7 +20,7 @@ use super::{
     deadline::{COMPILE_TIMEOUT, compile_with_timeout},
     fault::GpuError,
     kernel::{KernelKey, ZERO_WORKGROUP_MEMORY},
-    receipt::{self, ALIGNMENT_BYTES, RECEIPT_BYTES, TICKET_BYTES, Ticket, WORK_TURNS_MAX},
+    receipt::{self, ALIGNMENT_BYTES, RECEIPT_BYTES, TICKET_BYTES, Ticket},
     shader::{Shader, Variant, WORKGROUP_INVOCATIONS},
 };
 
@@ -35,7 +35,7 @@ pub(super) const WORKGROUPS_MIN: u32 = 1024;
 const FREE_BUFFERS_MAX: usize = 16;
 /// The workgroup memory that an adapter must offer to be opened. The long product kernels need more and check
 /// that limit themselves.
-const WORKGROUP_STORAGE_BYTES: u32 = 64 * 32;
+const WORKGROUP_STORAGE_BYTES: u32 = 64 * 64;
 
 /// A fault of a driver or a card that a device simulates, to test the checks against it.
 #[derive(Debug, Clone, Copy)]
@@ -43,8 +43,8 @@ pub enum DeviceDrill {
     /// The commands of the submission with this serial number are left out, and success is reported. Serial
     /// numbers count from 1.
     SkippedSubmission(u32),
-    /// Invocations get more work than the software driver lets their loops do.
-    LongLoops,
+    /// Every generated shader misses its deadline.
+    SlowCompiler,
     /// This function changes the output of every dispatch, after its receipt was checked.
     WrongOutput(fn(&mut [u32])),
 }
@@ -88,7 +88,7 @@ pub(super) struct PendingDispatch {
 pub(super) struct PendingSubmission {
     index: wgpu::SubmissionIndex,
     mapped: mpsc::Receiver<Result<(), wgpu::BufferAsyncError>>,
-    shader: Shader,
+    kernel: &'static str,
     ticket: Ticket,
 }
 
@@ -144,15 +144,6 @@ impl Device {
         self.gpu.limits().max_compute_workgroups_per_dimension
     }
 
-    /// Returns how many items of work one invocation may take, if each needs at most `item_turns` turns of
-    /// loops.
-    pub(super) fn items_per_invocation_max(&self, item_turns: u32) -> u32 {
-        match self.drill {
-            Some(DeviceDrill::LongLoops) => u32::MAX,
-            _ => WORK_TURNS_MAX / item_turns.max(1),
-        }
-    }
-
     /// Checks that no failure has been recorded.
     ///
     /// # Errors
@@ -196,7 +187,22 @@ impl Device {
         workgroups: u32,
     ) -> Result<PendingDispatch, GpuError> {
         self.check()?;
-        let pipeline = self.kernel(kernel)?;
+        self.launch_pipeline(&self.kernel(kernel)?, kernel.shader.name(), input, output_bytes, workgroups)
+    }
+
+    /// Like [`Device::launch`], for a compiled kernel whose name in messages is `kernel`.
+    ///
+    /// # Errors
+    /// Returns a [`GpuError`] if the device fails.
+    pub(super) fn launch_pipeline(
+        &self,
+        pipeline: &wgpu::ComputePipeline,
+        kernel: &'static str,
+        input: &[u8],
+        output_bytes: u64,
+        workgroups: u32,
+    ) -> Result<PendingDispatch, GpuError> {
+        self.check()?;
         let ticket = self.ticket(u64::from(workgroups) * u64::from(WORKGROUP_INVOCATIONS));
         let ticket_offset = (input.len() as u64).next_multiple_of(ALIGNMENT_BYTES);
         let receipt_offset = output_bytes.next_multiple_of(ALIGNMENT_BYTES);
@@ -223,13 +229,12 @@ impl Device {
         let mut encoder = self.gpu.create_command_encoder(&wgpu::CommandEncoderDescriptor::default());
         {
             let mut pass = encoder.begin_compute_pass(&wgpu::ComputePassDescriptor::default());
-            pass.set_pipeline(&pipeline);
+            pass.set_pipeline(pipeline);
             pass.set_bind_group(0, &bind_group, &[]);
             pass.dispatch_workgroups(workgroups, 1, 1);
         }
         encoder.copy_buffer_to_buffer(&buffers.output, 0, &buffers.readback, 0, readback_bytes);
-        let submission =
-            self.submit(encoder, kernel.shader, ticket, &buffers.readback.slice(..readback_bytes))?;
+        let submission = self.submit(encoder, kernel, ticket, &buffers.readback.slice(..readback_bytes))?;
         Ok(PendingDispatch { buffers, submission, output_bytes })
     }
 
@@ -246,7 +251,7 @@ impl Device {
     pub(super) fn submit(
         &self,
         commands: wgpu::CommandEncoder,
-        shader: Shader,
+        kernel: &'static str,
         ticket: Ticket,
         readback: &wgpu::BufferSlice<'_>,
     ) -> Result<PendingSubmission, GpuError> {
@@ -259,7 +264,7 @@ impl Device {
             // The receiver may have been dropped.
             let _ = sender.send(result);
         });
-        Ok(PendingSubmission { index, mapped, shader, ticket })
+        Ok(PendingSubmission { index, mapped, kernel, ticket })
     }
 
     /// Waits for a dispatch and returns its output as 32-bit words.
@@ -314,11 +319,7 @@ impl Device {
         let view = readback.get_mapped_range().map_err(|error| lost(error.to_string()))?;
         let receipt = &view[view.len().saturating_sub(to_usize(RECEIPT_BYTES))..];
         submission.ticket.check(receipt).map_err(|fault| {
-            self.fail(GpuError::Incomplete {
-                device: self.name.clone(),
-                kernel: submission.shader.name(),
-                fault,
-            })
+            self.fail(GpuError::Incomplete { device: self.name.clone(), kernel: submission.kernel, fault })
         })?;
         Ok(view)
     }
@@ -360,20 +361,58 @@ impl Device {
         name: KernelKey,
         layout: &wgpu::BindGroupLayout,
     ) -> Result<wgpu::ComputePipeline, GpuError> {
-        let module = self.gpu.create_shader_module(wgpu::ShaderModuleDescriptor {
-            label: Some(name.shader.name()),
-            source: wgpu::ShaderSource::Wgsl(name.shader.source(self.variant).into()),
-        });
+        let label = name.shader.name();
+        let compile = self.compiler(label, name.shader.source(self.variant), name.overrides(), layout);
+        let pipeline = compile_with_timeout(COMPILE_TIMEOUT, &self.name, label, compile)
+            .map_err(|error| self.fail(error))?;
+        self.check()?;
+        Ok(pipeline)
+    }
+
+    /// Compiles a generated shader. The compiling thread holds `token` until it ends.
+    ///
+    /// # Errors
+    /// Returns [`GpuError::SlowCompiler`], which leaves the device in service, or another [`GpuError`] if it fails.
+    pub(super) fn compile_generated(
+        &self,
+        label: &'static str,
+        source: String,
+        token: Arc<()>,
+    ) -> Result<wgpu::ComputePipeline, GpuError> {
+        self.check()?;
+        let compile = self.compiler(label, source, Vec::new(), &self.layout);
+        let compile_with_token = move || {
+            let _token = token;
+            compile()
+        };
+        let is_slow = matches!(self.drill, Some(DeviceDrill::SlowCompiler));
+        let limit = if is_slow { Duration::ZERO } else { COMPILE_TIMEOUT };
+        let pipeline = compile_with_timeout(limit, &self.name, label, compile_with_token)?;
+        self.check()?;
+        Ok(pipeline)
+    }
+
+    /// Returns the work of a compiling thread.
+    fn compiler(
+        &self,
+        label: &'static str,
+        source: String,
+        constants: Vec<(&'static str, f64)>,
+        layout: &wgpu::BindGroupLayout,
+    ) -> impl FnOnce() -> wgpu::ComputePipeline + Send + use<> {
         let layout = self.gpu.create_pipeline_layout(&wgpu::PipelineLayoutDescriptor {
             label: None,
             bind_group_layouts: &[Some(layout)],
             immediate_size: 0,
         });
         let gpu = self.gpu.clone();
-        let constants = name.overrides();
-        let compile = move || {
+        move || {
+            let module = gpu.create_shader_module(wgpu::ShaderModuleDescriptor {
+                label: Some(label),
+                source: wgpu::ShaderSource::Wgsl(source.into()),
+            });
             gpu.create_compute_pipeline(&wgpu::ComputePipelineDescriptor {
-                label: Some(name.shader.name()),
+                label: Some(label),
                 layout: Some(&layout),
                 module: &module,
                 entry_point: Some("main"),
@@ -383,11 +422,7 @@ impl Device {
                 },
                 cache: None,
             })
-        };
-        let pipeline = compile_with_timeout(COMPILE_TIMEOUT, &self.name, name.shader.name(), compile)
-            .map_err(|error| self.fail(error))?;
-        self.check()?;
-        Ok(pipeline)
+        }
     }
 
     /// Reuses cached buffers if they are large enough, and otherwise allocates new ones.

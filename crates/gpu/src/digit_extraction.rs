@@ -18,6 +18,7 @@ use super::{
     fault::GpuError,
     kernel::{Constants, DigitConstants, KernelKey},
     pace::Pace,
+    receipt::WORK_TURNS_MAX,
     shader::{Shader, WORKGROUP_INVOCATIONS},
 };
 
@@ -132,7 +133,7 @@ fn terms_per_invocation(terms: u32, device: &Device) -> u32 {
 
 /// Returns the most terms that one dispatch may have.
 pub(super) fn terms_max(device: &Device) -> u32 {
-    invocations_target(device).saturating_mul(device.items_per_invocation_max(TERM_TURNS))
+    invocations_target(device).saturating_mul(WORK_TURNS_MAX / TERM_TURNS)
 }
 
 /// Validates a task and sums its terms.

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, ffi::CStr};
 
 use ash::{ext::robustness2, khr::pipeline_executable_properties, vk};
 
-use super::{kernel::KernelKey, shader::Variant, translation::SpecialisedKernel};
+use super::translation::SpecialisedKernel;
 
 /// The environment variable that names the family. RADV reads it when it is loaded, so each family needs a process
 /// of its own.
@@ -23,8 +23,8 @@ pub enum EstimateError {
          install mesa-vulkan-drivers on Debian, Ubuntu and Fedora, or vulkan-radeon on Arch"
     )]
     NoCompiler(String),
-    #[error("{kernel} cannot be translated to SPIR-V: {reason}; the tests of quorate-gpu say more")]
-    Translation { kernel: KernelKey, reason: String },
+    #[error("a kernel cannot be translated to SPIR-V: {0}; the tests of quorate-gpu say more")]
+    Translation(#[from] naga::back::spv::Error),
     #[error("RADV failed: {0}; try another version of Mesa")]
     Vulkan(#[from] vk::Result),
     #[error("RADV reports no statistic `{0}`; try another version of Mesa")]
@@ -91,10 +91,8 @@ impl RadvCompiler {
     ///
     /// # Errors
     /// Returns an [`EstimateError`] if the kernel is invalid or the driver fails.
-    pub fn estimate(&self, kernel: KernelKey, variant: Variant) -> Result<KernelEstimate, EstimateError> {
-        let (code, bindings) = translate(kernel, variant)
-            .map_err(|error| EstimateError::Translation { kernel, reason: error.to_string() })?;
-        let statistics = self.statistics(&code, &bindings)?;
+    pub fn estimate(&self, kernel: &SpecialisedKernel) -> Result<KernelEstimate, EstimateError> {
+        let statistics = self.statistics(&kernel.to_spirv()?, &bindings(kernel))?;
         let value =
             |name: &'static str| statistics.get(name).copied().ok_or(EstimateError::NoStatistic(name));
         Ok(KernelEstimate {
@@ -225,13 +223,9 @@ fn open_card(instance: &ash::Instance, card: vk::PhysicalDevice) -> Result<ash::
     unsafe { instance.create_device(card, &info, None) }
 }
 
-/// Returns a kernel's SPIR-V and the buffers that it binds, all of which are in group 0.
-fn translate(
-    kernel: KernelKey,
-    variant: Variant,
-) -> Result<(Vec<u32>, Vec<vk::DescriptorSetLayoutBinding<'static>>), Box<dyn std::error::Error>> {
-    let specialised = SpecialisedKernel::new(kernel, variant)?;
-    let bindings = specialised.module.global_variables.iter().filter_map(|(_, variable)| {
+/// Returns the buffers that a kernel binds, all of which are in group 0.
+fn bindings(kernel: &SpecialisedKernel) -> Vec<vk::DescriptorSetLayoutBinding<'static>> {
+    let bindings = kernel.module.global_variables.iter().filter_map(|(_, variable)| {
         let kind = match variable.space {
             naga::AddressSpace::Uniform => vk::DescriptorType::UNIFORM_BUFFER,
             _ => vk::DescriptorType::STORAGE_BUFFER,
@@ -239,5 +233,5 @@ fn translate(
         let binding = vk::DescriptorSetLayoutBinding::default().binding(variable.binding?.binding);
         Some(binding.descriptor_type(kind).descriptor_count(1).stage_flags(vk::ShaderStageFlags::COMPUTE))
     });
-    Ok((specialised.to_spirv()?, bindings.collect()))
+    bindings.collect()
 }

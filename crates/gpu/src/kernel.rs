@@ -2,56 +2,19 @@
 
 use std::fmt;
 
-use compute::{
-    range_check::{RangeCode, Width},
-    residues::{COEFFICIENTS_MAX, HypergeometricSeries},
-};
+use compute::residues::{COEFFICIENTS_MAX, HypergeometricSeries};
 
 use super::shader::Shader;
 
 /// Whether wgpu zeroes workgroup memory. Every kernel writes that memory before reading it. Before Vulkan 1.3,
 /// the zeroing code is compiled into the kernel, and compiling it can take minutes.
 pub(super) const ZERO_WORKGROUP_MEMORY: bool = false;
-/// The stack entries of `range_check` for most bodies. Each entry costs two registers a word.
-const SHALLOW_STACK: u8 = 3;
-/// The stack entries of `range_check` for all other bodies.
-const FULL_STACK: u8 = 8;
 
 /// A shader and its pipeline constants, which together identify a compiled kernel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct KernelKey {
     pub(super) shader: Shader,
     pub(super) constants: Constants,
-}
-
-/// The pipeline constants of `range_check`, apart from the width.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct RangeConstants {
-    /// `NUMBER_THEORY`: whether the kernel has every instruction.
-    number_theory: bool,
-    /// `STACK`: the number of stack entries.
-    stack: u8,
-}
-
-impl RangeConstants {
-    /// The kernels of each width, from the fewest registers to the most. The last runs any code.
-    pub(super) const ALL: [Self; 3] = [
-        Self { number_theory: false, stack: SHALLOW_STACK },
-        Self { number_theory: true, stack: SHALLOW_STACK },
-        Self { number_theory: true, stack: FULL_STACK },
-    ];
-
-    /// Returns the smallest kernel that runs `code`.
-    pub(super) fn of(code: &RangeCode) -> Self {
-        let [small, number_theory, full] = Self::ALL;
-        if code.stack_used().is_none_or(|entries| entries > usize::from(SHALLOW_STACK)) {
-            full
-        } else if code.uses_number_theory() {
-            number_theory
-        } else {
-            small
-        }
-    }
 }
 
 /// The pipeline constants of `digit_extraction`.
@@ -86,9 +49,6 @@ pub(super) enum Constants {
     /// `DEEP`: whether `residues` has its full stack.
     Deep(bool),
     Series(SeriesConstants),
-    /// `WORDS`: the number of 64-bit words in an integer.
-    Integers(Width),
-    Ranges(Width, RangeConstants),
     /// `FORWARD`: `true` for the forward transform, `false` for the inverse.
     Forward(bool),
 }
@@ -109,11 +69,6 @@ impl KernelKey {
                 Constants::Series(SeriesConstants::of(&HypergeometricSeries::chudnovsky())),
                 Constants::Series(SeriesConstants([small(COEFFICIENTS_MAX); 4])),
             ],
-            Shader::IntegerArithmetic => Width::ALL.map(Constants::Integers).to_vec(),
-            Shader::RangeCheck => Width::ALL
-                .into_iter()
-                .flat_map(|width| RangeConstants::ALL.map(|constants| Constants::Ranges(width, constants)))
-                .collect(),
             Shader::ProductColumns => vec![Constants::Forward(true), Constants::Forward(false)],
             Shader::WordArithmetic | Shader::ProductRows | Shader::ProductCarry | Shader::IntegerPeak => {
                 vec![Constants::None]
@@ -130,7 +85,6 @@ impl KernelKey {
 
     /// Returns the names and values of the shader's `override` constants.
     pub fn overrides(self) -> Vec<(&'static str, f64)> {
-        let words = |width: Width| ("WORDS", f64::from(small(width.words())));
         match self.constants {
             Constants::None => Vec::new(),
             Constants::Forward(is_forward) => vec![("FORWARD", is_forward.into())],
@@ -142,10 +96,6 @@ impl KernelKey {
                 let names = ["P_COEFFICIENTS", "Q_COEFFICIENTS", "A_COEFFICIENTS", "B_COEFFICIENTS"];
                 names.into_iter().zip(counts.map(f64::from)).collect()
             }
-            Constants::Integers(width) => vec![words(width)],
-            Constants::Ranges(width, RangeConstants { number_theory, stack }) => {
-                vec![words(width), ("NUMBER_THEORY", number_theory.into()), ("STACK", stack.into())]
-            }
         }
     }
 }
@@ -153,7 +103,6 @@ impl KernelKey {
 impl fmt::Display for KernelKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.shader.name())?;
-        let bits = |width: Width| 64 * width.words();
         match self.constants {
             Constants::None => Ok(()),
             Constants::Forward(is_forward) => f.write_str(if is_forward { ", forward" } else { ", inverse" }),
@@ -164,17 +113,11 @@ impl fmt::Display for KernelKey {
             Constants::Series(SeriesConstants(counts)) => {
                 write!(f, ", {} coefficients", counts.map(|count| count.to_string()).join(" + "))
             }
-            Constants::Integers(width) => write!(f, ", {} bits", bits(width)),
-            Constants::Ranges(width, RangeConstants { number_theory, stack }) => {
-                let number_theory = if number_theory { ", number theory" } else { "" };
-                let deep = if stack > SHALLOW_STACK { ", deep stack" } else { "" };
-                write!(f, ", {} bits{number_theory}{deep}", bits(width))
-            }
         }
     }
 }
 
-/// Converts a count of words or coefficients, which is at most 15.
+/// Converts a count of coefficients, which is at most 15.
 fn small(count: usize) -> u8 {
     u8::try_from(count).unwrap_or(u8::MAX)
 }

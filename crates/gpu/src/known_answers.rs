@@ -39,7 +39,7 @@ impl GpuEngine {
             .check_word_arithmetic()
             .and_then(|()| self.check_digit_extraction())
             .and_then(|()| self.check_residues())
-            .and_then(|()| self.check_range_kernels())
+            .and_then(|()| self.check_scan_kernels())
             .and_then(|()| self.check_integer_peak());
         result.map_err(|error| self.device.fail(error))
     }
@@ -134,7 +134,7 @@ impl GpuEngine {
         }
     }
 
-    pub(super) fn wrong_answer(&self, kernel: Shader, difference: String) -> GpuError {
+    fn wrong_answer(&self, kernel: Shader, difference: String) -> GpuError {
         GpuError::WrongAnswer { device: self.device_name().to_owned(), kernel: kernel.name(), difference }
     }
 }

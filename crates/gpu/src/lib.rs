@@ -6,7 +6,7 @@
 //!
 //! # Why the results are the same everywhere
 //!
-//! Each kernel is a file in `shaders/` and has a CPU reference. No kernel uses floats, which a test verifies
+//! Each kernel is a file in `shaders/`, or is generated from the templates there, and has a CPU reference. No kernel uses floats, which a test verifies
 //! by inspecting every type in every shader. Sums wrap, so no result depends on the order in which
 //! invocations run.
 //!
@@ -15,7 +15,8 @@
 //! define the same names, so the kernels have a single source ([`Variant`]). [`GpuEngine::open`] times both on
 //! the adapter and keeps the faster one.
 //!
-//! Each dispatch is sized from the measured rate to take a tenth of a second, and up to three are in flight.
+//! Each dispatch is sized from the measured rate to take a tenth of a second, and up to three are in flight, but
+//! only one of a scan.
 //!
 //! # Known-answer tests before the first lease
 //!
@@ -23,10 +24,10 @@
 //!
 //! | kernel | test input |
 //! |---|---|
-//! | `word_arithmetic`, `integer_arithmetic` | every routine of the shared arithmetic on edge cases, in each width |
+//! | `word_arithmetic` | every routine of the shared arithmetic on edge cases |
 //! | `digit_extraction` | 70 terms from the middle of every series, after 20, 12,345,678 and 10^11 digits |
 //! | `residues`, `series_residues` | expressions with every step and two series, modulo primes from 3 to below 2^63 |
-//! | `range_check` | 130 values at three positions, for three bodies that use every instruction, in each width |
+//! | `scan` | 130 points of three statements, which call every function of the templates |
 //! | `integer_peak` | chains of `a = a * x + b`, whose rate is the baseline for the other kernels |
 //!
 //! The long product kernels (`product_columns`, `product_rows`, `product_carry`) have no known-answer tests.
@@ -53,18 +54,17 @@ mod digit_extraction;
 mod environment;
 pub mod estimates;
 mod fault;
-pub mod integer_arithmetic;
 mod kernel;
 mod kinds;
 mod known_answers;
 mod long_product;
 mod pace;
 mod peak;
-mod range_check;
-mod range_check_answers;
 mod receipt;
 mod residues;
 mod sample;
+mod scan;
+mod scan_answers;
 mod shader;
 pub mod translation;
 mod variant_choice;
@@ -75,16 +75,16 @@ use std::{
     time::Duration,
 };
 
-use compute::{control::Control, range_check::Width};
+use compute::control::Control;
 use job::{outcome::Outcome, task::Task};
 use wire::domain::Engine;
 
 use device::Device;
 use digit_extraction::ExtractionPacing;
-use integer_arithmetic::{IntegerOperands, IntegerResults};
 use long_product::LongMultiplier;
 use residues::ResiduePaces;
 use sample::Sampler;
+use scan::ScanKernels;
 use word_arithmetic::{WordOperands, WordResults};
 
 pub use adapter::{GpuAdapter, GpuChoice};
@@ -97,8 +97,8 @@ pub use kernel::KernelKey;
 pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };
-pub use range_check::{DispatchOutput, check_in_one_dispatch};
 pub use receipt::ReceiptFault;
+pub use scan::{Compilation, GpuAccelerator, ScanShader};
 pub use shader::{Shader, Variant, WORKGROUP_INVOCATIONS};
 
 /// An opened GPU that has passed the known-answer tests.
@@ -108,6 +108,7 @@ pub struct GpuEngine {
     extraction_pacing: Mutex<ExtractionPacing>,
     residue_paces: Mutex<ResiduePaces>,
     multiplier: Mutex<Option<LongMultiplier>>,
+    scan_kernels: ScanKernels,
     sampler: Sampler,
     bit_flip: bool,
 }
@@ -174,6 +175,7 @@ impl GpuEngine {
             extraction_pacing: Mutex::default(),
             residue_paces: Mutex::default(),
             multiplier: Mutex::default(),
+            scan_kernels: ScanKernels::default(),
             sampler: Sampler::default(),
             bit_flip: false,
         })
@@ -219,9 +221,22 @@ impl GpuEngine {
     /// [`GpuError::NoKernel`] and [`GpuError::Cancelled`] leave the engine usable. After any other error it
     /// is out of service.
     pub fn run(&self, task: &Task, control: &Control) -> Result<Outcome, GpuError> {
+        self.run_with(task, Compilation::Always, control)
+    }
+
+    /// Like [`GpuEngine::run`], which always waits for the compiler.
+    ///
+    /// # Errors
+    /// Also returns [`GpuError::NoKernel`] for a scan that `compilation` leaves to the CPU.
+    pub fn run_with(
+        &self,
+        task: &Task,
+        compilation: Compilation,
+        control: &Control,
+    ) -> Result<Outcome, GpuError> {
         control.check()?;
         self.device.check().map_err(|_| GpuError::OutOfService { device: self.device_name().to_owned() })?;
-        kinds::run(self, task, control)
+        kinds::run(self, task, compilation, control)
     }
 
     /// Runs every routine of the shared word arithmetic. [`word_arithmetic::word_arithmetic`] is the CPU
@@ -231,19 +246,6 @@ impl GpuEngine {
     /// Returns a [`GpuError`] if the device fails.
     pub fn word_arithmetic(&self, operands: &[WordOperands]) -> Result<Vec<WordResults>, GpuError> {
         word_arithmetic::on_gpu(&self.device, operands)
-    }
-
-    /// Runs every routine of the shared wide integers. [`integer_arithmetic::integer_arithmetic`] is the CPU
-    /// reference.
-    ///
-    /// # Errors
-    /// Returns a [`GpuError`] if the device fails.
-    pub fn integer_arithmetic(
-        &self,
-        operands: &[IntegerOperands],
-        width: Width,
-    ) -> Result<Vec<IntegerResults>, GpuError> {
-        integer_arithmetic::on_gpu(&self.device, operands, width)
     }
 
     /// Returns the digit extraction rate so far in terms per second, including the time between dispatches.

@@ -457,7 +457,7 @@ impl LongMultiplier {
             RECEIPT_BYTES,
         );
         let readback = product_buffers.readback.slice(..receipt_offset + RECEIPT_BYTES);
-        let submission = device.submit(encoder, Shader::ProductCarry, ticket, &readback)?;
+        let submission = device.submit(encoder, Shader::ProductCarry.name(), ticket, &readback)?;
         let view = device.wait_for(&submission, &readback)?;
         let (product, rest) = view.split_at(8 * words);
         let carry_out = &rest[..4 << (points_log2 - CARRY_TILE_LOG2)];

@@ -10,6 +10,8 @@ use std::time::Duration;
 const TARGET_DURATION: Duration = Duration::from_millis(100);
 /// The size of the first dispatch: about a millisecond on a large GPU, or a second on a slow core.
 const FIRST_ITEMS: u32 = 1 << 15;
+/// The minimum size of a dispatch.
+const ITEMS_MIN: u32 = 1024;
 /// The maximum size of a dispatch. Kernels count items in 32 bits and need headroom for a last, partly filled
 /// workgroup.
 pub(super) const ITEMS_MAX: u32 = 1 << 30;
@@ -29,6 +31,11 @@ impl Default for Pace {
 }
 
 impl Pace {
+    /// Returns the pace of a kernel whose items may take very long.
+    pub(super) fn slowest() -> Self {
+        Self { items: ITEMS_MIN }
+    }
+
     pub(super) fn items(self) -> u32 {
         self.items
     }
@@ -41,7 +48,9 @@ impl Pace {
         }
         let target = u128::from(items) * TARGET_DURATION.as_nanos() / elapsed.as_nanos().max(1);
         let items_max = (u64::from(items) * GROWTH_MAX).min(u64::from(ITEMS_MAX));
-        let target = u64::try_from(target).unwrap_or(u64::MAX).clamp(1024, items_max.max(1024));
+        let target = u64::try_from(target)
+            .unwrap_or(u64::MAX)
+            .clamp(ITEMS_MIN.into(), items_max.max(ITEMS_MIN.into()));
         self.items = u32::try_from(target).unwrap_or(ITEMS_MAX);
     }
 }

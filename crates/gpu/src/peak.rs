@@ -129,3 +129,22 @@ pub(super) fn integer_peak(id: u32, rounds: u32, multiplier: u32) -> u32 {
     };
     (0..4).map(lane).fold(0, |mixed, part| mixed ^ part)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{GpuAdapter, ReceiptFault};
+
+    #[test]
+    fn loops_that_the_software_driver_cuts_short_are_noticed() {
+        for adapter in GpuAdapter::all().into_iter().filter(|adapter| adapter.name().contains("llvmpipe")) {
+            let device = Device::open(&adapter, Variant::Base).expect("opens");
+            let result = on_gpu(&device, 1 << 20, MULTIPLIER, WORKGROUP_INVOCATIONS);
+            let cut_short = ReceiptFault::Unfinished { finished: 0, invocations: 64 };
+            assert!(
+                matches!(result, Err(GpuError::Incomplete { fault, .. }) if fault == cut_short),
+                "{result:?}"
+            );
+        }
+    }
+}

@@ -51,10 +51,6 @@ pub enum Shader {
     SeriesResidues,
     /// A test of every routine of the shared word arithmetic.
     WordArithmetic,
-    /// A test of every routine of the shared wide integers.
-    IntegerArithmetic,
-    /// The body of a range at many values.
-    RangeCheck,
     /// The transform levels with large strides.
     ProductColumns,
     /// The transform levels with small strides, and the pointwise products.
@@ -66,13 +62,11 @@ pub enum Shader {
 }
 
 impl Shader {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 8] = [
         Self::DigitExtraction,
         Self::Residues,
         Self::SeriesResidues,
         Self::WordArithmetic,
-        Self::IntegerArithmetic,
-        Self::RangeCheck,
         Self::ProductColumns,
         Self::ProductRows,
         Self::ProductCarry,
@@ -86,8 +80,6 @@ impl Shader {
             Self::Residues => "residues",
             Self::SeriesResidues => "series_residues",
             Self::WordArithmetic => "word_arithmetic",
-            Self::IntegerArithmetic => "integer_arithmetic",
-            Self::RangeCheck => "range_check",
             Self::ProductColumns => "product_columns",
             Self::ProductRows => "product_rows",
             Self::ProductCarry => "product_carry",
@@ -102,8 +94,6 @@ impl Shader {
             Self::Residues => include_str!("../../../shaders/residues.wgsl"),
             Self::SeriesResidues => include_str!("../../../shaders/series_residues.wgsl"),
             Self::WordArithmetic => include_str!("../../../shaders/word_arithmetic.wgsl"),
-            Self::IntegerArithmetic => include_str!("../../../shaders/integer_arithmetic.wgsl"),
-            Self::RangeCheck => include_str!("../../../shaders/range_check.wgsl"),
             Self::ProductColumns => include_str!("../../../shaders/product_columns.wgsl"),
             Self::ProductRows => include_str!("../../../shaders/product_rows.wgsl"),
             Self::ProductCarry => include_str!("../../../shaders/product_carry.wgsl"),
@@ -127,17 +117,13 @@ fn shared(name: &str, variant: Variant) -> Option<&'static str> {
         ("shared/montgomery.wgsl", _) => include_str!("../../../shaders/shared/montgomery.wgsl"),
         ("shared/transform.wgsl", _) => include_str!("../../../shaders/shared/transform.wgsl"),
         ("shared/montgomery32.wgsl", _) => include_str!("../../../shaders/shared/montgomery32.wgsl"),
-        ("shared/integer.wgsl", _) => include_str!("../../../shaders/shared/integer.wgsl"),
-        ("shared/integer_division.wgsl", _) => {
-            include_str!("../../../shaders/shared/integer_division.wgsl")
-        }
         _ => return None,
     })
 }
 
 /// Expands the includes. An unknown include is left as a comment, so the tests and the shader compiler report
 /// the missing definitions.
-fn expand_includes(text: &str, variant: Variant) -> String {
+pub(super) fn expand_includes(text: &str, variant: Variant) -> String {
     let mut module = String::with_capacity(2 * text.len());
     for line in text.lines() {
         match line.strip_prefix("//!include ").and_then(|name| shared(name.trim(), variant)) {

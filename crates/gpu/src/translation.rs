@@ -27,10 +27,15 @@ impl SpecialisedKernel {
     /// # Errors
     /// Returns naga's error if the shader is invalid.
     pub fn new(kernel: KernelKey, variant: Variant) -> Result<Self, Box<dyn Error>> {
-        let module = naga::front::wgsl::parse_str(&kernel.shader().source(variant))?;
+        Self::of_source(&kernel.shader().source(variant), &kernel.overrides())
+    }
+
+    /// # Errors
+    /// Returns naga's error if the shader is invalid.
+    pub fn of_source(source: &str, overrides: &[(&str, f64)]) -> Result<Self, Box<dyn Error>> {
+        let module = naga::front::wgsl::parse_str(source)?;
         let info = Validator::new(ValidationFlags::all(), Capabilities::SHADER_INT64).validate(&module)?;
-        let constants =
-            kernel.overrides().into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+        let constants = overrides.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect();
         let entry_point = Some((ShaderStage::Compute, ENTRY_POINT));
         let (module, info) = process_overrides(&module, &info, entry_point, &constants)?;
         Ok(Self { module: module.into_owned(), info: info.into_owned() })

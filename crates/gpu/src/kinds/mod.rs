@@ -3,12 +3,18 @@
 use compute::control::Control;
 use job::{outcome::Outcome, task::Task};
 
-use crate::{GpuEngine, GpuError, digit_extraction, range_check};
+use crate::{Compilation, GpuEngine, GpuError, digit_extraction, scan};
 
-pub(crate) fn run(engine: &GpuEngine, task: &Task, control: &Control) -> Result<Outcome, GpuError> {
+pub(crate) fn run(
+    engine: &GpuEngine,
+    task: &Task,
+    compilation: Compilation,
+    control: &Control,
+) -> Result<Outcome, GpuError> {
     match task {
         Task::HexTerms(terms) => Ok(Outcome::HexSum(digit_extraction::sum(engine, terms, control)?)),
-        Task::Range(piece) => Ok(Outcome::Range(range_check::answer(engine, piece, control)?)),
+        Task::Range(range) => Ok(Outcome::Range(scan::answer_range(engine, range, compilation, control)?)),
+        Task::Scan(scan) => Ok(Outcome::Scan(scan::scan_blocks(engine, scan, compilation, control)?)),
         _ => Err(GpuError::NoKernel),
     }
 }

@@ -14,6 +14,10 @@ use naga::{
 };
 use rayon::prelude::*;
 
+use crate::shaders::generated_sources;
+
+const RANDOM_STATEMENTS: u64 = 6;
+
 /// Runs `check` for every kernel in both variants, with a path for its file.
 fn for_every_kernel(check: impl Fn(&SpecialisedKernel, &Path) + Sync) {
     let folder = tempfile::tempdir().expect("a temporary folder");
@@ -22,6 +26,10 @@ fn for_every_kernel(check: impl Fn(&SpecialisedKernel, &Path) + Sync) {
             let specialised = SpecialisedKernel::new(kernel, variant).expect("a valid kernel");
             check(&specialised, &folder.path().join(format!("{kernel} ({variant})")));
         }
+    });
+    generated_sources(RANDOM_STATEMENTS).into_par_iter().for_each(|source| {
+        let kernel = SpecialisedKernel::of_source(&source.text, &[]).expect("a valid kernel");
+        check(&kernel, &folder.path().join(source.name));
     });
 }
 
@@ -82,7 +90,10 @@ fn tint_accepts_every_kernel() {
         let code = kernel.shader().source(Variant::Base);
         serde_json::json!({ "name": kernel.to_string(), "code": code, "constants": constants })
     };
-    let kernels: Vec<_> = KernelKey::all().into_iter().map(describe).collect();
+    let mut kernels: Vec<_> = KernelKey::all().into_iter().map(describe).collect();
+    for source in generated_sources(300).into_iter().filter(|source| source.variant == Variant::Base) {
+        kernels.push(serde_json::json!({ "name": source.name, "code": source.text, "constants": {} }));
+    }
     let list = tempfile::NamedTempFile::new().expect("a temporary file");
     serde_json::to_writer(&list, &kernels).expect("writable");
     let mut node = Command::new("node");

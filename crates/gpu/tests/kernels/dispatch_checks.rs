@@ -11,7 +11,7 @@ use job::{
     task::Task,
 };
 
-use crate::ranges::range;
+use crate::{random_statements::whole_task, ranges::range};
 
 /// Runs one kernel, in one submission.
 type KernelCall = fn(&GpuEngine) -> Result<(), GpuError>;
@@ -85,31 +85,45 @@ fn the_output_of_an_earlier_dispatch_is_not_taken_for_that_of_a_skipped_one() {
 }
 
 #[test]
-fn loops_that_the_software_driver_cuts_short_are_noticed() {
-    let body = vec!["is_prime(2305843009213693951 + n - n)"; 13].join(" and ");
-    for (adapter, engine) in drilled(DeviceDrill::LongLoops) {
-        let result = run(&engine, &range(&body, 1, 1024));
-        if adapter.name().contains("llvmpipe") {
-            let cut_short = ReceiptFault::Unfinished { finished: 0, invocations: 64 };
-            assert!(
-                matches!(result, Err(GpuError::Incomplete { fault, .. }) if fault == cut_short),
-                "{result:?}"
-            );
+fn a_shader_that_misses_its_deadline_leaves_the_task_to_the_cpu_and_the_gpu_in_service() {
+    for (_, engine) in drilled(DeviceDrill::SlowCompiler) {
+        for _ in 0..2 {
+            assert_eq!(true_range(&engine), Err(GpuError::NoKernel));
         }
+        digits(&engine).expect("the other kernels work");
     }
+}
+
+/// Sets one word in each report of a range's kernel. The first word is twice the offset of a counterexample.
+fn set_in_each_report<const INDEX: usize, const VALUE: u32>(words: &mut [u32]) {
+    const REPORT_WORDS: usize = 8;
+    words.iter_mut().skip(INDEX).step_by(REPORT_WORDS).for_each(|word| *word = VALUE);
 }
 
 #[test]
 fn a_false_counterexample_is_refuted_by_the_cpu() {
-    // The fifth word of a workgroup's output is the offset of its first false value.
-    assert_mismatch(|words| words[4] = 41, true_range, "range_check", "it gave 42 as a counterexample");
-    assert_mismatch(|words| words[4] = 1000, true_range, "range_check", "the offsets 0..1000 reported");
+    assert_mismatch(
+        set_in_each_report::<0, 0>,
+        true_range,
+        "scan",
+        "it gave a counterexample among the values 1 to",
+    );
+    assert_mismatch(set_in_each_report::<0, 2000>, true_range, "scan", "points gave");
 }
 
 #[test]
 fn a_sample_finds_a_counterexample_that_the_kernel_passed() {
-    let false_range = |engine: &GpuEngine| run(engine, &range("n != 77", 1, 1000));
-    assert_mismatch(|words| words[4] = u32::MAX, false_range, "range_check", "it passed the value 77");
+    let false_range = |engine: &GpuEngine| run(engine, &range("n % 7 != 0", 1, 1000));
+    assert_mismatch(set_in_each_report::<0, { u32::MAX }>, false_range, "scan", "the CPU ends the scan");
+}
+
+#[test]
+fn a_false_rare_hit_is_refuted_by_the_cpu() {
+    // The third word of a report counts its hits.
+    let find = |engine: &GpuEngine| {
+        run(engine, &Task::Scan(whole_task("find n in 1..=16000: n % 77 == 78 - n % 2")))
+    };
+    assert_mismatch(|words| words[2] = 1, find, "scan", "hits: 1");
 }
 
 #[test]
@@ -119,5 +133,5 @@ fn a_sample_finds_wrong_sums_and_residues() {
     assert_mismatch(in_each_sum, digits, "digit_extraction", "the CPU gives");
     assert_mismatch(in_each_sum, series, "series_residues", "the CPU gives");
     assert_mismatch(in_each_residue, expressions, "residues", "the CPU gives");
-    assert_mismatch(|words| words[0] ^= 1, true_range, "range_check", "the CPU gives");
+    assert_mismatch(set_in_each_report::<3, 0>, true_range, "scan", "the CPU gives");
 }

@@ -2,12 +2,18 @@
 
 use std::{env, process::Command};
 
+use compute::scan;
 use gpu::{
-    KernelKey, Variant,
+    KernelKey, ScanShader, Variant,
     estimates::{EstimateError, FAMILY_VARIABLE, RadvCompiler},
+    translation::SpecialisedKernel,
 };
 
+use crate::random_statements::whole_task;
+
 const FAMILY: &str = "navi21";
+/// The most instructions of the whole kernel for `n^5 % 30 == n % 30`.
+const RANGE_INSTRUCTIONS_MAX: u64 = 390;
 
 #[test]
 fn the_usual_kernels_spill_nothing_and_a_short_stack_saves_registers() {
@@ -29,13 +35,12 @@ fn the_usual_kernels_spill_nothing_and_a_short_stack_saves_registers() {
     for variant in Variant::ALL {
         let estimate = |name: &str| {
             let kernel = KernelKey::all().into_iter().find(|kernel| kernel.to_string() == name);
-            compiler.estimate(kernel.expect(name), variant).expect(name)
+            compiler.estimate(&SpecialisedKernel::new(kernel.expect(name), variant).expect(name)).expect(name)
         };
         for name in [
             "digit_extraction, 128 bits, moduli of 63 bits",
             "residues",
             "series_residues, 4 + 4 + 2 + 0 coefficients",
-            "range_check, 64 bits",
         ] {
             let found = estimate(name);
             assert!(
@@ -44,5 +49,11 @@ fn the_usual_kernels_spill_nothing_and_a_short_stack_saves_registers() {
             );
         }
         assert!(estimate("residues").registers < estimate("residues, deep stack").registers);
+        let task = whole_task("for n in 1..=4*10^7: n^5 % 30 == n % 30");
+        let shader = ScanShader::generate(&scan::routines(&task, task.first..=task.last)[0], variant);
+        let kernel = SpecialisedKernel::of_source(shader.expect("a shader").source(), &[]).expect("valid");
+        let found = compiler.estimate(&kernel).expect("compiles");
+        println!("scan ({variant}): {found:?}");
+        assert!(found.spills == 0 && found.waves >= 16 && found.instructions <= RANGE_INSTRUCTIONS_MAX);
     }
 }

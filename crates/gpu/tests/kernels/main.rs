@@ -11,10 +11,13 @@ mod compilers;
 mod digits;
 mod dispatch_checks;
 mod estimates;
-mod integers;
+mod operations;
 mod positions;
 mod products;
+#[path = "../../../compute/tests/compute/random_statements.rs"]
+mod random_statements;
 mod ranges;
 mod residues;
+mod scans;
 mod service;
 mod shaders;

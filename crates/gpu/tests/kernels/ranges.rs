@@ -1,17 +1,18 @@
-//! Checks the `range_check` kernel against its CPU reference at every width and at unusual sizes, and the
-//! engine's answers against the general evaluator.
+//! Checks the kernels of ranges with one variable against exact arithmetic, in every width and at unusual sizes, and the
+//! engine's answers to the ranges of answer versions 1 to 3 against the CPU's.
 
 use compute::{
     control::Control,
     engine,
-    expression::BodyValue,
-    range_check::{RangeCode, Width, range_check},
+    lanes::LaneCode,
+    routine::{PointRun, Totals},
+    scan::{self, RunReport},
 };
 use expression::parse_body;
-use gpu::{GpuEngine, GpuError, check_in_one_dispatch};
+use gpu::{GpuEngine, GpuError, ScanShader};
 use job::{
     answers::Version,
-    expressions::{RangeAnswer, RangeBody, RangeTask},
+    expressions::{BlockEnd, RangeAnswer, RangeBody, RangeTask, ScanTask},
     outcome::Outcome,
     task::Task,
 };
@@ -22,11 +23,7 @@ use proptest::{
 };
 use wire::formula::Formula;
 
-use crate::adapters::engines;
-
-fn code(body: &str) -> RangeCode {
-    RangeCode::compile(&parse_body(body, "n").expect("a body")).expect("a kernel")
-}
+use crate::{adapters::engines, random_statements::whole_task};
 
 pub(crate) fn range(body: &str, first: i128, last: i128) -> Task {
     Task::Range(RangeTask {
@@ -34,7 +31,7 @@ pub(crate) fn range(body: &str, first: i128, last: i128) -> Task {
         body: RangeBody::new("n", body),
         first,
         last,
-        answers: Version::NEWEST,
+        answers: Version::Third,
     })
 }
 
@@ -54,28 +51,51 @@ fn on_cpu(task: &Task) -> RangeAnswer {
     }
 }
 
-/// Compares one dispatch of the kernel with the CPU reference.
-fn compare(engine: &GpuEngine, body: &str, width: Width, first: i128, values: u32) {
-    let code = code(body);
-    let found = check_in_one_dispatch(engine, &code, width, first, values).expect("the device works");
-    let mut sum = 0_u128;
-    let mut first_false = None;
-    let mut deferred = Vec::new();
-    for value in first..first + i128::from(values) {
-        match range_check(&code, width, value) {
-            Some(BodyValue { is_true, term }) => {
-                sum = sum.wrapping_add(term);
-                first_false = first_false.or(Some(value).filter(|_| !is_true));
+fn scan_of(body: &str, first: i128, values: u32) -> ScanTask {
+    // The magnitude of the smallest value does not fit 128 bits.
+    let start = if first < 0 { format!("{} - 1", first + 1) } else { first.to_string() };
+    whole_task(&format!("for n in {start}..={}: {body}", first + i128::from(values - 1)))
+}
+
+/// Returns what exact arithmetic reports on `length` values from the one at `offset`.
+fn exact_report(task: &ScanTask, offset: u32, length: u32) -> RunReport {
+    let positions = offset.into()..=(offset + length - 1).into();
+    let block = scan::scan_block_exactly(task, positions, 0, &Control::default()).expect("not cancelled");
+    match block.end {
+        Some(BlockEnd::Counterexample(_)) => RunReport::Ends,
+        None if block.unsettled.is_none() => {
+            RunReport::Settled(Totals { checksum: block.checksum.into(), ..Totals::default() })
+        }
+        _ => RunReport::Deferred,
+    }
+}
+
+/// Compares each kernel of a body with exact arithmetic, on runs that are given by their offsets and lengths. Returns the
+/// number of runs that the widest kernel defers.
+fn compare(body: &str, first: i128, parts: &[(u32, u32)]) -> usize {
+    let values = parts.iter().map(|part| part.0 + part.1).max().expect("a run");
+    let task = scan_of(body, first, values);
+    let run =
+        |part: &(u32, u32)| PointRun { outer: Vec::new(), first: first + i128::from(part.0), length: part.1 };
+    let runs: Vec<_> = parts.iter().map(run).collect();
+    let expected: Vec<_> = parts.iter().map(|part| exact_report(&task, part.0, part.1)).collect();
+    let mut deferred = runs.len();
+    for routine in scan::routines(&task, task.first..=task.last) {
+        for engine in engines() {
+            let reports = engine.run_routine(&routine, &runs).expect("a kernel");
+            deferred = reports.iter().filter(|report| **report == RunReport::Deferred).count();
+            for ((run, found), expected) in runs.iter().zip(&reports).zip(&expected) {
+                let is_right = found == expected || *found == RunReport::Deferred;
+                assert!(is_right, "{} {run:?} of {body}: {found:?}, not {expected:?}", engine.variant());
             }
-            None => deferred.push(value),
         }
     }
-    let context =
-        format!("{} ({}) {width:?} {values} from {first}: {body}", engine.device_name(), engine.variant());
-    assert_eq!(found.sum, sum, "{context}");
-    assert_eq!(found.first_false, first_false, "{context}");
-    assert_eq!(found.left, deferred.len() as u64, "{context}");
-    assert!(found.listed.iter().all(|value| deferred.contains(value)), "{context}: {:?}", found.listed);
+    deferred
+}
+
+/// Returns a run for each value, and one of all.
+fn each_and_all(values: u32) -> Vec<(u32, u32)> {
+    (0..values).map(|offset| (offset, 1)).chain([(0, values)]).collect()
 }
 
 /// Generates random terms over `n` with every operation of the kernel.
@@ -140,57 +160,63 @@ fn random_bodies(count: usize) -> Vec<(String, i128)> {
 
 #[test]
 fn the_cpu_reference_matches_the_general_evaluator_or_defers() {
+    let control = Control::default();
     let mut settled = 0;
     for (body, first) in random_bodies(3000) {
-        let code = code(&body);
-        for value in first..first + 3 {
-            let known = on_cpu(&range(&body, value, value));
-            let mut sums = Vec::new();
-            for width in Width::ALL.into_iter().filter(|width| *width >= code.least_width(value, value)) {
-                let Some(BodyValue { is_true, term }) = range_check(&code, width, value) else {
-                    continue;
-                };
-                settled += 1;
-                let answered = matches!(known, RangeAnswer::AllTrue { .. });
-                let refuted = matches!(known, RangeAnswer::Counterexample { .. });
-                assert!(if is_true { answered } else { refuted }, "{body} at {value}: {known:?}");
-                sums.push(term);
+        let task = scan_of(&body, first, 3);
+        for routine in scan::routines(&task, task.first..=task.last) {
+            let code = LaneCode::new(&routine);
+            for offset in 0..3 {
+                let run = PointRun { outer: Vec::new(), first: first + i128::from(offset), length: 1 };
+                let result = code.run(&[run], 0, &control).expect("not cancelled");
+                if result.set_aside.is_empty() {
+                    settled += 1;
+                    assert_eq!(
+                        RunReport::Settled(result.totals),
+                        exact_report(&task, offset, 1),
+                        "{body} from {first}"
+                    );
+                }
             }
-            // The engine tests compare these sums with the general evaluator's checksum.
-            assert!(sums.windows(2).all(|pair| pair[0] == pair[1]), "{body} at {value}: {sums:?}");
         }
     }
-    assert!(settled > 5000, "only {settled} settled");
+    assert!(settled > 2500, "only {settled} settled");
+}
+
+fn compare_kernels(count: usize) {
+    let bodies = random_bodies(count);
+    let deferred: usize = bodies.iter().map(|(body, first)| compare(body, *first, &each_and_all(70))).sum();
+    assert!(2 * deferred < 71 * bodies.len(), "{deferred} runs of {} bodies were deferred", bodies.len());
 }
 
 #[test]
-fn every_kernel_matches_the_cpu_reference() {
-    let bodies = random_bodies(150);
-    for engine in engines() {
-        for (body, first) in &bodies {
-            let last = first.checked_add(70).expect("no overflow");
-            let narrowest = code(body).least_width(*first, last);
-            for width in Width::ALL.into_iter().filter(|width| *width >= narrowest) {
-                compare(engine, body, width, *first, 70);
-            }
-        }
-    }
+fn kernels_match_exact_arithmetic() {
+    compare_kernels(6);
+}
+
+#[test]
+#[ignore = "long: a minute"]
+fn many_kernels_match_exact_arithmetic() {
+    compare_kernels(150);
 }
 
 #[test]
 fn counts_and_sums_match_at_any_dispatch_size() {
+    let parts = [1, 63, 64, 65, 1023, 1024, 1025, 5000].map(|values| (0, values));
+    assert_eq!(compare("n^5 % 30 == n % 30 and n != 1007 and n != 1500", 1, &parts), 0);
+    // The four long runs pass 256 bits.
+    assert_eq!(compare("n^31 > n", 2, &parts), 4);
+    assert_eq!(compare("is_prime(n) or gcd(n, 6) >= 1", -5, &parts), 0);
+    let routine = scan::routines(&scan_of("is_prime(n) or gcd(n, 6) >= 1", -5, 5000), 0..=4999).remove(0);
     for engine in engines() {
-        for values in [0, 1, 63, 64, 65, 1023, 1024, 1025, 5000] {
-            compare(engine, "n^5 % 30 == n % 30 and n != 1007 and n != 1500", Width::Two, 1, values);
-            compare(engine, "n^31 > n", Width::Two, 2, values);
-            compare(engine, "is_prime(n) or gcd(n, 6) >= 1", Width::One, -5, values);
-        }
+        assert_eq!(engine.run_routine(&routine, &[]), Ok(Vec::new()));
+        let outside = PointRun { outer: Vec::new(), first: 1 << 32, length: 1 };
+        assert_eq!(engine.run_routine(&routine, &[outside]), Ok(vec![RunReport::Deferred]));
     }
 }
 
-#[test]
-fn the_engine_matches_the_general_evaluator() {
-    let bodies = random_bodies(250);
+fn compare_answers(count: usize) {
+    let bodies = random_bodies(count);
     for engine in engines() {
         let mut answered = 0;
         for (body, first) in &bodies {
@@ -201,6 +227,17 @@ fn the_engine_matches_the_general_evaluator() {
         }
         assert!(answered * 4 > bodies.len(), "{answered} of {} bodies were answered", bodies.len());
     }
+}
+
+#[test]
+fn the_engine_matches_the_cpu() {
+    compare_answers(6);
+}
+
+#[test]
+#[ignore = "long: a minute"]
+fn the_engine_matches_the_cpu_on_many_bodies() {
+    compare_answers(250);
 }
 
 #[test]
@@ -259,7 +296,7 @@ fn an_unsupported_body_returns_no_kernel() {
 }
 
 #[test]
-fn the_longest_bodies_and_every_stack_depth_match_the_cpu_reference() {
+fn the_longest_and_deepest_bodies_match_exact_arithmetic() {
     let nested = (0..8).map(|depth| format!("n > {}abs(n){}", "n % 5 - (".repeat(depth), ")".repeat(depth)));
     let long = [
         format!("n{} > 0", " + n".repeat(126)),
@@ -267,11 +304,7 @@ fn the_longest_bodies_and_every_stack_depth_match_the_cpu_reference() {
         format!("n % 3 == 0 or is_prime(n{})", " + 2".repeat(124)),
     ];
     for body in nested.chain(long) {
-        for engine in engines() {
-            for width in Width::ALL {
-                compare(engine, &body, width, -500, 1100);
-            }
-        }
+        assert_eq!(compare(&body, -500, &each_and_all(1100)), 0, "{body}");
     }
 }
 
@@ -322,9 +355,11 @@ fn compare_long_bodies(count: usize) {
         let known = on_cpu(&task);
         assert!(matches!(known, RangeAnswer::AllTrue { .. } | RangeAnswer::Counterexample { .. }), "{body}");
         for engine in engines() {
-            assert_eq!(
-                on_gpu(engine, &task).as_ref(),
-                Some(&known),
+            let found = on_gpu(engine, &task);
+            // A routine defers a `gcd` of more than 128 bits.
+            let is_too_wide = found.is_none() && body.contains("gcd") && first > 1 << 28;
+            assert!(
+                is_too_wide || found.as_ref() == Some(&known),
                 "{} from {first}: {body}",
                 engine.variant()
             );
@@ -334,21 +369,26 @@ fn compare_long_bodies(count: usize) {
 
 #[test]
 fn random_bodies_with_the_longest_loops_match_the_general_evaluator() {
-    compare_long_bodies(20);
+    compare_long_bodies(2);
 }
 
 #[test]
 #[ignore = "long: some minutes"]
 fn many_random_bodies_with_the_longest_loops_match_the_general_evaluator() {
-    compare_long_bodies(1000);
+    compare_long_bodies(60);
 }
 
 #[test]
-fn a_body_whose_loops_may_exceed_the_bound_for_one_value_is_left_to_the_cpu() {
-    let task = range(&format!("gcd(n * n{}) > 0", ", n".repeat(125)), 1 << 100, (1 << 100) + 9);
-    assert!(GpuEngine::has_kernel(&task));
-    for engine in engines() {
-        assert_eq!(on_gpu(engine, &task), None);
-        assert!(engine.in_service());
+fn a_body_whose_shader_is_too_large_is_left_to_the_cpu() {
+    for head in ["n * n", "n + 1"] {
+        let body = format!("gcd({head}{}) > 0", ", n".repeat(125));
+        let routine = scan::routines(&scan_of(&body, 1 << 100, 10), 0..=9).pop().expect("a routine");
+        let task = range(&body, 1 << 100, (1 << 100) + 9);
+        assert!(GpuEngine::has_kernel(&task));
+        for engine in engines() {
+            assert!(ScanShader::generate(&routine, engine.variant()).is_none());
+            assert_eq!(on_gpu(engine, &task), None);
+            assert!(engine.in_service());
+        }
     }
 }

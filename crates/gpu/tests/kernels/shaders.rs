@@ -1,81 +1,135 @@
 //! Checks without an adapter that every shader is valid in every variant, uses no floats, and has the same
 //! data layout as the Rust code.
 
-use gpu::{Shader, Variant, WORKGROUP_INVOCATIONS};
+use std::sync::LazyLock;
+
+use compute::scan;
+use gpu::{ScanShader, Shader, Variant, WORKGROUP_INVOCATIONS};
 use naga::{
     AddressSpace, Module, ScalarKind, TypeInner,
     valid::{Capabilities, ValidationFlags, Validator},
 };
 
-fn parsed(shader: Shader, variant: Variant) -> Module {
-    let source = shader.source(variant);
-    assert!(!source.contains("//!include"), "{}: unresolved include", shader.name());
-    naga::front::wgsl::parse_str(&source)
-        .unwrap_or_else(|error| panic!("{} ({variant}): {}", shader.name(), error.emit_to_string(&source)))
+use crate::random_statements::{random_task, whole_task};
+
+/// The source of a shader in one variant.
+pub(crate) struct NamedSource {
+    pub(crate) name: String,
+    pub(crate) variant: Variant,
+    pub(crate) text: String,
 }
 
-fn all() -> impl Iterator<Item = (Shader, Variant)> {
-    Shader::ALL.into_iter().flat_map(|shader| Variant::ALL.map(|variant| (shader, variant)))
+fn parse(name: &str, source: &str) -> Module {
+    assert!(!source.contains("//!include"), "{name}: unresolved include");
+    naga::front::wgsl::parse_str(source)
+        .unwrap_or_else(|error| panic!("{name}: {}", error.emit_to_string(source)))
+}
+
+fn parsed(shader: Shader, variant: Variant) -> Module {
+    parse(shader.name(), &shader.source(variant))
+}
+
+/// Returns generated shaders with every goal, both checksums and every function, and those of `random` random statements.
+pub(crate) fn generated_sources(random: u64) -> Vec<NamedSource> {
+    let statements = [
+        "for n in -9..=2^40 if is_square(n): gcd(n, n^3) + gcd(n, 6) + jacobi(n, 7) > powmod(n, 5, n^2) or is_prime(n)",
+        "find a in 1..=10^7, b in a..=10^7: is_prime(a) and powmod(2, a, b) == gcd(a, b) + digit_sum(a // b)",
+        "max(n in 1..=10^9: totient(n) + sigma(n, 2) * moebius(n) - next_prime(n) + 2^(n % 99) // (n^3 + 1))",
+        "sum(n in 1..=10^9: steps(x = n, x != 1, if(x % 2 == 0, x / 2, 3*x + 1)))",
+    ];
+    let tasks = statements.map(whole_task).into_iter().chain((0..random).map(|seed| random_task(seed, 40)));
+    let widest = |task: job::expressions::ScanTask| scan::routines(&task, task.first..=task.last).pop();
+    let mut routines: Vec<_> = tasks.filter_map(widest).collect();
+    routines[0].checksum = compute::routine::ChecksumKind::Mixed;
+    let mut sources = Vec::new();
+    for (index, routine) in routines.iter().enumerate() {
+        for variant in Variant::ALL {
+            let shader = ScanShader::generate(routine, variant);
+            assert!(shader.is_some() || index >= statements.len(), "{}", statements[index]);
+            let name = format!("scan {index} ({variant})");
+            sources.extend(shader.map(|shader| NamedSource {
+                name,
+                variant,
+                text: shader.source().to_owned(),
+            }));
+        }
+    }
+    sources
+}
+
+/// Returns every shader file and many generated shaders, each with its name and variant.
+fn all() -> &'static [(String, Variant, Module)] {
+    static MODULES: LazyLock<Vec<(String, Variant, Module)>> = LazyLock::new(|| {
+        let files = Shader::ALL.into_iter().flat_map(|shader| {
+            Variant::ALL.map(|variant| NamedSource {
+                name: shader.name().to_owned(),
+                variant,
+                text: shader.source(variant),
+            })
+        });
+        let sources = files.chain(generated_sources(60));
+        sources
+            .map(|source| (source.name.clone(), source.variant, parse(&source.name, &source.text)))
+            .collect()
+    });
+    &MODULES
 }
 
 #[test]
 fn every_shader_is_valid_with_only_the_capabilities_of_its_variant() {
-    for (shader, variant) in all() {
+    for (name, variant, module) in all() {
         let capabilities = match variant {
             Variant::Base => Capabilities::empty(),
             Variant::Native => Capabilities::SHADER_INT64,
         };
-        let module = parsed(shader, variant);
-        let validated = Validator::new(ValidationFlags::all(), capabilities).validate(&module);
-        assert!(validated.is_ok(), "{} ({variant}): {:?}", shader.name(), validated.err());
+        let validated = Validator::new(ValidationFlags::all(), capabilities).validate(module);
+        assert!(validated.is_ok(), "{name} ({variant}): {:?}", validated.err());
     }
 }
 
 #[test]
 fn no_shader_has_a_float_in_any_type() {
-    for (shader, variant) in all() {
-        for (_, kind) in parsed(shader, variant).types.iter() {
+    for (name, variant, module) in all() {
+        for (_, kind) in module.types.iter() {
             let scalar = kind.inner.scalar().map(|scalar| scalar.kind);
             let is_float = matches!(scalar, Some(ScalarKind::Float | ScalarKind::AbstractFloat))
                 || matches!(kind.inner, TypeInner::Matrix { .. });
-            assert!(!is_float, "{} ({variant}): {:?}", shader.name(), kind.inner);
+            assert!(!is_float, "{name} ({variant}): {:?}", kind.inner);
         }
     }
 }
 
 #[test]
 fn every_kernel_has_the_workgroup_and_the_bindings_that_the_engine_uses() {
-    for (shader, variant) in all() {
-        let module = parsed(shader, variant);
-        let [entry] = &module.entry_points[..] else { panic!("{}: one entry point", shader.name()) };
+    for (name, variant, module) in all() {
+        let [entry] = &module.entry_points[..] else { panic!("{name}: one entry point") };
         assert_eq!(entry.name, "main");
         // The long product kernels use larger workgroups and more buffers.
-        let is_transform =
-            [Shader::ProductColumns, Shader::ProductRows, Shader::ProductCarry].contains(&shader);
+        let is_transform = name.starts_with("product_");
         let invocations = if is_transform { 256 } else { WORKGROUP_INVOCATIONS };
-        assert_eq!(entry.workgroup_size, [invocations, 1, 1], "{}", shader.name());
+        assert_eq!(entry.workgroup_size, [invocations, 1, 1], "{name}");
         let mut bindings: Vec<(u32, u32, bool)> = Vec::new();
         for (_, variable) in module.global_variables.iter() {
             let Some(binding) = variable.binding else { continue };
             let access = match variable.space {
                 AddressSpace::Storage { access } => access,
                 AddressSpace::Uniform => naga::StorageAccess::LOAD,
-                _ => panic!("{}: a binding is not a buffer", shader.name()),
+                _ => panic!("{name}: a binding is not a buffer"),
             };
             bindings.push((binding.group, binding.binding, access.contains(naga::StorageAccess::STORE)));
         }
         bindings.sort_unstable();
-        let expected: &[(u32, u32, bool)] = match shader {
-            Shader::ProductColumns | Shader::ProductRows => {
+        let expected: &[(u32, u32, bool)] = match name.as_str() {
+            "product_columns" | "product_rows" => {
                 &[(0, 0, false), (0, 1, false), (0, 2, false), (0, 4, true)]
             }
-            Shader::ProductCarry => {
+            "product_carry" => {
                 &[(0, 0, false), (0, 1, false), (0, 2, false), (0, 3, false), (0, 4, true), (0, 5, true)]
             }
             _ => &[(0, 0, false), (0, 1, true)],
         };
         let ticket_and_receipt = [(0, 6, false), (0, 7, true)];
-        assert_eq!(bindings, [expected, &ticket_and_receipt].concat(), "{} ({variant})", shader.name());
+        assert_eq!(bindings, [expected, &ticket_and_receipt].concat(), "{name} ({variant})");
     }
 }
 
@@ -141,34 +195,29 @@ fn struct_layouts_match_the_host() {
         ];
         assert_eq!(layout(&series, "Segment").1, offsets(&segment));
         assert_eq!(layout(&series, "Sum"), (32, offsets(&[("p", 0), ("q", 8), ("b", 16), ("t", 24)])));
-        let integers = parsed(Shader::IntegerArithmetic, variant);
-        let operands = [
-            ("a", 0),
-            ("b", 32),
-            ("divisor", 64),
-            ("word", 72),
-            ("exponent", 80),
-            ("negative", 84),
-            ("shift", 88),
-            ("unused", 92),
-        ];
-        assert_eq!(layout(&integers, "Operands"), (96, offsets(&operands)));
-        assert_eq!(layout(&integers, "Results").0, 320);
-        let ranges = parsed(Shader::RangeCheck, variant);
-        let work = [
-            ("first", 0),
-            ("values", 16),
-            ("values_per_invocation", 20),
-            ("instructions", 24),
-            ("unused", 28),
-            ("code", 32),
-        ];
-        assert_eq!(layout(&ranges, "Work").1, offsets(&work));
-        let output = [("sum", 0), ("first_false", 16), ("deferred", 20), ("listed", 24)];
-        assert_eq!(layout(&ranges, "Output"), (64, offsets(&output)));
+        let task = whole_task("sum(a in 1..=2^33, b in -1..=1: a * b)");
+        let shader = ScanShader::generate(&scan::routines(&task, task.first..=task.last)[0], variant);
+        let scan = parse("scan", shader.expect("a shader").source());
+        assert_eq!(layout(&scan, "Work").1, offsets(&[("count", 0), ("team_shift", 4), ("pieces", 8)]));
+        assert_eq!(layout(&scan, "Piece"), (16, offsets(&[("length", 0), ("first", 4)])));
+        assert_eq!(layout(&scan, "Report"), (28, offsets(&[("stop", 0), ("turns", 4), ("totals", 8)])));
+        assert_eq!(layout(&scan, "Totals").1, offsets(&[("count", 0), ("checksum", 4), ("value", 12)]));
         let peak = parsed(Shader::IntegerPeak, variant);
         assert_eq!(layout(&peak, "Ticket"), (8, offsets(&[("serial", 0), ("turns", 4)])));
         assert_eq!(layout(&peak, "Receipt"), (4096, offsets(&[("serial", 0), ("finished", 4)])));
         assert_eq!(layout(&peak, "Work"), (8, offsets(&[("rounds", 0), ("multiplier", 4)])));
+    }
+}
+
+#[test]
+fn a_generated_shader_has_no_name_from_the_statement_and_nothing_that_it_does_not_need() {
+    let task = whole_task("for secret in 1..=10^12: let hidden = secret^5: hidden % 30 == secret // 7");
+    for routine in scan::routines(&task, task.first..=task.last) {
+        for variant in Variant::ALL {
+            let shader = ScanShader::generate(&routine, variant).expect("a shader");
+            for absent in ["secret", "hidden", "is_prime", "divisor_of", "mix64", " / "] {
+                assert!(!shader.source().contains(absent), "{absent} in {}", shader.source());
+            }
+        }
     }
 }

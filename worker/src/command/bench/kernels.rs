@@ -4,23 +4,24 @@ use std::time::{Duration, Instant};
 
 use compute::{
     control::Control,
+    lanes::LaneCode,
     product,
-    range_check::{RangeCode, Width, range_check},
     residues::{
         self, HypergeometricSeries, Modulus, ResidueExpression, ResidueOp, SeriesResiduesError, random_primes,
     },
+    routine::PointRun,
+    scan,
 };
-use expression::parse_body;
 use gpu::{Variant, multiplications_per_long_product, multiplications_per_product, multiplications_per_term};
 use job::{
     answers::Version,
-    expressions::{RangeBody, RangeTask},
+    expressions::{ScanTask, WORK_DEFAULT},
     hex_digits::{HexConstant, HexTerms},
     task::Task,
 };
 use rayon::prelude::*;
 
-use super::measure::{MeasureError, MeasuredEngine, RUNS, best_rate};
+use super::measure::{MeasureError, MeasuredEngine, RUNS, best_prepared_rate, best_rate};
 
 pub(super) const FRACTION_BITS: u32 = 128;
 /// The number of 61-bit moduli in an expression measurement.
@@ -29,11 +30,12 @@ const EXPRESSION_PRIMES: usize = 64;
 const SERIES_PRIMES: usize = 4;
 /// The number of modular products per term of pi's series.
 const PRODUCTS_PER_TERM: u32 = 4;
-/// The expression that is checked for n = 1, 2, 3 and so on. Its values fit in 64 bits, so it is the cheapest useful
-/// check for the kernel.
+/// The expression that is checked for n = 1, 2, 3 and so on. It is about the cheapest useful check.
 pub(super) const RANGE_BODY: &str = "n^5 % 30 == n % 30";
 /// The number of values in one parallel chunk of the range kernel's CPU twin.
-const CHUNK_VALUES: u64 = 1 << 12;
+const CHUNK_VALUES: u32 = 1 << 16;
+/// The most values of a range, which one task takes.
+const RANGE_VALUES_MAX: u64 = 1 << 39;
 /// The lengths of the factors of long products, from 1 million to 67 million bits.
 pub(super) const FACTOR_BITS: [usize; 3] = [1 << 20, 1 << 23, 1 << 26];
 /// Once a product takes longer than this, longer factors are skipped.
@@ -202,37 +204,48 @@ fn series_residues(engine: MeasuredEngine<'_>) -> Result<KernelRate, MeasureErro
     Ok(KernelRate::new(rate, multiplications.map(f64::from)))
 }
 
-/// Measures whole tasks, and on the CPU also the kernel's twin.
+/// Measures whole tasks, and on the CPU also the kernel's twin, which is its routine without a driver.
 fn ranges(engine: MeasuredEngine<'_>) -> Result<Vec<KernelRate>, MeasureError> {
-    let sizes = 1 << 14..=1 << 50;
-    let rate = best_rate(sizes.clone(), |last| {
-        let body = RangeBody::new("n", RANGE_BODY);
-        let task =
-            RangeTask { agree_digits: 100, body, first: 1, last: last.into(), answers: Version::NEWEST };
-        engine.run(&Task::Range(task)).map(|()| last)
+    let sizes = 1 << 14..=RANGE_VALUES_MAX;
+    // The last value alone has the shader of the whole range.
+    let compile = |last| engine.run(&Task::Scan(range_task(last, last)));
+    let rate = best_prepared_rate(sizes.clone(), compile, |last| {
+        engine.run(&Task::Scan(range_task(1, last))).map(|()| last)
     })?;
     let mut measurements = vec![KernelRate::new(rate, None)];
-    if let MeasuredEngine::Cpu(pool) = engine
-        && let Some(code) = parse_body(RANGE_BODY, "n").ok().and_then(|body| RangeCode::compile(&body))
-    {
-        let items_per_s = best_rate(sizes, |last| {
-            pool.install(|| run_twin(&code, last));
-            Ok(last)
-        })?;
+    if let MeasuredEngine::Cpu(pool) = engine {
+        let items_per_s = best_rate(sizes, |last| Ok(pool.install(|| run_twin(last))))?;
         measurements.push(KernelRate { items_per_s, multiplications: None, is_twin: true });
     }
     Ok(measurements)
 }
 
-fn run_twin(code: &RangeCode, last: u64) {
-    let sums = (0..=last / CHUNK_VALUES).into_par_iter().map(|chunk| {
-        let first = 1 + chunk * CHUNK_VALUES;
-        let values = i128::from(first)..=last.min(first + CHUNK_VALUES - 1).into();
-        let terms = values.filter_map(|value| range_check(code, Width::One, value));
-        terms.fold(0_u128, |sum, body| sum.wrapping_add(body.term))
+fn range_task(first: u64, last: u64) -> ScanTask {
+    ScanTask {
+        agree_digits: 100,
+        statement: format!("for n in 1..={RANGE_VALUES_MAX}: {RANGE_BODY}").into(),
+        first: (first - 1).into(),
+        last: (last - 1).into(),
+        work: WORK_DEFAULT,
+        hits: 1,
+        answers: Version::NEWEST,
+    }
+}
+
+/// Returns the number of values up to `last` that the twin settles.
+fn run_twin(last: u64) -> u64 {
+    let task = range_task(1, last);
+    let Some(code) = scan::routines(&task, task.first..=task.last).first().map(LaneCode::new) else {
+        return 0;
+    };
+    let control = Control::default();
+    let settled = (0..last.div_ceil(CHUNK_VALUES.into())).into_par_iter().map(|chunk| {
+        let before = chunk * u64::from(CHUNK_VALUES);
+        let length = u32::try_from(last - before).unwrap_or(u32::MAX).min(CHUNK_VALUES);
+        let run = PointRun { outer: Vec::new(), first: i128::from(before) + 1, length };
+        code.run(&[run], 0, &control).map_or(0, |result| u64::from(length) - result.set_aside.len() as u64)
     });
-    // Keeps the compiler from optimising the computation away.
-    std::hint::black_box(sums.reduce(|| 0, u128::wrapping_add));
+    settled.sum()
 }
 
 /// Measures each factor length, until the factors do not fit the engine or take too long.

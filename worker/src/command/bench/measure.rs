@@ -58,10 +58,20 @@ pub(super) fn best_rate(
     sizes: RangeInclusive<u64>,
     run: impl Fn(u64) -> Result<u64, MeasureError>,
 ) -> Result<f64, MeasureError> {
+    best_prepared_rate(sizes, |_| Ok(()), run)
+}
+
+/// Like [`best_rate`], and calls `prepare` before each run, outside its time.
+pub(super) fn best_prepared_rate(
+    sizes: RangeInclusive<u64>,
+    prepare: impl Fn(u64) -> Result<(), MeasureError>,
+    run: impl Fn(u64) -> Result<u64, MeasureError>,
+) -> Result<f64, MeasureError> {
     let mut size = *sizes.start();
     let mut best = 0.0_f64;
     let mut runs = 0;
     while runs < RUNS {
+        prepare(size)?;
         let start = Instant::now();
         let items = run(size)?;
         let elapsed = start.elapsed();

@@ -1,0 +1,204 @@
+//! Runs the batches of one task on the GPU, has the CPU check them, and counts the GPU's share of the points.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use compute::{
+    control::{Cancelled, Control},
+    routine::{PointRun, Routine},
+    scan::{Accelerator, BatchShape, RunReport},
+};
+
+use super::{
+    cache::{Compilation, ScanKernel},
+    dispatch::{dispatch, mismatch},
+    sizing::{DispatchMeasures, points_of},
+};
+use crate::{GpuEngine, fault::GpuError};
+
+/// A result is the GPU's only if it has settled this many points for each that it left to the CPU.
+const SETTLED_PER_DEFERRED_MIN: u64 = 3;
+/// A task goes on until this many points are deferred, whatever their share. Its first points are often unusual.
+const DEFERRED_POINTS_GRACE: u64 = 1 << 16;
+/// What the bit-flip drill adds to the checksum of each run.
+const DRILL_ERROR: u128 = 1 << 20;
+
+/// The GPU as the accelerator of one task.
+#[derive(Debug)]
+pub struct GpuAccelerator<'a> {
+    engine: &'a GpuEngine,
+    control: &'a Control,
+    compilation: Compilation,
+    settled: AtomicU64,
+    deferred: AtomicU64,
+}
+
+impl<'a> GpuAccelerator<'a> {
+    pub fn new(engine: &'a GpuEngine, control: &'a Control, compilation: Compilation) -> Self {
+        // The drill is about a fault of the GPU, so the GPU must compute.
+        let compilation = if engine.bit_flip { Compilation::Always } else { compilation };
+        Self { engine, control, compilation, settled: AtomicU64::new(0), deferred: AtomicU64::new(0) }
+    }
+
+    /// Returns the number of points that the GPU has settled, up to the end of the scan.
+    pub fn settled_points(&self) -> u64 {
+        self.settled.load(Ordering::Relaxed)
+    }
+
+    /// Returns the number of points that the GPU has left to the CPU.
+    pub fn deferred_points(&self) -> u64 {
+        self.deferred.load(Ordering::Relaxed)
+    }
+
+    /// Returns [`GpuError::NoKernel`] if the CPU has done too much for a ballot to name the GPU.
+    pub(crate) fn check_share(&self) -> Result<(), GpuError> {
+        let is_enough =
+            self.deferred_points().saturating_mul(SETTLED_PER_DEFERRED_MIN) <= self.settled_points();
+        if is_enough { Ok(()) } else { Err(GpuError::NoKernel) }
+    }
+
+    /// Has the CPU repeat the run with the first counterexample, that with the first of rare hits, and random ones.
+    fn check(
+        &self,
+        runs: &[PointRun],
+        reports: &[RunReport],
+        elapsed: Duration,
+        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
+    ) -> Result<(), GpuError> {
+        let confirm = |index: usize| {
+            let found = &reports[index];
+            if *found == RunReport::Deferred {
+                return Ok(());
+            }
+            let expected = on_cpu(&runs[index])?;
+            if *found == expected {
+                return Ok(());
+            }
+            Err(mismatch(&self.engine.device, difference(&runs[index], found, &expected)))
+        };
+        let hits = |report: &RunReport| if let RunReport::Settled(totals) = report { totals.hits } else { 0 };
+        let are_hits_rare = reports.iter().map(hits).sum::<u64>() <= reports.len() as u64;
+        let first_hit = reports.iter().position(|report| hits(report) > 0).filter(|_| are_hits_rare);
+        let end = reports.iter().position(|report| *report == RunReport::Ends);
+        first_hit.into_iter().chain(end).try_for_each(confirm)?;
+        self.engine.sampler.check(elapsed, end.unwrap_or(reports.len()), confirm)
+    }
+
+    fn count(&self, runs: &[PointRun], reports: &[RunReport]) {
+        for (run, report) in runs.iter().zip(reports) {
+            let counter = if *report == RunReport::Deferred { &self.deferred } else { &self.settled };
+            counter.fetch_add(run.length.into(), Ordering::Relaxed);
+            if *report == RunReport::Ends {
+                break;
+            }
+        }
+    }
+}
+
+impl Accelerator for GpuAccelerator<'_> {
+    type Error = GpuError;
+
+    fn batch_shape(&self, routine: &Routine, points: u128) -> Result<Option<BatchShape>, GpuError> {
+        self.control.check()?;
+        if self.deferred_points() > DEFERRED_POINTS_GRACE {
+            self.check_share()?;
+        }
+        // A task that has begun on the GPU stays there.
+        let compilation = if self.settled_points() > 0 { Compilation::Always } else { self.compilation };
+        let GpuEngine { scan_kernels, device, .. } = self.engine;
+        // `None` would mix the engines in one ballot, so the worker's CPU gets the whole task instead.
+        let kernel = scan_kernels.kernel(device, routine, points, compilation)?.ok_or(GpuError::NoKernel)?;
+        let shape = kernel.sizing().shape(points);
+        Ok(Some(shape))
+    }
+
+    fn run(
+        &self,
+        routine: &Routine,
+        runs: &[PointRun],
+        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
+    ) -> Result<Vec<RunReport>, GpuError> {
+        self.control.check()?;
+        let kernel = self.engine.scan_kernel(routine)?;
+        let size = kernel.sizing().size(runs);
+        let start = Instant::now();
+        let dispatched = dispatch(&self.engine.device, &kernel, runs, size)?;
+        let elapsed = start.elapsed();
+        let mut reports = dispatched.reports;
+        kernel.sizing().record(DispatchMeasures {
+            points: points_of(runs),
+            elapsed,
+            runs: runs.len(),
+            deferred_runs: reports.iter().filter(|report| **report == RunReport::Deferred).count(),
+            turns: dispatched.turns,
+            invocation_points: dispatched.invocation_points,
+        });
+        self.check(runs, &reports, elapsed, on_cpu)?;
+        self.count(runs, &reports);
+        if self.engine.bit_flip {
+            for report in &mut reports {
+                if let RunReport::Settled(totals) = report {
+                    totals.checksum = totals.checksum.wrapping_add(DRILL_ERROR);
+                }
+            }
+        }
+        Ok(reports)
+    }
+
+    /// The wider routine is slower, so the runs go in batches of its own pace.
+    fn rerun(
+        &self,
+        routine: &Routine,
+        runs: &[PointRun],
+        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
+    ) -> Result<Vec<RunReport>, GpuError> {
+        self.deferred.fetch_sub(points_of(runs), Ordering::Relaxed);
+        let kernel = self.engine.scan_kernel(routine)?;
+        let mut reports = Vec::with_capacity(runs.len());
+        while reports.len() < runs.len() && !reports.contains(&RunReport::Ends) {
+            let rest = &runs[reports.len()..];
+            let count = kernel.sizing().runs_in_batch(rest);
+            reports.extend(self.run(routine, &rest[..count], on_cpu)?);
+        }
+        reports.resize(runs.len(), RunReport::Deferred);
+        Ok(reports)
+    }
+
+    fn allow_cpu(&self) -> Result<(), GpuError> {
+        Err(GpuError::NoKernel)
+    }
+}
+
+impl GpuEngine {
+    /// Returns the kernel's own reports on `runs`, which the CPU has not checked. For known answers and tests.
+    ///
+    /// # Errors
+    /// Returns [`GpuError::NoKernel`] if the routine has no kernel, and another [`GpuError`] if the device fails.
+    pub fn run_routine(&self, routine: &Routine, runs: &[PointRun]) -> Result<Vec<RunReport>, GpuError> {
+        let kernel = self.scan_kernel(routine)?;
+        let size = kernel.sizing().size(runs);
+        Ok(dispatch(&self.device, &kernel, runs, size)?.reports)
+    }
+
+    fn scan_kernel(&self, routine: &Routine) -> Result<Arc<ScanKernel>, GpuError> {
+        self.scan_kernels.kernel(&self.device, routine, 0, Compilation::Always)?.ok_or(GpuError::NoKernel)
+    }
+}
+
+fn difference(run: &PointRun, found: &RunReport, expected: &RunReport) -> String {
+    let PointRun { outer, first, length } = run;
+    let after = if outer.is_empty() { String::new() } else { format!(" after {outer:?}") };
+    let values = format!("the values {first} to {}{after}", first + i128::from(length - 1));
+    match (found, expected) {
+        (RunReport::Ends, _) => {
+            format!("it gave a counterexample among {values}, and the CPU finds none there")
+        }
+        (_, RunReport::Ends) => format!("it passed {values}, among which the CPU ends the scan"),
+        _ => format!("{values} gave {found:?}, and the CPU gives {expected:?}"),
+    }
+}

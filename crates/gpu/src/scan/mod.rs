@@ -1,0 +1,57 @@
+//! Runs scans and ranges on kernels that are generated from their [routines](compute::routine).
+//!
+//! [`compute::scan`] enumerates the points, and gives them to a [`GpuAccelerator`] in batches of runs. The kernel reports
+//! the totals of each run, or that it has a counterexample or a deferred point. The CPU repeats such a run, so the
+//! outcome is exact for every statement.
+//!
+//! # Which engine a ballot names
+//!
+//! The engine returns an outcome only if kernels have settled three quarters of the task's points. Otherwise it returns
+//! [`GpuError::NoKernel`] as early as it can, the worker computes the task on the CPU, and the ballot says `cpu`. That
+//! is also the way of a short task under [`Compilation::IfWorthwhile`], and of a shader that is too large or misses
+//! its deadline.
+//!
+//! # The bound on loops
+//!
+//! An invocation counts its turns, and defers its point once they exceed the bound of every kernel (`receipt.rs`).
+//! Invocations in one vector register share their turns, so Mesa's software driver may cut loops short before that. No
+//! count within an invocation can foresee it. The kernel therefore runs the receipt's test before it reports, and a
+//! piece that fails is deferred. Invocations get as many points as kept the last dispatch well within the bound.
+
+mod accelerator;
+mod cache;
+mod dispatch;
+mod generate;
+mod layout;
+mod sizing;
+
+use compute::{control::Control, engine::run_scan, scan};
+use job::expressions::{RangeAnswer, RangeTask, ScanTask, ScannedBlocks};
+use wire::domain::Engine;
+
+pub(crate) use self::cache::{KERNEL_NAME, ScanKernels};
+pub use self::{accelerator::GpuAccelerator, cache::Compilation, generate::ScanShader};
+use crate::{GpuEngine, fault::GpuError};
+
+/// Answers a range of the answer versions 1 to 3.
+pub(crate) fn answer_range(
+    engine: &GpuEngine,
+    task: &RangeTask,
+    compilation: Compilation,
+    control: &Control,
+) -> Result<RangeAnswer, GpuError> {
+    let accelerator = GpuAccelerator::new(engine, control, compilation);
+    let answer = scan::answer_range(task, &accelerator, control)?;
+    accelerator.check_share().map(|()| answer)
+}
+
+pub(crate) fn scan_blocks(
+    engine: &GpuEngine,
+    task: &ScanTask,
+    compilation: Compilation,
+    control: &Control,
+) -> Result<ScannedBlocks, GpuError> {
+    let accelerator = GpuAccelerator::new(engine, control, compilation);
+    let blocks = run_scan(task, &accelerator, Engine::Gpu, control)?;
+    accelerator.check_share().map(|()| blocks)
+}

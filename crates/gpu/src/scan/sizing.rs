@@ -1,0 +1,138 @@
+//! Sizes the batches of one kernel, its runs, and the work of an invocation, from the earlier dispatches.
+
+use std::time::Duration;
+
+use compute::{routine::PointRun, scan::BatchShape};
+
+use super::layout::CUT_SHORT;
+use crate::{pace::Pace, receipt::WORK_TURNS_MAX, shader::WORKGROUP_INVOCATIONS};
+
+/// The number of workgroups to fill before an invocation takes more points. Enough for the largest GPU.
+const WORKGROUPS_TARGET: u32 = 8192;
+/// The fewest points of an invocation that make the merging within its team negligible, for a kernel without loops.
+const STRAIGHT_POINTS_MIN: u32 = 64;
+/// The same for a kernel with loops, whose points take longer.
+const LOOPING_POINTS_MIN: u32 = 8;
+const INVOCATION_POINTS_MAX: u32 = 1024;
+/// The factor by which the points of an invocation may grow from one dispatch to the next.
+const GROWTH_MAX: u32 = 4;
+/// The turns that an invocation should take. The rest of the bound is for costlier points, and for the turns that it
+/// shares with others.
+const TURNS_TARGET: u32 = WORK_TURNS_MAX / 8;
+/// The number of runs that a batch should have. The CPU repeats a whole run for one deferred point.
+const RUNS_TARGET: u64 = 1024;
+const RUNS_MAX: usize = 1 << 16;
+/// The length of runs while batches are still small.
+const RUN_LENGTH_MIN: u32 = 64;
+const RUN_LENGTH_MAX: u32 = WORKGROUP_INVOCATIONS * INVOCATION_POINTS_MAX;
+/// Runs get shorter while more than one in this many is deferred.
+const DEFERRED_RUNS_RATIO: usize = 64;
+
+/// How a dispatch divides its runs.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct DispatchSize {
+    /// The invocations that share a piece: a power of two, up to a workgroup.
+    pub(super) team: u32,
+    pub(super) invocation_points: u32,
+}
+
+/// What a dispatch has shown.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct DispatchMeasures {
+    pub(super) points: u64,
+    pub(super) elapsed: Duration,
+    pub(super) runs: usize,
+    pub(super) deferred_runs: usize,
+    /// The most turns of an invocation, or [`CUT_SHORT`].
+    pub(super) turns: u32,
+    /// The most points of an invocation.
+    pub(super) invocation_points: u32,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ScanSizing {
+    /// The loops of the kernel. Mesa's software driver counts a turn for each, whether a point enters it or not.
+    loops: u32,
+    pace: Pace,
+    /// False until the first dispatch, during which some drivers still compile.
+    is_warm: bool,
+    run_length_max: u32,
+    /// The points of an invocation that the turns of the last dispatch allow.
+    invocation_points: u32,
+    /// Falls whenever the driver cuts loops short, and never rises.
+    invocation_points_max: u32,
+}
+
+impl ScanSizing {
+    /// A kernel with loops starts small, since a single point may take all the turns of an invocation.
+    pub(super) fn new(loops: u32) -> Self {
+        Self {
+            loops,
+            pace: if loops == 0 { Pace::default() } else { Pace::slowest() },
+            is_warm: false,
+            run_length_max: RUN_LENGTH_MAX,
+            invocation_points: if loops == 0 { INVOCATION_POINTS_MAX } else { 1 },
+            invocation_points_max: INVOCATION_POINTS_MAX,
+        }
+    }
+
+    /// Returns the shape of the next batch, out of about `points` points.
+    pub(super) fn shape(&self, points: u128) -> BatchShape {
+        let paced = u64::from(self.pace.items());
+        let points = u64::try_from(points).unwrap_or(u64::MAX).min(paced);
+        let length = u32::try_from(points / RUNS_TARGET).unwrap_or(u32::MAX).next_power_of_two();
+        // A few points get runs so short that one deferral is a small share of them.
+        let length_min =
+            u32::try_from(points / u64::from(RUN_LENGTH_MIN)).unwrap_or(u32::MAX).clamp(1, RUN_LENGTH_MIN);
+        BatchShape {
+            run_length: length.min(self.run_length_max).max(length_min),
+            runs: RUNS_MAX,
+            points: paced,
+        }
+    }
+
+    /// Returns how many of `runs` the next batch takes, which is at least one.
+    pub(super) fn runs_in_batch(&self, runs: &[PointRun]) -> usize {
+        let mut points = 0;
+        let is_in_batch = |run: &&PointRun| {
+            let has_room = points < self.pace.items();
+            points += run.length;
+            has_room
+        };
+        runs.iter().take_while(is_in_batch).count()
+    }
+
+    pub(super) fn size(&self, runs: &[PointRun]) -> DispatchSize {
+        let points = u32::try_from(points_of(runs)).unwrap_or(u32::MAX);
+        let points_min = if self.loops == 0 { STRAIGHT_POINTS_MIN } else { LOOPING_POINTS_MIN };
+        let filling = (points / (WORKGROUP_INVOCATIONS * WORKGROUPS_TARGET)).next_power_of_two();
+        let invocation_points = filling.max(points_min).min(self.invocation_points);
+        let mean_length = points / u32::try_from(runs.len()).unwrap_or(u32::MAX).max(1);
+        let team = mean_length.div_ceil(invocation_points).min(WORKGROUP_INVOCATIONS).next_power_of_two();
+        DispatchSize { team, invocation_points }
+    }
+
+    pub(super) fn record(&mut self, measures: DispatchMeasures) {
+        if self.is_warm {
+            self.pace.record(u32::try_from(measures.points).unwrap_or(u32::MAX), measures.elapsed);
+        }
+        self.is_warm = true;
+        if measures.deferred_runs * DEFERRED_RUNS_RATIO > measures.runs {
+            let mean_length = measures.points / measures.runs as u64;
+            self.run_length_max = u32::try_from(mean_length / 4).unwrap_or(u32::MAX).clamp(1, RUN_LENGTH_MAX);
+        } else if measures.deferred_runs == 0 {
+            self.run_length_max = (2 * self.run_length_max).min(RUN_LENGTH_MAX);
+        }
+        if measures.turns == CUT_SHORT && measures.invocation_points > 1 {
+            self.invocation_points_max = self.invocation_points_max.min(measures.invocation_points / 2);
+        }
+        let point_turns = measures.turns.div_ceil(measures.invocation_points).saturating_add(self.loops);
+        let allowed = (TURNS_TARGET / point_turns.max(1)).min(GROWTH_MAX * self.invocation_points);
+        // A power of two divides the length of a run, so that its last piece is full.
+        self.invocation_points = 1 << allowed.clamp(1, self.invocation_points_max).ilog2();
+    }
+}
+
+pub(super) fn points_of(runs: &[PointRun]) -> u64 {
+    runs.iter().map(|run| u64::from(run.length)).sum()
+}

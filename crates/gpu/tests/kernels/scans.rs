@@ -1,0 +1,191 @@
+//! Checks scans on the GPU against exact arithmetic: every goal, several variables, loops and their bounds, and which
+//! tasks the engine leaves to the CPU.
+
+use std::ops::Range;
+
+use compute::{
+    control::Control,
+    routine::PointRun,
+    scan::{self, CpuOnly, RunReport, ScanProgress},
+};
+use gpu::{Compilation, GpuAccelerator, GpuAdapter, GpuEngine, GpuError, Variant};
+use job::{
+    expressions::{ScanTask, ScannedBlock, ScannedBlocks},
+    outcome::Outcome,
+    task::Task,
+};
+
+use crate::{
+    adapters::engines,
+    random_statements::{random_task, whole_task},
+};
+
+fn exact_blocks(task: &ScanTask) -> Vec<ScannedBlock> {
+    let mut blocks: Vec<ScannedBlock> = Vec::new();
+    for positions in task.blocks() {
+        if blocks.last().is_some_and(|block| block.end.is_some()) {
+            break;
+        }
+        let earlier_hits = blocks.iter().map(|block| block.hits).sum();
+        blocks.push(
+            scan::scan_block_exactly(task, positions, earlier_hits, &Control::default())
+                .expect("not cancelled"),
+        );
+    }
+    blocks
+}
+
+fn cpu_outcome(task: &ScanTask) -> Outcome {
+    let blocks = scan::scan_task(task, ScanProgress::default(), &CpuOnly, &mut |_| {}, &Control::default());
+    Outcome::Scan(ScannedBlocks(blocks.expect("not cancelled")))
+}
+
+fn on_gpu(engine: &GpuEngine, task: &ScanTask, compilation: Compilation) -> Result<Outcome, GpuError> {
+    engine.run_with(&Task::Scan(task.clone()), compilation, &Control::default())
+}
+
+/// Returns the points that the GPU has settled and deferred, or `None` if it has no kernel.
+fn checked_counts(engine: &GpuEngine, task: &ScanTask, expected: &[ScannedBlock]) -> Option<(u64, u64)> {
+    let control = Control::default();
+    let accelerator = GpuAccelerator::new(engine, &control, Compilation::Always);
+    let context = format!("{}: {}", engine.variant(), task.statement.text());
+    match scan::scan_task(task, ScanProgress::default(), &accelerator, &mut |_| {}, &control) {
+        Ok(blocks) => assert_eq!(blocks, expected, "{context}"),
+        Err(GpuError::NoKernel) => return None,
+        Err(error) => panic!("{context}: {error}"),
+    }
+    Some((accelerator.settled_points(), accelerator.deferred_points()))
+}
+
+fn compare_random_statements(seeds: Range<u64>) {
+    const POINTS: u32 = 160;
+    let mut statements = 0;
+    let mut mostly_settled = 0;
+    for task in seeds.map(|seed| random_task(seed, POINTS)) {
+        let expected = exact_blocks(&task);
+        for engine in engines() {
+            let counts = checked_counts(engine, &task, &expected);
+            statements += 1;
+            mostly_settled += usize::from(counts.is_some_and(|(settled, deferred)| settled > 3 * deferred));
+        }
+    }
+    println!("the GPU settled most points in {mostly_settled} of {statements} scans");
+    assert!(3 * mostly_settled >= 2 * statements);
+}
+
+#[test]
+fn random_statements_match_exact_arithmetic() {
+    compare_random_statements(0..16);
+}
+
+#[test]
+#[ignore = "long: five minutes"]
+fn many_random_statements_match_exact_arithmetic() {
+    compare_random_statements(16..1000);
+}
+
+#[test]
+fn the_gpu_settles_every_point_of_ordinary_statements() {
+    let collatz = "if(x % 2 == 0, x / 2, 3*x + 1)";
+    for (statement, last) in [
+        (format!("max(n in 1..=10^6: steps(x = n, x != 1, {collatz}))"), 3000),
+        ("for n in 2..=10^6: exists(p in 2..=n: is_prime(p) and is_prime(2*n - p))".to_owned(), 2000),
+        ("find p in 3..=10^6 if is_prime(p): powmod(2, p - 1, p^2) == 1".to_owned(), 4000),
+        ("count(a in 1..=10^6, b in a - a % 9..=a: gcd(a, b) == 1)".to_owned(), 3000),
+        ("sum(n in 1..=10^6: moebius(n) * n^7)".to_owned(), 3000),
+        ("min(a in -99..=10^6, b in -40..=40 if a % 7 == 3: a * b - 2^70)".to_owned(), 20_000),
+    ] {
+        let task = ScanTask { last, ..whole_task(&statement) };
+        let expected = exact_blocks(&task);
+        for engine in engines() {
+            let (settled, deferred) = checked_counts(engine, &task, &expected).expect("a kernel");
+            assert!(u128::from(settled) > last && deferred == 0, "{statement}: {settled}, {deferred}");
+        }
+    }
+}
+
+#[test]
+fn a_point_is_deferred_before_its_loops_pass_a_bound() {
+    let is_settled = |report: &RunReport| matches!(report, RunReport::Settled(_));
+    let point = |first| PointRun { outer: Vec::new(), first, length: 1 };
+    let task = ScanTask { work: 1000, ..whole_task("sum(n in 1..=10^6: steps(x = n, x > 0, x - 1))") };
+    let mut routine = scan::routines(&task, task.first..=task.last).remove(0);
+    for engine in engines() {
+        let settles = |routine: &_, turns| {
+            is_settled(&engine.run_routine(routine, &[point(turns)]).expect("a kernel")[0])
+        };
+        routine.loop_units_max = u64::MAX;
+        assert!(settles(&routine, 63_000) && !settles(&routine, 64_000) && !settles(&routine, 1_000_000));
+        let turn_units = routine.code.iter().find_map(|instruction| match instruction {
+            compute::routine::Instruction::Loop { turn_units, .. } => Some(*turn_units),
+            _ => None,
+        });
+        routine.loop_units_max = 500 * turn_units.expect("a loop");
+        assert!(settles(&routine, 500) && !settles(&routine, 501));
+    }
+}
+
+#[test]
+fn loops_that_the_software_driver_cuts_short_defer_their_points() {
+    // Each point takes 40,000 turns, but neighbours take them in different loops.
+    let loops = "steps(x = n % 2 * 40000, x > 0, x - 1) + 2 * steps(x = (n + 1) % 2 * 40000, x > 0, x - 1)";
+    let task = ScanTask { work: 1000, last: 15, ..whole_task(&format!("sum(n in 1..=10^6: {loops})")) };
+    let routine = scan::routines(&task, task.first..=task.last).remove(0);
+    let run = |length| [PointRun { outer: Vec::new(), first: 1, length }];
+    for engine in engines() {
+        let sum = |length| match engine.run_routine(&routine, &run(length)).expect("a kernel").remove(0) {
+            RunReport::Settled(totals) => totals.value,
+            _ => None,
+        };
+        assert_eq!(sum(1), Some(40_000.into()));
+        let is_software = engine.device_name().contains("llvmpipe");
+        assert_eq!(sum(16), (!is_software).then(|| (8 * 120_000).into()));
+        assert!(engine.in_service());
+    }
+}
+
+#[test]
+fn a_short_scan_waits_for_no_compiler_unless_it_must_or_recurs() {
+    let statement = whole_task("count(n in 2^30..2^31: n % 1009 == 5)");
+    let short = ScanTask { last: 999, ..statement.clone() };
+    let longer = ScanTask { last: (1 << 23) - 1, ..statement };
+    let other = ScanTask { last: 999, ..whole_task("count(n in 2^30..2^31: n % 1013 == 5)") };
+    for engine in engines() {
+        for task in [&short, &longer, &other] {
+            assert_eq!(on_gpu(engine, task, Compilation::IfWorthwhile), Err(GpuError::NoKernel));
+        }
+        for task in [&longer, &short] {
+            assert_eq!(on_gpu(engine, task, Compilation::IfWorthwhile), Ok(cpu_outcome(task)));
+        }
+        for compilation in [Compilation::Always, Compilation::IfWorthwhile] {
+            assert_eq!(on_gpu(engine, &other, compilation), Ok(cpu_outcome(&other)));
+        }
+    }
+}
+
+#[test]
+fn an_outcome_is_the_gpus_only_if_it_has_settled_most_points() {
+    for engine in engines() {
+        for (statement, is_on_gpu) in [
+            // The narrow kernel defers nearly all points, and the wide one settles them.
+            ("for n in 1..=3000: gcd(n^9 - 5, n^8 + 1) > 0", true),
+            ("for a in 1..=1, b in a + 1..=1: a < b", true),
+            ("for n in 1..=3000: n / 2 > 0", false),
+            ("for n in 1..=30: sin(n) < 2", false),
+        ] {
+            let task = whole_task(statement);
+            let expected = if is_on_gpu { Ok(cpu_outcome(&task)) } else { Err(GpuError::NoKernel) };
+            assert_eq!(on_gpu(engine, &task, Compilation::Always), expected, "{statement}");
+        }
+    }
+}
+
+#[test]
+fn the_bit_flip_drill_changes_the_checksums_even_of_a_short_scan() {
+    let task = whole_task("for n in 1..=1000: n^5 % 30 == n % 30");
+    for adapter in GpuAdapter::all() {
+        let engine = GpuEngine::open_variant(&adapter, Variant::Base).expect("opens").with_bit_flip();
+        let outcome = on_gpu(&engine, &task, Compilation::IfWorthwhile).expect("the GPU computes");
+        assert_ne!(outcome, cpu_outcome(&task));
+    }
+}
