@@ -237,7 +237,17 @@ impl StageHarness {
                     self.decided += u32::from(matches!(entry.record, Record::Decided(_)));
                     self.entries.push(*entry);
                 }
-                Output::Lease { worker, replica, engine, formula, lease_ms, quorum, audit, witness } => {
+                Output::Lease {
+                    worker,
+                    replica,
+                    engine,
+                    formula,
+                    lease_ms,
+                    quorum,
+                    audit,
+                    witness,
+                    cpu_suffices,
+                } => {
                     let lease = Lease {
                         question: false,
                         replica,
@@ -247,6 +257,7 @@ impl StageHarness {
                         quorum,
                         audit,
                         witness,
+                        cpu_suffices,
                         task: None,
                     };
                     if let Some(slot) = self.by_id.get(&worker) {

@@ -73,8 +73,8 @@ pub(crate) fn place(tally: &Tally, id: &NodeId, worker: &Worker) -> Result<Place
     }
     // On the GPU, a light task would queue behind the running heavy task. That wait is unavoidable if the
     // policy needs a GPU ballot, because a worker votes only once.
-    let may_need_gpu = named(Axis::Engine) || named(Axis::Device);
-    let avoids_gpu = !may_need_gpu && tally.terms().weight != Weight::Heavy && worker.has_heavy_lease();
+    let avoids_gpu =
+        !tally.may_need_gpu() && tally.terms().weight != Weight::Heavy && worker.has_heavy_lease();
     let engine = worker
         .usable_engines()
         .filter(|(engine, _)| is_able(engine))

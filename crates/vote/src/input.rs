@@ -281,6 +281,8 @@ pub enum Output {
         audit: Option<AuditOrder>,
         /// Whether the worker must retain a witness for audits.
         witness: bool,
+        /// Whether the lease is for a GPU although the policy does not need one.
+        cpu_suffices: bool,
     },
     /// Tell a worker to stop computing a replica.
     Cancel { worker: NodeId, replica: ReplicaId },

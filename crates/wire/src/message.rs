@@ -186,6 +186,10 @@ pub struct Lease {
     /// Whether the task is a light question, which is never queued behind a job.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub question: bool,
+    /// Whether the policy also takes a ballot of the CPU for this lease of a GPU. A short range then does not wait for
+    /// a shader compiler.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub cpu_suffices: bool,
 }
 
 /// The outcome that an auditor must test. The auditor fetches the outcome and any witness from the

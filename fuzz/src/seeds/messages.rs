@@ -105,6 +105,7 @@ pub fn coordinator_messages() -> Vec<CoordinatorMessage> {
     let replica = records::replica();
     let lease = |task| Lease {
         question: false,
+        cpu_suffices: false,
         replica,
         engine: Engine::Gpu,
         formula: Formula::Chudnovsky,

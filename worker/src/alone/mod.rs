@@ -39,7 +39,7 @@ use wire::{domain::Engine, formula::Formula, limits::REFUSED_RUNS_NAMED_MAX, mem
 use crate::{
     config,
     machine::{
-        gpus::Gpus,
+        gpus::{GpuNeed, Gpus},
         memory::{self, Reservation},
     },
     programs::{LocalPrograms, NoSandbox},
@@ -302,7 +302,9 @@ fn compute_task(
     let Some(gpus) = gpus.filter(|_| task.engines().contains(&Engine::Gpu)) else {
         return Ok((on_cpu()?, Engine::Cpu));
     };
-    if let Some((outcome, _)) = gpus.run(task, control).map_err(|error| no_outcome(&error))? {
+    if let Some((outcome, _)) =
+        gpus.run(task, GpuNeed::Required, control).map_err(|error| no_outcome(&error))?
+    {
         return Ok((outcome, Engine::Gpu));
     }
     let check_service =

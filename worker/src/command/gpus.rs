@@ -19,14 +19,14 @@ use compute::{
     multiplier::Multiplier,
     residues::{HypergeometricSeries, Modulus, RangeResidues},
 };
-use gpu::{DriverlessCard, GpuAdapter, GpuChoice, GpuEngine, GpuError};
+use gpu::{Compilation, DriverlessCard, GpuAdapter, GpuChoice, GpuEngine, GpuError};
 use job::{drill::MachineFault, outcome::Outcome, task::Task};
 use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use transport::task;
 use wire::{domain::Engine, message::EngineIntroduction};
-use worker::machine::gpus::{GpuAnswer, GpuRecovery};
+use worker::machine::gpus::{GpuAnswer, GpuNeed, GpuRecovery};
 
 /// The maximum number of times that a GPU is reopened in one run of the worker.
 const REOPENINGS_MAX: u32 = 5;
@@ -323,11 +323,15 @@ impl worker::machine::gpus::Gpus for GpuPool {
         in_service.map(introduction).collect()
     }
 
-    fn run(&self, task: &Task, control: &Control) -> Result<GpuAnswer<Outcome>, Cancelled> {
+    fn run(&self, task: &Task, need: GpuNeed, control: &Control) -> Result<GpuAnswer<Outcome>, Cancelled> {
         if !GpuEngine::has_kernel(task) {
             return Ok(None);
         }
-        self.on_a_gpu(|engine| engine.run(task, control))
+        let compilation = match need {
+            GpuNeed::Required => Compilation::Always,
+            GpuNeed::Optional => Compilation::IfWorthwhile,
+        };
+        self.on_a_gpu(|engine| engine.run_with(task, compilation, control))
     }
 
     fn series_residues(
@@ -441,7 +445,7 @@ mod tests {
         let none = GpuPool::default();
         let task = Task::Digits(Digits { constant: Constant::Pi, decimals: 5 });
         assert!(none.introductions().is_empty());
-        assert!(matches!(none.run(&task, &Control::default()), Ok(None)));
+        assert!(matches!(none.run(&task, GpuNeed::Required, &Control::default()), Ok(None)));
     }
 
     #[test]

@@ -51,7 +51,7 @@ use wire::{
 use crate::{
     config::WorkerConfig,
     machine::{
-        gpus::Gpus,
+        gpus::{GpuNeed, Gpus},
         memory::{self, NoMemory, Reservation},
     },
     pieces::PieceCache,
@@ -124,6 +124,7 @@ struct ReplicaWork {
     witness: bool,
     /// The number of agreeing ballots that a verdict needs.
     quorum: u32,
+    gpu_need: GpuNeed,
     control: Control,
 }
 
@@ -246,8 +247,11 @@ impl Executor {
         let mut unqueued = Vec::new();
         let is_delayed = !self.behaviour.delay.is_zero();
         for (lease, control) in leases {
-            let Lease { replica, engine, formula, task, audit, witness, quorum, question, .. } = lease;
-            let work = ReplicaWork { replica, engine, formula, witness, quorum, control };
+            let Lease {
+                replica, engine, formula, task, audit, witness, quorum, question, cpu_suffices, ..
+            } = lease;
+            let gpu_need = if cpu_suffices { GpuNeed::Optional } else { GpuNeed::Required };
+            let work = ReplicaWork { replica, engine, formula, witness, quorum, gpu_need, control };
             if let Some(order) = audit {
                 let executor = self.clone();
                 let connection = connection.clone();
@@ -434,7 +438,7 @@ impl Executor {
         let _checkpoint_guard = is_long.then(|| self.checkpoints.attach(control, &id, formula));
         let start = Instant::now();
         let on_gpu = match engine {
-            Engine::Gpu => self.gpus.run(task, control).map_err(|_| NotComputed::Cancelled)?,
+            Engine::Gpu => self.gpus.run(task, work.gpu_need, control).map_err(|_| NotComputed::Cancelled)?,
             Engine::Cpu => None,
         };
         let multiplier = if engine == Engine::Gpu && task.execution().gpu_only_multiplies {

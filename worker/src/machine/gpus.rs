@@ -19,6 +19,14 @@ pub type GpuAnswer<T> = Option<(T, String)>;
 /// A background task that runs until it is stopped.
 pub type GpuRecovery = Pin<Box<dyn Future<Output = ()> + Send>>;
 
+/// Whether a task's result must be a GPU's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum GpuNeed {
+    Required,
+    /// The GPU leaves a short range to the CPU, instead of compiling a shader for it.
+    Optional,
+}
+
 /// The GPUs that passed their self-tests.
 pub trait Gpus: fmt::Debug + Send + Sync {
     /// Describes the GPUs in service, for the worker's hello.
@@ -28,7 +36,7 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// Returns [`Cancelled`] if the task is cancelled.
-    fn run(&self, task: &Task, control: &Control) -> Result<GpuAnswer<Outcome>, Cancelled>;
+    fn run(&self, task: &Task, need: GpuNeed, control: &Control) -> Result<GpuAnswer<Outcome>, Cancelled>;
 
     /// Sums a range of a series modulo primes, for an audit.
     ///
@@ -59,7 +67,7 @@ impl Gpus for NoGpus {
         Vec::new()
     }
 
-    fn run(&self, _: &Task, _: &Control) -> Result<GpuAnswer<Outcome>, Cancelled> {
+    fn run(&self, _: &Task, _: GpuNeed, _: &Control) -> Result<GpuAnswer<Outcome>, Cancelled> {
         Ok(None)
     }
 

@@ -104,6 +104,7 @@ mod tests {
         let replica = replica(index, number);
         Lease {
             question: false,
+            cpu_suffices: false,
             replica,
             engine,
             formula: Formula::Direct,

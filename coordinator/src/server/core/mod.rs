@@ -318,7 +318,17 @@ impl Core {
     fn execute(&mut self, output: Output) {
         match output {
             Output::Record(entry) => self.write_entry(*entry),
-            Output::Lease { worker, replica, engine, formula, lease_ms, quorum, audit, witness } => {
+            Output::Lease {
+                worker,
+                replica,
+                engine,
+                formula,
+                lease_ms,
+                quorum,
+                audit,
+                witness,
+                cpu_suffices,
+            } => {
                 let question =
                     self.driver.machine().job(replica.job).is_some_and(vote::Job::is_light_question);
                 let lease = Lease {
@@ -329,6 +339,7 @@ impl Core {
                     quorum,
                     audit,
                     witness,
+                    cpu_suffices,
                     question,
                     task: None,
                 };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ::job::task::Weight;
-use wire::{ballot::ReplicaId, identity::NodeId, ids::JobId};
+use wire::{ballot::ReplicaId, domain::Engine, identity::NodeId, ids::JobId};
 
 use super::Jobs;
 use crate::{
@@ -74,6 +74,7 @@ impl Jobs {
             quorum: tally.rules().acceptance.quorum,
             audit,
             witness: audit.is_none() && tally.wants_witness(formula),
+            cpu_suffices: engine == Engine::Gpu && !tally.may_need_gpu(),
         });
         Some((replica, tally.terms().weight))
     }

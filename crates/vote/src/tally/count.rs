@@ -104,6 +104,11 @@ impl Tally {
         self.rules.acceptance.spread.iter().map(missing).max().unwrap_or(0)
     }
 
+    /// Returns whether the policy asks for a spread that may take a GPU's ballot.
+    pub(crate) fn may_need_gpu(&self) -> bool {
+        self.rules.acceptance.spread.iter().any(|(axis, _)| matches!(axis, Axis::Engine | Axis::Device))
+    }
+
     /// The ballots of the digest with the most votes.
     fn leading_ballots(&self) -> Vec<&CastBallot> {
         let leading = self.digests().into_iter().max_by_key(|(_, agreeing)| *agreeing);

@@ -198,7 +198,11 @@ fn a_light_task_avoids_a_busy_gpu_unless_the_policy_needs_its_ballot() {
             machine.handle(submitted, 0).expect("a new job");
         }
         let leased = std::iter::from_fn(|| machine.poll_output()).filter_map(|output| match output {
-            Output::Lease { engine, .. } => Some(engine),
+            Output::Lease { engine, cpu_suffices, .. } => {
+                let needs_gpu = distinct.contains(&Axis::Engine) || distinct.contains(&Axis::Device);
+                assert_eq!(cpu_suffices, engine == Engine::Gpu && !needs_gpu, "{distinct:?}");
+                Some(engine)
+            }
             _ => None,
         });
         assert_eq!(leased.collect::<Vec<_>>(), [Engine::Gpu, expected], "{distinct:?}");

@@ -264,8 +264,17 @@ impl Planted {
                     let quorum = 1;
                     let audit = None;
                     let witness = false;
-                    let lease =
-                        Output::Lease { worker, replica, engine, formula, lease_ms, quorum, audit, witness };
+                    let lease = Output::Lease {
+                        worker,
+                        replica,
+                        engine,
+                        formula,
+                        lease_ms,
+                        quorum,
+                        audit,
+                        witness,
+                        cpu_suffices: false,
+                    };
                     self.outputs.push_back(lease);
                 }
             }
