@@ -8,6 +8,8 @@ mod job_messages;
 mod job_properties;
 mod plan_results;
 mod plans;
+mod scan_plans;
+mod scan_results;
 mod series_jobs;
 mod typed_jobs;
 

@@ -64,6 +64,7 @@ fn the_committed_certificates_are_what_is_written_today() {
     compare("digits-value.txt", DIGITS_VALUE.as_bytes());
     compare("expressions.quorate", &expressions_with_version(Version::First).certificate());
     compare("expressions-2.quorate", &expressions_with_version(Version::Second).certificate());
+    compare("expressions-4.quorate", &expressions_with_version(Version::Fourth).certificate());
     compare("old-answer.quorate", &old_answer().certificate());
     compare("adaptive.quorate", &adaptive().certificate());
 }

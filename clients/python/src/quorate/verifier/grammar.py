@@ -400,7 +400,9 @@ class Parser:
     def _reducer(self, name: str) -> Term:
         mark = len(self._scope)
         depth = self._depth
+        require(self.tokens.sees_range_call())
         self._open()
+        self._enter()
         header, header_size = self._header()
         body = _typed(self._expression(), is_truth=name in ("count", "exists", "all"))
         self._close()
@@ -414,6 +416,7 @@ class Parser:
         self._open()
         variable = self._new_name()
         self._equals_sign()
+        self._enter()
         start = self._number()
         self._comma()
         self._bind(variable)
@@ -421,6 +424,7 @@ class Parser:
         self._comma()
         following = self._number()
         self._close()
+        self._depth -= 1
         self._scope.pop()
         return _form(name, (start, following), [start, condition, following], is_truth=False)
 

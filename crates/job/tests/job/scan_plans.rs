@@ -1,0 +1,200 @@
+//! Tests how statements are cut into tasks, what the keys of a job change, and lines that define names.
+
+use std::sync::Arc;
+
+use job::{
+    JobFileErrors, JobSpec,
+    answers::Version,
+    expressions::ScanTask,
+    history::plan_without_scans,
+    plan::{Plan, ResultAssembler},
+    task::{Task, Weight},
+};
+use proptest::prelude::*;
+use wire::limits::{DEFINITIONS_MAX, TASK_SCAN_VALUES_MAX};
+
+fn file_job(keys: &str) -> JobSpec {
+    JobSpec::parse(&format!("name = \"x\"\nkind = \"expressions\"\n[expressions]\nfile = \"l\"\n{keys}"))
+        .expect("valid")
+}
+
+fn planned(keys: &str, lines: &str) -> Result<Plan, JobFileErrors> {
+    Plan::new(&file_job(keys), Some(Arc::from(lines)))
+}
+
+pub(crate) fn plan(keys: &str, lines: &str) -> Plan {
+    planned(keys, lines).unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+pub(crate) fn scan_task(plan: &Plan, index: u64) -> ScanTask {
+    match plan.task(index) {
+        Some(Task::Scan(task)) => task,
+        other => panic!("{other:?} is no scan"),
+    }
+}
+
+fn texts(plan: &Plan, index: u64) -> Vec<String> {
+    let task = plan.task(index).expect("a task");
+    assert_eq!(plan.task_bytes(index), Some(task.to_bytes()));
+    assert_eq!(Task::from_bytes(&task.to_bytes()).as_ref(), Ok(&task));
+    match task {
+        Task::Expressions(batch) => batch.expressions.iter().map(str::to_owned).collect(),
+        Task::Scan(task) => vec![task.statement.text().to_owned()],
+        other => panic!("{other:?} has no expressions"),
+    }
+}
+
+#[test]
+fn a_long_scan_has_hundreds_of_tasks_and_a_short_one_few() {
+    for (keys, line, tasks) in [
+        ("", "for n in 1..=1000: n > 0", 1),
+        ("", "for n in 1..=10^6: n > 0", 4),
+        ("", "for n in 1..=10^12: n > 0", 200),
+        ("", "for n in 1..=1000 * 2^40: n > 0", 1000),
+        ("", "for a in 1..=100, b in a..=10^9: a < b", 15),
+        ("", "for a in 1..=3: sum(k in 1..=10^6: k) > a", 3),
+        ("", "for n in 1..=10^5: steps(x = n, x > 1, x // 2) < 99", 98),
+        ("", "for n in 1..=prime_pi(100): n > 0", 1),
+        ("work = 1000", "for n in 1..=1000: n > 0", 4),
+        ("tasks = 7", "for n in 1..=10^12: n > 0", 7),
+        ("tasks = 7", "for n in 1..=3: n > 0", 3),
+        ("tasks = 1", "for n in 0..=2^40: n > 0", 2),
+        ("tasks = 5", "count(n in 1..=100: n > 0) > pi", 7),
+    ] {
+        assert_eq!(plan(keys, line).tasks(), tasks, "{keys} {line}");
+    }
+}
+
+#[test]
+fn a_list_with_very_many_tasks_spreads_its_later_ranges_no_further() {
+    let lines = "for n in 1..=10^9: n > 0\n".repeat(6000);
+    let plan = plan("", &lines);
+    assert_eq!(plan.tasks(), 5243 * 200 + 757);
+    let last = scan_task(&plan, plan.tasks() - 1);
+    assert_eq!(last.first..=last.last, 0..=999_999_999);
+}
+
+#[test]
+fn the_keys_reach_the_tasks_and_are_written_only_if_given() {
+    let plan = plan("work = 5\nhits = 3", "2^10\nfind n in 1..9: n > 0\ncount(n in 1..9: n > 0)");
+    assert!(matches!(plan.task(0), Some(Task::Expressions(batch)) if batch.work == 5));
+    assert_eq!(texts(&plan, 0), ["2^10"]);
+    let keys = [1, 2].map(|index| scan_task(&plan, index)).map(|task| (task.work, task.hits));
+    assert_eq!(keys, [(5, 3), (5, 0)]);
+    assert!((0..3).all(|index| plan.task(index).is_some_and(|task| task.weight() == Weight::Heavy)));
+    let written = file_job("").to_toml();
+    assert!(!["work", "hits", "tasks"].iter().any(|key| written.contains(key)), "{written}");
+}
+
+#[test]
+fn a_scan_needs_the_fourth_version_and_names_the_gpu_if_it_has_a_kernel() {
+    for (line, engines) in [("count(n in 1..9: is_prime(n))", 2), ("for n in 1..9: sin(n) < 1", 1)] {
+        let plan = plan("", line);
+        let task = plan.task(0).expect("a task");
+        assert_eq!(task.needs(), Vec::from_iter(Version::Fourth.need()));
+        assert_eq!((task.engines().len(), plan.has_kernel()), (engines, engines == 2), "{line}");
+    }
+}
+
+#[test]
+fn two_tasks_round_a_compared_value() {
+    let rounded = plan("", "let _ = 3: _ / 2 < count(n in 1..9: n > 0)");
+    assert_eq!(texts(&rounded, 1), ["let _ = 3: sum(__ in 0..=0: floor(_ / 2))"]);
+    assert_eq!(texts(&rounded, 2), ["let _ = 3: sum(__ in 0..=0: ceil(_ / 2))"]);
+    assert!(rounded.summary(2).starts_with("the ceiling of the compared value of `let _"));
+    let hidden = plan("", "let sum = 3: count(n in 1..9: n > 0) > sum");
+    assert!(matches!((hidden.tasks(), hidden.task(0)), (1, Some(Task::Expressions(_)))));
+}
+
+#[test]
+fn tasks_hold_the_definitions_that_they_use_and_results_show_the_lines_alone() {
+    let lines = "let N = 5\nlet f(n) = n + N\nf(1)\n# again\nlet N = 7\n1 + 1\nN + f(2)\nfor n in 1..N: n > 0\nlet M = 1";
+    let plan = plan("", lines);
+    assert_eq!(plan.tasks(), 2);
+    let expected =
+        ["let N = 5: let f(n) = n + N: f(1)", "1 + 1", "let N = 5: let f(n) = n + N: let N = 7: N + f(2)"];
+    assert_eq!(texts(&plan, 0), expected);
+    assert_eq!(texts(&plan, 1), ["let N = 7: for n in 1..N: n > 0"]);
+    assert_eq!(
+        [plan.summary(0), plan.summary(1)],
+        ["expressions 1 to 3", "n = 1 to 6 of `for n in 1..N: n > 0`"]
+    );
+    let mut value = Vec::new();
+    ResultAssembler::new(&plan).finish(&mut value).expect("writing to a Vec cannot fail");
+    let expected =
+        "undecided\tf(1)\nundecided\t1 + 1\nundecided\tN + f(2)\nundecided\tfor n in 1..N: n > 0\n";
+    assert_eq!(String::from_utf8(value).as_deref(), Ok(expected));
+    assert!(JobSpec::for_bare_file("let f(n) = n^2\nf(3) == 9\n", None).is_some());
+}
+
+#[test]
+fn errors_near_definitions_name_their_own_line_and_column() {
+    let first_line = |errors: JobFileErrors| errors.to_string().lines().next().unwrap_or_default().to_owned();
+    for (lines, expected) in [
+        ("let f(n) = n^2\n  f(1) + g(2)", "l:2:10: not an expression: `g` is no known function"),
+        ("1\nlet f(n) = n +* 2", "l:2:15: not an expression: expected a number"),
+        ("let p(n) = n > 1\n2 + p(3)", "l:2:5: not an expression: expected a number"),
+        ("f(1)\nlet f(n) = n", "l:1:1: not an expression: `f` is no known function"),
+        ("let f(n) = n", "l:1:1: the job has no expressions"),
+    ] {
+        let found = first_line(planned("", lines).expect_err("invalid"));
+        assert!(found.starts_with(expected), "{found}");
+    }
+    let inline = "name = \"x\"\nkind = \"expressions\"\n[expressions]\ncheck = [\n\"let N = 3\",\n\"N + M\"]";
+    let found = first_line(JobSpec::parse(inline).expect_err("invalid"));
+    assert!(found.starts_with("6:6: not an expression: `M` is no known"), "{found}");
+}
+
+#[test]
+fn definitions_are_limited_in_number_and_in_the_length_of_their_copies() {
+    let errors = planned("", &"let a = 1\n".repeat(DEFINITIONS_MAX + 1)).expect_err("too many");
+    assert!(
+        errors.to_string().starts_with("l:100001:1: the job has more than 100000 definitions"),
+        "{errors}"
+    );
+    let lines = format!("let a ={}1\n{}", " ".repeat(60_000), "a\n".repeat(5000));
+    let errors = planned("", &lines).expect_err("too long");
+    assert!(errors.to_string().contains("the copies have more than 268435456 bytes"), "{errors}");
+}
+
+#[test]
+fn only_a_job_that_needs_nothing_new_is_planned_for_earlier_releases() {
+    let earlier = |keys: &str, lines: &str| plan_without_scans(&file_job(keys), Some(Arc::from(lines)));
+    let lines = "1 < 2\nfor n in 1..=10^7: n > 0";
+    let chosen = earlier("", lines).expect("the old grammar");
+    let recorded = plan("", lines).as_recorded(Version::Second).expect("the old grammar");
+    for plan in [chosen, recorded] {
+        assert_eq!((plan.answer_version(), plan.tasks()), (Version::Second, 4));
+    }
+    for (keys, lines) in
+        [("work = 1", "1"), ("", "0xFF"), ("", "let a = 1\na"), ("", "for n in 1..3!: n > 0")]
+    {
+        assert!(earlier(keys, lines).is_none(), "{keys} {lines}");
+    }
+    let digits =
+        JobSpec::parse("name='x'\nkind='digits'\n[digits]\nconstant='e'\ndecimals=9").expect("valid");
+    assert!(plan_without_scans(&digits, None).is_none());
+}
+
+proptest! {
+    #[test]
+    fn the_blocks_of_all_tasks_cover_every_position_once(
+        bits in 0..50_u32,
+        more in 0..999_u128,
+        tasks in prop::option::of(1..300_u32),
+    ) {
+        let positions = (1 << bits) + more;
+        let keys = tasks.map(|tasks| format!("tasks = {tasks}")).unwrap_or_default();
+        let plan = plan(&keys, &format!("for n in -2^126 - 2^126..-2^126 - 2^126 + {positions}: n < 0"));
+        let mut next = 0;
+        for task in (0..plan.tasks()).map(|index| scan_task(&plan, index)) {
+            prop_assert!(task.checked_scan().is_some() && task.last - task.first < TASK_SCAN_VALUES_MAX.into());
+            prop_assert!(task.blocks().count() <= 16);
+            for block in task.blocks() {
+                prop_assert_eq!(*block.start(), next);
+                next = block.end() + 1;
+            }
+        }
+        prop_assert_eq!(next, positions);
+    }
+}

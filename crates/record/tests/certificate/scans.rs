@@ -1,0 +1,182 @@
+//! Tests certificates of scans: their size, and that `quorate.verifier` derives the same tasks from any list of lines.
+
+use job::{JobSpec, answers::Version, plan::Plan};
+use proptest::{
+    prelude::*,
+    test_runner::{Config, RngSeed},
+};
+use record::ledger::Record;
+use wire::{
+    digest::{Digest, Domain},
+    ids::JobId,
+};
+
+use crate::{check, scenario::JobScenario, size::unanimous_certificate, verify_in_python};
+
+/// Lists that reach each rule of the plan. Blanks separate all tokens, so that a test can exchange them.
+const LISTS: &[&str] = &[
+    "for n in 1 ..= 10 ^ 12 : n ^ 5 % 30 == n % 30",
+    "for count in - 2 ^ 20 .. 0xFF * 0b11 : count < 1e3 \n 1 + 1 == 2 \n for sum in 1 .. 9 : sin ( sum ) < 1.5",
+    "find a in 1 ..= 3000 , b in a ..= 3000 if gcd ( a , b , 6 ) == 1 : is_square ( a ^ 2 + b ^ 2 )",
+    "find a in 1 ..= 7 ! if a > 2 , b in isqrt ( 99 ) .. max ( 9 , 900 / 3 , - 7 // 2 % 5 ) : a < b < 9 or not a != b",
+    "for n in 1 ..= prime_pi ( 100 ) : exists ( k in 1 ..= n : k > 0 ) and all ( k in 1 .. n : k < n )",
+    "for n in 2 ..= 10 ^ 6 : iterate ( x = n , x >= n , if ( x % 2 == 0 , x / 2 , 3 * x + 1 ) ) < n",
+    "count ( n in 1 ..= 10 ^ 7 : is_prime ( n ) ) == 664579",
+    "let _ = 2 : pi * 10 ^ 5 + _ >= ( count ( n in _ .. 10 ^ 6 : n % 3 == 0 ) )",
+    "( count ( n in 1 .. 9 : n > 1 ) == 3 ) \n 1 < count ( n in 1 .. 9 : n > 1 ) < 9 \n count ( n in 9 .. 9 : n > 1 )",
+    "let sum = 3 : count ( n in 1 .. 9 : n > 1 ) == sum",
+    "sum ( k in 1 ..= 16384 : k ^ 3 ) \n sum ( k in 1 .. 16384 : k ) \n sum ( k in 5 ..= 5 : floor ( pi ) )",
+    "sum ( k in 1 ..= 20000 : 2 ^ k ) \n sum ( k in - 1 ..= 20000 : 2 ^ k ) \n sum ( k in 1 ..= 20000 : 1 / k )",
+    "min ( a in 1 ..= 190 , b in 1 ..= a : abs ( a - b ) ^ sigma ( a ) ) \n min ( a in 1 ..= 170 , b in 1 ..= a : b )",
+    "max ( n in 1 ..= 10 ^ 5 : steps ( x = n , x != 1 , x // 2 ) + iterate ( x = n , x > 9 , x - moebius ( x ) ) ) > e",
+    "product ( k in 1 ..= 2 ^ 22 : if ( k > 1 , 1 , let m = k : - m ) ) \n product ( k in 1 .. 2 ^ 22 : 1 )",
+    "let N = 10 ^ 6 \n let f ( n , m ) = n * m + N \n let p ( n ) = n > 2 \n f ( 1 , 2 ) \n sum ( k in 1 .. N : f ( k , k ) )",
+    "let a = 1 \n let b = a + 1 \n let a = 5 \n a + b \n for a in 1 ..= b : a > 0 \n let c = 3 : c + a",
+    "let h ( n ) = n / 2 \n sum ( k in 1 ..= 10 ^ 5 : h ( k ) ) \n max ( k in 1 ..= 10 ^ 5 : round ( h ( k ) ) ) != h ( 7 )",
+    "( 1 < 2 ) + 3 \n for n in 1 .. 9 : n \n 5 !== 120 \n sum ( k in 1 .. 9 : k < 2 )",
+];
+
+fn job_text(keys: &str) -> String {
+    format!("name = \"scans\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\n{keys}\n")
+}
+
+/// Asserts that both verifiers refuse the job, or that both derive the same tasks. Returns whether it is valid.
+fn assert_judged_alike(keys: &str, lines: &str, answers: Version) -> bool {
+    let text = job_text(keys);
+    let planned = JobSpec::parse_recorded(&text)
+        .and_then(|spec| Plan::with_version(&spec, Some(lines.into()), answers));
+    let Ok(plan) = planned else {
+        let certificate = of_invalid_job(&text, lines, answers).certificate();
+        check(&certificate).expect_err("the job has no plan");
+        let reason = verify_in_python(&certificate).expect_err(lines);
+        let is_about_job =
+            ["the job", "the key", "this verifier"].iter().any(|start| reason.starts_with(start));
+        assert!(is_about_job, "{lines}: {reason}");
+        return false;
+    };
+    let tasks = plan.tasks();
+    if tasks > 10_000 {
+        return true;
+    }
+    // A verdict names its task by id, even without ballots.
+    let mut scenario = JobScenario::with_version(&text, Some(lines), answers);
+    for index in (0..tasks).filter(|index| *index < 4 || index + 4 >= tasks) {
+        scenario.records.push(Record::Decided(scenario.decided(index, None, Vec::new())));
+    }
+    scenario.outcomes = (0..tasks).map(|_| None).collect();
+    let certificate = scenario.certificate();
+    check(&certificate).expect("a good certificate");
+    let said = verify_in_python(&certificate).unwrap_or_else(|reason| panic!("{keys}\n{lines}: {reason}"));
+    assert!(said.contains(&format!("0 of {tasks} tasks")), "{lines}: {said}");
+    true
+}
+
+/// Returns what a coordinator would record if it admitted this job.
+fn of_invalid_job(text: &str, lines: &str, answers: Version) -> JobScenario {
+    let mut scenario = JobScenario::with_version(&job_text(""), Some("1"), answers);
+    let Record::Submitted(submitted) = &mut scenario.records[0] else { panic!("a submission") };
+    text.clone_into(&mut submitted.text);
+    submitted.file = Some(Digest::of(Domain::AttachedFile, lines.as_bytes()));
+    submitted.job = JobId::of_submission(text, submitted.file, submitted.nonce);
+    scenario.file = Some(lines.to_owned());
+    scenario.outcomes = vec![None];
+    scenario
+}
+
+#[test]
+fn the_certificate_of_a_trillion_values_is_shorter_than_a_megabyte() {
+    for statement in
+        ["for n in 1..=10^12: n > 0", "count(n in 1..=10^12: n > 0)", "find n in 1..=10^12: n > 0"]
+    {
+        let certificate = unanimous_certificate(statement);
+        let found = check(&certificate).expect("a good certificate");
+        assert_eq!((found.accepted, found.ballots), (200, 600), "{statement}");
+        assert!(certificate.len() < 1_000_000, "{statement}: {} bytes", certificate.len());
+    }
+}
+
+#[test]
+fn python_derives_the_tasks_of_scans() {
+    for lines in LISTS {
+        for keys in ["", "work = 7\nhits = 3\nagree_digits = 9", "tasks = 3\nbatch = 1"] {
+            assert!(assert_judged_alike(keys, lines, Version::NEWEST), "{lines}");
+        }
+        assert_judged_alike("", lines, Version::BEFORE_SCANS);
+    }
+}
+
+#[test]
+fn python_follows_the_limits_of_a_plan() {
+    let nested =
+        |levels: usize| format!("for n in 1..9: {}n{} > 0", "abs(".repeat(levels), ")".repeat(levels));
+    let compared =
+        |levels: usize| format!("count(n in 1..9: n > 1) > {}1{}", "(".repeat(levels), ")".repeat(levels));
+    let iterated = |levels: usize| {
+        format!("for n in 1..9: {}n{} > 0", "steps(x = 1, x < 1, ".repeat(levels), ")".repeat(levels))
+    };
+    let long_sum = |terms: usize| format!("sum(k in 1..10^5: -{})", vec!["k"; terms].join("+"));
+    let chained = |count: usize| format!("let a = 1\n{}a", "let a = a + 1\n".repeat(count));
+    for (keys, lines, is_valid) in [
+        ("", nested(128), true),
+        ("", nested(129), true),
+        ("", compared(125), true),
+        ("", compared(126), true),
+        ("", iterated(64), true),
+        ("", iterated(65), true),
+        ("", long_sum(2048), true),
+        ("", long_sum(2049), true),
+        ("", chained(127), true),
+        ("", chained(128), false),
+        ("", "for n in 1..=300 * 2^40: n > 0".to_owned(), true),
+        ("", "for n in 1..=10^22: n > 0".to_owned(), false),
+        ("", "for n in 1..=2^127: n > 0".to_owned(), false),
+        ("", "let a = 1".to_owned(), false),
+        ("", "let a = 1\n(a < 2) + 1".to_owned(), false),
+        ("", "\u{1c}1".to_owned(), false),
+        ("work = 0", "1".to_owned(), false),
+        ("hits = 100_001", "1".to_owned(), false),
+        ("speed = 1", "1".to_owned(), false),
+    ] {
+        assert_eq!(assert_judged_alike(keys, &lines, Version::NEWEST), is_valid, "{keys} {lines:.80}");
+    }
+    assert!(!assert_judged_alike("work = 1", "1", Version::BEFORE_SCANS));
+}
+
+/// Generates a list with one or two tokens exchanged for those of any list, or for nothing.
+fn altered_list() -> impl Strategy<Value = String> {
+    let tokens: Vec<&str> = LISTS.iter().flat_map(|list| list.split(' ')).collect();
+    let token = prop_oneof![5 => prop::sample::select(tokens), 1 => Just("")];
+    let changes = prop::collection::vec((any::<prop::sample::Index>(), token), 1..3);
+    (prop::sample::select(LISTS), changes).prop_map(|(list, changes)| {
+        let mut tokens: Vec<&str> = list.split(' ').collect();
+        // Most other changes would end in a syntax error.
+        let is_alike = |one: &str, other: &str| {
+            other.is_empty()
+                || one.starts_with(char::is_alphanumeric) == other.starts_with(char::is_alphanumeric)
+        };
+        for (place, token) in changes {
+            let places: Vec<usize> = (0..tokens.len()).filter(|at| is_alike(tokens[*at], token)).collect();
+            tokens[*place.get(&places)] = token;
+        }
+        tokens.join(" ")
+    })
+}
+
+fn judge_altered_lists(cases: u32) {
+    let config =
+        Config { cases, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() };
+    proptest!(config, |(lines in altered_list(), is_newest in prop::bool::weighted(0.9))| {
+        assert_judged_alike("", &lines, if is_newest { Version::NEWEST } else { Version::BEFORE_SCANS });
+    });
+}
+
+#[test]
+fn python_judges_altered_lists_alike() {
+    judge_altered_lists(100);
+}
+
+#[test]
+#[ignore = "long: three minutes"]
+fn python_judges_many_altered_lists_alike() {
+    judge_altered_lists(5000);
+}
