@@ -118,8 +118,6 @@ pub const BLOCK_VALUE_BITS_MAX: u32 = 1 << 20;
 pub const SCAN_TASKS_REQUESTED_MAX: u32 = 1_000_000;
 /// The maximum number of lines of a job that only define a name.
 pub const DEFINITIONS_MAX: usize = 100_000;
-/// The maximum total length of the definitions that a job's expressions get copies of. It bounds the time to plan.
-pub const DEFINITION_COPIES_BYTES_MAX: u64 = ATTACHED_FILE_BYTES_MAX;
 /// The maximum number of hits that the answer to a `find` lists.
 pub const HITS_LISTED_MAX: u32 = 100_000;
 /// The maximum factor by which a job multiplies the budgets of work.

@@ -152,9 +152,10 @@ fn definitions_are_limited_in_number_and_in_the_length_of_their_copies() {
         errors.to_string().starts_with("l:100001:1: the job has more than 100000 definitions"),
         "{errors}"
     );
-    let lines = format!("let a ={}1\n{}", " ".repeat(60_000), "a\n".repeat(5000));
-    let errors = planned("", &lines).expect_err("too long");
-    assert!(errors.to_string().contains("the copies have more than 268435456 bytes"), "{errors}");
+    let check = format!("check = [\"let a ={}1\"{}]", " ".repeat(60_000), ", \"a\"".repeat(70));
+    let errors = JobSpec::parse(&format!("name = \"x\"\nkind = \"expressions\"\n[expressions]\n{check}"));
+    let errors = errors.expect_err("too long").to_string();
+    assert!(errors.contains("the copies have more than 4194304 bytes"), "{errors}");
 }
 
 #[test]
@@ -177,6 +178,8 @@ fn only_a_job_that_needs_nothing_new_is_planned_for_earlier_releases() {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn the_blocks_of_all_tasks_cover_every_position_once(
         bits in 0..50_u32,

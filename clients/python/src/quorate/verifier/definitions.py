@@ -7,20 +7,19 @@ from .grammar import DEPTH_MAX, TEXT_BYTES_MAX, Function, Meaning, Parser, Unans
 from .tokens import BLANKS, require
 
 _DEFINITIONS_MAX = 100_000
-_COPIES_BYTES_MAX = 256 << 20
 
 
 class Definitions:
     """The definitions so far."""
 
-    def __init__(self) -> None:
-        """Begin with none."""
+    def __init__(self, copies_bytes_max: int) -> None:
+        """Begin with none. The lines together may get copies of this length."""
         self._texts: list[str] = []
         self._uses: list[set[int]] = []
         """The numbers of the definitions that each uses directly."""
         self._numbers: dict[str, int] = {}
         self._meanings: dict[str, Meaning] = {}
-        self._copied_bytes = 0
+        self._copies_bytes_left = copies_bytes_max
 
     def take(self, line: str) -> bool:
         """Take a line if it is a definition, and say whether it is."""
@@ -60,7 +59,7 @@ class Definitions:
                 pending.extend(self._uses[number])
                 require(len(used) <= DEPTH_MAX)
         copies = "".join(f"{self._texts[number]}: " for number in sorted(used))
-        self._copied_bytes += len(copies.encode())
+        self._copies_bytes_left -= len(copies.encode())
         require(len((copies + line).encode()) <= TEXT_BYTES_MAX)
-        demand(self._copied_bytes <= _COPIES_BYTES_MAX, "the copies of the job's definitions are too long")
+        demand(self._copies_bytes_left >= 0, "the copies of the job's definitions are too long")
         return copies + line

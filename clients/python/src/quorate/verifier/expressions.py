@@ -13,6 +13,8 @@ from .tokens import require
 
 _TASK_TEXT_BYTES = 48 * 1024
 _LINE_BYTES_MAX = (4 << 20) - 1024
+_FILE_BYTES_MAX = 256 << 20
+_JOB_BYTES_MAX = 4 << 20
 _LINES_MAX = 10**7
 _KEYS_MAX = {"agree_digits": 10_000, "batch": 1024}
 _SCAN_KEYS_MAX = {"work": 10**6, "hits": 10**5, "tasks": 10**6}
@@ -24,7 +26,7 @@ def expression_tasks(table: dict[str, Any], file: bytes | None, answers: list[in
     has_scans = answers >= [4]
     _check_keys(table, _KEYS_MAX | _SCAN_KEYS_MAX if has_scans else _KEYS_MAX)
     keys = Keys(table.get("agree_digits", 100), table.get("work", 1), table.get("hits", 100), table.get("tasks"))
-    definitions = Definitions()
+    definitions = Definitions(_FILE_BYTES_MAX if "file" in table else _JOB_BYTES_MAX)
     tasks: list[Task] = []
     # Of what the last task has room for, in eighths of a text and of a byte.
     texts_left = bytes_left = 0

@@ -1,10 +1,7 @@
 //! Defines the errors in a job's expressions. Each message is one sentence that names the value, the limit
 //! and the remedy.
 
-use wire::limits::{
-    ATTACHED_FILE_BYTES_MAX, DEFINITION_COPIES_BYTES_MAX, DEFINITIONS_MAX, EXPRESSIONS_MAX, TASK_BYTES_MAX,
-    TASKS_MAX,
-};
+use wire::limits::{ATTACHED_FILE_BYTES_MAX, DEFINITIONS_MAX, EXPRESSIONS_MAX, TASK_BYTES_MAX, TASKS_MAX};
 
 use crate::file::TableFault;
 
@@ -62,9 +59,9 @@ pub(super) enum ExpressionsFault {
     TooManyDefinitions,
     #[error(
         "each expression gets a copy of the definitions that it uses, and the copies have more than \
-         {DEFINITION_COPIES_BYTES_MAX} bytes; split the job into several"
+         {bytes_max} bytes; split the job into several"
     )]
-    DefinitionCopiesTooLong,
+    DefinitionCopiesTooLong { bytes_max: u64 },
     #[error("version {answers} of answers has no keys `work`, `hits` and `tasks`; submit the job again")]
     NewerKeys { answers: u32 },
 }

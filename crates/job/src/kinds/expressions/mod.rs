@@ -11,7 +11,7 @@ mod inline;
 mod normalize;
 mod packed_strings;
 mod plan;
-mod point_names;
+pub mod point_names;
 mod refusal;
 mod scan_cut;
 mod scan_join;

@@ -12,7 +12,8 @@ pub(super) fn bare(point: &[i128]) -> String {
 }
 
 /// Formats a point with the names of its variables: `n = 1093`, or `a = 3, b = 4`.
-pub(super) fn named(scan: &Scan, point: &[i128]) -> String {
+#[must_use]
+pub fn named(scan: &Scan, point: &[i128]) -> String {
     let pairs = names(scan).zip(point).map(|(name, value)| format!("{name} = {value}"));
     pairs.collect::<Vec<_>>().join(", ")
 }
@@ -26,7 +27,8 @@ pub(super) fn in_answer(scan: &Scan, point: &[i128]) -> String {
 }
 
 /// Formats a range of positions: `n = 1 to 500`, or `(a, b) = (1, 1) to (2, 9)`.
-pub(super) fn span(scan: &Scan, positions: &RangeInclusive<u128>) -> String {
+#[must_use]
+pub fn span(scan: &Scan, positions: &RangeInclusive<u128>) -> String {
     if scan.box_sides.is_empty() {
         return "all values".to_owned();
     }

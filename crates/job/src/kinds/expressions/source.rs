@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use wire::limits::ATTACHED_FILE_BYTES_MAX;
+use wire::limits::{ATTACHED_FILE_BYTES_MAX, JOB_FILE_BYTES_MAX};
 
 /// The lines of a job, in order: its expressions and its definitions.
 #[derive(Debug, Clone)]
@@ -32,6 +32,14 @@ pub(super) struct SourceExpression<'s> {
 const _: () = assert!(ATTACHED_FILE_BYTES_MAX < u32::MAX as u64, "a cursor is a byte offset in 32 bits");
 
 impl ExpressionStore {
+    /// The maximum size of the file that holds the lines.
+    pub(super) fn bytes_max(&self) -> u64 {
+        match self {
+            Self::Inline(_) => JOB_FILE_BYTES_MAX as u64,
+            Self::File(_) => ATTACHED_FILE_BYTES_MAX,
+        }
+    }
+
     /// Returns the first expression at or after `cursor`.
     pub(super) fn find(&self, cursor: u32) -> Option<SourceExpression<'_>> {
         match self {

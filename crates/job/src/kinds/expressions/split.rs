@@ -7,8 +7,8 @@ use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
 use expression::{CompletedLine, Definitions, is_expression};
 use wire::limits::{
-    DEFINITION_COPIES_BYTES_MAX, DEFINITIONS_MAX, EXPRESSIONS_MAX, QUICK_PER_EXPRESSION,
-    TASK_EXPRESSIONS_MAX, TASK_TEXT_BYTES_MAX, TASKS_MAX,
+    DEFINITIONS_MAX, EXPRESSIONS_MAX, QUICK_PER_EXPRESSION, TASK_EXPRESSIONS_MAX, TASK_TEXT_BYTES_MAX,
+    TASKS_MAX,
 };
 
 use super::{
@@ -218,8 +218,9 @@ impl ExpressionSplitter {
         } else if self.split.definitions.count() > DEFINITIONS_MAX {
             Some(ExpressionsFault::TooManyDefinitions)
         } else {
-            (self.copied_bytes > DEFINITION_COPIES_BYTES_MAX)
-                .then_some(ExpressionsFault::DefinitionCopiesTooLong)
+            // The copies then take no longer to parse than the longest such file does.
+            let bytes_max = self.split.source.bytes_max();
+            (self.copied_bytes > bytes_max).then_some(ExpressionsFault::DefinitionCopiesTooLong { bytes_max })
         }
     }
 
