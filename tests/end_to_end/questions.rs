@@ -37,6 +37,40 @@ fn true_is_zero_false_is_one_and_anything_else_is_two() {
 }
 
 #[test]
+fn a_search_prints_its_answer_alone_and_then_what_stands_beside_it() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    let primes = "count(n in 1..=1000: is_prime(n))";
+    for (expression, code, answer, note) in [
+        ("find n in 1..=500: sigma(n) == 2*n".to_owned(), 2, "6, 28, 496", "note: 3 hits in all"),
+        ("find n in 1..=500: n < 0".to_owned(), 2, "none", "note: 0 hits in all"),
+        (primes.to_owned(), 2, "168", ""),
+        (format!("{primes} > 1000 / ln(1000)"), 0, "true", ""),
+        (format!("{primes} == 169"), 1, "false (the count is 168)", ""),
+    ] {
+        let (actual, printed) = exit_code(&cluster, &expression);
+        assert_eq!((actual, printed.lines().next()), (Some(code), Some(answer)), "{expression}: {printed}");
+        assert!(printed.contains(note), "{expression}: {printed}");
+    }
+    let even = cluster.run_client(&["ask", "--json", "find n in 1..=500: n % 2 == 0"]);
+    let even: serde_json::Value = serde_json::from_slice(&even.stdout).expect("JSON");
+    assert!(even["answer"].as_str().is_some_and(|answer| answer.ends_with("198, 200, …")), "{even}");
+    assert_eq!(even["conclusion"]["hits"], 250);
+}
+
+#[test]
+fn more_work_answers_what_the_default_refuses() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    // One value of a long range has a small budget, and this one ends the range at once.
+    let expression = "for n in 1..=1000: 3^(4 * 10^6 * n) < 0";
+    let (code, printed) = exit_code(&cluster, expression);
+    assert!(code == Some(2) && printed.starts_with("refused (at 1)"), "{printed}");
+    let output = cluster.run_client(&["ask", "--work", "100", expression]);
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+}
+
+#[test]
 fn a_malformed_expression_is_shown_with_a_caret_and_not_submitted() {
     let cluster = Cluster::start();
     let expression = "2 * == 16";

@@ -114,6 +114,19 @@ async fn submit(connection: &Connection, text: &str, nonce: [u8; 16], follow: bo
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_client_that_names_no_version_of_answers_gets_one_that_earlier_releases_read() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
+    let token = Token::from_text(&cluster.token("ada", &["--client"])).expect("a token");
+    let (connection, _) = connect_client(&token, PROTOCOL_VERSION).await;
+    for (expression, version) in [("for n in 1..=9: n > 0", 2), ("find n in 1..=9: n > 0", 4)] {
+        let responses = submit(&connection, &job::ask_job_text(expression), [1; 16], true).await;
+        let Some(Response::Result { answers, .. }) = responses.last() else { panic!("{responses:?}") };
+        assert_eq!(*answers, Some(version), "{expression}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_submission_that_is_sent_again_is_the_same_job_also_after_a_crash() {
     let mut cluster = Cluster::start();
     let token = Token::from_text(&cluster.token("ada", &["--client"])).expect("a token");
