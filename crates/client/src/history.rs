@@ -19,3 +19,16 @@ pub(crate) fn unknown_request() -> CommandError {
         "the coordinator does not know this request: its version is older; upgrade it to this version";
     CommandError::Refused(reason.to_owned())
 }
+
+/// Explains the refusal of a job that this client has found valid, if the coordinator does not know its words.
+pub(crate) fn explain_refusal(error: CommandError) -> CommandError {
+    match error {
+        CommandError::Refused(reason)
+            if reason.contains("not an expression") || reason.contains("unknown key") =>
+        {
+            let advice = "this version takes the job, so the coordinator's is older; upgrade it";
+            CommandError::Refused(format!("{reason}\n{advice}"))
+        }
+        other => other,
+    }
+}

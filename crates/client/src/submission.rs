@@ -13,7 +13,9 @@ use wire::{
     message::{Request, Response},
 };
 
-use crate::{Attendance, Client, RESPONSE_TIMEOUT, accepted, exit::CommandError, nonce::nonce, unexpected};
+use crate::{
+    Attendance, Client, RESPONSE_TIMEOUT, accepted, exit::CommandError, history, nonce::nonce, unexpected,
+};
 
 /// The number of pieces in transfer at once.
 const UPLOADS: usize = 3;
@@ -35,7 +37,8 @@ impl Client {
     ) -> Result<JobId, CommandError> {
         let file = job.file.clone().map(|file| Bytes::from_owner(Arc::<[u8]>::from(file)));
         for round in 0..=ROUNDS_MAX {
-            match self.send_submission(user, &job.text, file.clone(), nonce, Attendance::Leaves).await?.0 {
+            let sent = self.send_submission(user, &job.text, file.clone(), nonce, Attendance::Leaves).await;
+            match sent.map_err(history::explain_refusal)?.0 {
                 Response::Submitted(id) => return Ok(id),
                 Response::MissingPieces(missing) if round < ROUNDS_MAX => {
                     let uploads = stream::iter(missing).map(|digest| self.send_piece(job, digest));
