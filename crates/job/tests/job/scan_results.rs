@@ -178,7 +178,7 @@ fn the_conclusion_has_the_number_of_all_hits() {
     assert_eq!(value, format!("7\t{FIND}\t1 hit in all\n").repeat(12));
     assert_eq!(conclusion.hits, None);
     assert_eq!(conclusion.remarks[1], format!("expression 2, `{FIND}`: 1 hit in all"));
-    assert_eq!(conclusion.remarks[10], "the value has the hits of 2 more expressions");
+    assert_eq!(conclusion.remarks[10], "the value has notes on 2 more expressions");
 }
 
 #[test]
@@ -287,7 +287,7 @@ fn a_reducer_is_compared_by_the_floor_and_the_ceiling_of_the_value() {
         ([term(1), AtPoint::Refused], "refused: no value"),
         ([PROBABLE, term(1)], "probably prime"),
     ] {
-        assert_eq!(compared(&line, roundings).split(" | ").next(), Some(expected));
+        assert_eq!(compared(&line, roundings), format!("{expected} | the count is 7"));
     }
 }
 

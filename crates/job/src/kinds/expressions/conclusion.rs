@@ -144,9 +144,8 @@ impl LineGroups {
             _ => format!("expression {number}, `{expression}`: {note}"),
         });
         let more = self.noted_lines - self.notes.len() as u64;
-        remarks.chain(
-            (more > 0).then(|| format!("the value has the hits of {}", counted(more, "more expression"))),
-        )
+        remarks
+            .chain((more > 0).then(|| format!("the value has notes on {}", counted(more, "more expression"))))
     }
 
     pub(super) fn conclusion(&self, counts: &AnswerCounts) -> Conclusion {

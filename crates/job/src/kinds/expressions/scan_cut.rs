@@ -41,7 +41,7 @@ pub(super) struct ScanCut {
 
 /// What a task of a statement computes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum ScanPart {
+pub(super) enum StatementPart {
     Positions(RangeInclusive<u128>),
     Floor,
     Ceiling,
@@ -85,22 +85,22 @@ impl ScanCut {
         self.scanning_tasks + if self.roundings.is_some() { 2 } else { 0 }
     }
 
-    pub(super) fn part(&self, number: u64) -> ScanPart {
+    pub(super) fn part(&self, number: u64) -> StatementPart {
         match number.checked_sub(self.scanning_tasks) {
             None => {
                 let first = u128::from(number) * self.task_positions;
-                ScanPart::Positions(first..=(first + self.task_positions).min(self.positions) - 1)
+                StatementPart::Positions(first..=(first + self.task_positions).min(self.positions) - 1)
             }
-            Some(0) => ScanPart::Floor,
-            Some(_) => ScanPart::Ceiling,
+            Some(0) => StatementPart::Floor,
+            Some(_) => StatementPart::Ceiling,
         }
     }
 
     pub(super) fn scan_task(&self, number: u64) -> ScanTask {
         let PlanRules { agree_digits, work, hits, answers, .. } = self.rules;
         let (statement, positions) = match (self.part(number), &self.roundings) {
-            (ScanPart::Positions(positions), _) => (&self.statement, positions),
-            (ScanPart::Floor, Some([floor, _])) => (floor, 0..=0),
+            (StatementPart::Positions(positions), _) => (&self.statement, positions),
+            (StatementPart::Floor, Some([floor, _])) => (floor, 0..=0),
             (_, Some([_, ceiling])) => (ceiling, 0..=0),
             (_, None) => unreachable!("task {number} is past the last one of its statement"),
         };

@@ -13,7 +13,7 @@ use wire::thousands::{counted, with_commas};
 use super::{
     point_names,
     refusal::Refusal,
-    scan_cut::{ScanCut, ScanPart},
+    scan_cut::{ScanCut, StatementPart},
     scanned::{BlockEnd, Point, ScannedBlock, Uncertainty, UnsettledPoints},
     shared_line::{LineAnswer, LineJoin},
     total::{RunningTotal, integer, integer_text},
@@ -24,6 +24,8 @@ use crate::{kinds::Outcome, value::AnswerClass};
 pub(super) struct ScanJoin {
     cut: ScanCut,
     gaps: ScanGaps,
+    /// The gaps in the value that the reducer is compared with.
+    rounding_gaps: ScanGaps,
     counterexample: Option<Point>,
     hits: u64,
     /// The first hits of a `find`.
@@ -34,7 +36,7 @@ pub(super) struct ScanJoin {
     ceiling: Option<BigInt>,
 }
 
-/// What is not known of the points so far. A point is empty if the gap is in a `let` or in the compared value.
+/// What is not known of the points so far. A point is empty if the gap is in a `let`.
 #[derive(Debug, Default)]
 struct ScanGaps {
     first_refusal: Option<(Point, Refusal)>,
@@ -48,6 +50,7 @@ impl ScanJoin {
             total: RunningTotal::new(cut.scan().goal),
             cut,
             gaps: ScanGaps::default(),
+            rounding_gaps: ScanGaps::default(),
             counterexample: None,
             hits: 0,
             listed: Vec::new(),
@@ -73,28 +76,23 @@ impl ScanJoin {
         }
     }
 
-    /// Returns the value of a task that rounds the compared value. Its point means nothing to the user.
+    /// Returns the value of a task that rounds the compared value.
     fn rounding(&mut self, block: &ScannedBlock) -> Option<BigInt> {
-        if let Some(BlockEnd::Refused(_, refusal)) = &block.end {
-            self.gaps.first_refusal.get_or_insert_with(|| (Point::new(), refusal.clone()));
-        }
-        if let Some(unsettled) = &block.unsettled {
-            self.gaps.unsettled.get_or_insert(UnsettledPoints {
-                count: 0,
-                first: Point::new(),
-                ..*unsettled
-            });
-        }
+        self.rounding_gaps.add(block);
         block.value.as_ref().map(integer)
     }
 
-    /// Returns the answer that names the worst gap, if there is one.
+    /// Returns the answer that names the worst gap in the statement's points, if there is one.
     fn gap_answer(&self) -> Option<LineAnswer> {
-        let at = |point: &Point| match point.as_slice() {
+        self.worst_gap(&self.gaps, &|point| match point {
             [] => String::new(),
             point => format!(" (at {})", point_names::in_answer(self.cut.scan(), point)),
-        };
-        let (class, text) = match &self.gaps {
+        })
+    }
+
+    /// `at` names the place of a gap.
+    fn worst_gap(&self, gaps: &ScanGaps, at: &dyn Fn(&[i128]) -> String) -> Option<LineAnswer> {
+        let (class, text) = match gaps {
             ScanGaps { first_refusal: Some((point, refusal)), .. } => {
                 (AnswerClass::Refused, format!("refused{}: {}", at(point), refusal.message))
             }
@@ -116,9 +114,9 @@ impl ScanJoin {
     /// Says how much a `find` or a `count` with gaps has proven.
     fn partial_count(&self) -> String {
         let proven = format!("{} proven, and there may be more", counted(self.hits, "hit"));
-        match self.gaps.unsettled.as_ref().map(|unsettled| unsettled.count) {
-            None | Some(0) => proven,
-            Some(count) => format!("{proven}; {} not settled", counted(count, "value")),
+        match &self.gaps.unsettled {
+            None => proven,
+            Some(unsettled) => format!("{proven}; {} not settled", counted(unsettled.count, "value")),
         }
     }
 
@@ -164,6 +162,8 @@ impl ScanJoin {
         if goal == Goal::Count {
             self.total.add(self.hits.into());
         }
+        // The point of a rounding task means nothing to the user.
+        let rounding_gap = self.worst_gap(&self.rounding_gaps, &|_| String::new());
         let value = match self.total.value() {
             Ok(value) => value,
             Err(fault) => return LineAnswer::new(AnswerClass::Refused, format!("refused: {fault}")),
@@ -172,12 +172,12 @@ impl ScanJoin {
         let Some(operator) = self.cut.scan().compared.as_ref().map(|compared| compared.operator) else {
             return LineAnswer::new(AnswerClass::Value, text());
         };
-        match compare(&value, operator, self.floor.as_ref().zip(self.ceiling.as_ref())) {
-            None => undecided(),
-            Some(true) => LineAnswer::new(AnswerClass::True, "true".to_owned()),
-            Some(false) => {
-                LineAnswer::new(AnswerClass::False, format!("false (the {} is {})", noun(goal), text()))
-            }
+        let told = || format!("the {} is {}", noun(goal), text());
+        let roundings = self.floor.as_ref().zip(self.ceiling.as_ref());
+        match (rounding_gap, compare(&value, operator, roundings)) {
+            (None, Some(true)) => LineAnswer::new(AnswerClass::True, "true".to_owned()),
+            (None, Some(false)) => LineAnswer::new(AnswerClass::False, format!("false ({})", told())),
+            (gap, _) => LineAnswer { note: Some(told()), ..gap.unwrap_or_else(undecided) },
         }
     }
 }
@@ -187,6 +187,7 @@ impl LineJoin for ScanJoin {
         if self.counterexample.is_some() {
             return;
         }
+        let part = self.cut.part(number);
         let blocks = match outcome {
             Some(Outcome::Scan(blocks)) if self.cut.scan_task(number).check_shape(blocks).is_ok() => {
                 &blocks.0
@@ -196,12 +197,11 @@ impl LineJoin for ScanJoin {
                 return;
             }
         };
-        let part = self.cut.part(number);
         for block in blocks {
             match part {
-                ScanPart::Positions(_) => self.add_block(block),
-                ScanPart::Floor => self.floor = self.rounding(block),
-                ScanPart::Ceiling => self.ceiling = self.rounding(block),
+                StatementPart::Positions(_) => self.add_block(block),
+                StatementPart::Floor => self.floor = self.rounding(block),
+                StatementPart::Ceiling => self.ceiling = self.rounding(block),
             }
         }
     }

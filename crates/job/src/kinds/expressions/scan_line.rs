@@ -2,7 +2,7 @@
 
 use super::{
     point_names,
-    scan_cut::{ScanCut, ScanPart},
+    scan_cut::{ScanCut, StatementPart},
     scan_join::ScanJoin,
     scanned::{BlockEnd, Point, ScannedBlock, SignedBytes},
     shared_line::{LineJoin, SharedLine, WrittenLine},
@@ -42,10 +42,10 @@ impl SharedLine for ScanCut {
             return Some(format!("{} blocks instead of {} of `{written}`", other.0.len(), one.0.len()));
         };
         let part = match (self.part(number), first_different_point(one, other)) {
-            (ScanPart::Positions(_), Some(point)) if !point.is_empty() => {
+            (StatementPart::Positions(_), Some(point)) if !point.is_empty() => {
                 return Some(format!("{} of `{written}`", point_names::named(self.scan(), point)));
             }
-            (ScanPart::Positions(_), _) => ScanPart::Positions(positions),
+            (StatementPart::Positions(_), _) => StatementPart::Positions(positions),
             (rounding, _) => rounding,
         };
         Some(format!("{} of `{written}` ({})", self.describe(&part), different_results(one, other)))
@@ -57,11 +57,11 @@ impl SharedLine for ScanCut {
 }
 
 impl ScanCut {
-    fn describe(&self, part: &ScanPart) -> String {
+    fn describe(&self, part: &StatementPart) -> String {
         match part {
-            ScanPart::Positions(positions) => point_names::span(self.scan(), positions),
-            ScanPart::Floor => "the floor of the compared value".to_owned(),
-            ScanPart::Ceiling => "the ceiling of the compared value".to_owned(),
+            StatementPart::Positions(positions) => point_names::span(self.scan(), positions),
+            StatementPart::Floor => "the floor of the compared value".to_owned(),
+            StatementPart::Ceiling => "the ceiling of the compared value".to_owned(),
         }
     }
 }

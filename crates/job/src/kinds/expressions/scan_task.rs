@@ -73,9 +73,15 @@ impl ScanText {
     /// iteration. The rule reads only words, so that a verifier can follow it easily.
     pub(super) fn has_loops(&self) -> bool {
         let sides = self.scan().map_or(0, |scan| scan.box_sides.len());
-        let words = self.text().split(|sign: char| !sign.is_ascii_alphanumeric() && sign != '_');
-        words.clone().filter(|word| *word == "in").count() > sides
-            || words.into_iter().any(|word| matches!(word, "iterate" | "steps"))
+        let mut ranges = 0;
+        for word in self.text().as_bytes().split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_') {
+            match word {
+                b"in" => ranges += 1,
+                b"iterate" | b"steps" => return true,
+                _ => {}
+            }
+        }
+        ranges > sides
     }
 }
 

@@ -79,7 +79,7 @@ pub(super) trait LineJoin: fmt::Debug + Send {
 pub(super) struct LineAnswer {
     pub(super) class: AnswerClass,
     pub(super) text: String,
-    /// What stands beside the answer: how many hits there are, or how many points are not settled.
+    /// What stands beside the answer: the number of hits, or what is proven despite a gap.
     pub(super) note: Option<String>,
     /// The number of all hits of a `find`, if it is known.
     pub(super) hits: Option<u64>,
