@@ -27,6 +27,9 @@ enum AtPoint {
     Refused,
 }
 
+/// What a statement is at some of its points.
+type NamedPoints<'p> = &'p [(&'p [i128], AtPoint)];
+
 /// Scans a task of a box point by point. Of several terms in a block the last counts.
 fn scanned(plan: &Plan, index: u64, at: &dyn Fn(&[i128]) -> AtPoint) -> ScannedBlocks {
     let task = scan_task(plan, index);
@@ -102,12 +105,12 @@ fn answer_to(plan: &Plan, outcomes: &[Option<Outcome>]) -> String {
 }
 
 /// Answers a line in four tasks, with the given points, and `Nothing` at the others.
-fn answer(keys: &str, line: &str, points: &[(&[i128], AtPoint)]) -> String {
+fn answer(keys: &str, line: &str, points: NamedPoints<'_>) -> String {
     let plan = plan(&format!("tasks = 4\n{keys}"), line);
     answer_to(&plan, &outcomes(&plan, &|point| among(points, point)))
 }
 
-fn among(points: &[(&[i128], AtPoint)], point: &[i128]) -> AtPoint {
+fn among(points: NamedPoints<'_>, point: &[i128]) -> AtPoint {
     points.iter().find(|(named, _)| *named == point).map_or(AtPoint::Nothing, |(_, at)| at.clone())
 }
 
@@ -125,7 +128,7 @@ const COUNT: &str = "count(n in 1..=400: n > 0)";
 fn a_for_names_its_smallest_counterexample_or_its_worst_gap() {
     use AtPoint::{Counterexample, Refused};
     let unproven = "false (counterexample 300; not every smaller value is settled)";
-    let cases: [(&[(&[i128], AtPoint)], &str); 8] = [
+    let cases: [(NamedPoints<'_>, &str); 8] = [
         (&[], "true"),
         (&[(&[150], Counterexample), (&[300], Counterexample)], "false (smallest counterexample 150)"),
         (&[(&[5], Counterexample), (&[300], Refused)], "false (smallest counterexample 5)"),
@@ -149,7 +152,7 @@ fn a_for_names_its_smallest_counterexample_or_its_worst_gap() {
 #[test]
 fn a_find_lists_its_hits_and_never_looks_complete_unless_it_is() {
     use AtPoint::{Hit, Refused};
-    let three: &[(&[i128], AtPoint)] = &[(&[3], Hit), (&[4], Hit), (&[350], Hit)];
+    let three: NamedPoints<'_> = &[(&[3], Hit), (&[4], Hit), (&[350], Hit)];
     assert_eq!(answer("", FIND, &[]), "none | 0 hits in all");
     assert_eq!(answer("hits = 3", FIND, three), "3, 4, 350 | 3 hits in all");
     let cut = "3, 4, … | 3 hits in all; the answer lists 2, and the key `hits` allows more";
@@ -202,7 +205,7 @@ fn any_missing_task_leaves_an_answer_undecided() {
 #[test]
 fn reducers_combine_their_blocks_and_have_no_value_with_a_gap() {
     let term = |value: i64| AtPoint::Term(value.into());
-    let terms: &[(&[i128], AtPoint)] = &[(&[1], term(-6)), (&[9000], term(1 << 62)), (&[19_000], term(5))];
+    let terms: NamedPoints<'_> = &[(&[1], term(-6)), (&[9000], term(1 << 62)), (&[19_000], term(5))];
     let line = |name: &str| format!("{name}(n in 1..=20000: n)");
     assert_eq!(answer("", &line("sum"), terms), "4611686018427387903");
     assert_eq!(answer("", &line("min"), terms), "-6");
@@ -353,7 +356,7 @@ fn a_liar_is_named_by_its_first_wrong_value_or_else_by_its_block() {
     let sum = drill("", "sum(n in 1..=20000: n)", &|_| AtPoint::Term(41.into()));
     assert_eq!(sum, "n = 1 to 1250 of `…` (41 against 42)");
 
-    let difference = |line: &str, one: &[(&[i128], AtPoint)], other: &[(&[i128], AtPoint)]| {
+    let difference = |line: &str, one: NamedPoints<'_>, other: NamedPoints<'_>| {
         let plan = plan("", line);
         let [one, other] =
             [one, other].map(|points| Outcome::Scan(scanned(&plan, 0, &|point| among(points, point))));
@@ -362,6 +365,6 @@ fn a_liar_is_named_by_its_first_wrong_value_or_else_by_its_block() {
     let pairs = "for a in 1..=9, b in 1..=9: a > 0";
     assert_eq!(difference(pairs, &[], &[(&[3, 4], AtPoint::Counterexample)]), "a = 3, b = 4 of `…`");
     assert_eq!(difference(FOR, &[(&[9], AtPoint::Refused)], &[(&[8], PROBABLE)]), "n = 8 of `…`");
-    let two: &[(&[i128], AtPoint)] = &[(&[30], AtPoint::Hit), (&[31], AtPoint::Hit)];
+    let two: NamedPoints<'_> = &[(&[30], AtPoint::Hit), (&[31], AtPoint::Hit)];
     assert_eq!(difference(COUNT, two, &two[..1]), "n = 26 to 50 of `…` (hits: 2 against 1)");
 }
