@@ -11,12 +11,14 @@
     reason = "a kernel gets vector instructions only inside a function that enables them"
 )]
 
+use std::cell::Cell;
+
 use super::{
     code::{
         Column, DivisionPart, FLOAT_BITS_MAX, GROUP_LANES, LaneKernel, LaneStep, Mask, MaskTest,
         QUOTIENT_BITS_MAX, WordInterval,
     },
-    memory::{LaneMemory, lane_sum},
+    memory::{self, CheckedColumn, LaneMemory, lane_sum},
     vector::WordVector,
 };
 use crate::routine::{FOLD_FACTORS, STATE_FACTOR, STATE_SHIFT};
@@ -58,7 +60,13 @@ pub(super) fn run<V: WordVector>(
             continue;
         };
         next += 1;
-        let sweep = StepSweep { memory, groups, step };
+        let sweep = StepSweep {
+            target: memory.checked(step.target, groups),
+            left: memory.checked(step.left, groups),
+            right: memory.checked(step.right, groups),
+            mask: memory.groups(step.mask, groups.into()),
+            flags: memory.groups(step.flags, groups.into()),
+        };
         match step.kernel {
             LaneKernel::Copy => sweep.unary(
                 #[inline(always)]
@@ -118,8 +126,8 @@ pub(super) fn run<V: WordVector>(
             LaneKernel::ShiftExactly(count) => {
                 let lost = V::all(!(-1 << count));
                 sweep.flagging(
-                    Some(step.target),
-                    [step.left],
+                    Some(sweep.target),
+                    [sweep.left],
                     #[inline(always)]
                     |[value]: [V; 1], _| {
                         (value.shift_right_signed(count), value.and(lost).greater_bits(V::all(0)))
@@ -142,8 +150,8 @@ pub(super) fn run<V: WordVector>(
             ),
             LaneKernel::Affine { factor, addend, domain } => {
                 sweep.flagging(
-                    Some(step.target),
-                    [step.left],
+                    Some(sweep.target),
+                    [sweep.left],
                     #[inline(always)]
                     |[value]: [V; 1], _| {
                         (value.times(V::all(factor)).plus(V::all(addend)), outside_bits(value, domain))
@@ -153,7 +161,7 @@ pub(super) fn run<V: WordVector>(
             LaneKernel::FlagOutside(interval) => {
                 sweep.flagging(
                     None,
-                    [step.left],
+                    [sweep.left],
                     #[inline(always)]
                     |[value]: [V; 1], _| (value, outside_bits(value, interval)),
                 );
@@ -192,7 +200,7 @@ pub(super) fn run<V: WordVector>(
                     nearest.minus(value.minus(nearest.times_halves(nearest)).shift_right(63))
                 },
             ),
-            LaneKernel::Gcd { scratch } => sweep.gcd::<V>(scratch),
+            LaneKernel::Gcd { scratch } => sweep.gcd::<V>(memory.checked(scratch, groups)),
             LaneKernel::Fold => sweep.binary(
                 #[inline(always)]
                 |low: V, high| {
@@ -231,7 +239,11 @@ pub(super) fn run<V: WordVector>(
                 }
             }
             LaneKernel::Turn { condition, units, units_max } => {
-                cursor.looping = sweep.turn::<V>(condition, units, units_max);
+                let active = MaskTest { mask: step.mask, is_inverted: false };
+                memory.intersect(step.mask, active, condition, lanes);
+                memory.intersect(step.mask, active, MaskTest { mask: step.flags, is_inverted: true }, lanes);
+                sweep.charge::<V>(units, units_max);
+                cursor.looping = memory.count(step.mask, lanes);
                 if cursor.looping == 0 {
                     return None;
                 }
@@ -249,11 +261,11 @@ pub(super) fn run<V: WordVector>(
 pub(super) fn sum<V: WordVector>(memory: LaneMemory<'_>, column: Column, mask: Mask, lanes: usize) -> u128 {
     let mut wrapped = V::all(0);
     let mut high = V::all(0);
-    memory.sweep(
-        group_count(lanes),
+    let groups = group_count(lanes);
+    memory::sweep(
         None,
-        [column],
-        Some(mask),
+        [memory.checked(column, groups)],
+        Some(memory.groups(mask, groups.into())),
         #[inline(always)]
         |[value]: [V; 1], bits| {
             let value = V::select(bits, value, V::all(0));
@@ -309,24 +321,23 @@ fn absorb<V: WordVector>(state: V, folded: V, low_half: V) -> V {
 /// Applies a function of vectors to the columns of a step.
 #[derive(Clone, Copy)]
 struct StepSweep<'a> {
-    memory: LaneMemory<'a>,
-    groups: u16,
-    step: &'a LaneStep,
+    target: CheckedColumn<'a>,
+    left: CheckedColumn<'a>,
+    right: CheckedColumn<'a>,
+    mask: &'a [Cell<u16>],
+    flags: &'a [Cell<u16>],
 }
 
-impl StepSweep<'_> {
+impl<'a> StepSweep<'a> {
     #[inline(always)]
     fn map<V: WordVector, const SOURCES: usize>(
         self,
-        target: Column,
-        sources: [Column; SOURCES],
-        mask: Option<Mask>,
+        sources: [CheckedColumn<'a>; SOURCES],
+        mask: Option<&[Cell<u16>]>,
         function: impl Fn([V; SOURCES], u32) -> V,
     ) {
-        let memory = self.memory;
-        memory.sweep(
-            self.groups,
-            Some(target),
+        memory::sweep(
+            Some(self.target),
             sources,
             mask,
             #[inline(always)]
@@ -338,8 +349,7 @@ impl StepSweep<'_> {
     #[inline(always)]
     fn unary<V: WordVector>(self, function: impl Fn(V) -> V) {
         self.map(
-            self.step.target,
-            [self.step.left],
+            [self.left],
             None,
             #[inline(always)]
             |[value], _| function(value),
@@ -348,10 +358,8 @@ impl StepSweep<'_> {
 
     #[inline(always)]
     fn binary<V: WordVector>(self, function: impl Fn(V, V) -> V) {
-        let step = self.step;
         self.map(
-            step.target,
-            [step.left, step.right],
+            [self.left, self.right],
             None,
             #[inline(always)]
             |[left, right], _| function(left, right),
@@ -360,11 +368,9 @@ impl StepSweep<'_> {
 
     #[inline(always)]
     fn masked<V: WordVector>(self, function: impl Fn(V, V, u32) -> V) {
-        let step = self.step;
         self.map(
-            step.target,
-            [step.left, step.right],
-            Some(step.mask),
+            [self.left, self.right],
+            Some(self.mask),
             #[inline(always)]
             |[left, right], bits| function(left, right, bits),
         );
@@ -374,32 +380,23 @@ impl StepSweep<'_> {
     #[inline(always)]
     fn flagging<V: WordVector, const SOURCES: usize>(
         self,
-        target: Option<Column>,
-        sources: [Column; SOURCES],
+        target: Option<CheckedColumn<'a>>,
+        sources: [CheckedColumn<'a>; SOURCES],
         function: impl Fn([V; SOURCES], u32) -> (V, u32),
     ) {
-        let flags = self.memory.groups(self.step.flags, self.groups.into());
-        self.memory.sweep(
-            self.groups,
-            target,
-            sources,
-            Some(self.step.mask),
-            function,
-            |group, bits, selected| {
-                if bits & selected != 0 {
-                    std::hint::cold_path();
-                    flags[group].set(flags[group].get() | bits & selected);
-                }
-            },
-        );
+        memory::sweep(target, sources, Some(self.mask), function, |group, bits, selected| {
+            if bits & selected != 0 {
+                std::hint::cold_path();
+                self.flags[group].set(self.flags[group].get() | bits & selected);
+            }
+        });
     }
 
     #[inline(always)]
     fn checked<V: WordVector>(self, function: impl Fn(V, V) -> (V, u32)) {
-        let step = self.step;
         self.flagging(
-            Some(step.target),
-            [step.left, step.right],
+            Some(self.target),
+            [self.left, self.right],
             #[inline(always)]
             |[left, right], _| function(left, right),
         );
@@ -407,49 +404,36 @@ impl StepSweep<'_> {
 
     #[inline(always)]
     fn compare<V: WordVector>(self, function: impl Fn(V, V) -> u32) {
-        let flags = self.memory.groups(self.step.flags, self.groups.into());
-        self.memory.sweep(
-            self.groups,
+        memory::sweep(
             None,
-            [self.step.left, self.step.right],
+            [self.left, self.right],
             None,
             #[inline(always)]
             |[left, right], _| (left, function(left, right)),
-            |group, bits, _| flags[group].set(bits),
+            |group, bits, _| self.flags[group].set(bits),
         );
     }
 
-    /// Returns the number of lanes that begin the turn.
+    /// Adds the cost of a turn, and flags the lanes that exceed their budget.
     #[inline(always)]
-    fn turn<V: WordVector>(self, condition: MaskTest, units: i64, units_max: i64) -> usize {
-        let lanes = usize::from(self.groups) * GROUP_LANES;
-        let active = MaskTest { mask: self.step.mask, is_inverted: false };
-        self.memory.intersect(active.mask, active, condition, lanes);
-        self.memory.intersect(
-            active.mask,
-            active,
-            MaskTest { mask: self.step.flags, is_inverted: true },
-            lanes,
-        );
+    fn charge<V: WordVector>(self, units: i64, units_max: i64) {
         self.flagging(
-            Some(self.step.target),
-            [self.step.target],
+            Some(self.target),
+            [self.target],
             #[inline(always)]
             |[spent]: [V; 1], bits| {
                 let spent = V::select(bits, spent.plus(V::all(units)), spent);
                 (spent, spent.greater_bits(V::all(units_max)))
             },
         );
-        self.memory.count(active.mask, lanes)
     }
 
     /// Runs Euclid's algorithm on doubles, with the nearest quotients. All products and differences are exact, and a
     /// remainder has at most 5/8 of the magnitude of its divisor.
     #[inline(always)]
-    fn gcd<V: WordVector>(self, scratch: Column) {
-        let step = self.step;
+    fn gcd<V: WordVector>(self, scratch: CheckedColumn<'a>) {
         let exact = WordInterval { min: -(1 << FLOAT_BITS_MAX), max: 1 << FLOAT_BITS_MAX };
-        for (target, source) in [(step.target, step.left), (scratch, step.right)] {
+        for (target, source) in [(self.target, self.left), (scratch, self.right)] {
             self.flagging(
                 Some(target),
                 [source],
@@ -460,11 +444,10 @@ impl StepSweep<'_> {
                 },
             );
         }
-        let mut pair = [step.target, scratch];
+        let mut pair = [self.target, scratch];
         loop {
             let mut unfinished = 0;
-            self.memory.sweep(
-                self.groups,
+            memory::sweep(
                 Some(pair[0]),
                 pair,
                 None,
@@ -484,7 +467,6 @@ impl StepSweep<'_> {
             pair.reverse();
         }
         self.map(
-            step.target,
             pair,
             None,
             #[inline(always)]

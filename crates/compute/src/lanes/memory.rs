@@ -4,7 +4,7 @@
     reason = "a loop gets vector instructions only inside a function that enables them"
 )]
 
-use std::{cell::Cell, ops::Range};
+use std::{cell::Cell, marker::PhantomData, ops::Range};
 
 use super::{
     code::{Column, GROUP_LANES, MASK_WORD_LANES, Mask, MaskTest, MemoryLayout},
@@ -58,6 +58,16 @@ impl ColumnWords<'_> {
     pub(super) fn get(self, lane: usize) -> i64 {
         self.words[lane & self.index_mask].get()
     }
+}
+
+/// A column of which `groups` groups lie within memory.
+#[derive(Clone, Copy)]
+pub(super) struct CheckedColumn<'a> {
+    address: *mut i64,
+    /// The distance between two groups, in words.
+    step: usize,
+    groups: u16,
+    memory: PhantomData<&'a [Cell<i64>]>,
 }
 
 /// The bits of a mask for [`MASK_WORD_LANES`] lanes.
@@ -164,59 +174,21 @@ impl<'a> LaneMemory<'a> {
         group.set(group.get() | 1 << (lane % GROUP_LANES));
     }
 
-    /// Returns the address of a column, once it has checked that `groups` groups lie within memory.
+    /// Checks that `groups` groups of a column lie within memory.
     #[inline(always)]
-    fn address(self, column: Column, groups: u16) -> *mut i64 {
+    pub(super) fn checked(self, column: Column, groups: u16) -> CheckedColumn<'a> {
         // Numbers of 32 and 16 bits cannot make these wrap.
-        let last_group = u64::from(column.stride).wrapping_mul(u64::from(groups.saturating_sub(1)));
-        let end =
-            last_group.wrapping_add(1).wrapping_mul(GROUP_LANES as u64).wrapping_add(column.offset.into());
-        assert!(end <= self.words.len() as u64, "a column lies within memory");
-        self.words.as_ptr().cast::<i64>().cast_mut().wrapping_add(column.offset as usize)
-    }
-
-    /// Gives `body` a vector of each source and its bits of `mask`, and stores the vector that it returns in `target`.
-    /// It gives `finish` the index of each group, the bits that `body` has returned for it, and its bits of `mask`.
-    #[inline(always)]
-    #[expect(clippy::cast_possible_truncation, reason = "a group has 16 lanes")]
-    pub(super) fn sweep<V: WordVector, const SOURCES: usize>(
-        self,
-        groups: u16,
-        target: Option<Column>,
-        sources: [Column; SOURCES],
-        mask: Option<Mask>,
-        mut body: impl FnMut([V; SOURCES], u32) -> (V, u32),
-        mut finish: impl FnMut(usize, u16, u16),
-    ) {
-        let mut from = [std::ptr::null_mut(); SOURCES];
-        for index in 0..SOURCES {
-            from[index] = self.address(sources[index], groups);
-        }
-        let mut to = target.map(|target| self.address(Column { stride: 1, ..target }, groups));
-        let masks = mask.map(|mask| self.groups(mask, groups.into()));
-        for group in 0..usize::from(groups) {
-            let selected = masks.map_or(0, |masks| masks[group].get());
-            let mut returned = 0;
-            for vector in 0..GROUP_LANES / V::LANES {
-                let lane = vector * V::LANES;
-                let mut values = [V::all(0); SOURCES];
-                for index in 0..SOURCES {
-                    // SAFETY: `address` has checked this group.
-                    values[index] = unsafe { V::load(from[index].add(lane)) };
-                }
-                let (value, bits) = body(values, u32::from(selected) >> lane);
-                returned |= bits << lane;
-                if let Some(to) = to {
-                    // SAFETY: `address` has checked this group, and cells may be written.
-                    unsafe { value.store(to.add(lane)) };
-                }
-            }
-            finish(group, returned as u16, selected);
-            for index in 0..SOURCES {
-                from[index] =
-                    from[index].wrapping_add(GROUP_LANES.wrapping_mul(sources[index].stride as usize));
-            }
-            to = to.map(|to| to.wrapping_add(GROUP_LANES));
+        let step = u64::from(column.stride).wrapping_mul(GROUP_LANES as u64);
+        let last = step.wrapping_mul(groups.saturating_sub(1).into()).wrapping_add(column.offset.into());
+        assert!(
+            last.wrapping_add(GROUP_LANES as u64) <= self.words.len() as u64,
+            "a column lies within memory"
+        );
+        CheckedColumn {
+            address: self.words.as_ptr().cast::<i64>().cast_mut().wrapping_add(column.offset as usize),
+            step: GROUP_LANES.wrapping_mul(column.stride as usize),
+            groups,
+            memory: PhantomData,
         }
     }
 
@@ -270,6 +242,47 @@ impl<'a> LaneMemory<'a> {
                 unsafe { values.store(group.as_ptr().cast::<i64>().cast_mut().add(vector * V::LANES)) };
                 values = values.plus(increment);
             }
+        }
+    }
+}
+
+/// Gives `body` a vector of each source and its bits of `mask`, and stores the vector that it returns in `target`. It
+/// gives `finish` the index of each group, the bits that `body` has returned for it, and its bits of `mask`.
+#[inline(always)]
+#[expect(clippy::cast_possible_truncation, reason = "a group has 16 lanes")]
+pub(super) fn sweep<V: WordVector, const SOURCES: usize>(
+    mut target: Option<CheckedColumn<'_>>,
+    mut sources: [CheckedColumn<'_>; SOURCES],
+    mask: Option<&[Cell<u16>]>,
+    mut body: impl FnMut([V; SOURCES], u32) -> (V, u32),
+    mut finish: impl FnMut(usize, u16, u16),
+) {
+    let groups = sources[0].groups;
+    const { assert!(SOURCES <= 2) };
+    assert!(sources[SOURCES - 1].groups == groups && target.unwrap_or(sources[0]).groups == groups);
+    for group in 0..usize::from(groups) {
+        let selected = if let Some(mask) = mask { mask[group].get() } else { 0 };
+        let mut returned = 0;
+        let mut lane = 0;
+        while lane < GROUP_LANES {
+            // SAFETY: this group of each column is checked.
+            let mut values = [unsafe { V::load(sources[0].address.add(lane)) }; SOURCES];
+            // SAFETY: likewise.
+            values[SOURCES - 1] = unsafe { V::load(sources[SOURCES - 1].address.add(lane)) };
+            let (value, bits) = body(values, u32::from(selected) >> lane);
+            returned |= bits << lane;
+            if let Some(target) = target {
+                // SAFETY: likewise, and cells may be written.
+                unsafe { value.store(target.address.add(lane)) };
+            }
+            lane += V::LANES;
+        }
+        finish(group, returned as u16, selected);
+        for source in &mut sources {
+            source.address = source.address.wrapping_add(source.step);
+        }
+        if let Some(target) = &mut target {
+            target.address = target.address.wrapping_add(target.step);
         }
     }
 }

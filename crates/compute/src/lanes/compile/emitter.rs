@@ -2,7 +2,7 @@
 //!
 //! A column or a mask is in use for as long as the compiler holds a handle to it. The last handle returns it to its frame.
 
-use std::{cell::RefCell, collections::BTreeMap, rc::Rc};
+use std::{cell::RefCell, collections::HashMap, rc::Rc};
 
 use crate::lanes::code::{
     Column, GROUP_LANES, LaneCall, LaneFrame, LaneKernel, LaneStep, Mask, MaskTest, MemoryLayout,
@@ -68,7 +68,7 @@ pub(super) struct MemoryPlanner {
     pub(super) layout: MemoryLayout,
     /// The number of operations that have been composed from steps on limbs.
     pub(super) composed: usize,
-    constants: BTreeMap<i64, Column>,
+    constants: HashMap<i64, Column>,
 }
 
 impl MemoryPlanner {

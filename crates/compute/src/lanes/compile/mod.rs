@@ -5,7 +5,7 @@ mod limbs;
 mod mentions;
 mod operations;
 
-use std::{cell::RefCell, collections::BTreeMap, ops::RangeInclusive};
+use std::{cell::RefCell, collections::HashMap, ops::RangeInclusive};
 
 use expression::Goal;
 
@@ -47,7 +47,7 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
     let mut emitter = StepEmitter::new(&planner, lanes);
     let lane_indexes = emitter.lasting_column();
     planner.borrow_mut().layout.lane_indexes = lane_indexes;
-    let mut values = BTreeMap::new();
+    let mut values = HashMap::new();
     let mut variables = Vec::new();
     for (register, bounds) in (0..).map(Register).zip(&routine.registers[..routine.variables]) {
         let limbs: Vec<_> = (0..limb_count(bounds)).map(|_| emitter.column()).collect();
@@ -110,7 +110,7 @@ struct FrameCompiler<'a> {
     mentions: &'a RegisterMentions,
     emitter: StepEmitter<'a>,
     /// The registers that are mentioned later. One that is assigned has all limbs of its width, and shares none.
-    values: BTreeMap<Register, LaneValue>,
+    values: HashMap<Register, LaneValue>,
     /// The cost of the turns so far.
     units: HeldColumn,
     /// `None` in a loop.
@@ -257,7 +257,7 @@ impl FrameCompiler<'_> {
             routine: self.routine,
             mentions: self.mentions,
             emitter,
-            values: BTreeMap::new(),
+            values: HashMap::new(),
             units,
             results: None,
             span: Some(span.clone()),
@@ -316,12 +316,17 @@ impl FrameCompiler<'_> {
     }
 
     /// Returns the registers that a loop shares with the code around it, and whether it assigns each.
-    fn shared_registers(&self, span: &RangeInclusive<usize>) -> BTreeMap<Register, bool> {
-        let mut shared = BTreeMap::new();
-        for mention in
-            self.mentions.within(span).iter().filter(|mention| self.is_outside(mention.register, span))
-        {
-            *shared.entry(mention.register).or_default() |= mention.is_assignment;
+    fn shared_registers(&self, span: &RangeInclusive<usize>) -> Vec<(Register, bool)> {
+        let mut shared: Vec<(Register, bool)> = Vec::new();
+        let mut indexes = HashMap::new();
+        for mention in self.mentions.within(span) {
+            if self.is_outside(mention.register, span) {
+                let index = *indexes.entry(mention.register).or_insert(shared.len());
+                if index == shared.len() {
+                    shared.push((mention.register, false));
+                }
+                shared[index].1 |= mention.is_assignment;
+            }
         }
         shared
     }
