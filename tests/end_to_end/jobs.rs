@@ -221,6 +221,26 @@ fn range_conjectures_hold_or_show_their_smallest_counterexample() {
 }
 
 #[test]
+fn the_collatz_conjecture_holds_in_its_range() {
+    check_answers("collatz-conjecture");
+}
+
+#[test]
+fn the_goldbach_conjecture_holds_in_its_range() {
+    check_answers("goldbach");
+}
+
+#[test]
+fn the_two_known_wieferich_primes_are_found() {
+    check_answers("wieferich-primes");
+}
+
+#[test]
+fn twin_primes_are_counted_right() {
+    check_answers("twin-primes");
+}
+
+#[test]
 fn expressions_from_a_file_are_answered_in_their_order() {
     check_answers("expressions-from-file");
 }
