@@ -33,9 +33,11 @@ fn each_stage_is_voted_on_and_the_value_is_the_last_output() {
     let results = cluster.results();
     assert_eq!((code, results.value.trim_end()), (Some(0), "xxxxxxxx"), "{text}");
     assert_eq!(results.report["dissenters"][0]["name"], "mallory");
-    for arguments in
-        [&["verify", "--recheck", "out/certificate.quorate"][..], &["check", "own.toml", "--run", "3"]]
-    {
+    for arguments in [
+        &["verify", "--recheck", "out/certificate.quorate"][..],
+        &["verify", "--recheck", "--sample", "3", "out/certificate.quorate"],
+        &["check", "own.toml", "--run", "3"],
+    ] {
         let output = run(command("coordinator").args(arguments).current_dir(cluster.folder()));
         assert!(output.status.success(), "{}", printed(&output));
         assert!(

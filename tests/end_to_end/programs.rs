@@ -65,9 +65,11 @@ pub(crate) fn three_and_a_liar(cluster: &mut Cluster) -> Vec<Process> {
 }
 
 fn recheck(folder: &Path) {
-    let verified =
-        run(command("coordinator").args(["verify", "--recheck"]).arg(folder.join("certificate.quorate")));
-    assert!(verified.status.success(), "{}", String::from_utf8_lossy(&verified.stderr));
+    for more in [&[][..], &["--sample", "1000"]] {
+        let certificate = folder.join("certificate.quorate");
+        let verified = run(command("coordinator").args(["verify", "--recheck"]).arg(certificate).args(more));
+        assert!(verified.status.success(), "{}", String::from_utf8_lossy(&verified.stderr));
+    }
 }
 
 #[test]

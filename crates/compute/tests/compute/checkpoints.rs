@@ -27,7 +27,7 @@ use wire::{
 
 /// An in-memory store that cancels the computation after a given number of writes.
 #[derive(Debug, Default)]
-struct InMemoryCheckpoints {
+pub(crate) struct InMemoryCheckpoints {
     entries: Mutex<BTreeMap<String, Vec<u8>>>,
     /// The number of writes left before the computation is cancelled.
     writes_left: Mutex<u64>,
@@ -85,20 +85,20 @@ impl CheckpointStorage for InMemoryCheckpoints {
 
 impl InMemoryCheckpoints {
     /// Creates a store with these checkpoints that cancels the computation after `left` writes.
-    fn with(pieces: BTreeMap<String, Vec<u8>>, left: u64) -> Arc<Self> {
+    pub(crate) fn with(pieces: BTreeMap<String, Vec<u8>>, left: u64) -> Arc<Self> {
         Arc::new(Self { entries: Mutex::new(pieces), writes_left: Mutex::new(left), ..Self::default() })
     }
 
-    fn entries(&self) -> BTreeMap<String, Vec<u8>> {
+    pub(crate) fn entries(&self) -> BTreeMap<String, Vec<u8>> {
         self.entries.lock().unwrap().clone()
     }
 
-    fn count_events(&self, prefix: &str) -> usize {
+    pub(crate) fn count_events(&self, prefix: &str) -> usize {
         self.events.lock().unwrap().iter().filter(|line| line.starts_with(prefix)).count()
     }
 
     /// Returns a control that checkpoints to this store.
-    fn control(self: &Arc<Self>, interval: Duration) -> Control {
+    pub(crate) fn control(self: &Arc<Self>, interval: Duration) -> Control {
         self.attach(Control::default(), interval)
     }
 

@@ -21,6 +21,7 @@ mod lanes;
 mod products;
 mod random_statements;
 mod residues;
+mod scan_tasks;
 mod scans;
 mod series;
 mod words;
