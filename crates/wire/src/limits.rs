@@ -234,7 +234,8 @@ pub const ROOT_DEGREE_MAX: u32 = 1_000_000;
 pub const PRIME_BITS_MAX: u32 = 4096;
 /// `prime_pi` takes arguments up to ten to this power, for which it needs 80 MB.
 pub const PRIME_PI_DIGITS_MAX: u32 = 14;
-/// The work limit for one call of a special function of MPFR, whatever the budget is. Nothing can cancel such a call.
+/// The work limit for one value of a special function, whatever the budget is. It bounds the memory for `zeta`, and the
+/// calls of MPFR, which nothing can cancel.
 pub const SPECIAL_CALL_UNITS_MAX: u64 = 8_000_000_000;
 /// The maximum number of digits that an answer shows of an exact value, or of the leading part of any value.
 pub const VALUE_DIGITS_MAX: u32 = 1000;

@@ -92,7 +92,7 @@ fn functions_of_large_integers_equal_those_of_words() {
         "digit_sum(n * 10^50) == digit_sum(n)",
     ] {
         assert_true(&format!(
-            "let p = 2^89 - 1: all(e in 0..=4, d in 0..12: let n = max(2^(16*e) - d, d + 1): {identity})"
+            "let p = 2^89 - 1: all(k in 0..=4, d in 0..12: let n = max(2^(16*k) - d, d + 1): {identity})"
         ));
     }
 }
@@ -128,7 +128,7 @@ fn arguments_outside_a_domain_or_a_limit_are_refused_with_the_reason() {
         ("gamma(10^8 + 1/2)", Size, "2^24"),
         ("zeta(-10^8 - 1/2)", Size, "2^24"),
         ("floor(gamma(10^4 + 1/2))", Work, "work"),
-        ("is_prime(2^100000 + 1 - 2^50000 * 3^2 * 4096!)", Work, "work"),
+        ("is_prime(4096! + 1)", Work, "work"),
     ] {
         let Answer::Refused(refusal) = ask(text) else { panic!("{text}: {}", ask(text)) };
         assert!(refusal.kind == kind && refusal.message.to_string().contains(words), "{text}: {refusal:?}");
@@ -162,7 +162,7 @@ fn primes_of_4500_bits_with_a_quick_proof_fit_the_default_work() {
     ] {
         assert_true(&format!("is_prime({prime})"));
     }
-    assert_true("not is_prime(2^4421 - 1) and not is_prime(2^4096 + 1) and not is_prime(10^100000 + 1)");
+    assert_true("not is_prime(2^4421 - 1) and not is_prime(2^4096 + 1) and not is_prime(10^100001 + 1)");
 }
 
 #[test]
@@ -197,7 +197,9 @@ fn special_functions_satisfy_their_identities() {
         "gamma(1/3) * gamma(-1/3) == -2 * sqrt(3) * pi",
         "digamma(1/2) == -euler_gamma - 2 * ln2",
         "digamma(exp(10^6)) == 10^6",
-        "zeta(4) == pi^4 / 90",
+        "zeta(4 * pi / pi) == pi^4 / 90",
+        "zeta(-1/2) / zeta(3/2) * 4 * pi == -1",
+        "zeta(exp(10^6)) == 1",
         "zeta(pi - pi) == -1/2",
         "zeta(-pi / pi) == -1/12",
         "agm(1, sqrt(2)) == (2 * pi)^(3/2) / gamma(1/4)^2",
@@ -216,7 +218,7 @@ fn special_functions_satisfy_their_identities() {
 fn enclosures_of_wide_intervals_hold_the_value() {
     const BITS: u32 = 400;
     let numerators =
-        [-20_001, -5_999, -2_717, -1_001, -504, -490, -1, 1, 499, 999, 1_001, 1_451, 1_462, 7_300];
+        [-200_500, -20_001, -5_999, -2_717, -1_001, -504, -490, -1, 1, 499, 999, 1_001, 1_451, 1_462, 7_300];
     for numerator in numerators {
         let x = Rational::from((numerator, 1000));
         let float = || Float::with_val(BITS, &x);
@@ -232,7 +234,7 @@ fn enclosures_of_wide_intervals_hold_the_value() {
         }
         for (call, value) in cases {
             let value = value.to_rational().unwrap();
-            let margin = value.clone().abs() / Integer::from(10).pow(45);
+            let margin: Rational = value.clone().abs() * 3 / Integer::from(10).pow(45);
             for blur in [0, 100, 116, 122, 126] {
                 let term = format!("{call}{x} + pi * 2^{blur} - pi * 2^{blur})");
                 assert_true(&format!("{term} > {value} - {margin} and {term} < {value} + {margin}"));

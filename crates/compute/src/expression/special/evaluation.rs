@@ -51,12 +51,7 @@ pub(super) struct MpfrFunction {
 impl MpfrFunction {
     /// Encloses the value at one number. A value that is not exact lies below the successor of its rounding down.
     pub(super) fn at(&self, work: &mut WorkBudget<'_>, x: &Float) -> Enclosure {
-        let units = (self.units)(x);
-        if units > SPECIAL_CALL_UNITS_MAX {
-            let message = Words::TooPrecise.of([self.name.name().into(), Message::shown(x.prec())]);
-            return Err(refuse(RefusalKind::Size, message).into());
-        }
-        work.charge(units)?;
+        charge_call(work, self.name, x.prec(), (self.units)(x))?;
         let mut low = x.clone();
         let is_exact = (self.apply)(&mut low, Round::Down).is_eq();
         let mut high = low.clone();
@@ -77,12 +72,18 @@ impl MpfrFunction {
     }
 }
 
-/// Returns `bits^3 / divisor`, or a cost above every budget.
-pub(super) fn cubic_units(bits: u64, divisor: u64) -> u64 {
-    bits.saturating_pow(3) / divisor
-}
-
-/// Returns the magnitude of `x`, rounded up, but at most `most`.
-pub(super) fn magnitude(x: &Float, most: u32) -> u64 {
-    x.as_abs().to_u32_saturating_round(Round::Up).unwrap_or(most).min(most).into()
+/// Charges for one evaluation of `function`, or refuses it if it exceeds [`SPECIAL_CALL_UNITS_MAX`].
+pub(super) fn charge_call(
+    work: &mut WorkBudget<'_>,
+    function: Function,
+    bits: u32,
+    units: u64,
+) -> Result<(), EvalStop> {
+    if units > SPECIAL_CALL_UNITS_MAX {
+        return Err(refuse(
+            RefusalKind::Size,
+            Words::TooPrecise.of([function.name().into(), Message::shown(bits)]),
+        ));
+    }
+    work.charge(units)
 }

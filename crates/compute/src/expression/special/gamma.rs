@@ -21,7 +21,7 @@ use super::{
         interval::{Interval, IntervalError},
         work::{WorkBudget, elementary_units},
     },
-    evaluation::{Enclosure, MpfrFunction, cubic_units},
+    evaluation::{Enclosure, MpfrFunction},
 };
 
 /// Beyond this magnitude of its argument, the exponent of `gamma` is out of range anyway.
@@ -31,12 +31,11 @@ const SLOPE_MAX: u32 = 18;
 /// The precision of bounds on distances and slopes.
 const BOUND_BITS: u32 = 32;
 
-/// The cubic part is for the Bernoulli numbers, which MPFR computes at its first call on a thread.
 const GAMMA: MpfrFunction = MpfrFunction {
     name: Function::Gamma,
     units: |x| {
         let bits = working_bits(x);
-        25_000 + bits * bits / 4 + cubic_units(bits, 1500)
+        25_000 + bits * bits / 4 + bernoulli_units(bits)
     },
     apply: Float::gamma_round,
 };
@@ -45,7 +44,7 @@ const DIGAMMA: MpfrFunction = MpfrFunction {
     name: Function::Digamma,
     units: |x| {
         let bits = working_bits(x);
-        (35_000 + bits * bits) * if *x < 0 { 2 } else { 1 } + cubic_units(bits, 1500)
+        (35_000 + bits * bits) * if *x < 0 { 2 } else { 1 } + bernoulli_units(bits)
     },
     apply: Float::digamma_round,
 };
@@ -109,4 +108,9 @@ fn working_bits(x: &Float) -> u64 {
     let exponent = pole_distance(x, x).and_then(|distance| distance.get_exp()).unwrap_or(0);
     let bits = u64::from(x.prec());
     bits + u64::from(exponent.min(0).unsigned_abs()).min(2 * bits)
+}
+
+/// Returns the cost of the Bernoulli numbers, which MPFR computes at its first call on a thread.
+fn bernoulli_units(bits: u64) -> u64 {
+    bits.saturating_pow(3) / 1500
 }

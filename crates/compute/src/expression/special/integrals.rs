@@ -5,7 +5,7 @@
 
 use expression::Function;
 use job::expressions::Words;
-use rug::Float;
+use rug::{Float, float::Round};
 
 use super::{
     super::{
@@ -13,14 +13,14 @@ use super::{
         interval_function,
         work::{WorkBudget, elementary_units, product_units},
     },
-    evaluation::{Enclosure, MpfrFunction, magnitude},
+    evaluation::{Enclosure, MpfrFunction},
 };
 
 const ERF: MpfrFunction = MpfrFunction {
     name: Function::Erf,
     units: |x| {
         // If x^2 exceeds the precision, the value rounds as 1 does.
-        let square = magnitude(x, x.prec()).pow(2);
+        let square = magnitude(x).pow(2);
         series_units(x.prec(), if square > u64::from(x.prec()) { 0 } else { square })
     },
     apply: Float::erf_round,
@@ -31,7 +31,7 @@ const EXPONENTIAL_INTEGRAL: MpfrFunction = MpfrFunction {
     units: |y| {
         // If |y| exceeds the precision, an asymptotic series takes over. For negative y, MPFR finds the precision that
         // the cancellation needs in several attempts.
-        let size = magnitude(y, u32::MAX);
+        let size = magnitude(y);
         let attempts = if *y < 0 { 3 } else { 1 };
         let series = series_units(y.prec(), if size > u64::from(y.prec()) { 0 } else { size });
         6 * elementary_units(y.prec().into()) + attempts * series
@@ -56,4 +56,9 @@ pub(super) fn li(work: &mut WorkBudget<'_>, x: Interval) -> Enclosure {
 fn series_units(precision_bits: u32, size: u64) -> u64 {
     let bits = u64::from(precision_bits);
     (10 + bits / 5 + 4 * size) * (250 + product_units(bits + 2 * size))
+}
+
+/// Returns the magnitude of `x`, rounded up, but below 2^32.
+fn magnitude(x: &Float) -> u64 {
+    x.as_abs().to_u32_saturating_round(Round::Up).unwrap_or(u32::MAX).into()
 }

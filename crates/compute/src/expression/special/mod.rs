@@ -1,7 +1,7 @@
 //! Encloses the special functions: `gamma`, `digamma`, `zeta`, `erf`, `li` and `agm`.
 //!
-//! MPFR rounds each of them correctly, so an enclosure is the same with every version of MPFR. Each module proves how
-//! the values at the ends of an interval bound those within it.
+//! MPFR rounds each function correctly, so an enclosure is the same with every version of MPFR. Each module proves that
+//! its enclosure holds for every number in an interval.
 //!
 //! The cost of a call depends on its argument, so these functions charge for themselves. The costs were measured with
 //! MPFR 4.2 at 128 to 8192 bits.
