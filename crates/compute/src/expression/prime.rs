@@ -58,6 +58,16 @@ pub(super) fn primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primal
     RULES.primality(work, n, PROOF_SHARES)
 }
 
+/// Like [`primality`], for a caller that refuses a probable prime. If most of the budget was spent before, the number
+/// is not to blame, and the refusal is the usual one for too much work.
+fn required_primality(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Primality, EvalStop> {
+    let is_mostly_spent = work.spent() > work.remaining();
+    match primality(work, n)? {
+        Primality::Probable if is_mostly_spent => Err(work.deny(work.remaining() + 1)),
+        primality => Ok(primality),
+    }
+}
+
 /// Returns the smallest prime above `n`. Refuses if the first candidate that is not composite has no proof.
 pub(super) fn next_prime(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
     if *n < 2 {
@@ -65,7 +75,7 @@ pub(super) fn next_prime(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integ
     }
     let mut candidate = Integer::from(n + 1_u32) | 1_u32;
     loop {
-        match primality(work, &candidate)? {
+        match required_primality(work, &candidate)? {
             Primality::Prime => return Ok(candidate),
             Primality::Composite => candidate += 2_u32,
             Primality::Probable => {

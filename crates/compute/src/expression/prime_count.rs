@@ -26,7 +26,7 @@ pub(super) fn prime_count(work: &mut WorkBudget<'_>, x: &Integer) -> Result<u64,
         return Err(refuse(RefusalKind::Size, message));
     };
     let root = x.isqrt();
-    work.charge(200 + 20 * root + root * root.isqrt() / 5)?;
+    work.charge(200 + 60 * root + root * root.isqrt() / 4)?;
     count(work, x, root)
 }
 

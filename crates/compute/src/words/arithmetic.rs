@@ -38,14 +38,13 @@ fn divide_floor(left: i128, right: i128) -> Option<(i128, i128)> {
 
 /// Returns the square root, rounded down.
 #[inline]
-#[must_use]
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_precision_loss,
     clippy::cast_sign_loss,
     reason = "the estimate is corrected"
 )]
-pub fn isqrt_u64(n: u64) -> u64 {
+pub(super) fn isqrt_u64(n: u64) -> u64 {
     // Two roundings to 53 bits move a root below 2^32 by less than 2^-20, so the estimate is off by at most 1.
     let root = u64::from((n as f64).sqrt() as u32);
     match n.checked_sub(root * root) {
@@ -61,12 +60,6 @@ pub(super) fn isqrt(n: i128) -> Option<i128> {
     }
 }
 
-#[inline]
-#[must_use]
-pub fn is_square_u64(n: u64) -> bool {
-    isqrt_u64(n).pow(2) == n
-}
-
 /// It costs [`IS_SQUARE_UNITS`](super::IS_SQUARE_UNITS).
 #[must_use]
 pub fn is_square(value: i128) -> bool {
@@ -75,8 +68,7 @@ pub fn is_square(value: i128) -> bool {
 
 /// Returns the sum of the decimal digits.
 #[inline]
-#[must_use]
-pub fn digit_sum_u64(mut n: u64) -> u32 {
+fn digit_sum_u64(mut n: u64) -> u32 {
     static OF_THREE_DIGITS: [u8; 1000] = {
         let mut sums = [0; 1000];
         let mut n = 1;

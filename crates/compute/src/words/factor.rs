@@ -115,24 +115,21 @@ fn rho(modulus: &Modulus, increment: u64) -> u64 {
 }
 
 /// `n` must be positive.
-#[must_use]
-pub fn totient_u64(n: u64) -> u64 {
+pub(super) fn totient(n: u64) -> u64 {
     let mut totient = 1;
     for_each_prime_power(n, &mut |prime, exponent| totient *= (prime - 1) * prime.pow(exponent - 1));
     totient
 }
 
 /// `n` must be positive.
-#[must_use]
-pub fn divisor_count_u64(n: u64) -> u64 {
+pub(super) fn divisor_count(n: u64) -> u64 {
     let mut count = 1;
     for_each_prime_power(n, &mut |_, exponent| count *= u64::from(exponent + 1));
     count
 }
 
 /// `n` must be positive.
-#[must_use]
-pub fn moebius_u64(n: u64) -> i32 {
+pub(super) fn moebius(n: u64) -> i32 {
     // A third of all numbers need no factoring.
     if n.is_multiple_of(4) || n.is_multiple_of(9) {
         return 0;
@@ -143,8 +140,7 @@ pub fn moebius_u64(n: u64) -> i32 {
 }
 
 /// Returns the sum of the k-th powers of the divisors, if it fits. `n` must be positive.
-#[must_use]
-pub fn sigma_u64(n: u64, k: u32) -> Option<i128> {
+pub(super) fn sigma(n: u64, k: u32) -> Option<i128> {
     let of_prime_power = |prime: u64, exponent: u32| {
         let ratio = u128::from(prime).checked_pow(k)?;
         (0..exponent).try_fold(1_u128, |sum, _| sum.checked_mul(ratio)?.checked_add(1))

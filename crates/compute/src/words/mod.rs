@@ -22,11 +22,9 @@ mod wide_modulus;
 use expression::Function;
 
 pub use self::{
-    arithmetic::{binary, digit_sum_u64, is_square, is_square_u64, isqrt_u64},
-    factor::{divisor_count_u64, moebius_u64, sigma_u64, totient_u64},
-    gcd::{gcd_each, gcd_u32, gcd_u64, gcd_u128, jacobi_u64},
-    power::{powmod_each, powmod_u64},
-    prime::{is_prime, is_prime_each, is_prime_u32, is_prime_u64, next_prime_u64},
+    arithmetic::{binary, is_square},
+    power::powmod_each,
+    prime::{is_prime, is_prime_each, is_prime_u64},
     sieve::SIEVE_END,
     units::{
         IS_SQUARE_UNITS, STEP_UNITS, TURN_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS, call_units, is_prime_units,
@@ -59,18 +57,18 @@ pub fn call(function: Function, arguments: &[i128]) -> Option<i128> {
             arithmetic::binomial(u64::try_from(first).ok()?, u64::try_from(second()?).ok()?)
         }
         Function::Fib => arithmetic::fibonacci(first),
-        Function::Gcd => i128::try_from(gcd_u128(first.unsigned_abs(), second()?.unsigned_abs())).ok(),
+        Function::Gcd => i128::try_from(gcd::gcd_u128(first.unsigned_abs(), second()?.unsigned_abs())).ok(),
         Function::Lcm => i128::try_from(gcd::lcm(first.unsigned_abs(), second()?.unsigned_abs())?).ok(),
         Function::Jacobi => gcd::jacobi(first, second()?).map(i128::from),
         Function::PowMod => power::powmod(first, second()?, *arguments.get(2)?),
-        Function::Totient => Some(totient_u64(positive()?).into()),
-        Function::DivisorCount => Some(divisor_count_u64(positive()?).into()),
-        Function::Moebius => Some(moebius_u64(positive()?).into()),
+        Function::Totient => Some(factor::totient(positive()?).into()),
+        Function::DivisorCount => Some(factor::divisor_count(positive()?).into()),
+        Function::Moebius => Some(factor::moebius(positive()?).into()),
         Function::Sigma if first == 1 => Some(1),
-        Function::Sigma => sigma_u64(positive()?, u32::try_from(second()?).ok()?),
-        Function::NextPrime => {
-            Some(next_prime_u64(u64::try_from(first.max(0)).ok()?).map_or(FIRST_WIDE_PRIME, i128::from))
-        }
+        Function::Sigma => factor::sigma(positive()?, u32::try_from(second()?).ok()?),
+        Function::NextPrime => Some(
+            prime::next_prime_u64(u64::try_from(first.max(0)).ok()?).map_or(FIRST_WIDE_PRIME, i128::from),
+        ),
         Function::PrimePi => sieve::prime_count(u64::try_from(first.max(0)).ok()?).map(i128::from),
         _ => None,
     }

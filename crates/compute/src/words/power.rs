@@ -87,12 +87,11 @@ fn powmods<const N: usize>(bases: [u64; N], exponents: [u64; N], moduli: [u64; N
 }
 
 /// Returns `base^exponent` modulo `modulus`, or 0 if the modulus is 0.
-#[must_use]
-pub fn powmod_u64(base: u64, exponent: u64, modulus: u64) -> u64 {
+fn powmod_u64(base: u64, exponent: u64, modulus: u64) -> u64 {
     powmods([base], [exponent], [modulus])[0]
 }
 
-/// Writes [`powmod_u64`] of each triple. The slices must have the same length.
+/// Writes the power of each triple, or 0 if its modulus is 0. The slices must have the same length.
 pub fn powmod_each(bases: &[u64], exponents: &[u64], moduli: &[u64], results: &mut [u64]) {
     assert!([bases, exponents, moduli].iter().all(|values| values.len() == results.len()));
     let (groups, rest) = results.as_chunks_mut::<INTERLEAVED>();

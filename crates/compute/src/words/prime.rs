@@ -34,20 +34,13 @@ pub fn is_prime(value: i128) -> Option<bool> {
 
 #[inline]
 #[must_use]
-pub fn is_prime_u32(n: u32) -> bool {
-    is_prime_u64(n.into())
-}
-
-#[inline]
-#[must_use]
 pub fn is_prime_u64(n: u64) -> bool {
     sieve::lookup(n)
         .unwrap_or_else(|| is_candidate(n) && !has_divisor(n, FURTHER_DIVISORS) && passes_miller_rabin(n))
 }
 
 /// Returns the smallest prime above `n`, or `None` if that exceeds a word.
-#[must_use]
-pub fn next_prime_u64(n: u64) -> Option<u64> {
+pub(super) fn next_prime_u64(n: u64) -> Option<u64> {
     if n < 2 {
         return Some(2);
     }

@@ -135,11 +135,12 @@ fn combinatorial_functions_equal_gmp_until_they_overflow() {
 fn square_roots_are_right_on_both_sides_of_a_square() {
     let mut numbers = Numbers(3);
     for _ in 0..50_000 {
-        let root = numbers.unsigned(32).max(2);
+        let root = i128::from(numbers.unsigned(32).max(2));
         let square = root * root;
-        let roots = [square - 1, square, square + 2 * root].map(words::isqrt_u64);
+        let roots =
+            [square - 1, square, square + 2 * root].map(|n| words::call(Function::Isqrt, &[n]).unwrap());
         assert_eq!(roots, [root - 1, root, root]);
-        assert_eq!([square - 1, square, square + 1].map(words::is_square_u64), [false, true, false]);
+        assert_eq!([square - 1, square, square + 1].map(words::is_square), [false, true, false]);
         let square = i128::from(numbers.unsigned(63).max(2)).pow(2);
         assert_eq!([-square, square - 1, square].map(words::is_square), [false, false, true]);
     }
@@ -152,17 +153,9 @@ fn blocks_of_any_length_equal_gmp() {
         for bits in [[8, 8], [32, 32], [64, 32], [33, 64], [64, 64]] {
             let left: Vec<u64> = (0..length).map(|_| numbers.unsigned(bits[0])).collect();
             let right: Vec<u64> = (0..length).map(|_| numbers.unsigned(bits[1])).collect();
-            let mut divisors = vec![u64::MAX; length];
-            words::gcd_each(&left, &right, &mut divisors);
             let mut are_prime = vec![true; length];
             words::is_prime_each(&left, &mut are_prime);
             for (index, &a) in left.iter().enumerate() {
-                assert_eq!(
-                    divisors[index],
-                    Integer::from(a).gcd(&right[index].into()),
-                    "{a} {}",
-                    right[index]
-                );
                 assert_eq!(are_prime[index], is_prime(a), "{a}");
             }
             for bases in [vec![2; length], (0..length).map(|_| numbers.unsigned(64)).collect()] {

@@ -15,7 +15,7 @@ use super::{
     },
     Primality,
     ecm::{self, CurveChoice},
-    primality,
+    required_primality,
 };
 use crate::words;
 
@@ -61,7 +61,7 @@ pub(in crate::expression) fn for_each_prime_power(
         } else if let Some(root) = perfect_root(work, &divisor)? {
             divisors.push(root);
         } else {
-            match primality(work, &divisor)? {
+            match required_primality(work, &divisor)? {
                 Primality::Prime => primes.push(divisor),
                 Primality::Composite => divisors.extend(split(work, divisor, &mut curves)?),
                 Primality::Probable => {

@@ -107,7 +107,8 @@ fn pole_distance(low: &Float, high: &Float) -> Option<Float> {
 fn working_bits(x: &Float) -> u64 {
     let exponent = pole_distance(x, x).and_then(|distance| distance.get_exp()).unwrap_or(0);
     let bits = u64::from(x.prec());
-    bits + u64::from(exponent.min(0).unsigned_abs()).min(2 * bits)
+    let lost_bits = u64::from(exponent.min(0).unsigned_abs());
+    if lost_bits < 2 * bits { bits + lost_bits } else { bits }
 }
 
 /// Returns the cost of the Bernoulli numbers, which MPFR computes at its first call on a thread.
