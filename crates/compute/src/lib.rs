@@ -1,8 +1,9 @@
 //! Computes the canonical outcome of a task on the CPU, and audits outcomes.
 //!
 //! [`constants`] computes proven decimal digits, with two independent formulas per constant. [`expression`]
-//! evaluates expressions exactly or with enclosures. [`residues`] reduces large numbers modulo word-sized
-//! primes. [`engine`] runs whole tasks with these modules, and [`audit`] tests the outcomes.
+//! evaluates expressions exactly or with enclosures, and [`scan`] a statement at many points. [`residues`] reduces
+//! large numbers modulo word-sized primes. [`engine`] runs whole tasks with these modules, and [`audit`] tests the
+//! outcomes.
 //!
 //! Every computation runs on the caller's rayon pool, reports its progress and can be cancelled between steps
 //! ([`control::Control`]). Long computations write checkpoints, so they can resume after a crash

@@ -189,14 +189,6 @@ impl DigestEvidence {
     }
 }
 
-/// The result of a range's body at one value of its variable.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct BodyValue {
-    pub is_true: bool,
-    /// The contribution to the range's sum.
-    pub term: u128,
-}
-
 /// The checksum state of a range body at one value of the variable.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MixedEvidence(u64);
@@ -211,11 +203,6 @@ impl MixedEvidence {
     /// Absorbs an integer side.
     pub(crate) fn integer(&mut self, value: i128) {
         self.word(value.cast_unsigned());
-    }
-
-    /// Absorbs the result of `is_prime`.
-    pub(crate) fn prime(&mut self, is_prime: bool) {
-        self.word(u128::from(is_prime));
     }
 
     fn word(&mut self, word: u128) {

@@ -61,7 +61,6 @@ mod accumulator;
 mod advice;
 mod batched_range;
 mod bernoulli;
-pub(crate) mod circuit;
 mod code;
 mod digits;
 mod enclosed;
@@ -69,7 +68,6 @@ mod evaluator;
 mod evidence;
 mod exact;
 mod exact_function;
-pub(crate) mod fast;
 pub(crate) mod history;
 mod integers;
 mod interval;
@@ -81,7 +79,6 @@ pub(crate) mod point;
 mod predicate;
 mod prime;
 mod prime_count;
-mod range;
 mod relation;
 mod residue;
 mod rules;
@@ -109,11 +106,7 @@ use self::{
 };
 use crate::control::{Cancelled, Control};
 
-pub use self::{
-    evidence::BodyValue,
-    range::{RangeScanner, ScanEnd, SegmentResult},
-    rules::AnswerRules,
-};
+pub use self::rules::AnswerRules;
 pub(crate) use self::{
     evidence::{MixedEvidence, range_checksum},
     integers::IntegerAnswers,
