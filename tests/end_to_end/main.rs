@@ -26,6 +26,8 @@ mod hostile;
 mod hosts;
 mod inspection;
 mod jobs;
+mod language;
+mod language_statements;
 mod lost_files;
 mod maintenance;
 mod members;
