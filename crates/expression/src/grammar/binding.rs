@@ -8,7 +8,7 @@ use winnow::stream::Location;
 
 use crate::{
     ErrorKind, Expression,
-    grammar::scope::{NameMeaning, UserFunction},
+    grammar::scope::{DeclaredFunction, NameMeaning},
     grammar::token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
     grammar::{any_part, distinct_name, enter, new_name, numeric_part},
     limits::BOUND_NAMES_MAX,
@@ -20,7 +20,7 @@ const STATEMENT_WORDS: [&str; 3] = ["let", "if", "find"];
 #[derive(Debug)]
 pub(crate) enum Defined {
     Value(Expression),
-    Function(UserFunction),
+    Function(DeclaredFunction),
 }
 
 /// Parses a definition, from `let` to the end of its value. Binds nothing.
@@ -67,14 +67,14 @@ impl Defined {
             Self::Function(function) => {
                 let formulas = function.body.formulas().last().copied().into_iter().collect();
                 let body = Arc::new(Expression { steps: Vec::new(), formulas });
-                NameMeaning::Function(UserFunction { body, ..function })
+                NameMeaning::Function(DeclaredFunction { body, ..function })
             }
         }
     }
 }
 
 /// Parses `(a, b) = body`.
-fn function<'t>(input: &mut ParserInput<'t>, name: &'t str) -> Parsed<UserFunction> {
+fn function<'t>(input: &mut ParserInput<'t>, name: &'t str) -> Parsed<DeclaredFunction> {
     let mark = input.state.scope.mark();
     let mut parameters = 0;
     while parameters == 0 || rest(input).starts_with(',') {
@@ -98,7 +98,7 @@ fn function<'t>(input: &mut ParserInput<'t>, name: &'t str) -> Parsed<UserFuncti
     input.state.deepest = outer_deepest;
     input.state.defining = outer_function;
     input.state.scope.return_to(mark);
-    Ok(UserFunction { captured: mark.variables, parameters, depth, body: Arc::new(body) })
+    Ok(DeclaredFunction { captured: mark.variables, parameters, depth, body: Arc::new(body) })
 }
 
 pub(crate) fn equals_sign(input: &mut ParserInput<'_>) -> Parsed<()> {

@@ -5,7 +5,7 @@ use crate::{
     grammar::binding::{binding, equals_sign},
     grammar::call::{ANOTHER_ARGUMENT, arguments_in_words, open},
     grammar::header::header,
-    grammar::scope::UserFunction,
+    grammar::scope::DeclaredFunction,
     grammar::token::{
         Parsed, ParserInput, expected, fail, is_at_range, is_at_start, require, rest, take_token,
     },
@@ -33,7 +33,7 @@ pub(crate) fn let_form(input: &mut ParserInput<'_>, start: usize) -> Parsed<Prat
 pub(crate) fn apply(
     input: &mut ParserInput<'_>,
     name: &str,
-    function: UserFunction,
+    function: DeclaredFunction,
     start: usize,
 ) -> Parsed<PrattOperand> {
     open(input, name)?;

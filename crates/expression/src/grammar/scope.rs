@@ -9,11 +9,11 @@ use crate::{Expression, Slot};
 #[derive(Debug, Clone)]
 pub(crate) enum NameMeaning {
     Variable(Slot),
-    Function(UserFunction),
+    Function(DeclaredFunction),
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct UserFunction {
+pub(crate) struct DeclaredFunction {
     /// The number of variables that were in scope at the definition.
     pub(crate) captured: u32,
     pub(crate) parameters: usize,
@@ -55,7 +55,7 @@ impl<'t> NameScope<'t> {
         self.variables += 1;
     }
 
-    pub(crate) fn bind(&mut self, name: &'t str, function: UserFunction) {
+    pub(crate) fn bind(&mut self, name: &'t str, function: DeclaredFunction) {
         self.bindings.push((name, NameMeaning::Function(function)));
     }
 
