@@ -2,10 +2,7 @@
 
 use std::{fmt::Write as _, fs, process::Command};
 
-use quorate_tests::{
-    cluster::ResultFiles,
-    process::{command, printed, run},
-};
+use quorate_tests::process::{command, printed, run};
 
 use crate::language_statements::{GP_PRELUDE, StatementGenerator};
 
@@ -73,13 +70,13 @@ fn answers<'l>(lines: impl Iterator<Item = &'l str>) -> Vec<String> {
     let out = folder.path().join("out");
     let output =
         run(command("coordinator").arg("submit").arg(&list).arg("--out").arg(&out).arg("--embedded"));
-    assert!(out.exists(), "{}", printed(&output));
+    let value = fs::read_to_string(out.join("value.txt")).unwrap_or_else(|_| panic!("{}", printed(&output)));
     let answer = |line: &str| match line.split('\t').next().unwrap_or_default() {
         refusal if refusal.starts_with("refused") => "refused".to_owned(),
         remark if remark.starts_with("false") && !remark.contains("counterexample") => "false".to_owned(),
         answer => answer.to_owned(),
     };
-    ResultFiles::read(&out).value.lines().map(answer).collect()
+    value.lines().map(answer).collect()
 }
 
 /// Asserts that each statement has its expected answer, and lists all that do not.
