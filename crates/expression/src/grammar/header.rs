@@ -54,7 +54,14 @@ pub(crate) fn header(input: &mut ParserInput<'_>) -> Parsed<LocatedHeader> {
         }
         next_variable(input, variables.len())?;
     }
-    require(input, ":", "an operator or `:`")?;
+    let what = if at_keyword(input, "where") {
+        "`if` before a filter"
+    } else if rest(input).is_empty() || rest(input).starts_with(')') {
+        "`:` and a body"
+    } else {
+        "an operator or `:`"
+    };
+    require(input, ":", what)?;
     let filter = conjunction(filters, input.state.scope.mark().variables);
     Ok(LocatedHeader { header: Header { variables, filter }, spans })
 }

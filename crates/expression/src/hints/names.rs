@@ -251,6 +251,9 @@ fn unknown_name_remedy(text: &str, bound: &[&str], span: &Range<usize>) -> Optio
     if rest.trim_start().strip_prefix('=').is_some_and(|after| !after.starts_with('=')) && bound.is_empty() {
         return Some(format!("define it as in `let {0} = 3: {0}^2`", shortened(word)));
     }
+    if word.len() == 1 && rest.starts_with('(') {
+        return Some(format!("define it as in `let {word}(n) = n^2: {word}(3)`"));
+    }
     let near = nearest(word, &known).map(|near| format!("did you mean `{near}`?"));
     let needs_range = word.len() == 1 && bound.is_empty() && !is_header(text, span.start);
     near.or_else(|| needs_range.then(|| format!("a variable needs a range, as in `for {word} in 1..=10: …`")))
