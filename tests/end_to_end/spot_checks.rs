@@ -154,7 +154,7 @@ fn the_command_says_what_it_drew_and_how_to_repeat_the_draw() {
     let (code, text) = forged.run_verify(&["--recheck", "--sample", "80", "--seed", "7", "--json"]);
     assert_eq!(code, Some(1), "{text}");
     assert_eq!(last_json(&text)["holds"], false);
-    assert_contains(&text, "the block from n = ");
+    assert_contains(&text, "the block of n = ");
     assert_contains(&text, "--seed 7 repeats this draw");
 }
 
@@ -206,6 +206,18 @@ fn an_impossible_shape_or_an_invented_point_fails_the_smallest_sample() {
         &end_early,
         "claims a counterexample at n = 3205",
     );
+}
+
+#[test]
+fn the_value_that_a_reducer_is_compared_with_is_always_computed() {
+    let mut forgery = scans(&[&format!("{COUNT} == 1334")]);
+    let sample = WrittenCertificate::of(&forgery).sample(2, 0).expect("it is honest");
+    assert_eq!([&sample["ranges"], &sample["computed_points"]], [1, 2]);
+    // The last two tasks round the value down and up.
+    forgery.outcomes[TASKS..].clone_from_slice(&scans(&[&format!("{COUNT} == 1333")]).outcomes[TASKS..]);
+    let forged = WrittenCertificate::of(&forgery);
+    assert_eq!(forged.verify(None).expect("all signatures are valid")["conclusion"]["kind"], "holds");
+    assert!((0..3).all(|seed| forged.sample(2, seed).is_err()));
 }
 
 #[test]

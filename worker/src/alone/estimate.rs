@@ -77,9 +77,9 @@ fn seconds_by_samples(samples: Vec<TaskSample>) -> Option<f64> {
     let mut seconds = None;
     for TaskSample { task, formula, time_factor } in samples {
         // Even the smallest sample of a scan may take hours, because a position can hold a whole range.
-        let Some(sample_s) = seconds_by_progress(task, formula, SAMPLING_MAX) else { break };
-        seconds = Some(sample_s * time_factor);
-        if sample_s >= SAMPLE_MIN.as_secs_f64() {
+        let Some(elapsed_s) = seconds_by_progress(task, formula, SAMPLING_MAX) else { break };
+        seconds = Some(elapsed_s * time_factor);
+        if elapsed_s >= SAMPLE_MIN.as_secs_f64() {
             break;
         }
     }

@@ -53,7 +53,7 @@ pub(crate) struct Draw {
     pub(super) units: Reservoir<TaskClaim>,
     /// The number of units that are blocks.
     pub(super) blocks: u64,
-    /// The hits and counterexamples that the answers name.
+    /// The hits, counterexamples and compared values that the answers name.
     pub(super) named: Reservoir<TaskClaim>,
     /// The number of ranges so far.
     pub(super) ranges: u64,
@@ -106,7 +106,11 @@ impl Draw {
         let spots = self.spots(reader.plan(), index, outcome);
         if let (Some(spots), Some(accepted)) = (spots, reader.accepted(index)) {
             self.offer_tasks_before(index, reader);
-            self.offer_range_task(index, accepted, spots);
+            if spots.is_single_point {
+                self.offer_single_point(index, spots.blocks);
+            } else {
+                self.offer_range_task(index, accepted, spots);
+            }
             self.next_task = index + 1;
         }
     }
@@ -135,8 +139,18 @@ impl Draw {
         self.next_task = self.next_task.max(end);
     }
 
+    /// Offers a block of one point as a unit, and also as a named point, because a whole answer rests on it.
+    fn offer_single_point(&mut self, index: u64, blocks: Vec<Spot>) {
+        for (number, block) in (0..).zip(blocks) {
+            let claim = TaskClaim { index, range: None, extent: ClaimExtent::Part(block) };
+            self.blocks += 1;
+            self.units.offer(lot(self.seed, UNIT_LOTS, index, number), &claim);
+            self.named.offer(lot(self.seed, NAMED_LOTS, index, number), &claim);
+        }
+    }
+
     fn offer_range_task(&mut self, index: u64, accepted: Digest, spots: RangeSpots) {
-        let RangeSpots { statement, start, positions, blocks, named, named_max } = spots;
+        let RangeSpots { statement, start, positions, blocks, named, named_max, .. } = spots;
         let continued =
             self.current_range.take_if(|range| range.statement == statement && range.start < start);
         let mut range = continued.unwrap_or_else(|| {

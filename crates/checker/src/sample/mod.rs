@@ -9,7 +9,7 @@
 //! | leave blocks out of an outcome, or hits out of a list | the shape of every outcome is checked, drawn or not |
 //! | leave an outcome out of the certificate | its task is one unit, and is compared by its digest |
 //! | leave a task undecided | it claims nothing, and the conclusion says that it is missing |
-//! | invent a counterexample or a hit | the points that answers name are drawn and computed besides the units |
+//! | invent a counterexample, a hit or a compared value | the points that answers name are drawn and computed besides the units |
 //! | bury a long range among many cheap lines | each range also gets its share of the draw by its positions |
 //! | falsify one block, to hide a hit | only computing all rules that out, and the report gives the chance |
 //!

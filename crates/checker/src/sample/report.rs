@@ -122,7 +122,7 @@ impl SampleReport {
         }
         if self.named_points > 0 {
             sentences.push(format!(
-                "hits and counterexamples that the answers name: {} of {} computed here, and confirmed",
+                "hits, counterexamples and compared values: {} of {} computed here, and confirmed",
                 with_commas(self.computed_points),
                 with_commas(self.named_points)
             ));

@@ -70,7 +70,7 @@ pub enum AuditFault {
     #[error(transparent)]
     Shape(#[from] ShapeFault),
     /// A block of a scan differs from its recomputation.
-    #[error("the block {place} claims {claimed}, but has {computed}")]
+    #[error("the block of {place} claims {claimed}, but has {computed}")]
     Block { place: String, claimed: String, computed: String },
 }
 

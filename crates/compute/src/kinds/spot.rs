@@ -37,6 +37,8 @@ impl fmt::Debug for Spot {
 pub struct RangeSpots {
     /// The text that all tasks of the range share.
     pub statement: String,
+    /// Whether the range is one point, as is the value that a reducer is compared with.
+    pub is_single_point: bool,
     /// Grows from each task of the range to the next.
     pub start: u128,
     /// The number of positions that the outcome claims to have passed.

@@ -179,7 +179,7 @@ fn an_invented_point_or_a_missing_block_fails_every_audit() {
     let AuditFinding::Failed(fault) = audited(&find, &blocks, 0) else { panic!("it passed") };
     assert_eq!(
         fault.to_string(),
-        "the block from n = 701 to n = 800 claims a hit at n = 751, but has a hit at n = 750"
+        "the block of n = 701 to 800 claims a hit at n = 751, but has a hit at n = 750"
     );
 
     let holds = whole("for n in 1..=1600: n > 0");

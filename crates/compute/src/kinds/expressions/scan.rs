@@ -93,6 +93,7 @@ impl ComputeKind for ScanTask {
         let scan = self.checked_scan().ok_or(ShapeFault::Unplanned)?;
         let mut spots = RangeSpots {
             statement: self.statement.text().to_owned(),
+            is_single_point: has_single_points(scan) && scan.positions() == Some(1),
             start: self.first,
             positions: 0,
             blocks: Vec::new(),
@@ -104,7 +105,7 @@ impl ComputeKind for ScanTask {
             },
         };
         for block in claimed_blocks(self, outcome)?.into_iter().map(Arc::new) {
-            for point in block.claimed.listed.iter().cloned() {
+            for point in block.claimed.listed.clone() {
                 let block = Arc::clone(&block);
                 spots.named.push(Spot::new(move |control| block.check_hit(&point, control)));
             }

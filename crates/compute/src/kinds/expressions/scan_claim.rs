@@ -6,7 +6,7 @@
 use std::ops::RangeInclusive;
 
 use expression::Scan;
-use job::expressions::{BlockEnd, Point, ScanTask, ScannedBlock, ScannedBlocks};
+use job::expressions::{BlockEnd, Point, ScanTask, ScannedBlock, ScannedBlocks, point_names};
 use wire::thousands::counted;
 
 use crate::{
@@ -69,8 +69,7 @@ impl ClaimedBlock {
         confirms: &dyn Fn(&ScannedBlock) -> bool,
         control: &Control,
     ) -> SpotFinding {
-        let position = self.task.statement.scan().and_then(|scan| position_of(scan, point));
-        if let Some(position) = position
+        if let Some(position) = position_of(self.scan(), point)
             && confirms(&scan_block(&self.task, position..=position, 0, control)?)
         {
             return Ok(None);
@@ -100,11 +99,7 @@ impl ClaimedBlock {
         let unnamed = || ("one result".to_owned(), "another".to_owned());
         let (claimed, computed) =
             pairs.find(|(claimed, computed)| claimed != computed).unwrap_or_else(unnamed);
-        let point_at = |position: &u128| {
-            self.name(&self.task.statement.scan().map(|scan| scan.point_at(*position)).unwrap_or_default())
-        };
-        let place =
-            format!("from {} to {}", point_at(self.positions.start()), point_at(self.positions.end()));
+        let place = point_names::span(self.scan(), &self.positions);
         AuditFault::Block { place, claimed, computed }
     }
 
@@ -117,10 +112,11 @@ impl ClaimedBlock {
     }
 
     fn name(&self, point: &Point) -> String {
-        let variables = self.task.statement.scan().into_iter().flat_map(|scan| &scan.header.variables);
-        let values: Vec<String> =
-            variables.zip(point).map(|(variable, value)| format!("{} = {value}", variable.name)).collect();
-        if values.is_empty() { "the start".to_owned() } else { values.join(", ") }
+        if point.is_empty() { "the start".to_owned() } else { point_names::named(self.scan(), point) }
+    }
+
+    fn scan(&self) -> &Scan {
+        self.task.statement.scan().expect("an outcome has the right shape only for a scan")
     }
 }
 
