@@ -306,7 +306,8 @@ impl StatementGenerator {
             7 | 8 => {
                 let modulus = Self::positive(&self.term(depth));
                 let parts = [&first, &second, &modulus];
-                both("powmod($0, abs($1), $2)", "lift(Mod($0, $2)^abs($1))", &parts, modulus.bits)
+                // PARI/GP 2.15 may leave a power modulo 2^63 as 2^63.
+                both("powmod($0, abs($1), $2)", "(lift(Mod($0, $2)^abs($1)) % $2)", &parts, modulus.bits)
             }
             9 => both("isqrt(abs($0))", "sqrtint(abs($0))", &pair, first.bits / 2 + 1),
             10 => both("jacobi($0, 2*abs($1) + 1)", "kronecker($0, 2*abs($1) + 1)", &pair, 1),
