@@ -27,6 +27,8 @@ const RUN_LENGTH_MIN: u32 = 64;
 const RUN_LENGTH_MAX: u32 = WORKGROUP_INVOCATIONS * INVOCATION_POINTS_MAX;
 /// Runs get shorter while more than one in this many is deferred.
 const DEFERRED_RUNS_RATIO: usize = 64;
+/// They get no shorter than this, since the host has work for each.
+const DEFERRING_RUN_LENGTH_MIN: u32 = 8;
 
 /// How a dispatch divides its runs.
 #[derive(Debug, Clone, Copy)]
@@ -85,7 +87,7 @@ impl ScanSizing {
         let length_min =
             u32::try_from(points / u64::from(RUN_LENGTH_MIN)).unwrap_or(u32::MAX).clamp(1, RUN_LENGTH_MIN);
         BatchShape {
-            run_length: length.min(self.run_length_max).max(length_min),
+            run_length: length.max(length_min).min(self.run_length_max),
             runs: RUNS_MAX,
             points: paced,
         }
@@ -119,7 +121,7 @@ impl ScanSizing {
         self.is_warm = true;
         if measures.deferred_runs * DEFERRED_RUNS_RATIO > measures.runs {
             let mean_length = measures.points / measures.runs as u64;
-            self.run_length_max = u32::try_from(mean_length / 4).unwrap_or(u32::MAX).clamp(1, RUN_LENGTH_MAX);
+            self.run_length_max = u32::try_from(mean_length / 4).unwrap_or(u32::MAX).clamp(DEFERRING_RUN_LENGTH_MIN, RUN_LENGTH_MAX);
         } else if measures.deferred_runs == 0 {
             self.run_length_max = (2 * self.run_length_max).min(RUN_LENGTH_MAX);
         }
