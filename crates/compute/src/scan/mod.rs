@@ -65,6 +65,7 @@ pub fn scan_task<A: Accelerator>(
             part = progress.blocks.pop().unwrap_or_default().into();
             walk.evaluated_values = progress.block_points;
         }
+        tuning.later_blocks = task.blocks().skip(index + 1).collect();
         let earlier_hits = progress.blocks.iter().fold(0, |hits: u64, block| hits.saturating_add(block.hits));
         scanner.scan(
             &mut walk,

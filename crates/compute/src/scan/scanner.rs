@@ -2,6 +2,7 @@
 //! merged in order, so neither the size of a batch nor the number of threads changes the result.
 
 use std::{
+    collections::VecDeque,
     ops::RangeInclusive,
     sync::atomic::{AtomicUsize, Ordering},
     time::{Duration, Instant},
@@ -57,6 +58,18 @@ pub(super) struct ScanTuning {
     /// The index of the routine that the accelerator gets.
     accelerated: usize,
     chunk_points: u32,
+    /// The positions of the task's blocks after the current one.
+    pub(super) later_blocks: Vec<RangeInclusive<u128>>,
+    /// The next blocks, if an accelerator has run them together with an earlier one.
+    ahead: VecDeque<AcceleratedBatch>,
+}
+
+/// The runs that a walk gives for `shape`, and an accelerator's reports on them.
+#[derive(Debug)]
+struct AcceleratedBatch {
+    shape: BatchShape,
+    runs: Vec<PointRun>,
+    reports: Vec<RunReport>,
 }
 
 impl ScanTuning {
@@ -67,6 +80,8 @@ impl ScanTuning {
             tiers: RoutineTiers::default(),
             accelerated: 0,
             chunk_points: FIRST_CHUNK_POINTS,
+            later_blocks: Vec::new(),
+            ahead: VecDeque::new(),
         }
     }
 
@@ -125,11 +140,11 @@ impl<'s> BlockScanner<'s> {
                 Some(routine) => accelerator.batch_shape(routine, self.estimated_points(&tuning.sides))?,
                 None => accelerator.allow_cpu().map(|()| None)?,
             };
-            match shape {
+            // A block that has been run ahead needs no new shape.
+            match shape.or(tuning.ahead.front().map(|batch| batch.shape)) {
                 Some(shape) => {
-                    let runs = walk.take(shape, &tuning.sides)?;
-                    let reports = self.accelerate(&runs, tuning, accelerator)?;
-                    self.add_reports(&runs, reports, part, listed_max, tuning)?;
+                    let batch = self.next_accelerated(walk, shape, tuning, accelerator)?;
+                    self.add_reports(&batch.runs, batch.reports, part, listed_max, tuning)?;
                 }
                 None => self.batch_on_cpu(walk, part, listed_max, tuning)?,
             }
@@ -235,6 +250,50 @@ impl<'s> BlockScanner<'s> {
         }
         tuning.pace(began.elapsed(), taken > points / 2);
         Ok(())
+    }
+
+    /// Takes the next batch of `walk`. A call of an accelerator has a fixed cost, so it also gets the later blocks of a
+    /// box that fit `shape`.
+    fn next_accelerated<A: Accelerator>(
+        &self,
+        walk: &mut PointWalk<'_>,
+        shape: BatchShape,
+        tuning: &mut ScanTuning,
+        accelerator: &A,
+    ) -> Result<AcceleratedBatch, A::Error> {
+        if let Some(batch) = tuning.ahead.pop_front() {
+            assert_eq!(
+                walk.take(batch.shape, &tuning.sides)?,
+                batch.runs,
+                "a block has the same runs in each walk"
+            );
+            return Ok(batch);
+        }
+        let mut runs = walk.take(shape, &tuning.sides)?;
+        let own_runs = runs.len();
+        let mut ahead = VecDeque::new();
+        let may_look_ahead = walk.position().is_none() && walk.is_box();
+        for positions in tuning.later_blocks.iter().filter(|_| may_look_ahead) {
+            let points = shape.points.saturating_sub(points_in(&runs));
+            let shape = BatchShape { points, runs: shape.runs.saturating_sub(runs.len()), ..shape };
+            if shape.runs == 0 || positions.end() - positions.start() >= u128::from(points) {
+                break;
+            }
+            let mut later = self.walk(positions);
+            let later_runs = later.take(shape, &tuning.sides)?;
+            if later.position().is_some() {
+                break;
+            }
+            runs.extend_from_slice(&later_runs);
+            ahead.push_back(AcceleratedBatch { shape, runs: later_runs, reports: Vec::new() });
+        }
+        let mut reports = self.accelerate(&runs, tuning, accelerator)?;
+        for batch in ahead.iter_mut().rev() {
+            batch.reports = reports.split_off(reports.len() - batch.runs.len());
+        }
+        tuning.ahead = ahead;
+        runs.truncate(own_runs);
+        Ok(AcceleratedBatch { shape, runs, reports })
     }
 
     /// Returns the accelerator's reports. If it defers many runs, it gets the wide routine for them and all later ones.

@@ -74,7 +74,7 @@ impl<'s> PointWalk<'s> {
         }
     }
 
-    fn is_box(&self) -> bool {
+    pub(super) fn is_box(&self) -> bool {
         self.scan.box_sides.len() == self.scan.header.variables.len()
     }
 

@@ -14,15 +14,15 @@ const STRAIGHT_POINTS_MIN: u32 = 64;
 /// The same for a kernel with loops, whose points take longer.
 const LOOPING_POINTS_MIN: u32 = 8;
 const INVOCATION_POINTS_MAX: u32 = 1024;
-/// The factor by which the points of an invocation may grow from one dispatch to the next.
+/// The factor by which a run and the points of an invocation may grow from one dispatch to the next.
 const GROWTH_MAX: u32 = 4;
 /// The turns that an invocation should take. The rest of the bound is for costlier points, and for the turns that it
 /// shares with others.
 const TURNS_TARGET: u32 = WORK_TURNS_MAX / 8;
 /// The number of runs that a batch should have. The CPU repeats a whole run for one deferred point.
-const RUNS_TARGET: u64 = 1024;
+const RUNS_TARGET: u64 = 128;
 const RUNS_MAX: usize = 1 << 16;
-/// The length of runs while batches are still small.
+/// The length of the first runs, and of those of small batches.
 const RUN_LENGTH_MIN: u32 = 64;
 const RUN_LENGTH_MAX: u32 = WORKGROUP_INVOCATIONS * INVOCATION_POINTS_MAX;
 /// Runs get shorter while more than one in this many is deferred.
@@ -72,7 +72,7 @@ impl ScanSizing {
             loops,
             pace: if loops == 0 { Pace::default() } else { Pace::slowest() },
             is_warm: false,
-            run_length_max: RUN_LENGTH_MAX,
+            run_length_max: RUN_LENGTH_MIN,
             invocation_points: if loops == 0 { INVOCATION_POINTS_MAX } else { 1 },
             invocation_points_max: INVOCATION_POINTS_MAX,
         }
@@ -121,9 +121,11 @@ impl ScanSizing {
         self.is_warm = true;
         if measures.deferred_runs * DEFERRED_RUNS_RATIO > measures.runs {
             let mean_length = measures.points / measures.runs as u64;
-            self.run_length_max = u32::try_from(mean_length / 4).unwrap_or(u32::MAX).clamp(DEFERRING_RUN_LENGTH_MIN, RUN_LENGTH_MAX);
+            self.run_length_max = u32::try_from(mean_length / 4)
+                .unwrap_or(u32::MAX)
+                .clamp(DEFERRING_RUN_LENGTH_MIN, RUN_LENGTH_MAX);
         } else if measures.deferred_runs == 0 {
-            self.run_length_max = (2 * self.run_length_max).min(RUN_LENGTH_MAX);
+            self.run_length_max = (GROWTH_MAX * self.run_length_max).min(RUN_LENGTH_MAX);
         }
         if measures.turns == CUT_SHORT && measures.invocation_points > 1 {
             self.invocation_points_max = self.invocation_points_max.min(measures.invocation_points / 2);
