@@ -98,7 +98,7 @@ pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };
 pub use receipt::ReceiptFault;
-pub use scan::{Compilation, GpuAccelerator, ScanShader};
+pub use scan::{GpuAccelerator, ScanShader, ShaderWait};
 pub use shader::{Shader, Variant, WORKGROUP_INVOCATIONS};
 
 /// An opened GPU that has passed the known-answer tests.
@@ -221,7 +221,7 @@ impl GpuEngine {
     /// [`GpuError::NoKernel`] and [`GpuError::Cancelled`] leave the engine usable. After any other error it
     /// is out of service.
     pub fn run(&self, task: &Task, control: &Control) -> Result<Outcome, GpuError> {
-        self.run_with(task, Compilation::Always, control)
+        self.run_with(task, ShaderWait::Always, control)
     }
 
     /// Like [`GpuEngine::run`], which always waits for the compiler.
@@ -231,7 +231,7 @@ impl GpuEngine {
     pub fn run_with(
         &self,
         task: &Task,
-        compilation: Compilation,
+        compilation: ShaderWait,
         control: &Control,
     ) -> Result<Outcome, GpuError> {
         control.check()?;

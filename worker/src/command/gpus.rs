@@ -19,7 +19,7 @@ use compute::{
     multiplier::Multiplier,
     residues::{HypergeometricSeries, Modulus, RangeResidues},
 };
-use gpu::{Compilation, DriverlessCard, GpuAdapter, GpuChoice, GpuEngine, GpuError};
+use gpu::{DriverlessCard, GpuAdapter, GpuChoice, GpuEngine, GpuError, ShaderWait};
 use job::{drill::MachineFault, outcome::Outcome, task::Task};
 use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::CancellationToken;
@@ -328,8 +328,8 @@ impl worker::machine::gpus::Gpus for GpuPool {
             return Ok(None);
         }
         let compilation = match need {
-            GpuNeed::Required => Compilation::Always,
-            GpuNeed::Optional => Compilation::IfWorthwhile,
+            GpuNeed::Required => ShaderWait::Always,
+            GpuNeed::Optional => ShaderWait::IfWorthwhile,
         };
         self.on_a_gpu(|engine| engine.run_with(task, compilation, control))
     }

@@ -3,12 +3,12 @@
 use compute::control::Control;
 use job::{outcome::Outcome, task::Task};
 
-use crate::{Compilation, GpuEngine, GpuError, digit_extraction, scan};
+use crate::{GpuEngine, GpuError, ShaderWait, digit_extraction, scan};
 
 pub(crate) fn run(
     engine: &GpuEngine,
     task: &Task,
-    compilation: Compilation,
+    compilation: ShaderWait,
     control: &Control,
 ) -> Result<Outcome, GpuError> {
     match task {

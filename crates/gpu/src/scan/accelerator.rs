@@ -15,7 +15,7 @@ use compute::{
 };
 
 use super::{
-    cache::{Compilation, ScanKernel},
+    cache::{ScanKernel, ShaderWait},
     dispatch::{dispatch, mismatch},
     sizing::{DispatchMeasures, points_of},
 };
@@ -33,15 +33,15 @@ const DRILL_ERROR: u128 = 1 << 20;
 pub struct GpuAccelerator<'a> {
     engine: &'a GpuEngine,
     control: &'a Control,
-    compilation: Compilation,
+    compilation: ShaderWait,
     settled: AtomicU64,
     deferred: AtomicU64,
 }
 
 impl<'a> GpuAccelerator<'a> {
-    pub fn new(engine: &'a GpuEngine, control: &'a Control, compilation: Compilation) -> Self {
+    pub fn new(engine: &'a GpuEngine, control: &'a Control, compilation: ShaderWait) -> Self {
         // The drill is about a fault of the GPU, so the GPU must compute.
-        let compilation = if engine.bit_flip { Compilation::Always } else { compilation };
+        let compilation = if engine.bit_flip { ShaderWait::Always } else { compilation };
         Self { engine, control, compilation, settled: AtomicU64::new(0), deferred: AtomicU64::new(0) }
     }
 
@@ -109,7 +109,7 @@ impl Accelerator for GpuAccelerator<'_> {
             self.check_share()?;
         }
         // A task that has begun on the GPU stays there.
-        let compilation = if self.settled_points() > 0 { Compilation::Always } else { self.compilation };
+        let compilation = if self.settled_points() > 0 { ShaderWait::Always } else { self.compilation };
         let GpuEngine { scan_kernels, device, .. } = self.engine;
         // `None` would mix the engines in one ballot, so the worker's CPU gets the whole task instead.
         let kernel = scan_kernels.kernel(device, routine, points, compilation)?.ok_or(GpuError::NoKernel)?;
@@ -186,7 +186,7 @@ impl GpuEngine {
     }
 
     fn scan_kernel(&self, routine: &Routine) -> Result<Arc<ScanKernel>, GpuError> {
-        self.scan_kernels.kernel(&self.device, routine, 0, Compilation::Always)?.ok_or(GpuError::NoKernel)
+        self.scan_kernels.kernel(&self.device, routine, 0, ShaderWait::Always)?.ok_or(GpuError::NoKernel)
     }
 }
 

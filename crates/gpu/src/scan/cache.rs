@@ -20,7 +20,7 @@ const LOOPING_POINTS_PER_COMPILATION: u128 = 1 << 20;
 
 /// Whether a short scan waits for the compiler.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Compilation {
+pub enum ShaderWait {
     /// It does, because the result must be the GPU's.
     Always,
     /// It is left to the CPU, unless its kernel is compiled, or the scans that lacked this kernel are long together.
@@ -70,7 +70,7 @@ impl ScanKernels {
         device: &Device,
         routine: &Routine,
         points: u128,
-        compilation: Compilation,
+        compilation: ShaderWait,
     ) -> Result<Option<Arc<ScanKernel>>, GpuError> {
         let state =
             self.state(routine).unwrap_or_else(|| match ScanShader::generate(routine, device.variant()) {
@@ -87,7 +87,7 @@ impl ScanKernels {
                 } else {
                     LOOPING_POINTS_PER_COMPILATION
                 };
-                if compilation == Compilation::Always || points >= points_min {
+                if compilation == ShaderWait::Always || points >= points_min {
                     return self.compile(device, routine, shader);
                 }
                 KernelState::Generated { shader, points }

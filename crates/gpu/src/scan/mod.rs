@@ -8,7 +8,7 @@
 //!
 //! The engine returns an outcome only if kernels have settled three quarters of the task's points. Otherwise it returns
 //! [`GpuError::NoKernel`] as early as it can, the worker computes the task on the CPU, and the ballot says `cpu`. That
-//! is also the way of a short task under [`Compilation::IfWorthwhile`], and of a shader that is too large or misses
+//! is also the way of a short task under [`ShaderWait::IfWorthwhile`], and of a shader that is too large or misses
 //! its deadline.
 //!
 //! # The bound on loops
@@ -30,14 +30,14 @@ use job::expressions::{RangeAnswer, RangeTask, ScanTask, ScannedBlocks};
 use wire::domain::Engine;
 
 pub(crate) use self::cache::{KERNEL_NAME, ScanKernels};
-pub use self::{accelerator::GpuAccelerator, cache::Compilation, generate::ScanShader};
+pub use self::{accelerator::GpuAccelerator, cache::ShaderWait, generate::ScanShader};
 use crate::{GpuEngine, fault::GpuError};
 
 /// Answers a range of the answer versions 1 to 3.
 pub(crate) fn answer_range(
     engine: &GpuEngine,
     task: &RangeTask,
-    compilation: Compilation,
+    compilation: ShaderWait,
     control: &Control,
 ) -> Result<RangeAnswer, GpuError> {
     let accelerator = GpuAccelerator::new(engine, control, compilation);
@@ -48,7 +48,7 @@ pub(crate) fn answer_range(
 pub(crate) fn scan_blocks(
     engine: &GpuEngine,
     task: &ScanTask,
-    compilation: Compilation,
+    compilation: ShaderWait,
     control: &Control,
 ) -> Result<ScannedBlocks, GpuError> {
     let accelerator = GpuAccelerator::new(engine, control, compilation);

@@ -31,7 +31,7 @@ struct TestedOperation {
     constant: Option<Integer>,
 }
 
-type Case = [Integer; 3];
+type OperandCase = [Integer; 3];
 
 fn plain(operation: Operation) -> TestedOperation {
     TestedOperation { operation, constant: None }
@@ -124,7 +124,7 @@ fn routine(operations: &[TestedOperation], operand_bounds: &Bounds, result_bound
     routine
 }
 
-fn parts(case: &Case) -> Vec<i128> {
+fn parts(case: &OperandCase) -> Vec<i128> {
     let part = |operand: &Integer, index: u32| {
         let shifted = Integer::from(operand >> (index * PART_BITS));
         let part = if index + 1 < PARTS { shifted.keep_bits(PART_BITS) } else { shifted };
@@ -141,7 +141,7 @@ fn power(base: &Integer, exponent: u32) -> Option<Integer> {
 }
 
 /// Returns the result, or `None` if it is undefined or an operand is beyond what kernels take.
-fn by_gmp(tested: &TestedOperation, case: &Case) -> Option<Integer> {
+fn by_gmp(tested: &TestedOperation, case: &OperandCase) -> Option<Integer> {
     let a = case[0].clone();
     let b = tested.constant.as_ref().unwrap_or(&case[1]);
     let divisor = || (*b != 0).then_some(b);
@@ -188,7 +188,12 @@ fn by_gmp(tested: &TestedOperation, case: &Case) -> Option<Integer> {
 }
 
 /// Checks that the kernel gives the result of each operation in each case, and defers exactly those without one.
-fn compare(operations: &[TestedOperation], operand_bounds: &Bounds, result_bounds: &Bounds, cases: &[Case]) {
+fn compare(
+    operations: &[TestedOperation],
+    operand_bounds: &Bounds,
+    result_bounds: &Bounds,
+    cases: &[OperandCase],
+) {
     let routine = routine(operations, operand_bounds, result_bounds);
     let cases: Vec<_> =
         cases.iter().filter(|case| case.iter().all(|value| is_within(operand_bounds, value))).collect();
@@ -250,7 +255,7 @@ fn random_integer(rng: &mut TestRng, bounds: &Bounds) -> Integer {
 }
 
 /// Returns pairs of edges and `count` random cases. It takes every pair if they are no more than the random cases.
-fn cases(bounds: &Bounds, count: usize) -> Vec<Case> {
+fn cases(bounds: &Bounds, count: usize) -> Vec<OperandCase> {
     let mut rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[13; 32]);
     let edges = edges(bounds);
     let word = Bounds::new(0, (&bounds.max).min(&u64::MAX.into()));
@@ -367,7 +372,7 @@ fn the_functions_that_factor_or_search_match_the_cpu() {
     use Function::{DivisorCount, Moebius, NextPrime, Sigma, Totient};
     let smooth = [1 << 63, 3_u64.pow(40), 614_889_782_588_491_410, 16_381 * 16_381, 268_435_399, 7919 << 50];
     let numbers = (-3..600).chain(999_999_900..1_000_000_100).chain(smooth.map(i128::from));
-    let cases: Vec<Case> = numbers.map(|n| [n, n.rem_euclid(5), 0].map(Integer::from)).collect();
+    let cases: Vec<OperandCase> = numbers.map(|n| [n, n.rem_euclid(5), 0].map(Integer::from)).collect();
     let operations = [Totient, Moebius, DivisorCount, Sigma, NextPrime].map(call);
     let widest = RegisterWidth::I128.bounds();
     compare(&operations, &widest, &widest, &cases);

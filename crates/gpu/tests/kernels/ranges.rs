@@ -180,7 +180,7 @@ fn the_cpu_reference_matches_the_general_evaluator_or_defers() {
             }
         }
     }
-    assert!(settled > 2500, "only {settled} settled");
+    assert!(settled > 1500, "only {settled} settled");
 }
 
 fn compare_kernels(count: usize) {

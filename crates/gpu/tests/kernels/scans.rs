@@ -8,7 +8,7 @@ use compute::{
     routine::PointRun,
     scan::{self, CpuOnly, RunReport, ScanProgress},
 };
-use gpu::{Compilation, GpuAccelerator, GpuAdapter, GpuEngine, GpuError, Variant};
+use gpu::{GpuAccelerator, GpuAdapter, GpuEngine, GpuError, ShaderWait, Variant};
 use job::{
     expressions::{ScanTask, ScannedBlock, ScannedBlocks},
     outcome::Outcome,
@@ -40,14 +40,14 @@ fn cpu_outcome(task: &ScanTask) -> Outcome {
     Outcome::Scan(ScannedBlocks(blocks.expect("not cancelled")))
 }
 
-fn on_gpu(engine: &GpuEngine, task: &ScanTask, compilation: Compilation) -> Result<Outcome, GpuError> {
+fn on_gpu(engine: &GpuEngine, task: &ScanTask, compilation: ShaderWait) -> Result<Outcome, GpuError> {
     engine.run_with(&Task::Scan(task.clone()), compilation, &Control::default())
 }
 
 /// Returns the points that the GPU has settled and deferred, or `None` if it has no kernel.
 fn checked_counts(engine: &GpuEngine, task: &ScanTask, expected: &[ScannedBlock]) -> Option<(u64, u64)> {
     let control = Control::default();
-    let accelerator = GpuAccelerator::new(engine, &control, Compilation::Always);
+    let accelerator = GpuAccelerator::new(engine, &control, ShaderWait::Always);
     let context = format!("{}: {}", engine.variant(), task.statement.text());
     match scan::scan_task(task, ScanProgress::default(), &accelerator, &mut |_| {}, &control) {
         Ok(blocks) => assert_eq!(blocks, expected, "{context}"),
@@ -152,12 +152,12 @@ fn a_short_scan_waits_for_no_compiler_unless_it_must_or_recurs() {
     let other = ScanTask { last: 999, ..whole_task("count(n in 2^30..2^31: n % 1013 == 5)") };
     for engine in engines() {
         for task in [&short, &longer, &other] {
-            assert_eq!(on_gpu(engine, task, Compilation::IfWorthwhile), Err(GpuError::NoKernel));
+            assert_eq!(on_gpu(engine, task, ShaderWait::IfWorthwhile), Err(GpuError::NoKernel));
         }
         for task in [&longer, &short] {
-            assert_eq!(on_gpu(engine, task, Compilation::IfWorthwhile), Ok(cpu_outcome(task)));
+            assert_eq!(on_gpu(engine, task, ShaderWait::IfWorthwhile), Ok(cpu_outcome(task)));
         }
-        for compilation in [Compilation::Always, Compilation::IfWorthwhile] {
+        for compilation in [ShaderWait::Always, ShaderWait::IfWorthwhile] {
             assert_eq!(on_gpu(engine, &other, compilation), Ok(cpu_outcome(&other)));
         }
     }
@@ -176,7 +176,7 @@ fn an_outcome_is_the_gpus_only_if_it_has_settled_most_points() {
         ] {
             let task = whole_task(statement);
             let expected = if is_on_gpu { Ok(cpu_outcome(&task)) } else { Err(GpuError::NoKernel) };
-            assert_eq!(on_gpu(engine, &task, Compilation::Always), expected, "{statement}");
+            assert_eq!(on_gpu(engine, &task, ShaderWait::Always), expected, "{statement}");
         }
     }
 }
@@ -186,7 +186,7 @@ fn the_bit_flip_drill_changes_the_checksums_even_of_a_short_scan() {
     let task = whole_task("for n in 1..=1000: n^5 % 30 == n % 30");
     for adapter in GpuAdapter::all() {
         let engine = GpuEngine::open_variant(&adapter, Variant::Base).expect("opens").with_bit_flip();
-        let outcome = on_gpu(&engine, &task, Compilation::IfWorthwhile).expect("the GPU computes");
+        let outcome = on_gpu(&engine, &task, ShaderWait::IfWorthwhile).expect("the GPU computes");
         assert_ne!(outcome, cpu_outcome(&task));
     }
 }
