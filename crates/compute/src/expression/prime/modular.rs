@@ -57,9 +57,10 @@ pub(super) fn lucas(
         work.charge(0)?;
         product.assign(&low * &high);
         product -= trace;
-        let (doubled, middle) =
-            if index.get_bit(bit) { (&mut high, &mut low) } else { (&mut low, &mut high) };
+        let is_set = index.get_bit(bit);
+        let middle = if is_set { &mut low } else { &mut high };
         middle.assign(&product % n);
+        let doubled = if is_set { &mut high } else { &mut low };
         product.assign(doubled.square_ref());
         product -= 2_u32;
         doubled.assign(&product % n);

@@ -42,9 +42,14 @@ pub(super) fn is_lucas_probable_prime(work: &mut WorkBudget<'_>, n: &Integer) ->
         return Ok(false);
     }
     let mut trace = Integer::from(3);
-    while (trace.clone().square() - 4_u32).jacobi(n) != -1 {
+    loop {
         work.charge(jacobi_units(n))?;
-        trace += 1_u32;
+        match (trace.clone().square() - 4_u32).jacobi(n) {
+            -1 => break,
+            // n shares a factor with P - 2 or P + 2, which are far smaller.
+            0 => return Ok(false),
+            _ => trace += 1_u32,
+        }
     }
     let order = Integer::from(n + 1_u32);
     let twos = order.find_one(0).unwrap_or(0);

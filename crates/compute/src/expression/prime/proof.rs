@@ -34,7 +34,7 @@ pub(super) const TRIAL_LIMIT: u32 = 1 << 14;
 /// factors.
 const FACTOR_SHARES: u64 = 8;
 
-type Conclusion = Result<Option<Primality>, EvalStop>;
+type ProofResult = Result<Option<Primality>, EvalStop>;
 
 /// The steps in which the versions of answers differ.
 pub(super) struct ProofRules {
@@ -43,7 +43,7 @@ pub(super) struct ProofRules {
     /// Returns the cost of a curve of ECM, from the bits of the number.
     pub(super) curve_units: fn(u64, CurveChoice) -> u64,
     /// Checks the conditions in the module comment. Returns `None` if too few factors are known.
-    pub(super) conclude: fn(&mut WorkBudget<'_>, &Integer, &[PartialFactorization; 2]) -> Conclusion,
+    pub(super) conclude: fn(&mut WorkBudget<'_>, &Integer, &[PartialFactorization; 2]) -> ProofResult,
 }
 
 /// A partial factorization of n - 1 or n + 1.

@@ -9,10 +9,10 @@ use super::{
         interval::{Interval, IntervalError},
         work::{WorkBudget, elementary_units},
     },
-    evaluation::Enclosure,
+    evaluation::SpecialResult,
 };
 
-pub(super) fn agm(work: &mut WorkBudget<'_>, a: &Interval, b: &Interval) -> Enclosure {
+pub(super) fn agm(work: &mut WorkBudget<'_>, a: &Interval, b: &Interval) -> SpecialResult {
     if a.high < 0 || b.high < 0 {
         return Err(IntervalError::Undefined(Words::MeanNegative).into());
     }

@@ -13,30 +13,30 @@ use super::super::{
 };
 
 /// The reason that a special function yields no interval.
-pub(super) enum Failure {
+pub(super) enum SpecialFailure {
     Interval(IntervalError),
     Stop(EvalStop),
 }
 
-impl From<IntervalError> for Failure {
+impl From<IntervalError> for SpecialFailure {
     fn from(error: IntervalError) -> Self {
         Self::Interval(error)
     }
 }
 
-impl From<EvalStop> for Failure {
+impl From<EvalStop> for SpecialFailure {
     fn from(stop: EvalStop) -> Self {
         Self::Stop(stop)
     }
 }
 
-pub(super) type Enclosure = Result<Interval, Failure>;
+pub(super) type SpecialResult = Result<Interval, SpecialFailure>;
 
-pub(super) fn split(enclosure: Enclosure) -> Result<Result<Interval, IntervalError>, EvalStop> {
+pub(super) fn split(enclosure: SpecialResult) -> Result<Result<Interval, IntervalError>, EvalStop> {
     match enclosure {
         Ok(interval) => Ok(Ok(interval)),
-        Err(Failure::Interval(error)) => Ok(Err(error)),
-        Err(Failure::Stop(stop)) => Err(stop),
+        Err(SpecialFailure::Interval(error)) => Ok(Err(error)),
+        Err(SpecialFailure::Stop(stop)) => Err(stop),
     }
 }
 
@@ -50,7 +50,7 @@ pub(super) struct MpfrFunction {
 
 impl MpfrFunction {
     /// Encloses the value at one number. A value that is not exact lies below the successor of its rounding down.
-    pub(super) fn at(&self, work: &mut WorkBudget<'_>, x: &Float) -> Enclosure {
+    pub(super) fn at(&self, work: &mut WorkBudget<'_>, x: &Float) -> SpecialResult {
         charge_call(work, self.name, x.prec(), (self.units)(x))?;
         let mut low = x.clone();
         let is_exact = (self.apply)(&mut low, Round::Down).is_eq();
@@ -62,7 +62,7 @@ impl MpfrFunction {
     }
 
     /// Encloses the values on an interval where the function is monotone, in either direction.
-    pub(super) fn monotone(&self, work: &mut WorkBudget<'_>, x: &Interval) -> Enclosure {
+    pub(super) fn monotone(&self, work: &mut WorkBudget<'_>, x: &Interval) -> SpecialResult {
         let first = self.at(work, &x.low)?;
         if x.low == x.high {
             return Ok(first);

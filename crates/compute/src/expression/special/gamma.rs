@@ -21,7 +21,7 @@ use super::{
         interval::{Interval, IntervalError},
         work::{WorkBudget, elementary_units},
     },
-    evaluation::{Enclosure, MpfrFunction},
+    evaluation::{MpfrFunction, SpecialResult},
 };
 
 /// Beyond this magnitude of its argument, the exponent of `gamma` is out of range anyway.
@@ -49,7 +49,7 @@ const DIGAMMA: MpfrFunction = MpfrFunction {
     apply: Float::digamma_round,
 };
 
-pub(super) fn gamma(work: &mut WorkBudget<'_>, x: &Interval) -> Enclosure {
+pub(super) fn gamma(work: &mut WorkBudget<'_>, x: &Interval) -> SpecialResult {
     if x.low > ARGUMENT_MAX || x.high < -ARGUMENT_MAX {
         return Err(IntervalError::OutOfRange(Words::GammaHuge).into());
     }
@@ -69,7 +69,7 @@ pub(super) fn gamma(work: &mut WorkBudget<'_>, x: &Interval) -> Enclosure {
     Ok(GAMMA.at(work, &x.low)?.product(&factor))
 }
 
-pub(super) fn digamma(work: &mut WorkBudget<'_>, x: &Interval) -> Enclosure {
+pub(super) fn digamma(work: &mut WorkBudget<'_>, x: &Interval) -> SpecialResult {
     pole_distance(&x.low, &x.high).ok_or(IntervalError::Unclear(Words::NearPole))?;
     if is_huge(&x.low) {
         // ln(x) - 1 / x < psi(x) < ln(x), and 1 / x is less than a unit in the last place.

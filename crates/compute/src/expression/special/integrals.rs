@@ -13,15 +13,15 @@ use super::{
         interval_function,
         work::{WorkBudget, elementary_units, product_units},
     },
-    evaluation::{Enclosure, MpfrFunction},
+    evaluation::{MpfrFunction, SpecialResult},
 };
 
 const ERF: MpfrFunction = MpfrFunction {
     name: Function::Erf,
     units: |x| {
-        // If x^2 exceeds the precision, the value rounds as 1 does.
-        let square = magnitude(x).pow(2);
-        series_units(x.prec(), if square > u64::from(x.prec()) { 0 } else { square })
+        // If exp(-x^2) is below the last place, the value needs no series. log2(e) is above 7/5.
+        let is_saturated = magnitude(x).saturating_sub(1).pow(2) / 5 > u64::from(x.prec()) / 7;
+        series_units(x.prec(), if is_saturated { 0 } else { magnitude(x).pow(2) })
     },
     apply: Float::erf_round,
 };
@@ -39,11 +39,11 @@ const EXPONENTIAL_INTEGRAL: MpfrFunction = MpfrFunction {
     apply: Float::eint_round,
 };
 
-pub(super) fn erf(work: &mut WorkBudget<'_>, x: &Interval) -> Enclosure {
+pub(super) fn erf(work: &mut WorkBudget<'_>, x: &Interval) -> SpecialResult {
     ERF.monotone(work, x)
 }
 
-pub(super) fn li(work: &mut WorkBudget<'_>, x: Interval) -> Enclosure {
+pub(super) fn li(work: &mut WorkBudget<'_>, x: Interval) -> SpecialResult {
     work.charge(3 * elementary_units(x.bits().into()))?;
     let logarithm = interval_function::apply(Function::Ln, 0, x)?;
     if logarithm.sign() == IntervalSign::AroundZero {

@@ -27,11 +27,11 @@ use super::{
         interval_function,
         work::{WorkBudget, elementary_units, product_units},
     },
-    evaluation::{Enclosure, charge_call},
+    evaluation::{SpecialResult, charge_call},
     gamma::gamma,
 };
 
-pub(super) fn zeta(work: &mut WorkBudget<'_>, s: &Interval) -> Enclosure {
+pub(super) fn zeta(work: &mut WorkBudget<'_>, s: &Interval) -> SpecialResult {
     let bits = s.bits();
     let magnitude = s.clone().absolute().high;
     let is_tiny = magnitude.get_exp().is_none_or(|exponent| i64::from(exponent) < -i64::from(bits));
@@ -62,7 +62,7 @@ fn number(bits: u32, value: impl Into<Rational>) -> Interval {
     Interval::of_rational(bits, &value.into())
 }
 
-fn reflected(work: &mut WorkBudget<'_>, s: &Interval) -> Enclosure {
+fn reflected(work: &mut WorkBudget<'_>, s: &Interval) -> SpecialResult {
     let bits = s.bits();
     let two = number(bits, 2);
     let mirrored = number(bits, 1).difference(s);
@@ -77,7 +77,7 @@ fn reflected(work: &mut WorkBudget<'_>, s: &Interval) -> Enclosure {
 }
 
 /// Sums the series for a positive `s`.
-fn accelerated(work: &mut WorkBudget<'_>, s: &Interval) -> Enclosure {
+fn accelerated(work: &mut WorkBudget<'_>, s: &Interval) -> SpecialResult {
     let bits = s.bits();
     let terms = bits * 2 / 5 + 2;
     let primes = 3 * terms / (2 * terms.ilog2()) + 4;
