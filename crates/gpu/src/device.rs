@@ -382,8 +382,9 @@ impl Device {
         self.check()?;
         let compile = self.compiler(label, source, Vec::new(), &self.layout);
         let compile_with_token = move || {
-            let _token = token;
-            compile()
+            let pipeline = compile();
+            drop(token);
+            pipeline
         };
         let is_slow = matches!(self.drill, Some(DeviceDrill::SlowCompiler));
         let limit = if is_slow { Duration::ZERO } else { COMPILE_TIMEOUT };

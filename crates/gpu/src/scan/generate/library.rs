@@ -71,9 +71,9 @@ fn measure<'a>(
     }
     let mut size = InlinedSize { lines: body.len() - 1, loops: 0 };
     for word in body.iter().flat_map(|line| identifiers(line)) {
-        let callee = measure(word, functions, called);
-        size.lines += callee.lines;
-        size.loops += callee.loops + usize::from(LOOP_KEYWORDS.contains(&word));
+        let inner = measure(word, functions, called);
+        size.lines += inner.lines;
+        size.loops += inner.loops + usize::from(LOOP_KEYWORDS.contains(&word));
     }
     called.insert(name, size);
     size
