@@ -31,7 +31,6 @@ pub(super) fn prime_count(work: &mut WorkBudget<'_>, x: &Integer) -> Result<u64,
 }
 
 /// Returns the position of the largest odd number up to `v` among the odd numbers. That is also S(v) at the start.
-#[expect(clippy::cast_possible_truncation, reason = "positions are taken of numbers up to the root")]
 fn position(v: u64) -> usize {
     ((v - 1) / 2) as usize
 }

@@ -132,7 +132,7 @@ fn odd_exponent(n: u64) -> u64 {
 #[inline]
 fn is_strong(modulus: &Modulus, mut power: u64) -> bool {
     let minus_one = modulus.value() - modulus.one();
-    let mut is_strong = (power == modulus.one()) | (power == minus_one);
+    let mut is_strong = power == modulus.one() || power == minus_one;
     for _ in 1..(modulus.value() - 1).trailing_zeros() {
         power = modulus.product(power, power);
         is_strong |= power == minus_one;

@@ -92,7 +92,7 @@ fn sieve_segment(index: usize) -> Box<[u64; SEGMENT_WORDS]> {
 pub(super) fn lookup(n: u64) -> Option<bool> {
     let n = position(n)?;
     let word = segment(n / SEGMENT_NUMBERS)[n % SEGMENT_NUMBERS / WORD_NUMBERS];
-    Some((word >> (n % WORD_NUMBERS / 2) & n as u64 & 1 == 1) | (n == 2))
+    Some(n == 2 || word >> (n % WORD_NUMBERS / 2) & n as u64 & 1 == 1)
 }
 
 /// Returns the number of primes up to `n`, or `None` from [`SIEVE_END`] on.

@@ -135,7 +135,7 @@ pub(super) fn divisor(
     choice: CurveChoice,
 ) -> Result<Option<Integer>, EvalStop> {
     let found = match n.to_u128() {
-        Some(word) => common_divisor(work, &WideModulus::of_odd(word), n, choice)?,
+        Some(narrow) => common_divisor(work, &WideModulus::of_odd(narrow), n, choice)?,
         None => common_divisor(work, n, n, choice)?,
     };
     Ok((found > 1 && found < *n).then_some(found))
@@ -282,10 +282,10 @@ mod tests {
         let control = Control::default();
         let mut work = WorkBudget::new(u64::MAX, &control);
         for curves in 0..100 {
-            let word = u128::MAX - 2 * u128::from(curves);
-            let n = Integer::from(word);
+            let narrow = u128::MAX - 2 * u128::from(curves);
+            let n = Integer::from(narrow);
             let choice = CurveChoice::after(curves, 40);
-            let in_words = common_divisor(&mut work, &WideModulus::of_odd(word), &n, choice).unwrap();
+            let in_words = common_divisor(&mut work, &WideModulus::of_odd(narrow), &n, choice).unwrap();
             assert_eq!(in_words, common_divisor(&mut work, &n, &n, choice).unwrap(), "{n}");
         }
     }
