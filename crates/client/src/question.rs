@@ -91,8 +91,6 @@ pub async fn ask(
 ) -> Result<Answered, CommandError> {
     let PosedQuestion { expression, work } = question;
     let text = work.map_or_else(|| ask_job_text(expression), |work| ask_job_text_with_work(expression, work));
-    let spec = JobSpec::parse(&text).map_err(|errors| CommandError::Input(errors.to_string()))?;
-    let plan = Plan::new(&spec, None).map_err(|errors| CommandError::Input(errors.to_string()))?;
     let asked = client.run_for(user, &text, None, Attendance::Asks, show).await;
     let (_, _, mut stream) = asked.map_err(history::explain_refusal)?;
     let mut report = Vec::new();
@@ -105,6 +103,8 @@ pub async fn ask(
     }
     let report: JobReport = serde_json::from_slice(&report)
         .map_err(|error| CommandError::Broken(format!("the report is damaged: {error}")))?;
+    let spec = JobSpec::parse(&text).map_err(|errors| CommandError::Input(errors.to_string()))?;
+    let plan = Plan::new(&spec, None).map_err(|errors| CommandError::Input(errors.to_string()))?;
     let plan = stream.take_plan(&plan)?;
     let mut assembler = ResultAssembler::new(&plan);
     let mut line = Vec::new();
