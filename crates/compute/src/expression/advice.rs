@@ -8,7 +8,7 @@ use job::expressions::{Message, Words};
 use rug::{Integer, Rational};
 use wire::limits::WORK_FACTOR_MAX;
 
-use super::work::Shortfall;
+use super::work::DeniedCharge;
 
 /// The advice is at least this many times the estimate.
 const MARGIN: u32 = 2;
@@ -79,7 +79,7 @@ impl RangeProgress {
 
 /// The state of an evaluation at the charge that was refused.
 pub(super) struct WorkSituation<'a> {
-    pub(super) shortfall: Shortfall,
+    pub(super) denied_charge: DeniedCharge,
     /// The factor of work that the budget includes.
     pub(super) factor: u32,
     /// From the outermost to the innermost.
@@ -92,7 +92,7 @@ pub(super) struct WorkSituation<'a> {
 
 impl WorkSituation<'_> {
     pub(super) fn message(&self) -> Message {
-        let Shortfall { limit, spent, denied } = self.shortfall;
+        let DeniedCharge { limit, spent, denied } = self.denied_charge;
         let is_dominant = |spent_before: u64| spent - spent_before >= spent / 2;
         let has_large_charge = denied >= limit / 2;
         let blind = self.factor.saturating_mul(BLIND_FACTOR);
@@ -125,13 +125,13 @@ impl WorkSituation<'_> {
     }
 
     fn factor_for(&self, units: &Rational) -> u32 {
-        let factor = Rational::from(units * self.factor) / self.shortfall.limit.max(1);
+        let factor = Rational::from(units * self.factor) / self.denied_charge.limit.max(1);
         Integer::from(factor.ceil_ref()).to_u32().unwrap_or(u32::MAX)
     }
 
     /// Rounds `factor` up to 1, 2 or 5 times a power of ten.
     fn suggest(&self, words: Words, factor: u32) -> Message {
-        let limit = Message::shown(self.shortfall.limit);
+        let limit = Message::shown(self.denied_charge.limit);
         if self.factor >= WORK_FACTOR_MAX {
             return Words::TooMuchWork.of([limit]);
         }

@@ -25,10 +25,10 @@ use job::answers::Version;
 use super::{history, literal, value::StackValue};
 
 /// The index of an operation.
-pub(super) type Address = usize;
+pub(super) type CodeAddress = usize;
 
 /// The target of a jump until it is known.
-const OPEN: Address = Address::MAX;
+const OPEN: CodeAddress = CodeAddress::MAX;
 
 /// An operation on a stack of values and a stack of truths.
 #[derive(Debug)]
@@ -53,16 +53,16 @@ pub(super) enum EvalOp {
     IsSquare,
     Not,
     /// Short-circuits an `and`: jumps if the top truth is false.
-    SkipIfFalse(Address),
+    SkipIfFalse(CodeAddress),
     And,
     /// Short-circuits an `or`: jumps if the top truth is true.
-    SkipIfTrue(Address),
+    SkipIfTrue(CodeAddress),
     Or,
     /// Charges for entering a `let`, an `if` or a user's function.
     Enter,
     /// Pops the condition of an `if`, and jumps if it is false.
-    Branch(Address),
-    Jump(Address),
+    Branch(CodeAddress),
+    Jump(CodeAddress),
     /// Pops the value of a variable.
     Bind(Slot),
     /// Ends so many bindings.
@@ -74,19 +74,19 @@ pub(super) enum EvalOp {
     /// Pops the bounds of a variable.
     BeginRange(RangeShape),
     /// Jumps if the innermost range is exhausted.
-    NextValue(Address),
+    NextValue(CodeAddress),
     /// Pops the filter, and jumps if it is false.
-    Filter(Address),
+    Filter(CodeAddress),
     /// Pops the body, and jumps unless that decides the reducer.
-    Accumulate(Address),
+    Accumulate(CodeAddress),
     EndReducer,
     BeginIteration(IterationResult),
     /// Pops the condition, and jumps if it is false.
-    TestIteration(Address),
+    TestIteration(CodeAddress),
     /// Pops the next value of an iteration.
     Rebind {
         slot: Slot,
-        turn: Address,
+        turn: CodeAddress,
     },
     EndIteration,
 }
@@ -104,7 +104,7 @@ pub(super) struct RangeShape {
 #[derive(Debug, Default)]
 pub(super) struct EvalCode {
     operations: Vec<EvalOp>,
-    functions: Vec<Address>,
+    functions: Vec<CodeAddress>,
 }
 
 impl EvalCode {
@@ -112,12 +112,12 @@ impl EvalCode {
         &self.operations
     }
 
-    pub(super) fn function(&self, index: usize) -> Address {
+    pub(super) fn function(&self, index: usize) -> CodeAddress {
         self.functions[index]
     }
 
     /// Counts the outermost reducers that begin after `address`, up to the end of its expression.
-    pub(super) fn reducers_after(&self, address: Address) -> u32 {
+    pub(super) fn reducers_after(&self, address: CodeAddress) -> u32 {
         let mut count = 0;
         let mut depth = 0_u32;
         for operation in self.operations.iter().skip(address) {
@@ -174,12 +174,12 @@ enum PendingFormula {
     },
     /// Both are.
     Join {
-        skip: Address,
+        skip: CodeAddress,
         is_and: bool,
     },
 }
 
-struct UserFunction<'e> {
+struct CalledFunction<'e> {
     body: &'e Expression,
     scope: CodeScope,
 }
@@ -187,7 +187,7 @@ struct UserFunction<'e> {
 pub(super) struct CodeBuilder<'e> {
     version: Version,
     code: EvalCode,
-    functions: Vec<UserFunction<'e>>,
+    functions: Vec<CalledFunction<'e>>,
     /// Maps the address of a function's body, and the number of variables that it sees, to the function's index.
     indices: BTreeMap<(*const Expression, u32), usize>,
 }
@@ -198,32 +198,32 @@ impl<'e> CodeBuilder<'e> {
     }
 
     /// Compiles an expression that sees so many variables, and returns its address.
-    pub(super) fn add(&mut self, expression: &'e Expression, variables: usize) -> Address {
+    pub(super) fn add(&mut self, expression: &'e Expression, variables: usize) -> CodeAddress {
         self.add_in(expression, CodeScope::outside_loops(variables))
     }
 
     pub(super) fn finish(mut self) -> EvalCode {
-        while let Some(&UserFunction { body, scope }) = self.functions.get(self.code.functions.len()) {
+        while let Some(&CalledFunction { body, scope }) = self.functions.get(self.code.functions.len()) {
             let address = self.add_in(body, scope);
             self.code.functions.push(address);
         }
         self.code
     }
 
-    fn add_in(&mut self, expression: &'e Expression, scope: CodeScope) -> Address {
+    fn add_in(&mut self, expression: &'e Expression, scope: CodeScope) -> CodeAddress {
         let address = self.code.operations.len();
         self.expression(expression, scope);
         self.emit(EvalOp::Return);
         address
     }
 
-    fn emit(&mut self, operation: EvalOp) -> Address {
+    fn emit(&mut self, operation: EvalOp) -> CodeAddress {
         self.code.operations.push(operation);
         self.code.operations.len() - 1
     }
 
     /// Lets the operation at `address` jump to the next one that is emitted.
-    fn close_jump(&mut self, address: Address) {
+    fn close_jump(&mut self, address: CodeAddress) {
         let here = self.code.operations.len();
         if let EvalOp::SkipIfFalse(target)
         | EvalOp::SkipIfTrue(target)
@@ -261,7 +261,7 @@ impl<'e> CodeBuilder<'e> {
                     }
                     LogicFormula::Form(term) => self.steps(expression.term(term), scope),
                     LogicFormula::Not(operand) => {
-                        pending.extend([PendingFormula::Not, PendingFormula::Begin(operand)])
+                        pending.extend([PendingFormula::Not, PendingFormula::Begin(operand)]);
                     }
                     formula @ (LogicFormula::And(left, operand) | LogicFormula::Or(left, operand)) => {
                         let is_and = matches!(formula, LogicFormula::And(..));
@@ -373,7 +373,7 @@ impl<'e> CodeBuilder<'e> {
             self.emit(EvalOp::Bind(Slot(slot)));
         }
         let index = *self.indices.entry((Arc::as_ptr(body), body_scope.variables)).or_insert_with(|| {
-            self.functions.push(UserFunction { body, scope: body_scope });
+            self.functions.push(CalledFunction { body, scope: body_scope });
             self.functions.len() - 1
         });
         self.emit(EvalOp::Apply(index));

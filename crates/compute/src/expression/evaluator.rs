@@ -7,7 +7,7 @@ use wire::limits::EVALUATION_HELD_BITS_MAX;
 
 use super::{
     advice::WorkSituation,
-    code::{Address, EvalCode, EvalOp, RangeShape},
+    code::{CodeAddress, EvalCode, EvalOp, RangeShape},
     digits::{ValueText, value_text},
     enclosed::{EnclosedStep, EnclosedTerm},
     evidence::Evidence,
@@ -35,7 +35,7 @@ pub(super) struct Evaluator<'a> {
     values: Vec<StackValue>,
     truths: Vec<Truth>,
     /// The address after each open call of a user's function.
-    returns: Vec<Address>,
+    returns: Vec<CodeAddress>,
     loops: OpenLoops,
     unmeasured_bits: u64,
 }
@@ -61,26 +61,26 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Evaluates the boolean expression at `start`.
-    pub(super) fn truth(&mut self, start: Address) -> Result<Truth, EvalStop> {
+    pub(super) fn truth(&mut self, start: CodeAddress) -> Result<Truth, EvalStop> {
         self.run(start)?;
         self.pop_truth()
     }
 
     /// Evaluates the numeric expression at `start`.
-    pub(super) fn value(&mut self, start: Address) -> Result<StackValue, EvalStop> {
+    pub(super) fn value(&mut self, start: CodeAddress) -> Result<StackValue, EvalStop> {
         self.run(start)?;
         self.pop()
     }
 
     /// Evaluates and formats the numeric expression at `start`.
-    pub(super) fn value_text(&mut self, start: Address) -> Result<ValueText, EvalStop> {
+    pub(super) fn value_text(&mut self, start: CodeAddress) -> Result<ValueText, EvalStop> {
         let value = self.value(start)?.into_term();
         let Arithmetic { work, rules, limits, .. } = &mut self.arithmetic;
         value_text(work, &value, rules.digits(), limits.last_bits).map_err(|stop| self.advise(stop, None))
     }
 
     /// Evaluates the constants of a scan, each of which sees those before it. Threads may share the values.
-    pub(super) fn constants(mut self, starts: &[Address]) -> Result<Vec<StackValue>, EvalStop> {
+    pub(super) fn constants(mut self, starts: &[CodeAddress]) -> Result<Vec<StackValue>, EvalStop> {
         for (slot, start) in (0..).map(Slot).zip(starts) {
             self.run(*start)?;
             let value = self.pop_bound().map_err(|stop| self.advise(stop, None))?;
@@ -106,7 +106,7 @@ impl<'a> Evaluator<'a> {
         &self.evidence
     }
 
-    fn run(&mut self, start: Address) -> Result<(), EvalStop> {
+    fn run(&mut self, start: CodeAddress) -> Result<(), EvalStop> {
         let operations = self.code.operations();
         let mut address = start;
         loop {
@@ -123,8 +123,8 @@ impl<'a> Evaluator<'a> {
 
     /// Returns the address of the operation that follows, which is `next` unless this one jumps.
     #[inline]
-    fn execute(&mut self, operation: &EvalOp, next: Address) -> Result<Address, EvalStop> {
-        let jump_if = |jumps: bool, target: &Address| Ok(if jumps { *target } else { next });
+    fn execute(&mut self, operation: &EvalOp, next: CodeAddress) -> Result<CodeAddress, EvalStop> {
+        let jump_if = |jumps: bool, target: &CodeAddress| Ok(if jumps { *target } else { next });
         match operation {
             EvalOp::Word(word) => {
                 self.arithmetic.charge_step()?;
@@ -434,9 +434,10 @@ impl<'a> Evaluator<'a> {
 
     /// Rewords a refusal for work, so that it says which factor would do. `address` is that of the refused operation.
     #[cold]
-    fn advise(&self, stop: EvalStop, address: Option<Address>) -> EvalStop {
+    fn advise(&self, stop: EvalStop, address: Option<CodeAddress>) -> EvalStop {
         let rules = self.arithmetic.rules;
-        let (EvalStop::Refused(_), Some(shortfall)) = (&stop, self.arithmetic.work.shortfall()) else {
+        let (EvalStop::Refused(_), Some(denied_charge)) = (&stop, self.arithmetic.work.denied_charge())
+        else {
             return stop;
         };
         if !history::takes_work_factor(rules.answers) {
@@ -444,7 +445,7 @@ impl<'a> Evaluator<'a> {
         }
         let address = self.returns.first().copied().or(address);
         let situation = WorkSituation {
-            shortfall,
+            denied_charge,
             factor: rules.work_factor(),
             ranges: self.loops.progress(),
             spent_before_iteration: self.loops.spent_before_iteration(),

@@ -28,24 +28,19 @@
 //! The checksum of one expression is the digest of its encoded sides in `Domain::Values`, truncated to 16
 //! bytes.
 //!
-//! A point of a scan has a [`FoldedChecksum`], which absorbs the words that are defined below.
-//!
-//! A range of the answer versions 1 to 3 has a checksum whose values can be processed in any order. For each value n, a 64-bit
-//! state h starts at 0 and absorbs n and then every side, by
-//! `h = mix(h ^ low ^ rotate_left(high * 0x9e3779b97f4a7c15, 32)) + 0x9e3779b97f4a7c15`. `mix` is the
-//! finalizer of `SplitMix64`, and (low, high) are the halves of a 128-bit word:
-//! - For n and for an exact integer, the word is the value modulo 2^128 in two's complement.
+//! A point of a scan has a [`FoldedChecksum`], or in the versions 1 to 3 a [`MixedEvidence`]. Both absorb words of 128
+//! bits:
+//! - For a variable and for an exact integer, the word is the value modulo 2^128 in two's complement.
 //! - For any other side, it is the first 16 bytes, little-endian, of the digest of the encoded side.
 //! - For `P` and `T` it is 1, for `C` and `F` 0, and for `Q` 2.
-//!
-//! The range's sum adds `h * (h ^ 0xbf58476d1ce4e5b9)` (a 64 by 64 to 128-bit product) over all n, modulo
-//! 2^128. The checksum is the digest of the string `"range"` and the sum's 16 little-endian bytes, truncated
-//! to 16 bytes.
+
+mod history;
 
 use job::{answers::Version, expressions::Checksum};
 use rug::{Integer, Rational, integer::Order};
 use wire::digest::{Digest, Domain, Hasher};
 
+pub(crate) use self::history::{MixedEvidence, range_checksum};
 use super::{
     digits::{Decimal, LeadingDigits, leading_digits, try_leading_digits},
     enclosed::PrecisionLimits,
@@ -58,9 +53,6 @@ use crate::{residues::Modulus, routine::FoldedChecksum};
 
 /// The number of digits of an enclosed side that enter the checksum.
 const SIDE_DIGITS: u32 = 32;
-const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
-const MIX_FIRST: u64 = 0xbf58_476d_1ce4_e5b9;
-const MIX_SECOND: u64 = 0x94d0_49bb_1331_11eb;
 
 /// Absorbs the sides of an answer in evaluation order.
 #[derive(Debug)]
@@ -78,7 +70,7 @@ impl Evidence {
         let mut evidence = if version.has_scans() {
             Self::Folded(FoldedChecksum::default())
         } else {
-            Self::Mixed(MixedEvidence(0))
+            Self::Mixed(MixedEvidence::default())
         };
         for value in point {
             evidence.word(value.cast_unsigned());
@@ -99,13 +91,13 @@ impl Evidence {
     ) -> Result<(), EvalStop> {
         match (&mut *self, value) {
             (Self::Ignored, _) => {}
-            (Self::Digest(digest), StackValue::Word(word)) => {
-                digest.0.update(&side_bytes(work, &TermValue::Exact((*word).into()), limits)?);
+            (Self::Digest(digest), StackValue::Word(integer)) => {
+                digest.0.update(&side_bytes(work, &TermValue::Exact((*integer).into()), limits)?);
             }
             (Self::Digest(digest), StackValue::General(value)) => {
                 digest.0.update(&side_bytes(work, value, limits)?);
             }
-            (_, StackValue::Word(word)) => self.word(word.cast_unsigned()),
+            (_, StackValue::Word(integer)) => self.word(integer.cast_unsigned()),
             (_, StackValue::General(TermValue::Exact(exact))) if exact.is_integer() => {
                 self.word(exact.numer().to_u128_wrapping());
             }
@@ -187,52 +179,6 @@ impl DigestEvidence {
     pub(super) fn checksum(&self) -> Checksum {
         Checksum::from_digest(self.0.finish())
     }
-}
-
-/// The checksum state of a range body at one value of the variable.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct MixedEvidence(u64);
-
-impl MixedEvidence {
-    pub(crate) fn new(value: i128) -> Self {
-        let mut evidence = Self(0);
-        evidence.integer(value);
-        evidence
-    }
-
-    /// Absorbs an integer side.
-    pub(crate) fn integer(&mut self, value: i128) {
-        self.word(value.cast_unsigned());
-    }
-
-    fn word(&mut self, word: u128) {
-        let (low, high) = halves(word);
-        self.0 = mix(self.0 ^ low ^ high.wrapping_mul(GOLDEN).rotate_left(32)).wrapping_add(GOLDEN);
-    }
-
-    /// Returns this value's contribution to the range's sum.
-    pub(crate) fn term(self) -> u128 {
-        u128::from(self.0) * u128::from(self.0 ^ MIX_FIRST)
-    }
-}
-
-pub(crate) fn range_checksum(sum: u128) -> Checksum {
-    let mut hasher = Hasher::new(Domain::Values);
-    hasher.update(b"range");
-    hasher.update(&sum.to_le_bytes());
-    Checksum::from_digest(hasher.finish())
-}
-
-#[expect(clippy::cast_possible_truncation, reason = "truncation extracts the halves")]
-fn halves(word: u128) -> (u64, u64) {
-    (word as u64, (word >> 64) as u64)
-}
-
-/// The finalizer of `SplitMix64` (Steele, Lea and Flood, "Fast splittable pseudorandom number generators", 2014).
-fn mix(mut word: u64) -> u64 {
-    word = (word ^ word >> 30).wrapping_mul(MIX_FIRST);
-    word = (word ^ word >> 27).wrapping_mul(MIX_SECOND);
-    word ^ word >> 31
 }
 
 fn side_bytes(

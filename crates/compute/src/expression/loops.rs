@@ -82,7 +82,7 @@ impl OpenLoops {
 
     pub(super) fn begin_reducer(&mut self, reducer: Reducer, arithmetic: &Arithmetic<'_>) {
         let terms = |combination| Reduced::Terms(Accumulator::new(combination, arithmetic));
-        let reduced = match reducer {
+        let initial = match reducer {
             Reducer::Sum => terms(Combination::Sum),
             Reducer::Product => terms(Combination::Product),
             Reducer::Min => terms(Combination::Min),
@@ -92,7 +92,13 @@ impl OpenLoops {
             Reducer::All => Reduced::All(Truth::True),
         };
         let outer_ranges = self.ranges.len();
-        self.reducers.push(OpenReducer { reducer, reduced, filter: Truth::True, turns: 0, outer_ranges });
+        self.reducers.push(OpenReducer {
+            reducer,
+            reduced: initial,
+            filter: Truth::True,
+            turns: 0,
+            outer_ranges,
+        });
     }
 
     /// Opens a range of so many values. Its variable must be bound to the first.
@@ -166,10 +172,10 @@ impl OpenLoops {
         let mut body = || truths.pop().ok_or_else(malformed);
         match &mut open.reduced {
             Reduced::Terms(accumulator) => {
-                accumulator.add(arithmetic, values.pop().ok_or_else(malformed)?)?
+                accumulator.add(arithmetic, values.pop().ok_or_else(malformed)?)?;
             }
             Reduced::Count(count) => {
-                *count += u64::from(open.filter.and(body()?).settled(open.reducer.name())?)
+                *count += u64::from(open.filter.and(body()?).settled(open.reducer.name())?);
             }
             Reduced::Exists(truth) => {
                 *truth = truth.or(open.filter.and(body()?));

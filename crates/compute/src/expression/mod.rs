@@ -41,7 +41,7 @@
 //! A work budget refuses an expensive operation before it runs, with the same refusal on every machine (`work`). The
 //! refusal estimates which factor of work would do (`advice`). Steps on small integers have the flat costs of
 //! [`crate::words`]. In addition, a reducer costs a step each time that the bounds of a variable are evaluated, for each
-//! value of a variable other than the last, and for each term after the first.
+//! value of a variable other than the last, and for each term that it combines.
 //!
 //! # Evaluators
 //!

@@ -10,7 +10,7 @@ use rug::Integer;
 use wire::limits::WORK_UNITS_MAX;
 
 use super::{
-    code::{Address, CodeBuilder, EvalCode},
+    code::{CodeAddress, CodeBuilder, EvalCode},
     evaluator::Evaluator,
     evidence::Evidence,
     history::{canonical_refusal, has_flat_costs},
@@ -34,14 +34,14 @@ pub(crate) struct PointEvaluator<'s> {
     code: EvalCode,
     constants: Vec<StackValue>,
     bounds: Vec<BoundAddresses>,
-    filter: Option<Address>,
-    body: Address,
+    filter: Option<CodeAddress>,
+    body: CodeAddress,
 }
 
 #[derive(Debug)]
 struct BoundAddresses {
-    first: Address,
-    end: Address,
+    first: CodeAddress,
+    end: CodeAddress,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,7 +72,7 @@ impl<'s> PointEvaluator<'s> {
         control: &'s Control,
     ) -> Result<Self, EvalStop> {
         let mut builder = CodeBuilder::new(rules.answers);
-        let starts: Vec<Address> =
+        let starts: Vec<CodeAddress> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let mut bounds = Vec::new();
         for (seen, variable) in (starts.len()..).zip(&scan.header.variables) {

@@ -254,7 +254,10 @@ impl<'c> Arithmetic<'c> {
         }
         self.charge_step()?;
         if self.has_flat_costs {
-            self.work.charge(arguments.iter().map(StackValue::copy_units).sum())?;
+            // The code of an enclosed argument is extended in place.
+            let exact =
+                arguments.iter().filter(|value| matches!(value, StackValue::General(TermValue::Exact(_))));
+            self.work.charge(exact.map(StackValue::copy_units).sum())?;
         }
         let mut arguments: Vec<TermValue> = arguments.into_iter().map(StackValue::into_term).collect();
         if let (Function::Zeta, [argument]) = (function, arguments.as_slice())

@@ -37,7 +37,7 @@ pub(super) fn malformed() -> EvalStop {
 
 /// A charge that a budget has refused.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Shortfall {
+pub(super) struct DeniedCharge {
     pub(super) limit: u64,
     pub(super) spent: u64,
     /// The charge, and any further work that is known to follow it.
@@ -88,8 +88,8 @@ impl<'c> WorkBudget<'c> {
         }
     }
 
-    pub(super) fn shortfall(&self) -> Option<Shortfall> {
-        self.denied.map(|denied| Shortfall { limit: self.limit, spent: self.spent(), denied })
+    pub(super) fn denied_charge(&self) -> Option<DeniedCharge> {
+        self.denied.map(|denied| DeniedCharge { limit: self.limit, spent: self.spent(), denied })
     }
 
     pub(super) fn spent(&self) -> u64 {

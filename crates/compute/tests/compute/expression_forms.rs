@@ -234,6 +234,7 @@ fn enclosed_values_pass_through_every_form() {
         ("min(k in 1..=100: sin(k)) == sin(11)", agrees),
         ("max(k in 1..=9: sqrt(k)) == 3 and min(k in 1..=9: sqrt(k)) == 1", "true"),
         ("max(k in 1..=10: sqrt(k)) > 3.16 and min(pi, 3.2) < 3.15 and max(0, -pi) == 0", "true"),
+        ("min(k in 1..=20000: sin(k)) == sin(19514)", agrees),
         ("max(2, sqrt(2)^2) == 2", agrees),
         ("let x = sqrt(2): let y = x * x: floor(10^200 * x + y) % 1000", "149"),
         ("let f(x) = x * x - x: f(phi) == 1", agrees),

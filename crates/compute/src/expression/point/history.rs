@@ -7,7 +7,7 @@
 use expression::{Expression, Function, PostfixStep};
 
 use crate::{
-    expression::code::{Address, EvalCode, EvalOp},
+    expression::code::{CodeAddress, EvalCode, EvalOp},
     words,
 };
 
@@ -15,7 +15,7 @@ use crate::{
 const OPERANDS_MAX: usize = 32;
 
 /// `start` is the address of `body` in `code`.
-pub(super) fn is_free(body: &Expression, code: &EvalCode, start: Address, point: &[i128]) -> bool {
+pub(super) fn is_free(body: &Expression, code: &EvalCode, start: CodeAddress, point: &[i128]) -> bool {
     has_free_steps(body) && matches!(point, [value] if run_on_words(code, start, *value).is_some())
 }
 
@@ -48,7 +48,7 @@ fn is_free_side(steps: &[PostfixStep]) -> bool {
 }
 
 /// Returns `None` if an operation leaves the words. A truth is held as 0 or 1.
-fn run_on_words(code: &EvalCode, start: Address, variable: i128) -> Option<()> {
+fn run_on_words(code: &EvalCode, start: CodeAddress, variable: i128) -> Option<()> {
     let mut stack: Vec<i128> = Vec::new();
     let mut next = start;
     loop {
