@@ -11,7 +11,7 @@ use super::{
     wide::FourLimbs,
 };
 use crate::{
-    control::{Cancelled, Control},
+    control::Cancelled,
     expression::MixedEvidence,
     routine::{ChecksumKind, PointRun, Totals},
 };
@@ -27,23 +27,27 @@ pub struct LaneResult {
     pub set_aside: Vec<u32>,
 }
 
-/// Runs `code` for all points of `runs`.
-pub(super) fn run_blocks(
-    code: &BlockCode,
-    instructions: InstructionSet,
-    runs: &[PointRun],
-    hits_wanted: usize,
-    control: &Control,
-) -> Result<LaneResult, Cancelled> {
+/// Returns memory for `code` that holds its constants. No run changes those, or relies on anything else in it.
+pub(super) fn new_buffers(code: &BlockCode, instructions: InstructionSet) -> LaneBuffers {
     let mut buffers = LaneBuffers::new(&code.layout);
     let memory = buffers.memory();
     for (column, value) in &code.layout.constants {
         instructions.fill(memory, *column, 0..GROUP_LANES, *value, 0);
     }
     instructions.fill(memory, code.layout.lane_indexes, 0..code.frame.capacity, 0, 1);
+    buffers
+}
+
+/// Runs `code` for all points of `runs`.
+pub(super) fn run_blocks<'a>(
+    code: &'a BlockCode,
+    runner: FrameRunner<'a>,
+    runs: &[PointRun],
+    hits_wanted: usize,
+) -> Result<LaneResult, Cancelled> {
     let mut block = PointBlock {
         code,
-        runner: FrameRunner::new(memory, instructions, control),
+        runner,
         hits_wanted,
         first_point: 0,
         lanes: 0,

@@ -15,6 +15,7 @@ const CACHE_LINE_BYTES: usize = 64;
 const WORD_GROUPS: usize = MASK_WORD_LANES / GROUP_LANES;
 
 /// Owns what a [`LaneMemory`] refers to.
+#[derive(Debug)]
 pub(super) struct LaneBuffers {
     words: Vec<i64>,
     masks: Vec<u16>,

@@ -19,6 +19,8 @@ mod scalar;
 mod vector;
 mod wide;
 
+use std::sync::{Mutex, PoisonError};
+
 pub use self::{block::LaneResult, instruction_set::InstructionSet};
 use crate::{
     control::{Cancelled, Control},
@@ -31,6 +33,8 @@ pub struct LaneCode {
     /// `None` if the routine needs too much memory, so that all points are deferred.
     code: Option<code::BlockCode>,
     instructions: InstructionSet,
+    /// The memory of earlier runs. Clearing new memory would take as long as a thousand points.
+    idle_buffers: Mutex<Vec<memory::LaneBuffers>>,
 }
 
 impl LaneCode {
@@ -42,7 +46,7 @@ impl LaneCode {
 
     #[must_use]
     pub fn with_instructions(routine: &Routine, instructions: InstructionSet) -> Self {
-        Self { code: compile::compile(routine), instructions }
+        Self { code: compile::compile(routine), instructions, idle_buffers: Mutex::default() }
     }
 
     /// Runs on the calling thread, and lists up to `hits_wanted` hits. The runs have at most 2^20 points together, all
@@ -60,6 +64,12 @@ impl LaneCode {
             let points = runs.iter().map(|run| run.length).sum();
             return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
         };
-        block::run_blocks(code, self.instructions, runs, hits_wanted, control)
+        let idle_buffers = || self.idle_buffers.lock().unwrap_or_else(PoisonError::into_inner);
+        let reused = idle_buffers().pop();
+        let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
+        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, control);
+        let result = block::run_blocks(code, runner, runs, hits_wanted);
+        idle_buffers().push(buffers);
+        result
     }
 }

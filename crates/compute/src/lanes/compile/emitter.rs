@@ -13,12 +13,12 @@ const SKIPPED_STEPS_MIN: usize = 5;
 
 type FreeOffsets = Rc<RefCell<Vec<u32>>>;
 
-struct Reservation {
+struct HeldOffset {
     offset: u32,
     free: FreeOffsets,
 }
 
-impl Drop for Reservation {
+impl Drop for HeldOffset {
     fn drop(&mut self) {
         self.free.borrow_mut().push(self.offset);
     }
@@ -29,7 +29,7 @@ impl Drop for Reservation {
 pub(super) struct HeldColumn {
     pub(super) column: Column,
     /// `None` for a constant.
-    reservation: Option<Rc<Reservation>>,
+    reservation: Option<Rc<HeldOffset>>,
 }
 
 impl HeldColumn {
@@ -46,7 +46,7 @@ impl HeldColumn {
 #[derive(Clone)]
 pub(super) struct HeldMask {
     pub(super) test: MaskTest,
-    _reservation: Rc<Reservation>,
+    _reservation: Rc<HeldOffset>,
 }
 
 impl HeldMask {
@@ -129,7 +129,7 @@ impl<'a> StepEmitter<'a> {
     pub(super) fn column(&self) -> HeldColumn {
         let reused = self.free_columns.borrow_mut().pop();
         let offset = reused.unwrap_or_else(|| self.lasting_column().offset);
-        let reservation = Rc::new(Reservation { offset, free: self.free_columns.clone() });
+        let reservation = Rc::new(HeldOffset { offset, free: self.free_columns.clone() });
         HeldColumn { column: Column { offset, stride: 1 }, reservation: Some(reservation) }
     }
 
@@ -138,7 +138,7 @@ impl<'a> StepEmitter<'a> {
         let offset = reused.unwrap_or_else(|| self.lasting_mask().0);
         HeldMask {
             test: MaskTest { mask: Mask(offset), is_inverted: false },
-            _reservation: Rc::new(Reservation { offset, free: self.free_masks.clone() }),
+            _reservation: Rc::new(HeldOffset { offset, free: self.free_masks.clone() }),
         }
     }
 
