@@ -97,12 +97,12 @@ fn measure(arguments: &AskBenchArgs) -> Result<(), Box<dyn Error>> {
             &job,
             "name = \"big\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 100_000_000\n",
         )?;
-        run(cluster.client(&["submit", "--detach"])?.arg(job))?;
+        run(cluster.client(&["submit", "--detach"]).arg(job))?;
     }
     let mut process = Vec::new();
     let mut inside = Vec::new();
     for number in 0..WARM_UP + arguments.questions {
-        let mut ask = cluster.client(&["ask"])?;
+        let mut ask = cluster.client(&["ask"]);
         ask.arg(QUESTION).arg("--json");
         let start = Instant::now();
         // Exit code 0 means that the answer is `true`.
@@ -116,7 +116,7 @@ fn measure(arguments: &AskBenchArgs) -> Result<(), Box<dyn Error>> {
     }
     if arguments.busy {
         // Fails if the job finished before the last question.
-        run(&mut cluster.client(&["abandon", "big"])?)?;
+        run(&mut cluster.client(&["abandon", "big"]))?;
     }
     let report = AskBenchReport {
         question: QUESTION,

@@ -130,13 +130,13 @@ fn until_next_verdict(cluster: &mut BenchCluster, dir: &Path, items: u32) -> Res
         &job,
         "name = \"load\"\nkind = \"expressions\"\n[expressions]\nfile = \"load.txt\"\nbatch = 1\n",
     )?;
-    run(cluster.client(&["submit", "--detach"])?.arg(job))?;
+    run(cluster.client(&["submit", "--detach"]).arg(job))?;
     // This second job shares the workers with the long job, so the long job is running when the call returns.
     cluster.rate(LoadKind::Single, items)?;
     cluster.kill_coordinator();
     let started = Instant::now();
     loop {
-        match run(&mut cluster.client(&["ask", "2 + 2 == 4"])?) {
+        match run(&mut cluster.client(&["ask", "2 + 2 == 4"])) {
             Ok(_) => return Ok(started.elapsed().as_secs_f64()),
             Err(error) if started.elapsed() > FAILOVER_TIMEOUT => return Err(error),
             Err(_) => {}

@@ -9,13 +9,15 @@ use std::{
 
 use serde_json::Value;
 
-use crate::executable::{BackgroundProcess, command, run};
+use crate::executable::{BackgroundProcess, command, command_at, run};
 
 /// The maximum number of polls for a new coordinator to become a voter.
 const TRIES_MAX: usize = 1000;
 
 #[derive(Debug)]
 pub struct BenchCluster {
+    /// The path of `coordinator`. The `worker` lies beside it.
+    executable: PathBuf,
     address: String,
     state_dir: PathBuf,
     token: String,
@@ -31,14 +33,30 @@ impl BenchCluster {
     /// # Errors
     /// Fails if the coordinator does not start.
     pub fn start(dir: &Path) -> Result<Self, Box<dyn Error>> {
+        Self::of_release(command("coordinator")?.get_program().as_ref(), dir)
+    }
+
+    /// Like [`Self::start`], with the `coordinator` at `executable` and the `worker` beside it.
+    ///
+    /// # Errors
+    /// Fails if the coordinator does not start.
+    pub fn of_release(executable: &Path, dir: &Path) -> Result<Self, Box<dyn Error>> {
         let state_dir = dir.join("coordinator");
-        let (coordinator, address) = serve(&state_dir, &[])?;
-        let mut token = command("coordinator")?;
+        let (coordinator, address) = serve(executable, &state_dir, &[])?;
+        let mut token = command_at(executable);
         token.args(["token", "--operator", "bench", "--state-dir"]).arg(&state_dir);
         let token = String::from_utf8(run(&mut token)?)?.trim().to_owned();
         let dir = dir.to_owned();
         let coordinators = vec![coordinator];
-        Ok(Self { address, state_dir, token, dir, coordinators, workers: Vec::new() })
+        Ok(Self {
+            executable: executable.to_owned(),
+            address,
+            state_dir,
+            token,
+            dir,
+            coordinators,
+            workers: Vec::new(),
+        })
     }
 
     /// Adds a coordinator to the group and waits until it is a voter.
@@ -46,17 +64,17 @@ impl BenchCluster {
     /// # Errors
     /// Fails if the coordinator does not join.
     pub fn add_coordinator(&mut self) -> Result<(), Box<dyn Error>> {
-        let mut token = command("coordinator")?;
+        let mut token = command_at(&self.executable);
         token.args(["token", "--coordinator", "--state-dir"]).arg(&self.state_dir);
         let token = String::from_utf8(run(&mut token)?)?;
         let number = self.coordinators.len() + 1;
         let state_dir = self.dir.join(format!("coordinator-{number}"));
-        let (coordinator, address) = serve(&state_dir, &["--join", token.trim()])?;
+        let (coordinator, address) = serve(&self.executable, &state_dir, &["--join", token.trim()])?;
         self.coordinators.push(coordinator);
         self.address = format!("{},{address}", self.address);
         for _ in 0..TRIES_MAX {
             // The request may fail while the group is being founded.
-            let Ok(output) = run(&mut self.client(&["members", "--json"])?) else { continue };
+            let Ok(output) = run(&mut self.client(&["members", "--json"])) else { continue };
             let output: Value = serde_json::from_slice(&output)?;
             let members = output.as_array().map(Vec::as_slice).unwrap_or_default();
             if members.iter().filter(|member| member["votes"] == true).count() == number {
@@ -96,9 +114,11 @@ impl BenchCluster {
     /// Fails if the worker does not join.
     pub fn add_worker(&mut self, arguments: &[&str]) -> Result<u32, Box<dyn Error>> {
         let name = format!("bench-{}", self.workers.len() + 1);
-        let mut worker = command("worker")?;
+        let mut worker = command_at(&self.executable.with_file_name("worker"));
         worker.args(["--threads", "1", "--name", &name, "--log", "info", "--join", &self.token]);
         worker.arg("--state-dir").arg(self.dir.join(&name)).args(arguments);
+        // A kernel that an earlier run has compiled must not be free.
+        worker.env("MESA_SHADER_CACHE_DISABLE", "true");
         let (worker, _) = BackgroundProcess::start(&mut worker, "joined")?;
         let id = worker.id();
         self.workers.push(worker);
@@ -129,13 +149,11 @@ impl BenchCluster {
     }
 
     /// Builds a `coordinator` client command for this cluster.
-    ///
-    /// # Errors
-    /// Fails if the executable is not built.
-    pub fn client(&self, args: &[&str]) -> Result<Command, Box<dyn Error>> {
-        let mut client = command("coordinator")?;
+    #[must_use]
+    pub fn client(&self, args: &[&str]) -> Command {
+        let mut client = command_at(&self.executable);
         self.add_connection_args(client.args(args));
-        Ok(client)
+        client
     }
 
     /// Measures the checks decided per second in one run with `--items` set to `items`.
@@ -162,15 +180,19 @@ impl BenchCluster {
 
     /// Runs one measurement of `coordinator bench agreement` and returns its JSON result.
     fn load(&self, only: &str, arguments: &[&str]) -> Result<Value, Box<dyn Error>> {
-        let mut load = self.client(&["bench", "agreement", "--rounds", "1", "--json", "--only", only])?;
+        let mut load = self.client(&["bench", "agreement", "--rounds", "1", "--json", "--only", only]);
         let mut result: Value = serde_json::from_slice(&run(load.args(arguments))?)?;
         Ok(result[only].take())
     }
 }
 
 /// Starts a coordinator and returns its process and listening address.
-fn serve(state_dir: &Path, arguments: &[&str]) -> Result<(BackgroundProcess, String), Box<dyn Error>> {
-    let mut serve = command("coordinator")?;
+fn serve(
+    executable: &Path,
+    state_dir: &Path,
+    arguments: &[&str],
+) -> Result<(BackgroundProcess, String), Box<dyn Error>> {
+    let mut serve = command_at(executable);
     serve.args(["serve", "--listen", "127.0.0.1:0", "--state-dir"]).arg(state_dir).args(arguments);
     let (coordinator, line) = BackgroundProcess::start(&mut serve, "listening on ")?;
     let address = line.split_once("listening on ").and_then(|(_, rest)| rest.split_whitespace().next());

@@ -20,6 +20,14 @@ use nix::sys::{
 /// The maximum number of buffered output lines. Beyond it, the child blocks when it writes.
 const LINES_WAITING_MAX: usize = 64 * 1024;
 
+/// Returns a command for cargo, in the workspace.
+#[must_use]
+pub fn cargo() -> Command {
+    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
+    command
+}
+
 /// Builds `coordinator` and `worker` in the release profile, unless they are up to date.
 ///
 /// # Errors
@@ -33,11 +41,10 @@ pub fn build() -> Result<(), Box<dyn Error>> {
 /// # Errors
 /// Fails if cargo cannot be run or the build fails.
 pub fn build_with(packages: &[&str]) -> Result<(), Box<dyn Error>> {
-    let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-    let mut command = Command::new(cargo);
+    let mut command = cargo();
     command.args(["build", "--quiet", "--release", "-p", "quorate-coordinator", "-p", "quorate-worker"]);
     command.args(packages.iter().flat_map(|package| ["-p", package]));
-    let status = command.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).status()?;
+    let status = command.status()?;
     if status.success() { Ok(()) } else { Err(format!("the executables cannot be built: {status}").into()) }
 }
 
