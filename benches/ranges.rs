@@ -234,7 +234,8 @@ impl RangeBench<'_> {
         let results = dir.path().join("results");
         let submit = |statement: &str| {
             run(cluster
-                .client(&["submit", "--out"])
+                .client(&["submit"])
+                .arg("--out")
                 .arg(&results)
                 .arg(self.job_file(statement, CPU_AND_GPU)?))
         };
