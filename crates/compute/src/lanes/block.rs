@@ -178,7 +178,7 @@ impl PointBlock<'_> {
             ChecksumKind::Mixed => {
                 self.runner.memory.for_each_lane(self.code.settled, None, self.lanes, |lane| {
                     sum = sum.wrapping_add(self.runner.mixed[lane].map_or(0, MixedEvidence::term));
-                })
+                });
             }
         }
         self.result.totals.checksum = sum;

@@ -39,19 +39,20 @@ impl ScalarLanes<'_> {
         }
         match step.operation {
             ScalarOperation::Binary(BinaryOperator::Add) => {
-                self.map(step, |[left, right]| left.checked_add(right))
+                self.map(step, |[left, right]| left.checked_add(right));
             }
             ScalarOperation::Binary(BinaryOperator::Subtract) => {
-                self.map(step, |[left, right]| left.checked_sub(right))
+                self.map(step, |[left, right]| left.checked_sub(right));
             }
             ScalarOperation::Binary(BinaryOperator::Multiply) => {
                 self.map(step, |[left, right]| words::binary(BinaryOperator::Multiply, left, right));
             }
             ScalarOperation::Binary(operator) => {
-                self.map(step, |[left, right]| words::binary(operator, left, right))
+                self.map(step, |[left, right]| words::binary(operator, left, right));
             }
             ScalarOperation::ByConstant(operator, divisor) => self.map(step, |[value]| {
-                let [low, high] = divide(operator, [value as u64, (value >> 64) as u64], divisor)?;
+                let bits = value.cast_unsigned();
+                let [low, high] = divide(operator, [bits as u64, (bits >> 64) as u64], divisor)?;
                 Some(i128::from(high.cast_signed()) << 64 | i128::from(low))
             }),
             ScalarOperation::IsPrime => {

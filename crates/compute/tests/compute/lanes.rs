@@ -158,6 +158,8 @@ fn check(routine: &Routine, runs: &[PointRun]) -> LaneResult {
     let expected = expected(routine, runs);
     for instructions in InstructionSet::available() {
         let code = LaneCode::with_instructions(routine, instructions);
+        // A run must not depend on what an earlier one has left in memory.
+        code.run(&runs[runs.len() / 2..], 0, &Control::default()).expect("nothing cancels it");
         let result = code.run(runs, HITS_WANTED, &Control::default()).expect("nothing cancels it");
         let [ours, theirs] = [&result, &expected].map(|result| BTreeSet::from_iter(&result.set_aside));
         let differing = ours.symmetric_difference(&theirs).next();

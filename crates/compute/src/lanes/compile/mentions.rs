@@ -62,7 +62,9 @@ impl RegisterMentions {
             let position = self.advance();
             match instruction {
                 Instruction::Compute { target, operands, .. } => {
-                    operands.iter().for_each(|operand| self.read(operand));
+                    for operand in operands {
+                        self.read(operand);
+                    }
                     self.mention(*target, false);
                 }
                 Instruction::Assign { target, source } => {

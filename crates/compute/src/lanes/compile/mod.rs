@@ -216,7 +216,7 @@ impl FrameCompiler<'_> {
                     |step: &LaneStep| matches!(step.kernel, LaneKernel::Add) && step.left == target.column;
                 match self.emitter.fuse(source, is_increase) {
                     Some(sum) => {
-                        self.emitter.write(LaneKernel::AddMasked, target, target, target).right = sum.right
+                        self.emitter.write(LaneKernel::AddMasked, target, target, target).right = sum.right;
                     }
                     None => _ = self.emitter.write(LaneKernel::Select, target, source, target),
                 }
