@@ -30,6 +30,8 @@ const CHUNKS_PER_THREAD: u32 = 4;
 const FIRST_CHUNK_POINTS: u32 = 8;
 /// A routine takes about as long for this many points as for fewer.
 const LANE_CHUNK_POINTS_MIN: u32 = 128;
+/// A short batch is not split into smaller chunks than this, since a loop ends each chunk with mostly idle lanes.
+const SPLIT_POINTS_MIN: u32 = 1 << 12;
 const CHUNK_POINTS_MAX: u32 = 1 << 18;
 /// Bounds the memory of a batch whose rows are short.
 const CHUNK_RUNS_MAX: usize = 1 << 10;
@@ -244,7 +246,8 @@ impl<'s> BlockScanner<'s> {
             // Where a product grows too large depends on all earlier terms.
             self.chunk_scanner(tuning, 0).scan_exactly(&runs, part)?;
         } else {
-            let chunks = in_chunks(runs, taken.div_ceil(chunks as u64));
+            let unsplit = tuning.chunk_points.min(SPLIT_POINTS_MIN);
+            let chunks = in_chunks(runs, taken.div_ceil(chunks as u64).max(unsplit.into()));
             let pieces = chunks.iter().map(|runs| BatchPiece::Open(runs)).collect();
             self.add_pieces(pieces, part, listed_max, tuning)?;
         }

@@ -89,7 +89,7 @@ fn a_routine_answers_only_within_the_budget_of_exact_arithmetic() {
         "sum(k in 1..=n * 8000: k % 7) > 0",
         "sum(j in 1..=n * 200, k in 1..=3 if gcd(j, k) == 1: (j + 10^30)^5 % 11) >= 0",
         "count(j in 1..=n * 10000, k in 1..=0: k > 0) == 0",
-        "all(k in 1..=n * 200: is_prime(k + 2^40) or totient(k) > 0)",
+        "all(k in 1..=n * 400: is_prime(k + 2^40) or totient(k) > 0)",
         "steps(x = n * 3000, x > 0, let y = x - 1: if(y % 2 == 0, y, max(y, 0))) > 0",
     ] {
         let statement = format!("for n in 1..=127: {body}");
