@@ -4,7 +4,7 @@
 use compute::{
     control::Control,
     routine::{PointRun, Routine},
-    scan::{self, CpuOnly, RunReport},
+    scan::{self, CpuOnly, PointRunReport},
 };
 use job::{
     answers::Version,
@@ -61,7 +61,7 @@ impl GpuEngine {
         let routine =
             widest_routine(&task).ok_or_else(|| self.wrong_sum(format!("`{statement}` has no routine")))?;
         let reports = self.run_routine(&routine, &[PointRun { outer: Vec::new(), first, length: POINTS }])?;
-        if let [RunReport::Settled(totals)] = &reports[..]
+        if let [PointRunReport::Settled(totals)] = &reports[..]
             && totals.checksum == u128::from(expected.checksum)
             && totals.value.as_ref().map(|sum| (*sum < 0, sum.to_digits(rug::integer::Order::Lsf)))
                 == expected.value.clone().map(|sum| (sum.is_negative, sum.magnitude))

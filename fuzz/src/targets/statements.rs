@@ -132,14 +132,14 @@ impl FormChecker {
                     check_term(expression.term(right));
                 }
                 LogicFormula::IsPrime(term) | LogicFormula::IsSquare(term) => {
-                    check_term(expression.term(term))
+                    check_term(expression.term(term));
                 }
                 LogicFormula::Form(term) => {
                     assert!(matches!(expression.term(term), [PostfixStep::Form(form)] if !form.is_value()));
                 }
                 LogicFormula::Not(operand) => assert!(operand < index),
                 LogicFormula::And(left, right) | LogicFormula::Or(left, right) => {
-                    assert!(left.max(right) < index)
+                    assert!(left.max(right) < index);
                 }
             }
         }

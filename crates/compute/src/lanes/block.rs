@@ -13,14 +13,14 @@ use super::{
 use crate::{
     control::Cancelled,
     expression::MixedEvidence,
-    routine::{ChecksumKind, PointRun, Totals},
+    routine::{ChecksumKind, PointRun, PointTotals},
 };
 
 /// Points are identified by their index among all points of the runs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LaneResult {
     /// Covers every point that is not set aside.
-    pub totals: Totals,
+    pub totals: PointTotals,
     /// The first of the hits among them, ascending.
     pub first_hits: Vec<u32>,
     /// The points that are deferred, and the counterexamples of a `for`, ascending.

@@ -4,7 +4,7 @@ use rug::Integer;
 
 /// The integers from `min` to `max`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct Bounds {
+pub struct IntegerBounds {
     pub min: Integer,
     pub max: Integer,
 }
@@ -33,16 +33,16 @@ impl RegisterWidth {
 
     /// Returns all values of this width.
     #[must_use]
-    pub fn bounds(self) -> Bounds {
+    pub fn bounds(self) -> IntegerBounds {
         if self == Self::U32 {
-            return Bounds::new(0, u32::MAX);
+            return IntegerBounds::new(0, u32::MAX);
         }
         let half = Integer::from(1) << (self.bits() - 1);
-        Bounds { min: -half.clone(), max: half - 1 }
+        IntegerBounds { min: -half.clone(), max: half - 1 }
     }
 }
 
-impl Bounds {
+impl IntegerBounds {
     #[must_use]
     pub fn new(min: impl Into<Integer>, max: impl Into<Integer>) -> Self {
         Self { min: min.into(), max: max.into() }

@@ -15,7 +15,7 @@ use rug::{
 };
 
 use super::{
-    bounds::{Bounds, RegisterWidth},
+    bounds::{IntegerBounds, RegisterWidth},
     code::{Instruction, Operand, Operation, Register},
     inference,
 };
@@ -25,17 +25,21 @@ use crate::words;
 #[derive(Debug, Clone)]
 pub(super) struct Bounded {
     pub(super) operand: Operand,
-    pub(super) bounds: Bounds,
+    pub(super) bounds: IntegerBounds,
     pub(super) is_guessed: bool,
 }
 
 impl Bounded {
     pub(super) fn constant(value: impl Into<Integer>) -> Self {
         let value = value.into();
-        Self { operand: Operand::Constant(value.clone()), bounds: Bounds::exactly(value), is_guessed: false }
+        Self {
+            operand: Operand::Constant(value.clone()),
+            bounds: IntegerBounds::exactly(value),
+            is_guessed: false,
+        }
     }
 
-    pub(super) fn register(register: Register, bounds: Bounds, is_guessed: bool) -> Self {
+    pub(super) fn register(register: Register, bounds: IntegerBounds, is_guessed: bool) -> Self {
         Self { operand: Operand::Register(register), bounds, is_guessed }
     }
 
@@ -54,14 +58,14 @@ impl Bounded {
     }
 }
 
-type Computation = (Operation, Vec<Operand>);
+type OperationKey = (Operation, Vec<Operand>);
 
 #[derive(Debug)]
 pub(super) struct RoutineBuilder {
     pub(super) guessed_width: RegisterWidth,
     /// Whether a guess has narrowed a register.
     pub(super) has_guess: bool,
-    pub(super) registers: Vec<Bounds>,
+    pub(super) registers: Vec<IntegerBounds>,
     /// The lists of instructions that are open, the innermost last.
     lists: Vec<OpenList>,
 }
@@ -69,7 +73,7 @@ pub(super) struct RoutineBuilder {
 #[derive(Debug, Default)]
 struct OpenList {
     code: Vec<Instruction>,
-    results: HashMap<Computation, Bounded>,
+    results: HashMap<OperationKey, Bounded>,
 }
 
 impl RoutineBuilder {
@@ -91,13 +95,13 @@ impl RoutineBuilder {
         self.lists.last_mut().expect("a list is open").code.push(instruction);
     }
 
-    pub(super) fn new_register(&mut self, bounds: Bounds) -> Register {
+    pub(super) fn new_register(&mut self, bounds: IntegerBounds) -> Register {
         let register = Register(u32::try_from(self.registers.len()).expect("the number of steps is limited"));
         self.registers.push(bounds);
         register
     }
 
-    pub(super) fn set_bounds(&mut self, register: Register, bounds: Bounds) {
+    pub(super) fn set_bounds(&mut self, register: Register, bounds: IntegerBounds) {
         self.registers[register.0 as usize] = bounds;
     }
 
@@ -111,7 +115,7 @@ impl RoutineBuilder {
         if let Operand::Register(register) = boolean.operand {
             return Some(register);
         }
-        let register = self.new_register(Bounds::boolean());
+        let register = self.new_register(IntegerBounds::boolean());
         self.assign(register, boolean)?;
         Some(register)
     }
@@ -121,7 +125,7 @@ impl RoutineBuilder {
         &mut self,
         operation: Operation,
         operands: &[&Bounded],
-        bounds: &Bounds,
+        bounds: &IntegerBounds,
         is_guessed: bool,
         widest: RegisterWidth,
     ) -> Option<Bounded> {
@@ -198,7 +202,7 @@ impl RoutineBuilder {
         };
         let is_guessed =
             known.is_none() || right.is_guessed || (left.is_guessed && operator != BinaryOperator::Modulo);
-        let bounds = known.unwrap_or_else(|| Bounds::unbounded(left.bounds.min < 0));
+        let bounds = known.unwrap_or_else(|| IntegerBounds::unbounded(left.bounds.min < 0));
         self.compute(Operation::Binary(operator), &[left, right], &bounds, is_guessed, RegisterWidth::I256)
     }
 
@@ -223,7 +227,7 @@ impl RoutineBuilder {
 
     /// Appends an operation whose result is boolean.
     pub(super) fn test(&mut self, operation: Operation, operands: &[&Bounded]) -> Option<Bounded> {
-        self.compute(operation, operands, &Bounds::boolean(), false, RegisterWidth::U32)
+        self.compute(operation, operands, &IntegerBounds::boolean(), false, RegisterWidth::U32)
     }
 
     /// The arguments fit 128 bits.
@@ -243,7 +247,7 @@ impl RoutineBuilder {
         let known =
             inference::call(function, &arguments.iter().map(|argument| &argument.bounds).collect::<Vec<_>>());
         let is_guessed = known.is_none() || arguments.iter().any(|argument| argument.is_guessed);
-        let bounds = known.unwrap_or_else(|| Bounds::unbounded(true));
+        let bounds = known.unwrap_or_else(|| IntegerBounds::unbounded(true));
         self.compute(Operation::Call(function), &arguments, &bounds, is_guessed, RegisterWidth::I128)
     }
 }

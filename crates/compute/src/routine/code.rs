@@ -3,14 +3,14 @@
 use expression::{BinaryOperator, Comparison, Function, Goal};
 use rug::Integer;
 
-use super::{bounds::Bounds, checksum::ChecksumKind};
+use super::{bounds::IntegerBounds, checksum::ChecksumKind};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Routine {
     /// The first registers hold the point, and are never written.
     pub variables: usize,
     /// Each register keeps its bounds at every point that is not deferred.
-    pub registers: Vec<Bounds>,
+    pub registers: Vec<IntegerBounds>,
     pub code: Vec<Instruction>,
     /// Never [`Goal::Product`].
     pub goal: Goal,
@@ -87,10 +87,10 @@ pub enum Operation {
 
 impl Routine {
     #[must_use]
-    pub fn bounds(&self, operand: &Operand) -> Bounds {
+    pub fn bounds(&self, operand: &Operand) -> IntegerBounds {
         match operand {
             Operand::Register(register) => self.registers[register.0 as usize].clone(),
-            Operand::Constant(value) => Bounds::exactly(value.clone()),
+            Operand::Constant(value) => IntegerBounds::exactly(value.clone()),
         }
     }
 }

@@ -7,12 +7,12 @@ use rug::{
     ops::{DivRounding, Pow},
 };
 
-use super::bounds::{Bounds, RegisterWidth};
+use super::bounds::{IntegerBounds, RegisterWidth};
 
 /// No integer below 2^128 has a larger sum of decimal digits.
 const DIGIT_SUM_MAX: u32 = 9 * 39;
 
-impl Bounds {
+impl IntegerBounds {
     pub(super) fn boolean() -> Self {
         Self::new(0, 1)
     }
@@ -68,7 +68,11 @@ impl Bounds {
 }
 
 /// Returns `None` if no useful bound is known.
-pub(super) fn binary(operator: BinaryOperator, left: &Bounds, right: &Bounds) -> Option<Bounds> {
+pub(super) fn binary(
+    operator: BinaryOperator,
+    left: &IntegerBounds,
+    right: &IntegerBounds,
+) -> Option<IntegerBounds> {
     Some(match operator {
         BinaryOperator::Add => left.sum(right),
         BinaryOperator::Subtract => left.sum(&right.negated()),
@@ -77,48 +81,50 @@ pub(super) fn binary(operator: BinaryOperator, left: &Bounds, right: &Bounds) ->
             left.corners(right, |dividend, divisor| dividend.div_floor(divisor).into())
         }
         BinaryOperator::Divide | BinaryOperator::FloorDivide => {
-            Bounds::up_to(left.magnitude(), left.min < 0 || right.min < 0)
+            IntegerBounds::up_to(left.magnitude(), left.min < 0 || right.min < 0)
         }
         BinaryOperator::Modulo => {
             let min = Integer::from(&right.min + 1).min(Integer::ZERO);
             let max = Integer::from(&right.max - 1).max(Integer::ZERO);
-            Bounds::new(min, if left.min >= 0 { max.min(left.max.clone()) } else { max })
+            IntegerBounds::new(min, if left.min >= 0 { max.min(left.max.clone()) } else { max })
         }
-        BinaryOperator::Power if left.bits() <= 1 => Bounds::up_to(1.into(), left.min < 0),
+        BinaryOperator::Power if left.bits() <= 1 => IntegerBounds::up_to(1.into(), left.min < 0),
         BinaryOperator::Power => {
             let exponent = right.max.clone().max(Integer::ZERO).to_u32()?;
             if exponent.checked_mul(left.bits() - 1)? >= RegisterWidth::I256.bits() {
                 return None;
             }
-            Bounds::up_to(left.magnitude().pow(exponent), left.min < 0)
+            IntegerBounds::up_to(left.magnitude().pow(exponent), left.min < 0)
         }
     })
 }
 
 /// Returns `None` if no useful bound is known. The arguments fit 128 bits.
-pub(super) fn call(function: Function, arguments: &[&Bounds]) -> Option<Bounds> {
-    let natural = |max: Integer| Bounds::new(0, max.max(Integer::ZERO));
+pub(super) fn call(function: Function, arguments: &[&IntegerBounds]) -> Option<IntegerBounds> {
+    let natural = |max: Integer| IntegerBounds::new(0, max.max(Integer::ZERO));
     Some(match (function, arguments) {
         (Function::Abs | Function::PrimePi | Function::Totient | Function::DivisorCount, [n]) => {
             natural(n.magnitude())
         }
         (Function::Sqrt | Function::Isqrt, [n]) => natural(n.magnitude().sqrt()),
-        (Function::Moebius | Function::Jacobi, _) => Bounds::new(-1, 1),
-        (Function::DigitSum, _) => Bounds::new(0, DIGIT_SUM_MAX),
+        (Function::Moebius | Function::Jacobi, _) => IntegerBounds::new(-1, 1),
+        (Function::DigitSum, _) => IntegerBounds::new(0, DIGIT_SUM_MAX),
         // Bertrand's postulate.
-        (Function::NextPrime, [n]) => Bounds::new(2, 2 * n.magnitude() + 2),
+        (Function::NextPrime, [n]) => IntegerBounds::new(2, 2 * n.magnitude() + 2),
         (Function::Gcd, [a, b]) => natural(a.magnitude().max(b.magnitude())),
         (Function::Lcm, [a, b]) => natural(a.magnitude() * b.magnitude()),
         (Function::PowMod, [_, _, modulus]) => natural(Integer::from(&modulus.max - 1)),
         // The sum of the divisors is at most n (1 + 1/2 + … + 1/n).
-        (Function::Sigma, [n, k]) if Bounds::boolean().contains(k) => natural(n.magnitude() * (n.bits() + 1)),
+        (Function::Sigma, [n, k]) if IntegerBounds::boolean().contains(k) => {
+            natural(n.magnitude() * (n.bits() + 1))
+        }
         (Function::Min, [a, b]) => a.corners(b, |a, b| a.min(b).clone()),
         (Function::Max, [a, b]) => a.corners(b, |a, b| a.max(b).clone()),
         (Function::BitAnd, [_, mask]) if mask.min >= 0 => natural(mask.max.clone()),
         (Function::BitAnd | Function::BitOr | Function::BitXor, [a, b]) => {
             let end = Integer::from(1) << a.bits().max(b.bits());
             let min = if a.min < 0 || b.min < 0 { -end.clone() } else { Integer::ZERO };
-            Bounds::new(min, end - 1)
+            IntegerBounds::new(min, end - 1)
         }
         _ => return None,
     })

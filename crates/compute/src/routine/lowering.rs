@@ -11,7 +11,7 @@ use expression::{BinaryOperator, Expression, Form, Function, Goal, LogicFormula,
 use rug::{Integer, ops::Pow};
 
 use super::{
-    bounds::{Bounds, RegisterWidth},
+    bounds::{IntegerBounds, RegisterWidth},
     builder::{Bounded, RoutineBuilder},
     checksum::ChecksumKind,
     code::{Instruction, Operation, Routine},
@@ -34,7 +34,7 @@ pub(crate) struct RoutineSource<'s> {
     pub(crate) scan: &'s Scan,
     /// The value of each of the scan's constants that is an integer.
     pub(crate) constants: &'s [Option<Integer>],
-    pub(crate) variables: &'s [Bounds],
+    pub(crate) variables: &'s [IntegerBounds],
     pub(crate) checksum: ChecksumKind,
     /// The budget of exact arithmetic for one point.
     pub(crate) point_units: u64,
@@ -272,7 +272,7 @@ impl Lowering {
             return arm(self, !constant.is_zero());
         }
         let condition = self.builder.condition(boolean)?;
-        let target = self.builder.new_register(Bounds::boolean());
+        let target = self.builder.new_register(IntegerBounds::boolean());
         let units_before = self.units;
 
         self.builder.open();

@@ -17,7 +17,7 @@ use rug::Integer;
 
 pub(crate) use self::lowering::RoutineSource;
 pub use self::{
-    bounds::{Bounds, RegisterWidth},
+    bounds::{IntegerBounds, RegisterWidth},
     checksum::{ChecksumKind, FOLD_FACTORS, FoldedChecksum, STATE_FACTOR, STATE_SHIFT, STATE_START},
     code::{Instruction, Operand, Operation, Register, Routine},
 };
@@ -34,7 +34,7 @@ pub struct PointRun {
 
 /// The contribution of a set of points to a block.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Totals {
+pub struct PointTotals {
     /// The sum of their checksums, modulo 2^128.
     pub checksum: u128,
     /// The number of them at which the body of a `find` or `count` is true.

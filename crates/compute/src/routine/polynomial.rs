@@ -4,7 +4,7 @@
 use expression::BinaryOperator;
 
 use super::{
-    bounds::{Bounds, RegisterWidth},
+    bounds::{IntegerBounds, RegisterWidth},
     builder::{Bounded, RoutineBuilder},
     inference,
 };
@@ -16,7 +16,7 @@ pub(super) struct PendingPolynomial {
     /// In postfix order.
     steps: Vec<PolynomialStep>,
     /// They have at most [`WIDE_BITS_MAX`] bits, so the work of exact arithmetic is bounded too.
-    pub(super) bounds: Bounds,
+    pub(super) bounds: IntegerBounds,
     /// Whether two factors vary.
     is_nonlinear: bool,
 }
@@ -42,7 +42,7 @@ impl PendingPolynomial {
     }
 
     /// Appends a step whose result has these bounds.
-    fn then(mut self, step: PolynomialStep, bounds: Bounds) -> Self {
+    fn then(mut self, step: PolynomialStep, bounds: IntegerBounds) -> Self {
         self.steps.push(step);
         self.bounds = bounds;
         if self.is_constant() { Bounded::constant(self.bounds.min).into() } else { self }

@@ -2,7 +2,7 @@
 
 use crate::{
     control::Cancelled,
-    routine::{PointRun, Routine, Totals},
+    routine::{PointRun, PointTotals, Routine},
 };
 
 /// A device that runs routines, and leaves the rest to the CPU.
@@ -23,8 +23,8 @@ pub trait Accelerator {
         &self,
         routine: &Routine,
         runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, Self::Error>;
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Self::Error>;
 
     /// Like [`Accelerator::run`], for runs that it has just deferred, with a wider routine.
     ///
@@ -34,8 +34,8 @@ pub trait Accelerator {
         &self,
         routine: &Routine,
         runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, Self::Error> {
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Self::Error> {
         self.run(routine, runs, on_cpu)
     }
 
@@ -58,9 +58,9 @@ pub struct BatchShape {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RunReport {
+pub enum PointRunReport {
     /// Every point is settled, and none ends the scan.
-    Settled(Totals),
+    Settled(PointTotals),
     /// The run has a counterexample, or from the CPU also a refused or unsettled point.
     Ends,
     Deferred,
@@ -81,8 +81,8 @@ impl Accelerator for CpuOnly {
         &self,
         _routine: &Routine,
         runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, Cancelled> {
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Cancelled> {
         runs.iter().map(on_cpu).collect()
     }
 }

@@ -117,7 +117,7 @@ impl ChunkScanner<'_> {
                 }
                 PointValue::Boolean(_) | PointValue::Filtered => {}
                 PointValue::Unsettled(reason) => {
-                    part.add_unsettled(UnsettledPoints { count: 1, first: point, reason })
+                    part.add_unsettled(UnsettledPoints { count: 1, first: point, reason });
                 }
                 PointValue::Term(term) => {
                     let factor = part.totals.value.as_ref().filter(|_| self.goal == Goal::Product);

@@ -13,7 +13,7 @@ use std::ops::RangeInclusive;
 use job::expressions::{BlockEnd, Refusal, RefusalKind, ScanTask, ScannedBlock, Words};
 
 pub use self::{
-    accelerator::{Accelerator, BatchShape, CpuOnly, RunReport},
+    accelerator::{Accelerator, BatchShape, CpuOnly, PointRunReport},
     history::answer_range,
 };
 use self::{

@@ -4,12 +4,12 @@ use expression::Goal;
 use job::expressions::{BlockEnd, Point, ScannedBlock, SignedBytes, UnsettledPoints};
 use rug::{Integer, integer::Order};
 
-use crate::routine::Totals;
+use crate::routine::PointTotals;
 
 /// The result of consecutive points, up to the first that ends the scan.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ScanPart {
-    pub(super) totals: Totals,
+    pub(super) totals: PointTotals,
     /// The first hits, ascending.
     pub(super) listed: Vec<Point>,
     pub(super) unsettled: Option<UnsettledPoints>,
@@ -19,7 +19,7 @@ pub(super) struct ScanPart {
 }
 
 impl ScanPart {
-    pub(super) fn add_totals(&mut self, goal: Goal, other: Totals) {
+    pub(super) fn add_totals(&mut self, goal: Goal, other: PointTotals) {
         self.totals.checksum = self.totals.checksum.wrapping_add(other.checksum);
         self.totals.hits = self.totals.hits.saturating_add(other.hits);
         if let Some(value) = other.value {
@@ -81,7 +81,7 @@ impl From<ScannedBlock> for ScanPart {
             if value.is_negative { -magnitude } else { magnitude }
         });
         Self {
-            totals: Totals { checksum: block.checksum.into(), hits: block.hits, value },
+            totals: PointTotals { checksum: block.checksum.into(), hits: block.hits, value },
             listed: block.listed,
             unsettled: block.unsettled,
             end: block.end,

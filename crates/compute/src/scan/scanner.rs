@@ -13,7 +13,7 @@ use rayon::prelude::*;
 use rug::Integer;
 
 use super::{
-    accelerator::{Accelerator, BatchShape, RunReport},
+    accelerator::{Accelerator, BatchShape, PointRunReport},
     chunk::{ChunkScanner, RoutineTiers, points_in},
     part::ScanPart,
     walk::{PointRow, PointWalk},
@@ -21,7 +21,7 @@ use super::{
 use crate::{
     control::{Cancelled, Control},
     expression::{AnswerRules, EvalStop, point::PointEvaluator},
-    routine::{Bounds, ChecksumKind, PointRun, Routine, RoutineSource},
+    routine::{ChecksumKind, IntegerBounds, PointRun, Routine, RoutineSource},
 };
 
 /// A batch on the CPU has this many chunks for each thread, so that the threads end together.
@@ -71,7 +71,7 @@ pub(super) struct ScanTuning {
 struct AcceleratedBatch {
     shape: BatchShape,
     runs: Vec<PointRun>,
-    reports: Vec<RunReport>,
+    reports: Vec<PointRunReport>,
 }
 
 impl ScanTuning {
@@ -207,8 +207,8 @@ impl<'s> BlockScanner<'s> {
     }
 
     pub(super) fn routines(&self, sides: &[RangeInclusive<i128>]) -> Vec<Routine> {
-        let variables: Vec<Bounds> =
-            sides.iter().map(|side| Bounds::new(*side.start(), *side.end())).collect();
+        let variables: Vec<IntegerBounds> =
+            sides.iter().map(|side| IntegerBounds::new(*side.start(), *side.end())).collect();
         let source = RoutineSource {
             scan: self.scan,
             constants: &self.evaluator.integer_constants(),
@@ -305,14 +305,15 @@ impl<'s> BlockScanner<'s> {
         runs: &[PointRun],
         tuning: &mut ScanTuning,
         accelerator: &A,
-    ) -> Result<Vec<RunReport>, A::Error> {
+    ) -> Result<Vec<PointRunReport>, A::Error> {
         let chunks = self.chunk_scanner(tuning, 0);
         let on_cpu = |run: &PointRun| report_on_cpu(chunks, run);
         let routines = &tuning.tiers.routines;
         let mut reports = accelerator.run(&routines[tuning.accelerated], runs, &on_cpu)?;
         assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
-        let end = reports.iter().position(|report| *report == RunReport::Ends).unwrap_or(runs.len());
-        let deferred: Vec<usize> = (0..end).filter(|index| reports[*index] == RunReport::Deferred).collect();
+        let end = reports.iter().position(|report| *report == PointRunReport::Ends).unwrap_or(runs.len());
+        let deferred: Vec<usize> =
+            (0..end).filter(|index| reports[*index] == PointRunReport::Deferred).collect();
         let widest = routines.len() - 1;
         if tuning.accelerated < widest && deferred.len() * DEFERRED_SHARE_MAX > end {
             let again: Vec<PointRun> = deferred.iter().map(|index| runs[*index].clone()).collect();
@@ -329,21 +330,21 @@ impl<'s> BlockScanner<'s> {
     fn add_reports(
         &self,
         runs: &[PointRun],
-        reports: Vec<RunReport>,
+        reports: Vec<PointRunReport>,
         part: &mut ScanPart,
         listed_max: usize,
         tuning: &ScanTuning,
     ) -> Result<(), Cancelled> {
         let mut hits_wanted = listed_max.saturating_sub(part.listed.len()) as u64;
         let pieces = runs.iter().zip(reports).map(|(run, report)| match report {
-            RunReport::Settled(totals) if totals.hits == 0 || hits_wanted == 0 => {
+            PointRunReport::Settled(totals) if totals.hits == 0 || hits_wanted == 0 => {
                 BatchPiece::Settled(ScanPart { totals, ..ScanPart::default() })
             }
-            RunReport::Settled(totals) => {
+            PointRunReport::Settled(totals) => {
                 hits_wanted = hits_wanted.saturating_sub(totals.hits);
                 BatchPiece::Open(std::slice::from_ref(run))
             }
-            RunReport::Ends | RunReport::Deferred => BatchPiece::Open(std::slice::from_ref(run)),
+            PointRunReport::Ends | PointRunReport::Deferred => BatchPiece::Open(std::slice::from_ref(run)),
         });
         self.add_pieces(pieces.collect(), part, listed_max, tuning)
     }
@@ -376,10 +377,10 @@ impl<'s> BlockScanner<'s> {
     }
 }
 
-fn report_on_cpu(chunks: ChunkScanner<'_>, run: &PointRun) -> Result<RunReport, Cancelled> {
+fn report_on_cpu(chunks: ChunkScanner<'_>, run: &PointRun) -> Result<PointRunReport, Cancelled> {
     let part = chunks.scan(std::slice::from_ref(run))?;
     let is_settled = part.end.is_none() && part.unsettled.is_none();
-    Ok(if is_settled { RunReport::Settled(part.totals) } else { RunReport::Ends })
+    Ok(if is_settled { PointRunReport::Settled(part.totals) } else { PointRunReport::Ends })
 }
 
 /// Regroups the points into chunks of `chunk_points`.

@@ -7,7 +7,7 @@ use compute::{
     control::{Cancelled, Control},
     lanes::{InstructionSet, LaneCode, LaneResult},
     routine::{
-        Bounds, ChecksumKind, FoldedChecksum, Instruction, Operand, Operation, PointRun, Register,
+        ChecksumKind, FoldedChecksum, Instruction, IntegerBounds, Operand, Operation, PointRun, Register,
         RegisterWidth, Routine,
     },
     scan, words,
@@ -89,7 +89,7 @@ impl PlainInterpreter<'_> {
                     let operands: Vec<_> = operands.iter().map(|operand| self.value(operand)).collect();
                     let value = exact(*operation, &operands)?;
                     let width = self.routine.registers[target.0 as usize].width();
-                    if *may_overflow && !width.bounds().contains(&Bounds::exactly(value.clone())) {
+                    if *may_overflow && !width.bounds().contains(&IntegerBounds::exactly(value.clone())) {
                         return None;
                     }
                     self.set(*target, value);
@@ -189,7 +189,7 @@ fn register_of(operand: &Operand) -> Register {
 }
 
 impl RoutineSketch {
-    fn new<const VARIABLES: usize>(variables: [Bounds; VARIABLES]) -> (Self, [Operand; VARIABLES]) {
+    fn new<const VARIABLES: usize>(variables: [IntegerBounds; VARIABLES]) -> (Self, [Operand; VARIABLES]) {
         let routine = Routine {
             variables: VARIABLES,
             registers: Vec::new(),
@@ -203,7 +203,7 @@ impl RoutineSketch {
         (sketch, variables)
     }
 
-    fn register(&mut self, bounds: Bounds) -> Operand {
+    fn register(&mut self, bounds: IntegerBounds) -> Operand {
         self.routine.registers.push(bounds);
         Operand::Register(Register(u32::try_from(self.routine.registers.len() - 1).expect("few registers")))
     }
@@ -212,7 +212,7 @@ impl RoutineSketch {
         &mut self,
         operation: Operation,
         operands: &[&Operand],
-        bounds: Bounds,
+        bounds: IntegerBounds,
         may_overflow: bool,
     ) -> Operand {
         let result = self.register(bounds);
@@ -232,7 +232,7 @@ impl RoutineSketch {
     }
 
     fn test(&mut self, operation: Operation, operands: &[&Operand]) -> Operand {
-        self.compute(operation, operands, Bounds::new(0, 1), false)
+        self.compute(operation, operands, IntegerBounds::new(0, 1), false)
     }
 
     fn compare(&mut self, left: &Operand, comparison: Comparison, right: &Operand) -> Operand {
@@ -302,15 +302,18 @@ fn run_of(first: i128, length: u32) -> PointRun {
 }
 
 /// The bounds of operands: all widths, and those at which the path picks another kernel.
-fn operand_bounds() -> Vec<Bounds> {
-    let mut bounds =
-        vec![Bounds::new(1, i32::MAX), Bounds::new(1, power_of_two(48) - 1), Bounds::new(-1_i64 << 49, -1)];
+fn operand_bounds() -> Vec<IntegerBounds> {
+    let mut bounds = vec![
+        IntegerBounds::new(1, i32::MAX),
+        IntegerBounds::new(1, power_of_two(48) - 1),
+        IntegerBounds::new(-1_i64 << 49, -1),
+    ];
     bounds.extend([RegisterWidth::U32, RegisterWidth::I64, RegisterWidth::I128].map(RegisterWidth::bounds));
     bounds
 }
 
 /// Returns the values within `bounds` that are next to a limit of a width or of a kernel, and some ordinary ones.
-fn edges(bounds: &Bounds) -> Vec<i128> {
+fn edges(bounds: &IntegerBounds) -> Vec<i128> {
     let powers = [0, 31, 32, 49, 50, 63, 64].map(|exponent| 1_i128 << exponent);
     let others = [3_037_000_500, 33_554_431_i128.pow(2), 3_037_000_499_i128.pow(2), i128::MAX];
     let near = powers.into_iter().chain(others).flat_map(|edge| [edge - 1, edge, edge.saturating_add(1)]);
@@ -320,7 +323,7 @@ fn edges(bounds: &Bounds) -> Vec<i128> {
 }
 
 /// Returns a point for each pair of edges.
-fn pairs(left: &Bounds, right: &Bounds) -> Vec<PointRun> {
+fn pairs(left: &IntegerBounds, right: &IntegerBounds) -> Vec<PointRun> {
     let rights = edges(right);
     let pair =
         |left: i128| rights.iter().map(move |right| PointRun { outer: vec![left], first: *right, length: 1 });
@@ -331,13 +334,13 @@ fn pairs(left: &Bounds, right: &Bounds) -> Vec<PointRun> {
 /// that fit with a target that has their exact bounds, and cannot overflow.
 fn check_operation(
     operation: Operation,
-    variables: [&Bounds; 2],
+    variables: [&IntegerBounds; 2],
     operands: &[Operand],
     width: RegisterWidth,
     runs: &[PointRun],
 ) {
-    let routine = |bounds: Bounds, may_overflow: bool| {
-        let (mut sketch, _) = RoutineSketch::new(variables.map(Bounds::clone));
+    let routine = |bounds: IntegerBounds, may_overflow: bool| {
+        let (mut sketch, _) = RoutineSketch::new(variables.map(IntegerBounds::clone));
         let result = sketch.compute(operation, &operands.iter().collect::<Vec<_>>(), bounds, may_overflow);
         sketch.finish(Goal::Sum, &result)
     };
@@ -363,7 +366,7 @@ fn check_operation(
         }
         all.push(run.clone());
         if let Some(result) =
-            result.filter(|result| width.bounds().contains(&Bounds::exactly(result.clone())))
+            result.filter(|result| width.bounds().contains(&IntegerBounds::exactly(result.clone())))
         {
             results.push(result);
             fitting.push(run.clone());
@@ -371,7 +374,7 @@ fn check_operation(
     }
     check(&routine(width.bounds(), true), &all);
     if let (Some(min), Some(max)) = (results.iter().min(), results.iter().max()) {
-        let result = check(&routine(Bounds::new(min, max), false), &fitting);
+        let result = check(&routine(IntegerBounds::new(min, max), false), &fitting);
         assert_eq!(result.set_aside, [0; 0]);
     }
 }
@@ -396,9 +399,9 @@ fn operators_are_exact_at_the_edges_of_every_width() {
 
 #[test]
 fn operators_with_a_constant_are_exact_at_the_edges_of_every_width() {
-    let zero = Bounds::new(0, 0);
+    let zero = IntegerBounds::new(0, 0);
     let mut constants = vec![7, 10, 641, 16_383, 16_385, 32_767, 1_000_000_007, -3, -6, -1_000_000_007];
-    constants.extend(edges(&Bounds::new(-2, power_of_two(65))));
+    constants.extend(edges(&IntegerBounds::new(-2, power_of_two(65))));
     for bounds in operand_bounds() {
         for value in &constants {
             // A quotient changes at the multiples.
@@ -471,7 +474,7 @@ fn comparisons_and_functions_are_exact_at_the_edges_of_every_width() {
                 );
             }
         }
-        let zero = Bounds::new(0, 0);
+        let zero = IntegerBounds::new(0, 0);
         let runs = pairs(&zero, left);
         let others = [Operation::Narrow, Operation::Negate, Operation::IsPrime, Operation::IsSquare];
         for operation in one_argument.map(Operation::Call).into_iter().chain(others) {
@@ -542,9 +545,12 @@ fn operations_on_256_bits_are_exact_up_to_their_limits() {
         (Multiply, &power_of_two(96)),
     ] {
         let reduced =
-            Bounds::new(modulus.clone().min(Integer::ZERO), modulus.clone().max(Integer::from(1)) - 1);
-        let bounds =
-            if operator == Multiply { Bounds::new(0, modulus.clone().square() - 1) } else { wide.clone() };
+            IntegerBounds::new(modulus.clone().min(Integer::ZERO), modulus.clone().max(Integer::from(1)) - 1);
+        let bounds = if operator == Multiply {
+            IntegerBounds::new(0, modulus.clone().square() - 1)
+        } else {
+            wide.clone()
+        };
         let write = |sketch: &mut RoutineSketch, operands: [&Operand; 2]| {
             let [left, right] = operands.map(|operand| {
                 sketch.compute(
@@ -649,7 +655,7 @@ fn a_loop_returns_each_point_to_its_lane_and_defers_those_that_overflow_or_do_no
 
 #[test]
 fn nested_and_consecutive_loops_share_their_registers_and_their_budget() {
-    let (mut sketch, [a, b]) = RoutineSketch::new([Bounds::new(0, 100), RegisterWidth::I128.bounds()]);
+    let (mut sketch, [a, b]) = RoutineSketch::new([IntegerBounds::new(0, 100), RegisterWidth::I128.bounds()]);
     let limit = sketch.word(&b, Modulo, &constant(11));
     let is_odd = sketch.word(&b, Modulo, &constant(2));
     let is_odd = sketch.compare(&is_odd, Comparison::Equal, &constant(1));
@@ -668,7 +674,8 @@ fn nested_and_consecutive_loops_share_their_registers_and_their_budget() {
                 },
                 |sketch| {
                     // The copy must keep the value from before the assignment.
-                    let before = sketch.compute(Operation::Narrow, &[&inner], Bounds::new(0, 100), false);
+                    let before =
+                        sketch.compute(Operation::Narrow, &[&inner], IntegerBounds::new(0, 100), false);
                     sketch.increase(&inner, &constant(1));
                     let add = |sketch: &mut RoutineSketch| {
                         let sum = sketch.compute(

@@ -7,7 +7,7 @@ use compute::{
     control::{Cancelled, Control},
     engine::{run_on_cpu, run_scan},
     routine::{PointRun, Routine},
-    scan::{Accelerator, BatchShape, CpuOnly, RunReport},
+    scan::{Accelerator, BatchShape, CpuOnly, PointRunReport},
 };
 use job::{
     expressions::{BlockEnd, ScanTask, ScannedBlocks},
@@ -115,8 +115,8 @@ impl Accelerator for FailingDevice {
         &self,
         routine: &Routine,
         runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, Cancelled> {
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Cancelled> {
         CpuOnly.run(routine, runs, on_cpu)
     }
 }

@@ -4,7 +4,7 @@ use compute::{
     control::{Cancelled, Control},
     lanes::LaneCode,
     routine::{PointRun, RegisterWidth, Routine},
-    scan::{self, Accelerator, BatchShape, CpuOnly, RunReport, ScanProgress},
+    scan::{self, Accelerator, BatchShape, CpuOnly, PointRunReport, ScanProgress},
 };
 use job::expressions::{BlockEnd, RefusalKind, ScanTask, ScannedBlock, ScannedBlocks};
 
@@ -159,11 +159,11 @@ impl Accelerator for DeferringAccelerator {
         &self,
         _routine: &Routine,
         runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, Cancelled> {
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Cancelled> {
         assert!(runs.len() <= 11 && runs.iter().all(|run| run.length <= 37));
         runs.iter()
-            .map(|run| if run.first % 3 == 0 { Ok(RunReport::Deferred) } else { on_cpu(run) })
+            .map(|run| if run.first % 3 == 0 { Ok(PointRunReport::Deferred) } else { on_cpu(run) })
             .collect()
     }
 }

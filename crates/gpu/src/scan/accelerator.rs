@@ -11,7 +11,7 @@ use std::{
 use compute::{
     control::{Cancelled, Control},
     routine::{PointRun, Routine},
-    scan::{Accelerator, BatchShape, RunReport},
+    scan::{Accelerator, BatchShape, PointRunReport},
 };
 
 use super::{
@@ -66,13 +66,13 @@ impl<'a> GpuAccelerator<'a> {
     fn check(
         &self,
         runs: &[PointRun],
-        reports: &[RunReport],
+        reports: &[PointRunReport],
         elapsed: Duration,
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
     ) -> Result<(), GpuError> {
         let confirm = |index: usize| {
             let found = &reports[index];
-            if *found == RunReport::Deferred {
+            if *found == PointRunReport::Deferred {
                 return Ok(());
             }
             let expected = on_cpu(&runs[index])?;
@@ -81,19 +81,21 @@ impl<'a> GpuAccelerator<'a> {
             }
             Err(mismatch(&self.engine.device, difference(&runs[index], found, &expected)))
         };
-        let hits = |report: &RunReport| if let RunReport::Settled(totals) = report { totals.hits } else { 0 };
+        let hits = |report: &PointRunReport| {
+            if let PointRunReport::Settled(totals) = report { totals.hits } else { 0 }
+        };
         let are_hits_rare = reports.iter().map(hits).sum::<u64>() <= reports.len() as u64;
         let first_hit = reports.iter().position(|report| hits(report) > 0).filter(|_| are_hits_rare);
-        let end = reports.iter().position(|report| *report == RunReport::Ends);
+        let end = reports.iter().position(|report| *report == PointRunReport::Ends);
         first_hit.into_iter().chain(end).try_for_each(confirm)?;
         self.engine.sampler.check(elapsed, end.unwrap_or(reports.len()), confirm)
     }
 
-    fn count(&self, runs: &[PointRun], reports: &[RunReport]) {
+    fn count(&self, runs: &[PointRun], reports: &[PointRunReport]) {
         for (run, report) in runs.iter().zip(reports) {
-            let counter = if *report == RunReport::Deferred { &self.deferred } else { &self.settled };
+            let counter = if *report == PointRunReport::Deferred { &self.deferred } else { &self.settled };
             counter.fetch_add(run.length.into(), Ordering::Relaxed);
-            if *report == RunReport::Ends {
+            if *report == PointRunReport::Ends {
                 break;
             }
         }
@@ -121,8 +123,8 @@ impl Accelerator for GpuAccelerator<'_> {
         &self,
         routine: &Routine,
         runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, GpuError> {
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, GpuError> {
         self.control.check()?;
         let kernel = self.engine.scan_kernel(routine)?;
         let size = kernel.sizing().size(runs);
@@ -134,7 +136,7 @@ impl Accelerator for GpuAccelerator<'_> {
             points: points_of(runs),
             elapsed,
             runs: runs.len(),
-            deferred_runs: reports.iter().filter(|report| **report == RunReport::Deferred).count(),
+            deferred_runs: reports.iter().filter(|report| **report == PointRunReport::Deferred).count(),
             turns: dispatched.turns,
             invocation_points: dispatched.invocation_points,
         });
@@ -142,7 +144,7 @@ impl Accelerator for GpuAccelerator<'_> {
         self.count(runs, &reports);
         if self.engine.bit_flip {
             for report in &mut reports {
-                if let RunReport::Settled(totals) = report {
+                if let PointRunReport::Settled(totals) = report {
                     totals.checksum = totals.checksum.wrapping_add(DRILL_ERROR);
                 }
             }
@@ -155,17 +157,17 @@ impl Accelerator for GpuAccelerator<'_> {
         &self,
         routine: &Routine,
         runs: &[PointRun],
-        on_cpu: &dyn Fn(&PointRun) -> Result<RunReport, Cancelled>,
-    ) -> Result<Vec<RunReport>, GpuError> {
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, GpuError> {
         self.deferred.fetch_sub(points_of(runs), Ordering::Relaxed);
         let kernel = self.engine.scan_kernel(routine)?;
         let mut reports = Vec::with_capacity(runs.len());
-        while reports.len() < runs.len() && !reports.contains(&RunReport::Ends) {
+        while reports.len() < runs.len() && !reports.contains(&PointRunReport::Ends) {
             let rest = &runs[reports.len()..];
             let count = kernel.sizing().runs_in_batch(rest);
             reports.extend(self.run(routine, &rest[..count], on_cpu)?);
         }
-        reports.resize(runs.len(), RunReport::Deferred);
+        reports.resize(runs.len(), PointRunReport::Deferred);
         Ok(reports)
     }
 
@@ -179,7 +181,7 @@ impl GpuEngine {
     ///
     /// # Errors
     /// Returns [`GpuError::NoKernel`] if the routine has no kernel, and another [`GpuError`] if the device fails.
-    pub fn run_routine(&self, routine: &Routine, runs: &[PointRun]) -> Result<Vec<RunReport>, GpuError> {
+    pub fn run_routine(&self, routine: &Routine, runs: &[PointRun]) -> Result<Vec<PointRunReport>, GpuError> {
         let kernel = self.scan_kernel(routine)?;
         let size = kernel.sizing().size(runs);
         Ok(dispatch(&self.device, &kernel, runs, size)?.reports)
@@ -190,15 +192,15 @@ impl GpuEngine {
     }
 }
 
-fn difference(run: &PointRun, found: &RunReport, expected: &RunReport) -> String {
+fn difference(run: &PointRun, found: &PointRunReport, expected: &PointRunReport) -> String {
     let PointRun { outer, first, length } = run;
     let after = if outer.is_empty() { String::new() } else { format!(" after {outer:?}") };
     let values = format!("the values {first} to {}{after}", first + i128::from(length - 1));
     match (found, expected) {
-        (RunReport::Ends, _) => {
+        (PointRunReport::Ends, _) => {
             format!("it gave a counterexample among {values}, and the CPU finds none there")
         }
-        (_, RunReport::Ends) => format!("it passed {values}, among which the CPU ends the scan"),
+        (_, PointRunReport::Ends) => format!("it passed {values}, among which the CPU ends the scan"),
         _ => format!("{values} gave {found:?}, and the CPU gives {expected:?}"),
     }
 }

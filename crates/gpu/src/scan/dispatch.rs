@@ -1,8 +1,8 @@
 //! Cuts runs into pieces, has a kernel evaluate them, and merges the reports on the pieces of each run.
 
 use compute::{
-    routine::{PointRun, Totals},
-    scan::RunReport,
+    routine::{PointRun, PointTotals},
+    scan::PointRunReport,
 };
 use expression::Goal;
 
@@ -27,7 +27,7 @@ struct RunPiece {
 /// The kernel's results, which the CPU has not checked.
 #[derive(Debug)]
 pub(super) struct DispatchedRuns {
-    pub(super) reports: Vec<RunReport>,
+    pub(super) reports: Vec<PointRunReport>,
     /// The most turns of an invocation, or [`CUT_SHORT`].
     pub(super) turns: u32,
     /// The most points of an invocation.
@@ -55,10 +55,10 @@ pub(super) fn dispatch(
     let mut pieces = Vec::with_capacity(runs.len());
     for (index, run) in runs.iter().enumerate() {
         if !layout.holds(run) {
-            reports.push(RunReport::Deferred);
+            reports.push(PointRunReport::Deferred);
             continue;
         }
-        reports.push(RunReport::Settled(Totals::default()));
+        reports.push(PointRunReport::Settled(PointTotals::default()));
         for offset in (0..run.length).step_by(piece_points as usize) {
             pieces.push(RunPiece { run: index, offset, length: piece_points.min(run.length - offset) });
         }
@@ -99,11 +99,11 @@ fn is_possible(report: &PieceReport, length: u32) -> bool {
 }
 
 /// Adds the next piece of a run. The first that is not settled decides the report.
-fn append(goal: Goal, report: &mut RunReport, piece: PieceReport) {
-    let RunReport::Settled(totals) = report else { return };
+fn append(goal: Goal, report: &mut PointRunReport, piece: PieceReport) {
+    let PointRunReport::Settled(totals) = report else { return };
     if piece.turns == CUT_SHORT || piece.stop != NO_STOP {
         let is_counterexample = piece.turns != CUT_SHORT && piece.stop.is_multiple_of(2);
-        *report = if is_counterexample { RunReport::Ends } else { RunReport::Deferred };
+        *report = if is_counterexample { PointRunReport::Ends } else { PointRunReport::Deferred };
         return;
     }
     totals.checksum = totals.checksum.wrapping_add(piece.checksum);

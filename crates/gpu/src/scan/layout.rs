@@ -1,6 +1,6 @@
 //! Defines how points and their totals lie in the buffers of `shaders/scan/kernel.wgsl`.
 
-use compute::routine::{Bounds, ChecksumKind, Instruction, PointRun, RegisterWidth, Routine};
+use compute::routine::{ChecksumKind, Instruction, IntegerBounds, PointRun, RegisterWidth, Routine};
 use expression::Goal;
 use rug::{Integer, integer::Order};
 
@@ -17,11 +17,11 @@ const REPORT_HEADER_WORDS: usize = 3;
 #[derive(Debug, Clone)]
 pub(super) struct ScanLayout {
     pub(super) goal: Goal,
-    pub(super) variables: Vec<Bounds>,
+    pub(super) variables: Vec<IntegerBounds>,
     /// A sum of checksums wraps at the end of these.
-    pub(super) checksum: Bounds,
+    pub(super) checksum: IntegerBounds,
     /// These hold the sum, minimum or maximum of a run's terms, and zero.
-    pub(super) value: Bounds,
+    pub(super) value: IntegerBounds,
 }
 
 /// The shader's `Report` on a piece.
@@ -41,17 +41,17 @@ impl ScanLayout {
         if routine.variables == 0 || !routine.registers.iter().all(|bounds| widest.contains(bounds)) {
             return None;
         }
-        let zero = Bounds::new(0, 0);
+        let zero = IntegerBounds::new(0, 0);
         let term = || yielded(routine, &routine.code).map_or(zero.clone(), |term| hull(&term, &zero));
         let value = match routine.goal {
             Goal::Holds | Goal::Find | Goal::Count => zero.clone(),
             Goal::Min | Goal::Max => term(),
-            Goal::Sum => Bounds::new(term().min * RUN_POINTS_MAX, term().max * RUN_POINTS_MAX),
+            Goal::Sum => IntegerBounds::new(term().min * RUN_POINTS_MAX, term().max * RUN_POINTS_MAX),
             Goal::Product => return None,
         };
         let checksum = match routine.checksum {
-            ChecksumKind::Folded => Bounds::new(0, u64::MAX),
-            ChecksumKind::Mixed => Bounds::new(0, u128::MAX),
+            ChecksumKind::Folded => IntegerBounds::new(0, u64::MAX),
+            ChecksumKind::Mixed => IntegerBounds::new(0, u128::MAX),
         };
         Some(Self {
             goal: routine.goal,
@@ -72,7 +72,7 @@ impl ScanLayout {
     /// Returns whether the shader's variables can hold all points of `run`.
     pub(super) fn holds(&self, run: &PointRun) -> bool {
         let Some((inner, outer)) = self.variables.split_last() else { return false };
-        let is_within = |bounds: &Bounds, value: i128| bounds.min <= value && bounds.max >= value;
+        let is_within = |bounds: &IntegerBounds, value: i128| bounds.min <= value && bounds.max >= value;
         let last = run.first.checked_add(i128::from(run.length) - 1);
         run.length <= RUN_POINTS_MAX
             && outer.len() == run.outer.len()
@@ -103,7 +103,7 @@ impl ScanLayout {
 }
 
 /// Returns the bounds of the value that `code` yields.
-fn yielded(routine: &Routine, code: &[Instruction]) -> Option<Bounds> {
+fn yielded(routine: &Routine, code: &[Instruction]) -> Option<IntegerBounds> {
     code.iter().find_map(|instruction| match instruction {
         Instruction::Yield(operand) => Some(routine.bounds(operand)),
         Instruction::If { then, otherwise, .. } => {
@@ -114,13 +114,13 @@ fn yielded(routine: &Routine, code: &[Instruction]) -> Option<Bounds> {
 }
 
 /// Returns the smallest bounds that contain both.
-pub(super) fn hull(a: &Bounds, b: &Bounds) -> Bounds {
-    Bounds::new((&a.min).min(&b.min), (&a.max).max(&b.max))
+pub(super) fn hull(a: &IntegerBounds, b: &IntegerBounds) -> IntegerBounds {
+    IntegerBounds::new((&a.min).min(&b.min), (&a.max).max(&b.max))
 }
 
 /// Returns the number of 32-bit limbs that hold any value within `bounds`: in two's complement if one is negative, and
 /// unsigned otherwise.
-pub(super) fn limb_count(bounds: &Bounds) -> usize {
+pub(super) fn limb_count(bounds: &IntegerBounds) -> usize {
     let bits =
         if bounds.min >= 0 { bounds.bits() } else { bounds.min.signed_bits().max(bounds.max.signed_bits()) };
     bits.div_ceil(u32::BITS).max(1) as usize

@@ -2,9 +2,10 @@
 
 use compute::{
     routine::{
-        Bounds, ChecksumKind, Instruction, Operand, Operation, PointRun, Register, RegisterWidth, Routine,
+        ChecksumKind, Instruction, IntegerBounds, Operand, Operation, PointRun, Register, RegisterWidth,
+        Routine,
     },
-    scan::RunReport,
+    scan::PointRunReport,
     words,
 };
 use expression::{BinaryOperator, Comparison, Function, Goal};
@@ -57,20 +58,24 @@ fn arity(operation: Operation) -> usize {
     }
 }
 
-fn is_within(bounds: &Bounds, value: &Integer) -> bool {
+fn is_within(bounds: &IntegerBounds, value: &Integer) -> bool {
     bounds.min <= *value && *value <= bounds.max
 }
 
-fn new_register(routine: &mut Routine, bounds: Bounds) -> Register {
+fn new_register(routine: &mut Routine, bounds: IntegerBounds) -> Register {
     routine.registers.push(bounds);
     Register(u32::try_from(routine.registers.len() - 1).expect("few registers"))
 }
 
 /// Returns a routine that yields the result of the operation that its last variable selects.
-fn routine(operations: &[TestedOperation], operand_bounds: &Bounds, result_bounds: &Bounds) -> Routine {
-    let part = Bounds::new(-power_of_two(PART_BITS), power_of_two(PART_BITS));
+fn routine(
+    operations: &[TestedOperation],
+    operand_bounds: &IntegerBounds,
+    result_bounds: &IntegerBounds,
+) -> Routine {
+    let part = IntegerBounds::new(-power_of_two(PART_BITS), power_of_two(PART_BITS));
     let mut registers = vec![part; 3 * PARTS as usize];
-    registers.push(Bounds::new(0, operations.len()));
+    registers.push(IntegerBounds::new(0, operations.len()));
     let variables = registers.len();
     let mut routine = Routine {
         variables,
@@ -80,7 +85,7 @@ fn routine(operations: &[TestedOperation], operand_bounds: &Bounds, result_bound
         checksum: ChecksumKind::Folded,
         loop_units_max: 0,
     };
-    let compute = |routine: &mut Routine, operation, operands: Vec<Operand>, bounds: Bounds| {
+    let compute = |routine: &mut Routine, operation, operands: Vec<Operand>, bounds: IntegerBounds| {
         let target = new_register(routine, bounds);
         routine.code.push(Instruction::Compute { target, operation, operands, may_overflow: false });
         target
@@ -108,7 +113,7 @@ fn routine(operations: &[TestedOperation], operand_bounds: &Bounds, result_bound
     for (index, tested) in operations.iter().enumerate() {
         let sides = vec![Operand::Register(Register(3 * PARTS)), Operand::Constant(index.into())];
         let condition =
-            compute(&mut routine, Operation::Compare(Comparison::Equal), sides, Bounds::new(0, 1));
+            compute(&mut routine, Operation::Compare(Comparison::Equal), sides, IntegerBounds::new(0, 1));
         let mut operands = operands[..arity(tested.operation)].to_vec();
         if let Some(constant) = &tested.constant {
             operands[1] = Operand::Constant(constant.clone());
@@ -190,8 +195,8 @@ fn by_gmp(tested: &TestedOperation, case: &OperandCase) -> Option<Integer> {
 /// Checks that the kernel gives the result of each operation in each case, and defers exactly those without one.
 fn compare(
     operations: &[TestedOperation],
-    operand_bounds: &Bounds,
-    result_bounds: &Bounds,
+    operand_bounds: &IntegerBounds,
+    result_bounds: &IntegerBounds,
     cases: &[OperandCase],
 ) {
     let routine = routine(operations, operand_bounds, result_bounds);
@@ -213,7 +218,7 @@ fn compare(
         let reports = engine.run_routine(&routine, &runs).expect("a kernel");
         assert_eq!(reports.len(), runs.len());
         for (index, (report, expected)) in reports.into_iter().zip(&expected).enumerate() {
-            let found = if let RunReport::Settled(totals) = report { totals.value } else { None };
+            let found = if let PointRunReport::Settled(totals) = report { totals.value } else { None };
             let tested = &operations[index % operations.len()];
             let case = cases[index / operations.len()];
             assert_eq!(
@@ -227,7 +232,7 @@ fn compare(
 }
 
 /// Returns values that tend to expose bugs: the ends of limbs, long carry chains, and their negations.
-fn edges(bounds: &Bounds) -> Vec<Integer> {
+fn edges(bounds: &IntegerBounds) -> Vec<Integer> {
     let mut edges = vec![Integer::from(0x0123_4567_89ab_cdef_fedc_ba98_7654_3210_i128), 30.into(), 97.into()];
     for bits in [0, 1, 31, 32, 33, 62, 63, 64, 65, 95, 126, 127, 128, 191, 192, 254, 255] {
         edges.extend([-1, 0, 1].map(|offset| power_of_two(bits) + offset));
@@ -241,7 +246,7 @@ fn edges(bounds: &Bounds) -> Vec<Integer> {
 }
 
 /// Returns a number of either sign and any bit length, often near a power of two.
-fn random_integer(rng: &mut TestRng, bounds: &Bounds) -> Integer {
+fn random_integer(rng: &mut TestRng, bounds: &IntegerBounds) -> Integer {
     let bits = rng.next_u32() % (bounds.bits() + 1);
     let random = Integer::from_digits(&[(); 4].map(|()| rng.next_u64()), Order::Lsf).keep_bits(bits);
     let magnitude = match rng.next_u32() % 6 {
@@ -255,10 +260,10 @@ fn random_integer(rng: &mut TestRng, bounds: &Bounds) -> Integer {
 }
 
 /// Returns pairs of edges and `count` random cases. It takes every pair if they are no more than the random cases.
-fn cases(bounds: &Bounds, count: usize) -> Vec<OperandCase> {
+fn cases(bounds: &IntegerBounds, count: usize) -> Vec<OperandCase> {
     let mut rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[13; 32]);
     let edges = edges(bounds);
-    let word = Bounds::new(0, (&bounds.max).min(&u64::MAX.into()));
+    let word = IntegerBounds::new(0, (&bounds.max).min(&u64::MAX.into()));
     let mut cases = Vec::new();
     for a in &edges {
         cases.extend(edges.iter().map(|b| [a.clone(), b.clone(), random_integer(&mut rng, &word)]));
@@ -314,9 +319,12 @@ fn by_constants(constants: &[Integer]) -> Vec<TestedOperation> {
 }
 
 /// The widths, and bounds that take one signed limb, two unsigned ones, and three.
-fn all_bounds() -> Vec<Bounds> {
-    let others =
-        [Bounds::new(i32::MIN, i32::MAX), Bounds::new(0, u64::MAX), Bounds::new(-1, power_of_two(70))];
+fn all_bounds() -> Vec<IntegerBounds> {
+    let others = [
+        IntegerBounds::new(i32::MIN, i32::MAX),
+        IntegerBounds::new(0, u64::MAX),
+        IntegerBounds::new(-1, power_of_two(70)),
+    ];
     RegisterWidth::ALL.map(RegisterWidth::bounds).into_iter().chain(others).collect()
 }
 

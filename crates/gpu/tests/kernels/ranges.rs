@@ -5,8 +5,8 @@ use compute::{
     control::Control,
     engine,
     lanes::LaneCode,
-    routine::{PointRun, Totals},
-    scan::{self, RunReport},
+    routine::{PointRun, PointTotals},
+    scan::{self, PointRunReport},
 };
 use expression::parse_body;
 use gpu::{GpuEngine, GpuError, ScanShader};
@@ -58,15 +58,15 @@ fn scan_of(body: &str, first: i128, values: u32) -> ScanTask {
 }
 
 /// Returns what exact arithmetic reports on `length` values from the one at `offset`.
-fn exact_report(task: &ScanTask, offset: u32, length: u32) -> RunReport {
+fn exact_report(task: &ScanTask, offset: u32, length: u32) -> PointRunReport {
     let positions = offset.into()..=(offset + length - 1).into();
     let block = scan::scan_block_exactly(task, positions, 0, &Control::default()).expect("not cancelled");
     match block.end {
-        Some(BlockEnd::Counterexample(_)) => RunReport::Ends,
+        Some(BlockEnd::Counterexample(_)) => PointRunReport::Ends,
         None if block.unsettled.is_none() => {
-            RunReport::Settled(Totals { checksum: block.checksum.into(), ..Totals::default() })
+            PointRunReport::Settled(PointTotals { checksum: block.checksum.into(), ..PointTotals::default() })
         }
-        _ => RunReport::Deferred,
+        _ => PointRunReport::Deferred,
     }
 }
 
@@ -83,9 +83,9 @@ fn compare(body: &str, first: i128, parts: &[(u32, u32)]) -> usize {
     for routine in scan::routines(&task, task.first..=task.last) {
         for engine in engines() {
             let reports = engine.run_routine(&routine, &runs).expect("a kernel");
-            deferred = reports.iter().filter(|report| **report == RunReport::Deferred).count();
+            deferred = reports.iter().filter(|report| **report == PointRunReport::Deferred).count();
             for ((run, found), expected) in runs.iter().zip(&reports).zip(&expected) {
-                let is_right = found == expected || *found == RunReport::Deferred;
+                let is_right = found == expected || *found == PointRunReport::Deferred;
                 assert!(is_right, "{} {run:?} of {body}: {found:?}, not {expected:?}", engine.variant());
             }
         }
@@ -172,7 +172,7 @@ fn the_cpu_reference_matches_the_general_evaluator_or_defers() {
                 if result.set_aside.is_empty() {
                     settled += 1;
                     assert_eq!(
-                        RunReport::Settled(result.totals),
+                        PointRunReport::Settled(result.totals),
                         exact_report(&task, offset, 1),
                         "{body} from {first}"
                     );
@@ -211,7 +211,7 @@ fn counts_and_sums_match_at_any_dispatch_size() {
     for engine in engines() {
         assert_eq!(engine.run_routine(&routine, &[]), Ok(Vec::new()));
         let outside = PointRun { outer: Vec::new(), first: 1 << 32, length: 1 };
-        assert_eq!(engine.run_routine(&routine, &[outside]), Ok(vec![RunReport::Deferred]));
+        assert_eq!(engine.run_routine(&routine, &[outside]), Ok(vec![PointRunReport::Deferred]));
     }
 }
 

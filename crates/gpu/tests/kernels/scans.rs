@@ -6,7 +6,7 @@ use std::ops::Range;
 use compute::{
     control::Control,
     routine::PointRun,
-    scan::{self, CpuOnly, RunReport, ScanProgress},
+    scan::{self, CpuOnly, PointRunReport, ScanProgress},
 };
 use gpu::{GpuAccelerator, GpuAdapter, GpuEngine, GpuError, ShaderWait, Variant};
 use job::{
@@ -106,7 +106,7 @@ fn the_gpu_settles_every_point_of_ordinary_statements() {
 
 #[test]
 fn a_point_is_deferred_before_its_loops_pass_a_bound() {
-    let is_settled = |report: &RunReport| matches!(report, RunReport::Settled(_));
+    let is_settled = |report: &PointRunReport| matches!(report, PointRunReport::Settled(_));
     let point = |first| PointRun { outer: Vec::new(), first, length: 1 };
     let task = ScanTask { work: 1000, ..whole_task("sum(n in 1..=10^6: steps(x = n, x > 0, x - 1))") };
     let mut routine = scan::routines(&task, task.first..=task.last).remove(0);
@@ -134,7 +134,7 @@ fn loops_that_the_software_driver_cuts_short_defer_their_points() {
     let run = |length| [PointRun { outer: Vec::new(), first: 1, length }];
     for engine in engines() {
         let sum = |length| match engine.run_routine(&routine, &run(length)).expect("a kernel").remove(0) {
-            RunReport::Settled(totals) => totals.value,
+            PointRunReport::Settled(totals) => totals.value,
             _ => None,
         };
         assert_eq!(sum(1), Some(40_000.into()));

@@ -201,7 +201,7 @@ fn struct_layouts_match_the_host() {
         assert_eq!(layout(&scan, "Work").1, offsets(&[("count", 0), ("team_shift", 4), ("pieces", 8)]));
         assert_eq!(layout(&scan, "Piece"), (16, offsets(&[("length", 0), ("first", 4)])));
         assert_eq!(layout(&scan, "Report"), (28, offsets(&[("stop", 0), ("turns", 4), ("totals", 8)])));
-        assert_eq!(layout(&scan, "Totals").1, offsets(&[("count", 0), ("checksum", 4), ("value", 12)]));
+        assert_eq!(layout(&scan, "PointTotals").1, offsets(&[("count", 0), ("checksum", 4), ("value", 12)]));
         let peak = parsed(Shader::IntegerPeak, variant);
         assert_eq!(layout(&peak, "Ticket"), (8, offsets(&[("serial", 0), ("turns", 4)])));
         assert_eq!(layout(&peak, "Receipt"), (4096, offsets(&[("serial", 0), ("finished", 4)])));

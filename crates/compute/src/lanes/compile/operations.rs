@@ -18,7 +18,7 @@ use crate::{
         divisor::WordDivisor,
         wide::FourLimbs,
     },
-    routine::{Bounds, Operation, RegisterWidth},
+    routine::{IntegerBounds, Operation, RegisterWidth},
 };
 
 const ZERO: WordInterval = WordInterval { min: 0, max: 0 };
@@ -37,7 +37,7 @@ const COMPOSED_MAX: usize = 1000;
 pub(super) struct LaneNumber {
     /// At most as many as its bounds need. The last has the sign.
     pub(super) limbs: Vec<HeldColumn>,
-    pub(super) bounds: Bounds,
+    pub(super) bounds: IntegerBounds,
 }
 
 impl LaneNumber {
@@ -71,22 +71,22 @@ pub(super) enum LaneValue {
 /// What an operation computes into.
 #[derive(Clone, Copy)]
 pub(super) struct ResultShape<'a> {
-    pub(super) bounds: &'a Bounds,
+    pub(super) bounds: &'a IntegerBounds,
     pub(super) may_overflow: bool,
 }
 
-pub(super) fn limb_count(bounds: &Bounds) -> usize {
+pub(super) fn limb_count(bounds: &IntegerBounds) -> usize {
     bounds.width().bits().div_ceil(64) as usize
 }
 
 /// Returns the number of limbs above which all are 0.
-fn nonzero_limbs(bounds: &Bounds) -> usize {
+fn nonzero_limbs(bounds: &IntegerBounds) -> usize {
     if bounds.min < 0 { usize::MAX } else { bounds.bits().div_ceil(64) as usize }
 }
 
 impl StepEmitter<'_> {
     pub(super) fn constant_number(&self, value: &Integer) -> LaneNumber {
-        let bounds = Bounds::exactly(value.clone());
+        let bounds = IntegerBounds::exactly(value.clone());
         let limbs = FourLimbs::of_integer(value).expect("a constant fits 256 bits").0;
         let limbs =
             limbs[..limb_count(&bounds)].iter().map(|limb| self.constant(limb.cast_signed())).collect();
@@ -98,7 +98,7 @@ impl StepEmitter<'_> {
             LaneValue::Number(number) => number,
             LaneValue::Boolean(condition) => {
                 let word = self.select(&condition, &self.constant(1), &self.constant(0));
-                LaneNumber { limbs: vec![word], bounds: Bounds::new(0, 1) }
+                LaneNumber { limbs: vec![word], bounds: IntegerBounds::new(0, 1) }
             }
         }
     }
@@ -271,7 +271,7 @@ impl StepEmitter<'_> {
         &mut self,
         operator: BinaryOperator,
         operands: &[LaneNumber],
-        bounds: &Bounds,
+        bounds: &IntegerBounds,
     ) -> Option<Vec<HeldColumn>> {
         let composed = self.planner.borrow().composed;
         self.planner.borrow_mut().composed = (composed < COMPOSED_MAX).then_some(composed + 1)?;
@@ -399,7 +399,7 @@ impl StepEmitter<'_> {
     fn divide_by_constant(
         &mut self,
         dividend: &HeldColumn,
-        bounds: &Bounds,
+        bounds: &IntegerBounds,
         divisor: i64,
         part: DivisionPart,
     ) -> HeldColumn {
@@ -413,7 +413,7 @@ impl StepEmitter<'_> {
         }
         let shifted = divisor << DIVISOR_SHIFT;
         let rest = self.divide_by_constant(dividend, bounds, shifted, DivisionPart::Remainder);
-        let low = self.divide_by_constant(&rest, &Bounds::new(0, shifted - 1), divisor, part);
+        let low = self.divide_by_constant(&rest, &IntegerBounds::new(0, shifted - 1), divisor, part);
         if part == DivisionPart::Remainder {
             return low;
         }
@@ -483,7 +483,7 @@ impl StepEmitter<'_> {
         let mut radicand = number.clone();
         if number.bounds.min < 0 {
             radicand.limbs = vec![self.maximum_or_minimum(number.word(), &self.constant(0), false)];
-            radicand.bounds = Bounds::new(0, number.bounds.max.clone().max(Integer::ZERO));
+            radicand.bounds = IntegerBounds::new(0, number.bounds.max.clone().max(Integer::ZERO));
         }
         let root = self.square_root(&radicand);
         let square = self.unary(LaneKernel::MultiplyHalves, &root);
@@ -523,7 +523,7 @@ impl StepEmitter<'_> {
         &mut self,
         operation: ScalarOperation,
         operands: &[LaneNumber],
-        bounds: &Bounds,
+        bounds: &IntegerBounds,
     ) -> Vec<HeldColumn> {
         let target: Vec<_> = (0..limb_count(bounds)).map(|_| self.column()).collect();
         self.scalar_into(operation, operands, &target, bounds.width());
@@ -564,7 +564,7 @@ fn affine(factor: i64, addend: i64) -> LaneKernel {
 ///
 /// With `multiplier * divisor = 2^shift + excess`, the product `x * multiplier / 2^shift` exceeds `x / divisor` by
 /// `x * excess / 2^shift / divisor`. If `x * excess < 2^shift`, that is too little to reach the next integer.
-fn half_word_division(bounds: &Bounds, divisor: i64, part: DivisionPart) -> Option<LaneKernel> {
+fn half_word_division(bounds: &IntegerBounds, divisor: i64, part: DivisionPart) -> Option<LaneKernel> {
     let divisor = u32::try_from(divisor).ok().filter(|_| bounds.width() == RegisterWidth::U32)?;
     let shift = 32 + divisor.ilog2();
     let power = Integer::from(1) << shift;

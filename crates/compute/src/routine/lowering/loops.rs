@@ -9,7 +9,7 @@ use rug::Integer;
 use super::Lowering;
 use crate::{
     routine::{
-        bounds::{Bounds, RegisterWidth},
+        bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
         code::{Instruction, Operation, Register},
     },
@@ -38,13 +38,13 @@ impl Lowering {
     }
 
     fn new_counter(&mut self) -> Option<Register> {
-        let counter = self.builder.new_register(Bounds::new(0, self.turns_max()));
+        let counter = self.builder.new_register(IntegerBounds::new(0, self.turns_max()));
         self.builder.assign(counter, &Bounded::constant(0))?;
         Some(counter)
     }
 
     fn counter_value(&self, counter: Register) -> Bounded {
-        Bounded::register(counter, Bounds::new(0, self.turns_max()), false)
+        Bounded::register(counter, IntegerBounds::new(0, self.turns_max()), false)
     }
 
     fn count_turn(&mut self, counter: Option<Register>) -> Option<()> {
@@ -59,11 +59,11 @@ impl Lowering {
         operator: BinaryOperator,
         state: Register,
         operand: &Bounded,
-        bounds: &Bounds,
+        bounds: &IntegerBounds,
         is_guessed: bool,
     ) -> Option<Bounded> {
         // The state gets its bounds from the result, so they must not widen the guess.
-        let old = Bounded::register(state, Bounds::boolean(), is_guessed);
+        let old = Bounded::register(state, IntegerBounds::boolean(), is_guessed);
         let operation = Operation::Binary(operator);
         let new =
             self.builder.compute(operation, &[&old, operand], bounds, is_guessed, RegisterWidth::I256)?;
@@ -82,8 +82,8 @@ impl Lowering {
         let was_in_loop = std::mem::replace(&mut self.is_in_loop, true);
         let turns = if was_in_loop { None } else { Some(self.new_counter()?) };
         let initial = Bounded::constant(matches!(reducer, Reducer::Product | Reducer::Exists | Reducer::All));
-        let state = self.builder.new_register(Bounds::boolean());
-        let has_term = self.builder.new_register(Bounds::boolean());
+        let state = self.builder.new_register(IntegerBounds::boolean());
+        let has_term = self.builder.new_register(IntegerBounds::boolean());
         let mut lowered =
             LoweredReducer { reducer, header, body, state, initial, is_guessed: false, has_term, turns };
 
@@ -104,12 +104,12 @@ impl Lowering {
             Bounded::register(state, self.builder.registers[state.0 as usize].clone(), lowered.is_guessed);
         if is_extreme {
             // Without a term this divides by zero, and so defers the point.
-            let divisor = Bounded::register(has_term, Bounds::boolean(), false);
+            let divisor = Bounded::register(has_term, IntegerBounds::boolean(), false);
             let division = Operation::Binary(BinaryOperator::FloorDivide);
             self.builder.compute(
                 division,
                 &[&Bounded::constant(1), &divisor],
-                &Bounds::boolean(),
+                &IntegerBounds::boolean(),
                 false,
                 RegisterWidth::U32,
             )?;
@@ -135,12 +135,12 @@ impl Lowering {
         self.count_step(first.bounds.bits().max(end.bounds.bits()))?;
         let is_guessed = first.is_guessed || end.is_guessed;
         let last_max = Integer::from(&end.bounds.max - u32::from(!variable.includes_end));
-        let values = Bounds::new(&first.bounds.min, last_max.max(first.bounds.min.clone()));
+        let values = IntegerBounds::new(&first.bounds.min, last_max.max(first.bounds.min.clone()));
         let length = Integer::from(&values.max - &values.min) + 1_u32;
         let points = (length * outer_points).min(self.turns_max());
 
         // The register also holds the value that ends the loop.
-        let held = first.bounds.hull(&values.sum(&Bounds::boolean()));
+        let held = first.bounds.hull(&values.sum(&IntegerBounds::boolean()));
         let register = self.builder.new_register(held.clone());
         self.builder.assign(register, &first)?;
         self.builder.open();
@@ -148,7 +148,7 @@ impl Lowering {
         let mut goes_on =
             self.builder.compare(comparison, &Bounded::register(register, held, is_guessed), &end)?;
         if matches!(lowered.reducer, Reducer::Exists | Reducer::All) {
-            let is_open = Bounded::register(lowered.state, Bounds::boolean(), false);
+            let is_open = Bounded::register(lowered.state, IntegerBounds::boolean(), false);
             goes_on = self.builder.binary(BinaryOperator::Multiply, &goes_on, &is_open)?;
         }
         let condition = self.builder.condition(&goes_on)?;
@@ -175,13 +175,16 @@ impl Lowering {
         let state = lowered.state;
         let new = match lowered.reducer {
             Reducer::Sum | Reducer::Count => {
-                let bounds = term.bounds.product(&Bounds::new(0, terms_max));
+                let bounds = term.bounds.product(&IntegerBounds::new(0, terms_max));
                 self.accumulate(BinaryOperator::Add, state, &term, &bounds, true)?
             }
             Reducer::Product => {
                 let is_unit = term.bounds.bits() <= 1;
-                let bounds =
-                    if is_unit { Bounds::new(-1, 1) } else { Bounds::unbounded(term.bounds.min < 0) };
+                let bounds = if is_unit {
+                    IntegerBounds::new(-1, 1)
+                } else {
+                    IntegerBounds::unbounded(term.bounds.min < 0)
+                };
                 self.accumulate(BinaryOperator::Multiply, state, &term, &bounds, true)?
             }
             Reducer::Min | Reducer::Max => {
@@ -223,11 +226,11 @@ impl Lowering {
 
         // Most iterations stay natural numbers, which are cheaper to divide.
         let signed = self.builder.guessed_width.max(start.bounds.width()).bounds();
-        let natural = Bounds::new(0, &signed.max);
+        let natural = IntegerBounds::new(0, &signed.max);
         let iteration = LoweredIteration { state, turns, start: &start, condition, next };
-        let stays_natural = start.bounds.min >= 0 && self.iteration_loop(&iteration, natural)?;
+        let stays_natural = start.bounds.min >= 0 && self.iteration_loop(&iteration, &natural)?;
         if !stays_natural {
-            self.iteration_loop(&iteration, signed)?.then_some(())?;
+            self.iteration_loop(&iteration, &signed)?.then_some(())?;
         }
         self.leave_loop(was_in_loop, turns)?;
         match result {
@@ -239,7 +242,7 @@ impl Lowering {
     }
 
     /// Appends the loop if its state keeps the `assumed` bounds, and returns whether it does.
-    fn iteration_loop(&mut self, iteration: &LoweredIteration<'_>, assumed: Bounds) -> Option<bool> {
+    fn iteration_loop(&mut self, iteration: &LoweredIteration<'_>, assumed: &IntegerBounds) -> Option<bool> {
         let registers = self.builder.registers.len();
         let outer_units = std::mem::take(&mut self.units);
         self.builder.set_bounds(iteration.state, assumed.clone());

@@ -1,6 +1,6 @@
 //! Writes divisions. A constant divisor becomes a shift or a multiplication.
 
-use compute::routine::Bounds;
+use compute::routine::IntegerBounds;
 use rug::{Integer, ops::DivRounding};
 
 use super::{
@@ -29,7 +29,8 @@ impl ShaderWriter {
         }
         let dividend = self.magnitude(a);
         let divisor = self.magnitude(b);
-        let divisor = self.require(&divisor, &Bounds::new(1, divisor.bounds.max.clone().max(1.into())));
+        let divisor =
+            self.require(&divisor, &IntegerBounds::new(1, divisor.bounds.max.clone().max(1.into())));
         let parts = self.divide_magnitudes(&dividend, &divisor);
         let a_is_negative = self.is_negative(a);
         let b_is_negative = self.is_negative(b);
@@ -144,7 +145,7 @@ impl ShaderWriter {
         self.store(&quotient, &parts.quotient);
         self.store(&remainder, &parts.remainder);
         self.begin_else();
-        let wide = self.assume(b, &Bounds::new(word.max + 1, &b.bounds.max));
+        let wide = self.assume(b, &IntegerBounds::new(word.max + 1, &b.bounds.max));
         let parts = self.divide_magnitudes(a, &wide);
         self.store(&quotient, &parts.quotient);
         self.store(&remainder, &parts.remainder);
@@ -195,10 +196,10 @@ impl ShaderWriter {
     }
 }
 
-fn quotient_bounds(a: &ShaderInteger, b: &ShaderInteger) -> Bounds {
-    Bounds::new(0, &a.bounds.max / &b.bounds.min)
+fn quotient_bounds(a: &ShaderInteger, b: &ShaderInteger) -> IntegerBounds {
+    IntegerBounds::new(0, &a.bounds.max / &b.bounds.min)
 }
 
-fn remainder_bounds(divisor: &ShaderInteger) -> Bounds {
-    Bounds::new(0, &divisor.bounds.max - 1_u32)
+fn remainder_bounds(divisor: &ShaderInteger) -> IntegerBounds {
+    IntegerBounds::new(0, &divisor.bounds.max - 1_u32)
 }

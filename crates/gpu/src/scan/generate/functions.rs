@@ -1,7 +1,7 @@
 //! Writes powers and the functions of the language. Each defers a point whose arguments are outside its domain or beyond
 //! the width of its routine in `shaders/scan/`.
 
-use compute::routine::{Bounds, RegisterWidth};
+use compute::routine::{IntegerBounds, RegisterWidth};
 use expression::Function;
 use rug::Integer;
 
@@ -37,7 +37,7 @@ impl ShaderWriter {
         &mut self,
         function: Function,
         arguments: &[ShaderInteger],
-        limits: &Bounds,
+        limits: &IntegerBounds,
     ) -> Option<ShaderInteger> {
         Some(match (function, arguments) {
             (Function::Floor | Function::Ceil | Function::Round, [a]) => a.clone(),
@@ -54,7 +54,7 @@ impl ShaderWriter {
             (Function::Isqrt, [a]) => self.square_root(a).root,
             (Function::Sqrt, [a]) => {
                 let ShaderRoot { root, rest } = self.square_root(a);
-                self.require(&rest, &Bounds::new(0, 0));
+                self.require(&rest, &IntegerBounds::new(0, 0));
                 root
             }
             (Function::DigitSum, [a]) => self.digit_sum(a),
@@ -75,7 +75,7 @@ impl ShaderWriter {
     pub(super) fn maximum(&mut self, a: &ShaderInteger, b: &ShaderInteger) -> ShaderInteger {
         let is_less = self.less(a, b);
         let larger = self.select(is_less, b, a);
-        self.assume(&larger, &Bounds::new((&a.bounds.min).max(&b.bounds.min), &larger.bounds.max))
+        self.assume(&larger, &IntegerBounds::new((&a.bounds.min).max(&b.bounds.min), &larger.bounds.max))
     }
 
     /// Scans the exponent from its highest bit, so no intermediate magnitude exceeds the result's. 0^0 is 1.
@@ -83,7 +83,7 @@ impl ShaderWriter {
         &mut self,
         base: &ShaderInteger,
         exponent: &ShaderInteger,
-        limits: &Bounds,
+        limits: &IntegerBounds,
     ) -> ShaderInteger {
         let exponent = self.require(exponent, &unsigned(LIMB_BITS));
         let one = ShaderInteger::constant(1);
@@ -92,14 +92,14 @@ impl ShaderWriter {
             Some(1) => return base.clone(),
             _ => {}
         }
-        let bounds = Bounds::new(0, magnitude_max(limits).max(1.into()));
+        let bounds = IntegerBounds::new(0, magnitude_max(limits).max(1.into()));
         let magnitude = self.magnitude(base);
         let exponent = exponent.limbs[0];
         let bits = self.define(&format!("32u - countLeadingZeros({exponent})"), LIMB_BITS);
         let power = self.variable_with(bounds.clone(), &one);
         self.count_down(&ShaderInteger::of_limb(bits), |writer, position| {
             let earlier = writer.load(&power);
-            let earlier = writer.require(&earlier, &Bounds::new(0, bounds.max.sqrt_ref()));
+            let earlier = writer.require(&earlier, &IntegerBounds::new(0, bounds.max.sqrt_ref()));
             let square = writer.multiply(&earlier, &earlier);
             let bit = writer.define(&format!("({exponent} >> {position}) & 1u"), 1);
             let factor = writer.select(bit, &magnitude, &one);
@@ -132,7 +132,7 @@ impl ShaderWriter {
         };
         let positive = [&a, &b].into_iter().filter(|operand| operand.bounds.min > 0);
         let max = positive.map(|operand| &operand.bounds.max).min().unwrap_or(largest);
-        ShaderInteger::new(limbs, Bounds::new(0, max))
+        ShaderInteger::new(limbs, IntegerBounds::new(0, max))
     }
 
     fn lcm(&mut self, a: &ShaderInteger, b: &ShaderInteger) -> ShaderInteger {
@@ -150,7 +150,7 @@ impl ShaderWriter {
     }
 
     fn positive_word(&mut self, a: &ShaderInteger) -> ShaderInteger {
-        self.require(a, &Bounds::new(1, u64::MAX))
+        self.require(a, &IntegerBounds::new(1, u64::MAX))
     }
 
     fn power_modulo(
@@ -169,13 +169,13 @@ impl ShaderWriter {
                 self.name(&format!("word_power_modulo({}, {exponent}, {})", base.word(0), modulus.word(0)));
             self.limbs_of_word(&power).into()
         };
-        ShaderInteger::new(limbs, Bounds::new(0, modulus.bounds.max - 1))
+        ShaderInteger::new(limbs, IntegerBounds::new(0, modulus.bounds.max - 1))
     }
 
     fn jacobi(&mut self, a: &ShaderInteger, n: &ShaderInteger) -> ShaderInteger {
         let n = self.positive_word(n);
         let parity = self.low_bits(&n, 1);
-        self.require(&parity, &Bounds::new(1, 1));
+        self.require(&parity, &IntegerBounds::new(1, 1));
         let a = self.congruent(a, &n);
         let shifted = self.define(&format!("word_jacobi({}, {})", a.word(0), n.word(0)), 2);
         self.subtract(&ShaderInteger::of_limb(shifted), &ShaderInteger::constant(1))
@@ -192,10 +192,10 @@ impl ShaderWriter {
 
     /// Finds one binary digit of the root a turn. `scaled` is the root so far times twice the weight of the next digit.
     fn square_root(&mut self, a: &ShaderInteger) -> ShaderRoot {
-        let a = self.require(a, &Bounds::new(0, RegisterWidth::I256.bounds().max));
+        let a = self.require(a, &IntegerBounds::new(0, RegisterWidth::I256.bounds().max));
         let top = ShaderInteger::constant(Integer::from(1) << (a.bounds.bits().saturating_sub(1) & !1));
-        let up_to_top = Bounds::new(0, &top.bounds.max);
-        let rest = self.variable_with(Bounds::new(0, &a.bounds.max), &a);
+        let up_to_top = IntegerBounds::new(0, &top.bounds.max);
+        let rest = self.variable_with(IntegerBounds::new(0, &a.bounds.max), &a);
         let scaled = self.variable_with(up_to_top.clone(), &ShaderInteger::constant(0));
         let square = self.variable_with(up_to_top, &top);
         self.begin_loop();
@@ -217,7 +217,10 @@ impl ShaderWriter {
         self.store(&square, &quarter);
         self.end_block();
         let root = self.load(&scaled);
-        ShaderRoot { root: self.assume(&root, &Bounds::new(0, a.bounds.max.sqrt())), rest: self.load(&rest) }
+        ShaderRoot {
+            root: self.assume(&root, &IntegerBounds::new(0, a.bounds.max.sqrt())),
+            rest: self.load(&rest),
+        }
     }
 
     fn digit_sum(&mut self, a: &ShaderInteger) -> ShaderInteger {
@@ -247,8 +250,8 @@ impl ShaderWriter {
     fn next_prime(&mut self, a: &ShaderInteger) -> ShaderInteger {
         let two = ShaderInteger::constant(2);
         let a = self.maximum(a, &ShaderInteger::constant(1));
-        let a = self.require(&a, &Bounds::new(1, WORD_PRIME_MAX - 1));
-        let bounds = Bounds::new(2, Integer::from(&a.bounds.max * 2_u32).min(WORD_PRIME_MAX.into()));
+        let a = self.require(&a, &IntegerBounds::new(1, WORD_PRIME_MAX - 1));
+        let bounds = IntegerBounds::new(2, Integer::from(&a.bounds.max * 2_u32).min(WORD_PRIME_MAX.into()));
         let parity = self.low_bits(&a, 1);
         let above = self.add(&a, &ShaderInteger::constant(1));
         let odd = self.add(&above, &parity);
@@ -270,7 +273,7 @@ impl ShaderWriter {
     fn for_each_factor(&mut self, n: &ShaderInteger, body: impl FnOnce(&mut Self, &ShaderFactor)) {
         let one = ShaderInteger::constant(1);
         let n = self.positive_word(n);
-        let bounds = Bounds::new(1, &n.bounds.max);
+        let bounds = IntegerBounds::new(1, &n.bounds.max);
         let rest = self.variable_with(bounds.clone(), &n);
         let last = self.variable_with(bounds.clone(), &one);
         self.begin_loop();
@@ -291,7 +294,7 @@ impl ShaderWriter {
 
     fn totient(&mut self, n: &ShaderInteger) -> ShaderInteger {
         let n = self.positive_word(n);
-        let totient = self.variable_with(Bounds::new(1, &n.bounds.max), &ShaderInteger::constant(1));
+        let totient = self.variable_with(IntegerBounds::new(1, &n.bounds.max), &ShaderInteger::constant(1));
         self.for_each_factor(&n, |writer, factor| {
             let is_new = writer.not(factor.is_repeated);
             let multiplier = writer.subtract(&factor.prime, &ShaderInteger::of_limb(is_new));
@@ -303,7 +306,7 @@ impl ShaderWriter {
     }
 
     fn moebius(&mut self, n: &ShaderInteger) -> ShaderInteger {
-        let sign = self.variable_with(Bounds::new(-1, 1), &ShaderInteger::constant(1));
+        let sign = self.variable_with(IntegerBounds::new(-1, 1), &ShaderInteger::constant(1));
         self.for_each_factor(n, |writer, factor| {
             let earlier = writer.load(&sign);
             let opposite = writer.negate(&earlier);
@@ -314,10 +317,10 @@ impl ShaderWriter {
     }
 
     /// If p does not divide m, then `sigma(m p^(e + 1)) = sigma(m p^e) p^k + sigma(m)`. No step exceeds the result.
-    fn sigma(&mut self, n: &ShaderInteger, k: &ShaderInteger, limits: &Bounds) -> ShaderInteger {
+    fn sigma(&mut self, n: &ShaderInteger, k: &ShaderInteger, limits: &IntegerBounds) -> ShaderInteger {
         let one = ShaderInteger::constant(1);
-        let k = self.require(k, &Bounds::new(0, SIGMA_EXPONENT_MAX));
-        let bounds = Bounds::new(1, limits.max.clone().max(1.into()));
+        let k = self.require(k, &IntegerBounds::new(0, SIGMA_EXPONENT_MAX));
+        let bounds = IntegerBounds::new(1, limits.max.clone().max(1.into()));
         let sum = self.variable_with(bounds.clone(), &one);
         let without_prime = self.variable_with(bounds.clone(), &one);
         self.for_each_factor(n, |writer, factor| {
@@ -336,11 +339,11 @@ impl ShaderWriter {
 }
 
 /// Returns bounds for any bitwise combination of `a` and `b` that maps two zeros to zero.
-fn bitwise_bounds(a: &ShaderInteger, b: &ShaderInteger) -> Bounds {
+fn bitwise_bounds(a: &ShaderInteger, b: &ShaderInteger) -> IntegerBounds {
     let common = hull(&a.bounds, &b.bounds);
     if common.min >= 0 {
         return unsigned(common.bits());
     }
     let max = unsigned(common.min.signed_bits().max(common.max.signed_bits()) - 1).max;
-    Bounds::new(!max.clone(), max)
+    IntegerBounds::new(!max.clone(), max)
 }

@@ -1,8 +1,8 @@
 //! Translates a routine to the functions `evaluate` and `merged` of `shaders/scan/kernel.wgsl`.
 
 use compute::routine::{
-    Bounds, ChecksumKind, FOLD_FACTORS, Instruction, Operand, Operation, Register, Routine, STATE_FACTOR,
-    STATE_SHIFT, STATE_START,
+    ChecksumKind, FOLD_FACTORS, Instruction, IntegerBounds, Operand, Operation, Register, Routine,
+    STATE_FACTOR, STATE_SHIFT, STATE_START,
 };
 use expression::{BinaryOperator, Comparison, Goal};
 
@@ -36,7 +36,7 @@ struct RoutineTranslator<'a> {
 /// Returns `None` if the routine is too long or too deep, or has a function that no shader computes.
 pub(super) fn evaluate_function(routine: &Routine, layout: &ScanLayout) -> Option<String> {
     let mut writer = ShaderWriter::default();
-    writer.statement("var totals: Totals;");
+    writer.statement("var totals: PointTotals;");
     let state = match routine.checksum {
         ChecksumKind::Folded => {
             writer.variable_with(unsigned(u32::BITS), &ShaderInteger::constant(STATE_START))
@@ -49,12 +49,12 @@ pub(super) fn evaluate_function(routine: &Routine, layout: &ScanLayout) -> Optio
     translator.block(&routine.code, 0)?;
     translator.write_checksum();
     translator.writer.statement("return totals;");
-    Some(translator.writer.finish("evaluate(first: array<u32, POINT_LIMBS>, offset: u32) -> Totals"))
+    Some(translator.writer.finish("evaluate(first: array<u32, POINT_LIMBS>, offset: u32) -> PointTotals"))
 }
 
 pub(super) fn merged_function(layout: &ScanLayout) -> String {
     let mut writer = ShaderWriter::default();
-    writer.statement("var totals: Totals;");
+    writer.statement("var totals: PointTotals;");
     writer.statement("totals.count = left.count + right.count;");
     let [left, right] =
         ["left.checksum", "right.checksum"].map(|array| read_array(&mut writer, array, 0, &layout.checksum));
@@ -77,16 +77,16 @@ pub(super) fn merged_function(layout: &ScanLayout) -> String {
     };
     write_array(&mut writer, "totals.value", &value, &layout.value);
     writer.statement("return totals;");
-    writer.finish("merged(left: Totals, right: Totals) -> Totals")
+    writer.finish("merged(left: PointTotals, right: PointTotals) -> PointTotals")
 }
 
-fn read_array(writer: &mut ShaderWriter, array: &str, start: usize, bounds: &Bounds) -> ShaderInteger {
+fn read_array(writer: &mut ShaderWriter, array: &str, start: usize, bounds: &IntegerBounds) -> ShaderInteger {
     let indices = start..start + limb_count(bounds);
     let limbs = indices.map(|index| writer.define(&format!("{array}[{index}]"), u32::MAX)).collect();
     ShaderInteger::new(limbs, bounds.clone())
 }
 
-fn write_array(writer: &mut ShaderWriter, array: &str, value: &ShaderInteger, bounds: &Bounds) {
+fn write_array(writer: &mut ShaderWriter, array: &str, value: &ShaderInteger, bounds: &IntegerBounds) {
     for (index, limb) in writer.extended(value, limb_count(bounds)).into_iter().enumerate() {
         writer.statement(format!("{array}[{index}] = {limb};"));
     }
@@ -249,7 +249,7 @@ fn compute(
     writer: &mut ShaderWriter,
     operation: Operation,
     operands: &[ShaderInteger],
-    limits: &Bounds,
+    limits: &IntegerBounds,
 ) -> Option<ShaderInteger> {
     Some(match (operation, operands) {
         (Operation::Narrow, [a]) => a.clone(),
@@ -269,7 +269,7 @@ fn binary(
     operator: BinaryOperator,
     a: &ShaderInteger,
     b: &ShaderInteger,
-    limits: &Bounds,
+    limits: &IntegerBounds,
 ) -> ShaderInteger {
     match operator {
         BinaryOperator::Add => writer.add(a, b),

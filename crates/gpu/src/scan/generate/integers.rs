@@ -4,7 +4,7 @@
 //! otherwise. Each operation derives bounds for its result that hold every possible value, so nothing overflows. A caller
 //! then narrows the result, and the limbs that it drops are never computed.
 
-use compute::routine::Bounds;
+use compute::routine::IntegerBounds;
 use rug::Integer;
 
 use super::limbs::{LIMB_BITS, Limb, ShaderWriter};
@@ -16,19 +16,19 @@ const SIGN_BIT: Limb = Limb::Constant(1 << (LIMB_BITS - 1));
 pub(super) struct ShaderInteger {
     /// From the least significant.
     pub(super) limbs: Vec<Limb>,
-    pub(super) bounds: Bounds,
+    pub(super) bounds: IntegerBounds,
 }
 
 /// An integer that can be assigned.
 #[derive(Debug, Clone)]
 pub(super) struct ShaderVariable {
     names: Vec<String>,
-    bounds: Bounds,
+    bounds: IntegerBounds,
 }
 
 impl ShaderInteger {
     /// `limbs` holds a value within `bounds`, modulo a power of 2^32 that tells all such values apart.
-    pub(super) fn new(mut limbs: Vec<Limb>, bounds: Bounds) -> Self {
+    pub(super) fn new(mut limbs: Vec<Limb>, bounds: IntegerBounds) -> Self {
         if bounds.min == bounds.max {
             return Self::constant(bounds.min);
         }
@@ -42,7 +42,7 @@ impl ShaderInteger {
     }
 
     pub(super) fn constant(value: impl Into<Integer>) -> Self {
-        let bounds = Bounds::exactly(value.into());
+        let bounds = IntegerBounds::exactly(value.into());
         let limbs = limbs_of(&bounds.min, limb_count(&bounds)).into_iter().map(Limb::Constant).collect();
         Self { limbs, bounds }
     }
@@ -50,7 +50,7 @@ impl ShaderInteger {
     pub(super) fn of_limb(limb: Limb) -> Self {
         match limb {
             Limb::Constant(value) => Self::constant(value),
-            Limb::Computed { max, .. } => Self::new(vec![limb], Bounds::new(0, max)),
+            Limb::Computed { max, .. } => Self::new(vec![limb], IntegerBounds::new(0, max)),
         }
     }
 
@@ -66,22 +66,22 @@ impl ShaderInteger {
 }
 
 /// Returns the largest magnitude within `bounds`.
-pub(super) fn magnitude_max(bounds: &Bounds) -> Integer {
+pub(super) fn magnitude_max(bounds: &IntegerBounds) -> Integer {
     bounds.min.clone().abs().max(bounds.max.clone().abs())
 }
 
 /// Returns the bounds of an unsigned integer of `bits` bits.
-pub(super) fn unsigned(bits: u32) -> Bounds {
-    Bounds::new(0, (Integer::from(1) << bits) - 1)
+pub(super) fn unsigned(bits: u32) -> IntegerBounds {
+    IntegerBounds::new(0, (Integer::from(1) << bits) - 1)
 }
 
 impl ShaderWriter {
-    pub(super) fn variable(&mut self, bounds: Bounds) -> ShaderVariable {
+    pub(super) fn variable(&mut self, bounds: IntegerBounds) -> ShaderVariable {
         let names = (0..limb_count(&bounds)).map(|_| self.declare()).collect();
         ShaderVariable { names, bounds }
     }
 
-    pub(super) fn variable_with(&mut self, bounds: Bounds, start: &ShaderInteger) -> ShaderVariable {
+    pub(super) fn variable_with(&mut self, bounds: IntegerBounds, start: &ShaderInteger) -> ShaderVariable {
         let variable = self.variable(bounds);
         self.store(&variable, start);
         variable
@@ -109,7 +109,7 @@ impl ShaderWriter {
     }
 
     /// Narrows `a` to bounds that it is known to keep.
-    pub(super) fn assume(&mut self, a: &ShaderInteger, bounds: &Bounds) -> ShaderInteger {
+    pub(super) fn assume(&mut self, a: &ShaderInteger, bounds: &IntegerBounds) -> ShaderInteger {
         let min = (&a.bounds.min).max(&bounds.min);
         let max = (&a.bounds.max).min(&bounds.max);
         if min > max {
@@ -117,12 +117,12 @@ impl ShaderWriter {
             self.defer_if(Limb::ONE);
             return ShaderInteger::constant(&bounds.min);
         }
-        let bounds = Bounds::new(min, max);
+        let bounds = IntegerBounds::new(min, max);
         ShaderInteger::new(self.extended(a, limb_count(&bounds)), bounds)
     }
 
     /// Narrows `a` to `bounds`, and defers the point if it is outside them.
-    pub(super) fn require(&mut self, a: &ShaderInteger, bounds: &Bounds) -> ShaderInteger {
+    pub(super) fn require(&mut self, a: &ShaderInteger, bounds: &IntegerBounds) -> ShaderInteger {
         let is_below = self.less(a, &ShaderInteger::constant(&bounds.min));
         self.defer_if(is_below);
         // Bounds often end just below a power of two, whose low limbs need no comparison.
@@ -202,7 +202,7 @@ impl ShaderWriter {
         &mut self,
         a: &ShaderInteger,
         b: &ShaderInteger,
-        bounds: Bounds,
+        bounds: IntegerBounds,
         mut combine: impl FnMut(&mut Self, Limb, Limb) -> Limb,
     ) -> ShaderInteger {
         let count = limb_count(&bounds);
@@ -211,7 +211,7 @@ impl ShaderWriter {
     }
 
     pub(super) fn add(&mut self, a: &ShaderInteger, b: &ShaderInteger) -> ShaderInteger {
-        let bounds = Bounds::new(&a.bounds.min + &b.bounds.min, &a.bounds.max + &b.bounds.max);
+        let bounds = IntegerBounds::new(&a.bounds.min + &b.bounds.min, &a.bounds.max + &b.bounds.max);
         let mut carry = Limb::ZERO;
         self.limbwise(a, b, bounds, |writer, a, b| {
             let (partial, first_carry) = writer.limb_add_carry(a, b);
@@ -222,7 +222,7 @@ impl ShaderWriter {
     }
 
     pub(super) fn subtract(&mut self, a: &ShaderInteger, b: &ShaderInteger) -> ShaderInteger {
-        let bounds = Bounds::new(&a.bounds.min - &b.bounds.max, &a.bounds.max - &b.bounds.min);
+        let bounds = IntegerBounds::new(&a.bounds.min - &b.bounds.max, &a.bounds.max - &b.bounds.min);
         let mut borrow = Limb::ZERO;
         self.limbwise(a, b, bounds, |writer, a, b| writer.subtract_in_chain(a, b, &mut borrow))
     }
@@ -246,7 +246,7 @@ impl ShaderWriter {
     pub(super) fn magnitude(&mut self, a: &ShaderInteger) -> ShaderInteger {
         let is_negative = self.is_negative(a);
         let magnitude = self.negate_if(is_negative, a);
-        self.assume(&magnitude, &Bounds::new(0, magnitude_max(&a.bounds)))
+        self.assume(&magnitude, &IntegerBounds::new(0, magnitude_max(&a.bounds)))
     }
 
     /// Multiplies the limbs as if both factors were unsigned. The limbs of a negative factor exceed it by a power of
@@ -276,14 +276,14 @@ impl ShaderWriter {
         }
         let [from_min, from_max] = [&a.bounds.min, &a.bounds.max].map(|corner| {
             let [low, high] = [&b.bounds.min, &b.bounds.max].map(|other| Integer::from(corner * other));
-            Bounds::new((&low).min(&high), (&low).max(&high))
+            IntegerBounds::new((&low).min(&high), (&low).max(&high))
         });
         ShaderInteger::new(product, hull(&from_min, &from_max))
     }
 
     /// Returns the floor of `a / 2^bits`.
     pub(super) fn shift_right(&mut self, a: &ShaderInteger, bits: u32) -> ShaderInteger {
-        let bounds = Bounds::new(&a.bounds.min >> bits, &a.bounds.max >> bits);
+        let bounds = IntegerBounds::new(&a.bounds.min >> bits, &a.bounds.max >> bits);
         let skipped = (bits / LIMB_BITS) as usize;
         let part = bits % LIMB_BITS;
         let source = self.extended(a, skipped + limb_count(&bounds) + 1);
