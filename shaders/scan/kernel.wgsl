@@ -3,8 +3,8 @@
 //
 // The module `scan::generate` of crates/gpu adds the constants that this file lacks, and two functions:
 //
-//     fn evaluate(first: array<u32, POINT_LIMBS>, offset: u32) -> Totals
-//     fn merged(left: Totals, right: Totals) -> Totals
+//     fn evaluate(first: array<u32, POINT_LIMBS>, offset: u32) -> PointTotals
+//     fn merged(left: PointTotals, right: PointTotals) -> PointTotals
 
 const WORKGROUP: u32 = 64u;
 
@@ -21,7 +21,7 @@ struct Work {
     pieces: array<Piece>,
 }
 
-struct Totals {
+struct PointTotals {
     // The number of hits or of terms.
     count: u32,
     checksum: array<u32, CHECKSUM_LIMBS>,
@@ -35,7 +35,7 @@ struct Report {
     stop: u32,
     // The most turns of an invocation. CUT_SHORT if the driver ended a loop early, and then nothing else counts.
     turns: u32,
-    totals: Totals,
+    totals: PointTotals,
 }
 
 @group(0) @binding(0) var<storage, read> work: Work;
