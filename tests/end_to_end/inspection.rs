@@ -246,7 +246,9 @@ fn a_certificate_is_checked_with_the_sentences_of_the_command() {
         let sentences = section["sentences"].as_array().expect("sentences").iter().filter_map(Value::as_str);
         lines.extend(sentences.map(|sentence| format!("  - {sentence}")));
     }
-    assert_eq!(lines.join("\n"), by_command(&[]).trim_end());
+    let advice =
+        "to test it without trusting any key: coordinator verify certificate.quorate --recheck --sample 80";
+    assert_eq!(format!("{}\n{advice}", lines.join("\n")), by_command(&[]).trim_end());
 
     let digits = String::from_utf8_lossy(&value);
     assert_eq!(with_value("pi.txt", format!("{digits}\r\n").as_bytes())["value"]["exact"], false);

@@ -178,6 +178,10 @@ impl ResultStream {
         }
         let answers = self.answers.map_or_else(|| Ok(history::unnamed_version(own)), Version::try_from);
         let answers = answers.map_err(|error| CommandError::Refused(error.to_string()))?;
+        // Such a plan may have stages, which must stay.
+        if answers == own.answer_version() {
+            return Ok(own.clone());
+        }
         own.as_recorded(answers).map_err(|errors| CommandError::Broken(errors.to_string()))
     }
 
