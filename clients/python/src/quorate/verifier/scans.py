@@ -117,13 +117,15 @@ def scan_tasks(text: str, scan: Scan, keys: Keys, earlier_tasks: int) -> list[Ta
     """Make the tasks of a scan, without their version. There are none if its compared value cannot be rounded."""
     positions = math.prod(side.stop - side.start for side in scan.sides)
     words = re.findall(r"\w+", text, re.ASCII)
-    has_loops = words.count("in") > len(scan.sides) or "iterate" in words or "steps" in words
+    has_inner_ranges = words.count("in") > len(scan.sides)
+    has_loops = has_inner_ranges or "iterate" in words or "steps" in words
     if keys.tasks is not None:
         wanted = keys.tasks
     elif earlier_tasks >= _CROWDED_JOB_TASKS:
         wanted = 1
     else:
-        length, least = (1 << 10, 16) if has_loops else (1 << 18, 1)
+        length = 1 << 10 if has_inner_ranges else 1 << 18
+        least = 16 if has_loops else 1
         wanted = min(max(-(-positions * keys.work // length), least), _LONG_SCAN_TASKS)
     wanted = max(wanted, -(-positions // _TASK_POSITIONS_MAX))
     demand(earlier_tasks + min(wanted, positions) <= TASKS_MAX, f"this verifier takes at most {TASKS_MAX} tasks")

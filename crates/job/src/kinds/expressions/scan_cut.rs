@@ -18,8 +18,9 @@ use super::{
 const LONG_SCAN_TASKS: u128 = 200;
 /// A short scan has a task for this many positions, divided by the job's `work`.
 const TASK_POSITIONS: u128 = 1 << 18;
-/// Replaces [`TASK_POSITIONS`] for a statement with loops.
-const LOOPING_TASK_POSITIONS: u128 = 1 << 10;
+/// Replaces [`TASK_POSITIONS`] for a statement with inner ranges. An iteration alone keeps the longer blocks, since
+/// each block ends with mostly idle lanes.
+const NESTED_TASK_POSITIONS: u128 = 1 << 10;
 /// A statement with loops has at least this many tasks, if it has so many positions.
 const LOOPING_TASKS_MIN: u128 = 16;
 /// Once a job has this many tasks, it is spread well enough, and each further scan gets as few as possible. A list of
@@ -70,7 +71,7 @@ impl ScanCut {
         let wanted = match rules.tasks {
             Some(tasks) => tasks.into(),
             None if earlier_tasks >= CROWDED_JOB_TASKS => 1,
-            None => default_tasks(positions * u128::from(rules.work), statement.has_loops()),
+            None => default_tasks(positions * u128::from(rules.work), &statement),
         };
         let task_positions = positions.div_ceil(wanted.max(tasks_min));
         let scanning_tasks = u64::try_from(positions.div_ceil(task_positions)).unwrap_or(u64::MAX);
@@ -123,10 +124,8 @@ fn roundings(text: &str, compared: &ComparedValue) -> [ScanText; 2] {
 }
 
 /// `weighted_positions` is the number of positions times the job's `work`.
-fn default_tasks(weighted_positions: u128, has_loops: bool) -> u128 {
-    if has_loops {
-        weighted_positions.div_ceil(LOOPING_TASK_POSITIONS).clamp(LOOPING_TASKS_MIN, LONG_SCAN_TASKS)
-    } else {
-        weighted_positions.div_ceil(TASK_POSITIONS).min(LONG_SCAN_TASKS)
-    }
+fn default_tasks(weighted_positions: u128, statement: &ScanText) -> u128 {
+    let task_positions = if statement.has_inner_ranges() { NESTED_TASK_POSITIONS } else { TASK_POSITIONS };
+    let least = if statement.has_loops() { LOOPING_TASKS_MIN } else { 1 };
+    weighted_positions.div_ceil(task_positions).clamp(least, LONG_SCAN_TASKS)
 }

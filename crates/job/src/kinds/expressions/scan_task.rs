@@ -69,19 +69,20 @@ impl ScanText {
         self.0.1.get_or_init(|| parse_scan(self.text()).ok().flatten()).as_ref()
     }
 
-    /// Returns whether a position may stand for many steps: the text has a range that is no side of the box, or an
-    /// iteration. The rule reads only words, so that a verifier can follow it easily.
+    /// Returns whether a position may stand for many steps. The rule reads only words, so that a verifier can follow it
+    /// easily.
     pub(super) fn has_loops(&self) -> bool {
+        self.has_inner_ranges() || self.words().any(|word| word == b"iterate" || word == b"steps")
+    }
+
+    /// Returns whether the text has a range that is no side of the box.
+    pub(super) fn has_inner_ranges(&self) -> bool {
         let sides = self.scan().map_or(0, |scan| scan.box_sides.len());
-        let mut ranges = 0;
-        for word in self.text().as_bytes().split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_') {
-            match word {
-                b"in" => ranges += 1,
-                b"iterate" | b"steps" => return true,
-                _ => {}
-            }
-        }
-        ranges > sides
+        self.words().filter(|word| *word == b"in").count() > sides
+    }
+
+    fn words(&self) -> impl Iterator<Item = &[u8]> {
+        self.text().as_bytes().split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_')
     }
 }
 
