@@ -61,7 +61,7 @@ mod tests {
     }
 }
 
-/// Counts the connected workers that know scans, and those that do not.
+/// Counts the connected workers, by whether they support answer version 4.
 #[derive(Debug, Default)]
 pub(crate) struct WorkerReleases {
     current: Arc<AtomicU32>,

@@ -16,7 +16,7 @@ pub(crate) struct SampleReport {
     is_seed_given: bool,
     /// The uniform draw from all units.
     uniform: DrawOdds,
-    /// The number of computed units, with those that long ranges were owed.
+    /// The number of computed units, including the extra draws that give each long range its share.
     computed: u64,
     blocks: u64,
     ranges: u64,

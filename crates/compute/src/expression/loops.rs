@@ -101,7 +101,7 @@ impl OpenLoops {
         });
     }
 
-    /// Opens a range of so many values. Its variable must be bound to the first.
+    /// Begins the loop over a range. The caller must bind the variable to the range's first value.
     pub(super) fn begin_range(
         &mut self,
         shape: RangeShape,

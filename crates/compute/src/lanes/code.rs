@@ -3,8 +3,8 @@
 //! A *lane* holds one point. A *column* has a 64-bit word for each lane, and a *mask* has a bit. A number takes one, two
 //! or four columns, its *limbs*, in two's complement and from the lowest.
 //!
-//! A vector step computes in all lanes, so the lanes that a branch does not select hold garbage, and so do those that
-//! are deferred. No vector step traps or hangs on garbage, and a mask keeps it from having any effect.
+//! A vector step computes in all lanes. Unselected lanes and deferred lanes therefore hold garbage.
+//! No vector step traps or hangs on garbage, and a mask keeps it from having any effect.
 
 use expression::{BinaryOperator, Function, Goal};
 
@@ -158,7 +158,7 @@ pub(super) struct LaneFrame {
     pub(super) capacity: usize,
     pub(super) steps: Vec<LaneStep>,
     pub(super) calls: Vec<LaneCall>,
-    /// The lanes that hold a point, and in a loop those that have not left it.
+    /// The lanes that hold a point. In a loop, only the lanes that are still iterating.
     pub(super) active: Mask,
     pub(super) deferred: Mask,
 }

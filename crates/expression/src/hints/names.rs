@@ -195,7 +195,7 @@ fn listed(words: &[&str]) -> String {
     }
 }
 
-/// Returns the names of all functions, forms and constants, and those that the user has bound.
+/// Returns the names of all functions, forms and constants, and the user's own names.
 fn known_names<'n>(bound: &[&'n str]) -> Vec<&'n str> {
     let mut names: Vec<&str> = Function::ALL.map(Function::name).into();
     names.extend(["is_prime", "is_square"]);

@@ -77,7 +77,7 @@ impl ClaimedBlock {
         self.check(control)
     }
 
-    /// Names the first of the block's fields that differs, beginning with those that name a point.
+    /// Names the first field in which two blocks differ. Fields that name a point are compared first.
     fn fault(&self, computed: &ScannedBlock) -> AuditFault {
         let same_hits =
             self.claimed.listed.iter().zip(&computed.listed).take_while(|(one, other)| one == other);

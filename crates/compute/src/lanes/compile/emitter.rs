@@ -152,7 +152,7 @@ impl<'a> StepEmitter<'a> {
         HeldColumn { column, reservation: None }
     }
 
-    /// Appends a step that runs for the selected lanes, and defers those that it flags. The caller sets its other fields.
+    /// Appends a step for the selected lanes. A lane that the step flags is deferred. The caller sets the other fields.
     pub(super) fn push(&mut self, kernel: LaneKernel) -> &mut LaneStep {
         self.frame.steps.push_mut(LaneStep {
             kernel,
