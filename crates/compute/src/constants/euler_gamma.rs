@@ -90,7 +90,18 @@ fn bits_to_nats(bits: u64) -> u64 {
 /// With `N >= (bits + 8) ln 2`, the term E1 is below `2^-8` ulps. The terms of the sum grow to about `e^N`
 /// before they decrease, so the working precision is raised by the same factor.
 pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
-    let n = Argument::at_least(bits_to_nats(reals.bits).max(8), &[4, 5, 6]);
+    let (n, series) = sweeney_series(reals.bits);
+    let sum =
+        formula::value(&SeriesFormula::sum_of(vec![Summand { times: SeriesRatio::ONE, series }]), reals)?;
+    let logarithm = n.logarithm(&SMALL_TERMS, reals)?;
+    let mut difference = reals.difference(&sum, &logarithm)?;
+    difference.error = difference.error.saturating_add(1);
+    Ok(difference)
+}
+
+/// Returns the N for `bits` bits, and the series of [`by_sweeney`].
+fn sweeney_series(bits: u64) -> (Argument, Hypergeometric) {
+    let n = Argument::at_least(bits_to_nats(bits).max(8), &[4, 5, 6]);
     let linear =
         || Polynomial { constant: 1, factors: vec![PolynomialFactor { coefficients: vec![0, 1], power: 1 }] };
     let series = Hypergeometric {
@@ -101,12 +112,7 @@ pub(super) fn by_sweeney(reals: &Reals<'_, '_>) -> Result<Fixed, DigitsError> {
         a: Polynomial::constant(-1),
         b: linear(),
     };
-    let sum =
-        formula::value(&SeriesFormula::sum_of(vec![Summand { times: SeriesRatio::ONE, series }]), reals)?;
-    let logarithm = n.logarithm(&SMALL_TERMS, reals)?;
-    let mut difference = reals.difference(&sum, &logarithm)?;
-    difference.error = difference.error.saturating_add(1);
-    Ok(difference)
+    (n, series)
 }
 
 /// Computes Euler's constant from Bessel functions (Brent and `McMillan`, "Some new algorithms for
@@ -454,5 +460,22 @@ impl BesselTree<'_, '_> {
         let tail_error = denominator.bits_at_most().saturating_sub(bits);
         let error = Some(v.error.map_or(tail_error, |error| error.max(tail_error) + 1));
         Ok(Some(BesselSums { numerator: ApproxInt { error, ..v }, denominator, bessel: total, divisor: q }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use job::series::SeriesFault;
+
+    use super::*;
+
+    #[test]
+    fn sweeneys_series_reaches_as_far_as_the_manual_says() {
+        let terms = |decimals: u64| {
+            let bits = decimals * 3_322 / 1_000 + 4_096;
+            sweeney_series(bits).1.terms(bits)
+        };
+        assert!(terms(1_800_000_000).is_ok());
+        assert!(matches!(terms(1_900_000_000), Err(SeriesFault::TooSlow { .. })));
     }
 }
