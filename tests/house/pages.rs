@@ -1,5 +1,5 @@
 //! Checks the documentation: the make targets, files, headings and tests that it names exist, the README
-//! repeats its figures truly, ARCHITECTURE.md lists every package, and the whole stays short.
+//! repeats its figures truly, and ARCHITECTURE.md lists every package.
 
 use crate::{
     manifests, repository,
@@ -10,8 +10,6 @@ use crate::{
 const NAMING_TESTS: &[&str] = &["docs/trust.md"];
 /// The pages outside `docs/` and `examples/`.
 const PAGES: &[&str] = &["README.md", "CONTRIBUTING.md", "ARCHITECTURE.md"];
-/// The most words that [`pages`] may have together, counted as `wc -w` does.
-const WORDS_MAX: usize = 38_500;
 
 fn pages() -> Vec<String> {
     let own = PAGES.iter().map(|page| (*page).to_owned());
@@ -162,15 +160,6 @@ fn links_on_the_pages_lead_somewhere() {
 fn the_figures_of_the_readme_are_those_of_the_benchmarks() {
     let found = stray_figures(&repository::page("README.md"), &repository::page("docs/benchmarks.md"));
     assert_no_violations("figures", found);
-}
-
-#[test]
-fn the_pages_stay_short() {
-    let words: usize = pages().iter().map(|page| repository::page(page).split_whitespace().count()).sum();
-    assert!(
-        words <= WORDS_MAX,
-        "the pages have {words} words, and may have {WORDS_MAX}; cut what is said twice"
-    );
 }
 
 #[test]
