@@ -1,10 +1,11 @@
 //! Tests reading and copying the ledger of a running coordinator, and replacing the coordinator with the
 //! copy.
 
-use std::{process::Output, time::Instant};
+use std::process::Output;
 
 use quorate_tests::{
     cluster::{Cluster, STATE},
+    poll::Polling,
     process::{Process, TIMEOUT, command, run, succeeds},
 };
 
@@ -59,10 +60,10 @@ fn entries(cluster: &Cluster, state: &str) -> u64 {
 
 /// Waits until the standby has as many entries as the coordinator.
 fn wait_until_current(cluster: &Cluster) {
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     let wanted = entries(cluster, STATE);
     while entries(cluster, "copy") < wanted {
-        assert!(Instant::now() < deadline, "the copy never had {wanted} entries");
+        assert!(polling.pause(), "the copy never had {wanted} entries");
     }
 }
 

@@ -1,10 +1,9 @@
 //! Tests bad input from users and unknown nodes: each mistake gets its own error message and affects no other
 //! user.
 
-use std::time::Instant;
-
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec},
+    poll::Polling,
     process::{TIMEOUT, command, run},
 };
 
@@ -98,10 +97,10 @@ fn a_token_of_another_coordinator_and_an_expired_one_get_a_clear_refusal_and_no_
     assert!(messages.contains("shows the key"), "{messages}");
     // A token is still valid during its last second, so a worker may join. Retry with new workers until one
     // is refused.
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     let mut names = (0..).map(|number| format!("late-{number}"));
     let (code, messages) = loop {
-        assert!(Instant::now() < deadline, "an expired token still admits workers");
+        assert!(polling.pause(), "an expired token still admits workers");
         let mut late = join(&expired, &names.next().expect("numbers do not end"));
         if late.wait_for_any(&["joined", "error:"]).contains("error:") {
             break late.wait();

@@ -6,12 +6,12 @@ use std::{
     net::{TcpListener, TcpStream},
     os::unix::fs::PermissionsExt,
     process::Command,
-    time::Instant,
 };
 
 use quorate_tests::{
     cluster::{Cluster, WorkerSpec},
     group::CoordinatorGroup,
+    poll::Polling,
     process::{Process, TIMEOUT, command, executable, run, succeeds, until},
 };
 use serde_json::Value;
@@ -351,11 +351,9 @@ fn a_command_is_notified_when_a_job_ends() {
     let text = "name = \"hundred\"\nkind = \"digits\"\n[digits]\nconstant = \"pi\"\ndecimals = 100\n";
     let submitted = gateway.with_key("POST /api/v1/jobs", &[], text);
     assert_eq!(submitted.status, 201, "{}", submitted.body);
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     while !received.exists() {
-        assert!(Instant::now() < deadline, "the notification command never ran");
-        // The round trip paces the loop.
-        gateway.with_key("GET /api/v1/jobs", &[], "");
+        assert!(polling.pause(), "the notification command never ran");
     }
     assert_eq!(fs::read_to_string(received).expect("readable"), "ended reconciled hundred");
 }

@@ -3,11 +3,12 @@
 
 use std::{
     fs,
-    time::{Instant, SystemTime, UNIX_EPOCH},
+    time::{SystemTime, UNIX_EPOCH},
 };
 
 use quorate_tests::{
     group::{CoordinatorGroup, write_checks},
+    poll::Polling,
     process::{Process, TIMEOUT, command, run, succeeds},
 };
 use serde_json::Value;
@@ -23,7 +24,7 @@ fn submit(group: &CoordinatorGroup, name: &str) -> Process {
 /// Asserts that the members' ledgers are valid, and waits until they have the same head. Followers learn of
 /// commits slightly later than the leader.
 fn assert_ledgers_converge(group: &CoordinatorGroup, members: &[usize]) -> Value {
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     loop {
         let verified: Vec<Value> = members.iter().map(|number| group.verified(*number)).collect();
         assert!(verified.iter().all(|ledger| ledger["sound"] == true), "{verified:?}");
@@ -31,7 +32,7 @@ fn assert_ledgers_converge(group: &CoordinatorGroup, members: &[usize]) -> Value
         if verified.iter().all(|ledger| head(ledger) == head(&verified[0])) {
             return head(&verified[0]);
         }
-        assert!(Instant::now() < deadline, "{verified:?}");
+        assert!(polling.pause(), "{verified:?}");
     }
 }
 
@@ -220,9 +221,9 @@ fn a_non_voting_member_replicates_everything_and_votes_once_promoted() {
     });
     assert_eq!(state(&group.members()).expect("a member")["votes"], false);
     // The job's file arrives later, when the member fetches its missing blobs.
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     while group.try_verify(1)["sound"] != true {
-        assert!(Instant::now() < deadline, "{:?}", group.try_verify(1));
+        assert!(polling.pause(), "{:?}", group.try_verify(1));
     }
     assert_ledgers_converge(&group, &[0, 1]);
     let nowhere = group.run_client(&["members", "promote", "127.0.0.1:1"]);
@@ -272,10 +273,9 @@ fn a_member_with_a_corrupt_disk_does_not_start_and_rejoins_with_an_empty_one() {
         let names = fs::read_dir(group.state_dir(number).join("outcomes")).into_iter().flatten();
         names.map(|entry| entry.expect("an entry").file_name()).collect::<Vec<_>>()
     };
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     while outcomes(lost) != outcomes((lost + 1) % 3) || outcomes(lost).len() != 1 {
-        assert!(std::time::Instant::now() < deadline, "the long value never arrived");
-        std::thread::yield_now();
+        assert!(polling.pause(), "the long value never arrived");
     }
     assert_ledgers_converge(&group, &[0, 1, 2]);
 }

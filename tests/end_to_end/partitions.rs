@@ -4,11 +4,10 @@
 //! If hosts cannot be simulated, the test prints a notice and passes, except as root in CI.
 #![cfg(target_os = "linux")]
 
-use std::time::Instant;
-
 use quorate_tests::{
     group::write_checks,
     network::{NamespaceNetwork, commands},
+    poll::Polling,
     process::{Process, TIMEOUT, run, succeeds},
 };
 use serde_json::Value;
@@ -24,14 +23,14 @@ fn wait_for(
     description: &str,
     is_reached: impl Fn(&[Value]) -> bool,
 ) {
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     loop {
         let output = run(&mut network.shell(host, "coordinator members --json"));
         let members: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap_or_default();
         if is_reached(&members) {
             return;
         }
-        assert!(Instant::now() < deadline, "{description}: {output:?}");
+        assert!(polling.pause(), "{description}: {output:?}");
     }
 }
 
@@ -89,7 +88,7 @@ fn a_partitioned_coordinator_commits_nothing_and_catches_up_afterwards() {
         wait_for(&network, cut, "it has caught up", is_complete);
     }
     // A follower applies committed entries slightly later than the leader.
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     loop {
         let ledgers = COORDINATORS.map(|host| verified_ledger(&network, host));
         if ledgers.iter().all(|found| found["verdicts"] == serde_json::json!([600, 0, 0])) {
@@ -97,7 +96,7 @@ fn a_partitioned_coordinator_commits_nothing_and_catches_up_afterwards() {
             assert!(trees[0].is_object() && trees.iter().all(|tree| *tree == trees[0]), "{trees:?}");
             return;
         }
-        assert!(Instant::now() < deadline, "{ledgers:?}");
+        assert!(polling.pause(), "{ledgers:?}");
     }
 }
 

@@ -5,6 +5,7 @@ use std::{fs, path::Path};
 
 use quorate_tests::{
     cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
+    poll::Polling,
     process::{Process, command, printed, run, succeeds, until},
 };
 
@@ -97,9 +98,9 @@ fn a_job_with_a_program_waits_for_workers_that_allow_it() {
     let keys = "arguments = [\"sieve\"]\nfirst = 1\nlast = 100\n";
     let submitted = cluster.submit(&job(&cluster, &programs(), &format!("{keys}step = 100\n")));
     let waits = || String::from_utf8_lossy(&cluster.run_client(&["status", "--json"]).stdout).into_owned();
-    let deadline = std::time::Instant::now() + quorate_tests::process::TIMEOUT;
+    let mut polling = Polling::within(quorate_tests::process::TIMEOUT);
     while !waits().contains("waits for a worker that runs programs: none of the 3 here does") {
-        assert!(std::time::Instant::now() < deadline, "{}", waits());
+        assert!(polling.pause(), "{}", waits());
     }
     let _able = workers(&mut cluster, &["dan", "eva"]);
     let (code, printed) = submitted.wait();

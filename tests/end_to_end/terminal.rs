@@ -5,11 +5,11 @@ use std::{
     io::Write,
     path::Path,
     process::{Output, Stdio},
-    time::Instant,
 };
 
 use quorate_tests::{
     cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
+    poll::Polling,
     process::{Process, TIMEOUT, command, run},
 };
 
@@ -132,10 +132,10 @@ fn a_question_goes_to_the_coordinator_on_this_machine_once_it_has_workers() {
     assert!(ask(&[]).contains("starting an embedded cluster"));
     let _workers = cluster.honest_workers(&["ada", "bea", "cai"]);
     // On a busy machine the coordinator may respond too slowly, so retry.
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     let asking = format!("asking the coordinator at {}, which has 3 workers", cluster.address());
     while !ask(&[]).contains(&asking) {
-        assert!(Instant::now() < deadline, "the local coordinator is never used");
+        assert!(polling.pause(), "the local coordinator is never used");
     }
     assert!(ask(&["--embedded"]).contains("starting an embedded cluster"));
     let status = |more: &[&str]| all_output(&cluster.run_client(&[&["status"], more].concat()));

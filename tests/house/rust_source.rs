@@ -63,6 +63,7 @@ pub(crate) struct RustSource {
     pub(crate) strings: Vec<String>,
     pub(crate) forbids_unsafe: bool,
     test_lines: Vec<RangeInclusive<usize>>,
+    loop_lines: Vec<RangeInclusive<usize>>,
     /// Modules declared by `#[cfg(test)] mod name;`.
     test_modules: Vec<String>,
 }
@@ -81,6 +82,7 @@ impl RustSource {
             strings: Vec::new(),
             forbids_unsafe: syntax.attrs.iter().any(forbids_unsafe),
             test_lines: Vec::new(),
+            loop_lines: Vec::new(),
             test_modules: Vec::new(),
         };
         for item in &syntax.items {
@@ -98,6 +100,10 @@ impl RustSource {
 
     pub(crate) fn is_test_line(&self, line: usize) -> bool {
         self.is_test || self.test_lines.iter().any(|lines| lines.contains(&line))
+    }
+
+    pub(crate) fn is_loop_line(&self, line: usize) -> bool {
+        self.loop_lines.iter().any(|lines| lines.contains(&line))
     }
 
     /// Returns the mentions outside of test code.
@@ -253,7 +259,8 @@ fn item_attributes(item: &syn::Item) -> &[syn::Attribute] {
     }
 }
 
-/// Collects the facts that need the syntax tree: functions, test modules, and the line ranges of test code.
+/// Collects the facts that need the syntax tree: functions, test modules, and the line ranges of test code
+/// and of loops.
 struct Items<'a> {
     source: &'a mut RustSource,
 }
@@ -280,6 +287,14 @@ impl<'ast> Visit<'ast> for Items<'_> {
             self.source.type_names.push(ident.to_string());
         }
         visit::visit_item(self, item);
+    }
+
+    fn visit_expr(&mut self, expression: &'ast syn::Expr) {
+        if let syn::Expr::While(_) | syn::Expr::Loop(_) | syn::Expr::ForLoop(_) = expression {
+            let span = expression.span();
+            self.source.loop_lines.push(span.start().line..=span.end().line);
+        }
+        visit::visit_expr(self, expression);
     }
 
     fn visit_item_mod(&mut self, module: &'ast syn::ItemMod) {

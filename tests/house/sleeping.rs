@@ -1,4 +1,4 @@
-//! Checks that no test sleeps. Tests must wait for events instead.
+//! Checks that no test waits a fixed time, and that a poll pauses instead of yielding.
 
 use crate::{
     repository,
@@ -6,32 +6,45 @@ use crate::{
     violation::{LintViolation, assert_no_violations},
 };
 
-fn sleeping_tests(source: &RustSource) -> Vec<LintViolation> {
-    const SLEEPS: [&str; 4] = ["thread::sleep", "time::sleep", "time::sleep_until", "thread::park_timeout"];
-    let sleeps = |mention: &&Mention| {
-        source.is_test_line(mention.line) && SLEEPS.iter().any(|sleep| mention.ends_with(sleep))
-    };
+const SLEEPS: [&str; 4] = ["thread::sleep", "time::sleep", "time::sleep_until", "thread::park_timeout"];
+const SPINS: [&str; 2] = ["yield_now", "spin_loop"];
+/// This file sleeps for the loops of other files.
+const POLLING_FILE: &str = "tests/src/poll.rs";
+
+fn wrong_waits(source: &RustSource) -> Vec<LintViolation> {
     let violation = |mention: &Mention| {
-        let message = format!(
-            "`{}`: a test waits for an event (a channel, a line of output, a process that ends), never for time to pass",
-            mention.path
-        );
-        LintViolation::new(&source.file, mention.line, message)
+        let is_one_of = |paths: &[&str]| paths.iter().any(|path| mention.ends_with(path));
+        let is_poll = source.is_loop_line(mention.line) || source.file == POLLING_FILE;
+        let advice = if is_poll && is_one_of(&SPINS) {
+            "a poll sleeps between its looks, or it takes the processor from the work that it waits for"
+        } else if !is_poll && is_one_of(&SLEEPS) {
+            "a test waits for an event (a channel, a line of output, a process that ends), or polls in a loop"
+        } else {
+            return None;
+        };
+        Some(LintViolation::new(&source.file, mention.line, format!("`{}`: {advice}", mention.path)))
     };
-    source.mentions.iter().filter(sleeps).map(violation).collect()
+    source.mentions.iter().filter(|mention| source.is_test_line(mention.line)).filter_map(violation).collect()
+}
+
+fn lines(file: &str, text: &str) -> Vec<usize> {
+    let source = RustSource::read(file, text).expect("valid Rust");
+    wrong_waits(&source).into_iter().map(|violation| violation.line).collect()
 }
 
 #[test]
-fn no_test_sleeps() {
-    assert_no_violations("sleep", repository::rust_sources().iter().flat_map(sleeping_tests));
+fn no_test_waits_a_fixed_time_or_spins() {
+    assert_no_violations("sleep", repository::rust_sources().iter().flat_map(wrong_waits));
+}
+
+#[test]
+fn a_poll_may_sleep_and_may_not_spin() {
+    assert!(lines("a/tests/b.rs", "fn f() { while g() { thread::sleep(d); } }").is_empty());
+    assert_eq!(lines("a/tests/b.rs", "fn f() { loop { thread::yield_now(); } }"), [1]);
 }
 
 #[test]
 fn a_sleeping_test_is_caught_and_a_sleeping_program_is_not() {
-    let lines = |file: &str, text: &str| -> Vec<usize> {
-        let source = RustSource::read(file, text).unwrap();
-        sleeping_tests(&source).into_iter().map(|violation| violation.line).collect()
-    };
     let sleep = "use std::thread;\nfn f() { thread::sleep(d); }";
     assert_eq!(lines("a/tests/b.rs", sleep), [2]);
     assert!(lines("a/src/b.rs", sleep).is_empty());

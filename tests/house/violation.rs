@@ -54,16 +54,6 @@ pub(crate) const EXCEPTIONS: &[Exception] = &[
         location: "coordinator/src/commands/screen/series.rs",
         reason: "`coordinator screen` writes a screening's job from its flags",
     },
-    Exception {
-        rule: "sleep",
-        location: "benches/screening/idle.rs",
-        reason: "it waits until workers use the processor, which no event tells and a busy loop would hinder",
-    },
-    Exception {
-        rule: "sleep",
-        location: "benches/peer_cluster/machines.rs",
-        reason: "it polls with commands, and a busy loop of them would slow the cluster that it times",
-    },
 ];
 
 /// Fails the test if a violation has no exception for `rule`, or if an exception is unused.

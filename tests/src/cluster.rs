@@ -9,7 +9,10 @@ use std::{
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::process::{Process, command, run};
+use crate::{
+    poll::Polling,
+    process::{Process, command, run},
+};
 
 /// The name of the coordinator's state directory, inside the cluster's directory.
 pub const STATE: &str = "coordinator";
@@ -238,16 +241,13 @@ impl Cluster {
     /// # Panics
     /// On timeout.
     pub fn wait_for_worker(&self, name: &str, is_reached: impl Fn(&Value) -> bool) -> Value {
-        let deadline = std::time::Instant::now() + crate::process::TIMEOUT;
+        let mut polling = Polling::within(crate::process::TIMEOUT);
         loop {
             let status = self.worker_status(name);
             if is_reached(&status) {
                 return status;
             }
-            assert!(
-                std::time::Instant::now() < deadline,
-                "{name} never reached the expected state: {status}"
-            );
+            assert!(polling.pause(), "{name} never reached the expected state: {status}");
         }
     }
 

@@ -7,7 +7,6 @@ use std::{
     path::{Path, PathBuf},
     process::{Command, Output},
     sync::Arc,
-    time::Instant,
 };
 
 use serde_json::Value;
@@ -15,6 +14,7 @@ use tempfile::TempDir;
 
 use crate::{
     partition::Partition,
+    poll::Polling,
     process::{Process, TIMEOUT, command, run, succeeds},
     slow_wire::SlowWire,
 };
@@ -253,13 +253,13 @@ impl CoordinatorGroup {
     /// # Panics
     /// On timeout.
     pub fn wait_for(&self, description: &str, is_reached: impl Fn(&[Value]) -> bool) {
-        let deadline = Instant::now() + TIMEOUT;
+        let mut polling = Polling::within(TIMEOUT);
         loop {
             let members = self.members();
             if is_reached(&members) {
                 return;
             }
-            assert!(Instant::now() < deadline, "{description}: {members:?}{}", self.recent_output());
+            assert!(polling.pause(), "{description}: {members:?}{}", self.recent_output());
         }
     }
 
@@ -277,7 +277,7 @@ impl CoordinatorGroup {
     /// On timeout.
     #[must_use]
     pub fn leader(&self) -> usize {
-        let deadline = Instant::now() + TIMEOUT;
+        let mut polling = Polling::within(TIMEOUT);
         loop {
             let members = self.members();
             let leader = members.iter().find(|member| member["leads"] == true);
@@ -287,7 +287,7 @@ impl CoordinatorGroup {
             if let Some(leader) = leader {
                 return leader;
             }
-            assert!(Instant::now() < deadline, "no leader: {members:?}{}", self.recent_output());
+            assert!(polling.pause(), "no leader: {members:?}{}", self.recent_output());
         }
     }
 

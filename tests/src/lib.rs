@@ -10,6 +10,7 @@ pub mod linearizability;
 pub mod network;
 pub mod partition;
 pub mod peers;
+pub mod poll;
 pub mod process;
 pub mod proxy;
 pub mod relay;

@@ -10,6 +10,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use crate::poll::Polling;
+
 /// The maximum number of unread lines. Beyond it, the executable blocks when it writes.
 const LINES_WAITING_MAX: usize = 64 * 1024;
 
@@ -72,13 +74,13 @@ pub fn printed(output: &Output) -> String {
 /// After [`TIMEOUT`].
 #[track_caller]
 pub fn until<T: std::fmt::Debug>(mut observe: impl FnMut() -> T, is_expected: impl Fn(&T) -> bool) -> T {
-    let deadline = Instant::now() + TIMEOUT;
+    let mut polling = Polling::within(TIMEOUT);
     loop {
         let seen = observe();
         if is_expected(&seen) {
             return seen;
         }
-        assert!(Instant::now() < deadline, "timed out; last seen: {seen:?}");
+        assert!(polling.pause(), "timed out; last seen: {seen:?}");
     }
 }
 
@@ -209,10 +211,9 @@ impl Process {
     pub fn suspend(&self) {
         self.signal("STOP");
         // The signal only wakes one thread. The others run on until that one gets a core.
-        let deadline = Instant::now() + TIMEOUT;
+        let mut polling = Polling::within(TIMEOUT);
         while self.has_running_thread() {
-            assert!(Instant::now() < deadline, "the process does not stop");
-            std::thread::yield_now();
+            assert!(polling.pause(), "the process does not stop");
         }
     }
 

@@ -51,6 +51,7 @@ use worker::{
 const QUESTIONS_RETAINED: usize = 256;
 
 const TIMEOUT: Duration = Duration::from_mins(1);
+const POLL_PAUSE: Duration = Duration::from_millis(1);
 
 /// A restartable coordinator with its state on disk, and workers in this process.
 struct RestartableCluster {
@@ -356,7 +357,7 @@ async fn a_start_from_a_snapshot_matches_the_ledger() {
     let deadline = Instant::now() + TIMEOUT;
     while std::fs::read_dir(&outcomes).expect("a folder").count() > 0 {
         assert!(Instant::now() < deadline, "no job holds the long value");
-        tokio::task::yield_now().await;
+        tokio::time::sleep(POLL_PAUSE).await;
     }
     cluster.assert_ledger_valid().await;
 }
@@ -424,6 +425,7 @@ async fn a_lower_limit_evicts_retired_values_first_and_no_more_than_it_must() {
     let deadline = Instant::now() + TIMEOUT;
     while client.disk_usage().await.expect("the disk usage").held_bytes > 25_000 {
         assert!(Instant::now() < deadline, "nothing is evicted");
+        tokio::time::sleep(POLL_PAUSE).await;
     }
     assert!(why_absent(&client, first).await.contains("to make room"));
     for job in [second, third] {

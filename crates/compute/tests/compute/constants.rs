@@ -232,7 +232,7 @@ fn a_running_computation_stops_when_it_is_cancelled() {
         let result = std::thread::scope(|scope| {
             let running = scope.spawn(|| digits(constant, formula, 10_000_000, &control));
             while control.permille() < 20 && !running.is_finished() {
-                std::thread::yield_now();
+                std::thread::sleep(std::time::Duration::from_millis(1));
             }
             control.cancel();
             running.join().unwrap()

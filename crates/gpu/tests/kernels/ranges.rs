@@ -275,7 +275,7 @@ fn a_cancelled_range_ends_between_dispatches_and_the_engine_stays_in_service() {
         let result = std::thread::scope(|scope| {
             let running = scope.spawn(|| engine.run(&task, &control));
             while control.permille() == 0 && !running.is_finished() {
-                std::thread::yield_now();
+                std::thread::sleep(std::time::Duration::from_millis(1));
             }
             control.cancel();
             running.join().expect("no panic")

@@ -33,6 +33,7 @@ const HIGH: u64 = 1 << 63;
 /// The key that all members share.
 const KEY: [u8; 32] = [7; 32];
 const TIMEOUT: Duration = Duration::from_mins(1);
+const POLL_PAUSE: Duration = Duration::from_millis(1);
 /// The number of log entries that a member retains.
 const RETAINED: u64 = 50;
 
@@ -141,7 +142,7 @@ impl LoopbackMember {
                 // The previous incarnation may still hold the port for a moment.
                 match Listener::bind(&key, address, ListenerConfig::default()) {
                     Ok(listener) => break listener,
-                    Err(_) => tokio::task::yield_now().await,
+                    Err(_) => tokio::time::sleep(POLL_PAUSE).await,
                 }
             }
         };
@@ -205,7 +206,7 @@ async fn propose(members: &[Option<LoopbackMember>], applied: &AppliedProposals,
                 other => panic!("{other:?}"),
             }
         }
-        tokio::task::yield_now().await;
+        tokio::time::sleep(POLL_PAUSE).await;
     }
     leader
 }
@@ -224,7 +225,7 @@ async fn group_of(size: usize, dir: &TempDir) -> (Vec<Option<LoopbackMember>>, V
     for (number, member) in members.iter().enumerate().skip(1) {
         let address = member.as_ref().expect("the member is running").address.clone();
         while first.group.admit(HIGH + number as u64, &address, true).await.is_err() {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(POLL_PAUSE).await;
         }
     }
     propose(&members, &applied[0], 10).await;
@@ -234,7 +235,7 @@ async fn group_of(size: usize, dir: &TempDir) -> (Vec<Option<LoopbackMember>>, V
 async fn until_converged(applied: &[AppliedProposals]) {
     let converged = async {
         while applied.iter().any(|other| other.all() != applied[0].all()) {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(POLL_PAUSE).await;
         }
     };
     timeout(TIMEOUT, converged).await.expect("all members converge");
@@ -409,7 +410,7 @@ async fn a_leader_finishes_a_removal_that_stopped_after_its_first_step_unless_it
                         return;
                     }
                 }
-                tokio::task::yield_now().await;
+                tokio::time::sleep(POLL_PAUSE).await;
             }
         };
         timeout(TIMEOUT, finished).await.expect("the second step");

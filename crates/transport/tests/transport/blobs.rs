@@ -455,7 +455,7 @@ async fn a_blob_in_a_file_resumes_where_its_stream_broke() {
         stream.writer.feed(&BlobReply::Found { length_bytes: LENGTH as u64 }).await.expect("it is fed");
         stream.writer.send_bytes(Bytes::copy_from_slice(&bytes[..LENGTH - 1])).await.expect("it is sent");
         while std::fs::read_dir(directory.path()).expect("the directory").count() == 0 {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(Duration::from_millis(1)).await;
         }
         stream.writer.reset();
     };

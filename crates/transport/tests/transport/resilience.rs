@@ -112,6 +112,7 @@ async fn a_stalled_handshake_times_out() {
             let honest = connect(&client_key, key(1).node_id(), &address, TIMEOUT);
             let (honest, accepted) = tokio::join!(honest, listener.accept());
             assert!(honest.is_ok() && accepted.is_some());
+            tokio::time::sleep(Duration::from_millis(10)).await;
         }
     })
     .await;
