@@ -528,6 +528,14 @@ class Page(unittest.TestCase):
         # Below a thousand, 871 has the longest way.
         self.assertIn("871", self.browser.text("#value"))
 
+    def test_a_file_is_taken_though_the_page_moves_under_it_as_it_is_dropped(self) -> None:
+        self.browser.open(self.cluster.page)
+        self.browser.wait(says("#attention", "No worker is here"))
+        # An answer of the cluster moves the box in the same way, when it adds lines above.
+        self.browser.run("addEventListener('dragover', () => { document.querySelector('#box').style.paddingTop = '200px'; })")
+        self.browser.drop("#question", self.write("one.toml", ONE_RUN))
+        self.browser.wait(says("#refusal", "the job names the file one.wat"))
+
     def test_a_folder_is_dropped_and_a_long_job_waits_for_a_second_look(self) -> None:
         self.open_with_workers("--programs")
         job = 'name = "ways"\nkind = "program"\n[program]\nfile = "build/programs.wat"\narguments = ["collatz", "fold"]\nfolder = "in"\n'

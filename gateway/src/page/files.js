@@ -39,11 +39,15 @@ export const chosenFiles = (input) =>
 
 // Calls `take` with a promise of the files that are dropped or pasted anywhere on the page.
 export function watchForFiles(take) {
-  addEventListener("dragover", (event) => {
-    if (!event.dataTransfer.types.includes("Files")) return;
-    event.preventDefault();
-    document.body.classList.add("target");
-  });
+  // A browser drops only if the last of these events was cancelled. That is `dragenter` when the pointer has just reached
+  // another element, or the page has moved under it.
+  for (const kind of ["dragenter", "dragover"]) {
+    addEventListener(kind, (event) => {
+      if (!event.dataTransfer.types.includes("Files")) return;
+      event.preventDefault();
+      document.body.classList.add("target");
+    });
+  }
   addEventListener("dragleave", () => document.body.classList.remove("target"));
   for (const kind of ["drop", "paste"]) {
     addEventListener(kind, (event) => {
