@@ -11,6 +11,7 @@ use std::{
 
 use job::pieces::PieceSource;
 use rug::Integer;
+use wire::domain::Engine;
 
 use crate::{
     checkpoint::Checkpoints, multiplier::Multiplier, programs::ProgramRunner, thresholds::Thresholds,
@@ -109,6 +110,8 @@ struct ControlState {
     multiplier: OnceLock<Arc<dyn Multiplier>>,
     /// The number of products that `multiplier` computed.
     offloaded_products: AtomicU64,
+    card_work: AtomicU64,
+    host_work: AtomicU64,
     programs: OnceLock<Arc<dyn ProgramRunner>>,
     pieces: OnceLock<Arc<dyn PieceSource>>,
 }
@@ -158,6 +161,22 @@ impl Control {
 
     pub(crate) fn count_offloaded_product(&self) {
         self.0.offloaded_products.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Counts work that `engine` did for a task that has a card. Both engines count in one unit, which the task chooses.
+    pub fn count_work(&self, engine: Engine, amount: u64) {
+        let total = match engine {
+            Engine::Cpu => &self.0.host_work,
+            Engine::Gpu => &self.0.card_work,
+        };
+        total.fetch_add(amount, Ordering::Relaxed);
+    }
+
+    /// The card's share of the counted work in thousandths, rounded down. `None` if no work of a card was counted.
+    pub fn card_share_permille(&self) -> Option<u16> {
+        let card = u128::from(self.0.card_work.load(Ordering::Relaxed));
+        let host = u128::from(self.0.host_work.load(Ordering::Relaxed));
+        (card > 0).then(|| u16::try_from(1000 * card / (card + host)).unwrap_or(1000))
     }
 
     /// The number of products that the [`Multiplier`] has computed.
