@@ -7,6 +7,8 @@
 //     fn merged(left: PointTotals, right: PointTotals) -> PointTotals
 
 const WORKGROUP: u32 = 64u;
+// POINT_STEPS is zero if all points cost about the same.
+const COUNTS_STEPS: bool = POINT_STEPS != 0u;
 
 struct Piece {
     length: u32,
@@ -18,6 +20,8 @@ struct Work {
     count: u32,
     // A team has 2^team_shift invocations.
     team_shift: u32,
+    // The budget of each workgroup.
+    steps_max: u32,
     pieces: array<Piece>,
 }
 
@@ -36,6 +40,8 @@ struct Report {
     // The most turns of an invocation. CUT_SHORT if the driver ended a loop early, and then nothing else counts.
     turns: u32,
     totals: PointTotals,
+    // The steps of the whole workgroup. If they exceed its budget, `stop` and `totals` do not count.
+    steps: u32,
 }
 
 @group(0) @binding(0) var<storage, read> work: Work;
@@ -43,6 +49,9 @@ struct Report {
 @group(0) @binding(1) var<storage, read_write> reports: array<Report>;
 
 var<workgroup> partial_reports: array<Report, WORKGROUP>;
+// Each point counts on from this value, and leaves the maximum. Invocations that share a vector register read the same
+// value, so together they add the steps of their costliest point, which is the time that they take.
+var<workgroup> workgroup_steps: atomic<u32>;
 
 // Both are 0 or 1. After a deferral, values may leave their bounds, so every loop must end on any input.
 var<private> is_deferred: u32;
@@ -51,6 +60,14 @@ var<private> is_counterexample: u32;
 var<private> turns_taken: u32;
 // The units that the loops of the current point may still spend.
 var<private> units_left: u32;
+var<private> steps_taken: u32;
+var<private> steps_max: u32;
+
+// Pays for a block of code. Returns false if the budget is used up, and the block must be skipped.
+fn take_steps(steps: u32) -> bool {
+    steps_taken += steps;
+    return steps_taken <= steps_max;
+}
 
 // Counts a turn of a loop that has no small bound. Returns false if the point is deferred.
 fn take_turn(units: u32) -> bool {
@@ -70,10 +87,25 @@ fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) grou
     let length = select(0u, piece.length, has_piece);
     var report: Report;
     report.stop = NO_STOP;
+    if COUNTS_STEPS {
+        steps_max = work.steps_max;
+        if local == 0u {
+            atomicStore(&workgroup_steps, 0u);
+        }
+        workgroupBarrier();
+    }
     for (var offset = member; offset < length && report.stop == NO_STOP; offset += team_size) {
         turns_taken += 1u;
         units_left = LOOP_UNITS_MAX;
+        if COUNTS_STEPS {
+            steps_taken = atomicLoad(&workgroup_steps);
+        }
         report.totals = merged(report.totals, evaluate(piece.first, offset));
+        if COUNTS_STEPS {
+            let is_within_budget = take_steps(POINT_STEPS);
+            is_deferred |= u32(!is_within_budget);
+            atomicMax(&workgroup_steps, steps_taken);
+        }
         is_deferred |= u32(turns_taken > TURNS_MAX);
         report.stop = select(NO_STOP, 2u * offset + is_deferred, (is_deferred | is_counterexample) != 0u);
     }
@@ -89,6 +121,9 @@ fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) grou
             report.totals = merged(report.totals, partial.totals);
         }
         report.turns = select(CUT_SHORT, report.turns, loops_are_whole());
+        if COUNTS_STEPS {
+            report.steps = atomicLoad(&workgroup_steps);
+        }
         reports[index] = report;
     }
     write_receipt(group.x, local, true);

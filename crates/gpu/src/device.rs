@@ -47,6 +47,8 @@ pub enum DeviceDrill {
     SkippedSubmission(u32),
     /// Every generated shader misses its deadline.
     SlowCompiler,
+    /// The card is so slow that a dispatch of a scan has a budget of only this many steps.
+    DispatchSteps(u64),
     /// This function changes the output of every dispatch, after its receipt was checked.
     WrongOutput(fn(&mut [u32])),
 }

@@ -36,13 +36,21 @@ pub struct GpuAccelerator<'a> {
     compilation: ShaderWait,
     settled: AtomicU64,
     deferred: AtomicU64,
+    returned: AtomicU64,
 }
 
 impl<'a> GpuAccelerator<'a> {
     pub fn new(engine: &'a GpuEngine, control: &'a Control, compilation: ShaderWait) -> Self {
         // The drill is about a fault of the GPU, so the GPU must compute.
         let compilation = if engine.bit_flip { ShaderWait::Always } else { compilation };
-        Self { engine, control, compilation, settled: AtomicU64::new(0), deferred: AtomicU64::new(0) }
+        Self {
+            engine,
+            control,
+            compilation,
+            settled: AtomicU64::new(0),
+            deferred: AtomicU64::new(0),
+            returned: AtomicU64::new(0),
+        }
     }
 
     /// Returns the number of points that the GPU has settled, up to the end of the scan.
@@ -53,6 +61,11 @@ impl<'a> GpuAccelerator<'a> {
     /// Returns the number of points that the GPU has left to the CPU.
     pub fn deferred_points(&self) -> u64 {
         self.deferred.load(Ordering::Relaxed)
+    }
+
+    /// Returns how often a piece of a run was too costly for its dispatch, and went into a later one.
+    pub fn returned_pieces(&self) -> u64 {
+        self.returned.load(Ordering::Relaxed)
     }
 
     /// Returns [`GpuError::NoKernel`] if the CPU has done too much for a ballot to name the GPU.
@@ -127,9 +140,8 @@ impl Accelerator for GpuAccelerator<'_> {
     ) -> Result<Vec<PointRunReport>, GpuError> {
         self.control.check()?;
         let kernel = self.engine.scan_kernel(routine)?;
-        let size = kernel.sizing().size(runs);
         let start = Instant::now();
-        let dispatched = dispatch(&self.engine.device, &kernel, runs, size)?;
+        let dispatched = dispatch(&self.engine.device, &kernel, runs, Some(self.control))?;
         let elapsed = start.elapsed();
         let mut reports = dispatched.reports;
         kernel.sizing().record(DispatchMeasures {
@@ -137,9 +149,9 @@ impl Accelerator for GpuAccelerator<'_> {
             elapsed,
             runs: runs.len(),
             deferred_runs: reports.iter().filter(|report| **report == PointRunReport::Deferred).count(),
-            turns: dispatched.turns,
-            invocation_points: dispatched.invocation_points,
+            costs: dispatched.costs,
         });
+        self.returned.fetch_add(dispatched.costs.returned_pieces, Ordering::Relaxed);
         self.check(runs, &reports, elapsed, on_cpu)?;
         self.count(runs, &reports);
         if self.engine.bit_flip {
@@ -183,8 +195,7 @@ impl GpuEngine {
     /// Returns [`GpuError::NoKernel`] if the routine has no kernel, and another [`GpuError`] if the device fails.
     pub fn run_routine(&self, routine: &Routine, runs: &[PointRun]) -> Result<Vec<PointRunReport>, GpuError> {
         let kernel = self.scan_kernel(routine)?;
-        let size = kernel.sizing().size(runs);
-        Ok(dispatch(&self.device, &kernel, runs, size)?.reports)
+        Ok(dispatch(&self.device, &kernel, runs, None)?.reports)
     }
 
     fn scan_kernel(&self, routine: &Routine) -> Result<Arc<ScanKernel>, GpuError> {

@@ -32,6 +32,7 @@ pub(super) struct PieceReport {
     pub(super) count: u32,
     pub(super) checksum: u128,
     pub(super) value: Integer,
+    pub(super) steps: u32,
 }
 
 impl ScanLayout {
@@ -66,7 +67,7 @@ impl ScanLayout {
     }
 
     pub(super) fn report_words(&self) -> usize {
-        REPORT_HEADER_WORDS + limb_count(&self.checksum) + limb_count(&self.value)
+        REPORT_HEADER_WORDS + limb_count(&self.checksum) + limb_count(&self.value) + 1
     }
 
     /// Returns whether the shader's variables can hold all points of `run`.
@@ -92,13 +93,14 @@ impl ScanLayout {
     }
 
     pub(super) fn read_report(&self, words: &[u32]) -> PieceReport {
-        let (checksum, limbs) = words[REPORT_HEADER_WORDS..].split_at(limb_count(&self.checksum));
+        let last = words.len() - 1;
+        let (checksum, limbs) = words[REPORT_HEADER_WORDS..last].split_at(limb_count(&self.checksum));
         let mut value = Integer::from_digits(limbs, Order::Lsf);
         if self.value.min < 0 {
             value.keep_signed_bits_mut(bits_of(limbs.len()));
         }
         let checksum = checksum.iter().rfold(0, |sum, limb| sum << u32::BITS | u128::from(*limb));
-        PieceReport { stop: words[0], turns: words[1], count: words[2], checksum, value }
+        PieceReport { stop: words[0], turns: words[1], count: words[2], checksum, value, steps: words[last] }
     }
 }
 

@@ -16,9 +16,16 @@
 //! An invocation counts its turns, and defers its point once they exceed the bound of every kernel (`receipt.rs`).
 //! Invocations in one vector register share their turns, so Mesa's software driver may cut loops short before that. No
 //! count within an invocation can foresee it. The kernel therefore runs the receipt's test before it reports, and a
-//! piece that fails is deferred. Invocations get as many points as kept the last dispatch well within the bound.
+//! piece that fails is cut or deferred. Invocations get as many points as kept the last batch well within the bound.
+//!
+//! # The bound on time
+//!
+//! A batch has as many points as the last one did in a tenth of a second, but its points may cost any multiple of that.
+//! So a kernel counts its operations (`generate/steps.rs`), and a workgroup gives up when they pass its share of the
+//! dispatch's budget (`budget.rs`). Its pieces then return in a smaller dispatch (`dispatch.rs`).
 
 mod accelerator;
+mod budget;
 mod cache;
 mod dispatch;
 mod generate;

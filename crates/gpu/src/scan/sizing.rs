@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use compute::{routine::PointRun, scan::BatchShape};
 
-use super::layout::CUT_SHORT;
+use super::{
+    budget::{StepBudget, WORKGROUP_STEPS_MAX},
+    layout::CUT_SHORT,
+};
 use crate::{pace::Pace, receipt::WORK_TURNS_MAX, shader::WORKGROUP_INVOCATIONS};
 
 /// The number of workgroups to fill before an invocation takes more points. Enough for the largest GPU.
@@ -19,6 +22,11 @@ const GROWTH_MAX: u32 = 4;
 /// The turns that an invocation should take. The rest of the bound is for costlier points, and for the turns that it
 /// shares with others.
 const TURNS_TARGET: u32 = WORK_TURNS_MAX / 8;
+/// The same for the steps of a workgroup.
+const STEPS_TARGET: u32 = WORKGROUP_STEPS_MAX / 8;
+/// Budgets suffice for the costliest workgroup of the last batch, unless it took this many times the mean. Repeating
+/// such rare workgroups costs less than the small dispatches that they would need.
+const OUTLIER_RATIO: u64 = 32;
 /// The number of runs that a batch should have. The CPU repeats a whole run for one deferred point.
 const RUNS_TARGET: u64 = 128;
 const RUNS_MAX: usize = 1 << 16;
@@ -36,15 +44,28 @@ pub(super) struct DispatchSize {
     /// The invocations that share a piece: a power of two, up to a workgroup.
     pub(super) team: u32,
     pub(super) invocation_points: u32,
+    /// The least budget of a workgroup.
+    pub(super) wanted_steps: u32,
 }
 
-/// What a dispatch has shown.
+/// What a batch has shown.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct DispatchMeasures {
     pub(super) points: u64,
     pub(super) elapsed: Duration,
     pub(super) runs: usize,
     pub(super) deferred_runs: usize,
+    pub(super) costs: BatchCosts,
+}
+
+/// What the kernel has counted in all dispatches of a batch.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct BatchCosts {
+    pub(super) workgroups: u64,
+    pub(super) steps: u64,
+    /// The most steps of a workgroup.
+    pub(super) workgroup_steps: u32,
+    pub(super) returned_pieces: u64,
     /// The most turns of an invocation, or [`CUT_SHORT`].
     pub(super) turns: u32,
     /// The most points of an invocation.
@@ -56,6 +77,9 @@ pub(super) struct ScanSizing {
     /// The loops of the kernel. Mesa's software driver counts a turn for each, whether a point enters it or not.
     loops: u32,
     pace: Pace,
+    pub(super) budget: StepBudget,
+    /// The least budget of a workgroup, for each point of an invocation.
+    wanted_point_steps: u32,
     /// False until the first dispatch, during which some drivers still compile.
     is_warm: bool,
     run_length_max: u32,
@@ -71,6 +95,8 @@ impl ScanSizing {
         Self {
             loops,
             pace: if loops == 0 { Pace::default() } else { Pace::slowest() },
+            budget: StepBudget::default(),
+            wanted_point_steps: 0,
             is_warm: false,
             run_length_max: RUN_LENGTH_MIN,
             invocation_points: if loops == 0 { INVOCATION_POINTS_MAX } else { 1 },
@@ -111,7 +137,10 @@ impl ScanSizing {
         let invocation_points = filling.max(points_min).min(self.invocation_points);
         let mean_length = points / u32::try_from(runs.len()).unwrap_or(u32::MAX).max(1);
         let team = mean_length.div_ceil(invocation_points).min(WORKGROUP_INVOCATIONS).next_power_of_two();
-        DispatchSize { team, invocation_points }
+        let longest = runs.iter().map(|run| run.length).max().unwrap_or(1);
+        let wanted_steps =
+            self.wanted_point_steps.saturating_mul(invocation_points.min(longest.div_ceil(team)));
+        DispatchSize { team, invocation_points, wanted_steps }
     }
 
     pub(super) fn record(&mut self, measures: DispatchMeasures) {
@@ -127,11 +156,17 @@ impl ScanSizing {
         } else if measures.deferred_runs == 0 {
             self.run_length_max = (GROWTH_MAX * self.run_length_max).min(RUN_LENGTH_MAX);
         }
-        if measures.turns == CUT_SHORT && measures.invocation_points > 1 {
-            self.invocation_points_max = self.invocation_points_max.min(measures.invocation_points / 2);
+        let costs = measures.costs;
+        if costs.turns == CUT_SHORT && costs.invocation_points > 1 {
+            self.invocation_points_max = self.invocation_points_max.min(costs.invocation_points / 2);
         }
-        let point_turns = measures.turns.div_ceil(measures.invocation_points).saturating_add(self.loops);
-        let allowed = (TURNS_TARGET / point_turns.max(1)).min(GROWTH_MAX * self.invocation_points);
+        let point_turns = costs.turns.div_ceil(costs.invocation_points).saturating_add(self.loops);
+        let point_steps = costs.workgroup_steps.div_ceil(costs.invocation_points);
+        let is_outlier = u64::from(costs.workgroup_steps) * costs.workgroups > OUTLIER_RATIO * costs.steps;
+        self.wanted_point_steps = if is_outlier { 0 } else { point_steps.saturating_add(point_steps / 4) };
+        let allowed = (TURNS_TARGET / point_turns.max(1))
+            .min(STEPS_TARGET / point_steps.max(1))
+            .min(GROWTH_MAX * self.invocation_points);
         // A power of two divides the length of a run, so that its last piece is full.
         self.invocation_points = 1 << allowed.clamp(1, self.invocation_points_max).ilog2();
     }

@@ -53,7 +53,7 @@ fn product(engine: &GpuEngine) -> Result<(), GpuError> {
 }
 
 /// Opens every adapter with a drill. The checks are the same in both variants.
-fn drilled(drill: DeviceDrill) -> Vec<(GpuAdapter, GpuEngine)> {
+pub(crate) fn drilled(drill: DeviceDrill) -> Vec<(GpuAdapter, GpuEngine)> {
     let open = |adapter: GpuAdapter| {
         let engine = GpuEngine::open_with_drill(&adapter, Variant::Base, drill).expect("opens");
         (adapter, engine)
@@ -96,7 +96,7 @@ fn a_shader_that_misses_its_deadline_leaves_the_task_to_the_cpu_and_the_gpu_in_s
 
 /// Sets one word in each report of a range's kernel. The first word is twice the offset of a counterexample.
 fn set_in_each_report<const INDEX: usize, const VALUE: u32>(words: &mut [u32]) {
-    const REPORT_WORDS: usize = 8;
+    const REPORT_WORDS: usize = 9;
     words.iter_mut().skip(INDEX).step_by(REPORT_WORDS).for_each(|word| *word = VALUE);
 }
 

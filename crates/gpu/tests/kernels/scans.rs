@@ -8,7 +8,7 @@ use compute::{
     routine::PointRun,
     scan::{self, CpuOnly, PointRunReport, ScanProgress},
 };
-use gpu::{GpuAccelerator, GpuAdapter, GpuEngine, GpuError, ShaderWait, Variant};
+use gpu::{DeviceDrill, GpuAccelerator, GpuAdapter, GpuEngine, GpuError, ShaderWait, Variant};
 use job::{
     expressions::{ScanTask, ScannedBlock, ScannedBlocks},
     outcome::Outcome,
@@ -17,6 +17,7 @@ use job::{
 
 use crate::{
     adapters::engines,
+    dispatch_checks::drilled,
     random_statements::{random_task, whole_task},
 };
 
@@ -188,5 +189,55 @@ fn the_bit_flip_drill_changes_the_checksums_even_of_a_short_scan() {
         let engine = GpuEngine::open_variant(&adapter, Variant::Base).expect("opens").with_bit_flip();
         let outcome = on_gpu(&engine, &task, ShaderWait::IfWorthwhile).expect("the GPU computes");
         assert_ne!(outcome, cpu_outcome(&task));
+    }
+}
+
+#[test]
+fn costly_points_after_cheap_ones_return_in_smaller_dispatches_and_give_the_same_blocks() {
+    let without_loops = (1..12).map(|k| format!("n * 7919 % (n // 3 + {k})")).collect::<Vec<_>>().join(" + ");
+    let statements = [
+        "count(m in 114..=127, n in 10^6..=10^6 + 999 if is_prime(m): sigma(n) % m == 0)".to_owned(),
+        "min(n in 1..=20000 if n > 18000 and n % 9 == 0: powmod(n, 2^60 + n, 2^61 - 1))".to_owned(),
+        "for n in 1..=20000 if n > 17000: steps(x = n % 500, x > 0, x - 1) + n != 18400".to_owned(),
+        "find a in 1..=2000, b in a..=a + 4 if a > 1900: is_prime(a * b + 1)".to_owned(),
+        format!("sum(n in 1..=20000 if n > 15000: {without_loops})"),
+    ];
+    for (_, engine) in drilled(DeviceDrill::DispatchSteps(40_000)) {
+        for statement in &statements {
+            let task = whole_task(statement);
+            let control = Control::default();
+            let accelerator = GpuAccelerator::new(&engine, &control, ShaderWait::Always);
+            let blocks = scan::scan_task(&task, ScanProgress::default(), &accelerator, &mut |_| {}, &control);
+            assert_eq!(blocks.map(ScannedBlocks).map(Outcome::Scan), Ok(cpu_outcome(&task)), "{statement}");
+            assert!(accelerator.returned_pieces() > 0, "{statement}");
+            assert_eq!(accelerator.deferred_points(), 0, "{statement}");
+        }
+    }
+}
+
+#[test]
+fn a_workgroup_leaves_its_loops_when_its_budget_is_used_up() {
+    let check_and_end = |words: &mut [u32]| {
+        // The second word of a report counts the turns of an invocation.
+        assert!((1..30_000).contains(&words[1]), "{} turns", words[1]);
+        // An impossible report spares the test the further dispatches.
+        words.fill(gpu::SENTINEL);
+    };
+    let task =
+        ScanTask { work: 1000, ..whole_task("sum(n in 1..=2^17: steps(x = n + 30000, x > 0, x - 1))") };
+    let routine = scan::routines(&task, task.first..=task.last).remove(0);
+    let run = [PointRun { outer: Vec::new(), first: 1, length: 1 << 17 }];
+    for (_, engine) in drilled(DeviceDrill::WrongOutput(check_and_end)) {
+        assert!(matches!(engine.run_routine(&routine, &run), Err(GpuError::Mismatch { .. })));
+    }
+}
+
+#[test]
+fn points_whose_turns_pass_the_bound_only_together_stay_on_the_gpu() {
+    let statement = "sum(n in 1..=30000 if n > 29900: steps(x = n + 5000, x > 0, x - 1))";
+    let task = ScanTask { work: 1000, ..whole_task(statement) };
+    let Outcome::Scan(ScannedBlocks(expected)) = cpu_outcome(&task) else { panic!("a scan") };
+    for engine in engines() {
+        assert_eq!(checked_counts(engine, &task, &expected), Some((30_000, 0)));
     }
 }

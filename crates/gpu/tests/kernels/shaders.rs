@@ -201,9 +201,15 @@ fn struct_layouts_match_the_host() {
         let task = whole_task("sum(a in 1..=2^33, b in -1..=1: a * b)");
         let shader = ScanShader::generate(&scan::routines(&task, task.first..=task.last)[0], variant);
         let scan = parse("scan", shader.expect("a shader").source());
-        assert_eq!(layout(&scan, "Work").1, offsets(&[("count", 0), ("team_shift", 4), ("pieces", 8)]));
+        assert_eq!(
+            layout(&scan, "Work").1,
+            offsets(&[("count", 0), ("team_shift", 4), ("steps_max", 8), ("pieces", 12)])
+        );
         assert_eq!(layout(&scan, "Piece"), (16, offsets(&[("length", 0), ("first", 4)])));
-        assert_eq!(layout(&scan, "Report"), (28, offsets(&[("stop", 0), ("turns", 4), ("totals", 8)])));
+        assert_eq!(
+            layout(&scan, "Report"),
+            (32, offsets(&[("stop", 0), ("turns", 4), ("totals", 8), ("steps", 28)]))
+        );
         assert_eq!(layout(&scan, "PointTotals").1, offsets(&[("count", 0), ("checksum", 4), ("value", 12)]));
         let peak = parsed(Shader::IntegerPeak, variant);
         assert_eq!(layout(&peak, "Ticket"), (8, offsets(&[("serial", 0), ("turns", 4)])));
@@ -267,4 +273,21 @@ fn a_generated_shader_has_no_name_from_the_statement_and_nothing_that_it_does_no
             }
         }
     }
+}
+
+#[test]
+fn the_deepest_nesting_of_long_branches_gives_a_valid_shader() {
+    let nested = |depth: usize| {
+        let branches =
+            (0..depth).map(|k| format!("if(digit_sum(n + {k}) > 7, ")).collect::<Vec<_>>().concat();
+        let task = whole_task(&format!("sum(n in 1..=10^9: {branches}sigma(n, 2){})", ", 0)".repeat(depth)));
+        ScanShader::generate(&scan::routines(&task, task.first..=task.last)[0], Variant::Base)
+    };
+    assert!(nested(49).is_none());
+    let shader = nested(48).expect("a shader");
+    assert!(shader.source().matches("if take_steps").count() >= 47);
+    SpecialisedKernel::of_source(shader.source(), &[])
+        .expect("valid")
+        .to_spirv()
+        .expect("naga writes SPIR-V");
 }

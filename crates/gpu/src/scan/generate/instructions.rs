@@ -12,7 +12,8 @@ use super::{
 };
 use crate::scan::layout::{ScanLayout, limb_count};
 
-/// The deepest nesting of branches and loops. WGSL allows 127 levels of braces, and operations add some.
+/// The deepest nesting of branches and loops. WGSL allows 127 levels of braces. A long branch takes two, and
+/// operations add some.
 const DEPTH_MAX: usize = 48;
 /// The most lines that are written before the unused ones are dropped.
 const DRAFT_LINES_MAX: usize = 200_000;

@@ -2,6 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use super::{
+    steps::counting_code,
+    words::{EVALUATE, LOOP_KEYWORDS, identifiers},
+};
 use crate::shader::{Variant, expand_includes};
 
 const TEMPLATES: [&str; 6] = [
@@ -14,7 +18,6 @@ const TEMPLATES: [&str; 6] = [
     include_str!("../../../../../shaders/scan/kernel.wgsl"),
 ];
 const ENTRY_POINT: &str = "main";
-const LOOP_KEYWORDS: [&str; 3] = ["loop", "while", "for"];
 
 /// The size of a function once its calls are inlined, as drivers do.
 #[derive(Debug, Clone, Copy, Default)]
@@ -28,11 +31,6 @@ pub(super) struct LinkedShader {
     pub(super) source: String,
     /// The size of the function `evaluate`.
     pub(super) size: InlinedSize,
-}
-
-pub(super) fn identifiers(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|character: char| !character.is_ascii_alphanumeric() && character != '_')
-        .filter(|word| !word.is_empty())
 }
 
 /// A function begins with `fn` in the first column, and ends with a brace there.
@@ -55,8 +53,16 @@ pub(super) fn link(generated: &str, variant: Variant) -> LinkedShader {
     measure(ENTRY_POINT, &functions, &mut called);
     let kept =
         lines.into_iter().filter(|(function, _)| function.is_none_or(|name| called.contains_key(name)));
-    let source = kept.flat_map(|(_, line)| [line, "\n"]).collect();
-    LinkedShader { source, size: called.get("evaluate").copied().unwrap_or_default() }
+    let counting = counting_code(&functions);
+    let mut source = format!("const POINT_STEPS: u32 = {}u;\n", counting.point_steps);
+    for (function, line) in kept {
+        match function.and_then(|name| counting.bodies.get(name)) {
+            Some(body) if line.starts_with("fn ") => source.extend([line, "\n", body]),
+            Some(_) => {}
+            None => source.extend([line, "\n"]),
+        }
+    }
+    LinkedShader { source, size: called.get(EVALUATE).copied().unwrap_or_default() }
 }
 
 /// Returns the size of `name`, which is zero unless it is a function. Records it and all that it calls in `called`.

@@ -5,7 +5,7 @@
 
 use std::{collections::HashSet, fmt};
 
-use super::library::identifiers;
+use super::words::identifiers;
 
 pub(super) const LIMB_BITS: u32 = u32::BITS;
 

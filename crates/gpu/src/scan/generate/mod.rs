@@ -7,6 +7,7 @@
 //! | `integers` | exact sums, products and comparisons, on as few limbs as the bounds allow |
 //! | `division`, `functions` | the other operations, in line or as a call of the narrowest routine that fits |
 //! | `instructions` | the routine, its checksum and its goal |
+//! | `steps` | the count of operations in each loop and long branch |
 //! | `library` | the whole shader, with only the functions that it calls |
 
 mod division;
@@ -15,6 +16,8 @@ mod instructions;
 mod integers;
 mod library;
 mod limbs;
+mod steps;
+mod words;
 
 use compute::routine::Routine;
 
