@@ -74,6 +74,11 @@ impl GpuAdapter {
         // Disable the backend's validation layers, which are meant for developers. wgpu does its own
         // validation.
         descriptor.flags = wgpu::InstanceFlags::empty();
+        // WSL2 offers its cards through a driver that has not passed Vulkan's conformance tests. On Windows itself,
+        // that driver would list each card a second time.
+        descriptor
+            .flags
+            .set(wgpu::InstanceFlags::ALLOW_UNDERLYING_NONCOMPLIANT_ADAPTER, cfg!(target_os = "linux"));
         let instance = wgpu::Instance::new(descriptor);
         let adapters = pollster::block_on(instance.enumerate_adapters(wgpu::Backends::all()));
         let mut found: Vec<(wgpu::AdapterInfo, wgpu::Adapter)> = Vec::new();
