@@ -5,8 +5,11 @@
 //! output is filled with [`SENTINEL`] before each dispatch, which exposes any element that the kernel did not
 //! write. An output counts only with its receipt ([`super::receipt`]).
 
+mod panics;
+
 use std::{
     collections::BTreeMap,
+    mem::ManuallyDrop,
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicU32, Ordering},
@@ -57,7 +60,7 @@ pub enum DeviceDrill {
 #[derive(Debug)]
 pub(super) struct Device {
     gpu: wgpu::Device,
-    queue: wgpu::Queue,
+    queue: ManuallyDrop<wgpu::Queue>,
     name: String,
     variant: Variant,
     layout: wgpu::BindGroupLayout,
@@ -131,7 +134,7 @@ impl Device {
         let layout = bind_group_layout(&device, &[]);
         Ok(Self {
             gpu: device,
-            queue,
+            queue: ManuallyDrop::new(queue),
             name,
             variant,
             layout,
@@ -293,6 +296,7 @@ impl Device {
         ticket: Ticket,
         readback: &wgpu::BufferSlice<'_>,
     ) -> Result<PendingSubmission, GpuError> {
+        self.check()?;
         let is_skipped =
             matches!(self.drill, Some(DeviceDrill::SkippedSubmission(serial)) if serial == ticket.serial);
         let index = self.queue.submit((!is_skipped).then(|| commands.finish()));
@@ -319,6 +323,8 @@ impl Device {
         }
         drop(view);
         buffers.readback.unmap();
+        // A reset may have changed the output while it was read.
+        self.check()?;
         let mut free_buffers = self.free_buffers.lock().unwrap_or_else(PoisonError::into_inner);
         if free_buffers.len() < FREE_BUFFERS_MAX {
             free_buffers.push(buffers);
@@ -337,10 +343,12 @@ impl Device {
     ) -> Result<wgpu::BufferView, GpuError> {
         let submission_index = Some(submission.index.clone());
         let wait = wgpu::PollType::Wait { submission_index, timeout: Some(DISPATCH_TIMEOUT) };
-        let polled = self.gpu.poll(wait);
+        // Polling a lost device frees its buffers, which another thread may still be reading.
+        self.check()?;
+        let polled = panics::caught(|| self.gpu.poll(wait));
         self.check()?;
         let lost = |reason: String| self.fail(GpuError::Lost { device: self.name.clone(), reason });
-        match polled {
+        match polled.map_err(|message| lost(one_line(&message)))? {
             Ok(_) => {}
             Err(wgpu::PollError::Timeout) => {
                 let waited_s = DISPATCH_TIMEOUT.as_secs();
@@ -501,6 +509,16 @@ impl Device {
             input: self.buffer(input_bytes, storage | wgpu::BufferUsages::UNIFORM),
             output: self.buffer(output_bytes, storage | wgpu::BufferUsages::COPY_SRC),
             readback: self.buffer(output_bytes, wgpu::BufferUsages::COPY_DST | wgpu::BufferUsages::MAP_READ),
+        }
+    }
+}
+
+impl Drop for Device {
+    fn drop(&mut self) {
+        // SAFETY: nothing uses the field after this.
+        let queue = unsafe { ManuallyDrop::take(&mut self.queue) };
+        if let Err(message) = panics::caught(|| drop(queue)) {
+            tracing::warn!("{} failed while it was closed: {}", self.name, one_line(&message));
         }
     }
 }

@@ -18,6 +18,7 @@ mod products;
 #[path = "../../../compute/tests/compute/random_statements.rs"]
 mod random_statements;
 mod ranges;
+mod resets;
 mod residues;
 mod scans;
 mod screening;
