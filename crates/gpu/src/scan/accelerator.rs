@@ -2,7 +2,7 @@
 
 use std::{
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
     time::{Duration, Instant},
@@ -37,6 +37,14 @@ pub struct GpuAccelerator<'a> {
     settled: AtomicU64,
     deferred: AtomicU64,
     returned: AtomicU64,
+    start: OnceLock<ScanStart>,
+}
+
+/// The kernel with which a task began, and the estimate of its points.
+#[derive(Debug)]
+struct ScanStart {
+    kernel: Arc<ScanKernel>,
+    points: u128,
 }
 
 impl<'a> GpuAccelerator<'a> {
@@ -50,6 +58,7 @@ impl<'a> GpuAccelerator<'a> {
             settled: AtomicU64::new(0),
             deferred: AtomicU64::new(0),
             returned: AtomicU64::new(0),
+            start: OnceLock::new(),
         }
     }
 
@@ -72,6 +81,13 @@ impl<'a> GpuAccelerator<'a> {
     pub(crate) fn check_share(&self) -> Result<(), GpuError> {
         let is_enough =
             self.deferred_points().saturating_mul(SETTLED_PER_DEFERRED_MIN) <= self.settled_points();
+        if let Some(start) = self.start.get() {
+            if is_enough {
+                start.kernel.deferrals().record_success();
+            } else {
+                start.kernel.deferrals().record_failure(start.points);
+            }
+        }
         if is_enough { Ok(()) } else { Err(GpuError::NoKernel) }
     }
 
@@ -128,6 +144,13 @@ impl Accelerator for GpuAccelerator<'_> {
         let GpuEngine { scan_kernels, device, .. } = self.engine;
         // `None` would mix the engines in one ballot, so the worker's CPU gets the whole task instead.
         let kernel = scan_kernels.kernel(device, routine, points, compilation)?.ok_or(GpuError::NoKernel)?;
+        let is_first_batch = self.start.set(ScanStart { kernel: Arc::clone(&kernel), points }).is_ok();
+        if is_first_batch
+            && compilation == ShaderWait::IfWorthwhile
+            && kernel.deferrals().leaves_to_cpu(points)
+        {
+            return Err(GpuError::NoKernel);
+        }
         let shape = kernel.sizing().shape(points);
         Ok(Some(shape))
     }

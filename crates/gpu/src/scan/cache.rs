@@ -7,7 +7,7 @@ use std::{
 
 use compute::routine::Routine;
 
-use super::{generate::ScanShader, sizing::ScanSizing};
+use super::{deferrals::DeferralMemory, generate::ScanShader, sizing::ScanSizing};
 use crate::{device::Device, fault::GpuError};
 
 /// The name of every generated kernel in messages.
@@ -24,6 +24,7 @@ pub enum ShaderWait {
     /// It does, because the result must be the GPU's.
     Always,
     /// It is left to the CPU, unless its kernel is compiled, or the scans that lacked this kernel are long together.
+    /// So is a scan of any length whose kernel has lately deferred too much.
     IfWorthwhile,
 }
 
@@ -32,9 +33,14 @@ pub(super) struct ScanKernel {
     pub(super) shader: Arc<ScanShader>,
     pub(super) pipeline: wgpu::ComputePipeline,
     sizing: Mutex<ScanSizing>,
+    deferrals: Mutex<DeferralMemory>,
 }
 
 impl ScanKernel {
+    pub(super) fn deferrals(&self) -> MutexGuard<'_, DeferralMemory> {
+        self.deferrals.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) fn sizing(&self) -> MutexGuard<'_, ScanSizing> {
         self.sizing.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -116,7 +122,7 @@ impl ScanKernels {
         match device.compile_generated(KERNEL_NAME, shader.source().to_owned(), Arc::clone(&compiler)) {
             Ok(pipeline) => {
                 let sizing = Mutex::new(ScanSizing::new(u32::try_from(shader.loops).unwrap_or(u32::MAX)));
-                let kernel = Arc::new(ScanKernel { shader, pipeline, sizing });
+                let kernel = Arc::new(ScanKernel { shader, pipeline, sizing, deferrals: Mutex::default() });
                 self.set_state(routine, KernelState::Compiled(Arc::clone(&kernel)));
                 Ok(Some(kernel))
             }

@@ -9,7 +9,7 @@
 //! The engine returns an outcome only if kernels have settled three quarters of the task's points. Otherwise it returns
 //! [`GpuError::NoKernel`] as early as it can, the worker computes the task on the CPU, and the ballot says `cpu`. That
 //! is also the way of a short task under [`ShaderWait::IfWorthwhile`], and of a shader that is too large or misses
-//! its deadline.
+//! its deadline. Under [`ShaderWait::IfWorthwhile`], the next tasks of a routine that deferred too much go there at once.
 //!
 //! # The bound on loops
 //!
@@ -27,6 +27,7 @@
 mod accelerator;
 mod budget;
 mod cache;
+mod deferrals;
 mod dispatch;
 mod generate;
 mod layout;

@@ -241,3 +241,24 @@ fn points_whose_turns_pass_the_bound_only_together_stay_on_the_gpu() {
         assert_eq!(checked_counts(engine, &task, &expected), Some((30_000, 0)));
     }
 }
+
+#[test]
+fn a_routine_that_deferred_too_much_is_left_to_the_cpu_for_some_tasks() {
+    // Both tasks have one routine, and only the first has fractions.
+    let statement = whole_task("for n in 5000..7000: n >= 6000 or n / 7 > 0");
+    let deferring = ScanTask { last: 999, ..statement.clone() };
+    let ordinary = ScanTask { first: 1000, ..statement };
+    for engine in engines() {
+        let fail = || assert_eq!(on_gpu(engine, &deferring, ShaderWait::Always), Err(GpuError::NoKernel));
+        let refused_tasks =
+            || (0..100).position(|_| on_gpu(engine, &ordinary, ShaderWait::IfWorthwhile).is_ok());
+        fail();
+        assert_eq!(refused_tasks(), Some(4));
+        fail();
+        fail();
+        assert_eq!(refused_tasks(), Some(16));
+        fail();
+        assert_eq!(on_gpu(engine, &ordinary, ShaderWait::Always), Ok(cpu_outcome(&ordinary)));
+        assert_eq!(refused_tasks(), Some(0));
+    }
+}
