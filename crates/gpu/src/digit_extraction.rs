@@ -11,6 +11,7 @@ use compute::{
     digit_extraction::{partial_sum, reference_sum},
 };
 use job::hex_digits::{DigitSeries, Fraction, HexTerms, SeriesComponent};
+use wire::domain::Engine;
 
 use super::{
     GpuEngine,
@@ -154,6 +155,9 @@ pub(super) fn sum(engine: &GpuEngine, task: &HexTerms, control: &Control) -> Res
             add(&mut total, &tail(task, component, end)?);
         }
     }
+    // Work is counted only here, because nothing of a failed attempt reaches the ballot.
+    control.count_work(Engine::Gpu, progress.done);
+    control.count_work(Engine::Cpu, task.evaluations().saturating_sub(progress.done));
     control.set_permille(1000);
     Ok(Fraction::from_limbs(&total))
 }

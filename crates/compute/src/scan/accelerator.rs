@@ -46,6 +46,14 @@ pub trait Accelerator {
     fn allow_cpu(&self) -> Result<(), Self::Error> {
         Ok(())
     }
+
+    /// Is called once, when the outcome of a task is complete.
+    ///
+    /// # Errors
+    /// Fails if the outcome does not count as the device's own.
+    fn finish(&self) -> Result<(), Self::Error> {
+        Ok(())
+    }
 }
 
 /// The most that the next call of [`Accelerator::run`] takes.

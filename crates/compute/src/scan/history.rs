@@ -58,6 +58,7 @@ pub fn answer_range<A: Accelerator>(
             &mut |_, _| {},
         )?;
     }
+    accelerator.finish()?;
     control.set_permille(1000);
     Ok(range_answer(part, rules))
 }

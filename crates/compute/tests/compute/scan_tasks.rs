@@ -6,7 +6,7 @@ use compute::{
     audit::{AuditFault, AuditFinding, Strength, audit},
     control::{Cancelled, Control},
     engine::{run_on_cpu, run_scan},
-    routine::{PointRun, Routine},
+    routine::{PointRun, PointTotals, Routine},
     scan::{Accelerator, BatchShape, CpuOnly, PointRunReport},
 };
 use job::{
@@ -127,6 +127,41 @@ fn the_checkpoints_of_a_failed_device_are_removed() {
     let device = FailingDevice(Arc::clone(&store));
     assert!(run_scan(&whole(STATEMENTS[0]), &device, Engine::Gpu, &store.control(Duration::ZERO)).is_err());
     assert!(store.count_events("saved") > 0 && store.entries().is_empty());
+}
+
+/// Settles every run with a wrong checksum, and disowns the outcome at the end.
+struct DisowningDevice;
+
+impl Accelerator for DisowningDevice {
+    type Error = Cancelled;
+
+    fn batch_shape(&self, _routine: &Routine, _points: u128) -> Result<Option<BatchShape>, Cancelled> {
+        Ok(Some(BatchShape { run_length: 100, runs: 10, points: 1000 }))
+    }
+
+    fn run(
+        &self,
+        _routine: &Routine,
+        runs: &[PointRun],
+        _on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Cancelled> {
+        Ok(vec![PointRunReport::Settled(PointTotals::default()); runs.len()])
+    }
+
+    fn finish(&self) -> Result<(), Cancelled> {
+        Err(Cancelled)
+    }
+}
+
+#[test]
+fn the_cpu_takes_over_nothing_from_a_device_that_was_interrupted_or_gave_up_at_the_end() {
+    let task = whole(STATEMENTS[0]);
+    for (writes, kept) in [(3, 1), (u64::MAX, 0)] {
+        let store = InMemoryCheckpoints::with(BTreeMap::new(), writes);
+        assert!(run_scan(&task, &DisowningDevice, Engine::Gpu, &store.control(Duration::ZERO)).is_err());
+        assert_eq!(store.entries().len(), kept);
+        assert_eq!(resume(&task, Engine::Cpu, store.entries()).count_events("resumed"), 0);
+    }
 }
 
 fn audited(task: &ScanTask, blocks: &ScannedBlocks, seed: u8) -> AuditFinding {

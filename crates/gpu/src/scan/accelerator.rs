@@ -13,6 +13,7 @@ use compute::{
     routine::{PointRun, Routine},
     scan::{Accelerator, BatchShape, PointRunReport},
 };
+use wire::domain::Engine;
 
 use super::{
     cache::{ScanKernel, ShaderWait},
@@ -78,17 +79,16 @@ impl<'a> GpuAccelerator<'a> {
     }
 
     /// Returns [`GpuError::NoKernel`] if the CPU has done too much for a ballot to name the GPU.
-    pub(crate) fn check_share(&self) -> Result<(), GpuError> {
+    fn check_share(&self) -> Result<(), GpuError> {
         let is_enough =
             self.deferred_points().saturating_mul(SETTLED_PER_DEFERRED_MIN) <= self.settled_points();
-        if let Some(start) = self.start.get() {
-            if is_enough {
-                start.kernel.deferrals().record_success();
-            } else {
-                start.kernel.deferrals().record_failure(start.points);
-            }
+        if is_enough {
+            return Ok(());
         }
-        if is_enough { Ok(()) } else { Err(GpuError::NoKernel) }
+        if let Some(start) = self.start.get() {
+            start.kernel.deferrals().record_failure(start.points);
+        }
+        Err(GpuError::NoKernel)
     }
 
     /// Has the CPU repeat the run with the first counterexample, that with the first of rare hits, and random ones.
@@ -204,6 +204,17 @@ impl Accelerator for GpuAccelerator<'_> {
         }
         reports.resize(runs.len(), PointRunReport::Deferred);
         Ok(reports)
+    }
+
+    /// Work is counted only here, because nothing of a failed attempt reaches the ballot.
+    fn finish(&self) -> Result<(), GpuError> {
+        self.check_share()?;
+        if let Some(start) = self.start.get() {
+            start.kernel.deferrals().record_success();
+        }
+        self.control.count_work(Engine::Gpu, self.settled_points());
+        self.control.count_work(Engine::Cpu, self.deferred_points());
+        Ok(())
     }
 
     fn allow_cpu(&self) -> Result<(), GpuError> {

@@ -49,8 +49,7 @@ pub(crate) fn answer_range(
     control: &Control,
 ) -> Result<RangeAnswer, GpuError> {
     let accelerator = GpuAccelerator::new(engine, control, compilation);
-    let answer = scan::answer_range(task, &accelerator, control)?;
-    accelerator.check_share().map(|()| answer)
+    scan::answer_range(task, &accelerator, control)
 }
 
 pub(crate) fn scan_blocks(
@@ -60,6 +59,5 @@ pub(crate) fn scan_blocks(
     control: &Control,
 ) -> Result<ScannedBlocks, GpuError> {
     let accelerator = GpuAccelerator::new(engine, control, compilation);
-    let blocks = run_scan(task, &accelerator, Engine::Gpu, control)?;
-    accelerator.check_share().map(|()| blocks)
+    run_scan(task, &accelerator, Engine::Gpu, control)
 }

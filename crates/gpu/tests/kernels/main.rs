@@ -24,3 +24,4 @@ mod scans;
 mod screening;
 mod service;
 mod shaders;
+mod shares;

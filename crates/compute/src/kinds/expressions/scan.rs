@@ -50,7 +50,8 @@ pub fn run_scan<A: Accelerator>(
             checkpoints.save_if_due(progress);
         }
     };
-    let blocks = scan_task(task, resumed, accelerator, &mut save, control);
+    let blocks = scan_task(task, resumed, accelerator, &mut save, control)
+        .and_then(|blocks| accelerator.finish().map(|()| blocks));
     let has_failed = blocks.is_err() && control.check().is_ok();
     if let Some(checkpoints) = checkpoints.filter(|_| has_failed) {
         checkpoints.discard();
