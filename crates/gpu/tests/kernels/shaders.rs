@@ -9,7 +9,7 @@ use gpu::{
     translation::SpecialisedKernel,
 };
 use naga::{
-    AddressSpace, Module, ScalarKind, TypeInner,
+    AddressSpace, BinaryOperator, Expression, Module, ScalarKind, TypeInner,
     valid::{Capabilities, ValidationFlags, Validator},
 };
 
@@ -99,6 +99,44 @@ fn no_shader_has_a_float_in_any_type() {
                 || matches!(kind.inner, TypeInner::Matrix { .. });
             assert!(!is_float, "{name} ({variant}): {:?}", kind.inner);
         }
+    }
+}
+
+/// Counts the signed `%`, which NVIDIA's driver computes wrongly, and the `/` and `%` of 64-bit integers, which do not
+/// compile for Metal.
+fn unportable_divisions(module: &Module) -> usize {
+    let info = Validator::new(ValidationFlags::all(), Capabilities::all()).validate(module).expect("valid");
+    let functions = module.functions.iter().map(|(handle, function)| (function, &info[handle]));
+    let entries = module.entry_points.iter().enumerate();
+    let entries = entries.map(|(index, entry)| (&entry.function, info.get_entry_point(index)));
+    let mut count = 0;
+    for (function, types) in functions.chain(entries) {
+        for (handle, expression) in function.expressions.iter() {
+            let Expression::Binary { op: op @ (BinaryOperator::Divide | BinaryOperator::Modulo), .. } =
+                expression
+            else {
+                continue;
+            };
+            let scalar = types[handle].ty.inner_with(&module.types).scalar().expect("a number");
+            let is_wide = scalar.width == 8 && scalar.kind != ScalarKind::Float;
+            let is_signed_remainder = scalar.kind == ScalarKind::Sint && *op == BinaryOperator::Modulo;
+            count += usize::from(is_wide || is_signed_remainder);
+        }
+    }
+    count
+}
+
+#[test]
+fn no_shader_has_a_signed_remainder_or_a_division_of_64_bits() {
+    for (name, variant, module) in all() {
+        assert_eq!(unportable_divisions(module), 0, "{name} ({variant})");
+    }
+    for kernel in ScreeningKernel::all() {
+        assert_eq!(unportable_divisions(&parse(kernel.name(), &kernel.source())), 0, "{}", kernel.name());
+    }
+    for (kind, count) in [("u32", 0), ("i32", 1), ("vec2<i32>", 1), ("u64", 2), ("i64", 2)] {
+        let source = format!("fn f(a: {kind}, b: {kind}) {{ var c = a / b; c %= b; }}");
+        assert_eq!(unportable_divisions(&parse(kind, &source)), count, "{kind}");
     }
 }
 
