@@ -47,6 +47,8 @@ pub(super) struct BenchKernel {
     pub(super) title: fn(u64) -> String,
     pub(super) measure: fn(MeasuredEngine<'_>, u64) -> Result<Vec<KernelRate>, MeasureError>,
     pub(super) form: RateForm,
+    /// The work that the kernel's first measurement stands for, if the closing table has a row for it.
+    pub(super) summary: Option<&'static str>,
 }
 
 /// How the measurements of a kernel are reported.
@@ -71,12 +73,14 @@ pub(super) static KERNELS: [BenchKernel; 5] = [
         },
         measure: |engine, after| Ok(vec![digit_extraction(engine, after)?]),
         form: RateForm::AgainstCpu { items: "terms", has_share: true },
+        summary: Some("hexadecimal digits"),
     },
     BenchKernel {
         name: "residues",
         title: |_| format!("residues: k^(10^15) + 1 modulo {EXPRESSION_PRIMES} primes of 61 bits"),
         measure: |engine, _| Ok(vec![expression_residues(engine)?]),
         form: RateForm::AgainstCpu { items: "residues", has_share: false },
+        summary: None,
     },
     BenchKernel {
         name: "series_residues",
@@ -87,12 +91,14 @@ pub(super) static KERNELS: [BenchKernel; 5] = [
         },
         measure: |engine, _| Ok(vec![series_residues(engine)?]),
         form: RateForm::AgainstCpu { items: "terms", has_share: true },
+        summary: None,
     },
     BenchKernel {
         name: "range_check",
         title: |_| format!("range_check: `{RANGE_BODY}` from 1 on; ratios are to the kernel's CPU twin"),
         measure: |engine, _| ranges(engine),
         form: RateForm::AgainstTwin,
+        summary: Some("ranges"),
     },
     BenchKernel {
         name: "long_products",
@@ -101,6 +107,7 @@ pub(super) static KERNELS: [BenchKernel; 5] = [
         },
         measure: |engine, _| long_products(engine),
         form: RateForm::ByFactorLength,
+        summary: None,
     },
 ];
 

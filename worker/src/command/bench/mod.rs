@@ -166,15 +166,19 @@ mod tests {
     /// Returns the events up to the end of `count` kernels on the GPUs, of which there are two.
     fn measured_on_gpus(count: usize) -> Vec<BenchEvent> {
         let gpus = ["first", "second"].map(|name| EngineRates::new(name.to_owned(), "32-bit".to_owned()));
-        measured(10).chain([BenchEvent::GpusListed(gpus.into())]).chain(measured(count)).collect()
+        measured(2 * KERNELS.len())
+            .chain([BenchEvent::GpusListed(gpus.into())])
+            .chain(measured(count))
+            .collect()
     }
 
     #[test]
     fn a_gpu_that_never_answers_ends_the_benchmark_with_what_was_measured_and_what_was_not() {
         let report = report_after(measured_on_gpus(3)).expect("a report");
-        assert_eq!(report["rates"].as_array().map(Vec::len), Some(9));
+        let rates = report["rates"].as_array().expect("a list");
+        assert_eq!(rates.iter().filter(|row| row["engine"] == "first").count(), 3);
         let reason = "the benchmark stops after 1ms; measure one GPU with --gpu NAME";
-        let all = ["digit_extraction", "residues", "series_residues", "range_check", "long_products"];
+        let all = KERNELS.each_ref().map(|kernel| kernel.name);
         let left_out = json!([
             { "engine": "first", "variant": "32-bit", "kernels": all[3..], "reason": reason },
             { "engine": "second", "variant": "32-bit", "kernels": all, "reason": reason },
@@ -198,10 +202,13 @@ mod tests {
             events.push(BenchEvent::Ended(result.map_err(MeasureError::Gpu)));
             report_after(events)
         };
-        assert_eq!(ended(10, Ok(())).expect("a report")["left_out"], json!([]));
+        assert_eq!(ended(2 * KERNELS.len(), Ok(())).expect("a report")["left_out"], json!([]));
         let stalled = GpuError::Stalled { device: "second".to_owned(), waited_s: 120 };
-        let report = ended(5, Err(stalled.clone())).expect("a report");
+        let report = ended(KERNELS.len(), Err(stalled.clone())).expect("a report");
         assert_eq!(report["left_out"][0]["reason"], stalled.to_string());
-        assert!(ended(5, Err(GpuError::Lost { device: String::new(), reason: String::new() })).is_err());
+        assert!(
+            ended(KERNELS.len(), Err(GpuError::Lost { device: String::new(), reason: String::new() }))
+                .is_err()
+        );
     }
 }

@@ -45,7 +45,51 @@ pub(super) struct KernelRates {
     pub(super) stopped: Option<String>,
 }
 
+/// How many times as fast as all threads of the CPU a card is, in its faster variant.
+struct CardGain<'r> {
+    card: &'r EngineRates,
+    kernel: &'static str,
+    work: &'static str,
+    ratio: f64,
+}
+
 impl KernelRates {
+    /// Compares whole tasks, so a range is not compared with the kernel's twin. Omits what was not measured.
+    fn gains(&self) -> Vec<CardGain<'_>> {
+        let [_, cores, cards @ ..] = &self.engines[..] else { return Vec::new() };
+        let mut gains = Vec::new();
+        for variants in cards.chunk_by(|one, other| one.name == other.name) {
+            for (number, kernel) in KERNELS.iter().enumerate() {
+                let Some(work) = kernel.summary else { continue };
+                let rate = |engine: &EngineRates| Some(engine.of_kernel(number).first()?.items_per_s);
+                let gain = |card| {
+                    Some(CardGain { card, kernel: kernel.name, work, ratio: rate(card)? / rate(cores)? })
+                };
+                gains.extend(
+                    variants.iter().filter_map(gain).max_by(|one, other| one.ratio.total_cmp(&other.ratio)),
+                );
+            }
+        }
+        gains
+    }
+
+    fn summary(&self) -> Vec<String> {
+        let gains = self.gains();
+        if gains.is_empty() {
+            return vec!["no card was measured".to_owned()];
+        }
+        let width = gains.iter().map(|gain| gain.card.name.chars().count()).max().unwrap_or(0);
+        let title = format!(
+            "how many times as fast as this machine's cores ({}) each card is:",
+            self.engines[1].variant
+        );
+        let row = |CardGain { card, work, ratio, .. }: &CardGain<'_>| {
+            let decimals = if *ratio < 0.1 { 4 } else { 2 };
+            format!("{:<width$}  {work:<20}{ratio:>10.decimals$}", card.name)
+        };
+        std::iter::once(title).chain(gains.iter().map(row)).collect()
+    }
+
     /// Returns a rate relative to the CPU on one thread and on all, or to the twin if the kernel has one. A missing
     /// rate gives NaN, which is `null` in JSON.
     fn ratios(&self, kernel: usize, measurement: &KernelRate) -> [f64; 2] {
@@ -82,6 +126,8 @@ impl KernelRates {
             ));
         }
         lines.extend(self.stopped.iter().map(|reason| format!("stopped early: {reason}")));
+        lines.push(String::new());
+        lines.extend(self.summary());
         lines.join("\n")
     }
 
@@ -163,6 +209,15 @@ impl KernelRates {
             let EngineRates { name, variant, .. } = engine;
             json!({ "engine": name, "variant": variant, "kernels": engine.left_out(), "reason": self.stopped })
         };
+        let gain = |CardGain { card, kernel, work, ratio }| {
+            json!({
+                "engine": card.name,
+                "variant": card.variant,
+                "kernel": kernel,
+                "work": work,
+                "ratio_to_all_threads": ratio,
+            })
+        };
         json!({
             "after": after,
             "fraction_bits": FRACTION_BITS,
@@ -170,6 +225,7 @@ impl KernelRates {
             "range_rates": range_rates,
             "long_products": long_products,
             "integer_peaks": self.engines.iter().filter_map(peak).collect::<Value>(),
+            "cards_against_cores": self.gains().into_iter().map(gain).collect::<Value>(),
             "left_out": self.unfinished().map(left_out).collect::<Value>(),
         })
     }
@@ -213,6 +269,39 @@ mod tests {
     fn rates_are_formatted_with_si_prefixes() {
         let texts = [999.0, 1_500.0, 2e6, 25e9, 16.7e12].map(format_si);
         assert_eq!(texts, ["999.00 ", "1.50 k", "2.00 M", "25.00 G", "16.70 T"]);
+    }
+
+    #[test]
+    fn the_report_ends_with_each_cards_faster_variant_against_whole_tasks_on_all_threads() {
+        let engine = |name: &str, variant: &str, items_per_s, kernels| {
+            let own = KernelRate { items_per_s, ..KernelRate::default() };
+            let twin = KernelRate { items_per_s: 1.0, is_twin: true, ..own };
+            EngineRates {
+                kernels: vec![vec![own, twin]; kernels],
+                ..EngineRates::new(name.into(), variant.into())
+            }
+        };
+        let engines = vec![
+            engine("cpu", "1 thread", 2.0, 4),
+            engine("cpu", "4 threads", 8.0, 4),
+            engine("fast", "32-bit", 80.0, 4),
+            engine("fast", "64-bit", 100.0, 1),
+            engine("slow", "32-bit", 0.02, 1),
+            engine("late", "32-bit", 0.0, 0),
+        ];
+        let mut report = KernelRates { engines, stopped: None };
+        let table = [
+            "how many times as fast as this machine's cores (4 threads) each card is:",
+            "fast  hexadecimal digits       12.50",
+            "fast  ranges                   10.00",
+            "slow  hexadecimal digits      0.0025",
+        ];
+        assert!(report.text(7).ends_with(&table.join("\n")), "{}", report.text(7));
+        let row = &report.json(7)["cards_against_cores"][1];
+        assert_eq!([&row["engine"], &row["variant"], &row["work"]], ["fast", "32-bit", "ranges"]);
+        assert_eq!(row["ratio_to_all_threads"], 10.0);
+        report.engines.truncate(2);
+        assert!(report.text(7).ends_with("no card was measured"));
     }
 
     #[test]
