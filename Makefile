@@ -116,6 +116,7 @@ test-long: ## the tests that take minutes, with a summary: a thousand million di
 	@scripts/setup test
 	@scripts/setup tint
 	@scripts/setup pari
+	@scripts/setup drivers || true
 	@$(MAKE) --no-print-directory test-runtime
 	$(CARGO) build --workspace --bins --tests --locked
 	@CARGO="$(CARGO)" $(TEST_ENVIRONMENT) scripts/test-long

@@ -129,6 +129,8 @@ impl StubMachine {
             .env("CARGO_TARGET_DIR", self.folder.path())
             .env("TMPDIR", self.folder.path())
             .env("QUORATE_ICD_DIRS", self.drivers())
+            .env("QUORATE_SWIFTSHADER_DIRS", self.drivers())
+            .env("VK_LAYER_PATH", self.drivers())
             .env("CNI_PATH", self.bin())
             .output()
             .unwrap();
@@ -264,6 +266,21 @@ fn pari_is_wanted_only_by_name() {
     assert_eq!(result.suggested_command, "apt-get update && apt-get install -y pari-gp");
     machine.stub("gp", "exit 0");
     assert!(machine.setup("pari").succeeded);
+}
+
+#[test]
+fn swiftshader_and_the_validation_layers_are_wanted_only_by_name() {
+    let machine = StubMachine::new(1000).has("apt-get", "exit 1");
+    let result = machine.setup("drivers");
+    assert!(!result.succeeded, "{result:?}");
+    assert_eq!(
+        result.suggested_command,
+        "apt-get update && apt-get install -y chromium vulkan-validationlayers"
+    );
+    for manifest in ["vk_swiftshader_icd.json", "VkLayer_khronos_validation.json"] {
+        fs::write(machine.drivers().join(manifest), "{}").unwrap();
+    }
+    assert!(machine.setup("drivers").succeeded);
 }
 
 #[test]
@@ -574,7 +591,7 @@ fn an_unknown_purpose_is_refused() {
     assert!(
         !result.succeeded
             && result.stderr.contains(
-                "usage: scripts/setup build|lints|test|python|tint|pari|peers|packages|schedulers (got 'everything')"
+                "usage: scripts/setup build|lints|test|python|tint|pari|drivers|peers|packages|schedulers (got 'everything')"
             )
     );
 }
