@@ -42,6 +42,11 @@ const WORKGROUP_STORAGE_BYTES: u32 = 64 * 64;
 /// The binding of [`DispatchSetup::memory`].
 const MEMORY_BINDING: u32 = 2;
 
+/// The checks that naga adds to every kernel. They leave out its 64-bit counter in each loop, which costs a tenth of
+/// the instructions and prevents unrolling. Every loop of a kernel must therefore end by itself.
+pub const RUNTIME_CHECKS: wgpu::ShaderRuntimeChecks =
+    wgpu::ShaderRuntimeChecks { force_loop_bounding: false, ..wgpu::ShaderRuntimeChecks::checked() };
+
 /// A fault of a driver or a card that a device simulates, to test the checks against it.
 #[derive(Debug, Clone, Copy)]
 pub enum DeviceDrill {
@@ -477,10 +482,13 @@ impl Device {
         });
         let gpu = self.gpu.clone();
         move || {
-            let module = gpu.create_shader_module(wgpu::ShaderModuleDescriptor {
+            let descriptor = wgpu::ShaderModuleDescriptor {
                 label: Some(label),
                 source: wgpu::ShaderSource::Wgsl(source.into()),
-            });
+            };
+            // SAFETY: every loop ends. Those in `shaders/` run to a bound that the host sets, and those of a generated
+            // shader also stop at their budget of steps.
+            let module = unsafe { gpu.create_shader_module_trusted(descriptor, RUNTIME_CHECKS) };
             gpu.create_compute_pipeline(&wgpu::ComputePipelineDescriptor {
                 label: Some(label),
                 layout: Some(&layout),

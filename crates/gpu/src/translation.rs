@@ -9,6 +9,7 @@ use naga::{
     valid::{Capabilities, ModuleInfo, ValidationFlags, Validator},
 };
 
+pub use super::device::RUNTIME_CHECKS;
 use super::{
     kernel::{KernelKey, ZERO_WORKGROUP_MEMORY},
     screening::ScreeningKernel,
@@ -91,6 +92,7 @@ impl SpecialisedKernel {
             } else {
                 spv::ZeroInitializeWorkgroupMemoryMode::None
             },
+            force_loop_bounding: RUNTIME_CHECKS.force_loop_bounding,
             ..spv::Options::default()
         };
         let pipeline =

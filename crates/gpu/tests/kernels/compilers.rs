@@ -10,7 +10,7 @@ use std::{
 use gpu::{
     KernelKey, Variant,
     screening::{FloatWidth, ScreeningKernel},
-    translation::SpecialisedKernel,
+    translation::{RUNTIME_CHECKS, SpecialisedKernel},
 };
 use naga::{
     back::msl,
@@ -70,6 +70,7 @@ fn clang_accepts_every_kernel_in_the_language_of_metal() {
             ..BoundsCheckPolicies::default()
         },
         zero_initialize_workgroup_memory: false,
+        force_loop_bounding: RUNTIME_CHECKS.force_loop_bounding,
         ..msl::Options::default()
     };
     let has_features = |kernel: &ScreeningKernel| kernel.float_width() != Some(FloatWidth::F64);
