@@ -122,10 +122,11 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
         }
         for ballot in &verdict.ballots {
             let digest = &ballot.digest[..ballot.digest.len().min(DIGEST_SHOWN_CHARS)];
+            let share = ballot.card_percent.map(|percent| format!(" {percent} %")).unwrap_or_default();
             let late = if ballot.late { ", late" } else { "" };
             let _ = writeln!(
                 text,
-                "  {:<16} {digest}…  {}, {}, {:.2} s  {}{late}",
+                "  {:<16} {digest}…  {}{share}, {}, {:.2} s  {}{late}",
                 ballot.name, ballot.domain.engine, ballot.domain.formula, ballot.compute_s, ballot.standing
             );
         }

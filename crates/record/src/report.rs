@@ -174,6 +174,12 @@ pub struct BallotReport {
     /// In hexadecimal.
     pub digest: String,
     pub compute_s: f64,
+    /// The card's share of the work, if the engine is `gpu` and the worker has counted it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub card_percent: Option<u16>,
+    /// The number of the card, in an embedded cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_card: Option<u16>,
     /// `agrees`, `dissents`, `open` or `equivocates`. For an audit, `passes` or `rejects`.
     pub standing: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]

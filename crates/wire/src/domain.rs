@@ -40,7 +40,7 @@ pub struct FailureDomain {
     pub formula: Formula,
     /// The model of the CPU, or that of the GPU and its driver.
     pub device: Arc<str>,
-    /// The version of the worker.
+    /// The version of the worker. In a signed ballot, a note on the card may follow it.
     pub build: Arc<str>,
 }
 

@@ -10,6 +10,7 @@ pub mod audited;
 pub mod ballot;
 pub mod bundle;
 pub mod capability;
+pub mod card_note;
 pub mod codec;
 pub mod conclusion;
 pub mod cosigned;

@@ -101,6 +101,8 @@ pub fn report() -> JobReport {
         domain: domain.clone(),
         digest: "cd".repeat(32),
         compute_s: 0.5,
+        card_percent: Some(97),
+        shared_card: None,
         standing: "agrees".to_owned(),
         audit: None,
         late: false,

@@ -4,6 +4,7 @@
 //! A client builds these files from the entries of the certificate. A coordinator builds them only for
 //! questions and for older clients.
 
+mod cards;
 mod stages;
 mod sums;
 mod tasks;

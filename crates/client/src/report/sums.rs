@@ -11,9 +11,14 @@ use record::{
     turnout::Turnout,
     verdict::Verdict,
 };
-use wire::{ballot::CountedBallot, domain::Axis, identity::NodeId};
+use wire::{
+    ballot::CountedBallot,
+    card_note::{CardNote, without_note},
+    domain::{Axis, FailureDomain},
+    identity::NodeId,
+};
 
-use super::{BallotFiles, Reporter, tasks::FinishedTask};
+use super::{BallotFiles, Reporter, cards::CardSums, tasks::FinishedTask};
 
 /// The totals of all audits.
 #[derive(Debug, Default)]
@@ -32,6 +37,7 @@ pub(super) struct ReportSums {
     corrections: u64,
     compute_us: u64,
     audits: AuditSums,
+    cards: CardSums,
     /// The smallest number of agreeing workers on any accepted task.
     fewest: Option<usize>,
     /// The axes on which all winners of some task had the same value.
@@ -85,6 +91,8 @@ impl ReportSums {
             let first = values.next();
             values.all(|value| Some(value) == first)
         }));
+        let notes: Vec<_> = winners.iter().map(|ballot| CardNote::of(&ballot.domain)).collect();
+        self.cards.add(task.decided.index, &notes);
         for (worker, cast) in task.dissenters() {
             self.add_dissent(job, task, worker, cast);
         }
@@ -99,7 +107,7 @@ impl ReportSums {
         if report.where_first.len() < NOTES_MAX {
             report.where_first.push(Dissent {
                 task_index: index,
-                domain: Some(cast.ballot.ballot.domain.clone()),
+                domain: Some(reported_domain(&cast.ballot.ballot.domain)),
                 place: None,
                 excerpts: None,
                 corrected_after_s: acknowledged_ms
@@ -158,6 +166,7 @@ impl ReportSums {
             "Each worker signed its own report, and nobody computed it again.".to_owned()
         } else {
             describe_worth(self.fewest, self.accepted, &self.alike, self.audits.passes > 0)
+                + &self.cards.describe(self.accepted)
         };
         JobReport {
             job: job.context.name.clone(),
@@ -220,13 +229,16 @@ impl Reporter {
     fn ballot_report(&self, cast: &CountedBallot, late: bool, task: &FinishedTask) -> BallotReport {
         let ballot = &cast.ballot.ballot;
         let worker = ballot.worker;
+        let note = CardNote::of(&ballot.domain);
         BallotReport {
             name: self.name_of(worker),
             worker: worker.to_string(),
             replica: ballot.replica.number,
-            domain: ballot.domain.clone(),
+            domain: reported_domain(&ballot.domain),
             digest: ballot.digest.to_string(),
             compute_s: micro_to_seconds(cast.compute_us),
+            card_percent: note.percent,
+            shared_card: note.shared_card,
             standing: standing(cast, task).to_owned(),
             audit: ballot.audit,
             late,
@@ -236,6 +248,11 @@ impl Reporter {
     fn name_of(&self, worker: NodeId) -> String {
         self.context.members.workers.get(&worker).map_or_else(|| worker.short(), |known| known.name.clone())
     }
+}
+
+/// A report has fields of its own for the note on the card.
+fn reported_domain(signed: &FailureDomain) -> FailureDomain {
+    FailureDomain { build: without_note(&signed.build).into(), ..signed.clone() }
 }
 
 /// Classifies a ballot relative to its task's verdict.

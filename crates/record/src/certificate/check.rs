@@ -11,6 +11,7 @@ use job::{
 };
 use wire::{
     ballot::{Ballot, CountedBallot, SignedBallot},
+    card_note::without_note,
     digest::Digest,
     domain::{Axis, Engine, FailureDomain},
     formula::Formula,
@@ -378,7 +379,7 @@ impl EntryVerifier {
         let axes = Axis::ALL
             .iter()
             .map(|axis| (axis.name(), distinct_values(winners, |domain| axis.value_in(domain))));
-        let build = (BUILD, distinct_values(winners, |domain| domain.build.to_string()));
+        let build = (BUILD, distinct_values(winners, |domain| without_note(&domain.build).to_owned()));
         for (axis, distinct) in axes.chain([build]) {
             let fewest = self.spread.entry(axis).or_insert(distinct);
             *fewest = distinct.min(*fewest);
