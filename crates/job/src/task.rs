@@ -24,7 +24,7 @@ use crate::{
 pub use crate::{
     kinds::{
         Task,
-        traits::{Execution, TaskSample, Weight},
+        traits::{Execution, TaskExtent, TaskSample, Weight},
     },
     policy::AuditMethod,
 };
@@ -131,6 +131,12 @@ impl Task {
     #[must_use]
     pub fn samples(&self, formula: Formula) -> Vec<TaskSample> {
         self.kind().samples(formula)
+    }
+
+    /// Returns `None` if no other task's time says anything about this one's.
+    #[must_use]
+    pub fn extent(&self) -> Option<TaskExtent> {
+        self.kind().extent()
     }
 
     /// The only worker that may compute the task, if it asks a worker about itself.

@@ -298,6 +298,11 @@ pub(crate) trait TaskKind {
         Vec::new()
     }
 
+    /// Returns `None` if no other task's time says anything about this one's.
+    fn extent(&self) -> Option<TaskExtent> {
+        None
+    }
+
     fn audits(&self) -> AuditMethod {
         AuditMethod::Nothing
     }
@@ -362,6 +367,14 @@ pub enum Weight {
     Heavy,
 }
 
+/// The amount of a task's work, by which a worker compares its cards with its cores.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TaskExtent {
+    /// Tasks with the same text here take about the same time for a step.
+    pub routine: String,
+    pub steps: u128,
+}
+
 /// A small task that stands in for a large one in an estimate. It needs no files.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TaskSample {
@@ -369,6 +382,18 @@ pub struct TaskSample {
     pub formula: Formula,
     /// The time of the large task divided by the time of this one.
     pub time_factor: f64,
+}
+
+impl TaskSample {
+    /// Returns the first 1, 16, 256 and so on of a task's `steps`, and last the whole task. `prefix` builds each.
+    #[expect(clippy::cast_precision_loss, reason = "an estimate")]
+    pub(crate) fn prefixes(steps: u128, formula: Formula, prefix: impl Fn(u128) -> Task) -> Vec<Self> {
+        const GROWTH: u128 = 16;
+        let longer = |length: &u128| (*length < steps).then(|| length.saturating_mul(GROWTH).min(steps));
+        let sample =
+            |length| Self { task: prefix(length), formula, time_factor: steps as f64 / length as f64 };
+        std::iter::successors(Some(1), longer).map(sample).collect()
+    }
 }
 
 /// The canonical result of a task. Equal results must have equal bytes, so it holds no float, time or address.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use wire::{
     digest::Digest,
+    domain::Engine,
     limits::{CLAIM_WINDOWS_MAX, EARLIER_DECIMALS_MAX},
     thousands::{counted, with_commas},
 };
@@ -406,7 +407,7 @@ impl TaskList for ClaimTasks {
     }
 
     fn has_kernel(&self) -> bool {
-        self.window.is_some()
+        self.window.is_some() || self.first.iter().any(|task| task.engines().contains(&Engine::Gpu))
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {

@@ -120,6 +120,10 @@ impl<D: Decimals> TaskList for OneTask<D> {
         Some(around_first_difference(one, other))
     }
 
+    fn has_kernel(&self) -> bool {
+        self.task(0).is_some_and(|task| task.engines().contains(&Engine::Gpu))
+    }
+
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
         Box::new(Verbatim { summary: self.0.summary() })
     }

@@ -19,14 +19,12 @@ use wire::{
 use crate::{
     answers::Version,
     capability::Need,
-    kinds::traits::{Execution, TaskKind, TaskSample, Weight},
+    kinds::traits::{Execution, TaskExtent, TaskKind, TaskSample, Weight},
     policy::AuditMethod,
 };
 
 /// A task without loops whose ends are at most this far apart takes milliseconds.
 const LIGHT_SCAN_SPAN_MAX: u128 = 10_000;
-/// Each sample for an estimate has this many times the positions of the one before.
-const SAMPLE_GROWTH: u128 = 16;
 /// The encoded size of one value of a point, and an upper bound on that of the header of an array.
 const COORDINATE_BYTES: u64 = 18;
 /// An upper bound on the encoded size of a block without its points, its value and its refusal.
@@ -119,6 +117,10 @@ impl ScanTask {
         is_planned.then_some(scan)
     }
 
+    fn position_count(&self) -> u128 {
+        self.last.saturating_sub(self.first).saturating_add(1)
+    }
+
     /// Returns the positions of each block. All but the last are equally long.
     pub fn blocks(&self) -> impl Iterator<Item = RangeInclusive<u128>> + use<> {
         let Self { first, last, .. } = *self;
@@ -163,19 +165,13 @@ impl TaskKind for ScanTask {
         Execution { is_resumable: self.weight() == Weight::Heavy, ..Execution::default() }
     }
 
-    /// Returns the first 1, 16, 256 and so on of the positions, and last the whole task.
-    #[expect(clippy::cast_precision_loss, reason = "an estimate")]
     fn samples(&self, formula: Formula) -> Vec<TaskSample> {
-        let positions = self.last.saturating_sub(self.first).saturating_add(1);
-        let longer = |length: &u128| {
-            (*length < positions).then(|| length.saturating_mul(SAMPLE_GROWTH).min(positions))
-        };
-        let sample = |length: u128| TaskSample {
-            task: Self { last: self.first + (length - 1), ..self.clone() }.into(),
-            formula,
-            time_factor: positions as f64 / length as f64,
-        };
-        std::iter::successors(Some(1), longer).map(sample).collect()
+        let prefix = |length: u128| Self { last: self.first + (length - 1), ..self.clone() }.into();
+        TaskSample::prefixes(self.position_count(), formula, prefix)
+    }
+
+    fn extent(&self) -> Option<TaskExtent> {
+        Some(TaskExtent { routine: self.statement.text().to_owned(), steps: self.position_count() })
     }
 
     fn audits(&self) -> AuditMethod {

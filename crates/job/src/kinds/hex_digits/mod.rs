@@ -14,12 +14,13 @@ mod window;
 use serde::{Deserialize, Serialize};
 use wire::{
     domain::Engine,
+    formula::Formula,
     limits::{HEX_AFTER_MAX, HEX_TERMS_MAX, OUTCOME_OVERHEAD_BYTES_MAX},
 };
 
 use crate::kinds::{
     Outcome,
-    traits::{OutcomeKind, TaskKind},
+    traits::{OutcomeKind, TaskExtent, TaskKind, TaskSample},
 };
 pub use fraction::Fraction;
 pub use series::{DigitSeries, HexConstant, HexFormula, SeriesComponent, UnknownName};
@@ -128,6 +129,20 @@ impl HexTerms {
 impl TaskKind for HexTerms {
     fn engines(&self) -> &'static [Engine] {
         &[Engine::Cpu, Engine::Gpu]
+    }
+
+    fn samples(&self, formula: Formula) -> Vec<TaskSample> {
+        let prefix = |length: u128| {
+            let end_term = u64::try_from(u128::from(self.first_term) + length).unwrap_or(self.end_term);
+            Self { end_term, ..self.clone() }.into()
+        };
+        TaskSample::prefixes(self.end_term.saturating_sub(self.first_term).into(), formula, prefix)
+    }
+
+    fn extent(&self) -> Option<TaskExtent> {
+        // A term takes a squaring for each bit of the position.
+        let routine = format!("{} bits after 2^{} digits", self.fraction_bits, self.after.max(1).ilog2());
+        Some(TaskExtent { routine, steps: self.evaluations().into() })
     }
 
     fn outcome_bytes_max(&self) -> u64 {

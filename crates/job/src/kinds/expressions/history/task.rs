@@ -10,7 +10,7 @@ use crate::{
     capability::Need,
     kinds::{
         Task,
-        traits::{TaskKind, Weight},
+        traits::{TaskExtent, TaskKind, Weight},
     },
     policy::AuditMethod,
 };
@@ -71,6 +71,11 @@ impl TaskKind for RangeTask {
 
     fn upgraded(&self) -> Option<Task> {
         self.answers.upgraded().map(|answers| Self { answers, ..self.clone() }.into())
+    }
+
+    fn extent(&self) -> Option<TaskExtent> {
+        let steps = self.last.abs_diff(self.first).saturating_add(1);
+        Some(TaskExtent { routine: self.body.text().to_owned(), steps })
     }
 
     fn audits(&self) -> AuditMethod {
