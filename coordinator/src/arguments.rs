@@ -15,7 +15,7 @@ use cli::{
     byte_size::ByteSize,
     parse_address, parse_name,
     screening::{FindingsFormatArgs, parse_screening_time},
-    worker_args::{ForwardedFlags, JOIN_VARIABLE, WorkerArgs},
+    worker_args::{ForwardedFlags, GpuPreferenceArgs, JOIN_VARIABLE, WorkerArgs},
 };
 use client::reach::{COORDINATOR_HEADING, parse_addresses};
 pub use client::reach::{Reach, StateDir};
@@ -296,6 +296,8 @@ pub struct RunArgs {
     /// Do not use this machine's GPUs: all workers of the embedded cluster compute on the CPU
     #[arg(long)]
     pub no_gpu: bool,
+    #[command(flatten)]
+    pub preference: GpuPreferenceArgs,
     /// Defaults to the local coordinator if it has workers, and otherwise to an embedded cluster.
     #[command(flatten)]
     pub reach: Reach,
@@ -362,6 +364,11 @@ pub struct Ask {
     /// Use a cluster in this process, even if a coordinator is available
     #[arg(long)]
     pub embedded: bool,
+    /// Do not use this machine's GPUs in an embedded cluster
+    #[arg(long)]
+    pub no_gpu: bool,
+    #[command(flatten)]
+    pub preference: GpuPreferenceArgs,
     /// Defaults to the local coordinator if it has workers, and otherwise to an embedded cluster.
     #[command(flatten)]
     pub reach: Reach,

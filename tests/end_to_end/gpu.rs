@@ -5,7 +5,7 @@
 
 use quorate_tests::{
     cluster::{Cluster, WorkerGpuUse, WorkerSpec, last_json},
-    process::{Process, command, run},
+    process::{Process, command, run, succeeds},
 };
 use serde_json::Value;
 
@@ -33,7 +33,7 @@ pub(crate) fn gpu_worker(cluster: &mut Cluster, name: &str, misbehave: Option<&s
         name,
         operator: name,
         misbehave,
-        gpu: WorkerGpuUse::WhereFaster,
+        gpu: WorkerGpuUse::Always,
         ..WorkerSpec::default()
     })
 }
@@ -48,7 +48,9 @@ fn gpu_and_cpu_ballots_agree_on_hexadecimal_digits() {
         return;
     }
     let mut cluster = Cluster::start();
-    let _gpu = gpu_worker(&mut cluster, "ada", None);
+    let spec =
+        WorkerSpec { name: "ada", operator: "ada", gpu: WorkerGpuUse::WhereFaster, ..WorkerSpec::default() };
+    let _gpu = cluster.worker(&spec);
     let _cpu = cluster.honest_workers(&["bea", "cai"]);
     let job = cluster.job_file("hex", &format!("{HEX}[policy]\ndistinct = [\"engine\"]\n"));
     let (code, printed) = cluster.submit(&job).wait();
@@ -218,15 +220,12 @@ fn an_unknown_gpu_is_refused_with_a_list_of_the_known_ones() {
 }
 
 #[test]
-fn an_embedded_cluster_uses_a_software_gpu_only_if_the_job_needs_a_second_engine() {
+fn an_embedded_cluster_waits_for_a_gpu_only_if_the_job_needs_a_second_engine() {
     if no_adapter() {
         return;
     }
-    let listed = run(command("worker").args(["gpus", "--json"]));
-    let listed = last_json(&String::from_utf8_lossy(&listed.stdout));
-    let has_hardware = listed["adapters"][0]["type"] != "software";
     let folder = tempfile::tempdir().expect("a temporary folder");
-    for (policy, uses_one) in [("", has_hardware), ("[policy]\ndistinct = [\"engine\"]\n", true)] {
+    for (policy, uses_one) in [("", false), ("[policy]\ndistinct = [\"engine\"]\n", true)] {
         std::fs::write(folder.path().join("hex.toml"), format!("{HEX}{policy}")).expect("writable");
         let mut submit = command("coordinator");
         submit.args(["submit", "hex.toml"]).env("HOME", folder.path()).env_remove("XDG_RUNTIME_DIR");
@@ -235,6 +234,42 @@ fn an_embedded_cluster_uses_a_software_gpu_only_if_the_job_needs_a_second_engine
         assert_eq!(output.status.code(), Some(0), "{messages}");
         assert_eq!(messages.contains("computes on a GPU"), uses_one, "{policy}: {messages}");
         assert!(!messages.contains("XDG_RUNTIME_DIR"), "a driver complains: {messages}");
+    }
+}
+
+#[test]
+fn the_workers_setting_gives_a_question_to_the_card_that_all_embedded_workers_share() {
+    if no_adapter() {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let config = folder.path().join("config.toml");
+    std::fs::write(&config, "[worker]\nprefer_gpu = true\ndrain_for = \"7s\"\n").expect("writable");
+    let mut ask = command("coordinator");
+    ask.args(["ask", "--embedded", "for n in 1..=5000: n^5 % 30 == n % 30"]).env("QUORATE_CONFIG", config);
+    let printed = succeeds(&run(&mut ask));
+    assert!(printed.contains("  gpu ") && !printed.contains("  cpu "), "{printed}");
+    assert!(!printed.contains("llvmpipe") || printed.contains("The workers shared one card."), "{printed}");
+    let printed = succeeds(&run(ask.arg("--no-gpu")));
+    assert!(!printed.contains("  gpu "), "{printed}");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn embedded_workers_go_on_if_the_process_with_the_drivers_crashes() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    std::fs::write(folder.path().join("hex.toml"), HEX.replace("2000", "10_000_000_000")).expect("writable");
+    let mut submit = command("coordinator");
+    submit.args(["submit", "hex.toml", "--embedded", "--log", "info"]).current_dir(folder.path());
+    submit.env("VK_ICD_FILENAMES", folder.path().join("none.json")).env("TMPDIR", folder.path());
+    let mut submit = Process::start(&mut submit);
+    submit.wait_for("job hex (");
+    let children = submit.children();
+    let id = children[0].file_name().expect("a process id").display();
+    succeeds(&run(std::process::Command::new("sh").args(["-c", &format!("kill -KILL {id}")])));
+    submit.wait_for("the workers go on without them");
+    for _ in 0..3 {
+        submit.wait_for("worker joined");
     }
 }
 

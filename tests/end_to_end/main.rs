@@ -6,6 +6,7 @@ mod audits;
 mod backups;
 mod bad_input;
 mod bundles;
+mod card_choice;
 mod certificates;
 mod chains;
 mod checkpoints;

@@ -17,6 +17,7 @@ use wire::{
 
 use crate::{
     machine::{cores, gpus::Gpus},
+    placement::Placer,
     programs::Sandboxes,
     turns::Turns,
 };
@@ -57,6 +58,8 @@ pub struct WorkerConfig {
     /// The display name.
     pub name: String,
     pub gpus: Arc<dyn Gpus>,
+    /// Workers that share `gpus` share this too.
+    pub placer: Arc<Placer>,
     /// The sandboxes for user programs. `None` if this worker runs no programs.
     pub sandboxes: Option<Arc<Sandboxes>>,
     /// Whether the worker exchanges pieces of files with other workers.

@@ -8,11 +8,13 @@
 //! | [`service`] | owns the running replicas and their ballots, and applies corrections |
 //! | [`link`] | maintains the connection to the coordinator |
 //! | [`executor`] | computes leased tasks and audits |
+//! | [`placement`] | decides whether a card or the cores compute a task |
 //! | [`state`] | keeps outcomes and checkpoints on the disk |
 //! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
 //! | `pieces` | fetches the pieces of a job's files, from the coordinator and from other workers |
 //! | [`programs`] | runs users' programs in sandboxes |
 //! | [`screening`] | tests the cores and cards for silent errors |
+//! | [`embedded`] | runs the workers of an embedded cluster |
 //! | [`turns`] | lets the workers of one process take turns at long arithmetic |
 //! | [`alone`] | computes a job without a cluster, or estimates its cost |
 //!
@@ -25,10 +27,12 @@ extern crate cli as _;
 
 pub mod alone;
 pub mod config;
+pub mod embedded;
 pub mod executor;
 pub mod link;
 pub mod machine;
 mod pieces;
+pub mod placement;
 pub mod programs;
 pub mod screening;
 pub mod service;

@@ -24,7 +24,7 @@ use crate::{
         question::{self, Answered, PosedQuestion},
         summary::DIGEST_SHOWN_CHARS,
     },
-    embedded::{EmbeddedCluster, EmbeddedConfig},
+    embedded::{EmbeddedCluster, EmbeddedConfig, GpuUse},
     exit::{CommandError, DONE, FALSE, NEITHER},
 };
 
@@ -69,7 +69,16 @@ async fn ask(arguments: &mut Ask) -> Result<u8, CommandError> {
     if !arguments.json {
         session::announce_embedded(reason.as_deref(), "3 workers");
     }
-    let cluster = interruptible(EmbeddedCluster::start(EmbeddedConfig::of(3))).await?;
+    let question = PosedQuestion { expression: &arguments.expression, work: arguments.work };
+    let gpus = match question.plan() {
+        Ok((spec, plan)) if !arguments.no_gpu => {
+            GpuUse::for_job(&plan, &spec.policy, arguments.preference.prefer_gpu)
+        }
+        // The coordinator explains what is wrong with a question that has no plan.
+        _ => GpuUse::None,
+    };
+    let cluster =
+        interruptible(EmbeddedCluster::start(EmbeddedConfig { gpus, ..EmbeddedConfig::of(3) })).await?;
     let result = ask_on(&cluster.target(), None, arguments).await;
     cluster.stop().await;
     result
@@ -191,8 +200,9 @@ fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {
     }
     for ballot in answered.ballots().take(BALLOTS_SHOWN_MAX) {
         let digest = &ballot.digest[..ballot.digest.len().min(DIGEST_SHOWN_CHARS)];
+        let share = ballot.card_percent.map(|percent| format!(" {percent} %")).unwrap_or_default();
         println!(
-            "  {:<16} {digest}…  {} ({}), operator {}  {}",
+            "  {:<16} {digest}…  {}{share} ({}), operator {}  {}",
             ballot.name, ballot.domain.engine, ballot.domain.device, ballot.domain.operator, ballot.standing
         );
     }

@@ -12,7 +12,7 @@ use checker::{
     memory::{self, ClusterKind},
 };
 use cli::{interrupted, interrupted_again};
-use wire::{domain::Axis, ids::JobId};
+use wire::ids::JobId;
 
 use super::{
     abandon::abandon,
@@ -108,16 +108,12 @@ async fn run_embedded(
 ) -> Result<ExitCode, CommandError> {
     let needed = job.spec.policy.replicas;
     let workers = arguments.workers.map_or(needed.max(EMBEDDED_WORKERS_MIN), Into::into);
-    let policy_needs_gpu =
-        job.spec.policy.distinct.iter().any(|axis| matches!(axis, Axis::Engine | Axis::Device));
     let is_long_arithmetic = job.plan.task(0).is_some_and(|task| task.execution().gpu_only_multiplies);
     let cores = if is_long_arithmetic { CoreSharing::InTurns } else { CoreSharing::Divided };
-    let gpus = match () {
-        // Probing for a GPU driver is slow, so skip it unless the job has a kernel.
-        () if arguments.no_gpu || !job.plan.has_kernel() => GpuUse::None,
-        () if policy_needs_gpu => GpuUse::Any,
-        () if is_long_arithmetic && !embedded::fits_all_at_once(&job, workers) => GpuUse::None,
-        () => GpuUse::Hardware,
+    let gpus = if arguments.no_gpu {
+        GpuUse::None
+    } else {
+        GpuUse::for_job(&job.plan, &job.spec.policy, arguments.preference.prefer_gpu)
     };
     let programs = job.plan.runs_programs();
     let config = EmbeddedConfig {
@@ -137,7 +133,7 @@ async fn run_embedded(
         () = interrupted() => return Err(CommandError::Interrupted),
     };
     if !awaiting.json && !cluster.gpus().is_empty() {
-        eprintln!("one of the workers computes on a GPU: {}", cluster.gpus().join("; "));
+        eprintln!("the cluster computes on a GPU too: {}", cluster.gpus().join("; "));
     }
     let target = cluster.target();
     let result = match Client::connect(&target).await {

@@ -90,6 +90,7 @@ impl RestartableCluster {
                 threads: NonZeroUsize::MIN,
                 name: name.to_owned(),
                 gpus: Arc::new(NoGpus),
+                placer: Arc::default(),
                 sandboxes: None,
                 has_peers: false,
                 checkpoint_every: CHECKPOINT_EVERY_DEFAULT,

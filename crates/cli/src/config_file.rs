@@ -70,19 +70,33 @@ pub(crate) enum ConfigFault {
     BadValue { key: String, value: String, reason: String, help: String },
 }
 
+/// What happens to the keys of a table that are not among the caller's settings.
+#[derive(Clone, Copy)]
+enum OtherKeys {
+    Refused,
+    Ignored,
+}
+
 /// Reads the file, if there is one. `table` and `settings` belong to the calling executable.
 pub(crate) fn read(
     location: &ConfigLocation,
     table: &'static str,
     settings: &TableSettings,
 ) -> Result<Option<FileValues>, FileError> {
-    let Some(mut found) = read_table(location, table, &settings.own)? else { return Ok(None) };
+    let Some(mut found) = read_table(location, table, &settings.own, OtherKeys::Refused)? else {
+        return Ok(None);
+    };
     if settings.of_worker.is_empty() {
         return Ok(Some(found));
     }
-    let of_both = settings.own.iter().filter(|setting| KEYS_OF_BOTH.contains(&setting.key()));
-    let known: Vec<Setting> = settings.of_worker.iter().chain(of_both).cloned().collect();
-    let of_worker = read_table(location, WORKER_TABLE, &known)?.unwrap_or_default();
+    let of_worker = if settings.knows_worker_table() {
+        let of_both = settings.own.iter().filter(|setting| KEYS_OF_BOTH.contains(&setting.key()));
+        let known: Vec<Setting> = settings.of_worker.iter().chain(of_both).cloned().collect();
+        read_table(location, WORKER_TABLE, &known, OtherKeys::Refused)?
+    } else {
+        read_table(location, WORKER_TABLE, &settings.of_worker, OtherKeys::Ignored)?
+    };
+    let of_worker = of_worker.unwrap_or_default();
     let applies = |key: &String| !KEYS_OF_BOTH.contains(&key.as_str());
     found.values.extend(of_worker.values.into_iter().filter(|entry| applies(&entry.0)));
     found.lines.extend(of_worker.lines.into_iter().filter(|entry| applies(&entry.0)));
@@ -93,6 +107,7 @@ fn read_table(
     location: &ConfigLocation,
     table: &'static str,
     settings: &[Setting],
+    others: OtherKeys,
 ) -> Result<Option<FileValues>, FileError> {
     let (path, may_be_absent) = match location {
         ConfigLocation::Explicit(path) => (path, false),
@@ -101,7 +116,9 @@ fn read_table(
     };
     let path = path.clone();
     match text_file::read(&path, CONFIG_FILE_BYTES_MAX) {
-        Ok(text) => text_file::parse_leniently(&text, |text| parse(&path, text, table, settings)).map(Some),
+        Ok(text) => {
+            text_file::parse_leniently(&text, |text| parse(&path, text, table, settings, others)).map(Some)
+        }
         Err(ReadError::System(error)) if may_be_absent && is_not_found(&error) => Ok(None),
         Err(ReadError::System(source)) => Err(FileError::Unreadable { path, source }),
         Err(ReadError::TooLong { .. }) => Err(FileError::TooLong { path }),
@@ -118,6 +135,7 @@ fn parse(
     text: &str,
     table: &'static str,
     settings: &[Setting],
+    others: OtherKeys,
 ) -> Result<FileValues, FileError> {
     let mut faults = Faults::default();
     let document = strict_toml::parse(text, &mut faults);
@@ -126,7 +144,12 @@ fn parse(
     if !faults.has_broken_heading(text) {
         check_tables(&top, table, &mut faults);
         let known: Vec<&str> = settings.iter().map(Setting::key).collect();
-        if let Some(own) = top.table(TableKeys { table, known: &known }, &mut faults).valid() {
+        let keys = TableKeys { table, known: &known };
+        let own = match others {
+            OtherKeys::Refused => top.table(keys, &mut faults),
+            OtherKeys::Ignored => top.unchecked_table(keys, &mut faults),
+        };
+        if let Some(own) = own.valid() {
             for setting in settings {
                 if let Some(value) = value_of(setting, &own.value, &mut faults) {
                     let line = position(text, own.value.offset_of(setting.key())).0;
@@ -214,7 +237,7 @@ mod tests {
     }
 
     fn read_text(text: &str) -> Result<FileValues, String> {
-        let read = parse(Path::new("c.toml"), text, "worker", &settings());
+        let read = parse(Path::new("c.toml"), text, "worker", &settings(), OtherKeys::Refused);
         read.map_err(|error| error.to_string())
     }
 
@@ -267,7 +290,7 @@ mod tests {
         #[test]
         fn no_file_makes_the_reader_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             if let Ok(text) = text_file::decode(bytes) {
-                let _ = parse(Path::new("c.toml"), &text, "worker", &settings());
+                let _ = parse(Path::new("c.toml"), &text, "worker", &settings(), OtherKeys::Refused);
             }
         }
 

@@ -55,6 +55,11 @@ impl TableSettings {
         let own = all.into_iter().filter(|setting| !is_of_worker(setting)).map(as_chosen).collect();
         Self { own, of_worker: chosen.into_iter().filter(is_of_worker).collect() }
     }
+
+    /// Returns whether the subcommand knows all keys of `[worker]`. One with an embedded cluster does not.
+    pub(crate) fn knows_worker_table(&self) -> bool {
+        self.of_worker.iter().any(|setting| setting.key() == "join")
+    }
 }
 
 fn gather(command: &Command, settings: &mut Vec<Setting>) {

@@ -22,12 +22,14 @@ pub(crate) const KEYS_OF_BOTH: [&str; 6] =
 // Not a doc comment, because clap would print that as the description of the command.
 #[derive(Debug, Args)]
 pub struct WorkerArgs {
-    /// Use the GPU for tasks that have a kernel, and the CPU for the rest. Without a name, every hardware GPU
+    /// Use the GPU beside the CPU, for the tasks that it ends sooner. Without a name, every hardware GPU
     /// is used, or a software one if there is no other. `worker gpus` lists names and indices. The name `slurm`
     /// takes the cards that Slurm gave this process. May be given several times
     #[arg(long, value_name = "NAME|INDEX", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     pub gpu: Vec<String>,
-    /// Multiply long integers on the GPU even if the CPU is faster
+    #[command(flatten)]
+    pub preference: GpuPreferenceArgs,
+    /// The same as --prefer-gpu
     #[arg(long, hide = true, requires = "gpu")]
     pub gpu_always: bool,
     /// Also run the programs that jobs supply. They run in quorate-sandbox, which must be installed next to
@@ -66,6 +68,15 @@ pub struct WorkerArgs {
         )
     )]
     pub misbehave: Option<Misbehaviour>,
+}
+
+// The commands with an embedded cluster take this setting too.
+#[derive(Debug, Clone, Copy, Args)]
+pub struct GpuPreferenceArgs {
+    /// Give the GPUs of `worker --gpu` or of an embedded cluster every task that they can compute, even if the CPU is
+    /// faster
+    #[arg(long, env = "QUORATE_PREFER_GPU")]
+    pub prefer_gpu: bool,
 }
 
 fn declared() -> Command {

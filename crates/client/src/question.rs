@@ -24,6 +24,24 @@ pub struct PosedQuestion<'e> {
     pub work: Option<u32>,
 }
 
+impl PosedQuestion<'_> {
+    fn job_text(self) -> String {
+        let Self { expression, work } = self;
+        work.map_or_else(|| ask_job_text(expression), |work| ask_job_text_with_work(expression, work))
+    }
+
+    /// Returns the question's job and its plan.
+    ///
+    /// # Errors
+    /// [`CommandError::Input`] if the question makes no valid job.
+    pub fn plan(self) -> Result<(JobSpec, Plan), CommandError> {
+        let spec =
+            JobSpec::parse(&self.job_text()).map_err(|errors| CommandError::Input(errors.to_string()))?;
+        let plan = Plan::new(&spec, None).map_err(|errors| CommandError::Input(errors.to_string()))?;
+        Ok((spec, plan))
+    }
+}
+
 /// The cluster's answer to a question.
 #[derive(Debug)]
 pub struct Answered {
@@ -89,8 +107,7 @@ pub async fn ask(
     question: PosedQuestion<'_>,
     show: impl FnMut(&JobProgress),
 ) -> Result<Answered, CommandError> {
-    let PosedQuestion { expression, work } = question;
-    let text = work.map_or_else(|| ask_job_text(expression), |work| ask_job_text_with_work(expression, work));
+    let text = question.job_text();
     let asked = client.run_for(user, &text, None, Attendance::Asks, show).await;
     let (_, _, mut stream) = asked.map_err(history::explain_refusal)?;
     let mut report = Vec::new();
@@ -103,8 +120,7 @@ pub async fn ask(
     }
     let report: JobReport = serde_json::from_slice(&report)
         .map_err(|error| CommandError::Broken(format!("the report is damaged: {error}")))?;
-    let spec = JobSpec::parse(&text).map_err(|errors| CommandError::Input(errors.to_string()))?;
-    let plan = Plan::new(&spec, None).map_err(|errors| CommandError::Input(errors.to_string()))?;
+    let (_, plan) = question.plan()?;
     let plan = stream.take_plan(&plan)?;
     let mut assembler = ResultAssembler::new(&plan);
     let mut line = Vec::new();

@@ -56,6 +56,7 @@ mod digit_extraction;
 mod environment;
 pub mod estimates;
 mod fault;
+mod first_fault;
 mod kernel;
 mod kinds;
 mod known_answers;

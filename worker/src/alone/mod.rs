@@ -12,7 +12,6 @@ mod measured_tasks;
 pub mod spot_check;
 
 use std::{
-    collections::BTreeSet,
     fs::File,
     io::{BufWriter, Write},
     num::NonZeroUsize,
@@ -43,7 +42,7 @@ use self::measured_tasks::MeasuredTasks;
 use crate::{
     config,
     machine::{
-        gpus::{GpuNeed, Gpus},
+        gpus::{GpuNeed, Gpus, card_percent, has_used_multiplier},
         memory::{self, Reservation},
     },
     programs::{LocalPrograms, NoSandbox},
@@ -161,8 +160,10 @@ struct ComputeReport {
 #[derive(serde::Serialize)]
 struct GpuShare {
     device: String,
-    /// The tasks that it computed, or whose long products it computed.
+    /// The tasks in which it did any work.
     tasks: u64,
+    /// Its mean share of the work in those tasks. `None` if a task has not counted it.
+    card_percent: Option<u64>,
 }
 
 /// Computes the job, with `gpus` if they are given, and prints a report.
@@ -262,6 +263,7 @@ fn compute_all(
     let mut first_refused = Vec::new();
     let device = gpus.and_then(|gpus| gpus.introductions().pop()).map(|engine| engine.device);
     let mut gpu_tasks = 0;
+    let mut percent_sum = Some(0_u64);
     let mut measured: Option<MeasuredTasks> = None;
     for index in 0..plan.tasks() {
         let Some(task) = plan.task(index) else { break };
@@ -280,7 +282,10 @@ fn compute_all(
         let (computed, computing) =
             pool.install(|| parallel::measure(|| compute_task(index, &task, formula, &control, gpus)));
         let (outcome, engine) = computed?;
-        gpu_tasks += u64::from(engine == Engine::Gpu);
+        if engine == Engine::Gpu {
+            gpu_tasks += 1;
+            percent_sum = percent_sum.zip(card_percent(&control)).map(|(sum, more)| sum + u64::from(more));
+        }
         for phase in control.phases() {
             match phases.iter_mut().find(|(name, _)| *name == phase.name) {
                 Some((_, total)) => *total += phase.elapsed,
@@ -313,7 +318,8 @@ fn compute_all(
     let assessment = assembler.assessment();
     let counts = assembler.finish(&mut out).map_err(failed)?;
     out.flush().map_err(failed)?;
-    let gpu = device.map(|device| GpuShare { device, tasks: gpu_tasks });
+    let card_percent = percent_sum.and_then(|sum| sum.checked_div(gpu_tasks));
+    let gpu = device.map(|device| GpuShare { device, tasks: gpu_tasks, card_percent });
     let outputs = outputs.map(OutputWriter::finish);
     Ok(ComputeReport {
         phases,
@@ -357,20 +363,20 @@ fn compute_task(
     let Some(gpus) = gpus.filter(|_| task.engines().contains(&Engine::Gpu)) else {
         return Ok((on_cpu()?, Engine::Cpu));
     };
-    if let Some((outcome, _)) =
-        gpus.run(task, GpuNeed::Required, &BTreeSet::new(), control).map_err(|error| no_outcome(&error))?
-    {
+    let serving = || gpus.in_service().pop().map(|card| card.unit).ok_or(AloneError::GpuFailed { index });
+    if let Some(outcome) = gpus.run(serving()?, task, control).map_err(|error| no_outcome(&error))? {
         return Ok((outcome, Engine::Gpu));
     }
-    let check_service =
-        || if gpus.introductions().is_empty() { Err(AloneError::GpuFailed { index }) } else { Ok(()) };
-    check_service()?;
-    if let Some((multiplier, _)) = gpus.multiplier(&BTreeSet::new()) {
+    let card = serving()?;
+    if !task.execution().gpu_only_multiplies {
+        return Ok((on_cpu()?, Engine::Cpu));
+    }
+    if let Some(multiplier) = gpus.multiplier(card, GpuNeed::Required) {
         control.set_multiplier(multiplier);
     }
     let outcome = on_cpu()?;
-    check_service()?;
-    Ok((outcome, if control.offloaded_products() > 0 { Engine::Gpu } else { Engine::Cpu }))
+    serving()?;
+    Ok((outcome, if has_used_multiplier(control) { Engine::Gpu } else { Engine::Cpu }))
 }
 
 /// Opens the checkpoint store, if requested. An unwritable directory is reported before anything is computed.
@@ -392,8 +398,11 @@ fn print(spec: &JobSpec, plan: &Plan, report: &ComputeReport, out: Option<&Path>
     if let Some(measured) = &report.measured {
         measured.print(plan.tasks());
     }
-    if let Some(GpuShare { device, tasks }) = &report.gpu {
+    if let Some(GpuShare { device, tasks, card_percent }) = &report.gpu {
         println!("  on the GPU: {tasks} of {} tasks ({device})", plan.tasks());
+        if let Some(percent) = card_percent {
+            println!("  the card's share of their work: {percent} %");
+        }
         if *tasks < plan.tasks() {
             println!("  on the CPU: the others, which have no kernel or whose numbers do not suit it");
         }

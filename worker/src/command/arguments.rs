@@ -60,21 +60,26 @@ pub(crate) struct WorkerJoinArguments {
     /// Drain when standard input has data, and exit when it closes
     #[arg(long, hide = true)]
     pub attached: bool,
-    /// Run as part of an embedded cluster, with these GPUs. The worker exits if there are none, or when
-    /// standard input closes
+    /// Run the --copies workers of an embedded cluster, with these GPUs, until standard input closes
     #[arg(long, value_name = "GPUS", value_enum, hide = true, conflicts_with = "gpu")]
     pub embedded: Option<EmbeddedGpuKind>,
+    /// Add an embedded worker that is always wrong
+    #[arg(long, hide = true, requires = "embedded")]
+    pub embedded_liar: bool,
+    /// Let the embedded workers take turns on all cores
+    #[arg(long, hide = true, requires = "embedded")]
+    pub embedded_turns: bool,
     /// The certificates that the worker presents in addition to its key.
     #[command(flatten)]
     pub certificates: TlsArgs,
 }
 
-/// Which GPUs a worker of an embedded cluster opens.
+/// Which GPUs the workers of an embedded cluster open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum EmbeddedGpuKind {
-    /// Only hardware GPUs.
+    /// Only hardware GPUs, while the cores have already begun.
     Hardware,
-    /// A software GPU too, if there is no other.
+    /// A software GPU too, if there is no other. The workers join when the GPUs are open.
     Any,
 }
 

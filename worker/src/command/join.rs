@@ -1,7 +1,7 @@
 //! Runs the command that the arguments select, by default joining a cluster. Maps errors to the exit codes in
 //! `cli::exit`.
 
-use std::{process::ExitCode, sync::Arc, time::Duration};
+use std::{num::NonZeroUsize, process::ExitCode, sync::Arc, time::Duration};
 
 use cli::{
     ExecutableInfo, IncompleteTlsArgs, Signal,
@@ -11,30 +11,33 @@ use cli::{
     next_signal, paths,
     secret::{self, SecretError},
 };
-use gpu::{GpuAdapter, GpuChoice, GpuError, quiet_drivers};
+use gpu::{GpuAdapter, GpuChoice, GpuError, exit_without_drivers, quiet_drivers};
 use job::drill::{MachineFault, Misbehaviour};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use transport::{CertificateFiles, ConnectionConfig, task};
-use wire::token::{Role, Token, TokenError};
+use wire::{
+    token::{Role, Token, TokenError},
+    unit::Unit,
+};
 use worker::{
     alone::{self, AloneError},
     config::{self, WorkerConfig},
+    embedded::{CoreSharing, EmbeddedWorkers},
     machine::{
         gpus::Gpus as _,
         memory::{self, AddressSpaceTooSmall},
     },
+    placement::{Placer, PlacerOptions},
     programs::{NoSandbox, Sandboxes},
     service::{self, WorkerError},
 };
 
 use crate::{
-    arguments::{
-        EmbeddedGpuKind, WorkerArguments, WorkerCommand, WorkerComputeArguments, WorkerJoinArguments,
-    },
+    arguments::{WorkerArguments, WorkerCommand, WorkerComputeArguments, WorkerJoinArguments},
     bench::{self, measure::MeasureError},
     gpus::{self, GpuOptions, GpuPool},
-    screen, survey,
+    screen, shared_cards, survey,
 };
 
 /// The worker's settings table and log level, and the defaults that are computed at run time.
@@ -137,7 +140,7 @@ fn compute_alone(arguments: &WorkerComputeArguments) -> Result<ExitCode, WorkerE
     let Some(choice) = &arguments.gpu else { return Ok(alone::run(&arguments.alone, None)?) };
     let adapters = gpus::choose(std::slice::from_ref(choice))?;
     let adapter = adapters.first().ok_or(GpuError::NoAdapter(Vec::new()))?;
-    let pool = GpuPool::of_one(adapter, GpuOptions { drill: None, always_multiplies: true })?;
+    let pool = GpuPool::of_one(adapter, GpuOptions { drill: None, is_preferred: true })?;
     Ok(alone::run(&arguments.alone, Some(&pool))?)
 }
 
@@ -183,14 +186,7 @@ async fn run_copies(
 fn adapters(arguments: &WorkerJoinArguments) -> Result<Vec<GpuAdapter>, GpuError> {
     let parse = |text: &String| text.parse().unwrap_or_else(|never| match never {});
     let choices: Vec<GpuChoice> = arguments.computing.gpu.iter().map(parse).collect();
-    match arguments.embedded {
-        None if choices.is_empty() => Ok(Vec::new()),
-        None => gpus::choose(&choices),
-        Some(EmbeddedGpuKind::Any) => GpuAdapter::choose(&[GpuChoice::Best]),
-        Some(EmbeddedGpuKind::Hardware) => {
-            Ok(GpuAdapter::all().into_iter().filter(GpuAdapter::is_hardware).collect())
-        }
-    }
+    if choices.is_empty() { Ok(Vec::new()) } else { gpus::choose(&choices) }
 }
 
 /// The environment variables that [`reexec_without`] sets: the devices to skip, one per line, and the
@@ -206,12 +202,45 @@ fn reexec_without(devices: &str, token: Option<&str>) {
     );
 }
 
+/// Opens the cards of a worker that has not yet joined.
+fn open_gpus(
+    adapters: &[GpuAdapter],
+    options: GpuOptions,
+    token: Option<&str>,
+) -> Result<Arc<GpuPool>, WorkerExitError> {
+    let given_up = std::env::var(SKIPPED_GPUS_VARIABLE).unwrap_or_default();
+    let given_up: Vec<&str> = given_up.lines().collect();
+    let gpus = GpuPool::new(options);
+    gpus.open(adapters, &given_up);
+    let slow = gpus.slow_compilers();
+    if slow.iter().any(|device| !given_up.contains(&device.as_str())) {
+        reexec_without(&slow.join("\n"), token);
+    }
+    let needs_gpu = matches!(options.drill, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
+    if needs_gpu && gpus.in_service().is_empty() {
+        return Err(WorkerExitError::DrillNeedsGpu);
+    }
+    Ok(Arc::new(gpus))
+}
+
+/// Such a drill shows nothing unless the card computes.
+fn is_about_a_card(drill: MachineFault) -> bool {
+    match drill {
+        MachineFault::GpuBitFlip | MachineFault::GpuLost => true,
+        MachineFault::Planted(fault) => matches!(fault.unit, Unit::Gpu(_)),
+        MachineFault::Memory => false,
+    }
+}
+
+fn start_runtime() -> Result<tokio::runtime::Runtime, WorkerExitError> {
+    tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(WorkerExitError::Runtime)
+}
+
 fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     if let Some(warning) = arguments.computing.misbehave.as_ref().and_then(Misbehaviour::retirement_warning) {
         tracing::warn!("{warning}");
     }
     let adapters = adapters(&arguments)?;
-    let given_up = std::env::var(SKIPPED_GPUS_VARIABLE).unwrap_or_default();
     let token = arguments
         .join
         .as_deref()
@@ -229,25 +258,23 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         None => KnownCoordinators::in_directory(&state_dir).last().ok_or(WorkerExitError::NoToken)?.into(),
     };
     let fault = arguments.computing.misbehave.as_ref().and_then(|drill| drill.behaviour.fault);
-    let gpus = GpuPool::open(
-        &adapters,
-        &given_up.lines().collect::<Vec<_>>(),
-        GpuOptions {
-            drill: fault,
-            always_multiplies: arguments.computing.gpu_always
-                || arguments.embedded == Some(EmbeddedGpuKind::Any),
-        },
-    );
-    if !gpus.still_compiling.is_empty() {
-        reexec_without(&format!("{given_up}\n{}", gpus.still_compiling.join("\n")), token.as_deref());
+    let prefers_cards = arguments.computing.preference.prefer_gpu
+        || arguments.computing.gpu_always
+        || fault.is_some_and(is_about_a_card);
+    if let Some(kind) = arguments.embedded {
+        let workers = EmbeddedWorkers {
+            coordinator,
+            dir: state_dir,
+            honest: arguments.copies.map_or(1, NonZeroUsize::get),
+            liar: arguments.embedded_liar,
+            cores: if arguments.embedded_turns { CoreSharing::InTurns } else { CoreSharing::Divided },
+            sandboxes: None,
+        };
+        // A driver may still be opening a card.
+        exit_without_drivers(start_runtime()?.block_on(shared_cards::run(&workers, kind, prefers_cards)));
     }
-    let needs_gpu = matches!(fault, Some(MachineFault::GpuBitFlip | MachineFault::GpuLost));
-    if needs_gpu && gpus.introductions().is_empty() {
-        return Err(WorkerExitError::DrillNeedsGpu);
-    }
-    if arguments.embedded.is_some() && gpus.introductions().is_empty() {
-        return Err(GpuError::NoAdapter(Vec::new()).into());
-    }
+    let gpus =
+        open_gpus(&adapters, GpuOptions { drill: fault, is_preferred: prefers_cards }, token.as_deref())?;
     let sandboxes = arguments.computing.programs.then(Sandboxes::next_to_current_exe).transpose()?;
     let sandboxes = sandboxes.map(|sandboxes| {
         Arc::new(
@@ -256,20 +283,20 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
     });
     let threads = arguments.computing.threads.unwrap_or_else(config::threads_available);
     memory::check_address_space(threads, config::threads_available())?;
-    // An embedded worker presents no certificates, regardless of the environment.
-    let certificates = if arguments.embedded.is_some() { None } else { arguments.certificates.files()? };
+    let certificates = arguments.certificates.files()?;
     let config = WorkerConfig {
         turns: None,
         coordinator,
         state_dir,
         threads,
         name: arguments.computing.name.unwrap_or_else(cli::host_name),
-        gpus: Arc::new(gpus),
+        gpus: Arc::<GpuPool>::clone(&gpus),
+        placer: Arc::new(Placer::new(PlacerOptions { prefers_cards, ..PlacerOptions::default() })),
         sandboxes,
         has_peers: arguments.computing.programs && !arguments.computing.no_peers,
         checkpoint_every: arguments.computing.checkpoint_every,
         misbehaviour: arguments.computing.misbehave,
-        persistent: arguments.embedded.is_none(),
+        persistent: true,
         drain: CancellationToken::new(),
         owns_process: arguments.copies.is_none(),
         connection: ConnectionConfig {
@@ -277,14 +304,13 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
             ..ConnectionConfig::default()
         },
     };
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let runtime = runtime.map_err(WorkerExitError::Runtime)?;
+    let runtime = start_runtime()?;
     let result = runtime.block_on(async {
+        gpus.keep_in_service();
         let stop = CancellationToken::new();
         task::spawn(stop_at_signal(config.drain.clone(), arguments.computing.drain_for, stop.clone()));
         let drain = config.drain.clone();
-        let is_attached = arguments.attached || arguments.embedded.is_some();
-        let detached = cli::detached_after_drain(is_attached, move || drain.cancel());
+        let detached = cli::detached_after_drain(arguments.attached, move || drain.cancel());
         let on_detached = stop.clone();
         task::spawn(async move {
             detached.await;

@@ -8,6 +8,7 @@ mod bench;
 mod gpus;
 mod join;
 mod screen;
+mod shared_cards;
 mod survey;
 
 use std::process::ExitCode;

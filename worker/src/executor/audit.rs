@@ -1,13 +1,8 @@
 //! Runs audits: fetches another worker's outcome and witness, then draws a random challenge and tests the
-//! outcome with it. If the lease asks for a GPU, series are summed there. Otherwise, or if no GPU is
-//! available, the CPU sums them. The ballot names the engine that was used.
+//! outcome with it. If the lease is for a GPU, a card sums the series, provided that it is required or computes decimals
+//! faster than the cores. The ballot says `gpu` if a card has summed any.
 
-use std::{
-    collections::BTreeSet,
-    ops::Range,
-    sync::{Mutex, PoisonError},
-    time::Instant,
-};
+use std::{ops::Range, time::Instant};
 
 use bytes::Bytes;
 use compute::{
@@ -26,12 +21,15 @@ use wire::{
     audited::Audited,
     domain::Engine,
     formula::Formula,
-    message::{AuditOrder, BlobName, EngineIntroduction},
+    message::{AuditOrder, BlobName},
     unit::Unit,
 };
 
-use super::{Computed, Executor, NotComputed, ReplicaWork, obtain_task};
-use crate::machine::gpus::Gpus;
+use super::{Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, obtain_task};
+use crate::machine::gpus::{GpuNeed, Gpus};
+
+/// An audit counts its work in terms of a series. Reducing this many bytes takes about as many products as a term.
+const BYTES_PER_TERM: usize = 64;
 
 /// The outcome under audit, with everything needed to test it.
 struct AuditInput {
@@ -66,11 +64,10 @@ impl Executor {
             None
         };
         let weight = task.weight();
-        let engine = work.engine;
         let control = work.control.clone();
         let evidence = AuditInput { task, order, outcome, witness };
         let executor = self.clone();
-        self.in_slot(weight, memory, engine, control, move || executor.test(&evidence, &work)).await
+        self.in_slot(weight, memory, control, move || executor.test(&evidence, &work)).await
     }
 
     fn test(&self, evidence: &AuditInput, work: &ReplicaWork) -> Result<Computed, NotComputed> {
@@ -83,11 +80,12 @@ impl Executor {
             NotComputed::Failed(format!("no random bytes for the challenge of an audit: {error}"))
         })?;
         self.attach_programs(task, work);
-        let sums = AuditSummer {
-            gpus: (work.engine == Engine::Gpu).then_some(&*self.gpus),
-            avoided: self.units.avoided(),
-            used: Mutex::default(),
-        };
+        let card = work.gpu_need.and_then(|need| {
+            let suitable =
+                self.usable_cards().filter(|card| need == GpuNeed::Required || card.decimals_gain > 1.0);
+            self.placer.card_for_audit(work.replica, suitable)
+        });
+        let sums = AuditSummer { gpus: &*self.gpus, card: card.as_ref().map(|card| card.unit) };
         let witness: Option<&[u8]> = witness.as_deref();
         let slices = witness.as_ref().map(std::slice::from_ref);
         let finding = self
@@ -111,13 +109,20 @@ impl Executor {
         };
         let audited = Audited { outcome: order.outcome, prover: order.prover, seed };
         let reports_pass = passed != self.behaviour.inverts_audits;
+        let reduced_bytes = outcome.len() + witness.map_or(0, <[u8]>::len);
+        work.control.count_work(Engine::Cpu, (reduced_bytes / BYTES_PER_TERM) as u64);
+        let OutcomeOrigin { engine, unit, note } = match card {
+            Some(card) if work.control.card_share_permille().is_some() => self.origin_on(card, &work.control),
+            _ => OutcomeOrigin::cpu(None),
+        };
         Ok(Computed {
             short: None,
             digest: if reports_pass { order.outcome } else { audited.rejection() },
             contradiction: None,
             formula: Formula::Audit,
-            engine: sums.engine(),
-            unit: None,
+            engine,
+            unit,
+            note,
             elapsed,
             audited: Some(audited),
             stderr: Vec::new(),
@@ -125,34 +130,10 @@ impl Executor {
     }
 }
 
-/// Sums the series of one audit, on a GPU if possible, and records which engine did so.
+/// Sums the series of one audit, on its card if possible, and counts each engine's terms.
 struct AuditSummer<'g> {
-    /// `None` unless the lease asks for a GPU.
-    gpus: Option<&'g dyn Gpus>,
-    avoided: BTreeSet<Unit>,
-    used: Mutex<EngineUsed>,
-}
-
-/// The engine that has summed the series so far.
-#[derive(Default)]
-enum EngineUsed {
-    #[default]
-    Neither,
-    /// A GPU computed every sum.
-    Gpu(String),
-    /// The CPU computed at least one sum.
-    Cpu,
-}
-
-impl AuditSummer<'_> {
-    fn engine(self) -> EngineIntroduction {
-        match self.used.into_inner().unwrap_or_else(PoisonError::into_inner) {
-            EngineUsed::Gpu(device) => EngineIntroduction { engine: Engine::Gpu, device },
-            EngineUsed::Neither | EngineUsed::Cpu => {
-                EngineIntroduction { engine: Engine::Cpu, device: compute::engine::cpu_name() }
-            }
-        }
-    }
+    gpus: &'g dyn Gpus,
+    card: Option<Unit>,
 }
 
 impl SeriesSums for AuditSummer<'_> {
@@ -163,19 +144,14 @@ impl SeriesSums for AuditSummer<'_> {
         moduli: &[Modulus],
         control: &Control,
     ) -> Result<Vec<RangeResidues>, SeriesResiduesError> {
-        let on_gpu = match self.gpus {
-            Some(gpus) => gpus.series_residues(series, range.clone(), moduli, &self.avoided, control)?,
-            None => None,
-        };
-        let mut used = self.used.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((residues, card)) = on_gpu {
-            if !matches!(*used, EngineUsed::Cpu) {
-                *used = EngineUsed::Gpu(card.device);
-            }
+        let terms = range.end.saturating_sub(range.start).max(1);
+        if let Some(card) = self.card
+            && let Some(residues) = self.gpus.series_residues(card, series, range.clone(), moduli, control)?
+        {
+            control.count_work(Engine::Gpu, terms);
             return Ok(residues);
         }
-        *used = EngineUsed::Cpu;
-        drop(used);
+        control.count_work(Engine::Cpu, terms);
         CpuSeriesSums.series_residues(series, range, moduli, control)
     }
 }

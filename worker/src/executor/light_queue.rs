@@ -62,7 +62,7 @@ impl LightQueue {
     }
 
     fn runners_max(&self, executor: &Executor) -> usize {
-        let heavy = executor.slots.busy_on_cpu();
+        let heavy = executor.slots_total - executor.slots.available_permits();
         executor.threads.get().saturating_sub(heavy).max(self.reserved)
     }
 

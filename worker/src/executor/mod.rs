@@ -4,12 +4,13 @@
 //! Light tasks and questions each have a queue with its own threads (`light_queue`), so they run alongside heavy
 //! tasks. Heavy tasks, GPU tasks and tasks too large to fit in a lease each get a tokio task, which waits for
 //! a slot and for memory ([`crate::machine::memory`]). A cancelled computation that does not stop is abandoned with
-//! its thread pool (`pools`). A screening takes no slot, and runs on threads of its own.
+//! its thread pool (`pools`). A screening takes no slot, and runs on threads of its own. A task that a card may
+//! compute first waits for its lane (`cards`).
 
 mod audit;
+mod cards;
 mod light_queue;
 mod pools;
-mod slots;
 mod units;
 
 use std::{
@@ -24,11 +25,11 @@ use std::{
 use bytes::Bytes;
 use compute::{
     audit::Witness,
-    control::{Control, HardwareFault},
+    control::{Control, FaultDrill, HardwareFault, Site},
     engine::{self, EngineError},
 };
 use job::{
-    drill::DrillBehaviour,
+    drill::{DrillBehaviour, MachineFault},
     outcome::Outcome,
     pieces::PieceSource,
     screening::ScreeningTask,
@@ -36,16 +37,17 @@ use job::{
 };
 use tokio::{
     runtime::Handle,
-    sync::{mpsc, oneshot},
+    sync::{Semaphore, mpsc, oneshot},
 };
 use transport::{Connection, blob, task};
 use wire::{
     audited::Audited,
     ballot::ReplicaId,
+    card_note::CardNote,
     digest::Digest,
     domain::Engine,
     formula::Formula,
-    identity::SecretKey,
+    identity::{NodeId, SecretKey},
     ids::TaskId,
     limits::{INLINE_OUTCOME_BYTES_MAX, TASK_BYTES_MAX},
     memory::TooLarge,
@@ -56,10 +58,11 @@ use wire::{
 use crate::{
     config::WorkerConfig,
     machine::{
-        gpus::{GpuNeed, Gpus, UsedCard},
+        gpus::{GpuNeed, Gpus},
         memory::{self, NoMemory, Reservation},
     },
     pieces::PieceCache,
+    placement::Placer,
     programs,
     screening::leased::{LeasedScreenings, NotScreened, ScreeningLease},
     state::{
@@ -71,7 +74,6 @@ use crate::{
 };
 use light_queue::LightQueue;
 use pools::{ComputePool, ComputePools};
-use slots::HeavySlots;
 use units::{StayCheck, WorkerUnits};
 
 /// The number of light tasks that count as one heavy task. Coordinators use the same ratio when leasing.
@@ -107,6 +109,7 @@ pub struct Computed {
     pub engine: EngineIntroduction,
     /// The core or card that computed the whole outcome, if one is known to have.
     pub unit: Option<Unit>,
+    pub note: CardNote,
     pub elapsed: Duration,
     /// Set for an audit. An audit has no outcome, and `digest` encodes its finding.
     pub audited: Option<Audited>,
@@ -119,22 +122,25 @@ pub struct Computed {
 struct OutcomeOrigin {
     engine: EngineIntroduction,
     unit: Option<Unit>,
+    note: CardNote,
 }
 
 impl OutcomeOrigin {
     fn cpu(unit: Option<Unit>) -> Self {
-        Self { engine: EngineIntroduction { engine: Engine::Cpu, device: engine::cpu_name() }, unit }
-    }
-}
-
-impl From<UsedCard> for OutcomeOrigin {
-    fn from(card: UsedCard) -> Self {
-        Self { engine: EngineIntroduction { engine: Engine::Gpu, device: card.device }, unit: card.unit }
+        Self {
+            engine: EngineIntroduction { engine: Engine::Cpu, device: engine::cpu_name() },
+            unit,
+            note: CardNote::default(),
+        }
     }
 }
 
 /// An outcome with its witness and its origin.
-type TracedOutcome = (Outcome, Option<Witness>, OutcomeOrigin);
+struct TracedOutcome {
+    outcome: Outcome,
+    witness: Option<Witness>,
+    origin: OutcomeOrigin,
+}
 
 /// Why a replica has no outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,13 +158,13 @@ pub enum NotComputed {
 #[derive(Debug)]
 struct ReplicaWork {
     replica: ReplicaId,
-    engine: Engine,
     formula: Formula,
     /// Whether to store a witness for audits.
     witness: bool,
     /// The number of agreeing ballots that a verdict needs.
     quorum: u32,
-    gpu_need: GpuNeed,
+    /// `None` if no card may compute it.
+    gpu_need: Option<GpuNeed>,
     control: Control,
 }
 
@@ -189,6 +195,21 @@ async fn obtain_task(
     read_fetched_task(&fetched.map_err(not_arrived)?)
 }
 
+/// Returns the `Control` for a computation, with an injected memory fault if the drill requires one.
+pub(crate) fn control_of(behaviour: &DrillBehaviour) -> Control {
+    let drill =
+        FaultDrill { site: Site::Merge, result_index: 0, bit: 7, repeats: true, checks_enabled: true };
+    if behaviour.fault == Some(MachineFault::Memory) {
+        Control::with_drill(drill)
+    } else {
+        Control::default()
+    }
+}
+
+fn has_checkpoints(task: &Task) -> bool {
+    task.execution().is_resumable && task.weight() == Weight::Heavy
+}
+
 fn panicked() -> NotComputed {
     NotComputed::Failed("the computation panicked; please report this task".to_owned())
 }
@@ -197,7 +218,11 @@ fn panicked() -> NotComputed {
 pub struct Executor {
     pools: Arc<ComputePools>,
     threads: NonZeroUsize,
-    slots: Arc<HeavySlots>,
+    /// Limits the heavy tasks that use the threads at once.
+    slots: Arc<Semaphore>,
+    slots_total: usize,
+    worker: NodeId,
+    placer: Arc<Placer>,
     turns: Option<Arc<Turns>>,
     pub(crate) units: Arc<WorkerUnits>,
     pub(crate) screenings: Arc<LeasedScreenings>,
@@ -232,7 +257,7 @@ impl Executor {
         let units = Arc::new(WorkerUnits::new(config, key.node_id()));
         let threads = config.heavy_threads();
         let pools = Arc::new(ComputePools::new(threads, Arc::clone(&units.threads))?);
-        let slots = Arc::new(HeavySlots::new(config.slots() as usize, config.gpus.cards().len()));
+        let slots_total = config.slots() as usize;
         let gpus = Arc::clone(&config.gpus);
         let programs = config
             .sandboxes
@@ -246,7 +271,10 @@ impl Executor {
         Ok(Self {
             pools,
             threads,
-            slots,
+            slots: Arc::new(Semaphore::new(slots_total)),
+            slots_total,
+            worker: key.node_id(),
+            placer: Arc::clone(&config.placer),
             turns: config.turns.clone(),
             units,
             screenings: Arc::new(LeasedScreenings::new(config, key.node_id())),
@@ -277,18 +305,21 @@ impl Executor {
     }
 
     /// Starts executing `leases`. Results arrive on the `completed` channel. Tasks too large to fit in a
-    /// lease are fetched over `connection`.
-    pub fn start(&self, leases: Vec<(Lease, Control)>, connection: &Connection) {
+    /// lease are fetched over `connection`. The coordinator has chosen among the `introduced` engines.
+    pub fn start(
+        &self,
+        leases: Vec<(Lease, Control)>,
+        introduced: &[EngineIntroduction],
+        connection: &Connection,
+    ) {
         let mut light = Vec::with_capacity(leases.len());
         let mut questions = Vec::new();
         let mut unqueued = Vec::new();
         let is_delayed = !self.behaviour.delay.is_zero();
         for (lease, control) in leases {
-            let Lease {
-                replica, engine, formula, task, audit, witness, quorum, question, cpu_suffices, ..
-            } = lease;
-            let gpu_need = if cpu_suffices { GpuNeed::Optional } else { GpuNeed::Required };
-            let work = ReplicaWork { replica, engine, formula, witness, quorum, gpu_need, control };
+            let gpu_need = self.placer.options.need_of(&lease, introduced);
+            let Lease { replica, formula, task, audit, witness, quorum, question, .. } = lease;
+            let work = ReplicaWork { replica, formula, witness, quorum, gpu_need, control };
             if let Some(order) = audit {
                 let executor = self.clone();
                 let connection = connection.clone();
@@ -297,7 +328,7 @@ impl Executor {
             }
             match task {
                 Some(bytes)
-                    if engine == Engine::Cpu
+                    if gpu_need != Some(GpuNeed::Required)
                         && !is_delayed
                         && (question || bytes.len() <= QUEUED_BYTES_MAX) =>
                 {
@@ -355,22 +386,37 @@ impl Executor {
         if let Some(screening) = task.screening() {
             return task::boxed(self.screen(screening.clone(), pieces, work)).await;
         }
-        if let Some(pieces) = pieces {
-            work.control.set_pieces(pieces);
-        }
-        let executor = self.clone();
-        // If a GPU only does the multiplications, the computation itself runs on the CPU and is supervised as usual.
-        let engine = if task.execution().gpu_only_multiplies { Engine::Cpu } else { work.engine };
-        let weight = task.weight();
-        let control = work.control.clone();
-        let bytes = engine::memory_bytes(&task, work.formula, work.witness, self.threads);
-        let memory = self.reserve(bytes, &control).await?;
-        let compute = move || executor.compute(&task, &work, StayCheck::ForTask);
-        let computed = self.in_slot(weight, memory, engine, control, compute).await?;
+        let task = Arc::new(task);
+        let is_placed = |need: &GpuNeed| {
+            task.engines().contains(&Engine::Gpu)
+                && (*need == GpuNeed::Required || task.weight() == Weight::Heavy)
+        };
+        let computed = if let Some(need) = work.gpu_need.filter(is_placed) {
+            task::boxed(self.execute_where_placed(task, work, need, pieces)).await?
+        } else {
+            if let Some(pieces) = pieces {
+                work.control.set_pieces(pieces);
+            }
+            self.execute_on_cores(task, work).await?
+        };
         if let Some(turn) = turn {
             turn.finish();
         }
         Ok(computed)
+    }
+
+    async fn execute_on_cores(&self, task: Arc<Task>, work: ReplicaWork) -> Result<Computed, NotComputed> {
+        let executor = self.clone();
+        let weight = task.weight();
+        let control = work.control.clone();
+        let memory = self.reserve_for(&task, &work).await?;
+        self.in_slot(weight, memory, control, move || executor.compute(&task, &work, StayCheck::ForTask))
+            .await
+    }
+
+    async fn reserve_for(&self, task: &Task, work: &ReplicaWork) -> Result<Option<Reservation>, NotComputed> {
+        self.reserve(engine::memory_bytes(task, work.formula, work.witness, self.threads), &work.control)
+            .await
     }
 
     /// Returns `None` unless this worker takes turns, and the task is long arithmetic.
@@ -448,13 +494,12 @@ impl Executor {
         &self,
         weight: Weight,
         memory: Option<Reservation>,
-        engine: Engine,
         control: Control,
         run: impl FnOnce() -> Result<Computed, NotComputed> + Send + 'static,
     ) -> Result<Computed, NotComputed> {
         let _slot = match weight {
             Weight::Question | Weight::Light => None,
-            Weight::Heavy => Some(self.slots.take(engine).await.map_err(|_| NotComputed::Cancelled)?),
+            Weight::Heavy => Some(self.slots.acquire().await.map_err(|_| NotComputed::Cancelled)?),
         };
         let (done, computed) = oneshot::channel();
         let work = move || {
@@ -464,17 +509,11 @@ impl Executor {
             // The receiver is gone if the task was cancelled.
             let _ = done.send(result);
         };
-        let computed = match engine {
-            Engine::Cpu if weight != Weight::Heavy => {
-                self.light.pool.spawn_fifo(work);
-                computed.await.map_err(|_| panicked())??
-            }
-            Engine::Cpu => self.supervise(Arc::new(Mutex::new(Some(work))), computed, &control).await?,
-            // Waiting for a GPU must not occupy a compute thread.
-            Engine::Gpu => {
-                drop(task::spawn_blocking(work));
-                computed.await.map_err(|_| panicked())??
-            }
+        let computed = if weight == Weight::Heavy {
+            self.supervise(Arc::new(Mutex::new(Some(work))), computed, &control).await?
+        } else {
+            self.light.pool.spawn_fifo(work);
+            computed.await.map_err(|_| panicked())??
         };
         self.delay().await;
         Ok(computed)
@@ -534,24 +573,35 @@ impl Executor {
         let ReplicaWork { replica, formula, ref control, .. } = *work;
         control.check().map_err(|_| NotComputed::Cancelled)?;
         let programs = self.attach_programs(task, work);
-        let is_long = task.execution().is_resumable && task.weight() == Weight::Heavy;
         // The checkpoints are removed when the task finishes. They survive a cancellation, because the task
         // may be leased again.
-        let checkpoints = is_long.then(|| self.checkpoints.attach(control, &replica.task, formula));
+        let checkpoints =
+            has_checkpoints(task).then(|| self.checkpoints.attach(control, &replica.task, formula));
         let start = Instant::now();
-        let (correct, witness, mut origin) = match work.engine {
-            Engine::Gpu => self.compute_with_gpu(task, work)?,
-            Engine::Cpu if programs.is_some() => self.compute_on_cpu(task, work, StayCheck::Pointless)?,
-            Engine::Cpu => self.compute_on_cpu(task, work, check)?,
-        };
-        // Any unit may have written the checkpoints.
-        origin.unit.take_if(|_| checkpoints.as_ref().is_some_and(|checkpoints| checkpoints.is_resuming));
-        let elapsed = start.elapsed();
-        let mut computed = self.store_outcome(correct, OutcomeClass::of(task), work, origin, elapsed)?;
+        let check = if programs.is_some() { StayCheck::Pointless } else { check };
+        let mut traced = self.compute_on_cpu(task, work, check)?;
+        // Any core may have written the checkpoints.
+        traced
+            .origin
+            .unit
+            .take_if(|_| checkpoints.as_ref().is_some_and(|checkpoints| checkpoints.is_resuming));
+        let mut computed = self.store_traced(task, work, traced, start.elapsed())?;
         if let Some(programs) = programs {
             computed.stderr =
                 std::mem::take(&mut programs.stderr.lock().unwrap_or_else(PoisonError::into_inner));
         }
+        Ok(computed)
+    }
+
+    fn store_traced(
+        &self,
+        task: &Task,
+        work: &ReplicaWork,
+        traced: TracedOutcome,
+        elapsed: Duration,
+    ) -> Result<Computed, NotComputed> {
+        let TracedOutcome { outcome, witness, origin } = traced;
+        let computed = self.store_outcome(outcome, OutcomeClass::of(task), work, origin, elapsed)?;
         if let Some(witness) = witness {
             let pieces = witness.into_parts().into_iter().map(Bytes::from_owner).collect();
             let stored = self.store.put_witness(computed.digest, pieces);
@@ -585,7 +635,7 @@ impl Executor {
     ) -> Result<Computed, NotComputed> {
         let ReplicaWork { replica: ReplicaId { task, .. }, formula, quorum, .. } = *work;
         let earlier_outcomes = self.outcomes.fetch_add(1, Ordering::Relaxed);
-        let OutcomeOrigin { engine, unit } = origin;
+        let OutcomeOrigin { engine, unit, note } = origin;
         let lies = self.behaviour.lies_about(&task, formula, earlier_outcomes);
         // A lie is the worker's own, and no error of a unit.
         let unit = unit.filter(|_| !lies);
@@ -610,35 +660,11 @@ impl Executor {
             formula,
             engine,
             unit,
+            note,
             elapsed,
             audited: None,
             stderr: Vec::new(),
         })
-    }
-
-    /// Computes a task on a card, or else on the CPU, for which a card may multiply.
-    fn compute_with_gpu(&self, task: &Task, work: &ReplicaWork) -> Result<TracedOutcome, NotComputed> {
-        let control = &work.control;
-        let avoided = self.units.avoided();
-        let on_gpu =
-            self.gpus.run(task, work.gpu_need, &avoided, control).map_err(|_| NotComputed::Cancelled)?;
-        if let Some((outcome, card)) = on_gpu {
-            return Ok((outcome, None, card.into()));
-        }
-        let multiplier =
-            task.execution().gpu_only_multiplies.then(|| self.gpus.multiplier(&avoided)).flatten();
-        let card = multiplier.map(|(multiplier, card)| {
-            control.set_multiplier(multiplier);
-            card
-        });
-        let (outcome, witness, mut origin) = self.compute_on_cpu(task, work, StayCheck::ForTask)?;
-        if let Some(card) = card.filter(|_| control.offloaded_products() > 0) {
-            origin = card.into();
-        } else if task.execution().is_resumable && !task.execution().gpu_only_multiplies {
-            // A card may have written checkpoints before it gave up.
-            origin.unit = None;
-        }
-        Ok((outcome, witness, origin))
     }
 
     fn compute_on_cpu(
@@ -661,6 +687,6 @@ impl Executor {
             EngineError::Hardware(fault) => NotComputed::Hardware(fault),
             EngineError::Impossible(reason) => NotComputed::Failed(reason.to_string()),
         })?;
-        Ok((outcome, witness, OutcomeOrigin::cpu(unit)))
+        Ok(TracedOutcome { outcome, witness, origin: OutcomeOrigin::cpu(unit) })
     }
 }

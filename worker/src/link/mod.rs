@@ -102,6 +102,13 @@ async fn stay_connected(
                 }
                 continue;
             }
+            SessionEnd::Rejoining => {
+                has_joined = true;
+                if events.send(LinkEvent::Down).await.is_err() {
+                    return;
+                }
+                continue;
+            }
             SessionEnd::MetSpare => {
                 debug!("a spare listens at the coordinator's address; looking for the leader");
             }
@@ -151,6 +158,8 @@ enum SessionEnd {
     Stopped,
     /// Another coordinator of the group is the leader.
     LeaderChanged,
+    /// The worker has ended the session, to introduce itself anew.
+    Rejoining,
     /// A spare listens at the coordinator's address.
     MetSpare,
     /// The worker joined, and then lost the connection.
@@ -306,7 +315,13 @@ async fn run_session(
     }
     let reason = tokio::select! {
         reason = read_messages(stream.reader, events) => reason,
-        reason = write_messages(stream.writer, messages) => reason,
+        written = write_messages(stream.writer, messages) => {
+            let Err(reason) = written else {
+                connection.close(CloseCode::Finished, "the worker joins again");
+                return SessionEnd::Rejoining;
+            };
+            reason
+        }
         reason = serve_blobs(&connection, store) => reason,
         never = known_coordinator::watch_ledger(config, &connection, group.coordinators()) => match never {},
         () = group.newer_than(term) => {
@@ -412,7 +427,11 @@ async fn read_messages(mut reader: FrameReader, events: &mpsc::Sender<LinkEvent>
     }
 }
 
-async fn write_messages(mut writer: FrameWriter, mut messages: mpsc::Receiver<WorkerMessage>) -> String {
+/// Returns `Ok` when the service has dropped its outbox.
+async fn write_messages(
+    mut writer: FrameWriter,
+    mut messages: mpsc::Receiver<WorkerMessage>,
+) -> Result<(), String> {
     while let Some(message) = messages.recv().await {
         let mut result = writer.feed(&message).await;
         while result.is_ok()
@@ -424,10 +443,10 @@ async fn write_messages(mut writer: FrameWriter, mut messages: mpsc::Receiver<Wo
             Ok(()) => writer.flush().await,
             Err(error) => Err(error),
         } {
-            return error.to_string();
+            return Err(error.to_string());
         }
     }
-    "the worker joins again or stops".to_owned()
+    Ok(())
 }
 
 async fn serve_blobs(connection: &Connection, store: &Arc<OutcomeStore>) -> String {

@@ -1,7 +1,7 @@
 //! Defines the interface to a worker's GPUs. The binary implements it, so the library does not depend on a
 //! GPU driver.
 
-use std::{collections::BTreeSet, fmt, future::Future, ops::Range, pin::Pin, sync::Arc};
+use std::{fmt, ops::Range, sync::Arc};
 
 use compute::{
     control::{Cancelled, Control},
@@ -10,40 +10,41 @@ use compute::{
     screening::{UnitTester, UnitTrouble},
 };
 use job::{outcome::Outcome, task::Task};
-use tokio::sync::mpsc;
-use tokio_util::sync::CancellationToken;
+use tokio::sync::watch;
 use wire::{
+    domain::Engine,
     message::EngineIntroduction,
     unit::{Unit, UnitIdentity},
 };
 
-/// A GPU's result, with the card that computed it. `None` if no GPU can do the work.
-pub type GpuAnswer<T> = Option<(T, UsedCard)>;
-
-/// A card as a ballot names it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UsedCard {
+/// A card that has passed its self-tests, and has not failed since.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ServingCard {
+    pub unit: Unit,
     /// The model and its driver.
     pub device: String,
-    /// `None` if the result has other sources too: the CPU, or another card that failed at the task.
-    pub unit: Option<Unit>,
+    /// How many times as fast as all cores it computes decimals. 0 if it should get them only on demand.
+    pub decimals_gain: f64,
 }
-
-/// A background task that runs until it is stopped.
-pub type GpuRecovery = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// Whether a task's result must be a GPU's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GpuNeed {
     Required,
-    /// The GPU leaves a short range to the CPU, instead of compiling a shader for it.
+    /// The engine that ends first computes it.
     Optional,
 }
 
-/// A worker's GPUs. Only those that passed their self-tests get work, and none of the `avoided` ones.
+/// A worker's GPUs. A method that takes a `card` returns `None` if that card cannot do the work, or fails at it.
 pub trait Gpus: fmt::Debug + Send + Sync {
+    fn in_service(&self) -> Vec<ServingCard>;
+
     /// Describes the GPUs in service, for the worker's hello.
-    fn introductions(&self) -> Vec<EngineIntroduction>;
+    fn introductions(&self) -> Vec<EngineIntroduction> {
+        let introduction =
+            |card: ServingCard| EngineIntroduction { engine: Engine::Gpu, device: card.device };
+        self.in_service().into_iter().map(introduction).collect()
+    }
 
     /// Describes all cards that the worker was started with, also those out of service.
     fn cards(&self) -> Vec<UnitIdentity>;
@@ -61,13 +62,7 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// Returns [`Cancelled`] if the task is cancelled.
-    fn run(
-        &self,
-        task: &Task,
-        need: GpuNeed,
-        avoided: &BTreeSet<Unit>,
-        control: &Control,
-    ) -> Result<GpuAnswer<Outcome>, Cancelled>;
+    fn run(&self, card: Unit, task: &Task, control: &Control) -> Result<Option<Outcome>, Cancelled>;
 
     /// Sums a range of a series modulo primes, for an audit.
     ///
@@ -75,18 +70,28 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     /// Returns [`Cancelled`] if the task is cancelled.
     fn series_residues(
         &self,
+        card: Unit,
         series: &HypergeometricSeries,
         range: Range<u64>,
         moduli: &[Modulus],
-        avoided: &BTreeSet<Unit>,
         control: &Control,
-    ) -> Result<GpuAnswer<Vec<RangeResidues>>, Cancelled>;
+    ) -> Result<Option<Vec<RangeResidues>>, Cancelled>;
 
-    /// Returns a multiplier of long integers for a CPU computation, or `None` if the CPU is faster.
-    fn multiplier(&self, avoided: &BTreeSet<Unit>) -> GpuAnswer<Arc<dyn Multiplier>>;
+    /// Returns the handle through which a computation of decimals uses the card.
+    fn multiplier(&self, card: Unit, need: GpuNeed) -> Option<Arc<dyn Multiplier>>;
 
-    /// Reopens failed GPUs until `stop` is cancelled. Signals `returned` whenever one is back in service.
-    fn recover(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> GpuRecovery;
+    /// Returns a receiver that is told whenever a card enters or leaves service.
+    fn changes(&self) -> watch::Receiver<()>;
+}
+
+/// Returns whether the multiplier of a finished computation has done any of its work.
+pub(crate) fn has_used_multiplier(control: &Control) -> bool {
+    control.offloaded_products() > 0 || control.card_share_permille().is_some()
+}
+
+/// Returns the card's share of a finished computation, rounded down. `None` if it was not counted.
+pub(crate) fn card_percent(control: &Control) -> Option<u16> {
+    control.card_share_permille().map(|permille| permille / 10)
 }
 
 /// The implementation for a CPU-only worker.
@@ -94,7 +99,7 @@ pub trait Gpus: fmt::Debug + Send + Sync {
 pub struct NoGpus;
 
 impl Gpus for NoGpus {
-    fn introductions(&self) -> Vec<EngineIntroduction> {
+    fn in_service(&self) -> Vec<ServingCard> {
         Vec::new()
     }
 
@@ -110,35 +115,26 @@ impl Gpus for NoGpus {
         Err(UnitTrouble(format!("this worker has no {card}")))
     }
 
-    fn run(
-        &self,
-        _: &Task,
-        _: GpuNeed,
-        _: &BTreeSet<Unit>,
-        _: &Control,
-    ) -> Result<GpuAnswer<Outcome>, Cancelled> {
+    fn run(&self, _: Unit, _: &Task, _: &Control) -> Result<Option<Outcome>, Cancelled> {
         Ok(None)
     }
 
     fn series_residues(
         &self,
+        _: Unit,
         _: &HypergeometricSeries,
         _: Range<u64>,
         _: &[Modulus],
-        _: &BTreeSet<Unit>,
         _: &Control,
-    ) -> Result<GpuAnswer<Vec<RangeResidues>>, Cancelled> {
+    ) -> Result<Option<Vec<RangeResidues>>, Cancelled> {
         Ok(None)
     }
 
-    fn multiplier(&self, _: &BTreeSet<Unit>) -> GpuAnswer<Arc<dyn Multiplier>> {
+    fn multiplier(&self, _: Unit, _: GpuNeed) -> Option<Arc<dyn Multiplier>> {
         None
     }
 
-    fn recover(self: Arc<Self>, returned: mpsc::Sender<()>, stop: CancellationToken) -> GpuRecovery {
-        Box::pin(async move {
-            stop.cancelled().await;
-            drop(returned);
-        })
+    fn changes(&self) -> watch::Receiver<()> {
+        watch::channel(()).1
     }
 }

@@ -146,12 +146,6 @@ pub(crate) fn available_bytes(threads: NonZeroUsize) -> Option<u64> {
     (available < u64::MAX).then_some(available)
 }
 
-/// Returns the bytes that this process and its children together may still use, or `None` if the system does not report it.
-#[must_use]
-pub fn free_bytes() -> Option<u64> {
-    memory().map(|bound| bound.free)
-}
-
 /// Returns whether a task that was too large would fit now. Requires a margin of one eighth, because other
 /// processes' usage fluctuates.
 pub(crate) fn fits_again(bytes: u64, threads: NonZeroUsize) -> bool {

@@ -19,6 +19,12 @@ pub(crate) fn key_of_lease(lease: &Lease) -> ComputationKey {
     (lease.replica.job, lease.replica.index, lease.engine, lease.formula)
 }
 
+/// Returns the computations whose ballots can answer a lease.
+pub(crate) fn keys_that_serve(lease: &Lease) -> impl Iterator<Item = ComputationKey> {
+    let on_cpu = (lease.replica.job, lease.replica.index, Engine::Cpu, lease.formula);
+    std::iter::once(key_of_lease(lease)).chain(lease.cpu_suffices.then_some(on_cpu))
+}
+
 pub(crate) fn key_of_ballot(ballot: &Ballot) -> ComputationKey {
     (ballot.replica.job, ballot.replica.index, ballot.domain.engine, ballot.domain.formula)
 }
@@ -46,7 +52,7 @@ impl BallotCache {
     /// Removes and returns the cached ballot for the lease's computation, readdressed to the new replica.
     /// Each entry is used only once, because a coordinator leases a task again only after losing its ballot.
     pub(crate) fn take(&mut self, lease: &Lease) -> Option<BundleItem<Ballot>> {
-        let key = key_of_lease(lease);
+        let key = keys_that_serve(lease).find(|key| self.by_key.contains_key(key))?;
         if self.by_key.get(&key)?.ballot.replica.task != lease.replica.task {
             return None;
         }

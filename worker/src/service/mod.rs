@@ -15,8 +15,8 @@ use std::{
     time::Duration,
 };
 
-use compute::control::{Control, FaultDrill, HardwareFault, Site};
-use job::drill::{DrillBehaviour, MachineFault, PlantedFault};
+use compute::control::{Control, HardwareFault};
+use job::drill::{DrillBehaviour, PlantedFault};
 use tokio::{sync::mpsc, time::MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -45,7 +45,7 @@ use self::{
 };
 use crate::{
     config::{self, WorkerConfig},
-    executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed},
+    executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed, control_of},
     link::{self, LinkEvent},
     machine::gpus::Gpus,
     state::store::{OutcomeStore, StoreError},
@@ -104,8 +104,6 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
     let link_task =
         task::spawn(link::run(config.clone(), key.clone(), Arc::clone(&store), events, stop.child_token()));
     let (corrected, corrections) = mpsc::channel(PEER_QUEUE_MAX);
-    let (returned, gpu_recoveries) = mpsc::channel(1);
-    let recovery = tokio::spawn(Arc::clone(&config.gpus).recover(returned, stop.child_token()));
     let service = Service {
         behaviour: config.behaviour(),
         engines: config.engines(),
@@ -133,13 +131,10 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         hardware_fault: None,
         drain: Drain::No,
     };
-    let result =
-        service.event_loop(link_events, completions, corrections, gpu_recoveries, &config.drain, &stop).await;
+    let result = service.event_loop(link_events, completions, corrections, &config.drain, &stop).await;
     stop.cancel();
     // The link exits once `stop` is cancelled. The panic hook has already printed any panic.
     let _ = link_task.await;
-    // The GPU recovery task also exits once `stop` is cancelled.
-    let _ = recovery.await;
     result
 }
 
@@ -153,17 +148,6 @@ fn check_drill(config: &WorkerConfig) -> Result<(), WorkerError> {
     let names: Vec<String> = units.iter().map(|known| known.unit.to_string()).collect();
     let units = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     Err(WorkerError::DrillLacksUnit { unit, units })
-}
-
-/// Returns the `Control` for a computation, with an injected memory fault if the drill requires one.
-fn control_of(behaviour: &DrillBehaviour) -> Control {
-    let drill =
-        FaultDrill { site: Site::Merge, result_index: 0, bit: 7, repeats: true, checks_enabled: true };
-    if behaviour.fault == Some(MachineFault::Memory) {
-        Control::with_drill(drill)
-    } else {
-        Control::default()
-    }
 }
 
 struct Service {
@@ -236,11 +220,11 @@ impl Service {
         mut link_events: mpsc::Receiver<LinkEvent>,
         mut completions: mpsc::Receiver<Vec<Completed>>,
         mut corrections: mpsc::Receiver<(ReplicaId, Digest)>,
-        mut gpu_recoveries: mpsc::Receiver<()>,
         drain: &CancellationToken,
         stop: &CancellationToken,
     ) -> Result<(), WorkerError> {
         let mut drain = std::pin::pin!(drain.cancelled());
+        let mut gpu_changes = self.gpus.changes();
         let mut heartbeat = tokio::time::interval(Duration::from_secs(1));
         heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -286,7 +270,7 @@ impl Service {
                 Some((replica, digest)) = corrections.recv() => {
                     self.send(WorkerMessage::Corrected { replica, digest }).await;
                 }
-                Some(()) = gpu_recoveries.recv() => self.rejoin_if_gpus_changed(),
+                Ok(()) = gpu_changes.changed() => self.rejoin_if_gpus_changed(),
                 () = &mut drain, if self.drain == Drain::No => {
                     self.drain = Drain::Working;
                     if self.has_work() { self.send_heartbeat(Vec::new()).await } else { stop.cancel() }
@@ -426,8 +410,8 @@ impl Service {
             }
             self.quorums.record(replica, lease.quorum);
             let key = lease.audit.is_none().then(|| ballot_cache::key_of_lease(&lease));
-            if let Some(key) = key {
-                if self.reassign(&lease, &key) {
+            if key.is_some() {
+                if ballot_cache::keys_that_serve(&lease).any(|key| self.reassign(&lease, &key)) {
                     continue;
                 }
                 if let Some(vote) = self.ballot_cache.take(&lease) {
@@ -444,7 +428,7 @@ impl Service {
             }
         }
         self.executor.screenings.set_leases_in_progress(self.running.len());
-        self.executor.start(to_compute, &connection);
+        self.executor.start(to_compute, &self.engines, &connection);
     }
 
     /// Reassigns a running computation to the new `lease`, and returns whether it did. A restarted
@@ -534,6 +518,12 @@ impl Service {
                 continue;
             }
             match (result, running) {
+                // The card has just failed. Joining again without the replica frees its lease.
+                (Ok(Computed { engine, .. }), Some(_))
+                    if engine.engine == Engine::Gpu && !self.gpus.introductions().contains(&engine) =>
+                {
+                    self.session = None;
+                }
                 (Ok(mut computed), Some(_)) => {
                     if !computed.stderr.is_empty() {
                         let runs =
@@ -566,8 +556,10 @@ impl Service {
     }
 
     fn ballots(&self, replica: ReplicaId, computed: Computed) -> Vec<BundleItem<Ballot>> {
-        let Computed { short, digest, contradiction, formula, engine, unit, elapsed, audited, .. } = computed;
+        let Computed { short, digest, contradiction, formula, engine, unit, note, elapsed, audited, .. } =
+            computed;
         let FailureDomain { operator, build, .. } = self.domain.clone();
+        let build = if engine.engine == Engine::Gpu { format!("{build}{note}").into() } else { build };
         let domain =
             FailureDomain { operator, engine: engine.engine, formula, device: engine.device.into(), build };
         let compute_us = u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX);

@@ -1,6 +1,6 @@
 //! Computes the tasks of a user's job on one core or one card.
 
-use std::{collections::BTreeSet, num::NonZeroUsize, sync::Arc};
+use std::{num::NonZeroUsize, sync::Arc};
 
 use compute::{
     control::Control,
@@ -12,11 +12,7 @@ use job::{
 use wire::{formula::Formula, unit::Unit};
 
 use crate::{
-    machine::{
-        cores,
-        gpus::{GpuNeed, Gpus},
-        memory,
-    },
+    machine::{cores, gpus::Gpus, memory},
     programs::{LocalPrograms, Sandboxes},
 };
 
@@ -103,10 +99,8 @@ impl UnitComputer {
             return Err(Unanswered::Unsuited);
         }
         let gpus = &self.tools.gpus;
-        let others: BTreeSet<Unit> =
-            gpus.cards().into_iter().map(|card| card.unit).filter(|card| *card != self.unit).collect();
-        match gpus.run(task, GpuNeed::Required, &others, control) {
-            Ok(Some((outcome, _))) => Ok(outcome),
+        match gpus.run(self.unit, task, control) {
+            Ok(Some(outcome)) => Ok(outcome),
             Ok(None) if gpus.wrong_cards().contains(&self.unit) => Err(Unanswered::Refuted),
             Ok(None) => Err(Unanswered::Unsuited),
             Err(_) => Err(Unanswered::Postponed),

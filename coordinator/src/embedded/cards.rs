@@ -1,0 +1,89 @@
+//! Decides whether an embedded cluster may use cards, and starts the process that then holds its workers.
+
+use std::{env, ffi::OsString, fs, io, path::Path, process::Stdio};
+
+use job::{plan::Plan, policy::Policy, task::Weight};
+use tokio::process::{Child, Command};
+use wire::{domain::Axis, token::Token};
+use worker::embedded::{CoreSharing, EmbeddedWorkers};
+
+/// On Linux, a card needs one of these: the nodes of Mesa's drivers, of NVIDIA's, or of WSL.
+const CARD_PATHS: [&str; 4] = ["/dev/dri", "/dev/nvidiactl", "/proc/driver/nvidia", "/dev/dxg"];
+/// These name Vulkan drivers, which may reach a card in another way.
+const DRIVER_VARIABLES: [&str; 3] = ["VK_DRIVER_FILES", "VK_ADD_DRIVER_FILES", "VK_ICD_FILENAMES"];
+
+/// Which local GPUs an embedded cluster uses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum GpuUse {
+    None,
+    /// The cores begin at once, and hardware GPUs join them if the job lasts.
+    WhereFaster,
+    /// The policy needs a GPU's ballot. The job waits until the GPUs are open, and takes a software adapter if there is no
+    /// other.
+    Needed,
+    /// Like `Needed`, and the GPUs get every task that they can compute.
+    Preferred,
+}
+
+impl GpuUse {
+    #[must_use]
+    pub fn for_job(plan: &Plan, policy: &Policy, prefers_gpu: bool) -> Self {
+        let is_light =
+            || plan.tasks() == 1 && plan.task(0).is_some_and(|task| task.weight() != Weight::Heavy);
+        match () {
+            () if !plan.has_kernel() => Self::None,
+            () if prefers_gpu => Self::Preferred,
+            () if policy.distinct.iter().any(|axis| matches!(axis, Axis::Engine | Axis::Device)) => {
+                Self::Needed
+            }
+            () if may_have_card() && !is_light() => Self::WhereFaster,
+            () => Self::None,
+        }
+    }
+}
+
+/// Answers without loading a driver.
+fn may_have_card() -> bool {
+    cfg!(not(target_os = "linux"))
+        || CARD_PATHS.iter().any(|path| Path::new(path).exists())
+        || DRIVER_VARIABLES.iter().any(|name| env::var_os(name).is_some())
+}
+
+/// Starts `workers` in the executable `worker` beside this one. It exits when its standard input is closed.
+pub(super) fn start_process(workers: &EmbeddedWorkers, token: &Token, gpus: GpuUse) -> io::Result<Child> {
+    let token_file = workers.dir.join("token");
+    // Only the owner can read the directory, so the token is safe there.
+    fs::write(&token_file, token.to_text())?;
+    let mut at_token = OsString::from("@");
+    at_token.push(token_file);
+    let mut command =
+        Command::new(env::current_exe()?.with_file_name(format!("worker{}", env::consts::EXE_SUFFIX)));
+    command.args(["--config", "", "--log", "error"]);
+    command.arg("--join").arg(at_token);
+    command.arg("--state-dir").arg(&workers.dir);
+    command.arg("--copies").arg(workers.honest.to_string());
+    command.arg("--embedded").arg(if gpus == GpuUse::WhereFaster { "hardware" } else { "any" });
+    command.args((gpus == GpuUse::Preferred).then_some("--prefer-gpu"));
+    command.args(workers.liar.then_some("--embedded-liar"));
+    command.args((workers.cores == CoreSharing::InTurns).then_some("--embedded-turns"));
+    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true).spawn()
+}
+
+#[cfg(test)]
+mod tests {
+    use job::JobSpec;
+
+    use super::*;
+
+    #[test]
+    fn decimals_get_a_card_from_a_million_on() {
+        for (decimals, expected) in [(999_999, GpuUse::None), (1_000_000, GpuUse::Preferred)] {
+            let text = format!(
+                "name = \"e\"\nkind = \"digits\"\n[digits]\nconstant = \"e\"\ndecimals = {decimals}\n"
+            );
+            let spec = JobSpec::parse(&text).expect("a job");
+            let plan = Plan::new(&spec, None).expect("a plan");
+            assert_eq!(GpuUse::for_job(&plan, &spec.policy, true), expected);
+        }
+    }
+}

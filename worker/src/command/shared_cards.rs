@@ -1,0 +1,60 @@
+//! Runs the workers of an embedded cluster with this machine's cards, for a `coordinator`, which links no GPU driver.
+
+use std::{sync::Arc, time::Duration};
+
+use cli::exit::{BROKEN, DONE};
+use gpu::{GpuAdapter, GpuChoice};
+use tokio_util::sync::CancellationToken;
+use transport::task;
+use worker::{
+    embedded::EmbeddedWorkers,
+    placement::{Placer, PlacerOptions},
+};
+
+use crate::{
+    arguments::EmbeddedGpuKind,
+    gpus::{GpuOptions, GpuPool},
+};
+
+/// A job that the cores end within this time loads no driver.
+const OPEN_AFTER: Duration = Duration::from_secs(1);
+
+/// Runs the workers until standard input closes or a signal arrives. Returns the exit code.
+pub(crate) async fn run(workers: &EmbeddedWorkers, kind: EmbeddedGpuKind, prefers_cards: bool) -> u8 {
+    let stop = CancellationToken::new();
+    let on_end = stop.clone();
+    task::spawn(async move {
+        tokio::select! {
+            () = cli::detached_after_drain(true, || {}) => {}
+            () = cli::interrupted() => {}
+        }
+        on_end.cancel();
+    });
+    let pool = Arc::new(GpuPool::new(GpuOptions { drill: None, is_preferred: prefers_cards }));
+    let opens_late = kind == EmbeddedGpuKind::Hardware;
+    let opening = task::spawn(open_cards(Arc::clone(&pool), kind));
+    if !opens_late && stop.run_until_cancelled(opening).await.is_none() {
+        return DONE;
+    }
+    let placer = Placer::new(PlacerOptions { prefers_cards, is_embedded: true, opens_late });
+    let ended = workers.spawn(pool, placer, &stop).join_all().await;
+    if ended.iter().all(Result::is_ok) { DONE } else { BROKEN }
+}
+
+async fn open_cards(pool: Arc<GpuPool>, kind: EmbeddedGpuKind) {
+    if kind == EmbeddedGpuKind::Hardware {
+        tokio::time::sleep(OPEN_AFTER).await;
+    }
+    let open = move || {
+        let adapters = match kind {
+            EmbeddedGpuKind::Any => GpuAdapter::choose(&[GpuChoice::Best]).unwrap_or_default(),
+            EmbeddedGpuKind::Hardware => {
+                GpuAdapter::all().into_iter().filter(GpuAdapter::is_hardware).collect()
+            }
+        };
+        pool.open(&adapters, &[]);
+        pool.keep_in_service();
+    };
+    // After a driver's panic, the workers go on without cards.
+    let _ = task::spawn_blocking(open).await;
+}

@@ -1,0 +1,162 @@
+//! Executes a task in the lane that [`crate::placement`] chooses, and begins it anew if that choice changes.
+//!
+//! Each attempt has its own [`Control`], so it can be cancelled alone, and no card's work enters a ballot of the CPU.
+
+use std::{sync::Arc, time::Instant};
+
+use compute::control::Control;
+use job::{pieces::PieceSource, task::Task};
+use tokio::sync::oneshot;
+use transport::task;
+use wire::{card_note::CardNote, domain::Engine, message::EngineIntroduction, unit::Unit};
+
+use super::{
+    Computed, Executor, NotComputed, OutcomeOrigin, ReplicaWork, TracedOutcome, control_of, has_checkpoints,
+    panicked, units::StayCheck,
+};
+use crate::{
+    machine::gpus::{GpuNeed, ServingCard, card_percent, has_used_multiplier},
+    placement::{ComputeLane, LaneRequest},
+};
+
+/// `Ok(None)` if the card has declined the task, or has failed at it.
+type AttemptResult = Result<Option<Computed>, NotComputed>;
+
+impl Executor {
+    pub(super) async fn execute_where_placed(
+        &self,
+        task: Arc<Task>,
+        work: ReplicaWork,
+        need: GpuNeed,
+        pieces: Option<Arc<dyn PieceSource>>,
+    ) -> Result<Computed, NotComputed> {
+        let request = LaneRequest::new(&task, work.replica, self.worker, need, self.units.avoided());
+        let ticket = self.placer.enter(request, &self.gpus);
+        loop {
+            work.control.check().map_err(|_| NotComputed::Cancelled)?;
+            let Some(lane) = ticket.lane() else {
+                ticket.wait_in(None).await;
+                continue;
+            };
+            let control = control_of(&self.behaviour);
+            if let Some(pieces) = &pieces {
+                control.set_pieces(Arc::clone(pieces));
+            }
+            let mut ended =
+                self.spawn_attempt(lane, Arc::clone(&task), ReplicaWork { control: control.clone(), ..work });
+            while ticket.lane() == Some(lane) && work.control.check().is_ok() {
+                ticket.measure_cards(&task);
+                tokio::select! {
+                    result = &mut ended => {
+                        if let Some(computed) = result.map_err(|_| panicked())?? {
+                            ticket.finish(lane);
+                            return Ok(computed);
+                        }
+                        ticket.decline(lane);
+                        break;
+                    }
+                    () = ticket.wait_in(Some(lane)) => {
+                        work.control.set_permille(control.permille());
+                        ticket.report_progress(lane, control.permille());
+                    }
+                }
+            }
+            control.cancel();
+        }
+    }
+
+    /// The attempt runs on its own, so that the next one need not wait until it has noticed a cancellation.
+    fn spawn_attempt(
+        &self,
+        lane: ComputeLane,
+        task: Arc<Task>,
+        work: ReplicaWork,
+    ) -> oneshot::Receiver<AttemptResult> {
+        let (done, ended) = oneshot::channel();
+        let executor = self.clone();
+        task::spawn(async move {
+            let result = match lane {
+                ComputeLane::Cores => executor.execute_on_cores(task, work).await.map(Some),
+                ComputeLane::Card(unit) => executor.execute_on_card(unit, task, work).await,
+            };
+            // The receiver is gone if the attempt was cancelled.
+            let _ = done.send(result);
+        });
+        ended
+    }
+
+    async fn execute_on_card(&self, unit: Unit, task: Arc<Task>, work: ReplicaWork) -> AttemptResult {
+        let memory = self.reserve_for(&task, &work).await?;
+        let Some(card) = self.usable_cards().find(|card| card.unit == unit) else { return Ok(None) };
+        let executor = self.clone();
+        if task.execution().gpu_only_multiplies {
+            let weight = task.weight();
+            let control = work.control.clone();
+            let compute = move || executor.compute_with_multiplier(card, &task, &work);
+            let computed = self.in_slot(weight, memory, control, compute).await?;
+            // The computation goes on after its card has failed, but no ballot may name such a card.
+            let is_valid =
+                computed.engine.engine == Engine::Cpu || self.usable_cards().any(|card| card.unit == unit);
+            return Ok(is_valid.then_some(computed));
+        }
+        // Waiting for a GPU must not occupy a compute thread.
+        let computed = task::spawn_blocking(move || executor.compute_with_kernel(card, &task, &work)).await;
+        self.delay().await;
+        computed.map_err(|_| panicked())?
+    }
+
+    fn compute_with_kernel(&self, card: ServingCard, task: &Task, work: &ReplicaWork) -> AttemptResult {
+        let ReplicaWork { replica, formula, ref control, .. } = *work;
+        let checkpoints =
+            has_checkpoints(task).then(|| self.checkpoints.attach(control, &replica.task, formula));
+        let start = Instant::now();
+        let outcome = self.gpus.run(card.unit, task, control).map_err(|_| NotComputed::Cancelled)?;
+        let Some(outcome) = outcome else { return Ok(None) };
+        // Any card may have written the checkpoints.
+        let unit =
+            checkpoints.as_ref().is_none_or(|checkpoints| !checkpoints.is_resuming).then_some(card.unit);
+        let origin = OutcomeOrigin { unit, ..self.origin_on(card, control) };
+        self.store_traced(task, work, TracedOutcome { outcome, witness: None, origin }, start.elapsed())
+            .map(Some)
+    }
+
+    fn compute_with_multiplier(
+        &self,
+        card: ServingCard,
+        task: &Task,
+        work: &ReplicaWork,
+    ) -> Result<Computed, NotComputed> {
+        let ReplicaWork { replica, formula, gpu_need, ref control, .. } = *work;
+        control.check().map_err(|_| NotComputed::Cancelled)?;
+        let checkpoints = self.checkpoints.attach_for_card(control, &replica.task, formula);
+        if let Some(multiplier) = gpu_need.and_then(|need| self.gpus.multiplier(card.unit, need)) {
+            control.set_multiplier(multiplier);
+        }
+        let start = Instant::now();
+        let mut traced = self.compute_on_cpu(task, work, StayCheck::ForTask)?;
+        if has_used_multiplier(control) || checkpoints.is_resuming {
+            // The CPU checks the card's results, so a wrong outcome does not point to the card.
+            traced.origin = self.origin_on(card, control);
+        }
+        self.store_traced(task, work, traced, start.elapsed())
+    }
+
+    /// Returns the cards that are in service and outside quarantine.
+    pub(super) fn usable_cards(&self) -> impl Iterator<Item = ServingCard> {
+        let avoided = self.units.avoided();
+        self.gpus.in_service().into_iter().filter(move |card| !avoided.contains(&card.unit))
+    }
+
+    /// Describes a finished computation that has used `card`. The origin blames no unit.
+    pub(super) fn origin_on(&self, card: ServingCard, control: &Control) -> OutcomeOrigin {
+        let shared_card = match card.unit {
+            Unit::Gpu(number) if self.placer.options.is_embedded => Some(number),
+            _ => None,
+        };
+        OutcomeOrigin {
+            engine: EngineIntroduction { engine: Engine::Gpu, device: card.device },
+            unit: None,
+            note: CardNote { percent: card_percent(control), shared_card },
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! Runs jobs on a model of a machine, in virtual time.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::{Duration, Instant},
+};
+
+use wire::{identity::SecretKey, ids::JobId, unit::Unit};
+
+use super::{
+    board::LaneBoard,
+    request::{CardTaskClass, ComputeLane, LaneRequest},
+};
+use crate::machine::gpus::{GpuNeed, ServingCard};
+
+const TICK_S: f64 = 0.05;
+const CORES: ComputeLane = ComputeLane::Cores;
+const FIRST: ComputeLane = ComputeLane::Card(Unit::Gpu(0));
+const SECOND: ComputeLane = ComputeLane::Card(Unit::Gpu(1));
+
+#[derive(Clone, Copy)]
+struct ModelJob {
+    /// Each card's speed, as a multiple of the cores'.
+    gains: &'static [f64],
+    opened_after_s: f64,
+    /// Samples make a card seem this many times as fast as it is.
+    sample_bias: f64,
+    /// Each worker computes every task, and holds four leases.
+    workers: u8,
+    tasks: u64,
+    /// The cores' time for a task.
+    task_s: f64,
+    work: CardTaskClass,
+    need: GpuNeed,
+    prefers_cards: bool,
+}
+
+const RANGE: ModelJob = ModelJob {
+    gains: &[],
+    opened_after_s: 0.0,
+    sample_bias: 1.0,
+    workers: 1,
+    tasks: 40,
+    task_s: 2.0,
+    work: CardTaskClass::Kernel,
+    need: GpuNeed::Optional,
+    prefers_cards: false,
+};
+const DECIMALS: ModelJob =
+    ModelJob { workers: 3, tasks: 1, task_s: 20.0, work: CardTaskClass::Decimals, ..RANGE };
+
+struct ModelReplica {
+    number: u64,
+    worker: u8,
+    index: u64,
+    lane: Option<ComputeLane>,
+    progress: f64,
+}
+
+#[derive(Debug, Default)]
+struct ModelResult {
+    virtual_s: f64,
+    probes: u32,
+    /// The lanes of each task's replicas, in the order in which they ended.
+    lanes: BTreeMap<u64, Vec<ComputeLane>>,
+}
+
+impl ModelResult {
+    fn replicas_in(&self, lane: ComputeLane) -> usize {
+        self.lanes.values().flatten().filter(|used| **used == lane).count()
+    }
+}
+
+impl ModelJob {
+    fn cards(&self) -> Vec<ServingCard> {
+        let numbered = (0..).zip(self.gains);
+        numbered
+            .map(|(number, gain)| ServingCard {
+                unit: Unit::Gpu(number),
+                device: String::new(),
+                decimals_gain: *gain,
+            })
+            .collect()
+    }
+
+    fn request(&self, worker: u8, index: u64) -> LaneRequest {
+        LaneRequest {
+            task: (JobId([0; 16]), index),
+            worker: SecretKey::from_seed(&[worker; 32]).node_id(),
+            routine: "a routine".into(),
+            steps: 1000.0,
+            work: self.work,
+            need: self.need,
+            avoided: BTreeSet::new(),
+        }
+    }
+
+    fn time_s(&self, lane: ComputeLane) -> f64 {
+        match lane {
+            ComputeLane::Card(Unit::Gpu(number)) => self.task_s / self.gains[usize::from(number)],
+            _ => self.task_s,
+        }
+    }
+
+    fn run(self) -> ModelResult {
+        let mut board = LaneBoard::new(self.prefers_cards, Instant::now());
+        let mut result = ModelResult::default();
+        let mut unleased: Vec<_> = (0..self.workers).map(|worker| (worker, 0..self.tasks)).collect();
+        let mut leased: Vec<ModelReplica> = Vec::new();
+        loop {
+            let cards = if result.virtual_s < self.opened_after_s { Vec::new() } else { self.cards() };
+            board.advance(cards, board.now + Duration::from_secs_f64(TICK_S));
+            for replica in leased.extract_if(.., |replica| replica.progress > 0.9999) {
+                let lane = replica.lane.expect("it has run");
+                board.finish(replica.number, lane);
+                result.lanes.entry(replica.index).or_default().push(lane);
+            }
+            for (worker, indices) in &mut unleased {
+                let held = leased.iter().filter(|replica| replica.worker == *worker).count();
+                for index in indices.take(4 - held) {
+                    let number = board.enter(self.request(*worker, index));
+                    leased.push(ModelReplica { number, worker: *worker, index, lane: None, progress: 0.0 });
+                }
+            }
+            if leased.is_empty() {
+                return result;
+            }
+            board.assign();
+            let busy: Vec<_> = leased.iter().filter_map(|replica| board.lane(replica.number)).collect();
+            assert!(!busy.is_empty() && result.virtual_s < 1000.0, "the job is stuck: {board:?}");
+            for replica in &mut leased {
+                if replica.lane != board.lane(replica.number) {
+                    replica.lane = board.lane(replica.number);
+                    replica.progress = 0.0;
+                }
+                let Some(lane) = replica.lane else { continue };
+                let shared_s: f64 =
+                    busy.iter().filter(|used| **used == lane).map(|_| self.time_s(lane)).sum();
+                replica.progress += TICK_S / shared_s;
+                board.report_progress(replica.number, lane, replica.progress);
+                if let Some(order) = board.begin_probe(replica.number) {
+                    let card_s = self.time_s(ComputeLane::Card(order.card));
+                    board.end_probe(order, Some(card_s / self.sample_bias));
+                    result.probes += 1;
+                }
+            }
+            result.virtual_s += TICK_S;
+        }
+    }
+}
+
+#[test]
+fn a_slow_card_gets_nothing_and_is_measured_once_a_minute() {
+    let result = ModelJob { gains: &[0.05], ..RANGE }.run();
+    assert_eq!(result.replicas_in(CORES), 40);
+    assert_eq!(result.probes, 2);
+}
+
+#[test]
+fn tasks_return_from_a_slow_card_whose_samples_were_cheap() {
+    for (tasks, task_s) in [(1, 200.0), (10, 20.0)] {
+        let result = ModelJob { gains: &[0.02], sample_bias: 5000.0, tasks, task_s, ..RANGE }.run();
+        assert!(result.virtual_s < 1.25 * 200.0, "{result:?}");
+    }
+}
+
+#[test]
+fn a_card_and_cores_of_like_speed_add_their_rates() {
+    for gains in [&[0.5], &[1.0], &[2.0]] {
+        let result = ModelJob { gains, ..RANGE }.run();
+        assert!(result.virtual_s < 1.15 * 80.0 / (1.0 + gains[0]), "{gains:?}: {result:?}");
+    }
+}
+
+#[test]
+fn a_short_job_measures_no_card() {
+    let result = ModelJob { gains: &[100.0], tasks: 2, task_s: 0.1, ..RANGE }.run();
+    assert_eq!(result.replicas_in(CORES), 2);
+    assert_eq!(result.probes, 0);
+}
+
+#[test]
+fn two_fast_cards_that_open_late_both_vote_on_every_task_before_either_votes_again() {
+    for job in [ModelJob { workers: 3, task_s: 20.0, ..RANGE }, DECIMALS] {
+        let result = ModelJob { gains: &[100.0, 30.0], opened_after_s: 2.0, ..job }.run();
+        for lanes in result.lanes.values() {
+            assert!(lanes[..2].contains(&FIRST) && lanes[..2].contains(&SECOND), "{result:?}");
+        }
+    }
+}
+
+#[test]
+fn replicas_share_the_only_card_that_is_faster_than_the_cores() {
+    for gains in [&[20.0][..], &[20.0, 0.1]] {
+        assert_eq!(ModelJob { gains, ..DECIMALS }.run().lanes[&0], [FIRST; 3]);
+    }
+}
+
+#[test]
+fn a_task_that_is_nearly_done_stays_on_the_cores() {
+    let job = ModelJob { gains: &[4.0], workers: 1, ..DECIMALS };
+    assert_eq!(ModelJob { opened_after_s: 2.0, ..job }.run().lanes[&0], [FIRST]);
+    assert_eq!(ModelJob { opened_after_s: 17.0, ..job }.run().lanes[&0], [CORES]);
+}
+
+#[test]
+fn a_slow_card_casts_the_one_ballot_that_the_policy_needs_and_all_if_it_is_preferred() {
+    let job = ModelJob { gains: &[0.2], workers: 2, need: GpuNeed::Required, ..DECIMALS };
+    assert_eq!(job.run().lanes[&0], [FIRST, CORES]);
+    assert_eq!(ModelJob { prefers_cards: true, ..job }.run().lanes[&0], [FIRST; 2]);
+}
+
+#[test]
+fn a_task_goes_from_a_lost_card_to_the_next_and_from_one_that_declines_to_the_cores() {
+    let job = ModelJob { gains: &[9.0, 9.0], need: GpuNeed::Required, ..RANGE };
+    let mut board = LaneBoard::new(false, Instant::now());
+    let number = board.enter(job.request(0, 0));
+    for (lost, lane) in [(0, FIRST), (1, SECOND)] {
+        board.advance(job.cards().split_off(lost), board.now);
+        board.assign();
+        assert_eq!(board.lane(number), Some(lane));
+    }
+    board.decline(number, SECOND);
+    board.advance(job.cards(), board.now);
+    board.assign();
+    assert_eq!(board.lane(number), Some(CORES));
+}
