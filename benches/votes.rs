@@ -61,7 +61,7 @@ impl Tasks for SyntheticTasks {
             weight: Weight::Light,
             audits: AuditMethod::Nothing,
             needs: Vec::new(),
-            gpu_only_multiplies: false,
+            is_long_arithmetic: false,
         }
     }
 }

@@ -10,9 +10,9 @@ use std::{
 
 use compute::{
     audit::{CpuSeriesSums, SeriesSums as _},
+    card::LongCard,
     control::{Cancelled, Control},
     engine::run_on_cpu,
-    multiplier::Multiplier,
     residues::{HypergeometricSeries, Modulus, RangeResidues},
     screening::{UnitTester, UnitTrouble},
 };
@@ -30,7 +30,7 @@ use wire::{
 };
 use worker::{
     embedded::{CoreSharing, EmbeddedWorkers},
-    machine::gpus::{GpuNeed, Gpus, NoGpus, ServingCard},
+    machine::gpus::{Gpus, NoGpus, ServingCard},
     placement::{Placer, PlacerOptions},
 };
 
@@ -84,7 +84,7 @@ impl Gpus for InstantCards {
         Ok(CpuSeriesSums.series_residues(series, range, moduli, control).ok().filter(|_| is_first))
     }
 
-    fn multiplier(&self, _: Unit, _: GpuNeed) -> Option<Arc<dyn Multiplier>> {
+    fn long_card(&self, _: Unit) -> Option<Box<dyn LongCard>> {
         None
     }
 

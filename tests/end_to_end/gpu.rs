@@ -135,7 +135,7 @@ fn decimals_use_gpu_products_and_stay_correct_on_a_faulty_gpu() {
         );
     }
     let messages = broken.wait_for("leaves service");
-    assert!(messages.contains("products of long numbers failed their check"), "{messages}");
+    assert!(messages.contains("two results failed their check modulo a prime"), "{messages}");
     // The worker joins again, and names the card.
     assert!(broken.wait_for("a unit is in quarantine").contains("gpu 0"));
 }

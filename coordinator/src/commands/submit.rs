@@ -108,7 +108,7 @@ async fn run_embedded(
 ) -> Result<ExitCode, CommandError> {
     let needed = job.spec.policy.replicas;
     let workers = arguments.workers.map_or(needed.max(EMBEDDED_WORKERS_MIN), Into::into);
-    let is_long_arithmetic = job.plan.task(0).is_some_and(|task| task.execution().gpu_only_multiplies);
+    let is_long_arithmetic = job.plan.task(0).is_some_and(|task| task.execution().is_long_arithmetic);
     let cores = if is_long_arithmetic { CoreSharing::InTurns } else { CoreSharing::Divided };
     let gpus = if arguments.no_gpu {
         GpuUse::None

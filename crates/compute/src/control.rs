@@ -14,7 +14,10 @@ use rug::Integer;
 use wire::domain::Engine;
 
 use crate::{
-    checkpoint::Checkpoints, multiplier::Multiplier, programs::ProgramRunner, thresholds::Thresholds,
+    card::{CardError, CardWorkspace, LongCard, product_work},
+    checkpoint::Checkpoints,
+    programs::ProgramRunner,
+    thresholds::Thresholds,
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -73,6 +76,16 @@ pub enum Interrupted {
     Cancelled(#[from] Cancelled),
     #[error(transparent)]
     Hardware(#[from] HardwareFault),
+    #[error("the card has failed, and the numbers on it are lost")]
+    CardLost,
+}
+
+/// The card of a computation.
+#[derive(Debug)]
+pub(crate) struct AttachedCard {
+    pub(crate) workspace: CardWorkspace,
+    /// Chooses the prime modulo which the card's results are checked.
+    pub(crate) seed: [u8; 32],
 }
 
 /// Injects a fault: flips one bit of a result before the result is checked, as faulty hardware would.
@@ -107,9 +120,8 @@ struct ControlState {
     site_results: AtomicU64,
     failed_checks: AtomicU64,
     checkpoints: OnceLock<Checkpoints>,
-    multiplier: OnceLock<Arc<dyn Multiplier>>,
-    /// The number of products that `multiplier` computed.
-    offloaded_products: AtomicU64,
+    card: OnceLock<AttachedCard>,
+    is_card_abandoned: AtomicBool,
     card_work: AtomicU64,
     host_work: AtomicU64,
     programs: OnceLock<Arc<dyn ProgramRunner>>,
@@ -149,18 +161,53 @@ impl Control {
         self.0.checkpoints.get()
     }
 
-    /// Offloads big-integer products to `multiplier` when it is faster than the CPU. Only the first call has
-    /// an effect.
-    pub fn set_multiplier(&self, multiplier: Arc<dyn Multiplier>) {
-        let _ = self.0.multiplier.set(multiplier);
+    /// Gives the long arithmetic to `card`. `seed` must be random. Only the first call has an effect.
+    pub fn set_card(&self, card: Box<dyn LongCard>, seed: [u8; 32]) {
+        let _ = self.0.card.set(AttachedCard { workspace: CardWorkspace::new(card), seed });
     }
 
-    pub(crate) fn multiplier(&self) -> Option<&dyn Multiplier> {
-        self.0.multiplier.get().map(|multiplier| &**multiplier)
+    pub(crate) fn card(&self) -> Option<&AttachedCard> {
+        self.0.card.get().filter(|_| !self.0.is_card_abandoned.load(Ordering::Relaxed))
     }
 
-    pub(crate) fn count_offloaded_product(&self) {
-        self.0.offloaded_products.fetch_add(1, Ordering::Relaxed);
+    /// Runs `work`, which checks its result, and runs it again if that is wrong. Returns `None` if there is no card, if
+    /// the work does not fit, or if the card has stopped.
+    pub(crate) fn on_card<T>(&self, work: impl Fn(&CardWorkspace) -> Result<T, CardError>) -> Option<T> {
+        let workspace = &self.card()?.workspace;
+        while !workspace.has_stopped() {
+            let result = work(workspace);
+            let amount = workspace.take_work();
+            match result {
+                Ok(result) => {
+                    self.count_work(Engine::Gpu, amount.max(1));
+                    return Some(result);
+                }
+                Err(CardError::Wrong) => {
+                    self.count_failed_check();
+                    workspace.report_wrong_result();
+                }
+                Err(CardError::NoRoom | CardError::Stopped) => break,
+            }
+        }
+        None
+    }
+
+    pub(crate) fn card_work(&self) -> u64 {
+        self.0.card_work.load(Ordering::Relaxed)
+    }
+
+    /// Makes the CPU go on without the card and its checkpoints. The caller has discarded all that the card computed
+    /// since its work stood at `kept_work`.
+    pub(crate) fn abandon_card(&self, kept_work: u64) {
+        self.0.is_card_abandoned.store(true, Ordering::Relaxed);
+        self.0.card_work.store(kept_work, Ordering::Relaxed);
+    }
+
+    /// Counts a product of so many limbs that the CPU has computed beside a card.
+    pub(crate) fn count_host_product(&self, limbs: usize) {
+        if self.0.card.get().is_some() {
+            self.count_work(Engine::Cpu, product_work(64 * limbs as u64));
+        }
     }
 
     /// Counts work that `engine` did for a task that has a card. Both engines count in one unit, which the task chooses.
@@ -174,14 +221,9 @@ impl Control {
 
     /// The card's share of the counted work in thousandths, rounded down. `None` if no work of a card was counted.
     pub fn card_share_permille(&self) -> Option<u16> {
-        let card = u128::from(self.0.card_work.load(Ordering::Relaxed));
+        let card = u128::from(self.card_work());
         let host = u128::from(self.0.host_work.load(Ordering::Relaxed));
         (card > 0).then(|| u16::try_from(1000 * card / (card + host)).unwrap_or(1000))
-    }
-
-    /// The number of products that the [`Multiplier`] has computed.
-    pub fn offloaded_products(&self) -> u64 {
-        self.0.offloaded_products.load(Ordering::Relaxed)
     }
 
     /// Sets the runner for user programs. Only the first call has an effect.

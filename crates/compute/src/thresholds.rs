@@ -22,6 +22,12 @@ pub(crate) struct Thresholds {
     pub(crate) huge_bits: u64,
     /// The conversion by division leaves blocks of up to this many digits to GMP.
     pub(crate) gmp_digits: u64,
+    /// Subtrees, quotients, roots and powers of at least this many bits go to a card, if the computation has one.
+    pub(crate) card_bits: u64,
+    /// Newton's iteration on a card starts from at most this many of its words, which GMP computes.
+    pub(crate) card_start_words: u64,
+    /// Two factors in the host's memory are worth copying to a card and back if each has this many limbs.
+    pub(crate) offload_words: usize,
 }
 
 impl Thresholds {
@@ -34,6 +40,9 @@ impl Thresholds {
         long_bits: 1 << 23,
         huge_bits: 1 << 26,
         gmp_digits: 10_000,
+        card_bits: 1 << 16,
+        card_start_words: 1 << 10,
+        offload_words: 1 << 14,
     };
 
     /// For tests.
@@ -46,5 +55,8 @@ impl Thresholds {
         long_bits: 2_000,
         huge_bits: 4_000,
         gmp_digits: 200,
+        card_bits: 1_000,
+        card_start_words: 8,
+        offload_words: 128,
     };
 }

@@ -49,8 +49,8 @@ pub(super) enum Constants {
     /// `DEEP`: whether `residues` has its full stack.
     Deep(bool),
     Series(SeriesConstants),
-    /// `FORWARD`: `true` for the forward transform, `false` for the inverse.
-    Forward(bool),
+    /// `FIRST`: whether a pass is the first of its transform.
+    FirstPass(bool),
 }
 
 impl KernelKey {
@@ -69,10 +69,18 @@ impl KernelKey {
                 Constants::Series(SeriesConstants::of(&HypergeometricSeries::chudnovsky())),
                 Constants::Series(SeriesConstants([small(COEFFICIENTS_MAX); 4])),
             ],
-            Shader::ProductColumns => vec![Constants::Forward(true), Constants::Forward(false)],
-            Shader::WordArithmetic | Shader::ProductRows | Shader::ProductCarry | Shader::IntegerPeak => {
-                vec![Constants::None]
+            Shader::LongForward | Shader::LongInverse => {
+                vec![Constants::FirstPass(true), Constants::FirstPass(false)]
             }
+            Shader::WordArithmetic
+            | Shader::LongProduct
+            | Shader::LongShortProduct
+            | Shader::LongSum
+            | Shader::LongCarry
+            | Shader::LongPolynomial
+            | Shader::LongDecimals
+            | Shader::LongSummary
+            | Shader::IntegerPeak => vec![Constants::None],
         };
         let kernels_of =
             |shader| constants_of(shader).into_iter().map(move |constants| Self { shader, constants });
@@ -87,7 +95,7 @@ impl KernelKey {
     pub fn overrides(self) -> Vec<(&'static str, f64)> {
         match self.constants {
             Constants::None => Vec::new(),
-            Constants::Forward(is_forward) => vec![("FORWARD", is_forward.into())],
+            Constants::FirstPass(is_first) => vec![("FIRST", is_first.into())],
             Constants::Deep(is_deep) => vec![("DEEP", is_deep.into())],
             Constants::Digits(DigitConstants { limbs, narrow }) => {
                 vec![("LIMBS", limbs.into()), ("NARROW", narrow.into())]
@@ -105,7 +113,9 @@ impl fmt::Display for KernelKey {
         f.write_str(self.shader.name())?;
         match self.constants {
             Constants::None => Ok(()),
-            Constants::Forward(is_forward) => f.write_str(if is_forward { ", forward" } else { ", inverse" }),
+            Constants::FirstPass(is_first) => {
+                f.write_str(if is_first { ", first pass" } else { ", later pass" })
+            }
             Constants::Deep(is_deep) => f.write_str(if is_deep { ", deep stack" } else { "" }),
             Constants::Digits(DigitConstants { limbs, narrow }) => {
                 write!(f, ", {} bits, moduli of {} bits", 64 * u32::from(limbs), if narrow { 32 } else { 63 })

@@ -31,8 +31,8 @@
 //! | `scan` | 130 points of three statements, which call every function of the templates |
 //! | `integer_peak` | chains of `a = a * x + b`, whose rate is the baseline for the other kernels |
 //!
-//! The long product kernels (`product_columns`, `product_rows`, `product_carry`) have no known-answer tests.
-//! Instead, every product is checked modulo a prime before it is used.
+//! The kernels for long integers ([`GpuCard`]) have no known-answer tests. Instead, the CPU checks each of their
+//! results modulo a prime.
 //!
 //! # Checks of each dispatch
 //!
@@ -56,11 +56,10 @@ mod digit_extraction;
 mod environment;
 pub mod estimates;
 mod fault;
-mod first_fault;
 mod kernel;
 mod kinds;
 mod known_answers;
-mod long_product;
+mod long;
 mod pace;
 mod peak;
 mod receipt;
@@ -87,7 +86,7 @@ use wire::domain::Engine;
 
 use device::Device;
 use digit_extraction::ExtractionPacing;
-use long_product::LongMultiplier;
+use long::LongState;
 use residues::ResiduePaces;
 use sample::Sampler;
 use scan::ScanKernels;
@@ -100,11 +99,12 @@ pub use digit_extraction::sum_in_one_dispatch;
 pub use environment::{exit_without_drivers, quiet_drivers};
 pub use fault::GpuError;
 pub use kernel::KernelKey;
+pub use long::{EngineLoan, GpuCard};
 pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };
 pub use receipt::ReceiptFault;
-pub use scan::{GpuAccelerator, ScanShader, ShaderWait};
+pub use scan::{GpuAccelerator, ScanShader};
 pub use shader::{Shader, Variant, WORKGROUP_INVOCATIONS};
 pub use slurm::SlurmCardsError;
 
@@ -114,7 +114,7 @@ pub struct GpuEngine {
     device: Device,
     extraction_pacing: Mutex<ExtractionPacing>,
     residue_paces: Mutex<ResiduePaces>,
-    multiplier: Mutex<Option<LongMultiplier>>,
+    long: LongState,
     scan_kernels: ScanKernels,
     sampler: Sampler,
     bit_flip: bool,
@@ -176,7 +176,11 @@ impl GpuEngine {
         Ok(engine)
     }
 
-    fn untested(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
+    /// Opens an adapter without the known-answer tests, for tests and benchmarks of single kernels.
+    ///
+    /// # Errors
+    /// Returns a [`GpuError`] if the adapter does not support the variant.
+    pub fn untested(adapter: &GpuAdapter, variant: Variant) -> Result<Self, GpuError> {
         Device::open(adapter, variant, wgpu::Features::empty()).map(Self::on_device)
     }
 
@@ -185,7 +189,7 @@ impl GpuEngine {
             device,
             extraction_pacing: Mutex::default(),
             residue_paces: Mutex::default(),
-            multiplier: Mutex::default(),
+            long: LongState::default(),
             scan_kernels: ScanKernels::default(),
             sampler: Sampler::default(),
             bit_flip: false,
@@ -224,6 +228,11 @@ impl GpuEngine {
         self.device.check().is_ok()
     }
 
+    /// Returns the device's first failure. A driver may report one while no call waits for it.
+    pub fn first_fault(&self) -> Option<GpuError> {
+        self.device.check().err()
+    }
+
     pub fn has_kernel(task: &Task) -> bool {
         task.engines().contains(&Engine::Gpu)
     }
@@ -232,22 +241,9 @@ impl GpuEngine {
     /// [`GpuError::NoKernel`] and [`GpuError::Cancelled`] leave the engine usable. After any other error it
     /// is out of service.
     pub fn run(&self, task: &Task, control: &Control) -> Result<Outcome, GpuError> {
-        self.run_with(task, ShaderWait::Always, control)
-    }
-
-    /// Like [`GpuEngine::run`], which always waits for the compiler.
-    ///
-    /// # Errors
-    /// Also returns [`GpuError::NoKernel`] for a scan that `compilation` leaves to the CPU.
-    pub fn run_with(
-        &self,
-        task: &Task,
-        compilation: ShaderWait,
-        control: &Control,
-    ) -> Result<Outcome, GpuError> {
         control.check()?;
         self.device.check().map_err(|_| GpuError::OutOfService { device: self.device_name().to_owned() })?;
-        kinds::run(self, task, compilation, control)
+        kinds::run(self, task, control)
     }
 
     /// Runs every routine of the shared word arithmetic. [`word_arithmetic::word_arithmetic`] is the CPU

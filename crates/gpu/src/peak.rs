@@ -72,9 +72,10 @@ pub fn multiplications_per_long_product(variant: Variant, words: usize) -> f64 {
         Variant::Native => 1,
     };
     let points = (2 * words).next_power_of_two();
-    // Three transforms modulo each of three primes, with one multiplication by a root per butterfly.
-    let products = 9 * points / 2 * points.ilog2() as usize;
-    (products * (2 + 2 * high)) as f64
+    // Three transforms modulo each of three primes. Four levels on 16 points take 29 products by Shoup's method and 19
+    // by Montgomery's.
+    let steps = 9 * points * points.ilog2() as usize / 64;
+    (steps * (29 * (2 + high) + 19 * (2 + 2 * high))) as f64
 }
 
 fn measure(device: &Device) -> Result<IntegerPeak, GpuError> {

@@ -13,7 +13,7 @@ use job::{
 
 use super::{
     GpuEngine, GpuError,
-    scan::{KERNEL_NAME, ShaderWait, answer_range},
+    scan::{KERNEL_NAME, answer_range},
 };
 
 /// The first has arguments of 32 bits. The second has negative ones, and ones of 64 and of up to 256 bits.
@@ -46,7 +46,7 @@ impl GpuEngine {
         let body = RangeBody::new("n", RANGE_BODY);
         let range = RangeTask { agree_digits: 20, body, first: -64, last: 65, answers: Version::Third };
         let expected = scan::answer_range(&range, &CpuOnly, &Control::default())?;
-        match answer_range(self, &range, ShaderWait::Always, &Control::default()) {
+        match answer_range(self, &range, &Control::default()) {
             Ok(answer) if answer == expected => Ok(()),
             Err(error) if error.ends_service() => Err(error),
             found => {

@@ -36,7 +36,7 @@ impl fmt::Display for Variant {
     }
 }
 
-/// The workgroup size of every kernel except those for long products. It is the largest size that suits every
+/// The workgroup size of every kernel except the transforms. It is the largest size that suits every
 /// vendor.
 pub const WORKGROUP_INVOCATIONS: u32 = 64;
 
@@ -51,25 +51,43 @@ pub enum Shader {
     SeriesResidues,
     /// A test of every routine of the shared word arithmetic.
     WordArithmetic,
-    /// The transform levels with large strides.
-    ProductColumns,
-    /// The transform levels with small strides, and the pointwise products.
-    ProductRows,
+    /// A pass of the forward transforms of long integers.
+    LongForward,
+    /// A pass of the inverse transforms. The first also multiplies point by point.
+    LongInverse,
     /// Reconstructs a product's words from its residues modulo three primes.
-    ProductCarry,
+    LongProduct,
+    /// Products of long integers with short ones.
+    LongShortProduct,
+    /// Sums and shifts of long integers.
+    LongSum,
+    /// The carries between the workgroups of a product or a sum.
+    LongCarry,
+    /// The leaves of a binary splitting.
+    LongPolynomial,
+    /// The lowest level of the change to base ten.
+    LongDecimals,
+    /// The sign, length and residue of a long integer.
+    LongSummary,
     /// Only 32-bit multiplications and additions, to measure an adapter's peak rate.
     IntegerPeak,
 }
 
 impl Shader {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 14] = [
         Self::DigitExtraction,
         Self::Residues,
         Self::SeriesResidues,
         Self::WordArithmetic,
-        Self::ProductColumns,
-        Self::ProductRows,
-        Self::ProductCarry,
+        Self::LongForward,
+        Self::LongInverse,
+        Self::LongProduct,
+        Self::LongShortProduct,
+        Self::LongSum,
+        Self::LongCarry,
+        Self::LongPolynomial,
+        Self::LongDecimals,
+        Self::LongSummary,
         Self::IntegerPeak,
     ];
 
@@ -80,11 +98,22 @@ impl Shader {
             Self::Residues => "residues",
             Self::SeriesResidues => "series_residues",
             Self::WordArithmetic => "word_arithmetic",
-            Self::ProductColumns => "product_columns",
-            Self::ProductRows => "product_rows",
-            Self::ProductCarry => "product_carry",
+            Self::LongForward => "long_forward",
+            Self::LongInverse => "long_inverse",
+            Self::LongProduct => "long_product",
+            Self::LongShortProduct => "long_short_product",
+            Self::LongSum => "long_sum",
+            Self::LongCarry => "long_carry",
+            Self::LongPolynomial => "long_polynomial",
+            Self::LongDecimals => "long_decimals",
+            Self::LongSummary => "long_summary",
             Self::IntegerPeak => "integer_peak",
         }
+    }
+
+    /// Returns the size of a workgroup.
+    pub fn invocations(self) -> u32 {
+        if matches!(self, Self::LongForward | Self::LongInverse) { 256 } else { WORKGROUP_INVOCATIONS }
     }
 
     /// Returns the complete WGSL source, with includes expanded.
@@ -94,9 +123,15 @@ impl Shader {
             Self::Residues => include_str!("../../../shaders/residues.wgsl"),
             Self::SeriesResidues => include_str!("../../../shaders/series_residues.wgsl"),
             Self::WordArithmetic => include_str!("../../../shaders/word_arithmetic.wgsl"),
-            Self::ProductColumns => include_str!("../../../shaders/product_columns.wgsl"),
-            Self::ProductRows => include_str!("../../../shaders/product_rows.wgsl"),
-            Self::ProductCarry => include_str!("../../../shaders/product_carry.wgsl"),
+            Self::LongForward => include_str!("../../../shaders/long_forward.wgsl"),
+            Self::LongInverse => include_str!("../../../shaders/long_inverse.wgsl"),
+            Self::LongProduct => include_str!("../../../shaders/long_product.wgsl"),
+            Self::LongShortProduct => include_str!("../../../shaders/long_short_product.wgsl"),
+            Self::LongSum => include_str!("../../../shaders/long_sum.wgsl"),
+            Self::LongCarry => include_str!("../../../shaders/long_carry.wgsl"),
+            Self::LongPolynomial => include_str!("../../../shaders/long_polynomial.wgsl"),
+            Self::LongDecimals => include_str!("../../../shaders/long_decimals.wgsl"),
+            Self::LongSummary => include_str!("../../../shaders/long_summary.wgsl"),
             Self::IntegerPeak => include_str!("../../../shaders/integer_peak.wgsl"),
         };
         expand_includes(text, variant)
@@ -115,8 +150,12 @@ pub(super) fn shared(name: &str, variant: Variant) -> Option<&'static str> {
         ("shared/receipt.wgsl", _) => include_str!("../../../shaders/shared/receipt.wgsl"),
         ("shared/modulus.wgsl", _) => include_str!("../../../shaders/shared/modulus.wgsl"),
         ("shared/montgomery.wgsl", _) => include_str!("../../../shaders/shared/montgomery.wgsl"),
-        ("shared/transform.wgsl", _) => include_str!("../../../shaders/shared/transform.wgsl"),
         ("shared/montgomery32.wgsl", _) => include_str!("../../../shaders/shared/montgomery32.wgsl"),
+        ("long/work.wgsl", _) => include_str!("../../../shaders/long/work.wgsl"),
+        ("long/field.wgsl", _) => include_str!("../../../shaders/long/field.wgsl"),
+        ("long/transform.wgsl", _) => include_str!("../../../shaders/long/transform.wgsl"),
+        ("long/blocks.wgsl", _) => include_str!("../../../shaders/long/blocks.wgsl"),
+        ("long/carries.wgsl", _) => include_str!("../../../shaders/long/carries.wgsl"),
         _ => return None,
     })
 }

@@ -93,6 +93,6 @@ impl Workload {
     /// Returns whether a card can compute the whole task.
     #[must_use]
     pub fn suits_a_card(task: &Task) -> bool {
-        task.engines().contains(&Engine::Gpu) && !task.execution().gpu_only_multiplies
+        task.engines().contains(&Engine::Gpu) && !task.execution().is_long_arithmetic
     }
 }

@@ -105,8 +105,8 @@ pub struct TaskTerms {
     pub formulas: &'static [Formula],
     /// The engines that can compute the task. Never empty.
     pub engines: &'static [Engine],
-    /// Whether the CPU runs the task even under a lease for the GPU, which then only multiplies.
-    pub gpu_only_multiplies: bool,
+    /// Whether the task takes a slot of the CPU even under a lease for the GPU, whose work the CPU plans and checks.
+    pub is_long_arithmetic: bool,
     /// A coarse estimate of the running time.
     pub weight: Weight,
     pub audits: AuditMethod,
@@ -122,7 +122,7 @@ impl TaskTerms {
             id: TaskId::of_bytes(&[]),
             formulas: &[Formula::Direct],
             engines: &[Engine::Cpu],
-            gpu_only_multiplies: false,
+            is_long_arithmetic: false,
             weight: Weight::Light,
             audits: AuditMethod::Nothing,
             needs: Vec::new(),
@@ -131,7 +131,7 @@ impl TaskTerms {
 
     /// Returns whether the task computes with numbers so long that it can use all cores of a machine, and much of its memory.
     pub(crate) fn is_long_arithmetic(&self) -> bool {
-        self.gpu_only_multiplies && self.weight == Weight::Heavy
+        self.is_long_arithmetic && self.weight == Weight::Heavy
     }
 
     #[must_use]
@@ -145,7 +145,7 @@ impl TaskTerms {
             id: task.id(),
             formulas: task.formulas(),
             engines: task.engines(),
-            gpu_only_multiplies: task.execution().gpu_only_multiplies,
+            is_long_arithmetic: task.execution().is_long_arithmetic,
             weight: task.weight(),
             audits: task.audits(),
             needs: task.needs(),

@@ -42,7 +42,7 @@ use self::measured_tasks::MeasuredTasks;
 use crate::{
     config,
     machine::{
-        gpus::{GpuNeed, Gpus, card_percent, has_used_multiplier},
+        gpus::{Gpus, attach_card, card_percent},
         memory::{self, Reservation},
     },
     programs::{LocalPrograms, NoSandbox},
@@ -162,7 +162,7 @@ struct GpuShare {
     device: String,
     /// The tasks in which it did any work.
     tasks: u64,
-    /// Its mean share of the work in those tasks. `None` if a task has not counted it.
+    /// Its mean share of the work in those tasks. `None` if there are none.
     card_percent: Option<u64>,
 }
 
@@ -263,7 +263,7 @@ fn compute_all(
     let mut first_refused = Vec::new();
     let device = gpus.and_then(|gpus| gpus.introductions().pop()).map(|engine| engine.device);
     let mut gpu_tasks = 0;
-    let mut percent_sum = Some(0_u64);
+    let mut percent_sum = 0_u64;
     let mut measured: Option<MeasuredTasks> = None;
     for index in 0..plan.tasks() {
         let Some(task) = plan.task(index) else { break };
@@ -284,7 +284,7 @@ fn compute_all(
         let (outcome, engine) = computed?;
         if engine == Engine::Gpu {
             gpu_tasks += 1;
-            percent_sum = percent_sum.zip(card_percent(&control)).map(|(sum, more)| sum + u64::from(more));
+            percent_sum += card_percent(&control).map_or(0, u64::from);
         }
         for phase in control.phases() {
             match phases.iter_mut().find(|(name, _)| *name == phase.name) {
@@ -318,7 +318,7 @@ fn compute_all(
     let assessment = assembler.assessment();
     let counts = assembler.finish(&mut out).map_err(failed)?;
     out.flush().map_err(failed)?;
-    let card_percent = percent_sum.and_then(|sum| sum.checked_div(gpu_tasks));
+    let card_percent = percent_sum.checked_div(gpu_tasks);
     let gpu = device.map(|device| GpuShare { device, tasks: gpu_tasks, card_percent });
     let outputs = outputs.map(OutputWriter::finish);
     Ok(ComputeReport {
@@ -368,15 +368,15 @@ fn compute_task(
         return Ok((outcome, Engine::Gpu));
     }
     let card = serving()?;
-    if !task.execution().gpu_only_multiplies {
+    if !task.execution().is_long_arithmetic {
         return Ok((on_cpu()?, Engine::Cpu));
     }
-    if let Some(multiplier) = gpus.multiplier(card, GpuNeed::Required) {
-        control.set_multiplier(multiplier);
+    if let Some(long_card) = gpus.long_card(card) {
+        attach_card(control, long_card);
     }
     let outcome = on_cpu()?;
     serving()?;
-    Ok((outcome, if has_used_multiplier(control) { Engine::Gpu } else { Engine::Cpu }))
+    Ok((outcome, if card_percent(control).is_some() { Engine::Gpu } else { Engine::Cpu }))
 }
 
 /// Opens the checkpoint store, if requested. An unwritable directory is reported before anything is computed.

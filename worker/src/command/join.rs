@@ -140,7 +140,7 @@ fn compute_alone(arguments: &WorkerComputeArguments) -> Result<ExitCode, WorkerE
     let Some(choice) = &arguments.gpu else { return Ok(alone::run(&arguments.alone, None)?) };
     let adapters = gpus::choose(std::slice::from_ref(choice))?;
     let adapter = adapters.first().ok_or(GpuError::NoAdapter(Vec::new()))?;
-    let pool = GpuPool::of_one(adapter, GpuOptions { drill: None, is_preferred: true })?;
+    let pool = GpuPool::of_one(adapter, GpuOptions { is_preferred: true, ..GpuOptions::default() })?;
     Ok(alone::run(&arguments.alone, Some(&pool))?)
 }
 
@@ -273,8 +273,9 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         // A driver may still be opening a card.
         exit_without_drivers(start_runtime()?.block_on(shared_cards::run(&workers, kind, prefers_cards)));
     }
-    let gpus =
-        open_gpus(&adapters, GpuOptions { drill: fault, is_preferred: prefers_cards }, token.as_deref())?;
+    let options =
+        GpuOptions { drill: fault, is_preferred: prefers_cards, threads: arguments.computing.threads };
+    let gpus = open_gpus(&adapters, options, token.as_deref())?;
     let sandboxes = arguments.computing.programs.then(Sandboxes::next_to_current_exe).transpose()?;
     let sandboxes = sandboxes.map(|sandboxes| {
         Arc::new(

@@ -30,7 +30,7 @@ pub(crate) async fn run(workers: &EmbeddedWorkers, kind: EmbeddedGpuKind, prefer
         }
         on_end.cancel();
     });
-    let pool = Arc::new(GpuPool::new(GpuOptions { drill: None, is_preferred: prefers_cards }));
+    let pool = Arc::new(GpuPool::new(GpuOptions { is_preferred: prefers_cards, ..GpuOptions::default() }));
     let opens_late = kind == EmbeddedGpuKind::Hardware;
     let opening = task::spawn(open_cards(Arc::clone(&pool), kind));
     if !opens_late && stop.run_until_cancelled(opening).await.is_none() {

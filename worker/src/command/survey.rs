@@ -12,6 +12,7 @@ use crate::{
         measure::{MeasureError, MeasuredEngine},
         report::format_si,
     },
+    gpus::CardLoan,
 };
 
 /// The digit position at which the rate is measured.
@@ -52,9 +53,9 @@ pub(crate) fn list_gpus(arguments: &ListGpus) -> Result<ExitCode, MeasureError> 
 }
 
 fn rate_of(adapter: &GpuAdapter) -> Result<ListedRate, MeasureError> {
-    let engine = GpuEngine::open(adapter)?;
-    let terms_per_s = digit_extraction(MeasuredEngine::Gpu(&engine), LISTED_AFTER)?.items_per_s;
-    Ok(ListedRate { variant: engine.variant(), terms_per_s })
+    let loan = CardLoan::for_measuring(GpuEngine::open(adapter)?, adapter);
+    let terms_per_s = digit_extraction(MeasuredEngine::Gpu(&loan), LISTED_AFTER)?.items_per_s;
+    Ok(ListedRate { variant: loan.engine.variant(), terms_per_s })
 }
 
 fn print_adapter(adapter: &GpuAdapter, rate: &Result<ListedRate, MeasureError>) {

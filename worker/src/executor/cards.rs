@@ -15,7 +15,7 @@ use super::{
     panicked, units::StayCheck,
 };
 use crate::{
-    machine::gpus::{GpuNeed, ServingCard, card_percent, has_used_multiplier},
+    machine::gpus::{GpuNeed, ServingCard, attach_card, card_percent},
     placement::{ComputeLane, LaneRequest},
 };
 
@@ -89,10 +89,10 @@ impl Executor {
         let memory = self.reserve_for(&task, &work).await?;
         let Some(card) = self.usable_cards().find(|card| card.unit == unit) else { return Ok(None) };
         let executor = self.clone();
-        if task.execution().gpu_only_multiplies {
+        if task.execution().is_long_arithmetic {
             let weight = task.weight();
             let control = work.control.clone();
-            let compute = move || executor.compute_with_multiplier(card, &task, &work);
+            let compute = move || executor.compute_long_arithmetic(card, &task, &work);
             let computed = self.in_slot(weight, memory, control, compute).await?;
             // The computation goes on after its card has failed, but no ballot may name such a card.
             let is_valid =
@@ -120,21 +120,23 @@ impl Executor {
             .map(Some)
     }
 
-    fn compute_with_multiplier(
+    fn compute_long_arithmetic(
         &self,
         card: ServingCard,
         task: &Task,
         work: &ReplicaWork,
     ) -> Result<Computed, NotComputed> {
-        let ReplicaWork { replica, formula, gpu_need, ref control, .. } = *work;
+        let ReplicaWork { replica, formula, ref control, .. } = *work;
         control.check().map_err(|_| NotComputed::Cancelled)?;
-        let checkpoints = self.checkpoints.attach_for_card(control, &replica.task, formula);
-        if let Some(multiplier) = gpu_need.and_then(|need| self.gpus.multiplier(card.unit, need)) {
-            control.set_multiplier(multiplier);
+        let checkpoints = self.checkpoints.attach(control, &replica.task, formula);
+        if let Some(long_card) = self.gpus.long_card(card.unit) {
+            attach_card(control, long_card);
         }
         let start = Instant::now();
         let mut traced = self.compute_on_cpu(task, work, StayCheck::ForTask)?;
-        if has_used_multiplier(control) || checkpoints.is_resuming {
+        // Any unit may have written the checkpoints.
+        traced.origin.unit.take_if(|_| checkpoints.is_resuming);
+        if card_percent(control).is_some() {
             // The CPU checks the card's results, so a wrong outcome does not point to the card.
             traced.origin = self.origin_on(card, control);
         }
@@ -156,7 +158,7 @@ impl Executor {
         OutcomeOrigin {
             engine: EngineIntroduction { engine: Engine::Gpu, device: card.device },
             unit: None,
-            note: CardNote { percent: card_percent(control), shared_card },
+            note: CardNote { percent: Some(card_percent(control).unwrap_or(0)), shared_card },
         }
     }
 }

@@ -421,7 +421,7 @@ impl Executor {
 
     /// Returns `None` unless this worker takes turns, and the task is long arithmetic.
     fn join_line(&self, task: &Task, work: &ReplicaWork) -> Option<Turn> {
-        let is_long = task.execution().gpu_only_multiplies && task.weight() == Weight::Heavy;
+        let is_long = task.execution().is_long_arithmetic && task.weight() == Weight::Heavy;
         let turns = self.turns.as_ref().filter(|_| is_long)?;
         Some(turns.join(work.replica.task, turns::rank_of(work.formula, task.formulas()), work.quorum))
     }

@@ -1,11 +1,11 @@
 //! Defines the interface to a worker's GPUs. The binary implements it, so the library does not depend on a
 //! GPU driver.
 
-use std::{fmt, ops::Range, sync::Arc};
+use std::{fmt, ops::Range};
 
 use compute::{
+    card::LongCard,
     control::{Cancelled, Control},
-    multiplier::Multiplier,
     residues::{HypergeometricSeries, Modulus, RangeResidues},
     screening::{UnitTester, UnitTrouble},
 };
@@ -78,18 +78,24 @@ pub trait Gpus: fmt::Debug + Send + Sync {
     ) -> Result<Option<Vec<RangeResidues>>, Cancelled>;
 
     /// Returns the handle through which a computation of decimals uses the card.
-    fn multiplier(&self, card: Unit, need: GpuNeed) -> Option<Arc<dyn Multiplier>>;
+    fn long_card(&self, card: Unit) -> Option<Box<dyn LongCard>>;
 
     /// Returns a receiver that is told whenever a card enters or leaves service.
     fn changes(&self) -> watch::Receiver<()>;
 }
 
-/// Returns whether the multiplier of a finished computation has done any of its work.
-pub(crate) fn has_used_multiplier(control: &Control) -> bool {
-    control.offloaded_products() > 0 || control.card_share_permille().is_some()
+/// Gives a computation's long arithmetic to a card, unless there are no random bytes with which to check it.
+pub fn attach_card(control: &Control, card: Box<dyn LongCard>) {
+    let mut seed = [0; 32];
+    match getrandom::fill(&mut seed) {
+        Ok(()) => control.set_card(card, seed),
+        Err(error) => {
+            tracing::warn!(%error, "there are no random bytes to check a GPU; the CPU computes the task")
+        }
+    }
 }
 
-/// Returns the card's share of a finished computation, rounded down. `None` if it was not counted.
+/// Returns the card's share of a finished computation, rounded down. `None` if no work of a card is in the result.
 pub(crate) fn card_percent(control: &Control) -> Option<u16> {
     control.card_share_permille().map(|permille| permille / 10)
 }
@@ -130,7 +136,7 @@ impl Gpus for NoGpus {
         Ok(None)
     }
 
-    fn multiplier(&self, _: Unit, _: GpuNeed) -> Option<Arc<dyn Multiplier>> {
+    fn long_card(&self, _: Unit) -> Option<Box<dyn LongCard>> {
         None
     }
 

@@ -61,7 +61,7 @@ impl LaneRequest {
         let extent =
             task.extent().unwrap_or_else(|| TaskExtent { routine: replica.task.to_string(), steps: 1 });
         let work = match task.weight() {
-            _ if task.execution().gpu_only_multiplies => CardTaskClass::Decimals,
+            _ if task.execution().is_long_arithmetic => CardTaskClass::Decimals,
             Weight::Heavy => CardTaskClass::Kernel,
             Weight::Light | Weight::Question => CardTaskClass::Light,
         };

@@ -117,23 +117,8 @@ impl CheckpointStore {
     /// that computation remains their owner.
     #[must_use]
     pub fn attach(self: &Arc<Self>, control: &Control, task: &TaskId, formula: Formula) -> CheckpointGuard {
-        self.attach_directory(control, format!("{task}-{formula}"))
-    }
-
-    /// Like [`CheckpointStore::attach`], for decimals on a card. They have a directory of their own, so that a ballot
-    /// that says `cpu` rests on no card's work.
-    #[must_use]
-    pub(crate) fn attach_for_card(
-        self: &Arc<Self>,
-        control: &Control,
-        task: &TaskId,
-        formula: Formula,
-    ) -> CheckpointGuard {
-        self.attach_directory(control, format!("{task}-{formula}-gpu"))
-    }
-
-    fn attach_directory(self: &Arc<Self>, control: &Control, name: String) -> CheckpointGuard {
         self.remove_expired();
+        let name = format!("{task}-{formula}");
         let number = self.next_owner.fetch_add(1, Ordering::Relaxed);
         {
             let mut in_use = self.in_use();

@@ -211,6 +211,12 @@ pub(crate) struct CheckpointStage<'c> {
 }
 
 impl CheckpointStage<'_> {
+    /// Returns whether an earlier run wrote a checkpoint for `range`.
+    pub(crate) fn has_earlier(&self, range: &Range<u64>) -> bool {
+        let key = CheckpointKey { stage: self.id, from: range.start, to: range.end };
+        self.can_resume && self.state.entries().get(&key) == Some(&WrittenBy::EarlierRun)
+    }
+
     /// Loads the checkpoint for `range` that an earlier run wrote. Returns `None` if it is missing,
     /// exceeds `bytes_max` or fails `check`. `check` receives a seed that was unpredictable when the
     /// checkpoint's numbers were computed.
@@ -220,11 +226,11 @@ impl CheckpointStage<'_> {
         bytes_max: u64,
         check: impl FnOnce(RawCheckpoint, &[u8]) -> Result<T, CheckpointFault>,
     ) -> Option<T> {
-        let Range { start: from, end: to } = range;
-        let key = CheckpointKey { stage: self.id, from, to };
-        if !self.can_resume || self.state.entries().get(&key) != Some(&WrittenBy::EarlierRun) {
+        if !self.has_earlier(&range) {
             return None;
         }
+        let Range { start: from, end: to } = range;
+        let key = CheckpointKey { stage: self.id, from, to };
         let name = key.to_string();
         let read = self.state.store.read(&name, bytes_max.saturating_add(CHECKPOINT_OVERHEAD_BYTES));
         let loaded = read.map_err(|error| CheckpointFault::Unreadable(error.to_string())).and_then(|bytes| {

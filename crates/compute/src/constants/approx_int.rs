@@ -36,7 +36,7 @@ impl ApproxInt {
 
     /// The binary exponent, or 0 if the number is zero.
     pub(super) fn twos(&self) -> u64 {
-        if self.mantissa.value().is_zero() { 0 } else { self.exponent }
+        if self.mantissa.is_zero() { 0 } else { self.exponent }
     }
 
     /// The `count` lowest bits of the mantissa's magnitude, with the sign of the number.
@@ -100,12 +100,17 @@ impl ApproxInt {
         Ok(Self { mantissa, exponent, error: Some(error) })
     }
 
-    pub(super) fn negated(self, checks: &ResidueChecks<'_>) -> Self {
-        Self { mantissa: checks.negated(self.mantissa), ..self }
+    pub(super) fn negated(self, checks: &ResidueChecks<'_>) -> Result<Self, Interrupted> {
+        Ok(Self { mantissa: checks.negated(self.mantissa)?, ..self })
     }
 
-    pub(super) fn magnitude(self, checks: &ResidueChecks<'_>) -> Self {
-        if *self.mantissa.value() < 0 { self.negated(checks) } else { self }
+    pub(super) fn magnitude(self, checks: &ResidueChecks<'_>) -> Result<Self, Interrupted> {
+        if self.mantissa.is_negative() { self.negated(checks) } else { Ok(self) }
+    }
+
+    /// Returns the number in the host's memory.
+    pub(super) fn on_host(&self, checks: &ResidueChecks<'_>) -> Result<Self, Interrupted> {
+        Ok(Self { mantissa: checks.on_host(&self.mantissa)?, ..*self })
     }
 
     /// Widens the error bound so that it also covers the number times any `1 + e` with `|e| < 2^-accurate_bits`.

@@ -23,42 +23,85 @@
 //! string and words that never become big integers are not covered. Long residues are computed on all
 //! threads. [`FaultDrill`](crate::control::FaultDrill) can flip a bit in any result, and
 //! `tests/compute/faults.rs` does so in every phase.
+//!
+//! With a card, long results stay in its memory and the prime is a random one (`on_card.rs`). The formulas above this
+//! module do not know where a number lives.
 
-use std::{cell::Cell, ops::Range, sync::Arc};
+mod on_card;
+
+use std::{borrow::Cow, cell::Cell, ops::Range, sync::Arc};
 
 use gmp_mpfr_sys::gmp::limb_t;
 use rug::{Integer, integer::Order};
 
+use self::on_card::CardInt;
 use crate::{
+    card::words_for_bits,
     control::{Control, HardwareFault, Interrupted, Site},
+    decimal_digits::eight_decimals,
     product::{
         self, Addend, ExactDivisor, MulBackend, Reciprocal, TransformedFactor,
         limbs::{bits, is_multiple, shift, view},
         low_bits, shifted_down, sum,
     },
-    residues::{Modulus, WordReducer},
+    residues::{Modulus, WordReducer, random_primes},
 };
 
 const _: () = assert!(limb_t::BITS == 64, "residues are taken of words of 64 bits");
 
+/// A bound on the guard bits of a first attempt, in the words of a card.
+const GUARD_WORDS: u64 = 64;
+/// A card gets room for subtrees of four times the precision, which saves the host time, up to this many words.
+const SUBTREE_WORDS_MAX: u64 = 1 << 22;
+
 /// An integer with its residue modulo the prime of its [`ResidueChecks`], in Montgomery form. Clones share the limbs.
 #[derive(Debug, Clone)]
 pub(super) struct CheckedInt {
-    value: Arc<Integer>,
+    place: IntPlace,
     form: u64,
 }
 
+#[derive(Debug, Clone)]
+enum IntPlace {
+    Host(Arc<Integer>),
+    Card(Arc<CardInt>),
+}
+
+const NOT_ON_HOST: &str = "a number on a card must be fetched with `ResidueChecks::on_host`";
+
 impl CheckedInt {
     fn new(value: Integer, form: u64) -> Self {
-        Self { value: Arc::new(value), form }
+        Self { place: IntPlace::Host(Arc::new(value)), form }
     }
 
+    /// The number must be in the host's memory.
     pub(super) fn value(&self) -> &Integer {
-        &self.value
+        let IntPlace::Host(value) = &self.place else { panic!("{NOT_ON_HOST}") };
+        value
     }
 
-    pub(super) fn into_value(self) -> Integer {
-        Arc::unwrap_or_clone(self.value)
+    fn value_mut(&mut self) -> &mut Integer {
+        let IntPlace::Host(value) = &mut self.place else { panic!("{NOT_ON_HOST}") };
+        Arc::make_mut(value)
+    }
+
+    pub(super) fn into_value(mut self) -> Integer {
+        std::mem::take(self.value_mut())
+    }
+
+    pub(super) fn is_on_card(&self) -> bool {
+        matches!(self.place, IntPlace::Card(_))
+    }
+
+    pub(super) fn is_negative(&self) -> bool {
+        match &self.place {
+            IntPlace::Host(value) => value.is_negative(),
+            IntPlace::Card(number) => number.summary.is_negative,
+        }
+    }
+
+    pub(super) fn is_zero(&self) -> bool {
+        self.bits() == 0
     }
 
     /// The residue in Montgomery form.
@@ -68,7 +111,10 @@ impl CheckedInt {
 
     /// The bit length of the magnitude.
     pub(super) fn bits(&self) -> u64 {
-        bits(&self.value)
+        match &self.place {
+            IntPlace::Host(value) => bits(value),
+            IntPlace::Card(number) => number.summary.bits,
+        }
     }
 }
 
@@ -79,11 +125,40 @@ pub(super) struct ResidueChecks<'c> {
     /// `Some` while checks are deferred. Holds the multiplication backend for the unchecked results. See
     /// [`ResidueChecks::check_at_end`].
     deferred: Option<MulBackend<'c>>,
+    /// Whether long results stay on the computation's card.
+    keeps_on_card: bool,
 }
 
 impl<'c> ResidueChecks<'c> {
+    /// All results are in the host's memory. A card may compute subtrees and single products.
     pub(super) fn new(control: &'c Control) -> Self {
-        Self { control, reducer: Arc::new(WordReducer::mersenne()), deferred: None }
+        let reducer = match control.card() {
+            Some(card) => WordReducer::new(random_primes(&card.seed, 1)[0]),
+            None => WordReducer::mersenne(),
+        };
+        Self { control, reducer: Arc::new(reducer), deferred: None, keeps_on_card: false }
+    }
+
+    /// Long results stay on the card, if there is one and it can multiply two values of `value_bits`.
+    pub(super) fn for_value(control: &'c Control, value_bits: u64) -> Self {
+        let mut checks = Self::new(control);
+        if let Some(card) = control.card() {
+            // The conversion by fractions rounds its digits up to whole blocks.
+            let product_words = 2 * (words_for_bits(value_bits + value_bits / 192) + GUARD_WORDS);
+            let room = card.workspace.reserve(product_words.max(SUBTREE_WORDS_MAX.min(2 * product_words)));
+            checks.keeps_on_card = u64::from(room.product_words) >= product_words;
+        }
+        checks
+    }
+
+    pub(super) fn keeps_on_card(&self) -> bool {
+        self.keeps_on_card
+    }
+
+    /// Like [`ResidueChecks::on_host`], but borrows a number that is there already.
+    #[inline]
+    fn operand<'n>(&self, number: &'n CheckedInt) -> Result<Cow<'n, CheckedInt>, Interrupted> {
+        Ok(if number.is_on_card() { Cow::Owned(self.on_host(number)?) } else { Cow::Borrowed(number) })
     }
 
     pub(super) fn control(&self) -> &'c Control {
@@ -97,7 +172,7 @@ impl<'c> ResidueChecks<'c> {
 
     /// Returns whether numbers of this length save memory even where that costs a little time.
     pub(super) fn is_huge(&self, bits: u64) -> bool {
-        bits >= self.control.thresholds().huge_bits
+        !self.keeps_on_card && bits >= self.control.thresholds().huge_bits
     }
 
     /// Frees the cached buffers between two steps, if their numbers are huge.
@@ -109,10 +184,6 @@ impl<'c> ResidueChecks<'c> {
 
     pub(super) fn prime(&self) -> &Modulus {
         self.reducer.modulus()
-    }
-
-    pub(super) fn reducer(&self) -> &WordReducer {
-        &self.reducer
     }
 
     /// Wraps a value and computes its residue from the value itself. Only for small values, or values that
@@ -176,7 +247,7 @@ impl<'c> ResidueChecks<'c> {
 
     /// Runs `make` with checks deferred, then checks only the final numbers. An error in an intermediate
     /// value propagates to the final residues. `make` may use only exact products and sums, and must return
-    /// the longest number last.
+    /// the longest number last. All its numbers must be in the host's memory.
     pub(super) fn check_at_end<N, const COUNT: usize>(
         &self,
         site: Site,
@@ -185,10 +256,17 @@ impl<'c> ResidueChecks<'c> {
     ) -> Result<[N; COUNT], Interrupted> {
         let control = self.control;
         let reducer = &self.reducer;
-        let make = |method| make(&Self { control, reducer: Arc::clone(reducer), deferred: Some(method) });
+        let make = |method| {
+            make(&Self {
+                control,
+                reducer: Arc::clone(reducer),
+                deferred: Some(method),
+                keeps_on_card: false,
+            })
+        };
         let verify = |mut numbers: [N; COUNT]| {
             for number in numbers.iter_mut().map(&integer) {
-                let actual = self.form(&number.value);
+                let actual = self.form(number.value());
                 if !self.agree(actual, number.form) {
                     return None;
                 }
@@ -196,12 +274,7 @@ impl<'c> ResidueChecks<'c> {
             }
             Some(numbers)
         };
-        self.try_verified(
-            site,
-            make,
-            |numbers| Arc::make_mut(&mut integer(&mut numbers[COUNT - 1]).value),
-            verify,
-        )
+        self.try_verified(site, make, |numbers| integer(&mut numbers[COUNT - 1]).value_mut(), verify)
     }
 
     pub(super) fn fault(&self, site: Site) -> HardwareFault {
@@ -230,9 +303,14 @@ impl<'c> ResidueChecks<'c> {
         b: &CheckedInt,
         transform: Option<&TransformedFactor>,
     ) -> Result<CheckedInt, Interrupted> {
+        if let Some([product]) = self.products_on_card(a, [b]) {
+            return Ok(product);
+        }
+        let a = &*self.operand(a)?;
+        let b = &*self.operand(b)?;
         let form = self.prime().product(a.form, b.form);
         self.compute_checked(site, form, |method| {
-            product::product_with_transformed(&a.value, &b.value, transform, method)
+            product::product_with_transformed(a.value(), b.value(), transform, method)
         })
     }
 
@@ -244,26 +322,33 @@ impl<'c> ResidueChecks<'c> {
         common: &CheckedInt,
         factors: [&CheckedInt; 2],
     ) -> Result<Option<[CheckedInt; 2]>, Interrupted> {
+        if common.is_on_card() || factors.iter().any(|factor| factor.is_on_card()) {
+            return Ok(self.products_on_card(common, factors));
+        }
         // A retry uses GMP, one product at a time.
         if matches!(self.deferred, Some(MulBackend::Gmp)) {
             return Ok(None);
         }
-        let batched = product::products(self.control, &common.value, factors.map(CheckedInt::value));
+        let batched = product::products(self.control, common.value(), factors.map(CheckedInt::value));
         let Some(batched) = batched else { return Ok(None) };
         let [first, second] = batched.map(|product| Cell::new(Some(product)));
         let verified = |batched: &Cell<Option<Integer>>, factor: &CheckedInt| {
             let form = self.prime().product(common.form, factor.form);
             self.compute_checked(site, form, |method| match (method, batched.take()) {
                 (MulBackend::Fast(_), Some(product)) => product,
-                _ => product::product(&common.value, &factor.value, method),
+                _ => product::product(common.value(), factor.value(), method),
             })
         };
         Ok(Some([verified(&first, factors[0])?, verified(&second, factors[1])?]))
     }
 
     pub(super) fn square(&self, site: Site, a: &CheckedInt) -> Result<CheckedInt, Interrupted> {
+        if let Some([square]) = self.products_on_card(a, [a]) {
+            return Ok(square);
+        }
+        let a = &*self.operand(a)?;
         let form = self.prime().product(a.form, a.form);
-        self.compute_checked(site, form, |method| product::square(&a.value, method))
+        self.compute_checked(site, form, |method| product::square(a.value(), method))
     }
 
     /// Computes `known 2^up - times a^2`, which must have at most `bits` bits.
@@ -276,11 +361,15 @@ impl<'c> ResidueChecks<'c> {
         a: &CheckedInt,
         bits: u64,
     ) -> Result<CheckedInt, Interrupted> {
+        if self.keeps_on_card {
+            let subtracted = self.product(site, &self.square(site, a)?, &self.wrap(times))?;
+            return self.shifted_difference(site, known, up, &subtracted);
+        }
         let prime = self.prime();
         let subtracted = prime.product(prime.montgomery_form(times), prime.product(a.form, a.form));
         let form = prime.subtract(self.form_of_shifted(known, up), subtracted);
         self.compute_checked(site, form, |method| {
-            product::minus_product(&[Addend::of(&known.value).up(up)], &a.value, None, times, bits, method)
+            product::minus_product(&[Addend::of(known.value()).up(up)], a.value(), None, times, bits, method)
         })
     }
 
@@ -330,13 +419,26 @@ impl<'c> ResidueChecks<'c> {
         let shifted = self.prime().product(a.form, self.power_of_two(up));
         let form =
             if is_minus { self.prime().subtract(shifted, b.form) } else { self.prime().add(shifted, b.form) };
-        let addends = [Addend::of(&a.value).up(up), Addend::of(&b.value).negated_if(is_minus)];
+        if let Some(sum) = self.sum_on_card(a, up, b, is_minus, form) {
+            return Ok(sum);
+        }
+        let a = &*self.operand(a)?;
+        let b = &*self.operand(b)?;
+        let addends = [Addend::of(a.value()).up(up), Addend::of(b.value()).negated_if(is_minus)];
         self.compute_checked(site, form, |method| sum(&addends, method))
     }
 
-    pub(super) fn negated(&self, a: CheckedInt) -> CheckedInt {
+    pub(super) fn negated(&self, a: CheckedInt) -> Result<CheckedInt, Interrupted> {
+        if a.is_on_card() {
+            return self.difference(Site::Arithmetic, &self.wrap(0), &a);
+        }
         let form = self.prime().subtract(0, a.form);
-        CheckedInt::new(-a.into_value(), form)
+        Ok(CheckedInt::new(-a.into_value(), form))
+    }
+
+    /// Moves a long number to the card, if long numbers are kept there.
+    pub(super) fn to_card(&self, a: CheckedInt) -> CheckedInt {
+        if a.is_on_card() { a } else { self.shifted_on_card(&a, 0).unwrap_or(a) }
     }
 
     /// The residue of `a 2^up`, in Montgomery form.
@@ -346,12 +448,19 @@ impl<'c> ResidueChecks<'c> {
 
     /// `a 2^up`.
     pub(super) fn shifted(&self, site: Site, a: &CheckedInt, up: u64) -> Result<CheckedInt, Interrupted> {
+        if let Some(shifted) = self.shifted_on_card(a, up) {
+            return Ok(shifted);
+        }
+        let a = &*self.operand(a)?;
         let form = self.prime().product(a.form, self.power_of_two(up));
-        self.compute_checked(site, form, |method| sum(&[Addend::of(&a.value).up(up)], method))
+        self.compute_checked(site, form, |method| sum(&[Addend::of(a.value()).up(up)], method))
     }
 
     /// `floor(a / 2^cut)`.
     pub(super) fn truncate(&self, site: Site, a: &CheckedInt, cut: u64) -> Result<CheckedInt, Interrupted> {
+        if let Some((high, _)) = self.split_on_card(a, cut) {
+            return Ok(high);
+        }
         self.truncate_plus(site, a, cut, &Integer::new())
     }
 
@@ -363,18 +472,19 @@ impl<'c> ResidueChecks<'c> {
         cut: u64,
         small: &Integer,
     ) -> Result<CheckedInt, Interrupted> {
+        let a = &*self.operand(a)?;
         let prime = self.prime();
         let up = self.power_of_two(cut);
         let verify = |value: Integer| {
             let result = self.wrap(value);
-            let mut dropped = self.form_below(&a.value, cut);
-            if *a.value < 0 && !is_multiple(&a.value, cut) {
+            let mut dropped = self.form_below(a.value(), cut);
+            if *a.value() < 0 && !is_multiple(a.value(), cut) {
                 dropped = prime.subtract(up, dropped);
             }
             let kept = prime.product(prime.subtract(result.form, self.form(small)), up);
             self.agree(prime.add(kept, dropped), a.form).then_some(result)
         };
-        self.verified(site, |method| shifted_down(&a.value, cut, method) + small, |value| value, verify)
+        self.verified(site, |method| shifted_down(a.value(), cut, method) + small, |value| value, verify)
     }
 
     /// Returns `floor(a / 2^cut)` and the remainder, which lies in `[0, 2^cut)`.
@@ -384,8 +494,12 @@ impl<'c> ResidueChecks<'c> {
         a: &CheckedInt,
         cut: u64,
     ) -> Result<(CheckedInt, CheckedInt), Interrupted> {
+        if let Some(parts) = self.split_on_card(a, cut) {
+            return Ok(parts);
+        }
+        let a = &*self.operand(a)?;
         let up = self.power_of_two(cut);
-        let make = |method| (shifted_down(&a.value, cut, method), low_bits(&a.value, cut, method));
+        let make = |method| (shifted_down(a.value(), cut, method), low_bits(a.value(), cut, method));
         let verify = |(high, low): (Integer, Integer)| {
             let (high, low) = (self.wrap(high), self.wrap(low));
             let form = self.prime().add(self.prime().product(high.form, up), low.form);
@@ -405,11 +519,11 @@ impl<'c> ResidueChecks<'c> {
         range: Range<u64>,
     ) -> Result<CheckedInt, Interrupted> {
         let prime = self.prime();
-        let limbs = a.value.as_limbs();
+        let limbs = a.value().as_limbs();
         let words = shift(range.end.div_ceil(64)).min(limbs.len());
         let factor = view(&limbs[..words]);
         let make = |method| {
-            let product = product::product_with_transformed(&factor, &b.value, transform, method);
+            let product = product::product_with_transformed(&factor, b.value(), transform, method);
             let wanted = sum(&[Addend::of(&product).below(range.end).down(range.start)], method);
             (wanted, product)
         };
@@ -417,7 +531,7 @@ impl<'c> ResidueChecks<'c> {
             let wanted = self.wrap(wanted);
             let others =
                 prime.add(self.form_below(&product, range.start), self.form_from(&product, range.end));
-            let factor = prime.subtract(a.form, self.form_from(&a.value, 64 * words as u64));
+            let factor = prime.subtract(a.form, self.form_from(a.value(), 64 * words as u64));
             let actual = prime.add(self.form_of_shifted(&wanted, range.start), others);
             self.agree(actual, prime.product(factor, b.form)).then_some(wanted)
         };
@@ -433,7 +547,7 @@ impl<'c> ResidueChecks<'c> {
         divisor: &ExactDivisor,
     ) -> Result<CheckedInt, Interrupted> {
         let make = |method| match method {
-            MulBackend::Fast(_) => divisor.quotient(&a.value, method),
+            MulBackend::Fast(_) => divisor.quotient(a.value(), method),
             MulBackend::Gmp => Integer::from(a.value() / b.value()),
         };
         let verify = |quotient: Integer| {
@@ -463,13 +577,18 @@ impl<'c> ResidueChecks<'c> {
         b: &CheckedInt,
         reciprocal: Option<&Reciprocal>,
     ) -> Result<(CheckedInt, CheckedInt), Interrupted> {
-        if b.value.is_zero() {
+        if b.is_zero() {
             // The divisor can be zero only after a hardware fault.
             return Err(self.fault(site).into());
         }
-        let make = |method| product::div_rem(&a.value, up, &b.value, reciprocal, method);
+        if let Some(result) = self.div_rem_on_card(a, up, b) {
+            return Ok(result);
+        }
+        let a = &*self.operand(a)?;
+        let b = &*self.operand(b)?;
+        let make = |method| product::div_rem(a.value(), up, b.value(), reciprocal, method);
         let verify = |(quotient, remainder): (Integer, Integer)| {
-            let is_in_range = remainder >= 0 && remainder < *b.value;
+            let is_in_range = remainder >= 0 && remainder < *b.value();
             let (quotient, remainder) = (self.wrap(quotient), self.wrap(remainder));
             let form = self.prime().add(self.prime().product(quotient.form, b.form), remainder.form);
             (self.agree(form, self.form_of_shifted(a, up)) && (is_in_range || self.control.checks_disabled()))
@@ -480,7 +599,11 @@ impl<'c> ResidueChecks<'c> {
 
     /// `floor(sqrt(a 2^up))`.
     pub(super) fn square_root(&self, a: &CheckedInt, up: u64) -> Result<CheckedInt, Interrupted> {
-        let make = |method| product::sqrt_rem(&a.value, up, method);
+        if let Some(root) = self.square_root_on_card(a, up) {
+            return Ok(root);
+        }
+        let a = &*self.operand(a)?;
+        let make = |method| product::sqrt_rem(a.value(), up, method);
         let verify = |(root, remainder): (Integer, Integer)| {
             let is_in_range = product::is_root_remainder(&root, &remainder, MulBackend::Fast(self.control));
             let root = self.wrap(root);
@@ -493,6 +616,7 @@ impl<'c> ResidueChecks<'c> {
 
     /// The cube root of a positive number, rounded down. GMP takes it on one thread.
     pub(super) fn cube_root(&self, a: &CheckedInt) -> Result<CheckedInt, Interrupted> {
+        let a = &*self.operand(a)?;
         let make = |_| a.value().clone().root_rem(Integer::new(), 3);
         let verify = |(root, remainder): (Integer, Integer)| {
             // The remainder is at most 3 r^2 + 3 r, where r is the root.
@@ -507,6 +631,9 @@ impl<'c> ResidueChecks<'c> {
 
     /// Computes `5^exponent` by binary exponentiation.
     pub(super) fn power_of_five(&self, exponent: u64) -> Result<CheckedInt, Interrupted> {
+        if let Some(power) = self.power_of_five_on_card(exponent) {
+            return Ok(power);
+        }
         let mut power = self.wrap(1);
         for bit in (0..u64::BITS - exponent.leading_zeros()).rev() {
             power = self.square(Site::RadixConversion, &power)?;
@@ -527,7 +654,7 @@ impl<'c> ResidueChecks<'c> {
                 self.control.inject_fault(drill_bit, is_retry, &mut corrupted);
                 corrupted.to_string_radix(10)
             } else {
-                a.value.to_string_radix(10)
+                a.value().to_string_radix(10)
             };
             if self.agree(self.reducer.form_of_decimals(text.as_bytes()), a.form) {
                 return Ok(text);
@@ -621,18 +748,6 @@ fn take_decimals(fraction: &mut [u64], places: &mut [u8]) {
     }
 }
 
-/// The last eight decimals of a word, in ASCII. The lanes of one word are divided together, by multiplications that are
-/// exact below 10,000 and 100.
-fn eight_decimals(word: u64) -> [u8; 8] {
-    let eight = word % 10_u64.pow(8);
-    let fours = (eight / 10_000) | ((eight % 10_000) << 32);
-    let hundreds = ((fours * 10_486) >> 20) & 0x0000_007f_0000_007f;
-    let pairs = hundreds | ((fours - 100 * hundreds) << 16);
-    let tens = ((pairs * 103) >> 10) & 0x000f_000f_000f_000f;
-    let digits = tens | ((pairs - 10 * tens) << 8);
-    (digits | u64::from_le_bytes([b'0'; 8])).to_le_bytes()
-}
-
 impl Drop for ResidueChecks<'_> {
     /// Frees the buffers cached for further products when the computation ends.
     fn drop(&mut self) {
@@ -640,8 +755,8 @@ impl Drop for ResidueChecks<'_> {
             return;
         }
         product::release();
-        if let Some(multiplier) = self.control.multiplier() {
-            multiplier.release();
+        if let Some(card) = self.control.card() {
+            card.workspace.release();
         }
     }
 }

@@ -4,17 +4,23 @@
 //! corruption before the write. The caller also checks the loaded numbers against their definition modulo a
 //! second prime, derived from the checkpoint's digest. That prime was unknown when the numbers were computed,
 //! so it catches faults that the computation's own prime missed.
+//!
+//! A computation with a card writes checkpoints under other names, so that the CPU alone never builds on a card's work.
+//! It also reads those of the CPU.
 
-use std::{ops::Range, time::Duration};
+use std::{ops::Range, sync::LazyLock, time::Duration};
 
 use job::series::{Hypergeometric, Polynomial, PolynomialFactor};
+use wire::domain::Engine;
 
 use super::{
     approx_int::ApproxInt,
     checked_int::{CheckedInt, ResidueChecks},
 };
 use crate::{
+    card::product_work,
     checkpoint::{CheckpointFault, CheckpointStage, RawCheckpoint, StoredNumber},
+    control::{Interrupted, Site},
     residues::{Modulus, WordReducer, random_primes},
     thresholds::Thresholds,
 };
@@ -23,10 +29,17 @@ use crate::{
 /// and store.
 pub(super) const CHECKPOINT_TERMS_MIN: u64 = 128;
 
-/// Saves and loads the checkpoints of one tree or iteration. Holds `None` if checkpoints are disabled.
-pub(super) struct Checkpointer<'c>(Option<(CheckpointStage<'c>, WordReducer)>);
+/// Stored residues are modulo this prime, whichever prime the computation uses.
+static STORED: LazyLock<WordReducer> = LazyLock::new(WordReducer::mersenne);
+
+/// Saves and loads the checkpoints of one tree or iteration.
+pub(super) struct Checkpointer<'c> {
+    /// The stages to read, with the engine that writes each. The first is written. Empty if checkpoints are disabled.
+    stages: Vec<(Engine, CheckpointStage<'c>)>,
+}
 
 pub(super) struct LoadedCheckpoint {
+    pub(super) is_from_card: bool,
     pub(super) words: Vec<u64>,
     pub(super) numbers: Vec<ApproxInt>,
     /// Reduces modulo the prime derived from the checkpoint's digest.
@@ -56,12 +69,15 @@ impl<'c> Checkpointer<'c> {
         kind: &'static str,
         parameters: std::fmt::Arguments<'_>,
     ) -> Self {
-        let stage = checks.control().checkpoints().map(|checkpoints| {
-            let stage =
-                checkpoints.stage(kind, format_args!("modulo {}, {parameters}", checks.prime().value()));
-            (stage, checks.reducer().clone())
-        });
-        Self(stage)
+        let mut stages = Vec::new();
+        if let Some(checkpoints) = checks.control().checkpoints() {
+            let name = format!("modulo {}, {parameters}", STORED.modulus().value());
+            if checks.control().card().is_some() {
+                stages.push((Engine::Gpu, checkpoints.stage(kind, format_args!("{name}, with a card"))));
+            }
+            stages.push((Engine::Cpu, checkpoints.stage(kind, format_args!("{name}"))));
+        }
+        Self { stages }
     }
 
     /// Loads an earlier run's checkpoint for `range`, and returns the result of `check` if it accepts the
@@ -75,14 +91,15 @@ impl<'c> Checkpointer<'c> {
     ) -> Option<T> {
         const NUMBERS_MAX: u64 = 8;
         let CheckpointLimits { bits_max, words_max } = limits;
-        let (stage, _) = self.0.as_ref()?;
+        let (engine, stage) = self.stages.iter().find(|(_, stage)| stage.has_earlier(&range))?;
+        let steps = range.end - range.start;
         let bytes_max =
             (bits_max / 8 + 8).saturating_mul(NUMBERS_MAX).saturating_add(words_max.saturating_mul(8));
         stage.load(range, bytes_max, |RawCheckpoint { words, numbers }, seed| {
             let number = |StoredNumber { value, form, twos, error }: StoredNumber| {
                 let mantissa = checks.wrap(value);
                 // Include the power of two, which no other check covers for a truncated number.
-                if checks.form_of_shifted(&mantissa, twos) != form {
+                if form_modulo(&STORED, &mantissa, twos) != form {
                     return Err(CheckpointFault::Residue);
                 }
                 if mantissa.bits() > bits_max
@@ -94,13 +111,20 @@ impl<'c> Checkpointer<'c> {
                 Ok(ApproxInt { mantissa, exponent: twos, error })
             };
             let numbers = numbers.into_iter().map(number).collect::<Result<Vec<_>, _>>()?;
-            check(LoadedCheckpoint { words, numbers, reducer: WordReducer::new(random_primes(seed, 1)[0]) })
+            let step_work: u64 = numbers.iter().map(|number| product_work(number.mantissa.bits())).sum();
+            let reducer = WordReducer::new(random_primes(seed, 1)[0]);
+            let loaded =
+                check(LoadedCheckpoint { is_from_card: *engine == Engine::Gpu, words, numbers, reducer })?;
+            // An estimate: the steps of an iteration, or the levels of a tree, each with products of this length.
+            let products = if steps < CHECKPOINT_TERMS_MIN { 2 * steps } else { steps.ilog2().into() };
+            checks.control().count_work(*engine, step_work * products);
+            Ok(loaded)
         })
     }
 
     /// Returns the highest iteration count that an earlier run saved.
     pub(super) fn latest_iteration(&self) -> Option<u64> {
-        self.0.as_ref()?.0.latest_iteration()
+        self.stages.iter().filter_map(|(_, stage)| stage.latest_iteration()).max()
     }
 
     /// Saves a checkpoint for `range` if the unsaved time `unsaved` has reached the interval, or if this is the
@@ -110,15 +134,24 @@ impl<'c> Checkpointer<'c> {
         range: Range<u64>,
         is_final: bool,
         unsaved: &mut Duration,
+        checks: &ResidueChecks<'_>,
         contents: impl FnOnce() -> CheckpointContents<'n>,
     ) {
         let is_due =
             |stage: &CheckpointStage<'_>| stage.is_due(*unsaved) || is_final && stage.has_checkpoints();
-        let Some((stage, reducer)) = self.0.as_ref().filter(|(stage, _)| is_due(stage)) else { return };
+        let Some((_, stage)) = self.stages.first().filter(|(_, stage)| is_due(stage)) else { return };
         let CheckpointContents { words, numbers } = contents();
-        let numbers = numbers.into_iter().map(|ApproxInt { mantissa, exponent, error }| StoredNumber {
+        let with_form = |number: &ApproxInt| {
+            let number = number.on_host(checks)?;
+            Ok((stored_form(&number.mantissa, checks)?, number))
+        };
+        // After an interruption there is nothing to save, and the next operation reports it.
+        let Ok(numbers) = numbers.into_iter().map(with_form).collect::<Result<Vec<_>, Interrupted>>() else {
+            return;
+        };
+        let numbers = numbers.iter().map(|(form, ApproxInt { mantissa, exponent, error })| StoredNumber {
             value: mantissa.value(),
-            form: reducer.modulus().product(mantissa.form(), reducer.power_of_two(*exponent)),
+            form: STORED.modulus().product(*form, STORED.power_of_two(*exponent)),
             twos: *exponent,
             error: *error,
         });
@@ -134,16 +167,31 @@ impl LoadedCheckpoint {
 
     /// The residue of a loaded number modulo [`LoadedCheckpoint::prime`], in Montgomery form.
     pub(super) fn form(&self, number: &ApproxInt) -> u64 {
-        let form =
-            self.reducer.form_in_chunks(number.mantissa.value().as_limbs(), Thresholds::TUNED.chunk_words);
-        let form = self.prime().product(form, self.reducer.power_of_two(number.exponent));
-        if *number.mantissa.value() < 0 { self.prime().subtract(0, form) } else { form }
+        form_modulo(&self.reducer, &number.mantissa, number.exponent)
     }
 
     /// Returns the numbers, or fails unless there are exactly `N`.
     pub(super) fn numbers<const N: usize>(self) -> Result<[ApproxInt; N], CheckpointFault> {
         self.numbers.try_into().map_err(|_| CheckpointFault::Malformed)
     }
+}
+
+/// The residue of `number 2^twos` modulo another prime, in Montgomery form.
+fn form_modulo(reducer: &WordReducer, number: &CheckedInt, twos: u64) -> u64 {
+    let form = reducer.form_in_chunks(number.value().as_limbs(), Thresholds::TUNED.chunk_words);
+    let form = reducer.modulus().product(form, reducer.power_of_two(twos));
+    if number.is_negative() { reducer.modulus().subtract(0, form) } else { form }
+}
+
+/// The residue that a number had when it was computed, modulo the prime of all checkpoints.
+pub(super) fn stored_form(number: &CheckedInt, checks: &ResidueChecks<'_>) -> Result<u64, Interrupted> {
+    if checks.prime() == STORED.modulus() {
+        return Ok(number.form());
+    }
+    let number = checks.on_host(number)?;
+    let form = form_modulo(&STORED, &number, 0);
+    let is_intact = checks.form(number.value()) == number.form();
+    if is_intact { Ok(form) } else { Err(checks.fault(Site::Arithmetic).into()) }
 }
 
 /// Wraps integers as exact numbers for a checkpoint.

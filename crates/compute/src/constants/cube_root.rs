@@ -26,7 +26,7 @@ pub(super) fn cube_root(a: &CheckedInt, checks: &ResidueChecks<'_>) -> Result<Ch
     drop(cube);
     let slope = checks.product(SITE, &square, &checks.wrap(3))?;
     drop(square);
-    let step = checks.quotient(SITE, &checks.negated(excess), 0, &slope)?;
+    let step = checks.quotient(SITE, &checks.negated(excess)?, 0, &slope)?;
     checks.shifted_sum(SITE, &root, k, &step)
 }
 

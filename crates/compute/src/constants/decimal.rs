@@ -5,6 +5,9 @@
 //! length, yields the upper half. The halves are converted independently, in parallel if threads are
 //! available. The other method multiplies by `10^decimals` once, and converts that integer by division
 //! (`decimal_division.rs`). Both write each block of digits to its place in the text as soon as it is known.
+//!
+//! A card has one method for all formulas. The digits are proven as for the second method, and the card's text must have
+//! the residue of that integer.
 
 use rug::Integer;
 
@@ -13,11 +16,11 @@ use super::{
     checked_int::{CheckedInt, ResidueChecks},
     decimal_division,
     enclosure::{Enclosure, WIDTH_MAX},
-    margin::margin_bits,
     progress::PhaseProgress,
 };
 use crate::{
     control::{Interrupted, Site},
+    decimal_digits::margin_bits,
     parallel::join,
     product::{
         self, TransformedFactor,
@@ -67,10 +70,20 @@ pub(super) struct RadixStep {
 }
 
 /// Returns whether adding at most `width 5^digits` to `rest` cannot carry out of `point` bits.
-fn cannot_carry(rest: &CheckedInt, point: u64, digits: u64, width: u64) -> bool {
+fn cannot_carry(
+    rest: &CheckedInt,
+    point: u64,
+    digits: u64,
+    width: u64,
+    checks: &ResidueChecks<'_>,
+) -> Result<bool, Interrupted> {
     let from = margin_bits(digits, width);
-    let high = Integer::from(rest.value() >> shift(from));
-    from < point && bits(&(high + 1_u32)) <= point - from
+    let high = if rest.is_on_card() {
+        checks.on_host(&checks.truncate(Site::RadixConversion, rest, from)?)?.into_value()
+    } else {
+        Integer::from(rest.value() >> shift(from))
+    };
+    Ok(from < point && bits(&(high + 1_u32)) <= point - from)
 }
 
 /// Whether the conversion also records its trace for a witness.
@@ -100,7 +113,13 @@ pub(super) fn prove_by_fractions<P>(
         control.check().map_err(Interrupted::from)?;
         let converter = FractionConverter::new(decimals + tail, checks);
         let (enclosure, parts) = enclose(converter.bits())?;
-        let proven = control.phase("decimal string", || converter.convert(enclosure, decimals, output))?;
+        let proven = control.phase("decimal string", || {
+            if checks.keeps_on_card() {
+                convert_by_scaling(enclosure, converter.bits(), decimals, output, checks)
+            } else {
+                converter.convert(enclosure, decimals, output)
+            }
+        })?;
         if let Some(text) = proven {
             return Ok((text, parts));
         }
@@ -122,7 +141,7 @@ pub(super) fn prove_by_division<P>(
         control.check().map_err(Interrupted::from)?;
         let bits = digit_bits(decimals) + guard;
         let (enclosure, parts) = enclose(bits)?;
-        let read = || convert_by_division(enclosure, bits, decimals, output, checks);
+        let read = || convert_by_scaling(enclosure, bits, decimals, output, checks);
         let proven = control.phase("decimal string", read)?;
         if let Some(text) = proven {
             return Ok((text, parts));
@@ -132,12 +151,12 @@ pub(super) fn prove_by_division<P>(
     Err(DigitsError::Unsettled)
 }
 
-/// Converts an enclosure by division. Returns `None` if its ends may have different digits.
+/// Converts an enclosure through its product by `10^decimals`. Returns `None` if its ends may have different digits.
 ///
 /// The ends are `low / 2^bits` and `(low + width) / 2^bits`, and the digits of an end are
 /// `floor(end * 10^decimals)`. Since `floor` is monotone, equal digits at both ends prove the digits of every
 /// number between them.
-fn convert_by_division(
+fn convert_by_scaling(
     enclosure: Enclosure,
     bits: u64,
     decimals: u64,
@@ -151,16 +170,31 @@ fn convert_by_division(
     // 10^decimals / 2^bits = 5^decimals / 2^(bits - decimals), and bits > 3 decimals.
     let point = bits - decimals;
     let scaled = checks.product(SITE, &fraction, &checks.power_of_five(decimals)?)?;
-    drop(fraction);
+    let fraction = checks.keeps_on_card().then_some(fraction);
     checks.release_if_huge(bits);
     let (integer, remainder) = checks.split(SITE, &scaled, point)?;
     drop(scaled);
-    if !cannot_carry(&remainder, point, decimals, width) {
+    if !cannot_carry(&remainder, point, decimals, width, checks)? {
         return Ok(None);
     }
+    let has_small_rest = remainder.bits() < point;
     let trace = (output == RadixOutput::TextAndTrace).then_some(RadixTrace { steps: Vec::new(), remainder });
-    let mut text = DecimalText::new(&whole, decimals);
-    decimal_division::write(integer, text.places(), checks)?;
+    let mut text = DecimalText::new(&checks.on_host(&whole)?, decimals);
+    if let Some(fraction) = fraction {
+        let control = checks.control();
+        let progress = |permille: u64| {
+            control.set_permille(900 + u16::try_from(permille / 10).unwrap_or(0));
+            control.check().is_ok()
+        };
+        if checks
+            .decimals_on_card(&fraction, bits, has_small_rest, integer.form(), text.places(), &progress)
+            .is_none()
+        {
+            decimal_division::write(checks.on_host(&integer)?, text.places(), &ResidueChecks::new(control))?;
+        }
+    } else {
+        decimal_division::write(integer, text.places(), checks)?;
+    }
     Ok(Some(ConvertedDigits { text: text.finish(decimals), trace }))
 }
 
@@ -296,7 +330,7 @@ impl<'l, 'c> FractionConverter<'l, 'c> {
         let mut radix_trace = None;
         if let Some(FinalRemainder { remainder, point, digits }) = last {
             let width = units + steps.len() as u64;
-            if !cannot_carry(&remainder, point, digits, width) {
+            if !cannot_carry(&remainder, point, digits, width, self.checks)? {
                 return Ok(None);
             }
             radix_trace = Some(RadixTrace { steps, remainder });

@@ -131,7 +131,7 @@ impl TripleTree<'_, '_> {
             // Every left child needs both columns, so the root is the only node that starts at 1 and needs
             // just the first column.
             let is_root = from == 1 && columns == NeededColumns::First;
-            self.checkpointer.save(from..to, is_root, &mut unsaved, contents);
+            self.checkpointer.save(from..to, is_root, &mut unsaved, self.checks, contents);
         }
         Ok((product, unsaved))
     }

@@ -285,7 +285,7 @@ impl BesselTree<'_, '_> {
             let contents = || CheckpointContents { words: vec![*p_bits], numbers: vec![p, q, t, c, d, v] };
             // Every left child needs its P, so the root is the only node that starts at 1 and does not need
             // P.
-            self.checkpointer.save(from..to, from == 1 && !needs_p, unsaved, contents);
+            self.checkpointer.save(from..to, from == 1 && !needs_p, unsaved, self.checks, contents);
         }
         Ok(node)
     }

@@ -92,7 +92,7 @@ pub(super) fn enclose_value<P>(
             let (low, below) = checks.split(Site::Arithmetic, &value, count)?;
             drop(value);
             checks.release_if_huge(bits);
-            let is_exact = error == 0 && below.value().is_zero();
+            let is_exact = error == 0 && below.is_zero();
             let guards = GuardBits { bits: reals.bits, count, value: below };
             if is_exact {
                 return Ok(Enclosed { enclosure: Enclosure { low, width: 0 }, guards, parts });
@@ -106,13 +106,19 @@ pub(super) fn enclose_value<P>(
 }
 
 impl Reals<'_, '_> {
-    /// Runs two independent computations, in parallel unless the numbers are long.
+    /// Returns whether independent steps run at the same time. Long numbers, and those on a card, would need too much
+    /// memory for that.
+    pub(super) fn is_parallel(&self) -> bool {
+        !self.checks.is_long(self.bits) && !self.checks.keeps_on_card()
+    }
+
+    /// Runs two independent computations.
     pub(super) fn join<A: Send, B: Send>(
         &self,
         first: impl FnOnce() -> A + Send,
         second: impl FnOnce() -> B + Send,
     ) -> (A, B) {
-        join_if(!self.checks.is_long(self.bits), first, second)
+        join_if(self.is_parallel(), first, second)
     }
 
     pub(super) fn integer(&self, value: u64) -> Result<Fixed, Interrupted> {
@@ -228,12 +234,12 @@ impl Reals<'_, '_> {
             return Ok((Fixed { value: self.checks.wrap(0), error: u64::MAX }, self.checks.wrap(0)));
         }
         let one = self.integer(1)?;
-        if *a.value.value() > 0 {
+        if !a.value.is_negative() {
             return self.div_rem(&one, a);
         }
-        let positive = Fixed { value: self.checks.negated(a.value.clone()), error: a.error };
+        let positive = Fixed { value: self.checks.negated(a.value.clone())?, error: a.error };
         let (Fixed { value, error }, remainder) = self.div_rem(&one, &positive)?;
-        Ok((Fixed { value: self.checks.negated(value), error }, remainder))
+        Ok((Fixed { value: self.checks.negated(value)?, error }, remainder))
     }
 
     /// `sqrt(a)` for positive `a`. The error of `a` is divided by a lower bound on `2 sqrt(a)`.
@@ -271,11 +277,9 @@ impl Reals<'_, '_> {
         let words = i64::from(above.significant_bits()) - i64::from(below.significant_bits()) + 1;
         let precision = signed(self.bits) + signed(n.bits_at_most()) - signed(d_least) + words;
         let precision = u64::try_from(precision).unwrap_or(0) + 64;
-        let magnitude = |number: ApproxInt| number.magnitude(checks).truncate(checks, SITE, precision);
-        let is_negative = [n.mantissa.value(), d.mantissa.value(), above, below]
-            .into_iter()
-            .fold(false, |is_negative, factor| is_negative ^ (*factor < 0));
-        let is_below_zero = (*n.mantissa.value() < 0) ^ (*above < 0);
+        let magnitude = |number: ApproxInt| number.magnitude(checks)?.truncate(checks, SITE, precision);
+        let is_below_zero = n.mantissa.is_negative() ^ above.is_negative();
+        let is_negative = is_below_zero ^ d.mantissa.is_negative() ^ below.is_negative();
         let n_exponent = n.exponent;
         let d_exponent = d.exponent;
         let short_n = magnitude(n)?;
@@ -293,8 +297,8 @@ impl Reals<'_, '_> {
         let d_least = d.bits_at_least();
         let d_error = d.error;
         let (value, remainder) = self.ratio_of_magnitudes(&n, d)?;
-        let value = if is_negative { checks.negated(value) } else { value };
-        let remainder = if is_below_zero { checks.negated(remainder) } else { remainder };
+        let value = if is_negative { checks.negated(value)? } else { value };
+        let remainder = if is_below_zero { checks.negated(remainder)? } else { remainder };
         let division = DivisionTrace { dividend_cut, divisor_cut, remainder };
         let Some(least) = d_least else { return Ok((Fixed { value, error: u64::MAX }, division)) };
         let size = signed(n_most) - signed(least);

@@ -77,7 +77,7 @@ pub(super) fn value_and_trace(
 /// Sums all series of the formula, in parallel unless the numbers are long.
 fn sums(formula: &SeriesFormula, reals: &Reals<'_, '_>) -> Result<Vec<(SeriesRatio, Sum)>, DigitsError> {
     let bits = reals.bits + EXTRA_BITS;
-    let is_long = reals.checks.is_long(bits);
+    let is_long = !reals.is_parallel();
     let count = u16::try_from(formula.summands.len()).unwrap_or(u16::MAX);
     let sum_one = |(Summand { times, series }, index): (&Summand, u16)| {
         let start = |index: u16| 10 + 730 / count * index;
@@ -116,7 +116,11 @@ fn total(
         let Sum { numerator, denominator, terms } = sum;
         let (dividend, divisor) =
             if is_single && formula.inverts { (denominator, numerator) } else { (numerator, denominator) };
-        let untruncated = reals.for_witness.then(|| (dividend.clone(), divisor.clone()));
+        let untruncated = if reals.for_witness {
+            Some((dividend.on_host(reals.checks)?, divisor.on_host(reals.checks)?))
+        } else {
+            None
+        };
         let (value, division) = reals.ratio(dividend, &factor_numerator, divisor, &factor_denominator)?;
         let traced = untruncated.map(|(dividend, divisor)| {
             let value = (!is_single).then(|| value.value.clone());
@@ -127,7 +131,7 @@ fn total(
         Ok((value, traced))
     };
     let quotients: Result<Vec<_>, Interrupted> =
-        map_if(!reals.checks.is_long(reals.bits), sums, &quotient).into_iter().collect();
+        map_if(reals.is_parallel(), sums, &quotient).into_iter().collect();
     let (values, traced): (Vec<Fixed>, Vec<_>) = quotients?.into_iter().unzip();
     let summands = traced.into_iter().flatten().collect();
     let mut values = values.into_iter();
@@ -155,6 +159,11 @@ fn total(
 fn root(n: u32, reals: &Reals<'_, '_>) -> Result<Option<(Fixed, Option<NewtonTrace>)>, Interrupted> {
     if n == 1 {
         return Ok(None);
+    }
+    if reals.checks.keeps_on_card() && !reals.for_witness {
+        // A card runs all steps of its own iteration without waiting for the host.
+        let value = reals.checks.square_root(&reals.checks.wrap(n), 2 * reals.bits)?;
+        return Ok(Some((Fixed { value, error: 2 }, None)));
     }
     let (value, steps) = reciprocal_root::square_root(n, reals.bits, reals.checks)?;
     Ok(Some((Fixed { value, error: 2 }, reals.for_witness.then_some(steps))))

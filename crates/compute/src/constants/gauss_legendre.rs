@@ -76,14 +76,14 @@ pub(super) fn pi(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
             // B' = 2 A' - (A + B) / 2
             b_square = checks.shifted_difference(site, &a_square, 1, &squares)?;
             drop(squares);
-            let gap = checks.negated(checks.difference(site, &a_square, &b_square)?);
+            let gap = checks.difference(site, &b_square, &a_square)?;
             t = checks.shifted_sum(site, &gap, u64::from(step), &t)?;
             drop(gap);
             unsaved += started.elapsed();
             let state = checkpointer::exact([&a, &a_square, &b_square, &t]);
             let contents = || CheckpointContents { words: Vec::new(), numbers: state.iter().collect() };
             let steps_done = u64::from(step) + 1;
-            checkpointer.save(0..steps_done, false, &mut unsaved, contents);
+            checkpointer.save(0..steps_done, false, &mut unsaved, checks, contents);
         }
         drop(a_square);
         Ok::<_, Interrupted>((a, checks.square_root(&b_square, width)?, t))

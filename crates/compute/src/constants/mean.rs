@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::{
     approx_int::ApproxInt,
     checked_int::CheckedInt,
-    checkpointer::{self, CheckpointContents, CheckpointLimits, Checkpointer},
+    checkpointer::{self, CheckpointContents, CheckpointLimits, Checkpointer, stored_form},
     fixed::{Fixed, Reals},
 };
 use crate::{
@@ -27,7 +27,7 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
     let checks = reals.checks;
     let error = a.error.max(b.error);
     let checkpointer = {
-        let initial_residues = (a.value.form(), b.value.form());
+        let initial_residues = (stored_form(&a.value, checks)?, stored_form(&b.value, checks)?);
         Checkpointer::new(checks, "mean of Gauss", format_args!("{initial_residues:?}, {} bits", reals.bits))
     };
     let (mut steps, [mut a, mut b]) =
@@ -52,7 +52,7 @@ pub(super) fn mean(a: &Fixed, b: &Fixed, reals: &Reals<'_, '_>) -> Result<Fixed,
         unsaved += started.elapsed();
         let state = checkpointer::exact([&a, &b]);
         let contents = || CheckpointContents { words: Vec::new(), numbers: state.iter().collect() };
-        checkpointer.save(0..steps, false, &mut unsaved, contents);
+        checkpointer.save(0..steps, false, &mut unsaved, checks, contents);
     }
 }
 

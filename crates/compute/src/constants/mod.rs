@@ -36,6 +36,12 @@
 //!
 //! If the [`Control`] has checkpoints, trees and iterations save their intermediate results and resume from
 //! those of an earlier run ([`crate::checkpoint`]).
+//!
+//! # With a card
+//!
+//! If the [`Control`] has a card, the same formulas and error bounds run on numbers that live there
+//! (`checked_int/on_card.rs`). For a value that is too long for it, the card takes subtrees and single products, and the
+//! CPU holds the numbers. If a card fails with the numbers, the CPU begins anew.
 
 mod approx_int;
 pub(crate) mod change_of_base;
@@ -53,7 +59,6 @@ pub(crate) mod from_decimals;
 mod gamma;
 mod gauss_legendre;
 mod logarithm;
-pub(crate) mod margin;
 mod mean;
 mod progress;
 mod reciprocal_root;
@@ -78,7 +83,10 @@ use self::{
     fixed::{Enclosed, Fixed, GuardBits, Reals},
     splitting::SumError,
 };
-use crate::control::{Cancelled, Control, HardwareFault, Interrupted};
+use crate::{
+    control::{Cancelled, Control, HardwareFault, Interrupted},
+    decimal_digits::{LOG2_10, digits_to_bits},
+};
 
 pub use witness::{Witness, WitnessPart};
 
@@ -116,6 +124,9 @@ pub enum DigitsError {
     Cancelled(#[from] Cancelled),
     #[error(transparent)]
     Hardware(#[from] HardwareFault),
+    /// Never returned, because the CPU then computes the digits.
+    #[error("{}", Interrupted::CardLost)]
+    CardLost,
 }
 
 impl From<Interrupted> for DigitsError {
@@ -123,6 +134,7 @@ impl From<Interrupted> for DigitsError {
         match interrupted {
             Interrupted::Cancelled(cancelled) => Self::Cancelled(cancelled),
             Interrupted::Hardware(fault) => Self::Hardware(fault),
+            Interrupted::CardLost => Self::CardLost,
         }
     }
 }
@@ -159,10 +171,26 @@ pub fn digits(
     check_decimals(decimals, DECIMALS_MAX)?;
     check_constant(constant, formula)?;
     let method = RadixMethod { is_first: is_first(constant, formula), output: RadixOutput::Text };
-    let checks = ResidueChecks::new(control);
-    let (converted, _) =
-        prove_digits(decimals, method, &checks, |reals| Ok((value(constant, formula, reals)?, ())))?;
-    Ok(converted.text)
+    with_checks(decimals, control, |checks| {
+        let (converted, _) =
+            prove_digits(decimals, method, checks, |reals| Ok((value(constant, formula, reals)?, ())))?;
+        Ok(converted.text)
+    })
+}
+
+/// Runs a computation of `decimals` decimals, and runs it again on the CPU alone if a card loses its numbers.
+fn with_checks<T>(
+    decimals: u64,
+    control: &Control,
+    compute: impl Fn(&ResidueChecks<'_>) -> Result<T, DigitsError>,
+) -> Result<T, DigitsError> {
+    let earlier_card_work = control.card_work();
+    let result = compute(&ResidueChecks::for_value(control, digits_to_bits(decimals, LOG2_10)));
+    if !matches!(result, Err(DigitsError::CardLost)) {
+        return result;
+    }
+    control.abandon_card(earlier_card_work);
+    compute(&ResidueChecks::new(control))
 }
 
 fn check_constant(constant: Constant, formula: Formula) -> Result<(), DigitsError> {
@@ -198,7 +226,9 @@ pub fn digits_with_witness(
         return Ok((digits(constant, formula, decimals, control)?, None));
     };
     check_decimals(decimals, DECIMALS_MAX)?;
-    prove_with_witness(&series, decimals, is_first(constant, formula), &ResidueChecks::new(control))
+    with_checks(decimals, control, |checks| {
+        prove_with_witness(&series, decimals, is_first(constant, formula), checks)
+    })
 }
 
 /// Like [`series_digits`], but also returns the witness for an audit.
@@ -213,7 +243,7 @@ pub fn series_digits_with_witness(
 ) -> Result<(String, Option<Witness>), DigitsError> {
     check_decimals(decimals, SERIES_DECIMALS_MAX)?;
     formula.check(decimals)?;
-    prove_with_witness(formula, decimals, is_first, &ResidueChecks::new(control))
+    with_checks(decimals, control, |checks| prove_with_witness(formula, decimals, is_first, checks))
 }
 
 fn prove_with_witness(
@@ -226,7 +256,8 @@ fn prove_with_witness(
     let value = |reals: &Reals<'_, '_>| formula::value_and_trace(formula, reals);
     let (converted, (guards, trace)) = prove_digits(decimals, method, checks, value)?;
     let parts = trace.zip(converted.trace);
-    Ok((converted.text, parts.map(|(trace, radix_trace)| witness::witness(guards, trace, radix_trace))))
+    let witness = parts.map(|(trace, radix_trace)| witness::witness(guards, trace, radix_trace, checks));
+    Ok((converted.text, witness.transpose()?))
 }
 
 /// Like [`digits`], for a formula defined in a job file. `is_first` selects the division-free radix
@@ -244,10 +275,11 @@ pub fn series_digits(
     check_decimals(decimals, SERIES_DECIMALS_MAX)?;
     formula.check(decimals)?;
     let method = RadixMethod { is_first, output: RadixOutput::Text };
-    let checks = ResidueChecks::new(control);
-    let (converted, _) =
-        prove_digits(decimals, method, &checks, |reals| Ok((formula::value(formula, reals)?, ())))?;
-    Ok(converted.text)
+    with_checks(decimals, control, |checks| {
+        let (converted, _) =
+            prove_digits(decimals, method, checks, |reals| Ok((formula::value(formula, reals)?, ())))?;
+        Ok(converted.text)
+    })
 }
 
 fn check_decimals(decimals: u64, limit: u64) -> Result<(), DigitsError> {
@@ -271,7 +303,7 @@ fn prove_digits<P>(
     let for_witness = method.output == RadixOutput::TextAndTrace;
     let enclose = |bits: u64| {
         let Enclosed { enclosure, guards, parts } = fixed::enclose_value(bits, checks, for_witness, &value)?;
-        if *enclosure.low.value() < 0 {
+        if enclosure.low.is_negative() {
             return Err(DigitsError::NotPositive);
         }
         Ok((enclosure, (guards, parts)))

@@ -1,7 +1,10 @@
 //! Reports the progress of a tree or an iteration of known size. Leaves and merges may report from any
 //! thread.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::{
+    ops::Range,
+    sync::atomic::{AtomicU64, Ordering},
+};
 
 use crate::control::{Cancelled, Control};
 
@@ -34,7 +37,13 @@ impl<'a> PhaseProgress<'a> {
 
     /// Records a whole subtree of `leaves` leaves as done.
     pub(super) fn skipped(&self, leaves: u64) -> Result<(), Cancelled> {
-        self.merged(leaves.saturating_mul(u64::from(leaves.max(1).ilog2()) + 1))
+        self.advanced(leaves, 0..1000)
+    }
+
+    /// Records these thousandths of a subtree of `leaves` leaves as done.
+    pub(super) fn advanced(&self, leaves: u64, permille: Range<u64>) -> Result<(), Cancelled> {
+        let steps = leaves.saturating_mul(u64::from(leaves.max(1).ilog2()) + 1);
+        self.merged(steps.saturating_mul(permille.end - permille.start) / 1000)
     }
 
     /// Records one merge over `leaves` leaves, and checks for cancellation.

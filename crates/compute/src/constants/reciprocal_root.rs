@@ -55,7 +55,7 @@ pub(super) fn square_root(
         // y d / 2 has w + v fractional bits, plus one for the halving.
         let correction =
             rescale(checks, &checks.product(site, &residual, &inverse)?, width + next + 1, next)?;
-        inverse = checks.shifted_sum(site, &inverse, next - width, &correction)?;
+        inverse = checks.to_card(checks.shifted_sum(site, &inverse, next - width, &correction)?);
         width = next;
     }
     checks.control().check()?;

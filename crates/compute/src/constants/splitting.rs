@@ -15,8 +15,10 @@
 //! Each leaf is checked against the term-by-term recurrence modulo a prime, and each merge against the
 //! residues of its children. Near the root, numbers are truncated to the working precision ([`ApproxInt`]).
 //! The later terms of a series are smaller, so the right child of a long node needs fewer bits than its parent
-//! (`precision.rs`). Merged nodes may be saved as checkpoints (`node_checkpoint.rs`).
+//! (`precision.rs`). Merged nodes may be saved as checkpoints (`node_checkpoint.rs`). A card takes whole subtrees
+//! (`card_subtree.rs`).
 
+mod card_subtree;
 mod common_factor;
 mod node_checkpoint;
 mod precision;
@@ -143,7 +145,9 @@ fn splitting_tree(
     let checkpointer =
         Checkpointer::new(checks, "series", format_args!("{key}, {count} terms, {precision} bits"));
     let leaf_terms_max = if terms.are_short(to) { SHORT_BLOCK_TERMS } else { BLOCK_TERMS };
-    let common_factors = CommonFactors::new(series, count);
+    // A card multiplies the common factors sooner than the CPU finds them.
+    let has_card = checks.control().card().is_some_and(|card| !card.workspace.refuses(1));
+    let common_factors = if has_card { None } else { CommonFactors::new(series, count) };
     let tree = SplitTree {
         series,
         term_bits: terms.bits_at(to),
@@ -259,6 +263,9 @@ impl SplitTree<'_, '_> {
     }
 
     fn compute_node(&self, range: Range, needs_p: bool) -> Result<SplitNode, Interrupted> {
+        if let Some(node) = self.node_on_card(range, needs_p)? {
+            return Ok(node);
+        }
         let (left, right) = range.halves();
         let parallel = range.terms() >= PARALLEL_TERMS;
         let child = |child: Range, needs_p: bool| {
@@ -293,8 +300,14 @@ impl SplitTree<'_, '_> {
     /// Returns whether the children of a node are computed one after the other. In parallel they would need more
     /// memory than any later step, and the right one would not know how few bits it needs.
     fn is_long(&self, range: Range) -> bool {
-        let bits = range.terms().saturating_mul(self.term_bits);
-        self.checks.is_long(bits) && bits >= range.precision.min(self.value_bits)
+        let bits = self.exact_bits(range);
+        self.card_for(range).is_some()
+            || (self.checks.is_long(bits) && bits >= range.precision.min(self.value_bits))
+    }
+
+    /// About the length of the exact numbers of a node.
+    fn exact_bits(&self, range: Range) -> u64 {
+        range.terms().saturating_mul(self.term_bits)
     }
 
     /// Frees what the subtrees have left behind, before a long merge of a huge sum.
@@ -315,7 +328,8 @@ impl SplitTree<'_, '_> {
         let left = [left.p, left.qb, left.b, left.t];
         let right = [right.p, right.qb, right.b, right.t];
         let bits = [&left, &right].map(|node| node.iter().map(ApproxInt::bits_at_most).max().unwrap_or(0));
-        let is_short = !self.checks.is_long(bits[0].max(bits[1]));
+        let is_on_card = left.iter().chain(&right).any(|number| number.mantissa.is_on_card());
+        let is_short = !is_on_card && !self.checks.is_long(bits[0].max(bits[1]));
         let plan = MergePlan { parallel: plan.parallel && is_short, ..plan };
         let [p, qb, b, t] = if is_short && bits[0] + bits[1] < plan.right_precision {
             self.checks.check_at_end(Site::Merge, ApproxInt::mantissa, |checks| {

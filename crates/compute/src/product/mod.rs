@@ -71,6 +71,12 @@ pub(crate) enum MulBackend<'c> {
 }
 
 impl MulBackend<'_> {
+    fn count_product(self, limbs: usize) {
+        if let Self::Fast(control) = self {
+            control.count_host_product(limbs);
+        }
+    }
+
     /// The limbs that one thread takes of a linear pass. `None` if GMP runs such passes.
     fn chunk_words(self) -> Option<usize> {
         match self {
@@ -122,7 +128,10 @@ pub(crate) fn product(a: &Integer, b: &Integer, backend: MulBackend<'_>) -> Inte
                 None => Integer::from(a * b),
             }
         }
-        _ => Integer::from(a * b),
+        _ => {
+            backend.count_product(words.len() + others.len());
+            Integer::from(a * b)
+        }
     }
 }
 
@@ -134,8 +143,14 @@ pub(crate) fn products(control: &Control, common: &Integer, factors: [&Integer; 
     if !reaches(words.len().min(others[0].len()).min(others[1].len()), SHARED_WORDS_MIN) {
         return None;
     }
-    let by_fft = || convolution::products(Fft::of(control)?, words, others);
-    let result = offload::products(control, words, others).or_else(by_fft)?;
+    let by_fft = || {
+        let products = convolution::products(Fft::of(control)?, words, others)?;
+        for other in others {
+            control.count_host_product(words.len() + other.len());
+        }
+        Some(products)
+    };
+    let result = offload::products(control, words, others.map(Some)).or_else(by_fft)?;
     let mut signs = factors.iter().map(|factor| (**factor < 0) != (*common < 0));
     Some(result.map(|magnitude| if signs.next() == Some(true) { -magnitude } else { magnitude }))
 }
@@ -148,7 +163,9 @@ pub(crate) fn transformed(
     words_max: usize,
 ) -> Option<TransformedFactor> {
     let words = common.as_limbs();
-    if !reaches(words.len().min(words_max), TRANSFORMED_WORDS_MIN) || control.multiplier().is_some() {
+    if !reaches(words.len().min(words_max), TRANSFORMED_WORDS_MIN)
+        || offload::is_wanted(control, words.len(), words_max)
+    {
         return None;
     }
     Some(TransformedFactor::for_keeping(Fft::of(control)?, words, words_max))
@@ -162,7 +179,8 @@ pub(crate) fn product_with_transformed(
     backend: MulBackend<'_>,
 ) -> Integer {
     let transform = transform.filter(|_| matches!(backend, MulBackend::Fast(_)));
-    match transform.and_then(|transform| transform.times(a.as_limbs())) {
+    let magnitude = transform.and_then(|transform| transform.times(a.as_limbs()));
+    match magnitude.inspect(|magnitude| backend.count_product(magnitude.as_limbs().len())) {
         Some(magnitude) if (*a < 0) == (*common < 0) => magnitude,
         Some(magnitude) => -magnitude,
         None => product(a, common, backend),
@@ -180,10 +198,14 @@ pub(crate) fn square(a: &Integer, backend: MulBackend<'_>) -> Integer {
     magnitude.unwrap_or_else(|| Integer::from(a.square_ref()))
 }
 
-/// Computes `a b`, or `a^2` if `b` is `None`, on the offload device or by FFT. Returns `None` if GMP should
+/// Computes `a b`, or `a^2` if `b` is `None`, on the card or by FFT. Returns `None` if GMP should
 /// be used.
 fn try_fast_product(control: &Control, a: &[u64], b: Option<&[u64]>) -> Option<Integer> {
-    offload::product(control, a, b).or_else(|| convolution::product(Fft::of(control)?, a, b))
+    if let Some([product]) = offload::products(control, a, [b]) {
+        return Some(product);
+    }
+    control.count_host_product(a.len() + b.unwrap_or(a).len());
+    convolution::product(Fft::of(control)?, a, b)
 }
 
 /// Computes the sum of `known` minus `times a b`, or minus `times a^2` if `b` is `None`. The result must have at most
@@ -197,7 +219,9 @@ pub(crate) fn minus_product(
     backend: MulBackend<'_>,
 ) -> Integer {
     let wrapped = match backend {
-        MulBackend::Fast(control) if control.multiplier().is_none() => {
+        MulBackend::Fast(control)
+            if !offload::is_wanted(control, a.as_limbs().len(), b.unwrap_or(a).as_limbs().len()) =>
+        {
             wraparound_product(control, a, b, bits + 2).zip(backend.chunk_words())
         }
         _ => None,
@@ -240,6 +264,7 @@ fn wraparound_product(
     }
     let (product, length) =
         convolution::product_modulo(Fft::of(control)?, words, others, limbs::shift(bits))?;
+    control.count_host_product(length / 64);
     Some((product, length as u64))
 }
 

@@ -77,20 +77,11 @@ pub fn series_residues(
         .par_iter()
         .inspect(note_helpers())
         .map(|modulus| {
-            let reduced = ReducedSeries::new(series, modulus);
-            // rayon reduces in order, so only adjacent chunks are merged and no results need buffering.
-            (0..chunks)
-                .into_par_iter()
-                .inspect(note_helpers())
-                .map(|number| {
-                    control.check()?;
-                    let first = range.start + number * CHUNK_TERMS;
-                    let sum = reduced.sum_range(first, range.end.min(first + CHUNK_TERMS));
-                    let so_far = u128::from(done.fetch_add(1, Ordering::Relaxed)) + 1;
-                    control.set_permille(u16::try_from(so_far * 1000 / all).unwrap_or(1000));
-                    Ok(sum)
-                })
-                .try_reduce(|| RangeResidues::EMPTY, |left, right| Ok(left.merge(right, modulus)))
+            ReducedSeries::new(series, modulus).sum_in_chunks(range.clone(), &|| {
+                let so_far = u128::from(done.fetch_add(1, Ordering::Relaxed)) + 1;
+                control.set_permille(u16::try_from(so_far * 1000 / all).unwrap_or(1000));
+                control.check()
+            })
         })
         .collect();
     Ok(residues?)
@@ -120,6 +111,24 @@ impl<'m> ReducedSeries<'m> {
             #[cfg(target_arch = "x86_64")]
             steps: FusedSeries::new(series.polynomials(), modulus),
         }
+    }
+
+    /// Sums a range on all threads, and calls `after_chunk` after each chunk.
+    pub(crate) fn sum_in_chunks(
+        &self,
+        range: Range<u64>,
+        after_chunk: &(dyn Fn() -> Result<(), Cancelled> + Sync),
+    ) -> Result<RangeResidues, Cancelled> {
+        // rayon reduces in order, so only adjacent chunks are merged and no results need buffering.
+        (0..(range.end - range.start).div_ceil(CHUNK_TERMS))
+            .into_par_iter()
+            .inspect(note_helpers())
+            .map(|number| {
+                let first = range.start + number * CHUNK_TERMS;
+                let sum = self.sum_range(first, range.end.min(first + CHUNK_TERMS));
+                after_chunk().map(|()| sum)
+            })
+            .try_reduce(|| RangeResidues::EMPTY, |left, right| Ok(left.merge(right, self.modulus)))
     }
 
     /// Sums the terms `first..end` on the calling thread.

@@ -8,7 +8,7 @@ use compute::{
 use job::digits::Constant;
 use wire::formula::Formula;
 
-const CONSTANTS: [Constant; 12] = [
+pub(crate) const CONSTANTS: [Constant; 12] = [
     Constant::Pi,
     Constant::E,
     Constant::Sqrt(7),

@@ -18,12 +18,12 @@ use proptest::prelude::*;
 use rug::{Float, Integer, Rational};
 use wire::formula::Formula;
 
-fn series(first: u64, plus: i64, p: &str, q: &str, a: &str, b: &str) -> Hypergeometric {
+pub(crate) fn series(first: u64, plus: i64, p: &str, q: &str, a: &str, b: &str) -> Hypergeometric {
     let [p, q, a, b] = [p, q, a, b].map(|text| Polynomial::parse(text).unwrap());
     Hypergeometric { first, plus, p, q, a, b }
 }
 
-fn single(series: Hypergeometric) -> SeriesFormula {
+pub(crate) fn single(series: Hypergeometric) -> SeriesFormula {
     SeriesFormula::sum_of(vec![Summand { times: SeriesRatio::ONE, series }])
 }
 

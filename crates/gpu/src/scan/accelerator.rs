@@ -2,7 +2,7 @@
 
 use std::{
     sync::{
-        Arc, OnceLock,
+        Arc,
         atomic::{AtomicU64, Ordering},
     },
     time::{Duration, Instant},
@@ -16,7 +16,7 @@ use compute::{
 use wire::domain::Engine;
 
 use super::{
-    cache::{ScanKernel, ShaderWait},
+    cache::ScanKernel,
     dispatch::{dispatch, mismatch},
     sizing::{DispatchMeasures, points_of},
 };
@@ -34,32 +34,19 @@ const DRILL_ERROR: u128 = 1 << 20;
 pub struct GpuAccelerator<'a> {
     engine: &'a GpuEngine,
     control: &'a Control,
-    compilation: ShaderWait,
     settled: AtomicU64,
     deferred: AtomicU64,
     returned: AtomicU64,
-    start: OnceLock<ScanStart>,
-}
-
-/// The kernel with which a task began, and the estimate of its points.
-#[derive(Debug)]
-struct ScanStart {
-    kernel: Arc<ScanKernel>,
-    points: u128,
 }
 
 impl<'a> GpuAccelerator<'a> {
-    pub fn new(engine: &'a GpuEngine, control: &'a Control, compilation: ShaderWait) -> Self {
-        // The drill is about a fault of the GPU, so the GPU must compute.
-        let compilation = if engine.bit_flip { ShaderWait::Always } else { compilation };
+    pub fn new(engine: &'a GpuEngine, control: &'a Control) -> Self {
         Self {
             engine,
             control,
-            compilation,
             settled: AtomicU64::new(0),
             deferred: AtomicU64::new(0),
             returned: AtomicU64::new(0),
-            start: OnceLock::new(),
         }
     }
 
@@ -82,13 +69,7 @@ impl<'a> GpuAccelerator<'a> {
     fn check_share(&self) -> Result<(), GpuError> {
         let is_enough =
             self.deferred_points().saturating_mul(SETTLED_PER_DEFERRED_MIN) <= self.settled_points();
-        if is_enough {
-            return Ok(());
-        }
-        if let Some(start) = self.start.get() {
-            start.kernel.deferrals().record_failure(start.points);
-        }
-        Err(GpuError::NoKernel)
+        if is_enough { Ok(()) } else { Err(GpuError::NoKernel) }
     }
 
     /// Has the CPU repeat the run with the first counterexample, that with the first of rare hits, and random ones.
@@ -139,18 +120,8 @@ impl Accelerator for GpuAccelerator<'_> {
         if self.deferred_points() > DEFERRED_POINTS_GRACE {
             self.check_share()?;
         }
-        // A task that has begun on the GPU stays there.
-        let compilation = if self.settled_points() > 0 { ShaderWait::Always } else { self.compilation };
-        let GpuEngine { scan_kernels, device, .. } = self.engine;
         // `None` would mix the engines in one ballot, so the worker's CPU gets the whole task instead.
-        let kernel = scan_kernels.kernel(device, routine, points, compilation)?.ok_or(GpuError::NoKernel)?;
-        let is_first_batch = self.start.set(ScanStart { kernel: Arc::clone(&kernel), points }).is_ok();
-        if is_first_batch
-            && compilation == ShaderWait::IfWorthwhile
-            && kernel.deferrals().leaves_to_cpu(points)
-        {
-            return Err(GpuError::NoKernel);
-        }
+        let kernel = self.engine.scan_kernel(routine)?;
         let shape = kernel.sizing().shape(points);
         Ok(Some(shape))
     }
@@ -209,9 +180,6 @@ impl Accelerator for GpuAccelerator<'_> {
     /// Work is counted only here, because nothing of a failed attempt reaches the ballot.
     fn finish(&self) -> Result<(), GpuError> {
         self.check_share()?;
-        if let Some(start) = self.start.get() {
-            start.kernel.deferrals().record_success();
-        }
         self.control.count_work(Engine::Gpu, self.settled_points());
         self.control.count_work(Engine::Cpu, self.deferred_points());
         Ok(())
@@ -233,7 +201,7 @@ impl GpuEngine {
     }
 
     fn scan_kernel(&self, routine: &Routine) -> Result<Arc<ScanKernel>, GpuError> {
-        self.scan_kernels.kernel(&self.device, routine, 0, ShaderWait::Always)?.ok_or(GpuError::NoKernel)
+        self.scan_kernels.kernel(&self.device, routine)?.ok_or(GpuError::NoKernel)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Compiles the shaders of routines when that is worth the wait, and keeps the ones that were used last.
+//! Compiles the shaders of routines, and keeps the ones that were used last.
 
 use std::{
     collections::VecDeque,
@@ -7,40 +7,21 @@ use std::{
 
 use compute::routine::Routine;
 
-use super::{deferrals::DeferralMemory, generate::ScanShader, sizing::ScanSizing};
+use super::{generate::ScanShader, sizing::ScanSizing};
 use crate::{device::Device, fault::GpuError};
 
 /// The name of every generated kernel in messages.
 pub(crate) const KERNEL_NAME: &str = "scan";
 const ROUTINES_MAX: usize = 64;
-/// A CPU evaluates this many points without loops in about the time that a driver takes to compile a shader.
-const STRAIGHT_POINTS_PER_COMPILATION: u128 = 1 << 24;
-/// The same for points with loops.
-const LOOPING_POINTS_PER_COMPILATION: u128 = 1 << 20;
-
-/// Whether a short scan waits for the compiler.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ShaderWait {
-    /// It does, because the result must be the GPU's.
-    Always,
-    /// It is left to the CPU, unless its kernel is compiled, or the scans that lacked this kernel are long together.
-    /// So is a scan of any length whose kernel has lately deferred too much.
-    IfWorthwhile,
-}
 
 #[derive(Debug)]
 pub(super) struct ScanKernel {
-    pub(super) shader: Arc<ScanShader>,
+    pub(super) shader: ScanShader,
     pub(super) pipeline: wgpu::ComputePipeline,
     sizing: Mutex<ScanSizing>,
-    deferrals: Mutex<DeferralMemory>,
 }
 
 impl ScanKernel {
-    pub(super) fn deferrals(&self) -> MutexGuard<'_, DeferralMemory> {
-        self.deferrals.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn sizing(&self) -> MutexGuard<'_, ScanSizing> {
         self.sizing.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -48,14 +29,15 @@ impl ScanKernel {
 
 #[derive(Debug, Clone)]
 enum KernelState {
-    /// The CPU has evaluated `points` points for want of this kernel.
-    Generated {
-        shader: Arc<ScanShader>,
-        points: u128,
-    },
     Compiled(Arc<ScanKernel>),
     /// The routine has no shader, or its compilation missed the deadline.
     Unavailable,
+}
+
+impl KernelState {
+    fn kernel(self) -> Option<Arc<ScanKernel>> {
+        if let Self::Compiled(kernel) = self { Some(kernel) } else { None }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -67,7 +49,7 @@ pub(crate) struct ScanKernels {
 }
 
 impl ScanKernels {
-    /// Returns the kernel for a scan of `points` points, or `None` if the CPU should evaluate them.
+    /// Returns the kernel of a routine, or `None` if the CPU must evaluate it.
     ///
     /// # Errors
     /// Returns a [`GpuError`] if the device fails.
@@ -75,45 +57,17 @@ impl ScanKernels {
         &self,
         device: &Device,
         routine: &Routine,
-        points: u128,
-        compilation: ShaderWait,
     ) -> Result<Option<Arc<ScanKernel>>, GpuError> {
-        let state =
-            self.state(routine).unwrap_or_else(|| match ScanShader::generate(routine, device.variant()) {
-                Some(shader) => KernelState::Generated { shader: Arc::new(shader), points: 0 },
-                None => KernelState::Unavailable,
-            });
-        let state = match state {
-            KernelState::Compiled(kernel) => return Ok(Some(kernel)),
-            KernelState::Unavailable => KernelState::Unavailable,
-            KernelState::Generated { shader, points: earlier } => {
-                let points = points.saturating_add(earlier);
-                let points_min = if shader.loops == 0 {
-                    STRAIGHT_POINTS_PER_COMPILATION
-                } else {
-                    LOOPING_POINTS_PER_COMPILATION
-                };
-                if compilation == ShaderWait::Always || points >= points_min {
-                    return self.compile(device, routine, shader);
-                }
-                KernelState::Generated { shader, points }
-            }
+        if let Some(state) = self.state(routine) {
+            return Ok(state.kernel());
+        }
+        let Some(shader) = ScanShader::generate(routine, device.variant()) else {
+            self.set_state(routine, KernelState::Unavailable);
+            return Ok(None);
         };
-        self.set_state(routine, state);
-        Ok(None)
-    }
-
-    fn compile(
-        &self,
-        device: &Device,
-        routine: &Routine,
-        shader: Arc<ScanShader>,
-    ) -> Result<Option<Arc<ScanKernel>>, GpuError> {
         let compiler = self.compiler.lock().unwrap_or_else(PoisonError::into_inner);
-        match self.state(routine) {
-            Some(KernelState::Compiled(kernel)) => return Ok(Some(kernel)),
-            Some(KernelState::Unavailable) => return Ok(None),
-            _ => {}
+        if let Some(state) = self.state(routine) {
+            return Ok(state.kernel());
         }
         // A compiler that missed its deadline cannot be stopped, so no other is started while it runs.
         if Arc::strong_count(&compiler) > 1 {
@@ -122,7 +76,7 @@ impl ScanKernels {
         match device.compile_generated(KERNEL_NAME, shader.source().to_owned(), Arc::clone(&compiler)) {
             Ok(pipeline) => {
                 let sizing = Mutex::new(ScanSizing::new(u32::try_from(shader.loops).unwrap_or(u32::MAX)));
-                let kernel = Arc::new(ScanKernel { shader, pipeline, sizing, deferrals: Mutex::default() });
+                let kernel = Arc::new(ScanKernel { shader, pipeline, sizing });
                 self.set_state(routine, KernelState::Compiled(Arc::clone(&kernel)));
                 Ok(Some(kernel))
             }
@@ -147,13 +101,9 @@ impl ScanKernels {
     /// Keeps a kernel that another thread has compiled meanwhile.
     fn set_state(&self, routine: &Routine, state: KernelState) {
         let mut states = self.states.lock().unwrap_or_else(PoisonError::into_inner);
-        match states.iter_mut().find(|(known, _)| known == routine) {
-            Some((_, known @ KernelState::Generated { .. })) => *known = state,
-            Some(_) => {}
-            None => {
-                states.push_front((routine.clone(), state));
-                states.truncate(ROUTINES_MAX);
-            }
+        if states.iter().all(|(known, _)| known != routine) {
+            states.push_front((routine.clone(), state));
+            states.truncate(ROUTINES_MAX);
         }
     }
 }

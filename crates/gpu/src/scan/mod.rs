@@ -8,8 +8,7 @@
 //!
 //! The engine returns an outcome only if kernels have settled three quarters of the task's points. Otherwise it returns
 //! [`GpuError::NoKernel`] as early as it can, the worker computes the task on the CPU, and the ballot says `cpu`. That
-//! is also the way of a short task under [`ShaderWait::IfWorthwhile`], and of a shader that is too large or misses
-//! its deadline. Under [`ShaderWait::IfWorthwhile`], the next tasks of a routine that deferred too much go there at once.
+//! is also the way of a shader that is too large or misses its deadline.
 //!
 //! # The bound on loops
 //!
@@ -27,7 +26,6 @@
 mod accelerator;
 mod budget;
 mod cache;
-mod deferrals;
 mod dispatch;
 mod generate;
 mod layout;
@@ -38,26 +36,24 @@ use job::expressions::{RangeAnswer, RangeTask, ScanTask, ScannedBlocks};
 use wire::domain::Engine;
 
 pub(crate) use self::cache::{KERNEL_NAME, ScanKernels};
-pub use self::{accelerator::GpuAccelerator, cache::ShaderWait, generate::ScanShader};
+pub use self::{accelerator::GpuAccelerator, generate::ScanShader};
 use crate::{GpuEngine, fault::GpuError};
 
 /// Answers a range of the answer versions 1 to 3.
 pub(crate) fn answer_range(
     engine: &GpuEngine,
     task: &RangeTask,
-    compilation: ShaderWait,
     control: &Control,
 ) -> Result<RangeAnswer, GpuError> {
-    let accelerator = GpuAccelerator::new(engine, control, compilation);
+    let accelerator = GpuAccelerator::new(engine, control);
     scan::answer_range(task, &accelerator, control)
 }
 
 pub(crate) fn scan_blocks(
     engine: &GpuEngine,
     task: &ScanTask,
-    compilation: ShaderWait,
     control: &Control,
 ) -> Result<ScannedBlocks, GpuError> {
-    let accelerator = GpuAccelerator::new(engine, control, compilation);
+    let accelerator = GpuAccelerator::new(engine, control);
     run_scan(task, &accelerator, Engine::Gpu, control)
 }

@@ -1,14 +1,58 @@
 //! Opens the adapters that the tests run on.
 
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock, mpsc};
 
-use gpu::{GpuAdapter, GpuEngine, Variant};
+use gpu::{EngineLoan, GpuAdapter, GpuCard, GpuEngine, GpuError, Variant};
 
 /// Returns an engine for every adapter and variant. The tests share them, because a software adapter takes
 /// seconds to compile its kernels.
 pub(crate) fn engines() -> &'static [GpuEngine] {
     static ENGINES: LazyLock<Vec<GpuEngine>> = LazyLock::new(open_engines);
     &ENGINES
+}
+
+/// Like [`engines`], for long integers. These need none of the kernels that the known-answer tests compile.
+pub(crate) fn long_engines() -> &'static [Arc<GpuEngine>] {
+    static ENGINES: LazyLock<Vec<Arc<GpuEngine>>> = LazyLock::new(|| {
+        let open = |adapter: GpuAdapter| {
+            adapter
+                .variants()
+                .iter()
+                .map(move |variant| Arc::new(GpuEngine::untested(&adapter, *variant).expect("opens")))
+        };
+        adapters().into_iter().flat_map(open).collect()
+    });
+    &ENGINES
+}
+
+#[derive(Debug)]
+struct TestLoan {
+    engine: Arc<GpuEngine>,
+    spare_bytes: u64,
+    errors: mpsc::SyncSender<GpuError>,
+}
+
+impl EngineLoan for TestLoan {
+    fn engine(&self) -> &GpuEngine {
+        &self.engine
+    }
+
+    fn spare_bytes(&self) -> u64 {
+        self.spare_bytes
+    }
+
+    fn report(&self, error: &GpuError) {
+        assert!(self.errors.try_send(error.clone()).is_ok(), "no test expects this: {error}");
+    }
+}
+
+/// Returns a card for one computation, and the errors that it reports.
+pub(crate) fn long_card(
+    engine: &Arc<GpuEngine>,
+    spare_bytes: u64,
+) -> (Box<GpuCard>, mpsc::Receiver<GpuError>) {
+    let (errors, reported) = mpsc::sync_channel(8);
+    (Box::new(GpuCard::new(TestLoan { engine: Arc::clone(engine), spare_bytes, errors })), reported)
 }
 
 /// Lists the adapters and prints their names. The result is empty only if `QUORATE_GPU_TESTS=skip` is set.

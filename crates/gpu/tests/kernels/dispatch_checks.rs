@@ -49,7 +49,7 @@ fn series(engine: &GpuEngine) -> Result<(), GpuError> {
 }
 
 fn product(engine: &GpuEngine) -> Result<(), GpuError> {
-    engine.long_products_blocking([&[7; 100]], None).map(drop)
+    engine.long_product(&[7; 100], &[7; 100]).map(drop)
 }
 
 /// Opens every adapter with a drill. The checks are the same in both variants.

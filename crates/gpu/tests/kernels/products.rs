@@ -4,7 +4,7 @@ use gpu::GpuEngine;
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use rug::{Integer, integer::Order};
 
-use crate::adapters::engines;
+use crate::adapters::long_engines;
 
 fn by_gmp(a: &[u64], b: &[u64]) -> Vec<u64> {
     let [first, second] = [a, b].map(|words| Integer::from_digits(words, Order::Lsf));
@@ -15,8 +15,7 @@ fn by_gmp(a: &[u64], b: &[u64]) -> Vec<u64> {
 
 /// Returns `a * b`, or `a^2` if `b` is `None`.
 fn by_gpu(engine: &GpuEngine, a: &[u64], b: Option<&[u64]>) -> Option<Vec<u64>> {
-    let products = engine.long_products_blocking([a], b).expect("the adapter works");
-    products.map(|[product]| product)
+    engine.long_product(a, b.unwrap_or(a)).expect("the adapter works")
 }
 
 fn assert_matches_gmp(engine: &GpuEngine, a: &[u64], b: &[u64]) {
@@ -30,7 +29,7 @@ fn assert_matches_gmp(engine: &GpuEngine, a: &[u64], b: &[u64]) {
 
 #[test]
 fn products_at_lengths_around_powers_of_two_are_exact() {
-    for engine in engines() {
+    for engine in long_engines() {
         for length_log2 in [0, 1, 6, 11, 12, 14] {
             for length in [(1_usize << length_log2) - 1, 1 << length_log2, (1 << length_log2) + 1] {
                 if length == 0 {
@@ -47,22 +46,8 @@ fn products_at_lengths_around_powers_of_two_are_exact() {
 }
 
 #[test]
-fn two_products_with_a_common_factor_are_exact() {
-    for engine in engines() {
-        for (common, longer, shorter) in [(1, 1, 1), (5_000, 6_000, 5_001), (4_096, 20_000, 100)] {
-            let [common, longer, shorter] =
-                [common, longer, shorter].map(|words| compute::product::sample(words, words as u64));
-            let products =
-                engine.long_products_blocking([&longer, &shorter], Some(&common)).expect("the adapter works");
-            let expected = [by_gmp(&longer, &common), by_gmp(&shorter, &common)];
-            assert!(products.is_some_and(|products| products == expected), "{} words", common.len());
-        }
-    }
-}
-
-#[test]
 fn long_transforms_use_several_column_dispatches() {
-    for engine in engines().iter().take(1) {
+    for engine in long_engines().iter().take(1) {
         // From 2^21 points on, the levels with large strides take two dispatches.
         let number: Vec<u64> =
             (1..=(1_u64 << 19) + 1).map(|word| word.wrapping_mul(0x9e37_79b9_7f4a_7c15)).collect();
@@ -75,7 +60,7 @@ fn long_transforms_use_several_column_dispatches() {
 #[test]
 #[ignore = "long: products up to the longest that the adapter has memory for"]
 fn every_length_up_to_the_longest_is_multiplied_exactly() {
-    for engine in engines() {
+    for engine in long_engines() {
         let longest = engine.product_words_max().expect("the adapter supports long products").ilog2() - 1;
         for length_log2 in 15..=longest {
             let full = vec![u64::MAX; 1 << length_log2];
@@ -103,7 +88,7 @@ fn random_products_match_gmp() {
     };
     let pairs = (number(1_usize..40_000), number(1_usize..9_000));
     let mut runner = TestRunner::deterministic();
-    for engine in engines() {
+    for engine in long_engines() {
         for _ in 0..10 {
             let (a, b) = pairs.new_tree(&mut runner).expect("no filter").current();
             assert_matches_gmp(engine, &a, &b);

@@ -8,7 +8,7 @@ use compute::{
     routine::PointRun,
     scan::{self, CpuOnly, PointRunReport, ScanProgress},
 };
-use gpu::{DeviceDrill, GpuAccelerator, GpuAdapter, GpuEngine, GpuError, ShaderWait, Variant};
+use gpu::{DeviceDrill, GpuAccelerator, GpuAdapter, GpuEngine, GpuError, Variant};
 use job::{
     expressions::{ScanTask, ScannedBlock, ScannedBlocks},
     outcome::Outcome,
@@ -41,14 +41,14 @@ fn cpu_outcome(task: &ScanTask) -> Outcome {
     Outcome::Scan(ScannedBlocks(blocks.expect("not cancelled")))
 }
 
-fn on_gpu(engine: &GpuEngine, task: &ScanTask, compilation: ShaderWait) -> Result<Outcome, GpuError> {
-    engine.run_with(&Task::Scan(task.clone()), compilation, &Control::default())
+fn on_gpu(engine: &GpuEngine, task: &ScanTask) -> Result<Outcome, GpuError> {
+    engine.run(&Task::Scan(task.clone()), &Control::default())
 }
 
 /// Returns the points that the GPU has settled and deferred, or `None` if it has no kernel.
 fn checked_counts(engine: &GpuEngine, task: &ScanTask, expected: &[ScannedBlock]) -> Option<(u64, u64)> {
     let control = Control::default();
-    let accelerator = GpuAccelerator::new(engine, &control, ShaderWait::Always);
+    let accelerator = GpuAccelerator::new(engine, &control);
     let context = format!("{}: {}", engine.variant(), task.statement.text());
     match scan::scan_task(task, ScanProgress::default(), &accelerator, &mut |_| {}, &control) {
         Ok(blocks) => assert_eq!(blocks, expected, "{context}"),
@@ -146,25 +146,6 @@ fn loops_that_the_software_driver_cuts_short_defer_their_points() {
 }
 
 #[test]
-fn a_short_scan_waits_for_no_compiler_unless_it_must_or_recurs() {
-    let statement = whole_task("count(n in 2^30..2^31: n % 1009 == 5)");
-    let short = ScanTask { last: 999, ..statement.clone() };
-    let longer = ScanTask { last: (1 << 23) - 1, ..statement };
-    let other = ScanTask { last: 999, ..whole_task("count(n in 2^30..2^31: n % 1013 == 5)") };
-    for engine in engines() {
-        for task in [&short, &longer, &other] {
-            assert_eq!(on_gpu(engine, task, ShaderWait::IfWorthwhile), Err(GpuError::NoKernel));
-        }
-        for task in [&longer, &short] {
-            assert_eq!(on_gpu(engine, task, ShaderWait::IfWorthwhile), Ok(cpu_outcome(task)));
-        }
-        for compilation in [ShaderWait::Always, ShaderWait::IfWorthwhile] {
-            assert_eq!(on_gpu(engine, &other, compilation), Ok(cpu_outcome(&other)));
-        }
-    }
-}
-
-#[test]
 fn an_outcome_is_the_gpus_only_if_it_has_settled_most_points() {
     for engine in engines() {
         for (statement, is_on_gpu) in [
@@ -177,7 +158,7 @@ fn an_outcome_is_the_gpus_only_if_it_has_settled_most_points() {
         ] {
             let task = whole_task(statement);
             let expected = if is_on_gpu { Ok(cpu_outcome(&task)) } else { Err(GpuError::NoKernel) };
-            assert_eq!(on_gpu(engine, &task, ShaderWait::Always), expected, "{statement}");
+            assert_eq!(on_gpu(engine, &task), expected, "{statement}");
         }
     }
 }
@@ -187,7 +168,7 @@ fn the_bit_flip_drill_changes_the_checksums_even_of_a_short_scan() {
     let task = whole_task("for n in 1..=1000: n^5 % 30 == n % 30");
     for adapter in GpuAdapter::all() {
         let engine = GpuEngine::open_variant(&adapter, Variant::Base).expect("opens").with_bit_flip();
-        let outcome = on_gpu(&engine, &task, ShaderWait::IfWorthwhile).expect("the GPU computes");
+        let outcome = on_gpu(&engine, &task).expect("the GPU computes");
         assert_ne!(outcome, cpu_outcome(&task));
     }
 }
@@ -206,7 +187,7 @@ fn costly_points_after_cheap_ones_return_in_smaller_dispatches_and_give_the_same
         for statement in &statements {
             let task = whole_task(statement);
             let control = Control::default();
-            let accelerator = GpuAccelerator::new(&engine, &control, ShaderWait::Always);
+            let accelerator = GpuAccelerator::new(&engine, &control);
             let blocks = scan::scan_task(&task, ScanProgress::default(), &accelerator, &mut |_| {}, &control);
             assert_eq!(blocks.map(ScannedBlocks).map(Outcome::Scan), Ok(cpu_outcome(&task)), "{statement}");
             assert!(accelerator.returned_pieces() > 0, "{statement}");
@@ -239,26 +220,5 @@ fn points_whose_turns_pass_the_bound_only_together_stay_on_the_gpu() {
     let Outcome::Scan(ScannedBlocks(expected)) = cpu_outcome(&task) else { panic!("a scan") };
     for engine in engines() {
         assert_eq!(checked_counts(engine, &task, &expected), Some((30_000, 0)));
-    }
-}
-
-#[test]
-fn a_routine_that_deferred_too_much_is_left_to_the_cpu_for_some_tasks() {
-    // Both tasks have one routine, and only the first has fractions.
-    let statement = whole_task("for n in 5000..7000: n >= 6000 or n / 7 > 0");
-    let deferring = ScanTask { last: 999, ..statement.clone() };
-    let ordinary = ScanTask { first: 1000, ..statement };
-    for engine in engines() {
-        let fail = || assert_eq!(on_gpu(engine, &deferring, ShaderWait::Always), Err(GpuError::NoKernel));
-        let refused_tasks =
-            || (0..100).position(|_| on_gpu(engine, &ordinary, ShaderWait::IfWorthwhile).is_ok());
-        fail();
-        assert_eq!(refused_tasks(), Some(4));
-        fail();
-        fail();
-        assert_eq!(refused_tasks(), Some(16));
-        fail();
-        assert_eq!(on_gpu(engine, &ordinary, ShaderWait::Always), Ok(cpu_outcome(&ordinary)));
-        assert_eq!(refused_tasks(), Some(0));
     }
 }

@@ -145,9 +145,8 @@ fn every_kernel_has_the_workgroup_and_the_bindings_that_the_engine_uses() {
     for (name, variant, module) in all() {
         let [entry] = &module.entry_points[..] else { panic!("{name}: one entry point") };
         assert_eq!(entry.name, "main");
-        // The long product kernels use larger workgroups and more buffers.
-        let is_transform = name.starts_with("product_");
-        let invocations = if is_transform { 256 } else { WORKGROUP_INVOCATIONS };
+        let file = Shader::ALL.into_iter().find(|shader| shader.name() == name);
+        let invocations = file.map_or(WORKGROUP_INVOCATIONS, Shader::invocations);
         assert_eq!(entry.workgroup_size, [invocations, 1, 1], "{name}");
         let mut bindings: Vec<(u32, u32, bool)> = Vec::new();
         for (_, variable) in module.global_variables.iter() {
@@ -161,12 +160,13 @@ fn every_kernel_has_the_workgroup_and_the_bindings_that_the_engine_uses() {
         }
         bindings.sort_unstable();
         let expected: &[(u32, u32, bool)] = match name.as_str() {
-            "product_columns" | "product_rows" => {
-                &[(0, 0, false), (0, 1, false), (0, 2, false), (0, 4, true)]
+            "long_forward" | "long_inverse" => {
+                &[(0, 0, false), (0, 1, false), (0, 2, true), (0, 3, true), (0, 4, false)]
             }
-            "product_carry" => {
-                &[(0, 0, false), (0, 1, false), (0, 2, false), (0, 3, false), (0, 4, true), (0, 5, true)]
+            "long_product" | "long_short_product" | "long_sum" | "long_carry" => {
+                &[(0, 0, false), (0, 2, true), (0, 3, true)]
             }
+            "long_polynomial" | "long_decimals" | "long_summary" => &[(0, 0, false), (0, 2, true)],
             _ => &[(0, 0, false), (0, 1, true)],
         };
         let ticket_and_receipt = [(0, 6, false), (0, 7, true)];
@@ -249,6 +249,19 @@ fn struct_layouts_match_the_host() {
             (32, offsets(&[("stop", 0), ("turns", 4), ("totals", 8), ("steps", 28)]))
         );
         assert_eq!(layout(&scan, "PointTotals").1, offsets(&[("count", 0), ("checksum", 4), ("value", 12)]));
+        let long = parsed(Shader::LongForward, variant);
+        let work = [
+            ("first_group", 0),
+            ("points_log2", 4),
+            ("chunks", 8),
+            ("records", 12),
+            ("arguments", 16),
+            ("pairs", 64),
+            ("results", 112),
+            ("operands", 208),
+        ];
+        assert_eq!(layout(&long, "Work"), (400, offsets(&work)));
+        assert_eq!(layout(&long, "Field").0, 80);
         let peak = parsed(Shader::IntegerPeak, variant);
         assert_eq!(layout(&peak, "Ticket"), (8, offsets(&[("serial", 0), ("turns", 4)])));
         assert_eq!(layout(&peak, "Receipt"), (4096, offsets(&[("serial", 0), ("finished", 4)])));

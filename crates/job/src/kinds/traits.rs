@@ -350,9 +350,9 @@ pub(crate) trait TaskKind {
 pub struct Execution {
     /// Whether the computation writes checkpoints, and resumes from them.
     pub is_resumable: bool,
-    /// Whether a GPU only does the long multiplications, while the CPU runs the computation. Otherwise a lease for
-    /// the GPU runs the whole task there.
-    pub gpu_only_multiplies: bool,
+    /// Whether the task works on long integers. The CPU's threads then plan and check it, even if a card holds the
+    /// numbers. Otherwise a lease for the GPU runs one kernel.
+    pub is_long_arithmetic: bool,
 }
 
 /// A coarse estimate of a task's duration.

@@ -43,7 +43,7 @@ impl Tasks for SimulatedTasks {
             weight: Weight::Light,
             audits: self.audits,
             needs: Vec::new(),
-            gpu_only_multiplies: false,
+            is_long_arithmetic: false,
         }
     }
 

@@ -34,5 +34,5 @@ pub(crate) fn takes_card_slot(terms: &TaskTerms, engine: Engine) -> bool {
     engine == Engine::Gpu
         && terms.weight == Weight::Heavy
         && terms.engines.contains(&engine)
-        && !terms.gpu_only_multiplies
+        && !terms.is_long_arithmetic
 }

@@ -30,7 +30,7 @@ impl Tasks for CardWork {
         TaskTerms {
             engines: if *self == Self::Nothing { &[Engine::Cpu] } else { &[Engine::Cpu, Engine::Gpu] },
             weight: Weight::Heavy,
-            gpu_only_multiplies: *self == Self::Products,
+            is_long_arithmetic: *self == Self::Products,
             ..TaskTerms::of(&task(index))
         }
     }

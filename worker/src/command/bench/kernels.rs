@@ -1,9 +1,13 @@
 //! The table of the kernels that `worker bench` measures, and the work that each is measured on.
 
-use std::time::{Duration, Instant};
+use std::{
+    ops::RangeInclusive,
+    time::{Duration, Instant},
+};
 
 use compute::{
     control::Control,
+    engine::run_on_cpu,
     lanes::LaneCode,
     product,
     residues::{
@@ -15,11 +19,13 @@ use compute::{
 use gpu::{Variant, multiplications_per_long_product, multiplications_per_product, multiplications_per_term};
 use job::{
     answers::Version,
+    digits::{Constant, Digits},
     expressions::{ScanTask, WORK_DEFAULT},
     hex_digits::{HexConstant, HexTerms},
     task::Task,
 };
 use rayon::prelude::*;
+use wire::formula::Formula;
 
 use super::measure::{MeasureError, MeasuredEngine, RUNS, best_prepared_rate, best_rate};
 
@@ -40,6 +46,9 @@ const RANGE_VALUES_MAX: u64 = 1 << 39;
 pub(super) const FACTOR_BITS: [usize; 3] = [1 << 20, 1 << 23, 1 << 26];
 /// Once a product takes longer than this, longer factors are skipped.
 const PRODUCT_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// The lengths of pi that are measured.
+const PI_DECIMALS: RangeInclusive<u64> = 78_125..=10_000_000;
 
 /// The functions take the digit position of `--after`.
 pub(super) struct BenchKernel {
@@ -63,7 +72,7 @@ pub(super) enum RateForm {
 }
 
 /// The kernels, in the order in which each engine runs them.
-pub(super) static KERNELS: [BenchKernel; 5] = [
+pub(super) static KERNELS: [BenchKernel; 6] = [
     BenchKernel {
         name: "digit_extraction",
         title: |after| {
@@ -109,6 +118,18 @@ pub(super) static KERNELS: [BenchKernel; 5] = [
         form: RateForm::ByFactorLength,
         summary: None,
     },
+    BenchKernel {
+        name: "decimals",
+        title: |_| {
+            format!(
+                "decimals: pi by Chudnovsky's series, at a length that the engine computes in about a second, up to {} decimals",
+                PI_DECIMALS.end()
+            )
+        },
+        measure: |engine, _| decimals(engine),
+        form: RateForm::AgainstCpu { items: "decimals", has_share: false },
+        summary: Some("decimals"),
+    },
 ];
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -127,7 +148,7 @@ impl KernelRate {
 }
 
 fn variant_of(engine: MeasuredEngine<'_>) -> Option<Variant> {
-    if let MeasuredEngine::Gpu(gpu) = engine { Some(gpu.variant()) } else { None }
+    if let MeasuredEngine::Gpu(gpu) = engine { Some(gpu.engine.variant()) } else { None }
 }
 
 pub(crate) fn digit_extraction(engine: MeasuredEngine<'_>, after: u64) -> Result<KernelRate, MeasureError> {
@@ -185,7 +206,7 @@ fn expression_residues(engine: MeasuredEngine<'_>) -> Result<KernelRate, Measure
             MeasuredEngine::Cpu(pool) => pool
                 .install(|| residues::residues(&expressions, &primes, &control))
                 .map_err(SeriesResiduesError::from)?,
-            MeasuredEngine::Gpu(gpu) => gpu.residues(&expressions, &primes, &control)?,
+            MeasuredEngine::Gpu(gpu) => gpu.engine.residues(&expressions, &primes, &control)?,
         };
         Ok((rows.len() * primes.len()) as u64)
     })?;
@@ -202,7 +223,9 @@ fn series_residues(engine: MeasuredEngine<'_>) -> Result<KernelRate, MeasureErro
             MeasuredEngine::Cpu(pool) => {
                 pool.install(|| residues::series_residues(&series, 1..terms + 1, primes, &control))?
             }
-            MeasuredEngine::Gpu(gpu) => gpu.series_residues(&series, 1..terms + 1, primes, &control)?,
+            MeasuredEngine::Gpu(gpu) => {
+                gpu.engine.series_residues(&series, 1..terms + 1, primes, &control)?
+            }
         };
         Ok(terms * SERIES_PRIMES as u64)
     })?;
@@ -267,7 +290,7 @@ fn long_products(engine: MeasuredEngine<'_>) -> Result<Vec<KernelRate>, MeasureE
                     pool.install(|| std::hint::black_box(product::multiply_on_cpu(&a, &b)));
                     true
                 }
-                MeasuredEngine::Gpu(gpu) => gpu.long_products_blocking([&a], Some(&b))?.is_some(),
+                MeasuredEngine::Gpu(gpu) => gpu.engine.long_product(&a, &b)?.is_some(),
             };
             Ok::<_, MeasureError>(fits.then(|| start.elapsed()))
         };
@@ -287,6 +310,22 @@ fn long_products(engine: MeasuredEngine<'_>) -> Result<Vec<KernelRate>, MeasureE
         }
     }
     Ok(measurements)
+}
+
+/// Returns no measurement for a card that cannot hold the numbers.
+fn decimals(engine: MeasuredEngine<'_>) -> Result<Vec<KernelRate>, MeasureError> {
+    let compute = |decimals| match engine {
+        MeasuredEngine::Cpu(pool) => {
+            let task = Task::Digits(Digits { constant: Constant::Pi, decimals });
+            pool.install(|| run_on_cpu(&task, Formula::Chudnovsky, &Control::default()))?;
+            Ok(decimals)
+        }
+        MeasuredEngine::Gpu(gpu) => Ok(if gpu.compute_pi(decimals)? { decimals } else { 0 }),
+    };
+    // This run compiles the kernels.
+    compute(*PI_DECIMALS.start())?;
+    let rate = best_rate(PI_DECIMALS, compute)?;
+    Ok(Vec::from_iter((rate > 0.0).then(|| KernelRate::new(rate, None))))
 }
 
 #[cfg(test)]

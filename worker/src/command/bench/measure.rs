@@ -6,10 +6,12 @@ use std::{
 };
 
 use compute::{control::Control, engine, residues::SeriesResiduesError};
-use gpu::{GpuEngine, GpuError};
+use gpu::GpuError;
 use job::task::Task;
 use rayon::ThreadPool;
 use wire::formula::Formula;
+
+use crate::gpus::CardLoan;
 
 /// Shorter runs do not count as measurements.
 const RUN_TIME_MIN: Duration = Duration::from_millis(400);
@@ -38,7 +40,7 @@ pub(crate) enum MeasureError {
 #[derive(Clone, Copy)]
 pub(crate) enum MeasuredEngine<'e> {
     Cpu(&'e ThreadPool),
-    Gpu(&'e GpuEngine),
+    Gpu(&'e CardLoan),
 }
 
 impl MeasuredEngine<'_> {
@@ -46,7 +48,7 @@ impl MeasuredEngine<'_> {
         let control = Control::default();
         match self {
             Self::Cpu(pool) => drop(pool.install(|| engine::run_on_cpu(task, Formula::Direct, &control))?),
-            Self::Gpu(gpu) => drop(gpu.run(task, &control)?),
+            Self::Gpu(gpu) => drop(gpu.engine.run(task, &control)?),
         }
         Ok(())
     }

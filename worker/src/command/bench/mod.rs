@@ -26,7 +26,7 @@ use self::{
     measure::{MeasureError, MeasuredEngine},
     report::{EngineRates, KernelRates},
 };
-use crate::arguments::WorkerBenchArguments;
+use crate::{arguments::WorkerBenchArguments, gpus::CardLoan};
 
 /// The time after which `worker bench` stops measuring. It promises to end within eight minutes.
 const BENCH_TIME_MAX: Duration = Duration::from_secs(450);
@@ -88,7 +88,7 @@ fn measure_all(
     for (adapter, variant) in engines() {
         let engine = GpuEngine::open_variant(adapter, variant)?;
         send(BenchEvent::Peak(engine.measure_integer_peak()?.operations_per_s));
-        run_kernels(MeasuredEngine::Gpu(&engine))?;
+        run_kernels(MeasuredEngine::Gpu(&CardLoan::for_measuring(engine, adapter)))?;
     }
     Ok(())
 }

@@ -1,88 +1,122 @@
 //! Lends a card to a computation of decimals, and measures what that gains.
 
-use std::sync::{
-    Arc, Mutex, PoisonError,
-    atomic::{AtomicUsize, Ordering},
+use std::{
+    num::NonZeroUsize,
+    sync::Arc,
+    time::{Duration, Instant},
 };
 
-use compute::multiplier::Multiplier;
-use gpu::{GpuEngine, GpuError};
-use worker::machine::gpus::GpuNeed;
+use compute::{constants, control::Control, product};
+use gpu::{EngineLoan, GpuAdapter, GpuCard, GpuEngine, GpuError};
+use job::digits::Constant;
+use wire::formula::Formula;
+use worker::machine::gpus::attach_card;
 
 use super::slot::GpuSlot;
 
-/// The minimum length of the shorter factor, in 64-bit words, for multiplying on a GPU: about a million bits.
-const FACTOR_WORDS_MIN: usize = 1 << 14;
-/// The same minimum if the card is required.
-const FORCED_FACTOR_WORDS_MIN: usize = 1 << 12;
-/// The gain if the long products take no time.
-const PRODUCTS_GAIN: f64 = 1.4;
+/// The limbs of each factor of a first, cheap comparison.
+const FACTOR_WORDS: usize = 1 << 14;
+/// Copies and delays do not make a product this many times as slow as a core's. Such a card is measured no further.
+const PRODUCT_SLOWNESS_MAX: f64 = 16.0;
+/// The first sample only compiles the kernels. The last is the shortest task that a card gets.
+const SAMPLE_DECIMALS: [u64; 3] = [50_000, 200_000, 1_000_000];
+/// After a sample that takes the card this long, no larger one is tried.
+const SAMPLE_TIME_MAX: Duration = Duration::from_millis(200);
 
-/// Measures how many times as fast as all cores the card computes decimals.
-pub(super) fn gain(engine: &GpuEngine) -> Result<f64, GpuError> {
-    /// Cards open side by side, but each measurement needs the cores.
-    static MEASURING: Mutex<()> = Mutex::new(());
-    let _alone = MEASURING.lock().unwrap_or_else(PoisonError::into_inner);
-    Ok(if engine.is_faster_at_products()? { PRODUCTS_GAIN } else { 0.0 })
+/// A GPU for one computation.
+#[derive(Debug, Clone)]
+pub(crate) struct CardLoan {
+    pub(crate) engine: Arc<GpuEngine>,
+    adapter: GpuAdapter,
+    /// `None` for a measurement, which looks for a fault itself.
+    slot: Option<Arc<GpuSlot>>,
 }
 
-/// Multiplies the long integers of one computation on a GPU.
-#[derive(Debug)]
-pub(super) struct GpuMultiplier {
-    slot: Arc<GpuSlot>,
-    engine: Arc<GpuEngine>,
-    factor_words_min: usize,
-    wrong_products: AtomicUsize,
-}
-
-impl GpuMultiplier {
-    pub(super) fn new(slot: Arc<GpuSlot>, need: GpuNeed) -> Self {
-        let factor_words_min = match need {
-            GpuNeed::Required => FORCED_FACTOR_WORDS_MIN,
-            GpuNeed::Optional => FACTOR_WORDS_MIN,
-        };
-        Self { engine: slot.engine(), slot, factor_words_min, wrong_products: AtomicUsize::new(0) }
+impl EngineLoan for CardLoan {
+    fn engine(&self) -> &GpuEngine {
+        &self.engine
     }
 
-    /// Returns the product of each factor with `common`, or its square if `common` is `None`.
-    fn multiply<const COUNT: usize>(
-        &self,
-        factors: [&[u64]; COUNT],
-        common: Option<&[u64]>,
-    ) -> Option<[Vec<u64>; COUNT]> {
-        let is_short = |factor: &[u64]| factor.len() < self.factor_words_min;
-        if factors.into_iter().chain(common).any(is_short) || !self.engine.in_service() {
-            return None;
-        }
-        self.engine
-            .long_products(factors, common)
-            .inspect_err(|error| self.leave_service(error))
-            .ok()
-            .flatten()
+    fn spare_bytes(&self) -> u64 {
+        self.adapter.spare_bytes()
     }
 
-    fn leave_service(&self, error: &GpuError) {
-        self.slot.leave_service(&self.engine, error);
-    }
-}
-
-impl Multiplier for GpuMultiplier {
-    fn product(&self, a: &[u64], b: Option<&[u64]>) -> Option<Vec<u64>> {
-        self.multiply([a], b).map(|[product]| product)
-    }
-
-    fn products(&self, common: &[u64], factors: [&[u64]; 2]) -> Option<[Vec<u64>; 2]> {
-        self.multiply(factors, Some(common))
-    }
-
-    fn report_wrong_product(&self) {
-        // One wrong product may be a cosmic ray. The second takes the GPU out of service.
-        if self.wrong_products.fetch_add(1, Ordering::Relaxed) == 1 {
-            self.leave_service(&self.engine.reject_products());
+    fn report(&self, error: &GpuError) {
+        if let Some(slot) = &self.slot {
+            slot.leave_service(&self.engine, error);
         }
     }
+}
 
-    fn release(&self) {
-        self.engine.free_product_buffers();
+impl CardLoan {
+    pub(super) fn from_slot(slot: &Arc<GpuSlot>) -> Self {
+        Self { engine: slot.engine(), adapter: slot.adapter(), slot: Some(Arc::clone(slot)) }
     }
+
+    pub(crate) fn for_measuring(engine: GpuEngine, adapter: &GpuAdapter) -> Self {
+        Self { engine: Arc::new(engine), adapter: adapter.clone(), slot: None }
+    }
+
+    /// Computes decimals of pi. Returns `false` if the card left a noticeable part of the work to the CPU.
+    pub(crate) fn compute_pi(&self, decimals: u64) -> Result<bool, GpuError> {
+        let control = Control::default();
+        attach_card(&control, Box::new(GpuCard::new(self.clone())));
+        let is_whole = pi(decimals, &control) && control.card_share_permille() >= Some(950);
+        self.engine.first_fault().map_or(Ok(is_whole), Err)
+    }
+
+    /// Measures how many times as fast as `threads` cores the card computes decimals.
+    #[expect(clippy::cast_precision_loss, reason = "a count of threads")]
+    pub(super) fn gain(&self, threads: NonZeroUsize) -> Result<f64, GpuError> {
+        let Ok(core) = rayon::ThreadPoolBuilder::new().num_threads(1).build() else { return Ok(0.0) };
+        Ok(core.install(|| self.gain_over_this_core())? / threads.get() as f64)
+    }
+
+    fn gain_over_this_core(&self) -> Result<f64, GpuError> {
+        let [a, b] = [1 << 40, 1 << 41].map(|seed| product::sample(FACTOR_WORDS, seed));
+        let mut on_card = Duration::MAX;
+        let mut on_core = Duration::MAX;
+        for _ in 0..3 {
+            let started = Instant::now();
+            self.engine.long_product(&a, &b)?;
+            on_card = on_card.min(started.elapsed());
+            on_core = on_core.min(processor_time(|| product::multiply_on_cpu(&a, &b)));
+        }
+        if on_card.div_duration_f64(on_core) > PRODUCT_SLOWNESS_MAX {
+            return Ok(on_core.div_duration_f64(on_card));
+        }
+        for decimals in SAMPLE_DECIMALS {
+            let started = Instant::now();
+            if !self.compute_pi(decimals)? {
+                return Ok(0.0);
+            }
+            on_card = started.elapsed();
+            on_core = processor_time(|| pi(decimals, &Control::default()));
+            if on_card > SAMPLE_TIME_MAX && decimals > SAMPLE_DECIMALS[0] {
+                break;
+            }
+        }
+        Ok(on_core.div_duration_f64(on_card))
+    }
+}
+
+fn pi(decimals: u64, control: &Control) -> bool {
+    constants::digits(Constant::Pi, Formula::Chudnovsky, decimals, control).is_ok()
+}
+
+/// Returns the time that this thread spends in `work`. The cores may be busy with tasks meanwhile.
+#[cfg(target_os = "linux")]
+fn processor_time<T>(work: impl FnOnce() -> T) -> Duration {
+    use rustix::time::{ClockId, clock_gettime};
+
+    let started = clock_gettime(ClockId::ThreadCPUTime);
+    std::hint::black_box(work());
+    (clock_gettime(ClockId::ThreadCPUTime) - started).try_into().unwrap_or_default()
+}
+
+#[cfg(not(target_os = "linux"))]
+fn processor_time<T>(work: impl FnOnce() -> T) -> Duration {
+    let started = Instant::now();
+    std::hint::black_box(work());
+    started.elapsed()
 }

@@ -4,6 +4,7 @@ mod decimals;
 mod slot;
 
 use std::{
+    num::NonZeroUsize,
     ops::Range,
     sync::{
         Arc, OnceLock,
@@ -13,13 +14,13 @@ use std::{
 };
 
 use compute::{
+    card::LongCard,
     control::{Cancelled, Control},
-    multiplier::Multiplier,
     residues::{HypergeometricSeries, Modulus, RangeResidues},
     screening::{UnitTester, UnitTrouble},
 };
 use gpu::{
-    GpuAdapter, GpuChoice, GpuEngine, GpuError,
+    GpuAdapter, GpuCard, GpuChoice, GpuEngine, GpuError,
     screening::{CardScreeningOptions, CardTester},
 };
 use job::{drill::MachineFault, outcome::Outcome, task::Task};
@@ -30,12 +31,10 @@ use wire::{
     limits::CARDS_MAX,
     unit::{Unit, UnitIdentity},
 };
-use worker::machine::gpus::{GpuNeed, Gpus, ServingCard};
+use worker::machine::gpus::{Gpus, ServingCard};
 
-use self::{
-    decimals::GpuMultiplier,
-    slot::{GpuSlot, OpenedGpu, is_wrong_result},
-};
+pub(crate) use self::decimals::CardLoan;
+use self::slot::{GpuSlot, OpenedGpu, is_wrong_result};
 
 /// The share of a card's memory that a screening tests. The rest is left to the jobs beside it.
 const SCREENED_MEMORY_PERCENT: u8 = 25;
@@ -56,6 +55,8 @@ pub(crate) struct GpuOptions {
     pub(crate) drill: Option<MachineFault>,
     /// Whether the cards get work even if the CPU is faster. They are then not measured.
     pub(crate) is_preferred: bool,
+    /// The threads with which the cards are compared. `None` stands for all cores.
+    pub(crate) threads: Option<NonZeroUsize>,
 }
 
 #[derive(Debug)]
@@ -148,7 +149,7 @@ impl GpuPool {
         let takes_decimals = self.options.is_preferred || opened.decimals_gain > 1.0;
         info!(
             device = opened.engine.device_name(), driver = adapter.driver(), kernels = %opened.engine.variant(),
-            long_products = if takes_decimals { "gpu" } else { "cpu, which is faster" },
+            decimals = if takes_decimals { "gpu" } else { "cpu, which is faster" },
             "a GPU is in service: its known-answer tests passed"
         );
         Ok(GpuSlot::new(adapter, opened, self.changes.clone()))
@@ -182,6 +183,13 @@ impl GpuPool {
         self.cards.get().into_iter().flatten().filter_map(|card| card.as_ref().err())
     }
 
+    /// Destroys the first device that gets work, if the drill asks for that.
+    fn run_loss_drill(&self, engine: &GpuEngine) {
+        if self.options.drill == Some(MachineFault::GpuLost) && !self.drilled.swap(true, Ordering::Relaxed) {
+            engine.destroy();
+        }
+    }
+
     /// Runs `work` on a card. Returns `None` if the card cannot run it, or fails.
     ///
     /// # Errors
@@ -193,9 +201,7 @@ impl GpuPool {
     ) -> Result<Option<T>, Cancelled> {
         let Some(slot) = self.slot(card).filter(|slot| slot.serving().is_some()) else { return Ok(None) };
         let engine = slot.engine();
-        if self.options.drill == Some(MachineFault::GpuLost) && !self.drilled.swap(true, Ordering::Relaxed) {
-            engine.destroy();
-        }
+        self.run_loss_drill(&engine);
         match work(&engine) {
             Ok(done) => Ok(Some(done)),
             Err(GpuError::Cancelled(cancelled)) => Err(cancelled),
@@ -268,8 +274,10 @@ impl Gpus for GpuPool {
         self.on_card(card, |engine| engine.series_residues(series, range, moduli, control))
     }
 
-    fn multiplier(&self, card: Unit, need: GpuNeed) -> Option<Arc<dyn Multiplier>> {
-        Some(Arc::new(GpuMultiplier::new(Arc::clone(self.slot(card)?), need)))
+    fn long_card(&self, card: Unit) -> Option<Box<dyn LongCard>> {
+        let loan = CardLoan::from_slot(self.slot(card)?);
+        self.run_loss_drill(&loan.engine);
+        Some(Box::new(GpuCard::new(loan)))
     }
 
     fn changes(&self) -> watch::Receiver<()> {
@@ -280,9 +288,10 @@ impl Gpus for GpuPool {
 /// Opens a GPU, and compares it with the cores at decimals.
 fn open(adapter: &GpuAdapter, options: GpuOptions) -> Result<OpenedGpu, GpuError> {
     let engine = GpuEngine::open(adapter)?;
-    let decimals_gain =
-        if adapter.is_hardware() && !options.is_preferred { decimals::gain(&engine)? } else { 0.0 };
     let is_drilled = options.drill == Some(MachineFault::GpuBitFlip);
-    let engine = if is_drilled { engine.with_bit_flip() } else { engine };
-    Ok(OpenedGpu { engine: Arc::new(engine), decimals_gain })
+    let loan = CardLoan::for_measuring(if is_drilled { engine.with_bit_flip() } else { engine }, adapter);
+    let threads = options.threads.unwrap_or_else(worker::config::threads_available);
+    let decimals_gain =
+        if adapter.is_hardware() && !options.is_preferred { loan.gain(threads)? } else { 0.0 };
+    Ok(OpenedGpu { engine: loan.engine, decimals_gain })
 }

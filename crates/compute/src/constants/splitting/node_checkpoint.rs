@@ -2,9 +2,9 @@
 //!
 //! The format allows a node whose common factors were removed, so validation compares ratios. With `P0`,
 //! `Q0`, `B0` and `T0` from the term-by-term recurrence, it requires `T / (B Q) = T0 / (B0 Q0)`,
-//! `P / (B Q) = P0 / (B0 Q0)` and `B = B0`. The check runs modulo a prime derived from the checkpoint's
-//! digest, and costs a few instructions per term. Numbers truncated near the root satisfy no such relation,
-//! so only their digest and residues are checked.
+//! `P B / (B Q) = P0 B0 / (B0 Q0)` and `B = B0`, unless a card has moved B into P. The check runs modulo a prime
+//! derived from the checkpoint's digest, and costs a few instructions per term. Numbers truncated near the root satisfy
+//! no such relation, so only their digest and residues are checked.
 
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ impl SplitTree<'_, '_> {
     /// all later stages need the root.
     pub(super) fn save(&self, Range { from, to, depth, .. }: Range, node: &mut SplitNode) {
         let SplitNode { p, p_bits, qb, b, t, unsaved } = node;
-        self.checkpointer.save(from..to, depth == 0, unsaved, || {
+        self.checkpointer.save(from..to, depth == 0, unsaved, self.checks, || {
             // The stored format has a count of P's known prime factors after `p_bits`. It is always written
             // as 0.
             CheckpointContents { words: vec![*p_bits, 0], numbers: vec![p, qb, b, t] }
@@ -65,7 +65,8 @@ impl SplitTree<'_, '_> {
             let [p, qb, b, t] = &loaded.numbers[..] else { return Err(CheckpointFault::Malformed) };
             let series = HypergeometricSeries::from(self.series);
             let expected = ReducedSeries::new(&series, loaded.prime()).sum_range(range.from, range.to);
-            matches_recurrence(&loaded, [p, qb, b, t], &expected, needs_p)
+            let has_whole_b = !(loaded.is_from_card && self.terms.has_p() && self.terms.has_b());
+            matches_recurrence(&loaded, [p, qb, b, t], &expected, needs_p, has_whole_b)
         };
         let [p, qb, b, t] = loaded.numbers()?;
         let is_within_bounds = p_bits <= bits_max && !(needs_p && p.is_exact() && p.bits_at_most() > p_bits);
@@ -82,6 +83,7 @@ fn matches_recurrence(
     numbers: [&ApproxInt; 4],
     expected: &RangeResidues,
     has_p: bool,
+    has_whole_b: bool,
 ) -> bool {
     let prime: &Modulus = loaded.prime();
     let [p, qb, b, t] = numbers.map(|number| loaded.form(number));
@@ -91,9 +93,13 @@ fn matches_recurrence(
     let has_same_ratio =
         |numerator: u64, numerator0: u64| prime.product(numerator, qb0) == prime.product(numerator0, qb);
     let [p_exact, qb_exact, b_exact, t_exact] = numbers.map(ApproxInt::is_exact);
-    let p_matches = !has_p || !p_exact || !qb_exact || !b_exact || has_same_ratio(p, p0);
+    let p_matches = !has_p
+        || !p_exact
+        || !qb_exact
+        || !b_exact
+        || has_same_ratio(prime.product(p, b), prime.product(p0, b0));
     let t_matches = !t_exact || !qb_exact || has_same_ratio(t, t0);
-    let b_matches = !b_exact || b == b0;
+    let b_matches = !has_whole_b || !b_exact || b == b0;
     // An all-zero node would satisfy every ratio, so reject it.
     p_matches && t_matches && b_matches && (!qb_exact || qb != 0 || qb0 == 0)
 }

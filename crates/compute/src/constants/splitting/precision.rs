@@ -54,7 +54,8 @@ impl SplitTree<'_, '_> {
             }
             right.p_bits += 1;
         }
-        if is_division_faster(&right, plan) {
+        // On a card, a division takes many more dispatches than the two products.
+        if !self.checks.keeps_on_card() && is_division_faster(&right, plan) {
             right.t = truncate(right.t)?;
             right = self.without_denominator(right)?;
         }
@@ -65,12 +66,13 @@ impl SplitTree<'_, '_> {
     /// so `p_bits` and the error bound of T still hold. Rounding adds one ulp to the latter.
     fn without_denominator(&self, node: SplitNode) -> Result<SplitNode, Interrupted> {
         let SplitNode { qb, t, .. } = node;
-        let is_negative = (*t.mantissa.value() < 0) != (*qb.mantissa.value() < 0);
-        let [t, qb] = [t, qb].map(|number| number.magnitude(self.checks));
+        let is_negative = t.mantissa.is_negative() != qb.mantissa.is_negative();
+        let t = t.magnitude(self.checks)?;
+        let qb = qb.magnitude(self.checks)?;
         let top_bit = qb.mantissa.bits() - 1;
         let mantissa = self.checks.quotient(Site::Merge, &t.mantissa, top_bit, &qb.mantissa)?;
         let t = ApproxInt { mantissa, exponent: t.exponent, error: add_errors(t.error, Some(t.exponent)) };
-        let t = if is_negative { t.negated(self.checks) } else { t };
+        let t = if is_negative { t.negated(self.checks)? } else { t };
         let qb = ApproxInt::exact(self.checks.wrap(1), qb.exponent + top_bit);
         Ok(SplitNode { qb, t, ..node })
     }

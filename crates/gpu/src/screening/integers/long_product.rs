@@ -11,7 +11,7 @@ use crate::{
 
 /// The words of a factor on a card. GMP multiplies two in about 30 ms.
 const FACTOR_WORDS: usize = 1 << 17;
-/// The words of a factor that fill the shortest transform.
+/// The words of a factor that fill the shortest transform of two passes.
 const SOFTWARE_FACTOR_WORDS: usize = 1 << 11;
 /// Result `i` is the sum of the product's words whose index is `i` modulo this number.
 const RESULTS: usize = 256;
@@ -63,7 +63,7 @@ impl KernelRounds for LongProductRounds {
     fn run(&self, engine: &GpuEngine, random: &mut OperandStream) -> Result<Vec<u64>, GpuError> {
         let [a, b] = self.factors(random);
         let out_of_memory = || GpuError::OutOfMemory { device: engine.device_name().to_owned() };
-        let [product] = engine.long_products_blocking([&a], Some(&b))?.ok_or_else(out_of_memory)?;
+        let product = engine.long_product(&a, &b)?.ok_or_else(out_of_memory)?;
         Ok(column_sums(&product))
     }
 }

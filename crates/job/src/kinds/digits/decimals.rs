@@ -75,7 +75,7 @@ const AUDIT_ERROR_LOG2_MAX: i32 = -36;
 const PRIMES_LOG2: i32 = 54;
 
 /// How every task runs whose work is long arithmetic.
-pub(crate) const EXECUTION: Execution = Execution { is_resumable: true, gpu_only_multiplies: true };
+pub(crate) const EXECUTION: Execution = Execution { is_resumable: true, is_long_arithmetic: true };
 
 /// The number of decimals in the first sample.
 const SAMPLE_DECIMALS_MIN: u64 = 200;

@@ -35,7 +35,7 @@ use super::{
     witness::WitnessInt,
 };
 use crate::{
-    constants::margin::{LOG2_10, digits_to_bits, margin_bits},
+    decimal_digits::{LOG2_10, digits_to_bits, margin_bits},
     parallel::join,
 };
 

@@ -1,0 +1,175 @@
+//! Runs the operations of [`compute::card`] with the kernels `long_*`.
+//!
+//! A computation has one buffer for its numbers and one for transforms (`memory.rs`), so all its dispatches share one
+//! bind group. `passes.rs` chooses the kernels for an operation, and `runner.rs` submits them.
+
+mod memory;
+mod passes;
+mod primes;
+mod runner;
+
+use std::{
+    fmt::Debug,
+    ops::Range,
+    sync::{Mutex, PoisonError},
+};
+
+use compute::card::{CardError, CardOperation, CardProgress, CardRoom, CardSpan, LongCard, ProductSum};
+
+use self::{
+    memory::{LongMemory, MemorySizes},
+    runner::{KERNELS_NAME, LongKernels},
+};
+use crate::{GpuEngine, adapter::GpuAdapter, fault::GpuError, vulkan};
+
+/// The memory that one computation takes of a card that shares the machine's, or does not tell the size of its own.
+const UNKNOWN_SPARE_BYTES: u64 = 1 << 30;
+
+/// A device's state for long integers.
+#[derive(Debug, Default)]
+pub(super) struct LongState {
+    kernels: LongKernels,
+    /// The memory of [`GpuEngine::long_product`].
+    product_memory: Mutex<Option<LongMemory>>,
+}
+
+/// Lends an engine to one computation.
+pub trait EngineLoan: Debug + Send {
+    fn engine(&self) -> &GpuEngine;
+
+    /// The most memory that the computation may take of the card.
+    fn spare_bytes(&self) -> u64;
+
+    /// Called when the engine has left service.
+    fn report(&self, error: &GpuError);
+}
+
+/// Holds the long integers of one computation on a GPU.
+#[derive(Debug)]
+pub struct GpuCard {
+    loan: Box<dyn EngineLoan>,
+    memory: Option<LongMemory>,
+}
+
+impl GpuCard {
+    pub fn new(loan: impl EngineLoan + 'static) -> Self {
+        Self { loan: Box::new(loan), memory: None }
+    }
+}
+
+impl LongCard for GpuCard {
+    fn reserve(&mut self, product_words: u64) -> CardRoom {
+        let GpuEngine { device, long, .. } = self.loan.engine();
+        self.memory = None;
+        if product_words > 0 {
+            self.memory = long.kernels.allocate(device, product_words, self.loan.spare_bytes());
+        }
+        self.memory.as_ref().map(|memory| memory.sizes.room).unwrap_or_default()
+    }
+
+    fn run(
+        &mut self,
+        operations: &[CardOperation],
+        reads: &[Range<u32>],
+        progress: CardProgress<'_>,
+    ) -> Result<Vec<Vec<u32>>, CardError> {
+        let memory = self.memory.as_mut().ok_or(CardError::Stopped)?;
+        self.loan.engine().run_long(memory, operations, reads, progress).map_err(|error| {
+            if error.ends_service() {
+                self.loan.report(&error);
+            }
+            CardError::Stopped
+        })
+    }
+
+    fn reject(&mut self) {
+        let device = &self.loan.engine().device;
+        self.loan.report(&device.fail(GpuError::Mismatch {
+            device: device.name().to_owned(),
+            kernel: KERNELS_NAME,
+            difference: "two results failed their check modulo a prime".to_owned(),
+        }));
+    }
+}
+
+impl GpuAdapter {
+    /// Returns the memory that one computation may take for long integers: three quarters of what is free on the card.
+    /// Beyond that, a driver may move buffers to the machine's memory.
+    pub fn spare_bytes(&self) -> u64 {
+        let has_own = self.info().device_type == wgpu::DeviceType::DiscreteGpu;
+        let memory = vulkan::memory(self.wgpu()).filter(|_| has_own);
+        memory.map_or(UNKNOWN_SPARE_BYTES, |memory| memory.free_bytes.unwrap_or(memory.total_bytes) / 4 * 3)
+    }
+}
+
+impl GpuEngine {
+    fn run_long(
+        &self,
+        memory: &mut LongMemory,
+        operations: &[CardOperation],
+        reads: &[Range<u32>],
+        progress: CardProgress<'_>,
+    ) -> Result<Vec<Vec<u32>>, GpuError> {
+        let mut all = self.long.kernels.run(&self.device, memory, operations, reads, progress)?;
+        if self.bit_flip {
+            for words in &mut all {
+                let middle = words.len() / 2;
+                words[middle] ^= 1;
+            }
+        }
+        Ok(all)
+    }
+
+    /// Returns the most 64-bit words of a product of [`GpuEngine::long_product`], or `None` if the adapter's limits are
+    /// too low for the kernels.
+    pub fn product_words_max(&self) -> Option<usize> {
+        let sizes = MemorySizes::choices(&self.device, u32::MAX.into(), u64::MAX).next()?;
+        Some(sizes.room.product_words as usize / 2)
+    }
+
+    /// Copies two numbers without signs to the card, and returns their unchecked product, for tests and measurements.
+    /// Words are least significant first. Returns `None` if the product does not fit.
+    ///
+    /// # Errors
+    /// Returns a [`GpuError`] if the device fails.
+    pub fn long_product(&self, a: &[u64], b: &[u64]) -> Result<Option<Vec<u64>>, GpuError> {
+        let Ok(words) = u32::try_from(2 * (a.len() + b.len())) else { return Ok(None) };
+        let fits = |memory: &LongMemory| memory.sizes.room.product_words >= words;
+        let mut memory = self.long.product_memory.lock().unwrap_or_else(PoisonError::into_inner);
+        if !memory.as_ref().is_some_and(fits) {
+            *memory = None;
+            *memory = self.long.kernels.allocate(&self.device, words.into(), u64::MAX).filter(fits);
+        }
+        let Some(memory) = memory.as_mut().filter(|_| !a.is_empty() && !b.is_empty()) else {
+            return Ok(None);
+        };
+        let stride = words.next_multiple_of(4);
+        let span =
+            |index: u32, words| CardSpan { address: index * stride, stride, words, count: 1, padding: 0 };
+        let a_words = u32::try_from(2 * a.len()).unwrap_or(words);
+        let operations = [
+            CardOperation::Write { address: stride, words: bytemuck::cast_slice(a).to_vec() },
+            CardOperation::Write { address: 2 * stride, words: bytemuck::cast_slice(b).to_vec() },
+            CardOperation::Products {
+                factors: vec![span(1, a_words), span(2, words - a_words)],
+                sums: vec![ProductSum { result: span(0, words), pairs: vec![[0, 1]] }],
+            },
+        ];
+        let read = self.run_long(memory, &operations, std::slice::from_ref(&(0..words)), &|_| true)?;
+        let mut product: Vec<u64> = bytemuck::pod_collect_to_vec(&read[0]);
+        // The card takes a top bit for a sign, and so its factor for too small by a unit above its width.
+        for (factor, other) in [(a, b), (b, a)] {
+            if factor[factor.len() - 1] >> 63 == 1 {
+                add(&mut product[factor.len()..], other);
+            }
+        }
+        Ok(Some(product))
+    }
+}
+
+fn add(sum: &mut [u64], addend: &[u64]) {
+    let mut carry = false;
+    for (word, other) in sum.iter_mut().zip(addend) {
+        (*word, carry) = word.carrying_add(*other, carry);
+    }
+}

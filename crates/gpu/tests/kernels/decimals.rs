@@ -1,0 +1,94 @@
+//! Computes decimals on every adapter, from the first term to the last digit, and compares them with the CPU's.
+
+use std::sync::Arc;
+
+use compute::{constants::digits, control::Control};
+use gpu::{DeviceDrill, GpuEngine, GpuError, Variant};
+use job::digits::Constant;
+use wire::formula::Formula;
+
+use crate::adapters::{adapters, long_card, long_engines};
+
+/// Returns the control of a computation with the right digits, and the errors that the card has reported.
+fn computed(
+    engine: &Arc<GpuEngine>,
+    spare_bytes: u64,
+    constant: Constant,
+    formula: Formula,
+    decimals: u64,
+) -> (Control, Vec<GpuError>) {
+    let control = Control::default();
+    if decimals < 50_000 {
+        control.lower_thresholds();
+    }
+    let (card, errors) = long_card(engine, spare_bytes);
+    control.set_card(card, [9; 32]);
+    let expected = digits(constant, formula, decimals, &Control::default()).expect("the CPU works");
+    assert!(digits(constant, formula, decimals, &control) == Ok(expected), "{constant} by {formula}");
+    (control, errors.try_iter().collect())
+}
+
+fn share_without_faults(
+    engine: &Arc<GpuEngine>,
+    spare_bytes: u64,
+    constant: Constant,
+    formula: Formula,
+    decimals: u64,
+) -> u16 {
+    let (control, errors) = computed(engine, spare_bytes, constant, formula, decimals);
+    assert!(errors.is_empty() && control.failed_checks() == 0, "{constant} by {formula}: {errors:?}");
+    control.card_share_permille().unwrap_or(0)
+}
+
+fn assert_whole_on_the_card(engine: &Arc<GpuEngine>, constant: Constant, decimals: u64) {
+    for formula in constant.formulas() {
+        let share = share_without_faults(engine, u64::MAX, constant, *formula, decimals);
+        assert!(share >= 990, "{constant} by {formula}: {share}");
+    }
+}
+
+#[test]
+fn a_card_computes_the_decimals_of_the_cpu() {
+    for engine in long_engines() {
+        assert_whole_on_the_card(engine, Constant::Pi, 2_000);
+        assert_whole_on_the_card(engine, Constant::Zeta3, 1_500);
+    }
+}
+
+#[test]
+fn a_card_with_little_memory_takes_the_subtrees() {
+    for engine in long_engines() {
+        let share = share_without_faults(engine, 60 << 12, Constant::Pi, Formula::Chudnovsky, 25_000);
+        assert!((300..950).contains(&share), "{share}");
+        assert_eq!(share_without_faults(engine, 1000, Constant::Pi, Formula::Chudnovsky, 2_000), 0);
+    }
+}
+
+#[test]
+fn a_card_that_skips_work_or_computes_wrongly_leaves_service_and_the_cpu_begins_anew() {
+    let wrong_word: fn(&mut [u32]) = |words| words[words.len() / 2] ^= 4;
+    for adapter in adapters() {
+        for (drill, is_transient) in
+            [(DeviceDrill::SkippedSubmission(3), true), (DeviceDrill::WrongOutput(wrong_word), false)]
+        {
+            let engine = Arc::new(GpuEngine::open_with_drill(&adapter, Variant::Base, drill).expect("opens"));
+            let (control, errors) = computed(&engine, u64::MAX, Constant::Pi, Formula::GaussLegendre, 2_000);
+            assert!(matches!(&errors[..], [error] if error.is_transient() == is_transient), "{errors:?}");
+            assert!(!engine.in_service());
+            assert_eq!(control.card_share_permille(), None);
+        }
+    }
+}
+
+#[test]
+#[ignore = "long: some minutes on a software adapter"]
+fn a_card_computes_long_values_with_the_usual_thresholds() {
+    for engine in long_engines() {
+        assert_whole_on_the_card(engine, Constant::Pi, 300_000);
+        for constant in
+            [Constant::Catalan, Constant::Ln2, Constant::Zeta3, Constant::Sqrt(2), Constant::Lemniscate]
+        {
+            assert_whole_on_the_card(engine, constant, 60_000);
+        }
+    }
+}

@@ -1,0 +1,209 @@
+// Holds what the forward and the inverse number-theoretic transform share.
+//
+// A node is a polynomial modulo `x^(2m) - w^2`, and a level of the forward transform splits it into its residues modulo
+// `x^m - w` and `x^m + w`. Node j has the children 2j and 2j + 1, and the root `w = W[j]` at every level. W[2^k] has the
+// order `2^(k + 2)`, and `W[j + 2^k] = W[j] W[2^k]` for j below `2^k`.
+//
+// An invocation holds 16 points of a node in registers, and runs a *step* of four levels on them. It first multiplies
+// point i by `W[8j]^i`. After this *twist* the levels need only the roots of node 0, which are constants. Between two
+// steps the 256 invocations exchange their points through a *tile* of workgroup memory. A *pass* is the steps between a
+// read and a write of `scratch`. Only the top step of a transform may have fewer than four levels, and it has no twist.
+//
+// `work.arguments[0]` has the levels of the pass, the log2 of the stride of its lowest level, and its first prime.
+
+const TILE_LOG2: u32 = 12u;
+const INVOCATIONS: u32 = 256u;
+// The log2 of the length of each table of twists.
+const TWISTS_LOG2: u32 = 11u;
+
+// The constants of one prime for one direction. Those of the inverse transform have the inverse roots.
+struct Field {
+    prime: u32,
+    // 1 / p modulo 2^32.
+    inverse: u32,
+    // The remainder and the quotient of 2^32 by p.
+    unit: u32,
+    unit_quotient: u32,
+    // W[0], W[2], W[4] and W[6], and their quotients.
+    even: vec4<u32>,
+    even_quotients: vec4<u32>,
+    // W[1], W[3], W[5] and W[7], and their quotients.
+    odd: vec4<u32>,
+    odd_quotients: vec4<u32>,
+}
+
+// Three for the forward transform, then three for the inverse.
+@group(0) @binding(4) var<uniform> fields: array<Field, 6>;
+// For each field, `W[8j]` and then `W[8j 2^TWISTS_LOG2]`, times 2^32.
+@group(0) @binding(1) var<storage, read> twists: array<u32>;
+@group(0) @binding(3) var<storage, read_write> scratch: array<u32>;
+
+var<workgroup> tile: array<u32, 4096>;
+
+// Sixteen points or indices, in order.
+struct Points {
+    a: vec4<u32>,
+    b: vec4<u32>,
+    c: vec4<u32>,
+    d: vec4<u32>,
+}
+
+fn transposed(v: Points) -> Points {
+    return Points(
+        vec4<u32>(v.a.x, v.b.x, v.c.x, v.d.x),
+        vec4<u32>(v.a.y, v.b.y, v.c.y, v.d.y),
+        vec4<u32>(v.a.z, v.b.z, v.c.z, v.d.z),
+        vec4<u32>(v.a.w, v.b.w, v.c.w, v.d.w),
+    );
+}
+
+// The indices `first + i 2^stride_log2`.
+fn spread(first: u32, stride_log2: u32) -> Points {
+    let a = first + (vec4<u32>(0u, 1u, 2u, 3u) << vec4<u32>(stride_log2));
+    return Points(a, a + (4u << stride_log2), a + (8u << stride_log2), a + (12u << stride_log2));
+}
+
+fn pass_levels() -> u32 {
+    return work.arguments[0].x;
+}
+
+fn pass_stride_log2() -> u32 {
+    return work.arguments[0].y;
+}
+
+fn first_prime() -> u32 {
+    return work.arguments[0].z;
+}
+
+// A pass with long strides takes adjacent columns together, so that it reads adjacent words. They are the low bits of
+// an index of the tile.
+fn columns_log2() -> u32 {
+    return min(pass_stride_log2(), TILE_LOG2 - pass_levels());
+}
+
+// The points of an invocation differ in the four bits of their index in the tile from `bit` on. Returns the first.
+fn first_in_tile(invocation: u32, bit: u32) -> u32 {
+    return ((invocation >> bit) << (bit + 4u)) | (invocation & ((1u << bit) - 1u));
+}
+
+// Returns the index of that point among all points of the batch.
+fn first_in_batch(group: u32, invocation: u32, bit: u32) -> u32 {
+    let index = first_in_tile(invocation, bit);
+    let columns = columns_log2();
+    let across_log2 = pass_stride_log2() - columns;
+    let corner = ((group >> across_log2) << (TILE_LOG2 + across_log2)) | ((group & ((1u << across_log2) - 1u)) << columns);
+    return corner | ((index >> columns) << pass_stride_log2()) | (index & ((1u << columns) - 1u));
+}
+
+fn stride_log2_in_batch(bit: u32) -> u32 {
+    return bit - columns_log2() + pass_stride_log2();
+}
+
+// Spreads the indices of adjacent invocations over all banks of the workgroup's memory.
+fn in_banks(index: vec4<u32>) -> vec4<u32> {
+    return index ^ ((index >> vec4<u32>(4u)) & vec4<u32>(31u));
+}
+
+fn put_in_tile(index: vec4<u32>, values: vec4<u32>) {
+    let at = in_banks(index);
+    tile[at.x] = values.x;
+    tile[at.y] = values.y;
+    tile[at.z] = values.z;
+    tile[at.w] = values.w;
+}
+
+fn from_tile(index: vec4<u32>) -> vec4<u32> {
+    let at = in_banks(index);
+    return vec4<u32>(tile[at.x], tile[at.y], tile[at.z], tile[at.w]);
+}
+
+// Trades the points of one step for those of the next. An invocation writes where only it has read, so one barrier
+// is enough.
+fn exchanged(v: Points, invocation: u32, bit: u32, next_bit: u32) -> Points {
+    let own = spread(first_in_tile(invocation, bit), bit);
+    put_in_tile(own.a, v.a);
+    put_in_tile(own.b, v.b);
+    put_in_tile(own.c, v.c);
+    put_in_tile(own.d, v.d);
+    workgroupBarrier();
+    let next = spread(first_in_tile(invocation, next_bit), next_bit);
+    return Points(from_tile(next.a), from_tile(next.b), from_tile(next.c), from_tile(next.d));
+}
+
+fn load_four(at: vec4<u32>) -> vec4<u32> {
+    return vec4<u32>(scratch[at.x], scratch[at.y], scratch[at.z], scratch[at.w]);
+}
+
+fn load(at: Points) -> Points {
+    return Points(load_four(at.a), load_four(at.b), load_four(at.c), load_four(at.d));
+}
+
+fn store_four(at: vec4<u32>, values: vec4<u32>) {
+    scratch[at.x] = values.x;
+    scratch[at.y] = values.y;
+    scratch[at.z] = values.z;
+    scratch[at.w] = values.w;
+}
+
+fn store(at: Points, v: Points) {
+    store_four(at.a, v.a);
+    store_four(at.b, v.b);
+    store_four(at.c, v.c);
+    store_four(at.d, v.d);
+}
+
+fn field_products(a: Points, b: Points, f: Field) -> Points {
+    return Points(
+        montgomery_products(a.a, b.a, f.prime, f.inverse),
+        montgomery_products(a.b, b.b, f.prime, f.inverse),
+        montgomery_products(a.c, b.c, f.prime, f.inverse),
+        montgomery_products(a.d, b.d, f.prime, f.inverse),
+    );
+}
+
+fn field_product(a: u32, b: u32, f: Field) -> u32 {
+    return narrow_reduce(a * b, limb_multiply_high(a, b), f.prime, f.inverse);
+}
+
+// Returns w and its quotient, given `w 2^32` modulo p, which is the remainder of that division and not zero.
+fn with_quotient(form: u32, f: Field) -> vec2<u32> {
+    let quotient = (0u - form) * f.inverse;
+    return vec2<u32>(limb_multiply_high(quotient, f.prime) + 1u, quotient);
+}
+
+// Twists the points of the step at `bit`, which must be below 2 p. The results are below p.
+fn twisted(v: Points, group: u32, invocation: u32, bit: u32, field: u32, f: Field) -> Points {
+    let point = first_in_batch(group, invocation, bit) & ((1u << work.points_log2) - 1u);
+    let node = point >> (stride_log2_in_batch(bit) + 4u);
+    let table = field << (TWISTS_LOG2 + 1u);
+    let low = twists[table + (node & ((1u << TWISTS_LOG2) - 1u))];
+    let w = field_product(low, twists[table + (1u << TWISTS_LOG2) + (node >> TWISTS_LOG2)], f);
+    let square = field_product(w, w, f);
+    let fourth = with_quotient(field_product(square, square, f), f);
+    let a = vec4<u32>(f.unit, w, square, field_product(square, w, f));
+    let b = times_constant(a, fourth, f.prime);
+    let c = times_constant(b, fourth, f.prime);
+    var result = field_products(v, Points(a, b, c, times_constant(c, fourth, f.prime)), f);
+    result.a.x = reduced(v.a, f.prime).x;
+    return result;
+}
+
+// These multiply values below 2 p by the roots of a step's second, third and fourth level. W[0] is 1.
+
+fn times_second_root(a: vec4<u32>, f: Field) -> vec4<u32> {
+    return times_constants(a, f.odd.xxxx, f.odd_quotients.xxxx, f.prime);
+}
+
+fn times_third_roots(a: vec4<u32>, f: Field) -> vec4<u32> {
+    let roots = vec4<u32>(f.even.xy, f.odd.xy).xzyw;
+    let quotients = vec4<u32>(f.even_quotients.xy, f.odd_quotients.xy).xzyw;
+    return vec4<u32>(reduced(a, f.prime).x, times_constants(a, roots, quotients, f.prime).yzw);
+}
+
+fn times_even_roots(a: vec4<u32>, f: Field) -> vec4<u32> {
+    return vec4<u32>(reduced(a, f.prime).x, times_constants(a, f.even, f.even_quotients, f.prime).yzw);
+}
+
+fn times_odd_roots(a: vec4<u32>, f: Field) -> vec4<u32> {
+    return times_constants(a, f.odd, f.odd_quotients, f.prime);
+}
