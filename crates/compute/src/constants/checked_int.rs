@@ -27,6 +27,7 @@
 //! With a card, long results stay in its memory and the prime is a random one (`on_card.rs`). The formulas above this
 //! module do not know where a number lives.
 
+mod chain;
 mod on_card;
 
 use std::{borrow::Cow, cell::Cell, ops::Range, sync::Arc};
@@ -34,6 +35,7 @@ use std::{borrow::Cow, cell::Cell, ops::Range, sync::Arc};
 use gmp_mpfr_sys::gmp::limb_t;
 use rug::{Integer, integer::Order};
 
+pub(super) use self::chain::{ChainArithmetic, OperationChain};
 use self::on_card::CardInt;
 use crate::{
     card::words_for_bits,
@@ -416,9 +418,7 @@ impl<'c> ResidueChecks<'c> {
         b: &CheckedInt,
         is_minus: bool,
     ) -> Result<CheckedInt, Interrupted> {
-        let shifted = self.prime().product(a.form, self.power_of_two(up));
-        let form =
-            if is_minus { self.prime().subtract(shifted, b.form) } else { self.prime().add(shifted, b.form) };
+        let form = self.form_of_sum(a.form, up, b.form, is_minus);
         if let Some(sum) = self.sum_on_card(a, up, b, is_minus, form) {
             return Ok(sum);
         }
@@ -426,6 +426,11 @@ impl<'c> ResidueChecks<'c> {
         let b = &*self.operand(b)?;
         let addends = [Addend::of(a.value()).up(up), Addend::of(b.value()).negated_if(is_minus)];
         self.compute_checked(site, form, |method| sum(&addends, method))
+    }
+
+    fn form_of_sum(&self, a: u64, up: u64, b: u64, is_minus: bool) -> u64 {
+        let shifted = self.prime().product(a, self.power_of_two(up));
+        if is_minus { self.prime().subtract(shifted, b) } else { self.prime().add(shifted, b) }
     }
 
     pub(super) fn negated(&self, a: CheckedInt) -> Result<CheckedInt, Interrupted> {

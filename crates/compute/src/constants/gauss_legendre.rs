@@ -14,7 +14,7 @@
 use std::time::{Duration, Instant};
 
 use super::{
-    checked_int::{CheckedInt, ResidueChecks},
+    checked_int::{ChainArithmetic, CheckedInt, OperationChain, ResidueChecks},
     checkpointer::{self, CheckpointContents, CheckpointLimits, Checkpointer},
     fixed::{Fixed, Reals},
     progress::PhaseProgress,
@@ -70,15 +70,9 @@ pub(super) fn pi(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
         for step in u32::try_from(steps_done).unwrap_or(steps)..steps {
             let started = Instant::now();
             progress.merged(1)?;
-            a = half_sum(a, checks.square_root(&b_square, width)?, checks)?;
-            let squares = half_sum(a_square, b_square, checks)?;
-            a_square = checks.truncate(site, &checks.square(site, &a)?, width)?;
-            // B' = 2 A' - (A + B) / 2
-            b_square = checks.shifted_difference(site, &a_square, 1, &squares)?;
-            drop(squares);
-            let gap = checks.difference(site, &b_square, &a_square)?;
-            t = checks.shifted_sum(site, &gap, u64::from(step), &t)?;
-            drop(gap);
+            let b = checks.square_root(&b_square, width)?;
+            [a, a_square, b_square, t] =
+                checks.run_chain(&MeanStep { step, width }, [a, b, a_square, b_square, t])?;
             unsaved += started.elapsed();
             let state = checkpointer::exact([&a, &a_square, &b_square, &t]);
             let contents = || CheckpointContents { words: Vec::new(), numbers: state.iter().collect() };
@@ -97,6 +91,33 @@ pub(super) fn pi(reals: &Reals<'_, '_>) -> Result<Fixed, Interrupted> {
     control.set_permille(880);
     let value = checks.truncate(site, &quotient, width - reals.bits)?;
     Ok(Fixed { value, error: 2 })
+}
+
+/// A step after its square root: from a, b, A, B and t to the next a, A, B and t.
+struct MeanStep {
+    step: u32,
+    width: u64,
+}
+
+impl OperationChain<5, 4> for MeanStep {
+    fn apply<A: ChainArithmetic>(
+        &self,
+        arithmetic: &mut A,
+        [a, b, a_square, b_square, t]: [A::Number; 5],
+    ) -> Result<[A::Number; 4], A::Error> {
+        let sum = arithmetic.sum(a, 0, b)?;
+        let a = arithmetic.truncate(sum, 1)?;
+        let sum = arithmetic.sum(a_square, 0, b_square)?;
+        let squares = arithmetic.truncate(sum, 1)?;
+        let square = arithmetic.square(&a)?;
+        let a_square = arithmetic.truncate(square, self.width)?;
+        // B' = 2 A' - (A + B) / 2
+        let b_square = arithmetic.difference(&a_square, 1, &squares)?;
+        drop(squares);
+        let gap = arithmetic.difference(&b_square, 0, &a_square)?;
+        let t = arithmetic.sum(gap, self.step.into(), t)?;
+        Ok([a, a_square, b_square, t])
+    }
 }
 
 /// Loads the step count and the state from an earlier run's latest checkpoint.

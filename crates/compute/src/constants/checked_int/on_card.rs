@@ -7,9 +7,9 @@
 //! # Error bound
 //!
 //! The prime is drawn at random for each computation, and no number depends on it. Take the first result that is wrong,
-//! in whatever way. It breaks an equation between integers of L bits, whose sides agree modulo the prime with a
-//! probability below `L / 2^60` ([`crate::residues`]). That is 2^-33 for ten million decimals, and 2^-29 for the longest
-//! numbers that a card takes. A result that is wrong in a single word never passes, because the prime exceeds a word.
+//! in whatever way. It breaks an equation between integers of L bits, its own or that of its chain (`chain.rs`). The sides
+//! agree modulo the prime with a probability below `L / 2^60` ([`crate::residues`]). That is 2^-33 for ten million
+//! decimals, and 2^-29 for the longest products that a card takes.
 //! The bound holds for faults, and not for a card that uses the prime to forge a report.
 //!
 //! Newton's iterates and the levels of the change of base have no checks of their own. A wrong word there either
@@ -31,13 +31,13 @@ use crate::{
 /// An estimate with its remainder, and the remainder's distance from its bound.
 type Remainders = [CheckedInt; 3];
 
-fn require(is_right: bool) -> Result<(), CardError> {
+pub(super) fn require(is_right: bool) -> Result<(), CardError> {
     if is_right { Ok(()) } else { Err(CardError::Wrong) }
 }
 
 impl CheckedInt {
     /// Returns the number on the card, to which it is copied if necessary.
-    fn batch(&self, workspace: &CardWorkspace) -> Result<LongBatch, CardError> {
+    pub(super) fn batch(&self, workspace: &CardWorkspace) -> Result<LongBatch, CardError> {
         match &self.place {
             IntPlace::Host(value) => LongBatch::of(workspace, &[value]),
             IntPlace::Card(number) => Ok(number.batch.clone()),
@@ -54,7 +54,7 @@ pub(super) struct CardInt {
 
 impl ResidueChecks<'_> {
     /// Runs `work` if an operand is on the card, or if a result of `new_bits` is long enough to begin its life there.
-    fn on_card<T>(
+    pub(super) fn on_card<T>(
         &self,
         operands: &[&CheckedInt],
         new_bits: u64,
@@ -66,24 +66,31 @@ impl ResidueChecks<'_> {
         if is_due { self.control.on_card(work) } else { None }
     }
 
-    fn goes_on(&self) -> impl Fn(u64) -> bool {
+    pub(super) fn goes_on(&self) -> impl Fn(u64) -> bool {
         |_| self.control.check().is_ok()
     }
 
     /// Runs the card's queue, and returns the numbers with the residues that it reports. The caller checks these.
+    pub(super) fn all_reported(
+        &self,
+        batches: &[LongBatch],
+        progress: CardProgress<'_>,
+    ) -> Result<Vec<CheckedInt>, CardError> {
+        let summaries = card_arithmetic::summaries(batches, self.prime(), progress)?;
+        let numbers = batches.iter().zip(summaries).map(|(batch, summary)| {
+            let batch = batch.word_range(0..words_for_bits(summary.bits).min(batch.words()));
+            let form = self.prime().montgomery_form(summary.residue);
+            CheckedInt { place: IntPlace::Card(CardInt { batch, summary }.into()), form }
+        });
+        Ok(numbers.collect())
+    }
+
     fn reported<const COUNT: usize>(
         &self,
         batches: &[LongBatch; COUNT],
         progress: CardProgress<'_>,
     ) -> Result<[CheckedInt; COUNT], CardError> {
-        let summaries = card_arithmetic::summaries(batches, self.prime(), progress)?;
-        Ok(std::array::from_fn(|index| {
-            let summary = summaries[index];
-            let batch =
-                batches[index].word_range(0..words_for_bits(summary.bits).min(batches[index].words()));
-            let form = self.prime().montgomery_form(summary.residue);
-            CheckedInt { place: IntPlace::Card(CardInt { batch, summary }.into()), form }
-        }))
+        Ok(self.all_reported(batches, progress)?.try_into().expect("each batch has a summary"))
     }
 
     fn checked(&self, batch: LongBatch, form: u64) -> Result<CheckedInt, CardError> {
