@@ -104,29 +104,39 @@ fn in_banks(index: vec4<u32>) -> vec4<u32> {
     return index ^ ((index >> vec4<u32>(4u)) & vec4<u32>(31u));
 }
 
-fn put_in_tile(index: vec4<u32>, values: vec4<u32>) {
-    let at = in_banks(index);
+// `in_banks` is linear in the bits. The offsets are the same for all invocations, so a card computes them once.
+fn places_in_tile(invocation: u32, bit: u32) -> Points {
+    let first = in_banks(vec4<u32>(first_in_tile(invocation, bit)));
+    let offsets = spread(0u, bit);
+    return Points(
+        first ^ in_banks(offsets.a),
+        first ^ in_banks(offsets.b),
+        first ^ in_banks(offsets.c),
+        first ^ in_banks(offsets.d),
+    );
+}
+
+fn put_in_tile(at: vec4<u32>, values: vec4<u32>) {
     tile[at.x] = values.x;
     tile[at.y] = values.y;
     tile[at.z] = values.z;
     tile[at.w] = values.w;
 }
 
-fn from_tile(index: vec4<u32>) -> vec4<u32> {
-    let at = in_banks(index);
+fn from_tile(at: vec4<u32>) -> vec4<u32> {
     return vec4<u32>(tile[at.x], tile[at.y], tile[at.z], tile[at.w]);
 }
 
 // Trades the points of one step for those of the next. An invocation writes where only it has read, so one barrier
 // is enough.
 fn exchanged(v: Points, invocation: u32, bit: u32, next_bit: u32) -> Points {
-    let own = spread(first_in_tile(invocation, bit), bit);
+    let own = places_in_tile(invocation, bit);
     put_in_tile(own.a, v.a);
     put_in_tile(own.b, v.b);
     put_in_tile(own.c, v.c);
     put_in_tile(own.d, v.d);
     workgroupBarrier();
-    let next = spread(first_in_tile(invocation, next_bit), next_bit);
+    let next = places_in_tile(invocation, next_bit);
     return Points(from_tile(next.a), from_tile(next.b), from_tile(next.c), from_tile(next.d));
 }
 
