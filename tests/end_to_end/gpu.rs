@@ -104,7 +104,7 @@ fn a_task_without_a_kernel_runs_on_the_cpu_and_its_ballot_says_so() {
 }
 
 #[test]
-fn decimals_use_gpu_products_and_stay_correct_on_a_faulty_gpu() {
+fn decimals_are_computed_on_the_card_and_stay_correct_on_a_faulty_gpu() {
     if no_adapter() {
         return;
     }
@@ -133,6 +133,7 @@ fn decimals_use_gpu_products_and_stay_correct_on_a_faulty_gpu() {
             (&engine.into(), &"agrees".into()),
             "{name}"
         );
+        assert_eq!(ballot["card_percent"].as_u64() >= Some(99), engine == "gpu", "{ballot}");
     }
     let messages = broken.wait_for("leaves service");
     assert!(messages.contains("two results failed their check modulo a prime"), "{messages}");

@@ -117,6 +117,9 @@ pub trait LongCard: Debug + Send {
         progress: CardProgress<'_>,
     ) -> Result<Vec<Vec<u32>>, CardError>;
 
+    /// Tells the card's owner of a first wrong result, which the card then computes again.
+    fn warn(&mut self) {}
+
     /// Tells the card's owner that its results cannot be trusted.
     fn reject(&mut self);
 }

@@ -126,8 +126,9 @@ impl CardWorkspace {
 
     /// One wrong result may be a cosmic ray. The second stops the card.
     pub(crate) fn report_wrong_result(&self) {
-        let is_second = self.0.has_been_wrong.swap(true, Ordering::Relaxed);
-        if is_second && !self.0.has_stopped.swap(true, Ordering::Relaxed) {
+        if !self.0.has_been_wrong.swap(true, Ordering::Relaxed) {
+            self.queue().card.warn();
+        } else if !self.0.has_stopped.swap(true, Ordering::Relaxed) {
             self.queue().card.reject();
         }
     }

@@ -62,7 +62,10 @@ impl LongCard for GpuCard {
         let GpuEngine { device, long, .. } = self.loan.engine();
         self.memory = None;
         if product_words > 0 {
-            self.memory = long.kernels.allocate(device, product_words, self.loan.spare_bytes());
+            match device.check().and_then(|()| long.kernels.compile_all(device)) {
+                Ok(()) => self.memory = long.kernels.allocate(device, product_words, self.loan.spare_bytes()),
+                Err(error) => self.loan.report(&error),
+            }
         }
         self.memory.as_ref().map(|memory| memory.sizes.room).unwrap_or_default()
     }
@@ -80,6 +83,11 @@ impl LongCard for GpuCard {
             }
             CardError::Stopped
         })
+    }
+
+    fn warn(&mut self) {
+        let device = self.loan.engine().device_name();
+        tracing::warn!(device, "a GPU's result failed its check modulo a prime, and is computed again");
     }
 
     fn reject(&mut self) {

@@ -58,6 +58,13 @@ impl LongKernels {
         Ok(pipeline)
     }
 
+    /// Compiles all kernels for long integers, so that a compiler that fails costs no finished work.
+    pub(super) fn compile_all(&self, device: &Device) -> Result<(), GpuError> {
+        let mut own =
+            KernelKey::all().into_iter().filter(|kernel| kernel.shader().name().starts_with("long_"));
+        own.try_for_each(|kernel| self.pipeline(device, kernel).map(drop))
+    }
+
     fn pace(&self) -> MutexGuard<'_, Pace> {
         self.pace.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -233,6 +240,8 @@ impl<'r> LongRun<'r> {
         }
         drop(view);
         readback.unmap();
+        // A reset may have changed the words while they were read.
+        device.check()?;
         Ok(all)
     }
 
