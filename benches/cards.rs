@@ -1,0 +1,160 @@
+//! Measures what decimals on a card leave to the host, which bounds the gain of any card:
+//! `cargo bench -p quorate-benches --bench cards`. It needs Linux, `cc` and Mesa's software driver, and no card.
+//!
+//! `worker compute` runs on one thread, with and without `--gpu`, and `cards/meter.c` meters that thread. Opening the
+//! card and compiling happen on other threads. `QUORATE_BASELINE` names another version's `coordinator`, with its `worker`
+//! beside it, which then takes turns with ours.
+//!
+//! Options: `--items N` (the decimals of the long value, default 10^7, which runs once), `--rounds R` (default 5).
+
+use std::{
+    env,
+    error::Error,
+    fs,
+    path::{Path, PathBuf},
+    process::{Command, ExitCode},
+};
+
+use quorate_benches::{
+    arguments::measure_with,
+    executable::{build, command, command_at, run},
+    timing::Rounds,
+};
+use serde_json::{Value, json};
+
+/// The fewest decimals that a card computes.
+const SHORT_DECIMALS: u32 = 1_000_000;
+const PRODUCT_FACTOR_BITS: u32 = 1 << 23;
+/// The runs without a card are short, so each round has several.
+const CPU_RUNS: usize = 7;
+
+struct CardRow {
+    constant: &'static str,
+    formula: &'static str,
+    decimals: u32,
+    rounds: usize,
+}
+
+fn main() -> ExitCode {
+    measure_with("cards", 10_000_000, measure)
+}
+
+fn measure(rounds: usize, long: u32) -> Result<(), Box<dyn Error>> {
+    if !cfg!(target_os = "linux") {
+        println!("cards: skipped: the meter needs Linux");
+        return Ok(());
+    }
+    build()?;
+    let ours = PathBuf::from(command("worker")?.get_program());
+    let baseline = env::var_os("QUORATE_BASELINE").map(|path| Path::new(&path).with_file_name("worker"));
+    let workers: Vec<PathBuf> = [ours].into_iter().chain(baseline).collect();
+    let dir = tempfile::tempdir()?;
+    let dir = dir.path();
+    install_meter(dir)?;
+    let adapters = run(on_software_driver(&workers[0], dir).arg("gpus")).unwrap_or_default();
+    if !String::from_utf8_lossy(&adapters).contains("llvmpipe") {
+        println!("cards: skipped: Mesa's software driver is missing; install mesa-vulkan-drivers");
+        return Ok(());
+    }
+    println!("{:>9}{:>9}", "ours", "baseline");
+    let formulas =
+        [("pi", "chudnovsky"), ("pi", "ramanujan"), ("pi", "gauss-legendre"), ("catalan", "pilehrood")];
+    for (constant, formula) in formulas {
+        measure_row(&CardRow { constant, formula, decimals: SHORT_DECIMALS, rounds }, &workers, dir)?;
+    }
+    let decimals = long.max(SHORT_DECIMALS);
+    measure_row(&CardRow { constant: "pi", formula: "chudnovsky", decimals, rounds: 1 }, &workers, dir)?;
+    measure_product(&workers, dir)
+}
+
+fn install_meter(dir: &Path) -> Result<(), Box<dyn Error>> {
+    fs::write(dir.join("meter.c"), include_str!("cards/meter.c"))?;
+    let flags =
+        ["-O2", "-shared", "-fPIC", "-pthread", "-o", "meter.so", "meter.c", "-ldl", "-Wl,-z,nodelete"];
+    run(Command::new("cc").args(flags).current_dir(dir))?;
+    let driver = json!({ "library_path": dir.join("meter.so"), "api_version": "1.3.0" });
+    Ok(fs::write(
+        dir.join("meter.json"),
+        json!({ "file_format_version": "1.0.0", "ICD": driver }).to_string(),
+    )?)
+}
+
+fn on_software_driver(worker: &Path, dir: &Path) -> Command {
+    let mut command = command_at(worker);
+    command.current_dir(dir).env("VK_DRIVER_FILES", dir.join("meter.json"));
+    command
+}
+
+/// Returns the command's report, and then the meter's if it has one.
+fn reports(command: &mut Command) -> Result<Value, Box<dyn Error>> {
+    let printed = run(command.arg("--json"))?;
+    Ok(serde_json::Deserializer::from_slice(&printed).into_iter::<Value>().collect::<Result<_, _>>()?)
+}
+
+fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box<dyn Error>> {
+    let CardRow { constant, formula, decimals, rounds } = *row;
+    let table = format!("[digits]\nconstant = \"{constant}\"\ndecimals = {decimals}\n");
+    fs::write(dir.join("job.toml"), format!("name = \"job\"\nkind = \"digits\"\n{table}"))?;
+    let compute = |worker: &PathBuf| {
+        let mut command = on_software_driver(worker, dir);
+        command.args(["compute", "job.toml", "--threads", "1", "--formula", formula]);
+        command
+    };
+    let mut alone = Rounds::default();
+    let mut hosts = Rounds::default();
+    let mut bytes = Rounds::default();
+    for _ in 0..rounds {
+        let mut digests = Vec::new();
+        let mut in_turns = |run: &dyn Fn(&PathBuf) -> Result<Value, Box<dyn Error>>| {
+            let runs = workers.iter().map(run).collect::<Result<Vec<_>, _>>()?;
+            digests.extend(runs.iter().map(|run| run[0]["digests"].clone()));
+            Ok::<_, Box<dyn Error>>(runs)
+        };
+        for _ in 0..CPU_RUNS {
+            let runs = in_turns(&|worker| reports(&mut compute(worker)))?;
+            alone.push(runs.iter().map(|run| run[0]["elapsed_s"].as_f64()).collect());
+        }
+        let runs = in_turns(&|worker| {
+            reports(compute(worker).arg("--gpu").env("LD_PRELOAD", dir.join("meter.so")))
+        })?;
+        if digests.iter().any(|digest| *digest != digests[0]) {
+            return Err(format!("{constant} by {formula}: the outcomes differ").into());
+        }
+        hosts.push(runs.iter().map(|run| run[1]["host_s"].as_f64()).collect());
+        bytes.push(runs.iter().map(|run| run[1]["bytes"].as_f64()).collect());
+    }
+    println!("{decimals} decimals of {constant} by {formula}, medians of {rounds} rounds");
+    print_figures("seconds of one core without a card", |version| alone.median(version));
+    if workers.len() > 1 {
+        print_figures("of the baseline's", |version| alone.ratio(version, 1));
+    }
+    print_figures("of that time stay on the host of a card", |version| {
+        Some(hosts.median(version)? / alone.median(version)?)
+    });
+    print_figures("bytes are copied for each decimal", |version| {
+        Some(bytes.median(version)? / f64::from(decimals))
+    });
+    Ok(())
+}
+
+/// Takes the time of the faster variant from `worker bench`.
+fn measure_product(workers: &[PathBuf], dir: &Path) -> Result<(), Box<dyn Error>> {
+    let mut seconds = Vec::new();
+    for worker in workers {
+        let report = reports(on_software_driver(worker, dir).arg("bench"))?;
+        let rows = report[0]["long_products"].as_array().into_iter().flatten();
+        let is_wanted = |row: &&Value| {
+            row["factor_bits"] == PRODUCT_FACTOR_BITS && row["share_of_integer_peak"].is_number()
+        };
+        seconds.push(rows.filter(is_wanted).filter_map(|row| row["seconds"].as_f64()).reduce(f64::min));
+    }
+    println!("one product of two factors of {PRODUCT_FACTOR_BITS} bits");
+    print_figures("seconds of the software driver", |version| *seconds.get(version)?);
+    Ok(())
+}
+
+fn print_figures(label: &str, of_version: impl Fn(usize) -> Option<f64>) {
+    let [ours, baseline] =
+        [0, 1].map(|version| of_version(version).map_or("-".to_owned(), |figure| format!("{figure:.3}")));
+    println!("{ours:>9}{baseline:>9}  {label}");
+}
