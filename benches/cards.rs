@@ -28,6 +28,8 @@ const PRODUCT_FACTOR_BITS: u32 = 1 << 23;
 /// The runs without a card are short, so each round has several.
 const CPU_RUNS: usize = 7;
 
+type ReportsResult = Result<Value, Box<dyn Error>>;
+
 struct CardRow {
     constant: &'static str,
     formula: &'static str,
@@ -86,7 +88,7 @@ fn on_software_driver(worker: &Path, dir: &Path) -> Command {
 }
 
 /// Returns the command's report, and then the meter's if it has one.
-fn reports(command: &mut Command) -> Result<Value, Box<dyn Error>> {
+fn reports(command: &mut Command) -> ReportsResult {
     let printed = run(command.arg("--json"))?;
     Ok(serde_json::Deserializer::from_slice(&printed).into_iter::<Value>().collect::<Result<_, _>>()?)
 }
@@ -105,7 +107,7 @@ fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box
     let mut bytes = Rounds::default();
     for _ in 0..rounds {
         let mut digests = Vec::new();
-        let mut in_turns = |run: &dyn Fn(&PathBuf) -> Result<Value, Box<dyn Error>>| {
+        let mut in_turns = |run: &dyn Fn(&PathBuf) -> ReportsResult| {
             let runs = workers.iter().map(run).collect::<Result<Vec<_>, _>>()?;
             digests.extend(runs.iter().map(|run| run[0]["digests"].clone()));
             Ok::<_, Box<dyn Error>>(runs)

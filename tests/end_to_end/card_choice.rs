@@ -117,7 +117,7 @@ impl SharingCluster {
         let stop = CancellationToken::new();
         let placer = Placer::new(PlacerOptions { is_embedded: true, ..options });
         runtime.block_on(async {
-            workers.spawn(Arc::<InstantCards>::clone(&cards), placer, &stop).detach_all()
+            workers.spawn(Arc::<InstantCards>::clone(&cards), placer, &stop).detach_all();
         });
         for _ in 0..workers.honest {
             cluster.coordinator().wait_for("worker joined");

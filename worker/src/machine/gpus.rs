@@ -90,7 +90,7 @@ pub fn attach_card(control: &Control, card: Box<dyn LongCard>) {
     match getrandom::fill(&mut seed) {
         Ok(()) => control.set_card(card, seed),
         Err(error) => {
-            tracing::warn!(%error, "there are no random bytes to check a GPU; the CPU computes the task")
+            tracing::warn!(%error, "there are no random bytes to check a GPU; the CPU computes the task");
         }
     }
 }

@@ -139,8 +139,8 @@ impl ModelJob {
                 replica.progress += TICK_S / shared_s;
                 board.report_progress(replica.number, lane, replica.progress);
                 if let Some(order) = board.begin_probe(replica.number) {
-                    let card_s = self.time_s(ComputeLane::Card(order.card));
-                    board.end_probe(order, Some(card_s / self.sample_bias));
+                    let probed_s = self.time_s(ComputeLane::Card(order.card));
+                    board.end_probe(order, Some(probed_s / self.sample_bias));
                     result.probes += 1;
                 }
             }

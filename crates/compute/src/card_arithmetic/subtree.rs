@@ -110,13 +110,13 @@ impl SubtreePlan {
 /// Returns the node of the terms `k + step j` for k in `terms`, as polynomials in j.
 fn merged_terms(series: &HypergeometricSeries, terms: Range<u64>, step: u64) -> NodePolynomials {
     let empty = [1, 1, 0].map(|constant| vec![Integer::from(constant)]);
-    terms.fold(empty, |[p1, q1, t1], k| {
-        let [p, q, a, b] = series.polynomials().map(|polynomial| substituted(polynomial, k, step));
+    terms.fold(empty, |[p1, q1, t1], index| {
+        let [p, q, a, b] = series.polynomials().map(|polynomial| substituted(polynomial, index, step));
         let q2 = product(&q, &b);
         let running = product(&p1, &p);
-        let mut t = product(&t1, &q2);
-        add_product(&mut t, &running, &a);
-        [product(&running, &b), product(&q1, &q2), t]
+        let mut sum = product(&t1, &q2);
+        add_product(&mut sum, &running, &a);
+        [product(&running, &b), product(&q1, &q2), sum]
     })
 }
 

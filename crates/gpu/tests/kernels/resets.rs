@@ -73,7 +73,7 @@ fn a_reset_in_any_call_is_an_error_without_a_panic_and_the_card_opens_again() {
             match engine.run(&Task::HexTerms(terms.clone()), &Control::default()) {
                 Ok(outcome) => assert!(outcome == expected && engine.in_service()),
                 Err(error) => {
-                    assert!(matches!(error, GpuError::Lost { .. }) && !engine.in_service(), "{error}")
+                    assert!(matches!(error, GpuError::Lost { .. }) && !engine.in_service(), "{error}");
                 }
             }
             engine.in_service()
