@@ -178,6 +178,14 @@ pub fn digits(
     })
 }
 
+/// Computes the sample on which engines are timed: pi by Chudnovsky's series.
+///
+/// # Errors
+/// As for [`digits`].
+pub fn sample(decimals: u64, control: &Control) -> Result<String, DigitsError> {
+    digits(Constant::Pi, Formula::Chudnovsky, decimals, control)
+}
+
 /// Runs a computation of `decimals` decimals, and runs it again on the CPU alone if a card loses its numbers.
 fn with_checks<T>(
     decimals: u64,

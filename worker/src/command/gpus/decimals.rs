@@ -8,8 +8,6 @@ use std::{
 
 use compute::{constants, control::Control, product};
 use gpu::{EngineLoan, GpuAdapter, GpuCard, GpuEngine, GpuError};
-use job::digits::Constant;
-use wire::formula::Formula;
 use worker::machine::gpus::attach_card;
 
 use super::slot::GpuSlot;
@@ -61,7 +59,8 @@ impl CardLoan {
     pub(crate) fn compute_pi(&self, decimals: u64) -> Result<bool, GpuError> {
         let control = Control::default();
         attach_card(&control, Box::new(GpuCard::new(self.clone())));
-        let is_whole = pi(decimals, &control) && control.card_share_permille() >= Some(950);
+        let is_whole =
+            constants::sample(decimals, &control).is_ok() && control.card_share_permille() >= Some(950);
         self.engine.first_fault().map_or(Ok(is_whole), Err)
     }
 
@@ -91,17 +90,13 @@ impl CardLoan {
                 return Ok(0.0);
             }
             on_card = started.elapsed();
-            on_core = processor_time(|| pi(decimals, &Control::default()));
+            on_core = processor_time(|| constants::sample(decimals, &Control::default()));
             if on_card > SAMPLE_TIME_MAX && decimals > SAMPLE_DECIMALS[0] {
                 break;
             }
         }
         Ok(on_core.div_duration_f64(on_card))
     }
-}
-
-fn pi(decimals: u64, control: &Control) -> bool {
-    constants::digits(Constant::Pi, Formula::Chudnovsky, decimals, control).is_ok()
 }
 
 /// Returns the time that this thread spends in `work`. The cores may be busy with tasks meanwhile.
