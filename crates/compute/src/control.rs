@@ -203,7 +203,7 @@ impl Control {
         self.0.card_work.store(kept_work, Ordering::Relaxed);
     }
 
-    /// Counts a product of so many limbs that the CPU has computed beside a card.
+    /// Counts a product of `limbs` limbs that the CPU has computed beside a card.
     pub(crate) fn count_host_product(&self, limbs: usize) {
         if self.0.card.get().is_some() {
             self.count_work(Engine::Cpu, product_work(64 * limbs as u64));

@@ -156,7 +156,7 @@ impl<'b> LaneForecast<'b> {
             && (facts.prefers_cards || usable().any(|unit| !visited.contains(&unit)));
         let booked = self.booked.get(&request.task).map_or(&[][..], Vec::as_slice);
         let uses = |unit: Unit| visited.iter().chain(booked).filter(|used| **used == unit).count();
-        // No card gets the task again before the others have had it, except for those that are slower than the cores.
+        // No card gets the task again before the others have had it, except for cards slower than the cores.
         let cores_s = facts.cores_s(request);
         let counts =
             |unit: &Unit| is_binding || facts.card_s(request, *unit).is_none_or(|card_s| card_s < cores_s);

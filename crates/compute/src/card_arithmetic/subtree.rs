@@ -52,7 +52,7 @@ impl SubtreePlan {
         Self { leaves, leaf, last_leaf, leaf_log2 }
     }
 
-    /// The widths of P, Q and T for nodes of so many leaves. T has one addend for each leaf.
+    /// The widths of P, Q and T for nodes with `leaves` leaves. T has one addend for each leaf.
     fn words(&self, leaves: u64) -> [u64; 3] {
         let leaves = leaves.min(self.leaves);
         let [p, q, t] = self.leaf_log2;

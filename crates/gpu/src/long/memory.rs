@@ -19,7 +19,7 @@ use crate::{
 pub(super) const SLOT_WORDS: usize = 128;
 /// The slots of a submission. The first has the ticket.
 pub(super) const SLOTS: usize = 512;
-/// The numbers get the room of so many products of the greatest length, and at least the second count.
+/// The ample and the least memory for numbers, counted in products of the greatest length.
 const PRODUCTS_HELD: [u64; 2] = [12, 7];
 /// Scratch beyond the least saves dispatches, which matters only for short products.
 const AMPLE_SCRATCH_WORDS_MAX: u64 = 1 << 24;
