@@ -40,8 +40,10 @@ fn main(@builtin(workgroup_id) id: vec3<u32>, @builtin(local_invocation_index) i
     var lowest = vec2<u32>(0u);
     var upper = ONES;
     var index = start;
-    if start < end {
-        loop {
+    // All invocations leave this loop together. SwiftShader loses what an invocation has read in its last iteration if
+    // others go on, and with the test at the top lavapipe would run one more.
+    loop {
+        if index < end {
             let columns = columns_at(source, index);
             let x = carried(columns.low.x, columns.middle.x, columns.high.x, carry);
             let y = carried(columns.low.y, columns.middle.y, columns.high.y, x.yz);
@@ -54,10 +56,10 @@ fn main(@builtin(workgroup_id) id: vec3<u32>, @builtin(local_invocation_index) i
             carry = w.yz;
             lowest = select(lowest, vec2<u32>(x.x, y.x), index == start);
             upper &= z.x & w.x & select(x.x & y.x, ONES, index == start);
-            continuing {
-                index += 4u;
-                break if index >= end;
-            }
+        }
+        continuing {
+            index += 4u;
+            break if index - start >= min(CHUNK_WORDS, result.words);
         }
     }
     carries[invocation] = carry;
@@ -75,13 +77,11 @@ fn main(@builtin(workgroup_id) id: vec3<u32>, @builtin(local_invocation_index) i
 
     var ripple = 0u;
     if takes_carry {
-        var below = invocation;
-        loop {
+        var below = invocation - 1u;
+        ripple = states[below];
+        while ripple == PROPAGATES {
             below -= 1u;
             ripple = states[below];
-            continuing {
-                break if ripple != PROPAGATES;
-            }
         }
         let sum = pair_sum(lowest, pair_sum(incoming, vec2<u32>(ripple, 0u)).xy);
         memory[address + start] = sum.x;
