@@ -125,7 +125,7 @@ fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box
         hosts.push(runs.iter().map(|run| run[1]["host_s"].as_f64()).collect());
         bytes.push(runs.iter().map(|run| run[1]["bytes"].as_f64()).collect());
     }
-    println!("{decimals} decimals of {constant} by {formula}, medians of {rounds} rounds");
+    println!("{decimals} decimals of {constant} by {formula} (medians; rounds: {rounds})");
     print_figures("seconds of one core without a card", |version| alone.median(version));
     if workers.len() > 1 {
         print_figures("of the baseline's", |version| alone.ratio(version, 1));
