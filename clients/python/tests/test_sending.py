@@ -252,13 +252,14 @@ class Functions(Files):
 
     def test_the_seed_of_this_process_selects_the_random_numbers(self):
         self.addCleanup(random.setstate, random.getstate())
-        for text in ("from random import gauss\ndef f(x): return gauss(0, x)", "def f(x):\n import random"):
+        for text in ("from random import gauss\ndef f(x): return gauss(0, x)", "def f(x):\n import random", "def f(x): pass"):
             function = self.script(text).f
-            random.seed(1)
-            first = send(function).source
-            self.assertNotEqual(send(function).source, first)
-            random.seed(1)
-            self.assertEqual(send(function).source, first)
+            sources = []
+            for _ in range(2):
+                random.seed(1)
+                sources.append([Calls.of_map(function, [[1]], {}).source for _ in range(2)])
+            self.assertEqual(sources[0], sources[1])
+            self.assertNotEqual(*sources[0])
 
     def test_a_patched_library_is_refused(self):
         patch = self.script("def f(*_): return 1").f
@@ -386,7 +387,6 @@ class Cautions(Files):
             "return os.environ.get('MODE', 'slow')": "`MODE` from the environment",
             "import os; return os.getenv('MODE')": "`MODE` from the environment",
             "return len(sys.argv)": "`sys.argv`",
-            "return os.path.exists(x)": "looks for files",
         }.items():
             self.assertIn(words, self.warnings_of(body))
         self.assertIn("gets `other.LIMIT` as written", self.warnings_of("return other.LIMIT", packages=[self.folder / "other.py"]))

@@ -12,6 +12,7 @@ from collections.abc import (
     Iterable,
     Mapping,
 )
+from concurrent.futures import Executor
 from dataclasses import InitVar, dataclass, field
 from functools import wraps
 from http.client import HTTPConnection, HTTPResponse
@@ -21,8 +22,8 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 from urllib.request import Request
 
-from ._calls import Calls
-from ._following import Follower, Wait
+from ._calls import Calls, Options
+from ._following import Ending, Follower, Wait
 from ._outcome import Outcome, Run
 from ._rules import (
     SILENCE_S,
@@ -170,9 +171,10 @@ class AsyncJob:
 
     async def __aiter__(self) -> AsyncIterator[Any]:
         """The values of a function, or each `Run` of another program: in order, as they are accepted."""
-        async for items in self._follower.items():
-            for item in items:
-                yield item
+        with self._follower.explaining(asyncio.CancelledError):
+            async for items in self._follower.items():
+                for item in items:
+                    yield item
 
     async def result(self, timeout: float | None = None, *, progress: bool | None = None) -> AsyncResult:
         """Waits until it is over, and returns what came out.
@@ -181,20 +183,22 @@ class AsyncJob:
         `progress` says.
         """
         follower = self._follower
-        wait = Wait(follower, timeout, progress)
-        if wait.is_plain:
-            ending = await follower.result()
-        else:
-            task = asyncio.ensure_future(follower.result())
-            try:
-                with wait:
-                    while not (await asyncio.wait([task], timeout=wait.next_pause_s()))[0]:
-                        wait.go_on()
-            finally:
-                task.cancel()
-            ending = task.result()
-        follower.warn_of_refused_runs(ending, stacklevel=3)
+        with follower.explaining(asyncio.CancelledError):
+            ending = await self._wait(Wait(follower, timeout, progress))
+        follower.emit_warnings(ending)
         return AsyncResult(ending.value, ending.report, self, ending.returned)
+
+    async def _wait(self, wait: Wait) -> Ending:
+        if wait.is_plain:
+            return await self._follower.result()
+        task = asyncio.ensure_future(self._follower.result())
+        try:
+            with wait:
+                while not (await asyncio.wait([task], timeout=wait.next_pause_s()))[0]:
+                    wait.go_on()
+        finally:
+            task.cancel()
+        return task.result()
 
     async def file(self, name: str) -> bytes:
         """One of its files: value.txt, report.json, ballots.json or certificate.quorate."""
@@ -257,6 +261,10 @@ class AsyncCluster:
     async def map(self, function: Callable[..., Any], /, *iterables: Iterable[Any], **keywords: Any) -> AsyncJob:
         """Has a function called on each input, as `Cluster.map` does."""
         return self._job(await self._session.call(Calls.of_map(function, iterables, keywords)))
+
+    def executor(self, **options: Any) -> Executor:
+        """The executor of `Cluster.executor`, for a loop's `run_in_executor`."""
+        return self._session.executor(Options(**options))
 
     async def check(self, expressions: Iterable[str]) -> list[dict[str, str]]:
         """Has expressions checked: a dictionary with `expression` and `answer` for each, in their order."""

@@ -16,7 +16,7 @@ from functools import wraps
 from pathlib import Path
 from typing import Any, TypeVar
 
-from ._calls import Calls
+from ._calls import Calls, Options
 from ._following import Ending, Follower, Wait
 from ._outcome import Outcome, Run
 from ._rules import (
@@ -97,8 +97,9 @@ class Job:
 
     def __iter__(self) -> Iterator[Any]:
         """The values of a function, or each `Run` of another program: in order, as they are accepted."""
-        for items in iterate(self._follower.items()):
-            yield from items
+        with self._follower.explaining(KeyboardInterrupt):
+            for items in iterate(self._follower.items()):
+                yield from items
 
     def result(self, timeout: float | None = None, *, progress: bool | None = None) -> Result:
         """Waits until it is over, and returns what came out.
@@ -107,20 +108,22 @@ class Job:
         `progress` says.
         """
         follower = self._follower
-        wait = Wait(follower, timeout, progress)
-        if wait.is_plain and not self._waits:
-            ending = complete(follower.result())
-        else:
-            if not self._waits:
-                self._waits.append(_in_background(follower.result()))
-            future = self._waits[0]
-            with wait:
-                while not futures.wait([future], wait.next_pause_s()).done:
-                    wait.go_on()
-            self._waits.clear()
-            ending = future.result()
-        follower.warn_of_refused_runs(ending, stacklevel=3)
+        with follower.explaining(KeyboardInterrupt):
+            ending = self._wait(Wait(follower, timeout, progress))
+        follower.emit_warnings(ending)
         return Result(ending.value, ending.report, self, ending.returned)
+
+    def _wait(self, wait: Wait) -> Ending:
+        if wait.is_plain and not self._waits:
+            return complete(self._follower.result())
+        if not self._waits:
+            self._waits.append(_in_background(self._follower.result()))
+        future = self._waits[0]
+        with wait:
+            while not futures.wait([future], wait.next_pause_s()).done:
+                wait.go_on()
+        self._waits.clear()
+        return future.result()
 
     def file(self, name: str) -> bytes:
         """One of its files: value.txt, report.json, ballots.json or certificate.quorate."""
@@ -194,15 +197,22 @@ class Cluster:
         """Has a function called on each input, as the builtin `map` does. The result's `values` is the list.
 
         The function goes to the workers as source, with the functions, classes and values that it uses. What cannot go raises
-        `CannotSendError`. Inputs and results are plain data. These keywords are options, and any other is passed to the function:
+        `CannotSendError`. A warning says what a run did that a local call would have done otherwise.
+
+        These keywords are options, and any other is passed to the function:
 
         - `step`: the number of calls in one run. Each run starts from the values that were sent.
         - `packages`: wheels, folders or names of installed packages, beside the pure-Python ones that the function imports.
         - `data`: files and folders that appear in `/data`; or a dictionary of names with paths or bytes.
         - `instructions`, `memory_mib`, `output_kib`, `scratch_mib`: the limits of one run.
+        - `compare`: the number of calls that are also made here. A warning shows each value that differs.
         - `name`, `environment`, `policy`: as in a job file.
         """
         return self._job(complete(self._session.call(Calls.of_map(function, iterables, keywords))))
+
+    def executor(self, **options: Any) -> futures.Executor:
+        """An executor that gathers the calls of each function into jobs. It takes the options of `map`, except `compare`."""
+        return self._session.executor(Options(**options))
 
     def check(self, expressions: Iterable[str]) -> list[dict[str, str]]:
         """Has expressions checked: a dictionary with `expression` and `answer` for each, in their order."""

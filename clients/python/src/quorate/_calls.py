@@ -6,17 +6,23 @@ import functools
 import inspect
 import json
 import os
+import random
 import re
-import warnings
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any, Union
 
+from . import _plain
+from ._comparison import LocalSample
 from ._errors import CallError, CannotSendError, QuorateError
+from ._objects import codec
+from ._objects.result_names import ResultNames
 from ._outcome import Run, short_repr
-from ._plain import NotPlainError, decode, decode_lines, encode, encode_lines
-from ._sending import SentFunction, name_of, send
+from ._sending import apply, complete_source, name_of, send
+from ._support import effects
+from ._warnings import JobWarnings
 
 PathName = Union[str, "os.PathLike[str]"]
 
@@ -29,11 +35,17 @@ RUNS_FOR_EACH_WORKER = 8
 #: The most calls in a run by default. The largest output then leaves 1 KiB for each result.
 _STEP_MAX = 16 * 1024
 _OUTPUT_KIB_MAX = 16 * 1024
-#: Half of what a run may read.
-_RUN_INPUT_BYTES = 32 << 20
+_RUN_INPUT_BYTES_MAX = 64 << 20
+_INPUT_BYTES_MAX = 256 << 20
 #: About a minute.
 _INSTRUCTIONS_FOR_EACH_CALL = 3 * 10**11
 _INSTRUCTIONS_MAX = 10**14
+#: The largest value of each limit, and what helps beyond it.
+_LIMITS = {
+    "output_kib": (_OUTPUT_KIB_MAX, "return less, or split the result among several calls"),
+    "instructions": (_INSTRUCTIONS_MAX, "split the work among several calls"),
+    "memory_mib": (4096, "split the work among several calls"),
+}
 #: `first` and `last` of a job file are smaller than this.
 _NUMBER_END = 1 << 62
 _NAME_CHARACTERS_MAX = 64
@@ -55,6 +67,35 @@ class Options:
     scratch_mib: int | None = None
     environment: Mapping[str, str] | None = None
     policy: Mapping[str, object] | None = None
+    compare: int = 0
+
+    def __post_init__(self) -> None:
+        if self.step is not None and (type(self.step) is not int or self.step < 1):
+            raise ValueError(f"`step` is {self.step!r}, and must be a positive integer")
+        if not isinstance(self.compare, int) or self.compare < 0:
+            raise ValueError(f"`compare` is {self.compare!r}, and must be the number of calls to repeat here")
+        # An executor reads them for each job.
+        object.__setattr__(self, "packages", _listed(self.packages))
+        object.__setattr__(self, "data", self.data if isinstance(self.data, Mapping) else _listed(self.data))
+
+    @property
+    def package_list(self) -> list[PathName]:
+        return _listed(self.packages)
+
+
+@dataclass(frozen=True)
+class Raised:
+    """Stands for the value of a call that has failed, in a job of an executor."""
+
+    error: BaseException
+
+
+@dataclass(frozen=True)
+class Batch:
+    """What an executor chooses for one of its jobs."""
+
+    function_name: str
+    entropy: int
 
 
 _OPTION_NAMES = frozenset(option.name for option in fields(Options))
@@ -63,31 +104,49 @@ _OPTION_NAMES = frozenset(option.name for option in fields(Options))
 class Calls:
     """A function with its inputs. All that can be refused here is refused by the constructor."""
 
-    def __init__(self, function: Callable[..., Any], inputs: range | list[Any], options: Options, *, unpacks: bool) -> None:
-        if options.step is not None and (type(options.step) is not int or options.step < 1):
-            raise ValueError(f"`step` is {options.step!r}, and must be a positive integer")
+    def __init__(
+        self, function: Callable[..., Any], inputs: range | list[Any], options: Options, *, unpacks: bool, batch: Batch | None = None
+    ) -> None:
         self._options = options
         self._unpacks = unpacks
-        self._function_name = name_of(function)
-        self._sent = send(function, _listed(options.packages))
-        for caution in _cautions(self._sent, options):
-            warnings.warn(f"{self._function_name} {caution}", RuntimeWarning, stacklevel=4)
-        self.source = self._sent.source
+        self._is_applied = function is apply
+        self._returns_exceptions = batch is not None
+        self._function_name = batch.function_name if batch else name_of(function)
+        sent = send(function, options.package_list, None if isinstance(inputs, range) else inputs)
+        _check_lengths(sent.inputs.lines)
+        source = complete_source(sent, batch.entropy if batch else random.getrandbits(64), returns_exceptions=self._returns_exceptions)
+        self._entry_name = sent.name
+        self._wheels = sent.wheels
+        self._names = ResultNames(sent.named, sent.packages, sent.inputs.shared_lines)
+        self.warnings = JobWarnings(self._function_name)
+        self.warnings.read_source(sent, options.environment or ())
+        self.warnings.emit()
+        self.source = source.shown
         self.count = len(inputs)
         self.name = options.name or re.sub("[^a-z0-9]+", "-", self._function_name.lower()).strip("-")[:_NAME_CHARACTERS_MAX] or "function"
-        self._inputs: range | list[str] = inputs if isinstance(inputs, range) else _lines_of(inputs)
-        self._data = _data_files(options.data)
+        self._inputs: range | list[str] = inputs if isinstance(inputs, range) else sent.inputs.lines
+        self._data = _data_files(options.data) | source.data
         self.step = options.step or 1
         #: Whether the job's value is that of its only call, and not a list.
         self.is_single = False
-        #: The job file and the files that it names, except its data.
-        self.files: dict[str, bytes] = {}
+        #: The job file and the files that it names, except the user's data.
+        self.files = {SOURCE_FILE: source.whole, **source.data, **{f"packages/{name}": wheel for name, wheel in sent.wheels.items()}}
+        #: The values of `_LIMITS` in the job file.
+        self._limits: dict[str, object] = {}
+        self._sample = LocalSample(function, inputs, options.compare, unpacks=unpacks) if options.compare else None
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        """An earlier release pickled fewer attributes."""
+        defaults: dict[str, object] = {"_names": ResultNames(), "_sample": None, "_limits": {}, "_is_applied": False, "_returns_exceptions": False}
+        vars(self).update({**defaults, "warnings": JobWarnings(state["_function_name"]), **state})
 
     @classmethod
     def of_map(cls, function: Callable[..., Any], iterables: Sequence[Iterable[Any]], keywords: dict[str, Any]) -> Calls:
         if not callable(function) or not iterables:
             raise TypeError("`map` takes a function and at least one iterable")
-        options = {name: keywords.pop(name) for name in list(keywords) if name in _OPTION_NAMES}
+        # Released versions pass `compare` to a function that takes it.
+        names = _OPTION_NAMES - {"compare"} if _takes(function, len(iterables), "compare", by_name_only=False) else _OPTION_NAMES
+        options = {name: keywords.pop(name) for name in list(keywords) if name in names}
         for name in options:
             if _takes(function, len(iterables), name, by_name_only=True):
                 raise TypeError(f"`{name}` is an option of `map` and a parameter of {name_of(function)}; wrap that in a lambda")
@@ -123,29 +182,30 @@ class Calls:
         """Chooses `step`, and returns the job file with the files that it names. `policy` is the default."""
         options = self._options
         inputs = self._inputs
-        self.files = {SOURCE_FILE: self.source.encode(), **{f"packages/{name}": wheel for name, wheel in self._sent.wheels.items()}}
-        program: dict[str, object] = {"file": SOURCE_FILE, "function": self._sent.name}
+        program: dict[str, object] = {"file": SOURCE_FILE, "function": self._entry_name}
         step_max = _STEP_MAX
         if isinstance(inputs, range):
             program |= {"first": inputs[0], "last": inputs[-1]}
         else:
             program |= {"lines": INPUTS_FILE, "unpack": self._unpacks or None}
             self.files[INPUTS_FILE] = "\n".join([*inputs, ""]).encode()
-            step_max = min(step_max, _RUN_INPUT_BYTES // max(map(len, inputs)))
+            step_max = min(step_max, _RUN_INPUT_BYTES_MAX // 2 // max(map(len, inputs)))
         spread = -(-self.count // max(RUNS, RUNS_FOR_EACH_WORKER * workers))
         self.step = min(options.step or max(1, min(spread, step_max)), self.count)
         instructions = min(_INSTRUCTIONS_FOR_EACH_CALL * self.step, _INSTRUCTIONS_MAX)
         program |= {
             "step": self.step,
             "batch": 1,
-            "packages": [f"packages/{name}" for name in self._sent.wheels] or None,
+            "packages": [f"packages/{name}" for name in self._wheels] or None,
             "data": sorted({"/".join(path.split("/")[:2]) for path in self._data}) or None,
             "environment": options.environment,
             "instructions": instructions if options.instructions is None else options.instructions,
             "memory_mib": options.memory_mib,
             "output_kib": _OUTPUT_KIB_MAX if options.output_kib is None else options.output_kib,
             "scratch_mib": options.scratch_mib,
+            "outputs": [effects.FILE],
         }
+        self._limits = {key: program[key] for key in _LIMITS}
         text = _keys({"name": self.name, "kind": "program"}) + "\n[program]\n" + _keys(program)
         if policy := options.policy or policy:
             text += "\n[policy]\n" + _keys(policy)
@@ -154,26 +214,52 @@ class Calls:
         self.files["job.toml"] = text.encode()
         return text, files
 
-    def values_of(self, run: Run) -> list[Any]:
-        """What the calls of a run have returned. Raises a `QuorateError` unless each one has."""
+    def positions_of(self, run: Run) -> range:
         start = (run.number - 1) * self.step
-        positions = range(start, min(start + self.step, self.count))
+        return range(start, min(start + self.step, self.count))
+
+    def values_of(self, run: Run) -> list[Any]:
+        """What the calls of a run have returned. Raises a `QuorateError` unless each one has. Adds to `warnings`."""
+        positions = self.positions_of(run)
         if run.refused is not None or run.exit_code != 0 or not run.is_accepted:
             raise self._failure(run, positions)
         try:
-            values = decode_lines(run.output.decode())
+            text = run.output.decode()
+            if self._returns_exceptions:
+                values = [self._value_or_error(line, positions[index:][:1]) for index, line in enumerate(text.splitlines())]
+            else:
+                values = codec.decode_lines(text, self._names)
         except ValueError as error:
             raise CallError(f"the output of {self._described(positions)} is {error}", self._inputs_at(positions)) from None
         if len(values) != len(positions) or not run.output.endswith(b"\n"):
             reason = f"{self._described(positions)} gave {len(values):,} values instead of {len(positions):,}"
             raise CallError(f"{reason}; did the function end the process, or write to its descriptor 1?", self._inputs_at(positions))
+        self.warnings.read_run(run)
+        for position, difference in self._sample.differences(positions, values) if self._sample else ():
+            causes = "look for the order of a set, the last bit of a function of `math`, random numbers, or state that calls share"
+            self.warnings.add(f"{self._described(range(position, position + 1))} {difference}: {causes}")
         return values
+
+    def _value_or_error(self, line: str, position: range) -> Any:
+        """An exception keeps its type if it can travel, and has the `CallError` as its cause."""
+        try:
+            if not line.startswith(codec.RAISED_PREFIX):
+                return codec.decode(line, self._names)
+            summary, traceback, exception_line = _plain.decode(line[len(codec.RAISED_PREFIX) : -1])
+        except (TypeError, ValueError) as error:
+            return Raised(CallError(f"the output of {self._described(position)} is {error}", self._inputs_at(position)))
+        failure = self._exception(position, str(summary), str(traceback))
+        with suppress(ValueError):
+            if isinstance(exception := codec.decode(str(exception_line), self._names), Exception):
+                exception.__cause__ = failure
+                return Raised(exception)
+        return Raised(failure)
 
     def values_before_failure(self, run: Run) -> list[Any]:
         """What the calls of a run have returned before one raised an exception."""
         raised = _exception_in(run)
         try:
-            values = decode_lines(run.output[: run.output.rfind(b"\n!") + 1].decode())
+            values = codec.decode_lines(run.output[: run.output.rfind(b"\n!") + 1].decode(), self._names)
         except ValueError:
             return []
         return values if raised is not None and raised["call"] == len(values) < self.step else []
@@ -181,25 +267,35 @@ class Calls:
     def _failure(self, run: Run, positions: range) -> QuorateError:
         raised = _exception_in(run)
         if raised is None:
-            advice = ", or lower `step`" if len(positions) > 1 and re.search("`(instructions|output_kib)`", run.refused or "") else ""
             verb = "was refused" if run.is_accepted else "has no accepted result"
-            return CallError(f"the run of {self._described(positions)} {verb}: {run.refused}{advice}", self._inputs_at(positions))
+            return CallError(f"the run of {self._described(positions)} {verb}: {self._with_advice(str(run.refused), positions)}", self._inputs_at(positions))
         traceback = str(raised["traceback"])
         if raised["call"] not in range(len(positions)):
             return CallError(f"loading {self._function_name} raised {raised['error']}\n\n{traceback.rstrip()}", (), traceback)
-        position = positions[raised["call"] :][:1]
-        error = str(raised["error"])
+        return self._exception(positions[raised["call"] :][:1], str(raised["error"]), traceback)
+
+    def _with_advice(self, refusal: str, positions: range) -> str:
+        """Advises no higher limit where there is none."""
+        for key, (largest, remedy) in _LIMITS.items():
+            if self._limits.get(key) == largest:
+                refusal = refusal.replace(f"raise `{key}`", f"`{key}` is at its largest, {largest:,}, so {remedy}")
+        return refusal + (", or lower `step`" if len(positions) > 1 and re.search("`(instructions|output_kib)`", refusal) else "")
+
+    def _exception(self, position: range, error: str, traceback: str) -> CallError:
         if error.startswith(_NOT_PLAIN):
             refusal = error.removeprefix(_NOT_PLAIN).replace(" __job__.", " ")
             return CallError(f"the result of {self._described(position)} cannot be sent back: {refusal}", self._inputs_at(position))
-        reason = f"{self._described(position)} raised {raised['error']}\n\n{traceback.rstrip()}"
+        reason = f"{self._described(position)} raised {error}\n\n{traceback.rstrip()}"
         return CallError(reason, self._inputs_at(position), traceback)
 
     def _inputs_at(self, positions: range) -> Sequence[Any]:
         inputs = self._inputs[positions.start : positions.stop]
         if isinstance(inputs, range):
             return inputs
-        return [tuple(decode(line)) if self._unpacks else decode(line) for line in inputs]
+        values = [codec.decode(line, self._names) for line in inputs]
+        if self._is_applied:
+            return [arguments for _, arguments, _ in values]
+        return list(map(tuple, values)) if self._unpacks else values
 
     def _described(self, positions: range) -> str:
         """As in `f(1) to f(9)`."""
@@ -209,26 +305,6 @@ class Calls:
             return f"{self._function_name}({', '.join(map(short_repr, value if self._unpacks else [value]))})"
 
         return call(positions) if len(positions) == 1 else f"{call(positions[:1])} to {call(positions[-1:])}"
-
-
-def _cautions(sent: SentFunction, options: Options) -> Iterator[str]:
-    """Why a function may give other values on the workers than here."""
-
-    def quoted(names: Iterable[str]) -> str:
-        return ", ".join(f"`{name}`" for name in sorted(names))
-
-    if sent.assigned:
-        yield f"assigns to {quoted(sent.assigned)}: each run starts with the present value, and the variable here does not change"
-    if changed := sent.cautions.changed:
-        yield f"changes {quoted(changed)}: each run starts with the present contents, and those here do not change"
-    if unsent := sent.cautions.environment.difference(options.environment or ()):
-        yield f"reads {quoted(unsent)} from the environment, which is not sent: pass `environment={{NAME: VALUE}}`"
-    if sent.cautions.reads_arguments:
-        yield "reads `sys.argv`, which is not sent: read it outside the function"
-    if sent.cautions.looks_for_files and not options.data:
-        yield "looks for files, and the workers have none of this machine: pass them as `data`, and look in /data"
-    if sent.changed_constants:
-        yield f"gets {quoted(sent.changed_constants)} as written in the file among `packages`, and not with the present value"
 
 
 def _exception_in(run: Run) -> dict[str, Any] | None:
@@ -256,16 +332,12 @@ def _with_keywords(function: Callable[..., Any], keywords: Mapping[str, Any]) ->
     return functools.partial(function, **keywords) if keywords else function
 
 
-def _lines_of(inputs: list[Any]) -> list[str]:
-    try:
-        return encode_lines(inputs).splitlines()
-    except NotPlainError:
-        for position, value in enumerate(inputs):
-            try:
-                encode(value)
-            except NotPlainError as error:
-                raise CannotSendError(f"cannot send the input at index {position}: {error}") from None
-        raise
+def _check_lengths(lines: list[str]) -> None:
+    if (longest := max(map(len, lines), default=0)) >= _RUN_INPUT_BYTES_MAX:
+        raise CannotSendError(f"an input has {longest:,} bytes, of at most {_RUN_INPUT_BYTES_MAX:,}; write it to a file that `data` names")
+    if (total := sum(map(len, lines)) + len(lines)) > _INPUT_BYTES_MAX:
+        advice = "split them among several jobs, or give the calls one object in place of equal copies"
+        raise CannotSendError(f"the inputs have {total:,} bytes, of at most {_INPUT_BYTES_MAX:,}; {advice}")
 
 
 def _listed(paths: PathName | Iterable[PathName]) -> list[PathName]:

@@ -10,9 +10,9 @@ import threading
 import time
 import warnings
 import weakref
-from collections.abc import AsyncGenerator
-from contextlib import suppress
-from dataclasses import dataclass
+from collections.abc import AsyncGenerator, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +21,8 @@ from ._errors import QuorateError
 from ._outcome import Conclusion, LongValue, Returned, Run
 from ._progress import REDRAW_S, Bar, Progress, is_interactive
 from ._rules import FILES, OVER, SILENCE_S, Gateway, is_away, path_of
-from ._run_outputs import may_have_outputs, write_outputs
+from ._run_outputs import has_effects, may_have_outputs, write_outputs, write_runs
+from ._warnings import JobWarnings, warn
 
 #: Seconds for which a job may wait for workers before a warning says why.
 _WAITING_NOTICE_S = 10.0
@@ -52,6 +53,9 @@ class Follower:
         self._runs_read = 0
         self._waits_since: float | None = None
         self._has_warned = False
+        self._warnings = calls.warnings if calls else JobWarnings("the function")
+        #: The runs of a function that have reported effects, without their values.
+        self._runs_with_effects: list[Run] = []
         #: Copies for the time after a local cluster has ended.
         self._kept_files: dict[str, bytes] = {}
         self._kept_runs: list[Run] | None = None
@@ -63,7 +67,7 @@ class Follower:
         return {name: value for name, value in vars(self).items() if name != "_lock"}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"_kept_folder": None, **state})
+        vars(self).update({"_kept_folder": None, "_warnings": JobWarnings("the function"), "_runs_with_effects": [], **state})
         self._lock = threading.Lock()
 
     @classmethod
@@ -157,6 +161,7 @@ class Follower:
     async def items(self) -> AsyncGenerator[list[Any], None]:
         """What iterating the job yields, in portions: the values of a function, or else runs."""
         if self.ending is not None and self.ending.returned is not None:
+            self._warnings.emit()
             yield self._values
             return
         read = 0
@@ -171,6 +176,7 @@ class Follower:
                 yield self.calls.values_before_failure(run)
                 raise
             read += 1
+            self._warnings.emit()
             yield values
         self._check_count(read)
 
@@ -190,13 +196,31 @@ class Follower:
             self.ending = await (self._read_text() if self.calls is None else self._read_values(self.calls))
         return self.ending
 
-    def warn_of_refused_runs(self, ending: Ending, stacklevel: int) -> None:
+    @property
+    def how_to_stop(self) -> str:
+        return f"`cluster.job({self.id!r}).stop()` stops it"
+
+    @contextmanager
+    def explaining(self, interruption: type[BaseException]) -> Iterator[None]:
+        """Has an interruption of a wait say that the job goes on. Its caller may have no variable for the job."""
+        try:
+            yield
+        except interruption as interrupt:
+            if not self.is_over and not interrupt.args:
+                interrupt.args = (f"the job goes on, and keeps the workers busy; {self.how_to_stop}",)
+            raise
+
+    def emit_warnings(self, ending: Ending) -> None:
+        self._warnings.emit()
         if refused := ending.report.get("first_refused"):
             first = f"{refused[0]['run']}: {refused[0]['reason']}"
-            warnings.warn(f"refused runs in job {self.id}: {ending.report['refused_runs']}; {first}", RuntimeWarning, stacklevel=stacklevel)
+            warn(f"refused runs in job {self.id}: {ending.report['refused_runs']}; {first}")
 
     async def _read_text(self) -> Ending:
         report = await self._report()
+        if has_effects(report):
+            async for run in self.runs():
+                self._warnings.read_run(run)
         return Ending(await self._gateway.value(self.id), report)
 
     async def _read_values(self, calls: Calls) -> Ending:
@@ -211,6 +235,8 @@ class Follower:
                 if run.number == self._runs_read + 1:
                     self._values += values
                     self._runs_read += 1
+                    if run.files:
+                        self._runs_with_effects.append(replace(run, output=b""))
                     self.progress.done = len(self._values)
         self._check_count(self._runs_read)
         report = await self._report()
@@ -256,6 +282,8 @@ class Follower:
         return target
 
     async def _save_outputs(self, folder: Path) -> None:
+        if self._runs_with_effects:
+            write_runs(folder, self._runs_with_effects)
         has_no_runs = bool(self._kept_files) and self._kept_runs is None
         if self.calls is not None or self.ending is None or has_no_runs or not may_have_outputs(self.ending.report):
             return
@@ -315,7 +343,7 @@ class Wait:
     def go_on(self) -> None:
         """Draws the bar, or raises `TimeoutError`."""
         if time.monotonic() >= self._deadline:
-            raise TimeoutError(f"the job {self._follower.id} has no result after {self._timeout_s} s; it goes on")
+            raise TimeoutError(f"the job {self._follower.id} has no result after {self._timeout_s} s; it goes on, and {self._follower.how_to_stop}")
         self._bar.draw()
 
 

@@ -4,15 +4,24 @@ from __future__ import annotations
 
 import base64
 import html
+import re
 import reprlib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
+
+from ._errors import QuorateError
+from ._objects.codec import decode_lines
+from ._objects.result_names import ResultNames
 
 #: The length of the beginning of a value that a result shows.
 SHOWN_CHARACTERS = 40
 #: Python may refuse to write the decimals of a longer integer.
 _SHOWN_BITS_MAX = 2000
+#: How the conclusion of a job begins whose function has returned all its values, and what it says if that of `map` has failed.
+_RETURNED = re.compile(r"computed: \S+ of .+?\.py returned ")
+_FAILED = re.compile(r"failed: (.* of )?function\.py ")
 #: The colour of each kind of conclusion in a notebook. A value has the colour of the text.
 COLOURS = {"holds": "#1a7f37", "does_not_hold": "#cf222e", "partly_failed": "#cf222e", "undecided": "#9a6700"}
 
@@ -120,8 +129,23 @@ class Outcome:
 
     @property
     def values(self) -> list[Any]:
-        """Of `map` and `submit(f)`: what each call returned, in the order of the inputs."""
+        """Of a function: what each call returned, in the order of the inputs."""
+        sentence = self.conclusion.sentence
+        if self._returned is None and _RETURNED.match(sentence):
+            return self._decoded_values
+        if self._returned is None and _FAILED.search(sentence):
+            raise QuorateError(f"the job has no list of values: {sentence}")
         return self._of_function("values").values
+
+    @cached_property
+    def _decoded_values(self) -> list[Any]:
+        """Of a function that `cluster.job` has found. Its `value` is the text."""
+        if isinstance(self.value, LongValue):
+            raise QuorateError(f"the values have {self.value.length_bytes:,} bytes; `save` writes their text to a file")
+        try:
+            return decode_lines(self.value, ResultNames())
+        except ValueError as error:
+            raise QuorateError(f"a result of the job is {error}") from None
 
     @property
     def source(self) -> str:

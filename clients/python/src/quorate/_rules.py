@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import builtins
+import copy
 import inspect
 import json
 import secrets
@@ -161,6 +162,12 @@ class Gateway:
         self._key = key or fragment
         # The users of one gateway take turns.
         self._user = secrets.token_hex(8)
+
+    def over(self, connection: Connection) -> Gateway:
+        """The same gateway and user, by another connection."""
+        gateway = copy.copy(self)
+        gateway._connection = connection
+        return gateway
 
     def open(
         self, path: str, body: object | None = None, more_headers: Mapping[str, str] | None = None, method: str | None = None

@@ -15,6 +15,7 @@ from pathlib import Path, PurePath
 from typing import Any
 
 from ._outcome import Conclusion, Run
+from ._support import effects
 
 _OUTPUTS_FOLDER = "outputs"
 #: How the conclusion of a program ends if runs have left files.
@@ -22,10 +23,15 @@ _LEFT_FILES = re.compile(r", and left [\d,]+ files? of [\d,]+ bytes?$")
 _FOLD = re.compile("computed: the fold of |failed: the fold has no value")
 
 
+def has_effects(report: Mapping[str, Any]) -> bool:
+    """Whether runs of a function have left the file of their effects."""
+    return any(effects.FILE in remark for remark in Conclusion.of(report).remarks)
+
+
 def may_have_outputs(report: Mapping[str, Any]) -> bool:
     """Whether the runs are worth fetching. A conclusion about failed runs does not mention the files of the others."""
     conclusion = Conclusion.of(report)
-    return conclusion.kind != "value" or _LEFT_FILES.search(conclusion.sentence) is not None
+    return conclusion.kind != "value" or _LEFT_FILES.search(conclusion.sentence) is not None or has_effects(report)
 
 
 def write_outputs(folder: Path, runs: Sequence[Run], report: Mapping[str, Any]) -> None:
@@ -37,6 +43,11 @@ def write_outputs(folder: Path, runs: Sequence[Run], report: Mapping[str, Any]) 
         # The gateway does not list a fold's own runs, and `coordinator verify` refuses a folder that lacks their files.
         warnings.warn("the output files of a fold are only in the certificate, and are not saved beside it", RuntimeWarning, stacklevel=1)
         return
+    write_runs(folder, runs)
+
+
+def write_runs(folder: Path, runs: Sequence[Run]) -> None:
+    """Like `write_outputs`, for a job that is no fold."""
     folder.mkdir(parents=True, exist_ok=True)
     target = folder / _OUTPUTS_FOLDER
     with tempfile.TemporaryDirectory(prefix=".partial-", dir=folder) as partial:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import weakref
 from contextlib import suppress
 
-from ._calls import Calls
+from ._calls import Calls, Options
 from ._errors import QuorateError
+from ._executor import BatchingExecutor
 from ._following import Follower
 from ._local import LocalCluster
 from ._rules import (
@@ -32,6 +33,7 @@ class Session:
             raise ValueError("`workers` and `liar` are for a local cluster, which has no address")
         self.address = address
         self.gateway = Gateway(connection, address, key, local)
+        self._blocking_gateway = self.gateway.over(BlockingConnection())
         self._followers: weakref.WeakSet[Follower] = weakref.WeakSet()
 
     def follow(self, job: str) -> Follower:
@@ -39,6 +41,9 @@ class Session:
 
     async def call(self, calls: Calls) -> Follower:
         return self._known(await Follower.submit(self.gateway, calls))
+
+    def executor(self, options: Options) -> BatchingExecutor:
+        return BatchingExecutor(self._blocking_gateway, options)
 
     def _known(self, follower: Follower) -> Follower:
         self._followers.add(follower)
@@ -52,6 +57,6 @@ class Session:
         try:
             for follower in list(self._followers):
                 with suppress(OSError, QuorateError):
-                    complete(follower.keep(Gateway(BlockingConnection(), local.address, None, local)))
+                    complete(follower.keep(self._blocking_gateway))
         finally:
             local.close()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import builtins
 import functools
 import os
-import random
 import sys
 import warnings
 from collections.abc import Callable, Iterable
@@ -14,21 +13,23 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from .._errors import CannotSendError
+from .._objects.codec import qualified_name
+from .._objects.instances import HEAP_TYPE
 from . import settings, values
 from .cautions import Cautions, changed_constants
 from .classes import ClassNode
 from .context import Context
 from .functions import FunctionNode
+from .inputs import SentInputs, write_inputs
 from .libraries import Libraries, refuse_extension
 from .module import Expression, Node, Piece, Stage, call
+from .numpy_values import without_numpy
 from .own_modules import ModuleUses, whole_module_error
 from .packages import Packages
 from .values import CachedFunction
 
 #: What `functools.cache` puts into the dictionary of its wrapper.
 _CACHE_ATTRIBUTES = (*functools.WRAPPER_ASSIGNMENTS, "__wrapped__", "cache_parameters")
-#: The flag of a type that was made at run time, as every class in Python is.
-_HEAP_TYPE = 1 << 9
 
 
 @dataclass(frozen=True)
@@ -46,9 +47,16 @@ class SentFunction:
     cautions: Cautions
     #: The constants of modules among `packages` that differ from their files.
     changed_constants: list[str]
+    inputs: SentInputs
+    #: The objects to which inputs and results can refer, and the global of the module that holds each, by their names.
+    named: dict[str, object]
+    variables: dict[str, str]
+    #: The top-level modules of the wheels, and those among them that the user has written.
+    packages: set[str]
+    own_packages: set[str]
 
 
-def send(function: Callable[..., Any], packages: Iterable[str | os.PathLike[str]] = ()) -> SentFunction:
+def send(function: Callable[..., Any], packages: Iterable[str | os.PathLike[str]] = (), inputs: list[Any] | None = None) -> SentFunction:
     """Writes a module with a function and all that it uses. Raises `CannotSendError`, which names what stands in the way."""
     capture = _Capture(Libraries(Packages(packages)))
     capture.trail = (name_of(function),)
@@ -57,6 +65,10 @@ def send(function: Callable[..., Any], packages: Iterable[str | os.PathLike[str]
         assert isinstance(entry, Node)
         entry.needs_name = True
         capture.finish()
+        capture.trail = ("the inputs",)
+        sent_inputs = write_inputs(capture, inputs or [])
+        capture.finish()
+        capture.name_definitions()
         capture.refuse_shared_dictionaries()
         settings.carry_over(capture)
         variables = capture.module.variables
@@ -76,13 +88,22 @@ def send(function: Callable[..., Any], packages: Iterable[str | os.PathLike[str]
     if vars(builtins).get(name) is function:
         source += f"\nfrom builtins import {name}\n"
     libraries = capture.libraries
-    if "random" in libraries.required:
-        # The random numbers of a run depend on the source. Without this line, a job that is repeated would repeat its samples.
-        source += f"\n# Selects the random numbers of the runs: {random.getrandbits(64):016x}\n"
     given = libraries.required & libraries.packages.given_modules
     modules = [module for key, module in list(sys.modules.items()) if key.partition(".")[0] in given]
     constants = [constant for module in modules for constant in changed_constants(module)]
-    return SentFunction(source, name, libraries.packages.wheels, assigned, capture.cautions, constants)
+    return SentFunction(
+        source=source,
+        name=name,
+        wheels=libraries.packages.wheels,
+        assigned=assigned,
+        cautions=capture.cautions,
+        changed_constants=constants,
+        inputs=sent_inputs,
+        named={key: value for key, (value, _) in capture.named.items()},
+        variables={key: node.name or "" for key, (_, node) in capture.named.items()},
+        packages=libraries.packages.modules,
+        own_packages={name for name in libraries.packages.modules if name.isidentifier() and libraries.is_own_package(name)},
+    )
 
 
 def name_of(function: object) -> str:
@@ -99,8 +120,34 @@ class _Capture(Context):
         self._seen: dict[int, tuple[object, Node | None]] = {}
         #: The `__dict__` of each object of the user's classes, with the trail to that object.
         self._dictionaries: list[tuple[tuple[str, ...], dict[str, Any]]] = []
+        #: The objects to which inputs and results can refer, by their names.
+        self.named: dict[str, tuple[object, Node]] = {}
+        self._names: dict[int, str] = {}
+
+    def has_seen(self, value: object) -> bool:
+        return id(value) in self._seen
+
+    def name_for_values(self, value: Any) -> str:
+        if id(value) not in self._names:
+            node = self.piece(value)
+            assert isinstance(node, Node)
+            node.needs_name = True
+            name = qualified_name(value if isinstance(value, (type, FunctionType)) else type(value))
+            # Only a class has its plain name, by which another process can find it.
+            if name in self.named or not isinstance(value, type):
+                name += f"#{len(self.named)}"
+            self._names[id(value)] = name
+            self.named[name] = (value, node)
+        return self._names[id(value)]
+
+    def name_definitions(self) -> None:
+        """Lets results refer to the classes and functions that the module defines."""
+        for value, node in list(self._seen.values()):
+            if isinstance(node, (ClassNode, FunctionNode)):
+                self.name_for_values(value)
 
     def piece(self, value: object) -> Piece:
+        value = without_numpy(self, value)
         text = values.literal(value)
         if text is not None:
             return text
@@ -125,7 +172,7 @@ class _Capture(Context):
                 raise whole_module_error(value)
             return self._modules.node(value)
         is_function = type(value) is FunctionType
-        is_own = is_function and (value in (values.restore, values.construct) or not self.libraries.has(value.__globals__.get("__name__")))
+        is_own = is_function and (value in (values.restore, values.construct, values.apply) or not self.libraries.has(value.__globals__.get("__name__")))
         if is_function and not is_own and getattr(value, "__wrapped__", None) is open:
             # IPython guards its own descriptors in this way.
             return self.builtin("open")
@@ -221,7 +268,7 @@ class _Capture(Context):
                 return self.node(Expression([self.piece(owner), f".{name}"]))
         else:
             refuse_extension(str(kind.__module__))
-        if not kind.__flags__ & _HEAP_TYPE:
+        if not kind.__flags__ & HEAP_TYPE:
             raise CannotSendError(f"the type {kind.__name__} has no name under which the workers could import it")
         node = self.node(ClassNode(kind))
         self._seen[id(kind)] = (kind, node)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import glob
 import os
 import sys
 from collections import deque
@@ -15,8 +14,6 @@ _Parents = Mapping[ast.AST, ast.AST]
 
 #: Methods whose effect depends on how often they were called. A cache that is filled by assignments does not.
 _ACCUMULATING = frozenset({"add", "append", "appendleft", "extend", "insert", "pop", "popleft", "remove"})
-#: These answer for a missing file without an error.
-_FILE_TESTS = (os.path.exists, os.path.isfile, os.path.isdir, glob.glob, glob.iglob)
 
 
 class Cautions:
@@ -27,7 +24,8 @@ class Cautions:
         self.changed: set[str] = set()
         #: The variables of this process's environment that the functions read.
         self.environment: set[str] = set()
-        self.looks_for_files = False
+        #: The types of NumPy whose values go as wider numbers of Python.
+        self.widened_types: set[str] = set()
         self.reads_arguments = False
 
     def note(self, value: object, place: ast.AST, parents: _Parents) -> None:
@@ -37,7 +35,6 @@ class Cautions:
         while isinstance(value, ModuleType) and isinstance(parent := parents.get(place), ast.Attribute):
             value = vars(value).get(parent.attr)
             place = parent
-        self.looks_for_files |= any(value is test for test in _FILE_TESTS)
         self.reads_arguments |= value is sys.argv and isinstance(place, ast.Attribute)
         if value is os.environ or value is os.getenv:
             name = _key_at(place, parents)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from .cautions import Cautions
 from .libraries import Libraries
@@ -38,6 +38,14 @@ class Context:
 
     def piece(self, value: object) -> Piece:
         """Describes any object."""
+        raise NotImplementedError
+
+    def has_seen(self, value: object) -> bool:
+        """Whether an object has been described."""
+        raise NotImplementedError
+
+    def name_for_values(self, value: Any) -> str:
+        """Describes an object, and returns the name by which inputs and results refer to it."""
         raise NotImplementedError
 
     def node(self, node: NodeType) -> NodeType:

@@ -58,6 +58,11 @@ class Libraries:
             self._is_library[top] = top in self.packages.named_modules or self._is_standard(top) or self._root_of(_place_of(top)) is not None
         return self._is_library[top]
 
+    def is_own_package(self, top: str) -> bool:
+        """Whether the user has written a module among the packages."""
+        is_named_source = top in self.packages.named_modules - self.packages.given_modules and self._root_of(_place_of(top)) is None
+        return top in self.packages.own_modules or is_named_source
+
     def _is_standard(self, top: str) -> bool:
         place = _place_of(top)
         if place is None:

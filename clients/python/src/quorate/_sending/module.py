@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import builtins
 import heapq
+import itertools
 import keyword
 import re
 import unicodedata
-from collections.abc import Hashable, Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum
 from typing import Union
@@ -136,6 +138,8 @@ class Module:
         self.members: set[str] = set()
         self._statements: list[tuple[Stage, Sequence[Piece]]] = []
         self._taken: dict[str, Variable | None] = dict.fromkeys(_RESERVED)
+        #: The numbers that have not been tried behind each name. Thousands of closures may have the same names.
+        self._attempts: dict[str, Iterator[int]] = defaultdict(lambda: itertools.count(2))
 
     def add(self, stage: Stage, pieces: Sequence[Piece]) -> None:
         """Adds a statement that defines no object."""
@@ -166,7 +170,7 @@ class Module:
             return
         name = variable.hint
         if name in self._taken or (value is None and hasattr(builtins, name)):
-            name = self._free(_numbered(variable.hint, attempt) for attempt in range(2, 1 << 62))
+            name = self._free(_numbered(variable.hint, attempt) for attempt in self._attempts[variable.hint])
         variable.name = name
         self._taken[name] = variable
         if isinstance(value, Node) and value.name is None and not variable.is_assigned and (not value.keeps_hint or value.hint == name):
@@ -179,7 +183,7 @@ class Module:
         is_hidden = name in self.members and not node.keeps_hint
         is_builtin = hasattr(builtins, name) and not isinstance(node, Import)
         if name in self._taken or is_hidden or is_builtin or not is_name(name):
-            name = self._free(map(node.other_name, range(2, 1 << 62)))
+            name = self._free(map(node.other_name, self._attempts[node.hint]))
         node.name = name
         self._taken[name] = None
 

@@ -32,6 +32,8 @@ class Packages:
         self.wheels: dict[str, bytes] = {}
         #: The top-level modules of the wheels.
         self.modules: set[str] = set()
+        #: Those among them that were given as files and folders of source, and so count as the user's own.
+        self.own_modules: set[str] = set()
         self._files: set[str] = set()
         self._distributions: set[str] = set()
         names = []
@@ -69,6 +71,7 @@ class Packages:
         path = Path(os.path.abspath(path))
         if not path.exists():
             raise CannotSendError(f"the package {path} does not exist")
+        earlier = set(self.modules)
         if path.is_dir():
             root = path.parent if (path / "__init__.py").exists() else path
             self._add_files(path.name, "0", root, _files_below(path, root))
@@ -76,6 +79,10 @@ class Packages:
             self._add_files(path.stem, "0", path.parent, [path.name])
         else:
             self._add_wheel(path.name, path.read_bytes())
+            return
+        added = self.modules - earlier
+        if not any(name.endswith(".dist-info") for name in added):
+            self.own_modules |= added
 
     def _add_name(self, name: str) -> None:
         distribution = _distribution(name)

@@ -72,6 +72,11 @@ def construct(base: Any, kind: type, *arguments: Any) -> Any:
     return instance
 
 
+def apply(function: Any, arguments: Any, keywords: Any) -> Any:
+    """Makes one of the different calls that an executor has gathered."""
+    return function(*arguments, **keywords)
+
+
 def cache_decorator(context: Context, function: Any) -> Sequence[Piece]:
     parameters = function.cache_parameters()
     if parameters == {"maxsize": None, "typed": False}:
