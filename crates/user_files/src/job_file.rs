@@ -210,7 +210,8 @@ fn read_package(path: &Path, named: &str, pieces: &mut LocalPieces) -> Result<Pi
                 && !name.contains(".py") =>
         {
             let hint = format!(
-                "`packages` names files and folders; `pip download --only-binary :all: {name}` fetches wheels"
+                "`packages` names files and folders; `{} {name}` fetches wheels",
+                python_package::PIP_DOWNLOAD
             );
             Err(io::Error::new(source.kind(), format!("{source}; {hint}")))
         }

@@ -22,6 +22,8 @@ use crate::{concatenation::FileContents, local_pieces::LocalPieces};
 
 /// The extensions of machine code that Python loads.
 const COMPILED_EXTENSIONS: [&str; 4] = ["so", "pyd", "dylib", "dll"];
+/// Fetches the pure wheels of a package and its dependencies, whichever Python and platform pip has.
+pub(crate) const PIP_DOWNLOAD: &str = "pip download --only-binary :all: --platform any --python-version 3.11";
 const PURE_ONLY: &str =
     "the sandbox runs only pure Python, because machine code may give other bytes on each machine";
 
@@ -31,14 +33,12 @@ pub enum PackageError {
     #[error(transparent)]
     Folder(#[from] FolderError),
     #[error(
-        "is compiled for {platform}, and {PURE_ONLY}; use a wheel whose name ends with -none-any.whl, if there is one"
+        "is compiled for {platform}, and {PURE_ONLY}; `{PIP_DOWNLOAD} NAME` fetches a wheel whose name ends with -none-any.whl, if there is one"
     )]
     PlatformTag { platform: String },
     #[error("has the compiled part {path}, and {PURE_ONLY}")]
     CompiledPart { path: String },
-    #[error(
-        "is neither a wheel, a folder nor a .py file; `pip download --only-binary :all: NAME` fetches a package's wheels"
-    )]
+    #[error("is neither a wheel, a folder nor a .py file; `{PIP_DOWNLOAD} NAME` fetches a package's wheels")]
     UnknownForm,
     #[error("has no .py file, so nothing can be imported from it; other files belong in `data`")]
     NoModules,

@@ -148,7 +148,7 @@ fn a_package_becomes_the_folder_that_goes_on_the_path() {
         ("c", "c has the compiled part x.abi3.so, and the sandbox runs only pure Python"),
         ("t", "t has no .py file"),
         ("s.tar.gz", "is neither a wheel, a folder nor a .py file"),
-        ("mpmath", "`pip download --only-binary :all: mpmath`"),
+        ("mpmath", "`pip download --only-binary :all: --platform any --python-version 3.11 mpmath`"),
     ] {
         let found = paths(unpacked(&folder.path().join(named), Attachment::Package(named)));
         assert!(
