@@ -198,6 +198,19 @@ fn step_gives_a_run_several_lines() {
 }
 
 #[test]
+fn a_refusal_advises_no_higher_limit_where_there_is_none() {
+    for (keys, abort) in [
+        ("output_kib = 16384", RunAbort::Output),
+        ("memory_mib = 4096", RunAbort::Memory),
+        ("instructions = 100_000_000_000_000", RunAbort::Instructions),
+    ] {
+        let refusal = |keys| tasks(&plan(keys)).refusal(0, &Run::Stopped(abort)).expect("it was stopped");
+        assert!(refusal("").contains("; raise `"), "{keys}");
+        assert!(refusal(keys).contains("` is at its largest, so split"), "{keys}");
+    }
+}
+
+#[test]
 fn a_job_that_uses_nothing_new_is_planned_for_earlier_peers_and_no_other_is() {
     let earlier = |keys: &str, known| {
         let PackedJob { spec, file, plan } = pack(keys, LINES).expect("valid");

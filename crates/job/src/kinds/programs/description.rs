@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use wire::limits::{PROGRAM_INSTRUCTIONS_MAX, PROGRAM_MEMORY_MIB_MAX, PROGRAM_OUTPUT_KIB_MAX};
+
 use super::{
-    Inputs, OutputFile, Program, ProgramFiles, PythonFunction, Run,
+    Inputs, OutputFile, Program, ProgramFiles, PythonFunction, Run, RunAbort,
     python::{RaisedException, count_lines},
 };
 use crate::{file::quoted, kinds::excerpts::around_first_difference};
@@ -62,6 +64,11 @@ impl RunDescriber {
     /// Returns why a run failed, with the key that would accept its exit code, or `None` if it succeeded.
     pub(super) fn refusal(&self, number: u64, run: &Run) -> Option<String> {
         let reason = run.refusal()?;
+        if self.has_reached_largest_limit(run)
+            && let Some((cause, key)) = reason.split_once("; raise ")
+        {
+            return Some(format!("{cause}; {key} is at its largest, so split the work among more runs"));
+        }
         Some(match (run.exit(), &self.program.function) {
             (Some((code, _)), None)
                 if self.program.sandbox.exit_codes.iter().flatten().any(|listed| *listed == code) =>
@@ -71,6 +78,18 @@ impl RunDescriber {
             (Some(_), None) => format!("{reason}, which is not in `exit_codes`"),
             _ => self.exception(number, run).unwrap_or(reason),
         })
+    }
+
+    fn has_reached_largest_limit(&self, run: &Run) -> bool {
+        let program = &self.program;
+        match run {
+            Run::Stopped(RunAbort::Output) => program.output_kib == PROGRAM_OUTPUT_KIB_MAX,
+            Run::Stopped(RunAbort::Memory) => program.memory_mib == Some(PROGRAM_MEMORY_MIB_MAX),
+            Run::Stopped(RunAbort::Instructions | RunAbort::HostCalls) => {
+                program.instructions == Some(PROGRAM_INSTRUCTIONS_MAX)
+            }
+            _ => false,
+        }
     }
 
     /// Describes the exception at which the run of a function failed.
