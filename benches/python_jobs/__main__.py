@@ -3,6 +3,7 @@
 import argparse
 import json
 import logging
+import operator
 import os
 import platform
 import statistics
@@ -10,7 +11,8 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 from importlib import metadata
 from pathlib import Path
@@ -25,6 +27,9 @@ _FIRST_RESULT_S_MAX = 1.0
 _COLD_PROCESSOR_S_MAX = 20.0
 _SLOWDOWN_MAX = 3.0
 _RATE_FACTOR_MIN = 10.0
+_POOL_FACTOR_MAX = 5.0
+_SHARED_FLOATS = 20_000
+_SHARING_CALLS = 1000
 
 
 @dataclass(frozen=True)
@@ -162,6 +167,28 @@ def against_dask(sizes: Sizes) -> Iterator[Row]:
     )
 
 
+def against_pool(sizes: Sizes) -> Iterator[Row]:
+    """Calls that share a long argument, on workers that are running. The pool computes each call once."""
+    measurements = [1 / n for n in range(1, _SHARED_FLOATS + 1)]
+    inputs = ([measurements] * _SHARING_CALLS, range(_SHARING_CALLS))
+
+    def time_s(what: str, mapped: Callable[[], Iterable[float]]) -> float:
+        started_s = time.perf_counter()
+        _check(what, list(mapped()), measurements[:_SHARING_CALLS])
+        return time.perf_counter() - started_s
+
+    with ProcessPoolExecutor(_WORKERS) as pool:
+        theirs_s = min(time_s("the pool", lambda: pool.map(operator.getitem, *inputs)) for _ in range(sizes.tries + 1))
+    with Cluster(workers=_WORKERS) as cluster:
+        ours_s = min(time_s("Quorate", lambda: cluster.map(operator.getitem, *inputs)) for _ in range(sizes.tries + 1))
+    yield Row(
+        f"{_SHARING_CALLS:,} calls that share {_SHARED_FLOATS:,} floats, against a `ProcessPoolExecutor`",
+        f"{ours_s / theirs_s:.1f} times: {ours_s:.2f} s against {theirs_s:.2f} s",
+        f"at most {_POOL_FACTOR_MAX:.0f} times",
+        ours_s / theirs_s <= _POOL_FACTOR_MAX,
+    )
+
+
 def _conditions() -> str:
     versions = ", ".join(f"{name} {metadata.version(name)}" for name in ("distributed", "mpmath", "sympy"))
     python = f"native CPython {platform.python_version()} from {sys.base_prefix}"
@@ -179,7 +206,7 @@ def main() -> None:
     os.environ["QUORATE_PROGRAMS"] = str(arguments.programs.resolve())
     print(f"{_conditions()}\n\n| | measured | to reach | reached |\n|---|---|---|---|", flush=True)
     with tempfile.TemporaryDirectory() as code_cache:
-        parts = [first_result(sizes), against_native(sizes), against_dask(sizes)]
+        parts = [first_result(sizes), against_native(sizes), against_pool(sizes), against_dask(sizes)]
         if not arguments.warm:
             os.environ["QUORATE_CODE_CACHE"] = code_cache
             parts.insert(0, cold_start())

@@ -22,6 +22,8 @@ LIBRARY = """
     draw = random.Random(1).random
     tickets, squares, turns = itertools.count(), (n * n for n in range(9)), itertools.cycle("ab")
     found, tally, grid, flags, memo, total = [], collections.Counter(), [[0], [0]], bytearray(9), {}, 0
+    table = [{"row": [0]} for _ in range(99)]
+    lazy = functools.cache(lambda: random.Random(1))
     logger = logging.getLogger("library")
 
     class Mode(enum.Flag):
@@ -97,6 +99,9 @@ EFFECTS = {
     "global total; total += 1": {"state": ["library.total"]},
     "Slim.made += 1": {"state": ["Slim.made"]},
     "slim.state = 1": {"state": ["library.slim"]},
+    "table[-1]['row'][0] = 1": {"state": ["library.table"]},
+    "lazy().random()": {"kept_generator": ["random.Random"]},
+    "dict(os.environ)": {"machine": ["os.environ"]},
     "step()": {"state": ["library.step.count"]},
     "remember()": {"state": ["library.remember.seen"]},
     "from library import late; late.generator.random()": {"state": ["library.late.generator"]},
@@ -126,7 +131,7 @@ class Effects(WithCluster):
         function = self.script("from library import run").run
         expected = EFFECTS | dict.fromkeys(HARMLESS, {})
         with mock.patch.dict(os.environ, MODE="fast"), mock.patch.object(time, "timezone", 3600):
-            result = self.cluster.map(function, expected, packages=self.folder / "library", data={"given": b"1"}).result()
+            result = self.cluster.map(function, expected, step=1, packages=self.folder / "library", data={"given": b"1"}).result()
         self.maxDiff = None
         self.assertEqual(dict(zip(expected, (json.loads(run.files.get("quorate-effects.json", "{}")) for run in result.runs()))), expected)
         said = self.take_warnings()
@@ -155,6 +160,13 @@ class Effects(WithCluster):
         subprocess.run([cluster.PROGRAMS / "coordinator", "verify", proof], check=True, stdout=subprocess.DEVNULL)
         self.assertEqual(Cluster(self.cluster.address).job("draws").result().values, [0, 3, 3])
         self.assertIn("changed `generator`", self.take_warnings())
+
+    def test_a_precision_is_reported_only_if_a_later_run_lacks_it(self):
+        function = self.script("import decimal\ndef f(x):\n if x: decimal.getcontext().prec = x").f
+        result = self.cluster.map(function, [5, 6]).result()
+        self.assertEqual((self.take_warnings(), result.conclusion.remarks), ("", ()))
+        self.cluster.map(function, [5, 0]).result()
+        self.assertIn("f changed `decimal.getcontext()` in some calls", self.take_warnings())
 
     def test_the_seed_of_the_caller_selects_the_samples_of_a_package(self):
         self.addCleanup(random.setstate, random.getstate())

@@ -40,6 +40,8 @@ _INPUT_BYTES_MAX = 256 << 20
 #: About a minute.
 _INSTRUCTIONS_FOR_EACH_CALL = 3 * 10**11
 _INSTRUCTIONS_MAX = 10**14
+#: The limit also holds for the preparation, in which the code of `_support` takes a third of this.
+_INSTRUCTIONS_MIN = 10**9
 #: The largest value of each limit, and what helps beyond it.
 _LIMITS = {
     "output_kib": (_OUTPUT_KIB_MAX, "return less, or split the result among several calls"),
@@ -199,7 +201,7 @@ class Calls:
             "packages": [f"packages/{name}" for name in self._wheels] or None,
             "data": sorted({"/".join(path.split("/")[:2]) for path in self._data}) or None,
             "environment": options.environment,
-            "instructions": instructions if options.instructions is None else options.instructions,
+            "instructions": instructions if options.instructions is None else max(options.instructions, _INSTRUCTIONS_MIN),
             "memory_mib": options.memory_mib,
             "output_kib": _OUTPUT_KIB_MAX if options.output_kib is None else options.output_kib,
             "scratch_mib": options.scratch_mib,

@@ -30,6 +30,8 @@ _SENTENCES = {
         "changed {}, and neither the next run nor your script sees that, so samples and counts repeat: return what is to be kept, "
         "make generators within the function, and use `functools.cache` for a cache"
     ),
+    "kept_generator": "kept a seeded {} for later calls, and each run seeds it again, so samples repeat: seed one in each call, from its input",
+    "setting": "changed {} in some calls, and later runs began without that: set it in each call, or in your script",
     "shared_argument": "changed an argument that calls share, and each call has its own copy: return what is to be kept",
 }
 #: A job repeats at most this many of the function's own warnings.
@@ -63,6 +65,8 @@ class JobWarnings:
         self._kinds_told: set[str] = set()
         #: The variables of which the source has shown as much as a run could.
         self._foreseen: set[str] = set()
+        #: The first run that has changed each setting.
+        self._settings: dict[str, int] = {}
         self._own: set[str] = set()
 
     def add(self, message: str, category: type[Warning] = RuntimeWarning) -> None:
@@ -100,6 +104,9 @@ class JobWarnings:
             effects = {kind: list(map(_printable, details)) for kind, details in report.items()}
         except (AttributeError, RecursionError, TypeError, ValueError):
             effects = {"left_file": [EFFECTS_FILE]}
+        settings = effects.get("setting", [])
+        self._settings = {**dict.fromkeys(settings, run.number), **self._settings}
+        effects["setting"] = [name for name, first in self._settings.items() if first < run.number and name not in settings]
         for message in effects.pop("warning", ()):
             self._repeat("warned", *message.partition(": ")[::2])
         for message in effects.pop("log", ()):

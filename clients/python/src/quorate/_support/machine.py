@@ -7,7 +7,7 @@ import os
 import sys
 import time
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from importlib import import_module
 from typing import Any
 
@@ -15,7 +15,7 @@ from . import effects
 
 _CLOCKS = ("time", "monotonic", "perf_counter", "process_time", "thread_time", "clock_gettime")
 #: The kind of effect that reading an attribute of `sys` has.
-_ATTRIBUTES = {"maxsize": "word_size", "hash_info": "word_size", "argv": "machine", "platform": "machine"}
+_ATTRIBUTES = {"maxsize": "word_size", "hash_info": "word_size", "argv": "machine"}
 
 
 def watch(*, client_has_utc: bool) -> None:
@@ -85,6 +85,10 @@ def _watch_environment() -> None:
         def __missing__(self, name: bytes) -> bytes:
             effects.note_call("environment", os.fsdecode(name))
             raise KeyError(name)
+
+        def __iter__(self) -> Iterator[bytes]:
+            effects.note_call("machine", "os.environ")
+            return super().__iter__()
 
     variables = Variables(vars(os.environ)["_data"])
     vars(os.environ)["_data"] = variables

@@ -16,8 +16,9 @@ import sys
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
-from types import ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
+from weakref import WeakValueDictionary
 
 from .. import _plain
 from .._objects import codec
@@ -103,7 +104,7 @@ class _JobNames(codec.Names):
             return self._names[id(value)]
         if isinstance(value, type) and (value.__module__ == "__job__" or "<locals>" in value.__qualname__):
             raise codec.refusal(value, "define its class outside the function")
-        if callable(value) and not isinstance(value, type):
+        if isinstance(value, FunctionType):
             raise codec.refusal(type(value), "return no function, and convert a `defaultdict` that has one with dict(...)")
         return super().name_of(value)
 
@@ -127,6 +128,9 @@ class _Loop:
         self._names = names
         self._returns_exceptions = returns_exceptions
         self._reseeded = set(_runtime.seeds._unseeded)
+        #: The generators to which a call has given a seed, by their `id`s.
+        self._seeded: WeakValueDictionary[int, random.Random] = WeakValueDictionary()
+        self._settings = state.settings()
         self._imports_open = 0
         self._imported: list[ModuleType] = []
         self._variables = state.Snapshot(state.BUDGET, self._reseeded)
@@ -167,6 +171,8 @@ class _Loop:
             self._reseeded.add(id(generator))
         elif self._imports_open:
             self._reseeded.discard(id(generator))
+        elif seed is not None and isinstance(generator, random.Random) and id(generator) not in self._reseeded:
+            self._seeded[id(generator)] = generator
 
     def run(self, job: Any, write: _Write) -> object:
         """Returns the description of the first failure, or None."""
@@ -207,6 +213,13 @@ class _Loop:
     def _report(self) -> None:
         for name in self._variables.changes():
             effects.note("state", name)
+        if self._seeded and "state" not in effects.found:
+            gc.collect()
+            if self._seeded:
+                effects.note("kept_generator", "random.Random")
+        for name, value in state.settings().items():
+            if value != self._settings[name]:
+                effects.note("setting", name)
         files.note_left()
         if effects.found:
             with open(f"/{effects.FILE}", "w", encoding="utf-8") as file:

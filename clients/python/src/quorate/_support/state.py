@@ -6,13 +6,16 @@ them, so a comparison of unchanged objects runs none of the job's code.
 
 from __future__ import annotations
 
+import decimal
 import gc
 import io
 import random
 import re
+import sys
 from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from functools import cached_property, partial
+from itertools import chain
 from types import (
     BuiltinMethodType,
     CellType,
@@ -28,11 +31,13 @@ from typing import Any, NamedTuple
 from .._objects.codec import LEAVES
 from .effects import is_watched
 
-#: The cost of comparing an object, and an entry of a dictionary or set, in items of a list.
-_OBJECT_COST = 64
+#: The cost of an object, and of a row or an entry of a dictionary or set, in items of a list.
+_OBJECT_COST = 128
 _ENTRY_COST = 16
-#: About 20 ms for each run.
-BUDGET = 1 << 22
+#: Some tens of milliseconds for each run.
+BUDGET = 1 << 23
+#: So many containers of one type are copied together, as the rows of a table.
+_ROWS_MIN = 32
 _CONSTANTS = LEAVES - {bytearray}
 _HOLDERS = (MethodType, BuiltinMethodType, MethodWrapperType, partial, staticmethod, classmethod, property)
 _COLLECTIONS = (list, dict, set, deque, tuple, frozenset)
@@ -91,8 +96,23 @@ class Snapshot:
                 yield from [root.name] if owner is None else _changed_attributes(root, owner, live, copy)
 
     def _follow(self, root: _Root, values: Any) -> None:
-        if not _CONSTANTS.issuperset(map(type, values)):
-            self._pending.append((root, iter(list(values))))
+        while not (kinds := set(map(type, values))) <= _CONSTANTS:
+            kind = kinds.pop()
+            if len(values) < _ROWS_MIN or kinds or kind not in (list, tuple, dict, set) or root.is_of_library:
+                self._pending.append((root, iter(list(values))))
+                return
+            values = self._add_rows(root, kind, values)
+
+    def _add_rows(self, root: _Root, kind: Any, values: Any) -> list[object]:
+        """Returns their items."""
+        cost = len(values) * _ENTRY_COST + sum(map(len, values)) * _item_cost(kind)
+        if not self._affords(root, values, cost):
+            return []
+        rows = [row for row in values if id(row) not in self._seen]
+        self._seen.update(zip(map(id, rows), rows))
+        if kind is not tuple:
+            self._add_copy(root, None, rows, list(map(kind.copy, rows)))
+        return list(chain.from_iterable(map(dict.values, rows) if kind is dict else rows))
 
     def _finish(self) -> None:
         """Takes the containers in turns, so that a large one leaves budget for the others."""
@@ -178,7 +198,7 @@ class Snapshot:
         if is_hashed and root.is_of_library:
             return
         length = next(base for base in _COLLECTIONS if issubclass(kind, base)).__len__(value)
-        if not self._affords(root, value, length * (1 if kind is list or kind is tuple else _ENTRY_COST)):
+        if not self._affords(root, value, length * _item_cost(kind)):
             return
         if kind not in _COLLECTIONS:
             self._add_references(root, value)
@@ -220,6 +240,17 @@ class Snapshot:
         self._readings.append((root, read, _attempt(read)))
 
 
+def settings() -> dict[str, object]:
+    """A function may set these in each call. That does harm only if another call relies on it."""
+    context = decimal.getcontext()
+    mpmath = getattr(sys.modules.get("mpmath"), "mp", None)
+    return {"decimal.getcontext()": (context.prec, context.rounding), "mpmath.mp.prec": getattr(mpmath, "prec", None)}
+
+
+def _item_cost(kind: type) -> int:
+    return 1 if kind is list or kind is tuple else _ENTRY_COST
+
+
 def _attempt(read: Callable[[], object]) -> object:
     try:
         return read()
@@ -259,5 +290,6 @@ def _changed_attributes(root: _Root, owner: object, live: Mapping[str, Any], cop
         new = live.get(name, _MISSING)
         if _is_same(old, new) or _is_exempt(owner, name, new) or type(new) is ModuleType:
             continue
-        if not root.is_of_library or type(old) in (int, float):
+        is_private_to_class = isinstance(owner, type) and "__" in name
+        if not root.is_of_library or (type(old) in (int, float) and not is_private_to_class):
             yield _root_of(root, owner, name).name

@@ -7,7 +7,11 @@ use wire::{
     thousands::{counted, with_commas},
 };
 
-use super::{ProgramTask, Run, RunLayout, python::count_lines, setup::is_at_or_below};
+use super::{
+    ProgramTask, Run, RunLayout,
+    python::{EFFECTS_FILE, count_lines, has_notable_effects},
+    setup::is_at_or_below,
+};
 use crate::{failure::FailedItem, file::quoted};
 
 /// A value of one line is quoted up to this size.
@@ -36,11 +40,13 @@ pub(super) struct RunTotals<'t> {
     files: u64,
     file_bytes: u64,
     /// The runs that did not write a path of `outputs`, by that path.
-    unwritten: BTreeMap<&'t str, UnwrittenOutput>,
+    unwritten: BTreeMap<&'t str, RemarkedRuns>,
+    /// The runs of a function that have left [`EFFECTS_FILE`].
+    with_effects: Option<RemarkedRuns>,
 }
 
 #[derive(Debug)]
-struct UnwrittenOutput {
+struct RemarkedRuns {
     runs: u64,
     /// Counted from 0.
     first_run: u64,
@@ -62,20 +68,30 @@ impl<'t> RunTotals<'t> {
             files: 0,
             file_bytes: 0,
             unwritten: BTreeMap::new(),
+            with_effects: None,
         }
     }
 
     /// Adds the exit codes and the files of a task's runs. `first_run` is `None` for a fold.
     pub(super) fn add_ends(&mut self, first_run: Option<u64>, runs: &[Run]) {
+        let setup = &self.task.setup;
+        let reports_effects = setup.function.is_some() && setup.sandbox.outputs == [EFFECTS_FILE];
         for (position, run) in (0..).zip(runs) {
             let Run::Finished { code, is_answer: true, files, .. } = run else { continue };
+            if reports_effects {
+                if files.iter().any(|file| has_notable_effects(&file.bytes)) {
+                    let first_run = first_run.unwrap_or_default() + position;
+                    self.with_effects.get_or_insert(RemarkedRuns { runs: 0, first_run }).runs += 1;
+                }
+                continue;
+            }
             self.files += files.len() as u64;
             self.file_bytes += files.iter().map(|file| file.bytes.len() as u64).sum::<u64>();
             let Some(first_run) = first_run.map(|first| first + position) else { continue };
             *self.exit_codes.entry(*code).or_default() += 1;
             for path in &self.task.setup.sandbox.outputs {
                 if !files.iter().any(|file| is_at_or_below(&file.path, path)) {
-                    self.unwritten.entry(path).or_insert(UnwrittenOutput { runs: 0, first_run }).runs += 1;
+                    self.unwritten.entry(path).or_insert(RemarkedRuns { runs: 0, first_run }).runs += 1;
                 }
             }
         }
@@ -137,6 +153,13 @@ impl<'t> RunTotals<'t> {
                     with_commas(runs)
                 ),
             });
+        }
+        if let Some(noted) = &self.with_effects {
+            conclusion.remarks.push(format!(
+                "{} did what a local call may do otherwise; see outputs/{}/{EFFECTS_FILE}",
+                counted(noted.runs, "run"),
+                noted.first_run + 1
+            ));
         }
         conclusion.failed_runs = Some(self.failed);
         conclusion

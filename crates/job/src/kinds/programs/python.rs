@@ -1,13 +1,19 @@
 //! Defines what the launcher in Python's runtime and a job agree on: the runtime's files, and the lines that the
 //! run of a function writes. Also tells a script from other files.
 
-use serde::Deserialize;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, de::IgnoredAny};
 use toml::de::DeTable;
 
 /// The file of the runtime that has the interpreter.
 pub const INTERPRETER_FILE: &str = "python.wasm";
 /// The file of the runtime that has the standard library.
 pub const LIBRARY_FILE: &str = "python.zip";
+
+/// The output file in which a run that the Python client has submitted says what a local call would have done
+/// otherwise. Most runs leave none.
+pub(super) const EFFECTS_FILE: &str = "quorate-effects.json";
 
 /// The exit code of a script that does not compile, or raises an exception that nothing catches.
 pub(super) const EXCEPTION_EXIT_CODE: u32 = 1;
@@ -52,6 +58,13 @@ impl RaisedException {
         let last = output.trim_ascii_end().rsplit(|byte| *byte == b'\n').next()?;
         serde_json::from_slice(last.strip_prefix(b"!")?).ok()
     }
+}
+
+/// Returns whether an [`EFFECTS_FILE`] has more than a changed setting, such as a precision, which most functions
+/// set in each call.
+pub(super) fn has_notable_effects(report: &[u8]) -> bool {
+    let kinds = serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(report);
+    !kinds.is_ok_and(|kinds| kinds.keys().all(|kind| kind == "setting"))
 }
 
 /// Counts the line ends of a text.
