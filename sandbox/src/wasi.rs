@@ -12,6 +12,7 @@ mod budget;
 mod buffered_output;
 mod calls;
 mod descriptors;
+mod devices;
 mod direct;
 mod errno;
 mod file_system;

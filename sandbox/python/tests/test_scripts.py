@@ -74,6 +74,18 @@ class Scripts(PythonJobTest):
             """
         )
 
+    def test_devices_behave_as_they_do_natively(self) -> None:
+        self.assert_as_native(
+            """
+            import contextlib, os
+            for mode in ("w", "a", "r+"):
+                with open(os.devnull, mode) as nowhere, contextlib.redirect_stdout(nowhere):
+                    print("progress")
+            with open("/dev/stdout", "w") as output, open("/dev/urandom", "rb") as chance, open("/dev/zero", "rb") as zeros:
+                print(os.path.exists(os.devnull), open(os.devnull).read(), zeros.read(2), chance.read(9) == chance.read(9), file=output)
+            """
+        )
+
     def test_every_way_of_giving_input_reaches_the_script(self) -> None:
         source = """
             import os, sys

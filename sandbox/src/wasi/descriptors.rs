@@ -19,6 +19,15 @@ pub(super) enum OpenObject {
     Error,
     File(InodeId),
     Folder(InodeId),
+    Device(PseudoDevice),
+}
+
+/// A device that drops what is written to it. Its name says what reading gives.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PseudoDevice {
+    Null,
+    Zero,
+    Random,
 }
 
 /// The last entry that a listing delivered whole. A listing that goes on from there skips and repeats nothing,
@@ -48,7 +57,7 @@ impl Descriptor {
         let rights = match object {
             OpenObject::Input => rights::OF_FILE & !rights::FOR_WRITING,
             OpenObject::Output | OpenObject::Error => rights::OF_FILE & !rights::READ,
-            OpenObject::File(_) => rights::OF_FILE,
+            OpenObject::File(_) | OpenObject::Device(_) => rights::OF_FILE,
             OpenObject::Folder(_) => rights::OF_FOLDER,
         };
         let inherited_rights =
@@ -59,7 +68,7 @@ impl Descriptor {
     pub(super) fn inode(&self) -> Option<InodeId> {
         match self.object {
             OpenObject::File(inode) | OpenObject::Folder(inode) => Some(inode),
-            OpenObject::Input | OpenObject::Output | OpenObject::Error => None,
+            OpenObject::Input | OpenObject::Output | OpenObject::Error | OpenObject::Device(_) => None,
         }
     }
 
@@ -76,7 +85,9 @@ impl Descriptor {
         match self.object {
             OpenObject::File(inode) => self.require(needed).map(|()| inode),
             OpenObject::Folder(_) => Err(Errno::IsFolder.into()),
-            OpenObject::Input | OpenObject::Output | OpenObject::Error => Err(Errno::NotSeekable.into()),
+            OpenObject::Input | OpenObject::Output | OpenObject::Error | OpenObject::Device(_) => {
+                Err(Errno::NotSeekable.into())
+            }
         }
     }
 

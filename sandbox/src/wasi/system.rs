@@ -9,6 +9,7 @@ use wire::limits::PROGRAM_PREPARE_SCRATCH_MIB;
 use super::{
     budget::HostBudget,
     descriptors::{Descriptor, DescriptorTable, OpenObject},
+    devices::RULES_WITH_DEVICES,
     file_system::{FileSystem, GivenFile},
     streams::StandardStreams,
 };
@@ -39,6 +40,7 @@ pub(super) struct GuestSystem {
     pub(super) has_drawn_random: bool,
     pub(super) now_ns: u64,
     pub(super) files: FileSystem,
+    pub(super) has_devices: bool,
     pub(super) descriptors: DescriptorTable,
     pub(super) budget: HostBudget,
 }
@@ -77,6 +79,7 @@ impl GuestSystem {
             now_ns: START_TIME_NS,
             descriptors: first_descriptors(&mut files),
             files,
+            has_devices: setup.rules >= RULES_WITH_DEVICES,
             budget: HostBudget::of(bounds.instructions),
         })
     }

@@ -34,6 +34,30 @@ fn each_run_starts_with_an_empty_working_folder() {
 }
 
 #[test]
+fn the_fourth_rules_add_devices_that_no_listing_shows() {
+    ScriptRunner::start().check("open 3 dev/null = ENOENT");
+    let mut runner = ScriptRunner::start();
+    runner.request.setup.rules = 4;
+    runner.check(
+        r"open 3 dev/null create+truncate+read+write = 4
+          write 4 dropped = 7
+          seek 4 0 0 = 0
+          read 4 9 = ''
+          stat 3 dev/null = 0 bytes, 1 names
+          open 3 dev/zero = 5
+          read 5 2 = '\x00\x00'
+          write 5 x = EBADF
+          open 3 dev/null new+create = EEXIST
+          open 3 dev/null folder = ENOTDIR
+          open 3 dev/sda = ENOENT
+          open 3 tmp folder = 6
+          open 6 dev/null = ENOENT
+          list 3 999 0 = . .. tmp
+          mkdir 3 dev = ok",
+    );
+}
+
+#[test]
 fn data_is_read_only_and_has_folders() {
     with_data().check(
         "list 3 999 0 = . .. lib n.txt

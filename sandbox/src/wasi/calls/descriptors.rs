@@ -4,6 +4,7 @@ use super::{HostCall, transfers::file_offset};
 use crate::inodes::InodeId;
 use crate::wasi::{
     budget::HostWork,
+    descriptors::OpenObject,
     errno::{CallResult, Errno, require},
     guest_memory::size_bytes,
     rights,
@@ -141,6 +142,9 @@ impl HostCall<'_> {
         result: u32,
     ) -> CallResult {
         let descriptor = self.system.descriptors.get(fd)?;
+        if matches!(descriptor.object, OpenObject::Device(_)) {
+            return self.memory.write_words(result, [0]);
+        }
         let stays = whence == FROM_CURRENT && distance == 0;
         let id = descriptor.file(if stays { rights::TELL } else { rights::SEEK })?;
         let origin = match whence {
@@ -178,7 +182,7 @@ impl HostCall<'_> {
         require(self.inode_of(fd, rights::DATASYNC)?.is_some(), Errno::Invalid)
     }
 
-    /// Returns `None` for a standard stream.
+    /// Returns `None` for a standard stream or a device.
     fn inode_of(&mut self, fd: u32, needed: u64) -> CallResult<Option<InodeId>> {
         self.spend(HostWork::Element, 1)?;
         let descriptor = self.system.descriptors.get(fd)?;

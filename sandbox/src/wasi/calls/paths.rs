@@ -5,7 +5,8 @@ use crate::inodes::{InodeContent, InodeId};
 use crate::wasi::{
     budget::HostWork,
     descriptors::{Descriptor, OpenObject},
-    errno::{CallResult, Errno, require},
+    devices,
+    errno::{CallFailure, CallResult, Errno, require},
     file_system::{LastLink, PathTarget},
     guest_memory::GuestMemory,
     rights,
@@ -26,6 +27,12 @@ struct GuestPath {
     fd: u32,
     address: u32,
     length: u32,
+}
+
+/// What a path that a program opens or inspects leads to.
+enum PathEnd {
+    Entry(PathTarget),
+    Device(OpenObject),
 }
 
 impl HostCall<'_> {
@@ -50,13 +57,20 @@ impl HostCall<'_> {
             needed |= rights::PATH_SET_SIZE;
         }
         let last_link = if has(CREATE | EXCLUSIVE) { LastLink::Keep } else { last_link(lookup) };
-        let target = self.resolve(GuestPath { fd, address, length }, needed, last_link)?;
+        let end = self.resolve_with_devices(GuestPath { fd, address, length }, needed, last_link)?;
         require(!has(CREATE | FOLDER), Errno::Invalid)?;
         let flags = descriptor_flags(flags)?;
         self.memory.check::<u32>(result)?;
         let number = self.system.descriptors.lowest_free(&mut self.system.budget)?;
         let writes = wanted_rights & rights::WRITE != 0;
-        let object = self.open(&target, how, writes)?;
+        let object = match end {
+            PathEnd::Entry(target) => self.open(&target, how, writes)?,
+            PathEnd::Device(device) => {
+                require(!has(CREATE | EXCLUSIVE), Errno::Exists)?;
+                require(!has(FOLDER), Errno::NotFolder)?;
+                device
+            }
+        };
 
         let mut granted = self.system.descriptors.get(fd)?.inherited_rights;
         let mut descriptor = Descriptor { flags, ..Descriptor::new(object) };
@@ -109,8 +123,12 @@ impl HostCall<'_> {
         length: u32,
         result: u32,
     ) -> CallResult {
-        let id = self.find(GuestPath { fd, address, length }, rights::PATH_STATUS, last_link(lookup))?;
-        self.memory.write_words(result, self.system.files.status(id))
+        let path = GuestPath { fd, address, length };
+        let status = match self.resolve_with_devices(path, rights::PATH_STATUS, last_link(lookup))? {
+            PathEnd::Entry(target) => self.system.files.status(self.system.files.existing(&target)?),
+            PathEnd::Device(_) => devices::STATUS,
+        };
+        self.memory.write_words(result, status)
     }
 
     pub(in crate::wasi) fn path_filestat_set_times(
@@ -221,6 +239,22 @@ impl HostCall<'_> {
         self.spend(HostWork::Byte, path.length.min(PASSED_PATH_BYTES_MAX) as usize)?;
         let text = path_text(&self.memory, path.address, path.length)?;
         self.system.files.resolve(folder, text, last_link, &mut self.system.budget)
+    }
+
+    fn resolve_with_devices(
+        &mut self,
+        path: GuestPath,
+        needed: u64,
+        last_link: LastLink,
+    ) -> CallResult<PathEnd> {
+        match self.resolve(path, needed, last_link) {
+            Err(missing @ CallFailure::Errno(Errno::NoEntry)) if self.system.has_devices => {
+                let starts_at_root = self.system.descriptors.get(path.fd)?.inode() == Some(InodeId::ROOT);
+                let device = devices::at(path_text(&self.memory, path.address, path.length)?);
+                device.filter(|_| starts_at_root).map(PathEnd::Device).ok_or(missing)
+            }
+            resolved => resolved.map(PathEnd::Entry),
+        }
     }
 
     fn find(&mut self, path: GuestPath, needed: u64, last_link: LastLink) -> CallResult<InodeId> {

@@ -4,7 +4,7 @@ use super::HostCall;
 use crate::inodes::InodeId;
 use crate::wasi::{
     budget::HostWork,
-    descriptors::OpenObject,
+    descriptors::{OpenObject, PseudoDevice},
     errno::{CallFailure, CallResult, Errno, require},
     guest_memory::field,
     rights,
@@ -35,6 +35,9 @@ impl HostCall<'_> {
         let descriptor = self.system.descriptors.get(fd)?;
         require(!matches!(descriptor.object, OpenObject::Folder(_)), Errno::IsFolder)?;
         descriptor.require(rights::READ)?;
+        if let OpenObject::Device(device) = descriptor.object {
+            return self.transfer(iovecs, |call, buffer, _| call.read_device(device, buffer)).map(drop);
+        }
         let OpenObject::File(id) = descriptor.object else {
             return self.transfer(iovecs, |call, buffer, _| call.read_input(buffer)).map(drop);
         };
@@ -132,11 +135,26 @@ impl HostCall<'_> {
         Ok(length)
     }
 
+    fn read_device(&mut self, device: PseudoDevice, buffer: GuestBuffer) -> CallResult<usize> {
+        match device {
+            PseudoDevice::Null => return Ok(0),
+            PseudoDevice::Zero => {
+                self.count_bytes(buffer, buffer.length)?;
+                self.memory.bytes_mut(buffer.address, buffer.length)?.fill(0);
+            }
+            PseudoDevice::Random => {
+                self.random_get(buffer.address, u32::try_from(buffer.length).expect("an iovec has 32 bits"))?;
+            }
+        }
+        Ok(buffer.length)
+    }
+
+    /// A device drops the bytes.
     fn write_stream(&mut self, stream: OpenObject, buffer: GuestBuffer) -> CallResult<usize> {
         let bytes = self.memory.bytes(buffer.address, buffer.length)?;
         if stream == OpenObject::Output {
             self.system.streams.write_output(bytes).map_err(CallFailure::Stop)?;
-        } else {
+        } else if stream == OpenObject::Error {
             self.system.streams.write_error(bytes);
         }
         self.count(HostWork::Byte, buffer.length).map(|()| buffer.length)
