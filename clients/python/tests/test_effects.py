@@ -24,6 +24,7 @@ LIBRARY = """
     found, tally, grid, flags, memo, total = [], collections.Counter(), [[0], [0]], bytearray(9), {}, 0
     table = [{"row": [0]} for _ in range(99)]
     lazy = functools.cache(lambda: random.Random(1))
+    seed_once = functools.cache(lambda: random.seed(1))
     logger = logging.getLogger("library")
 
     class Mode(enum.Flag):
@@ -101,6 +102,7 @@ EFFECTS = {
     "slim.state = 1": {"state": ["library.slim"]},
     "table[-1]['row'][0] = 1": {"state": ["library.table"]},
     "lazy().random()": {"kept_generator": ["random.Random"]},
+    "seed_once()": {"kept_generator": ["random"]},
     "dict(os.environ)": {"machine": ["os.environ"]},
     "step()": {"state": ["library.step.count"]},
     "remember()": {"state": ["library.remember.seen"]},
@@ -129,7 +131,7 @@ class Effects(WithCluster):
         self.write("library/late.py", "import random\ngenerator = random.Random(1)\nfresh = random.Random()")
         self.write("library/seeding.py", "import random\nrandom.seed(1)")
         function = self.script("from library import run").run
-        expected = EFFECTS | dict.fromkeys(HARMLESS, {})
+        expected = EFFECTS | {statement: {} for statement in HARMLESS}
         with mock.patch.dict(os.environ, MODE="fast"), mock.patch.object(time, "timezone", 3600):
             result = self.cluster.map(function, expected, step=1, packages=self.folder / "library", data={"given": b"1"}).result()
         self.maxDiff = None
@@ -168,6 +170,13 @@ class Effects(WithCluster):
         self.cluster.map(function, [5, 0]).result()
         self.assertIn("f changed `decimal.getcontext()` in some calls", self.take_warnings())
 
+    def test_a_seed_is_reported_only_if_a_later_call_draws_from_it(self):
+        function = self.script("import random\ndef f(x):\n if x > 0: random.seed(x)\n return x and random.random()").f
+        self.cluster.map(function, [1, 0, 2], step=3).result()
+        self.assertEqual(self.take_warnings(), "")
+        self.cluster.map(function, [1, -1], step=2).result()
+        self.assertIn("f kept a seeded `random`", self.take_warnings())
+
     def test_the_seed_of_the_caller_selects_the_samples_of_a_package(self):
         self.addCleanup(random.setstate, random.getstate())
         function = self.script("from other import f", other="import os, random\ndef f(_): return random.random(), os.urandom(8)").f
@@ -190,6 +199,10 @@ class Effects(WithCluster):
             with mock.patch.object(sys, "version_info", version):
                 job = self.cluster.map(sum, lists)
             self.assertEqual((repr(job.result().values), self.take_warnings()), (repr(expected), ""))
+        depth = self.script("def f(n): return n and 1 + sum(f(n - 1) for _ in 'a')").f
+        with mock.patch.object(sys, "version_info", (3, 13)):
+            job = self.cluster.submit(depth, 300)
+        self.assertEqual(job.result().value, 300)
 
     def test_some_calls_are_compared_with_local_ones(self):
         script = self.script("""

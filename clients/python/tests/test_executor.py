@@ -20,14 +20,14 @@ def share(x, *, of=12):
 class Executing(WithCluster):
     def test_calls_share_jobs_and_each_has_its_own_result(self):
         # The batch is sent at the end of the block.
-        with mock.patch.multiple("quorate._executor", _QUIET_S=cluster.PATIENCE_S, _OPEN_S_MAX=cluster.PATIENCE_S):
-            with self.cluster.executor(step=100) as executor:
-                self.assertIsInstance(executor, futures.Executor)
-                shares = [executor.submit(share, x) for x in range(100)]
-                others = [executor.submit(share, 2, of=4), executor.submit(functools.partial(share, of=6), 2)]
-                others += [executor.submit(lambda x=x: -x) for x in range(3)]
-                unsendable = executor.submit(abs, threading.Lock())
-                others.append(executor.submit(abs, -7))
+        self.enterContext(mock.patch.multiple("quorate._executor", _QUIET_S=cluster.PATIENCE_S, _OPEN_S_MAX=cluster.PATIENCE_S))
+        with self.cluster.executor(step=100) as executor:
+            self.assertIsInstance(executor, futures.Executor)
+            shares = [executor.submit(share, x) for x in range(100)]
+            others = [executor.submit(share, 2, of=4), executor.submit(functools.partial(share, of=6), 2)]
+            others += [executor.submit(lambda x=x: -x) for x in range(3)]
+            unsendable = executor.submit(abs, threading.Lock())
+            others.append(executor.submit(abs, -7))
         self.assertEqual([future.result(0) for future in shares[1:] + others], [*map(share, range(1, 100)), 2, 3, 0, -1, -2, 7])
         error = shares[0].exception(0)
         self.assertEqual((type(error), type(error.__cause__), error.__cause__.input), (ZeroDivisionError, CallError, (0,)))

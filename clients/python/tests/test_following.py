@@ -152,7 +152,7 @@ class Following(unittest.TestCase):
 
     def test_a_result_can_be_pickled(self):
         self.give(run(b"5\n"))
-        result = pickle.loads(pickle.dumps(self.cluster.submit(abs, -5).result()))
+        result = pickle.loads(pickle.dumps(self.cluster.submit(lambda x: -x, -5).result()))
         self.assertEqual((result.value, result.job.status()["progress"]["tasks"]), (5, 1))
 
     def test_streams_that_are_left_open_end_quietly_with_their_loop(self):

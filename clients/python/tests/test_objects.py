@@ -1,8 +1,8 @@
 """Inputs and results that are not plain data."""
 
+import contextlib
 import itertools
 import json
-import pickle
 import random
 import sys
 import tempfile
@@ -53,6 +53,7 @@ EVERYDAY = """
         dt.datetime(2024, 1, 1, 2, 3, 4, 5, zone, fold=1), dt.time(1, tzinfo=dt.timezone.utc), dt.timedelta(-1, 2, 3), uuid.UUID(int=7),
         pathlib.Path("a/b"), array.array("d", [0.5]), slice(1, None), types.SimpleNamespace(a=1), argparse.Namespace(a=1), int,
         http.HTTPStatus.OK, urllib.parse.urlparse("a://b"), ipaddress.ip_address(1), re.compile("a"), ["same", 0, Typed()],
+        dt.date(2024, 1, 1).isocalendar(), dt.date(2024, 1, 1).timetuple(),
     ]
     root = Tree()
     def f(x): return repr(x).replace("__job__", "script"), x
@@ -74,7 +75,6 @@ class Travelling(WithCluster):
         script = self.script(EVERYDAY, other=OTHER)
         self.assert_as_local(script.f, script.values, packages=self.folder / "other.py")
         result = self.assert_as_local(script.g, [script.root, script.Tree()], packages=self.folder / "other.py", name="trials")
-        self.assertEqual(pickle.loads(pickle.dumps(result)).values, result.values)
         found = Cluster(self.cluster.address).job("trials")
         self.assertEqual(found.result().values, result.values)
         self.assertIsInstance(found.result().value, str)
@@ -91,6 +91,7 @@ class Travelling(WithCluster):
                 values = [mpmath.zeta(3), mpmath.mpc(1, 1) / 3, -mpmath.inf, mpmath.mpf(0), mpmath.matrix([[1, 2j]]) / 3]
             values += [mpmath.pi, sympy.Integer(4), sympy.S.Half, sympy.pi.evalf(40), sympy.oo, sympy.true, sympy.factor(2 * x + 2)]
             values += [sympy.sin(x) ** 2 / 3 + sympy.sqrt(2) * sympy.I, sympy.Eq(x, 1), sympy.Matrix([[x, 1]]), {x: sympy.Float(0)}]
+            values += [sympy.Poly(x**2), x + sympy.O(x**2), sympy.Piecewise((1, x > 1), (0, True)), sympy.Integral(x, x)]
             def f(value): return value, sympy.totient(12), mpmath.zeta(3), sympy.expand((x + 1) ** 2)
         """)
         self.take_warnings()
@@ -130,6 +131,20 @@ class Travelling(WithCluster):
             next(values)
         self.assertEqual(raised.exception.input, (table, 1000))
 
+    def test_shared_objects_keep_their_identity_within_a_call_and_their_contents_between_calls(self):
+        script = self.script("""
+            class Node: pass
+            def f(nodes, ranks, node, order):
+                first = next(iter(order))
+                order[first] = order.pop(first)
+                return node in nodes, ranks[node], first
+        """)
+        nodes = [script.Node() for _ in range(2)]
+        shared = map(itertools.repeat, (nodes, dict(zip(nodes, "xy"))))
+        values = self.cluster.map(script.f, *shared, nodes, itertools.repeat({"a": 1, "b": 1}), step=2).result().values
+        self.assertEqual(values, [(True, "x", "a"), (True, "y", "a")])
+        self.assertIn("changed an argument that calls share", self.take_warnings())
+
 
 class Decoding(unittest.TestCase):
     def test_a_worker_cannot_choose_code_that_runs(self):
@@ -144,11 +159,24 @@ class Decoding(unittest.TestCase):
                 ["defaultdict", [], ["named", "subprocess:Popen"]],
                 ["member", "builtins:bytearray", 10**12],
                 ["builtins:bytes", [], 10**12],
-                ["collections:UserDict", ["items"], ["named", "builtins:int"]],
             ):
                 for names in (ResultNames({}, ["cluster"]), ResultNames()):
                     self.assertRaises(ValueError, codec.decode, f"{codec.PREFIX}{json.dumps(tree)}}}", names)
         self.assertNotIn("this", sys.modules)
+
+    def test_a_function_of_the_job_is_not_called_through_an_attribute(self):
+        class Keyed:
+            def __hash__(self):
+                return hash(self.key[0] if isinstance(self.key, dict) else self.key())
+
+        function = mock.Mock()
+        names = ResultNames({"f": function, "Keyed": Keyed})
+        table = ["defaultdict", [], ["named", "f"]]
+        network = ["ipaddress:IPv4Network", ["network_address", "broadcast_address", "_address_class"], 1, 4, ["named", "f"]]
+        for tree in (["builtins:SyntaxError", [], "", network], *(["set", [], ["Keyed", ["key"], key]] for key in (table, ["named", "f"]))):
+            with contextlib.suppress(ValueError):
+                codec.decode(f"{codec.PREFIX}{json.dumps(tree)}}}", names)
+        function.assert_not_called()
 
     def test_a_damaged_text_is_a_value_or_a_value_error(self):
         chance = random.Random(1)

@@ -68,6 +68,8 @@ class BatchingExecutor(futures.Executor):
         self._is_shut_down = False
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> futures.Future[Any]:
+        if not callable(fn):
+            raise TypeError("`submit` takes a function")
         if type(fn) is functools.partial:
             return self.submit(fn.func, *fn.args, *args, **{**fn.keywords, **kwargs})
         call = _Call(fn, args, kwargs)

@@ -12,7 +12,9 @@ from typing import Any
 
 LIBRARIES = ("mpmath", "sympy")
 #: Beside its functions, these classes of sympy can be built without evaluation.
-_OPERATIONS = ("Add", "Mul", "Pow", "Rel", "Function", "Min", "Max", "And", "Or", "Not", "FiniteSet", "Tuple")
+_OPERATIONS = ("Add", "Mul", "Pow", "Rel", "Function", "Min", "Max", "And", "Or", "Not", "FiniteSet", "Union", "Tuple")
+#: These take no `evaluate`, and only put their arguments in order.
+_FORMS = ("ComplexRootOf", "Derivative", "Integral", "Interval", "Order", "Poly", "Product", "PurePoly", "Sum")
 _MATRICES = ("MutableDenseMatrix", "ImmutableDenseMatrix")
 
 
@@ -147,8 +149,10 @@ def _sympy_matrix(name: str, rows: int, columns: int, *entries: object) -> objec
 
 def _operation(name: str, *arguments: object) -> object:
     members = vars(import_module("sympy"))
-    kind: Any = members[name]
+    kind: Any = members["functions"].elementary.piecewise.ExprCondPair if name == "ExprCondPair" else members[name]
     _check_expressions(arguments)
+    if name in (*_FORMS, "ExprCondPair"):
+        return kind(*arguments)
     if not issubclass(kind, tuple(members[base] for base in _OPERATIONS)):
         raise TypeError("expected an operation")
     return kind._from_args(arguments) if name in ("Add", "Mul") else kind(*arguments, evaluate=False)

@@ -8,17 +8,19 @@ Plain data has the text that `_plain` specifies. Any other value is `{"objects":
 | `["same", N]` | the mutable one among those that began as number N, from 0 |
 | `["member", "MODULE:CLASS", NAME]` | a constant of an enumeration; flags have their integer in place of a name |
 | `["named", NAME]` | something that both sides have, such as a function of the job |
-| `["shared", N]` | an argument that many calls share |
+| `["shared", GROUP, N]` | an object of a `SharedGroup` |
 | `[TAG, PART, …]` | a value of `standard` or `algebra` |
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Callable, Mapping
 from decimal import Decimal
 from enum import Enum, Flag
 from fractions import Fraction
-from typing import Any
+from functools import partial
+from typing import Any, NamedTuple
 
 from .. import _plain
 from .._plain import DEPTH_MAX, NotPlainError
@@ -31,11 +33,22 @@ LEAVES = frozenset({type(None), bool, int, float, complex, str, bytes, bytearray
 _BUILDERS = {**standard.BUILDERS, **algebra.BUILDERS}
 
 
+class SharedGroup(NamedTuple):
+    """Arguments that calls share."""
+
+    #: The list of their trees.
+    line: str
+    #: The arguments, and then all mutable objects within them, which an input may have too.
+    objects: list[Any]
+
+
 class Names:
     """How one side refers to classes, and to other objects that both sides have."""
 
-    #: The number of each shared argument, by its `id`.
-    shared_numbers: Mapping[int, int] = {}
+    #: Whether workers have written the text.
+    is_from_workers = False
+    #: The group of each shared object and its number there, by its `id`.
+    shared_places: Mapping[int, tuple[int, int]] = {}
 
     def substitute(self, value: Any) -> Any:
         """The value that travels in place of this one."""
@@ -54,7 +67,7 @@ class Names:
     def find(self, name: str) -> Any:
         raise ValueError(f"nothing has the name {name}")
 
-    def shared(self, number: int) -> Any:
+    def shared(self, group: int) -> list[Any]:
         raise ValueError("no argument is shared")
 
 
@@ -87,7 +100,7 @@ def decode(text: str, names: Names) -> Any:
         return _plain.decode(text)
     tree = _plain.decode(text[len(PREFIX) : -1])
     try:
-        return _TreeReader(names).read(tree)
+        return _TreeReader(names).read_whole([tree])[0]
     except Exception as error:  # noqa: BLE001
         raise ValueError(f"not a value that can be rebuilt here: {str(error)[:300]}") from None
 
@@ -99,20 +112,44 @@ def decode_lines(text: str, names: Names) -> list[Any]:
     return [decode(line, names) for line in text.removesuffix("\n").split("\n")]
 
 
+def encode_group(values: list[Any], names: Names) -> SharedGroup:
+    writer = _TreeWriter(names)
+    line = _plain.encode([writer.write(value, 2) for value in values])
+    return SharedGroup(line, values + [value for _, value in writer.written.values()])
+
+
+def decode_group(line: str, names: Names) -> list[Any]:
+    reader = _TreeReader(names)
+    return reader.read_whole(_plain.decode(line)) + reader.mutable
+
+
+class _Inert:
+    """Stands for a callable attribute until a result is whole. A set calls the `__hash__` of its members, which could call that."""
+
+    def __init__(self, value: object) -> None:
+        self._value = value
+
+    def __hash__(self) -> int:
+        return hash(self._value)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Inert) and self._value is other._value
+
+
 class _TreeWriter:
     def __init__(self, names: Names) -> None:
         self._names = names
         #: The number of each mutable object. Holding the object keeps its identity unique.
-        self._written: dict[int, tuple[int, object]] = {}
+        self.written: dict[int, tuple[int, object]] = {}
 
     def write(self, value: Any, depth: int) -> Any:
         names = self._names
-        if id(value) in names.shared_numbers:
-            return ["shared", names.shared_numbers[id(value)]]
+        if id(value) in names.shared_places:
+            return ["shared", *names.shared_places[id(value)]]
         if type(value) in LEAVES:
             return value
-        if id(value) in self._written:
-            return ["same", self._written[id(value)][0]]
+        if id(value) in self.written:
+            return ["same", self.written[id(value)][0]]
         if depth >= DEPTH_MAX:
             raise NotPlainError(f"a {type(value).__name__} is nested more than {DEPTH_MAX} deep")
         if type(value) in instances.CONTAINERS:
@@ -134,25 +171,34 @@ class _TreeWriter:
         kind = type(value)
         name = instances.CONTAINERS.get(kind) or self._names.name_of(kind)
         if instances.is_mutable(kind):
-            self._written[id(value)] = (len(self._written), value)
+            self.written[id(value)] = (len(self.written), value)
         attributes = instances.attributes_of(value)
         parts = [*instances.items_of(value), *attributes.values()]
-        return [name, list(attributes), *[self.write(part, depth + 1) for part in parts]]
+        if not (LEAVES.issuperset(map(type, parts)) and self._names.shared_places.keys().isdisjoint(map(id, parts))):
+            parts = [self.write(part, depth + 1) for part in parts]
+        return [name, list(attributes), *parts]
 
 
 class _TreeReader:
     def __init__(self, names: Names) -> None:
         self._names = names
-        self._mutable: list[object] = []
+        self.mutable: list[object] = []
+        self._deferred: list[Callable[[], None]] = []
+
+    def read_whole(self, trees: list[Any]) -> list[Any]:
+        values = list(map(self.read, trees))
+        for step in self._deferred:
+            step()
+        return values
 
     def read(self, tree: Any) -> Any:
         if type(tree) is not list:
             return tree
         tag, *parts = tree
         if tag == "same":
-            return self._mutable[parts[0]]
+            return self.mutable[parts[0]]
         if tag == "shared":
-            return self._names.shared(*parts)
+            return self._names.shared(parts[0])[parts[1]]
         if tag == "named":
             return self._names.find(*parts)
         if tag == "member":
@@ -169,13 +215,20 @@ class _TreeReader:
         if not isinstance(kind, type) or not instances.base_of(kind) or algebra.has_class(kind) or len(names) > len(parts):
             raise ValueError(f"no object of {kind} can be made from its parts")
         item_count = len(parts) - len(names)
-        items = map(self.read, parts[:item_count])
+        items = map(self.read, parts[:item_count]) if list in map(type, parts) else parts[:item_count]
         if instances.is_mutable(kind):
             instance = instances.allocate(kind)
-            self._mutable.append(instance)
-            instances.fill(instance, list(items))
+            self.mutable.append(instance)
+            contents = list(items)
+            if isinstance(instance, defaultdict):
+                self._deferred.append(partial(defaultdict.__init__, instance, contents.pop(0)))
+            instances.fill(instance, contents)
         else:
             instance = instances.make_immutable(kind, list(items))
         for name, part in zip(names, parts[item_count:]):
-            instances.set_attribute(instance, name, self.read(part))
+            value = self.read(part)
+            if callable(value) and self._names.is_from_workers:
+                self._deferred.append(partial(instances.set_attribute, instance, name, value))
+                value = _Inert(value)
+            instances.set_attribute(instance, name, value)
         return instance

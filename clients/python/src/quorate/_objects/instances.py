@@ -11,7 +11,7 @@ from contextlib import suppress
 from enum import Enum
 from functools import lru_cache
 from itertools import chain
-from types import FunctionType, MemberDescriptorType, SimpleNamespace
+from types import MemberDescriptorType, SimpleNamespace
 from typing import Any
 
 from .. import _plain
@@ -66,10 +66,15 @@ def items_of(value: Any) -> Iterable[object]:
 
 def _sorting_text(member: object) -> str:
     """The order of a set changes with each process, and would make another job each time."""
+    return _plain.encode(member) if _is_plain(member) else repr(member)
+
+
+def _is_plain(value: object) -> bool:
     try:
-        return _plain.encode(member)
+        _plain.encode(value)
     except _plain.NotPlainError:
-        return repr(member)
+        return False
+    return True
 
 
 @lru_cache
@@ -105,16 +110,18 @@ def allocate(kind: Any) -> object:
 
 
 def fill(instance: Any, items: list[Any]) -> None:
+    """The items of a `defaultdict` come without its factory."""
     base = base_of(instance.__class__)
     if base is list or base is set:
         base.__init__(instance, items)
     elif base is deque:
         base.__init__(instance, items[1:], items[0])
     elif issubclass(base, dict):
-        if base is defaultdict:
-            base.__init__(instance, items.pop(0))
         for position in range(0, len(items), 2):
             base.__setitem__(instance, items[position], items[position + 1])
+    elif issubclass(base, BaseException) and not _is_plain(items):
+        # Other constructors call methods of their arguments.
+        BaseException.__init__(instance, *items)
     elif issubclass(base, OSError):
         # Its `__new__` reads the arguments, and `__init__` does not.
         model = base(*items)
@@ -131,8 +138,5 @@ def set_attribute(instance: object, name: str, value: object) -> None:
     kind: Any = type(instance)
     if slot := _slots_of(kind).get(name):
         slot.__set__(instance, value)
-        return
-    is_method = type(getattr(kind, name, None)) is FunctionType and name not in getattr(kind, "__dataclass_fields__", ())
-    if is_method and callable(value):
-        raise ValueError(f"an attribute would replace the method {kind.__name__}.{name}")
-    object.__getattribute__(instance, "__dict__")[name] = value
+    else:
+        object.__getattribute__(instance, "__dict__")[name] = value

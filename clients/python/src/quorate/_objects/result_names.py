@@ -9,7 +9,7 @@ from typing import Any
 
 from .._sending.libraries import Libraries
 from .._sending.packages import Packages
-from .codec import LEAVES, Names, decode
+from .codec import LEAVES, Names, decode_group
 from .instances import CONTAINERS
 
 #: Objects of these classes of the standard library only hold data.
@@ -19,10 +19,12 @@ _RECORDS = ("argparse:Namespace", "collections:ChainMap", "collections:User", "i
 class ResultNames(Names):
     """`sent` has what the job names, and `packages` its top-level modules. Both are unknown for a job of another process."""
 
+    is_from_workers = True
+
     def __init__(self, sent: Mapping[str, object] | None = None, packages: Collection[str] = (), shared_lines: Sequence[str] = ()) -> None:
         #: Errors show inputs, which may refer to these.
         self._shared_lines = shared_lines
-        self._shared: dict[int, object] = {}
+        self._shared: dict[int, list[Any]] = {}
         self._knows_job = sent is not None
         self._found = dict(sent or {})
         self._packages = packages
@@ -31,10 +33,10 @@ class ResultNames(Names):
         """A result can be pickled, and a local class cannot."""
         return ResultNames, (None, self._packages, self._shared_lines)
 
-    def shared(self, number: int) -> Any:
-        if number not in self._shared:
-            self._shared[number] = decode(self._shared_lines[number], self)
-        return self._shared[number]
+    def shared(self, group: int) -> list[Any]:
+        if group not in self._shared:
+            self._shared[group] = decode_group(self._shared_lines[group], self)
+        return self._shared[group]
 
     def find(self, name: str) -> Any:
         if name not in self._found:

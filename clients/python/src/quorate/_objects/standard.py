@@ -37,17 +37,21 @@ _ARGUMENTS: dict[str, Callable[[Any], list[object]]] = {
     "pathlib.PurePosixPath": lambda value: [str(value)],
     "pathlib.PureWindowsPath": lambda value: [str(value)],
     "random.Random": lambda value: [value.getstate()],
+    "re.Pattern": lambda value: [value.pattern, int(value.flags)],
+    "time.struct_time": lambda value: list(value.__reduce__()[1]),
     "uuid.UUID": lambda value: [value.hex],
 }
 #: A constructor would call methods of any other argument.
 _ARGUMENT_MODULES = ("builtins", "datetime")
 
 
-def parts_of(value: object) -> list[object] | None:
+def parts_of(value: Any) -> list[object] | None:
     """The tag and the parts, or None for a value of another type."""
     kind = type(value)
     module = str(kind.__module__).partition(".")[0]
     tag = f"{module}.{kind.__name__}"
+    if tag == "datetime.IsoCalendarDate":
+        return [tag, *value]
     if tag not in _ARGUMENTS or getattr(sys.modules[module], kind.__name__, None) is not kind:
         return None
     return [tag, *_ARGUMENTS[tag](value)]
@@ -59,7 +63,9 @@ def _build(tag: str, *arguments: Any) -> object:
         members = argument if type(argument) in (list, tuple) else [argument]
         if any(kind.__module__ not in _ARGUMENT_MODULES for kind in set(map(type, members))):
             raise ValueError(f"a {name} cannot have this {type(argument).__name__}")
-    kind = getattr(import_module(module), name)
+    if name == "IsoCalendarDate":
+        return import_module(module).date.fromisocalendar(*arguments).isocalendar()
+    kind = getattr(import_module(module), "compile" if name == "Pattern" else name)
     if name == "Random":
         generator = kind(0)
         generator.setstate(*arguments)
@@ -69,4 +75,4 @@ def _build(tag: str, *arguments: Any) -> object:
     return kind(*arguments)
 
 
-BUILDERS: dict[str, Callable[..., object]] = {tag: partial(_build, tag) for tag in _ARGUMENTS}
+BUILDERS: dict[str, Callable[..., object]] = {tag: partial(_build, tag) for tag in (*_ARGUMENTS, "datetime.IsoCalendarDate")}

@@ -14,7 +14,7 @@ code. Globals and closure variables of all functions become globals of the one m
 | `module` | names, orders and writes the statements |
 | `functions`, `classes`, `values`, `own_modules`, `settings` | describe one kind of object each, and share a `context` |
 | `cautions` | finds what may differ on the workers |
-| `inputs`, `numpy_values` | write the inputs, and add their classes to the module |
+| `inputs`, `sharing`, `numpy_values` | write the inputs, and add their classes to the module |
 | `capture` | chooses among them |
 | `appendix` | adds the code that runs beside the function |
 """

@@ -17,7 +17,7 @@ from .capture import SentFunction
 #: In the order of their imports.
 _MODULES = (
     *(f"_objects.{name}" for name in ("algebra", "instances", "standard", "codec")),
-    *(f"_support.{name}" for name in ("effects", "files", "machine", "newer_sum", "state", "word_size", "runs")),
+    *(f"_support.{name}" for name in ("effects", "files", "machine", "newer_sum", "state", "word_size", "generators", "job_names", "runs")),
 )
 #: Longer shared arguments travel as this data file, because a run keeps several copies of its source.
 _SHARED_CHARACTERS_MAX = 16 << 20

@@ -2,27 +2,16 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
-from enum import Enum
 from typing import Any
 
 from .._errors import CannotSendError
-from .._objects import algebra, codec, instances
+from .._objects import algebra, codec
 from .._plain import NotPlainError, encode_lines
 from .context import Context
 from .numpy_values import without_numpy
-
-#: Shared arguments are looked for in this many first inputs, and in as many others.
-_SAMPLES = 32
-#: They are looked for down to this depth, within containers of at most this length.
-_SEARCH_DEPTH = 4
-_SEARCH_ITEMS_MAX = 32
-_SHARED_CHARACTERS_MIN = 256
-#: Each run holds all shared arguments, so those that only some calls use have a bound.
-_PARTLY_SHARED_CHARACTERS_MAX = 4 << 20
+from .sharing import shared_groups
 
 
 @dataclass(frozen=True)
@@ -57,11 +46,11 @@ class _InputNames(codec.Names):
 def write_inputs(context: Context, inputs: list[Any]) -> SentInputs:
     """Raises `CannotSendError`."""
     names = _InputNames(context)
-    shared = _shared_arguments(inputs, names)
+    shared = shared_groups(inputs, names)
     if not shared:
         with suppress(NotPlainError):
             return SentInputs(encode_lines(inputs).splitlines())
-    names.shared_numbers = {identity: number for number, identity in enumerate(shared)}
+    names.shared_places = {id(member): (number, place) for number, group in enumerate(shared) for place, member in enumerate(group.objects)}
     encode = codec.encode_tree if shared else codec.encode
     lines = []
     for position, value in enumerate(inputs):
@@ -70,55 +59,4 @@ def write_inputs(context: Context, inputs: list[Any]) -> SentInputs:
             lines.append(encode(value, names))
         except NotPlainError as error:
             raise CannotSendError(str(error)) from None
-    return SentInputs(lines, list(shared.values()))
-
-
-def _shared_arguments(inputs: list[Any], names: _InputNames) -> dict[int, str]:
-    """The line of each, by its `id`. A short one counts if a call could change it, so that a run notices that."""
-    positions = {*range(min(_SAMPLES, len(inputs))), *range(0, len(inputs), len(inputs) // _SAMPLES + 1)}
-    samples = [inputs[position] for position in sorted(positions)]
-    uses = Counter(identity for sample in samples for identity in set(map(id, _within(sample, _SEARCH_DEPTH))))
-    shared = {}
-    room = _PARTLY_SHARED_CHARACTERS_MAX
-    for _ in range(_SEARCH_DEPTH + 1):
-        unshared = []
-        for identity, value in {id(value): value for value in samples if id(value) not in shared}.items():
-            line = _line_or_nothing(value, names) if uses[identity] > 1 else ""
-            is_long = len(line) >= _SHARED_CHARACTERS_MIN
-            if line and uses[identity] == len(positions) and (is_long or _may_change(value)):
-                shared[identity] = line
-            elif line and len(line) <= room and (is_long or (_may_change(value) and type(value) not in instances.CONTAINERS)):
-                room -= len(line)
-                shared[identity] = line
-            else:
-                unshared.append(value)
-        samples = [part for value in unshared for part in _parts(value)]
-    return shared
-
-
-def _line_or_nothing(value: object, names: _InputNames) -> str:
-    """The input that has the value reports the error."""
-    try:
-        return codec.encode(value, names)
-    except NotPlainError:
-        return ""
-
-
-def _may_change(value: object) -> bool:
-    return type(value).__hash__ in (None, object.__hash__) and not (value is None or callable(value) or isinstance(value, Enum))
-
-
-def _within(value: object, depth: int) -> Iterator[object]:
-    yield value
-    for part in _parts(value) if depth else ():
-        yield from _within(part, depth - 1)
-
-
-def _parts(value: Any) -> list[object]:
-    if isinstance(value, (list, tuple, dict)):
-        parts = value.values() if isinstance(value, dict) else value
-    elif instances.base_of(value.__class__) and not algebra.has_class(type(value)):
-        parts = instances.attributes_of(value).values()
-    else:
-        return []
-    return list(parts) if len(parts) <= _SEARCH_ITEMS_MAX else []
+    return SentInputs(lines, [group.line for group in shared])

@@ -43,7 +43,7 @@ _HOLDERS = (MethodType, BuiltinMethodType, MethodWrapperType, partial, staticmet
 _COLLECTIONS = (list, dict, set, deque, tuple, frozenset)
 #: Objects of these modules of the standard library hold the job's data in their attributes.
 _RECORD_MODULES = ("argparse", "collections", "queue")
-_CACHE_NAME = re.compile("(?i)(?<![a-z])(cache|memo)(?![a-z])")
+_CACHE_NAME = re.compile("(?i)(cache|memo)(?![a-z])")
 _MISSING = object()
 
 
@@ -61,6 +61,8 @@ class Snapshot:
     def __init__(self, budget: float, reseeded: Container[int] = ()) -> None:
         self._budget = budget
         self._reseeded = reseeded
+        #: The code of the functions that `functools.cache` wraps.
+        self.cached_codes: set[Any] = set()
         self._seen: dict[int, object] = {}
         self._pending: deque[tuple[_Root, Iterator[Any]]] = deque()
         self._live: list[Any] = []
@@ -146,6 +148,7 @@ class Snapshot:
         elif kind in _HOLDERS:
             self._follow(root, gc.get_referents(value))
         elif kind.__name__ == "_lru_cache_wrapper":
+            self.cached_codes.add(getattr(value.__wrapped__, "__code__", None))
             self._follow(root, [value.__wrapped__])
         elif issubclass(kind, random.Random):
             if id(value) not in self._reseeded:
@@ -207,6 +210,8 @@ class Snapshot:
             self._add_copy(root, None, value, value.copy())
         self._follow(root, value)
         if kind is dict:
+            # Dictionaries are equal in any order.
+            self._add_reading(root, partial(list, value))
             self._follow(root, value.values())
 
     def _affords(self, root: _Root, value: Any, cost: int) -> bool:

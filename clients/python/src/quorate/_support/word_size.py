@@ -22,7 +22,7 @@ def watch() -> None:
     vars(builtins)[_UNWATCHED_HASH] = hash
     effects.replace(builtins, "hash", _hash)
     effects.watch(sys, "getsizeof", "word_size")
-    for name in ("calcsize", "pack"):
+    for name in ("calcsize", "pack", "iter_unpack"):
         effects.watch(struct, name, "word_size", _has_native_words)
 
 
