@@ -73,7 +73,12 @@ fn a_certificate_names_its_operators_and_verifies_against_their_keys() {
     let (code, messages) =
         verify(&[text(&certificate), "--value", text(&value), "--trust", &keys[0], &keys[1]]);
     assert_eq!(code, Some(0), "{messages}");
-    for part in ["of ada, which you trust", "of bob, which you trust", "is the accepted value"] {
+    for part in [
+        "of ada, which you trust",
+        "of bob, which you trust",
+        "at least 2 operators",
+        "is the accepted value",
+    ] {
         assert!(messages.contains(part), "`{part}` is missing in:\n{messages}");
     }
     std::fs::write(&value, "true\t1 + 1 == 3\n").expect("writable");

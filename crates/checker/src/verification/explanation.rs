@@ -258,16 +258,16 @@ fn tasks(count: u64) -> String {
 }
 
 fn differences(found: &Findings) -> Vec<String> {
-    let named = |alike: bool| {
-        let axes = found.spread.iter().filter(|spread| (spread.values_min <= 1) == alike);
-        axes.map(|spread| spread.axis).collect::<Vec<_>>().join(", ")
-    };
-    let different = named(false);
-    let alike = named(true);
+    let different = found.spread.iter().filter(|spread| spread.values_min > 1);
+    let different: Vec<_> = different.map(|spread| counted(spread.values_min.into(), spread.axis)).collect();
+    let alike = found.spread.iter().filter(|spread| spread.values_min <= 1);
+    let alike = alike.map(|spread| spread.axis).collect::<Vec<_>>().join(", ");
     let mut sentences = Vec::new();
     if !different.is_empty() {
-        sentences
-            .push(format!("the workers that agreed on a value differ in {different}, by their own report"));
+        sentences.push(format!(
+            "the workers that agreed on a value have among them, by their own report, at least {}",
+            different.join(", ")
+        ));
     }
     if !alike.is_empty() {
         sentences.push(format!(

@@ -9,6 +9,7 @@ mod stages;
 mod sums;
 mod tasks;
 mod undecided;
+mod worth;
 
 use std::{
     fs::File,

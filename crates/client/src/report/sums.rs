@@ -1,9 +1,6 @@
 //! Aggregates a job's decided tasks into the totals and the per-task entries of its report.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt::Write as _,
-};
+use std::collections::BTreeMap;
 
 use record::{
     report::{AuditsReport, BallotReport, Dissent, DissenterReport, JobReport, TaskReport},
@@ -14,11 +11,11 @@ use record::{
 use wire::{
     ballot::CountedBallot,
     card_note::{CardNote, without_note},
-    domain::{Axis, FailureDomain},
+    domain::FailureDomain,
     identity::NodeId,
 };
 
-use super::{BallotFiles, Reporter, cards::CardSums, tasks::FinishedTask};
+use super::{BallotFiles, Reporter, cards::CardSums, tasks::FinishedTask, worth::Independence};
 
 /// The totals of all audits.
 #[derive(Debug, Default)]
@@ -38,10 +35,7 @@ pub(super) struct ReportSums {
     compute_us: u64,
     audits: AuditSums,
     cards: CardSums,
-    /// The smallest number of agreeing workers on any accepted task.
-    fewest: Option<usize>,
-    /// The axes on which all winners of some task had the same value.
-    alike: BTreeSet<Axis>,
+    independence: Independence,
     dissenters: BTreeMap<NodeId, DissenterReport>,
 }
 
@@ -84,13 +78,8 @@ impl ReportSums {
         self.accepted += 1;
         let ballots = task.ballots.values().chain(&task.audits).map(|(cast, _)| &cast.ballot.ballot);
         let winners: Vec<_> = ballots.filter(|ballot| ballot.digest == accepted).collect();
-        let voters: BTreeSet<NodeId> = winners.iter().map(|ballot| ballot.worker).collect();
-        self.fewest = Some(self.fewest.map_or(voters.len(), |fewest| fewest.min(voters.len())));
-        self.alike.extend(Axis::ALL.into_iter().filter(|axis| {
-            let mut values = winners.iter().map(|ballot| axis.value_in(&ballot.domain));
-            let first = values.next();
-            values.all(|value| Some(value) == first)
-        }));
+        // A worker that has both computed and audited counts once, with its computation.
+        self.independence.add(&winners.iter().rev().map(|ballot| (ballot.worker, &ballot.domain)).collect());
         let notes: Vec<_> = winners.iter().map(|ballot| CardNote::of(&ballot.domain)).collect();
         self.cards.add(task.decided.index, &notes);
         for (worker, cast) in task.dissenters() {
@@ -165,7 +154,7 @@ impl ReportSums {
         let worth = if self.accepted > 0 && job.plan.is_screening() {
             "Each worker signed its own report, and nobody computed it again.".to_owned()
         } else {
-            describe_worth(self.fewest, self.accepted, &self.alike, self.audits.passes > 0)
+            self.independence.describe(self.accepted, self.audits.passes > 0)
                 + &self.cards.describe(self.accepted)
         };
         JobReport {
@@ -268,50 +257,6 @@ fn standing(cast: &CountedBallot, task: &FinishedTask) -> &'static str {
     }
 }
 
-/// Describes how many workers back the accepted values, and which fault they could share. At least `fewest`
-/// workers agreed on every value. `alike` lists each axis on which all winners of at least one task had the
-/// same value.
-fn describe_worth(fewest: Option<usize>, accepted: u64, alike: &BTreeSet<Axis>, is_audited: bool) -> String {
-    let agreed = match (fewest, accepted) {
-        (None, _) => return "No value was accepted.".to_owned(),
-        (Some(0 | 1), _) => return "One worker answered, and nobody checked it.".to_owned(),
-        (Some(fewest), 1) => format!("{fewest} workers"),
-        (Some(fewest), _) => format!("At least {fewest} workers"),
-    };
-    let on_what = if accepted == 1 { "" } else { " on each value" };
-    let same = list_axes(|axis| alike.contains(&axis), ["owner", "hardware", "engine", "device", "formula"]);
-    let different =
-        list_axes(|axis| !alike.contains(&axis), ["owners", "hardware", "engines", "devices", "formulas"]);
-    let mut text = match different {
-        Some(different) => format!("{agreed} with different {different} agree{on_what}."),
-        None => format!("{agreed} agree{on_what}."),
-    };
-    if is_audited {
-        text.push_str(" Some tested an answer at random places instead of computing it.");
-    }
-    if let Some(same) = same {
-        // Writing to a string cannot fail.
-        let _ = write!(text, " Same {same}, so a shared fault would go unnoticed.");
-    }
-    text
-}
-
-/// Lists the axes for which `counts` is true. Engine and device together are called hardware.
-fn list_axes(counts: impl Fn(Axis) -> bool, names: [&'static str; 5]) -> Option<String> {
-    let [owner, hardware, engine, device, formula] = names;
-    let mut words = Vec::new();
-    words.extend(counts(Axis::Operator).then_some(owner));
-    match (counts(Axis::Engine), counts(Axis::Device)) {
-        (true, true) => words.push(hardware),
-        (true, false) => words.push(engine),
-        (false, true) => words.push(device),
-        (false, false) => {}
-    }
-    words.extend(counts(Axis::Formula).then_some(formula));
-    let last = words.pop()?;
-    Some(if words.is_empty() { last.to_owned() } else { format!("{} and {last}", words.join(", ")) })
-}
-
 #[expect(clippy::cast_precision_loss, reason = "durations for display; 2^53 ms is 285,000 years")]
 fn seconds(ms: u64) -> f64 {
     ms as f64 / 1e3
@@ -320,39 +265,4 @@ fn seconds(ms: u64) -> f64 {
 #[expect(clippy::cast_precision_loss, reason = "durations for display; 2^53 us is 285 years")]
 fn micro_to_seconds(us: u64) -> f64 {
     us as f64 / 1e6
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_report_says_what_agreeing_workers_have_in_common() {
-        let all: BTreeSet<Axis> = Axis::ALL.into_iter().collect();
-        let alike = |axes: &[Axis]| axes.iter().copied().collect::<BTreeSet<_>>();
-        for (worth, expected) in [
-            (
-                describe_worth(Some(2), 1, &all, false),
-                "2 workers agree. Same owner, hardware and formula, so a shared fault would go unnoticed.",
-            ),
-            (
-                describe_worth(Some(2), 7, &alike(&[Axis::Operator, Axis::Engine, Axis::Device]), false),
-                "At least 2 workers with different formulas agree on each value. Same owner and hardware, so a shared fault \
-                 would go unnoticed.",
-            ),
-            (
-                describe_worth(Some(3), 1, &alike(&[Axis::Engine]), true),
-                "3 workers with different owners, devices and formulas agree. Some tested an answer at random places instead \
-                 of computing it. Same engine, so a shared fault would go unnoticed.",
-            ),
-            (
-                describe_worth(Some(3), 1, &alike(&[]), false),
-                "3 workers with different owners, hardware and formulas agree.",
-            ),
-            (describe_worth(Some(1), 1, &all, false), "One worker answered, and nobody checked it."),
-            (describe_worth(None, 0, &alike(&[]), false), "No value was accepted."),
-        ] {
-            assert_eq!(worth, expected);
-        }
-    }
 }

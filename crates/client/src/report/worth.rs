@@ -1,0 +1,151 @@
+//! Says what a vote is worth: how many workers agree, how many owners, engines, devices and formulas they have, and
+//! which fault they could share.
+
+use std::collections::BTreeMap;
+
+use wire::{
+    domain::{Axis, FailureDomain},
+    identity::NodeId,
+};
+
+const AXIS_NOUNS: [(Axis, &str); 4] = [
+    (Axis::Operator, "owner"),
+    (Axis::Engine, "engine"),
+    (Axis::Device, "device"),
+    (Axis::Formula, "formula"),
+];
+
+/// Each number is the least among the winners of any accepted task.
+#[derive(Debug, Default)]
+pub(super) struct Independence {
+    workers: Option<usize>,
+    distinct: BTreeMap<Axis, usize>,
+}
+
+impl Independence {
+    /// Adds the winners of an accepted task.
+    pub(super) fn add(&mut self, winners: &BTreeMap<NodeId, &FailureDomain>) {
+        let workers = winners.len();
+        self.workers = Some(self.workers.map_or(workers, |fewest| fewest.min(workers)));
+        for axis in Axis::ALL {
+            let distinct = distinct_values(axis, winners);
+            let fewest = self.distinct.entry(axis).or_insert(distinct);
+            *fewest = distinct.min(*fewest);
+        }
+    }
+
+    pub(super) fn describe(&self, accepted: u64, is_audited: bool) -> String {
+        let agreement = match (self.workers, accepted) {
+            (None, _) => return "No value was accepted.".to_owned(),
+            (Some(0 | 1), _) => return "One worker answered, and nobody checked it.".to_owned(),
+            (Some(workers), 1) => format!("{workers} workers agree"),
+            (Some(workers), _) => format!("At least {workers} workers agree on each value"),
+        };
+        let at_least = if accepted == 1 { "" } else { "at least " };
+        let mut sentences = vec![match listed(self.different()) {
+            Some(different) => format!("{agreement}, with {at_least}{different} among them."),
+            None => format!("{agreement}."),
+        }];
+        if is_audited {
+            sentences.push("Some tested an answer at random places instead of computing it.".to_owned());
+        }
+        if let Some(same) = listed(self.same()) {
+            sentences.push(format!("Same {same}, so a shared fault would go unnoticed."));
+        }
+        sentences.join(" ")
+    }
+
+    fn different(&self) -> Vec<String> {
+        let axes = AXIS_NOUNS.iter().filter(|(axis, _)| !self.is_same(*axis));
+        axes.map(|(axis, noun)| format!("{} {noun}s", self.distinct[axis])).collect()
+    }
+
+    /// Engine and device together are called hardware.
+    fn same(&self) -> Vec<String> {
+        let axes = AXIS_NOUNS.into_iter().filter(|(axis, _)| self.is_same(*axis));
+        let nouns = axes.filter_map(|(axis, noun)| match axis {
+            Axis::Engine if self.is_same(Axis::Device) => Some("hardware"),
+            Axis::Device if self.is_same(Axis::Engine) => None,
+            _ => Some(noun),
+        });
+        nouns.map(str::to_owned).collect()
+    }
+
+    fn is_same(&self, axis: Axis) -> bool {
+        self.distinct[&axis] <= 1
+    }
+}
+
+fn distinct_values(axis: Axis, winners: &BTreeMap<NodeId, &FailureDomain>) -> usize {
+    let mut distinct: Vec<String> = Vec::new();
+    for value in winners.values().map(|domain| axis.value_in(domain)) {
+        if !distinct.iter().any(|other| axis.is_shared(other, &value)) {
+            distinct.push(value);
+        }
+    }
+    distinct.len()
+}
+
+fn listed(mut words: Vec<String>) -> Option<String> {
+    let last = words.pop()?;
+    Some(if words.is_empty() { last } else { format!("{} and {last}", words.join(", ")) })
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::{domain::Engine, formula::Formula, identity::SecretKey};
+
+    use super::*;
+
+    /// Each winner of a task is written as its owner and its device.
+    fn worth(tasks: &[&[&str]], is_audited: bool) -> String {
+        let mut independence = Independence::default();
+        for task in tasks {
+            let domains: Vec<_> = task.iter().map(|winner| domain(winner)).collect();
+            let workers = (0..).map(|seed| SecretKey::from_seed(&[seed; 32]).node_id());
+            independence.add(&workers.zip(&domains).collect());
+        }
+        independence.describe(tasks.len() as u64, is_audited)
+    }
+
+    fn domain(winner: &str) -> FailureDomain {
+        let (operator, device) = winner.split_once(' ').expect("two words");
+        FailureDomain {
+            operator: operator.into(),
+            engine: if device == "cpu" { Engine::Cpu } else { Engine::Gpu },
+            formula: Formula::Direct,
+            device: device.into(),
+            build: "1".into(),
+        }
+    }
+
+    #[test]
+    fn a_report_counts_what_differs_in_its_weakest_task() {
+        let two_owners = ["ada cpu", "ada cpu", "bob cpu", "ada cpu"];
+        let three_owners = ["ada cpu", "bob arc", "eve radeon"];
+        for (worth, expected) in [
+            (
+                worth(&[&two_owners], false),
+                "4 workers agree, with 2 owners among them. Same hardware and formula",
+            ),
+            (
+                worth(&[&two_owners, &three_owners], false),
+                "At least 3 workers agree on each value, with at least 2 owners among them. Same hardware and formula",
+            ),
+            (
+                worth(&[&three_owners], true),
+                "3 workers agree, with 3 owners, 2 engines and 3 devices among them. Some tested an answer at random \
+                 places instead of computing it. Same formula",
+            ),
+            (
+                worth(&[&["ada arc", "ada arc #2", "ada radeon"]], false),
+                "3 workers agree, with 2 devices among them. Same owner, engine and formula",
+            ),
+            (worth(&[&["ada cpu", "ada cpu"]], false), "2 workers agree. Same owner, hardware and formula"),
+        ] {
+            assert_eq!(worth, format!("{expected}, so a shared fault would go unnoticed."));
+        }
+        assert_eq!(worth(&[&["ada cpu"]], false), "One worker answered, and nobody checked it.");
+        assert_eq!(worth(&[], false), "No value was accepted.");
+    }
+}
