@@ -28,6 +28,8 @@ struct Work {
 struct PointTotals {
     // The number of hits or of terms.
     count: u32,
+    // A bit for each event that has happened at some point.
+    coverage: u32,
     checksum: array<u32, CHECKSUM_LIMBS>,
     // The sum, minimum or maximum of the terms.
     value: array<u32, VALUE_LIMBS>,

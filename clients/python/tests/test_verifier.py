@@ -49,5 +49,16 @@ class Verifier(unittest.TestCase):
         self.assertEqual(digits_header(2**32 - 1), b"\x81\xa6Digits\xdb\xff\xff\xff\xff")
         self.assertEqual(digits_header(2**32), b"\x81\xa6Digits\xc1\0\0\0\x01\0\0\0\0")
 
+    def test_it_derives_bounds_and_notes(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "lines.txt").write_text("sin(pi) == 0\nall(n in 2..1: n < 0)\n1/2 % 7 + sum(n in 2..1: n)\n")
+        submit = [cluster.PROGRAMS / "coordinator", "submit", "lines.txt", "--embedded", "--out", "out"]
+        printed = subprocess.run(submit, cwd=folder, capture_output=True, check=True, text=True).stdout
+        self.assertIn("expression 2, `all(n in 2..1: n < 0)`: `all` checked no value", printed)
+        certificate = (folder / "out" / "certificate.quorate").read_bytes()
+        value = (folder / "out" / "value.txt").read_text()
+        self.assertIn("the file is the accepted value", verify(certificate, value=value))
+        self.assertRaises(Fault, verify, certificate, value=value.rpartition("\t")[0] + "\n")
+
     def test_a_value_that_it_cannot_derive_does_not_pass(self):
         self.assertRaises(NotCompared, verify, (VECTORS / "expressions-4.quorate").read_bytes(), value="true")

@@ -34,6 +34,7 @@ mod definitions;
 mod error;
 mod folding;
 mod grammar;
+mod headers;
 pub mod hints;
 mod history;
 mod integers;
@@ -49,6 +50,7 @@ pub mod typed;
 pub use self::{
     definitions::{CompletedLine, Definitions, is_definition},
     error::{ErrorKind, ParseError},
+    headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
     scan::{ComparedValue, Goal, Scan},
     statement::{RangeStatement, Statement},

@@ -3,7 +3,27 @@
 //! Calls share the body of their function. A walk that enters it at each call takes exponential time on functions that
 //! call each other twice, unless it has a limit, as [`Expression::written_out`] has.
 
+use std::{collections::BTreeSet, sync::Arc};
+
 use crate::{Expression, Form, Header, LogicFormula, PostfixStep};
+
+/// Appends all expressions within these, breadth first. The body of a function comes once, however often it is called.
+pub(crate) fn with_inner(mut found: Vec<&Expression>) -> Vec<&Expression> {
+    let mut called = BTreeSet::new();
+    let mut next = 0;
+    while let Some(&expression) = found.get(next) {
+        for form in expression.forms() {
+            match form {
+                Form::Apply { arguments, body, .. } if !called.insert(Arc::as_ptr(body)) => {
+                    found.extend(arguments);
+                }
+                _ => found.extend(form.parts()),
+            }
+        }
+        next += 1;
+    }
+    found
+}
 
 impl Header {
     /// Returns the bounds and the filter.

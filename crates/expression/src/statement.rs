@@ -1,6 +1,6 @@
 //! Parses a whole statement: its leading `let`s, and then a `for`, a `find` or an expression.
 
-use std::{collections::BTreeSet, ops::Range, sync::Arc};
+use std::ops::Range;
 
 use winnow::stream::Location;
 
@@ -11,6 +11,7 @@ use crate::{
     grammar::complete_expression,
     grammar::header::{LocatedHeader, header},
     grammar::token::{Parsed, ParserInput, at_keyword, fail, rest, take_token},
+    parts::with_inner,
     scan::{Goal, Scan, box_sides},
 };
 
@@ -42,27 +43,11 @@ impl Statement {
     /// called.
     #[must_use]
     pub fn expressions(&self) -> Vec<&Expression> {
-        let mut found = match self {
+        with_inner(match self {
             Self::Plain(expression) => vec![expression],
             Self::Range(range) => vec![&range.body],
-            Self::Scan(scan) => {
-                scan.constants.iter().chain(scan.header.parts()).chain([&scan.body]).collect()
-            }
-        };
-        let mut called = BTreeSet::new();
-        let mut next = 0;
-        while let Some(&expression) = found.get(next) {
-            for form in expression.forms() {
-                match form {
-                    Form::Apply { arguments, body, .. } if !called.insert(Arc::as_ptr(body)) => {
-                        found.extend(arguments);
-                    }
-                    _ => found.extend(form.parts()),
-                }
-            }
-            next += 1;
-        }
-        found
+            Self::Scan(scan) => scan.parts(),
+        })
     }
 }
 

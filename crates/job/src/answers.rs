@@ -32,6 +32,9 @@ pub enum Version {
     Fourth,
     /// A program runs under version 3 of the sandbox rules, and may be a Python script. Only programs get this version.
     Fifth,
+    /// Sides agree only by significant digits, and sides near zero get a bound. An answer notes a header without
+    /// values, and `%` of a fraction. Only expressions get this version.
+    Sixth,
 }
 
 /// A version that only a newer release supports.
@@ -41,9 +44,9 @@ pub struct UnknownVersion(u32);
 
 impl Version {
     /// The version of newly submitted expressions.
-    pub const NEWEST: Self = Self::Fourth;
+    pub const NEWEST: Self = Self::Sixth;
     /// The highest version that this release supports, for any kind of job.
-    pub const HIGHEST: Self = Self::Fifth;
+    pub const HIGHEST: Self = Self::Sixth;
 
     #[must_use]
     pub const fn number(self) -> u32 {
@@ -53,6 +56,7 @@ impl Version {
             Self::Third => 3,
             Self::Fourth => 4,
             Self::Fifth => 5,
+            Self::Sixth => 6,
         }
     }
 
@@ -79,6 +83,7 @@ impl TryFrom<u32> for Version {
             3 => Ok(Self::Third),
             4 => Ok(Self::Fourth),
             5 => Ok(Self::Fifth),
+            6 => Ok(Self::Sixth),
             _ => Err(UnknownVersion(number)),
         }
     }

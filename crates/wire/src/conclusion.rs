@@ -88,7 +88,7 @@ pub struct AnswerCounts {
     pub true_count: u64,
     #[serde(rename = "false")]
     pub false_count: u64,
-    /// The sides agree to the requested number of digits.
+    /// The sides could not be told apart: they agree to some digits, or both are near zero.
     pub agrees: u64,
     /// The answer depends on a number that is only probably prime.
     pub probable_primes: u64,
@@ -115,7 +115,7 @@ impl fmt::Display for AnswerCounts {
         let named = [
             (self.true_count, "true"),
             (self.false_count, "false"),
-            (self.agrees, "equal in every digit asked for"),
+            (self.agrees, "with sides that cannot be told apart"),
             (self.probable_primes, "probably prime"),
             (self.values, values),
             (self.refused, "refused"),

@@ -9,8 +9,8 @@ use job::{
     },
     digits::{Constant, Digits},
     expressions::{
-        Answer, BlockEnd, Checksum, RangeAnswer, Refusal, RefusalKind, ScannedBlock, ScannedBlocks,
-        SignedBytes, Uncertainty, UnsettledPoints, Words,
+        Answer, AnswerNote, BlockEnd, Checksum, Coverage, RangeAnswer, Refusal, RefusalKind, ScannedBlock,
+        ScannedBlocks, SignedBytes, Uncertainty, UnsettledPoints, Words,
     },
     hex_digits::Fraction,
     outcome::Outcome,
@@ -92,6 +92,8 @@ pub fn outcomes() -> Vec<Outcome> {
         Answer::True { checksum },
         Answer::False { equal_digits: Some(3), checksum },
         Answer::Agrees { digits: 100, checksum },
+        Answer::NearZero { exponent: -100, checksum }
+            .with_notes(vec![AnswerNote::NothingChecked("all".to_owned()), AnswerNote::FractionRemainder]),
         Answer::Value { text: "2.5".to_owned(), exact: true },
         Answer::Refused(refusal.clone()),
     ];
@@ -114,6 +116,7 @@ pub fn outcomes() -> Vec<Outcome> {
                     reason: Uncertainty::ProbablePrime,
                 }),
                 end: Some(BlockEnd::Refused(vec![i128::MAX], refusal)),
+                coverage: Coverage::FRACTION_REMAINDER,
                 ..ScannedBlock::default()
             },
             1,

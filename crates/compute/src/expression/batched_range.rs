@@ -1,7 +1,7 @@
 //! Answers a range of one variable that stands in a batch. No plan puts it there, but every version answers it.
 
 use expression::{RangeStatement, Scan};
-use job::expressions::{Answer, Message, RefusalKind, Uncertainty, Words};
+use job::expressions::{Answer, Message, RefusalKind, Words};
 use wire::limits::{RANGE_VALUE_WORK_UNITS_MAX, TASK_RANGE_VALUES_MAX};
 
 use super::{
@@ -27,7 +27,8 @@ pub(super) fn answer(
     let evaluator =
         PointEvaluator::new(&scan, rules, rules.budget_units(RANGE_VALUE_WORK_UNITS_MAX), control)?;
     let mut sum = 0_u128;
-    let mut first_unsettled = None;
+    let mut weakest = None;
+    let mut coverage = evaluator.initial_coverage();
     for value in first..=last {
         let result = evaluator.evaluate(&[value]).map_err(|stop| match stop {
             EvalStop::Refused(refusal) => refuse(
@@ -37,18 +38,19 @@ pub(super) fn answer(
             cancelled @ EvalStop::Cancelled(_) => cancelled,
         })?;
         sum = sum.wrapping_add(result.checksum);
+        coverage |= result.coverage;
         match result.value {
             PointValue::Boolean(false) => {
-                return Ok(Answer::False { equal_digits: None, checksum: range_checksum(sum) });
+                let answer = Answer::False { equal_digits: None, checksum: range_checksum(sum) };
+                return Ok(answer.with_notes(coverage.notes(&scan.headers())));
             }
-            PointValue::Unsettled(reason) => first_unsettled = first_unsettled.or(Some(reason)),
+            PointValue::Unsettled(reason) if weakest.is_none_or(|earlier| reason.is_weaker_than(earlier)) => {
+                weakest = Some(reason);
+            }
             _ => {}
         }
     }
     let checksum = range_checksum(sum);
-    Ok(match first_unsettled {
-        None => Answer::True { checksum },
-        Some(Uncertainty::SidesAgree) => Answer::Agrees { digits: rules.digits(), checksum },
-        Some(Uncertainty::ProbablePrime) => Answer::ProbablePrime { checksum },
-    })
+    let answer = weakest.map_or(Answer::True { checksum }, |reason| reason.answer(rules.digits(), checksum));
+    Ok(answer.with_notes(coverage.notes(&scan.headers())))
 }

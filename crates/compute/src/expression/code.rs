@@ -18,9 +18,12 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use expression::{
     BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, LogicFormula,
-    NamedConstant, Number, PostfixStep, RangeVariable, Reducer, Slot,
+    NamedConstant, NamedHeader, Number, PostfixStep, RangeVariable, Reducer, Slot,
 };
-use job::answers::Version;
+use job::{
+    answers::Version,
+    expressions::{Coverage, HeaderCoverage},
+};
 
 use super::{history, literal, value::StackValue};
 
@@ -70,15 +73,16 @@ pub(super) enum EvalOp {
     /// Calls the user's function with this index.
     Apply(usize),
     Return,
-    BeginReducer(Reducer),
+    /// Records that the header is reached.
+    BeginReducer(Reducer, Coverage),
     /// Pops the bounds of a variable.
     BeginRange(RangeShape),
     /// Jumps if the innermost range is exhausted.
     NextValue(CodeAddress),
     /// Pops the filter, and jumps if it is false.
     Filter(CodeAddress),
-    /// Pops the body, and jumps unless that decides the reducer.
-    Accumulate(CodeAddress),
+    /// Pops the body, records that it was evaluated, and jumps unless it decides the reducer.
+    Accumulate(CodeAddress, Coverage),
     EndReducer,
     BeginIteration(IterationResult),
     /// Pops the condition, and jumps if it is false.
@@ -123,7 +127,7 @@ impl EvalCode {
         for operation in self.operations.iter().skip(address) {
             match operation {
                 EvalOp::Return => break,
-                EvalOp::BeginReducer(_) => {
+                EvalOp::BeginReducer(..) => {
                     count += u32::from(depth == 0);
                     depth += 1;
                 }
@@ -186,6 +190,7 @@ struct CalledFunction<'e> {
 
 pub(super) struct CodeBuilder<'e> {
     version: Version,
+    headers: &'e [NamedHeader<'e>],
     code: EvalCode,
     functions: Vec<CalledFunction<'e>>,
     /// Maps the address of a function's body, and the number of variables that it sees, to the function's index.
@@ -193,8 +198,8 @@ pub(super) struct CodeBuilder<'e> {
 }
 
 impl<'e> CodeBuilder<'e> {
-    pub(super) fn new(version: Version) -> Self {
-        Self { version, code: EvalCode::default(), functions: Vec::new(), indices: BTreeMap::new() }
+    pub(super) fn new(version: Version, headers: &'e [NamedHeader<'e>]) -> Self {
+        Self { version, headers, code: EvalCode::default(), functions: Vec::new(), indices: BTreeMap::new() }
     }
 
     /// Compiles an expression that sees so many variables, and returns its address.
@@ -387,7 +392,8 @@ impl<'e> CodeBuilder<'e> {
         body: &'e Expression,
         mut scope: CodeScope,
     ) {
-        self.emit(EvalOp::BeginReducer(reducer));
+        let events = HeaderCoverage::of(header, self.headers);
+        self.emit(EvalOp::BeginReducer(reducer, events.reached));
         let is_box =
             header.variables.iter().skip(1).all(|variable| is_independent(variable, scope.next_slot()));
         let mut outermost = None;
@@ -410,7 +416,7 @@ impl<'e> CodeBuilder<'e> {
             self.emit(EvalOp::Filter(innermost));
         }
         self.expression(body, scope);
-        self.emit(EvalOp::Accumulate(innermost));
+        self.emit(EvalOp::Accumulate(innermost, events.evaluated));
         if let Some(outermost) = outermost {
             self.close_jump(outermost);
         }

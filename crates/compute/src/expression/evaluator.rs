@@ -2,7 +2,7 @@
 //! path must agree. It does not recurse, so its use of the stack does not depend on the expression.
 
 use expression::{BinaryOperator, Comparison, Function, Slot};
-use job::expressions::{Message, RefusalKind, Uncertainty, Words};
+use job::expressions::{Coverage, Message, RefusalKind, Uncertainty, Words};
 use wire::limits::EVALUATION_HELD_BITS_MAX;
 
 use super::{
@@ -32,6 +32,7 @@ pub(super) struct Evaluator<'a> {
     arithmetic: Arithmetic<'a>,
     variables: Variables<'a>,
     evidence: Evidence,
+    coverage: Coverage,
     values: Vec<StackValue>,
     truths: Vec<Truth>,
     /// The address after each open call of a user's function.
@@ -52,6 +53,7 @@ impl<'a> Evaluator<'a> {
             arithmetic,
             variables,
             evidence,
+            coverage: Coverage::default(),
             values: Vec::new(),
             truths: Vec::new(),
             returns: Vec::new(),
@@ -80,7 +82,7 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Evaluates the constants of a scan, each of which sees those before it. Threads may share the values.
-    pub(super) fn constants(mut self, starts: &[CodeAddress]) -> Result<Vec<StackValue>, EvalStop> {
+    pub(super) fn constants(&mut self, starts: &[CodeAddress]) -> Result<Vec<StackValue>, EvalStop> {
         for (slot, start) in (0..).map(Slot).zip(starts) {
             self.run(*start)?;
             let value = self.pop_bound().map_err(|stop| self.advise(stop, None))?;
@@ -99,11 +101,19 @@ impl<'a> Evaluator<'a> {
 
     /// Adds a value to the evidence.
     pub(super) fn absorb(&mut self, value: &StackValue) -> Result<(), EvalStop> {
-        self.evidence.side(&mut self.arithmetic.work, value, self.arithmetic.limits)
+        self.evidence.side(&mut self.arithmetic, value)
     }
 
     pub(super) fn evidence(&self) -> &Evidence {
         &self.evidence
+    }
+
+    pub(super) fn cover(&mut self, event: Coverage) {
+        self.coverage |= event;
+    }
+
+    pub(super) fn coverage(&self) -> Coverage {
+        history::recorded_coverage(self.arithmetic.rules.answers, self.coverage)
     }
 
     fn run(&mut self, start: CodeAddress) -> Result<(), EvalStop> {
@@ -187,7 +197,8 @@ impl<'a> Evaluator<'a> {
                 return Ok(self.code.function(*index));
             }
             EvalOp::Return => return self.returns.pop().ok_or_else(malformed),
-            EvalOp::BeginReducer(reducer) => {
+            EvalOp::BeginReducer(reducer, reached) => {
+                self.cover(*reached);
                 self.arithmetic.charge_step()?;
                 self.loops.begin_reducer(*reducer, &self.arithmetic);
             }
@@ -202,7 +213,8 @@ impl<'a> Evaluator<'a> {
                 let filter = self.pop_truth()?;
                 return jump_if(!self.loops.filter(filter)?, target);
             }
-            EvalOp::Accumulate(target) => {
+            EvalOp::Accumulate(target, evaluated) => {
+                self.cover(*evaluated);
                 let is_decided =
                     self.loops.accumulate(&mut self.arithmetic, &mut self.values, &mut self.truths)?;
                 return jump_if(!is_decided, target);
@@ -326,6 +338,9 @@ impl<'a> Evaluator<'a> {
         }
         let right = self.pop()?;
         let left = self.pop()?;
+        if operator == BinaryOperator::Modulo && (left.is_fraction() || right.is_fraction()) {
+            self.cover(Coverage::FRACTION_REMAINDER);
+        }
         let value = self.arithmetic.binary(operator, left, right)?;
         self.push(value)
     }
@@ -347,7 +362,7 @@ impl<'a> Evaluator<'a> {
             return Ok(());
         }
         let value = self.values.last().ok_or_else(malformed)?;
-        self.evidence.side(&mut self.arithmetic.work, value, self.arithmetic.limits)
+        self.evidence.side(&mut self.arithmetic, value)
     }
 
     #[inline]

@@ -21,7 +21,7 @@
 //! - If the value lies on a truncation boundary that the maximum precision does not resolve, `B` replaces `D`
 //!   and the digits are the boundary's. A value that is indistinguishable from zero is `Z` alone.
 //! - An enclosed value that has passed through a variable or a loop has a lower maximum precision, that of a fixed
-//!   interval (`sharing`). It is `U` alone if that does not settle its digits.
+//!   interval (`sharing`). A value whose digits its maximum precision does not settle is `U` alone.
 //! - A side known only by its residues (`residue`) is `R`, then each prime and the residue modulo that prime,
 //!   as 8 little-endian bytes each. An answer encodes either both sides this way or neither.
 //!
@@ -43,11 +43,12 @@ use wire::digest::{Digest, Domain, Hasher};
 pub(crate) use self::history::{MixedEvidence, range_checksum};
 use super::{
     digits::{Decimal, LeadingDigits, leading_digits, try_leading_digits},
-    enclosed::PrecisionLimits,
+    history::refuses_open_digits,
     prime::Primality,
+    term::Arithmetic,
     truth::Truth,
     value::{StackValue, TermValue},
-    work::{EvalStop, WorkBudget, bits, linear_units},
+    work::{EvalStop, bits, linear_units},
 };
 use crate::{residues::Modulus, routine::FoldedChecksum};
 
@@ -85,24 +86,23 @@ impl Evidence {
     /// Absorbs one side of a comparison, or the argument of `is_prime` or `is_square`.
     pub(super) fn side(
         &mut self,
-        work: &mut WorkBudget<'_>,
+        arithmetic: &mut Arithmetic<'_>,
         value: &StackValue,
-        limits: PrecisionLimits,
     ) -> Result<(), EvalStop> {
         match (&mut *self, value) {
             (Self::Ignored, _) => {}
             (Self::Digest(digest), StackValue::Word(integer)) => {
-                digest.0.update(&side_bytes(work, &TermValue::Exact((*integer).into()), limits)?);
+                digest.0.update(&side_bytes(arithmetic, &TermValue::Exact((*integer).into()))?);
             }
             (Self::Digest(digest), StackValue::General(value)) => {
-                digest.0.update(&side_bytes(work, value, limits)?);
+                digest.0.update(&side_bytes(arithmetic, value)?);
             }
             (_, StackValue::Word(integer)) => self.word(integer.cast_unsigned()),
             (_, StackValue::General(TermValue::Exact(exact))) if exact.is_integer() => {
                 self.word(exact.numer().to_u128_wrapping());
             }
             (_, StackValue::General(value)) => {
-                let digest = Digest::of(Domain::Values, &side_bytes(work, value, limits)?);
+                let digest = Digest::of(Domain::Values, &side_bytes(arithmetic, value)?);
                 self.word(u128::from_le_bytes(Checksum::from_digest(digest).0));
             }
         }
@@ -181,11 +181,8 @@ impl DigestEvidence {
     }
 }
 
-fn side_bytes(
-    work: &mut WorkBudget<'_>,
-    value: &TermValue,
-    limits: PrecisionLimits,
-) -> Result<Vec<u8>, EvalStop> {
+fn side_bytes(arithmetic: &mut Arithmetic<'_>, value: &TermValue) -> Result<Vec<u8>, EvalStop> {
+    let Arithmetic { work, rules, limits, .. } = arithmetic;
     let digits = match value {
         TermValue::Exact(value) => {
             work.charge(linear_units(bits(value)))?;
@@ -195,7 +192,10 @@ fn side_bytes(
         TermValue::Enclosed(_) if value.is_shared() => {
             try_leading_digits(work, value, SIDE_DIGITS, limits.fixed_bits)?.ok()
         }
-        TermValue::Enclosed(_) => Some(leading_digits(work, value, SIDE_DIGITS, limits.last_bits)?),
+        TermValue::Enclosed(_) if refuses_open_digits(rules.answers) => {
+            Some(leading_digits(work, value, SIDE_DIGITS, limits.last_bits)?)
+        }
+        TermValue::Enclosed(_) => try_leading_digits(work, value, SIDE_DIGITS, limits.last_bits)?.ok(),
     };
     Ok(match digits {
         Some(LeadingDigits::Truncated(decimal)) => decimal_bytes('D', &decimal),

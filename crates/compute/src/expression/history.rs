@@ -16,11 +16,17 @@
 //! | the budgets are constant, and a refusal gives no advice | [`takes_work_factor`] |
 //! | memory is limited for each side | [`side_memory`] |
 //! | `zeta` takes only integers from 2 on | [`check_zeta_argument`] |
+//!
+//! | in the versions 1 to 5 | function |
+//! |---|---|
+//! | zeros after the point count as agreeing digits where a side is zero, or no precision shows more | [`counts_leading_zeros`] |
+//! | a side whose leading digits no precision shows is refused | [`refuses_open_digits`] |
+//! | an answer has no notes | [`recorded_coverage`] |
 
 use expression::{ParseError, Statement, parse_basic};
 use job::{
     answers::Version,
-    expressions::{Message, Refusal, RefusalKind, Words},
+    expressions::{Coverage, Message, Refusal, RefusalKind, Words},
 };
 use rug::{Complete, Integer, Rational, integer::IsPrime};
 use wire::limits::EXACT_HELD_BITS_MAX;
@@ -45,13 +51,28 @@ pub(super) fn primality_test(version: Version) -> Option<PrimalityTest> {
     match version {
         Version::First => Some(|work, n| Ok(primality_v1(work, n)?.into())),
         Version::Second | Version::Third => Some(prime::history::primality),
-        Version::Fourth | Version::Fifth => None,
+        Version::Fourth | Version::Fifth | Version::Sixth => None,
     }
 }
 
 /// Returns whether `version` makes no attempt to order two sides that agree.
 pub(super) fn stops_at_agreement(version: Version) -> bool {
     version.is_first()
+}
+
+/// Returns whether `version` says of small sides that they agree to D digits if they differ by less than `10^-D`.
+pub(super) fn counts_leading_zeros(version: Version) -> bool {
+    version < Version::Sixth
+}
+
+/// Returns whether `version` refuses a side whose digits for the checksum are not settled.
+pub(super) fn refuses_open_digits(version: Version) -> bool {
+    version < Version::Sixth
+}
+
+/// Returns what the outcomes of `version` keep of `coverage`.
+pub(super) fn recorded_coverage(version: Version, coverage: Coverage) -> Coverage {
+    if version.has_coverage() { coverage } else { Coverage::default() }
 }
 
 /// Returns the highest precision at which `version` rounds a value to an integer, unless that is the current one.

@@ -24,8 +24,9 @@
 //! is nonzero.
 //!
 //! Two sides agree to k digits, where k is the floor of `-log10(|a - b| / max(|a|, |b|))` and at least 0. If
-//! one side is exactly zero, k is the floor of `-log10(|a - b|)`. Enclosed sides that are indistinguishable
-//! from zero at the maximum precision agree if they differ by less than `10^-D`.
+//! cancellation hides these digits, a share of the budget goes into higher precisions. Where that fails too, the answer
+//! gives the digits that are proven or, if there is none, a power of ten that bounds both sides. So does the answer for
+//! sides of which neither can be told from zero.
 //!
 //! # Forms
 //!
@@ -92,7 +93,7 @@ mod wide;
 mod work;
 
 use expression::{Expression, Statement, parse};
-use job::expressions::{Answer, RefusalKind, Uncertainty, Words};
+use job::expressions::{Answer, RefusalKind, Words};
 use wire::limits::WORK_UNITS_MAX;
 
 use self::{
@@ -158,23 +159,26 @@ pub(crate) fn answer_generally(
 }
 
 fn answer_plain(expression: &Expression, rules: AnswerRules, control: &Control) -> Result<Answer, EvalStop> {
-    let mut builder = CodeBuilder::new(rules.answers);
+    let headers = expression.headers();
+    let mut builder = CodeBuilder::new(rules.answers, &headers);
     let start = builder.add(expression, 0);
     let code = builder.finish();
     let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
     let variables = Variables::new(&[], &[]);
     if expression.is_value() {
-        let value = Evaluator::new(&code, arithmetic, variables, Evidence::Ignored).value_text(start)?;
-        return Ok(Answer::Value { text: value.text, exact: value.is_exact });
+        let mut evaluator = Evaluator::new(&code, arithmetic, variables, Evidence::Ignored);
+        let value = evaluator.value_text(start)?;
+        let answer = Answer::Value { text: value.text, exact: value.is_exact };
+        return Ok(answer.with_notes(evaluator.coverage().notes(&headers)));
     }
     let evidence = Evidence::Digest(Box::new(DigestEvidence::new()));
     let mut evaluator = Evaluator::new(&code, arithmetic, variables, evidence);
     let truth = evaluator.truth(start)?;
     let checksum = evaluator.evidence().checksum().ok_or_else(malformed)?;
-    Ok(match truth {
+    let answer = match truth {
         Truth::True => Answer::True { checksum },
         Truth::False(equal_digits) => Answer::False { equal_digits, checksum },
-        Truth::Unknown(Uncertainty::SidesAgree) => Answer::Agrees { digits: rules.digits(), checksum },
-        Truth::Unknown(Uncertainty::ProbablePrime) => Answer::ProbablePrime { checksum },
-    })
+        Truth::Unknown(reason) => reason.answer(rules.digits(), checksum),
+    };
+    Ok(answer.with_notes(evaluator.coverage().notes(&headers)))
 }

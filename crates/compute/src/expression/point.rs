@@ -5,7 +5,7 @@ mod history;
 use std::{borrow::Cow, ops::RangeInclusive};
 
 use expression::{Goal, Reducer, Scan};
-use job::expressions::{RefusalKind, Uncertainty, Words};
+use job::expressions::{Coverage, HeaderCoverage, RefusalKind, Uncertainty, Words};
 use rug::Integer;
 use wire::limits::WORK_UNITS_MAX;
 
@@ -36,6 +36,9 @@ pub(crate) struct PointEvaluator<'s> {
     bounds: Vec<BoundAddresses>,
     filter: Option<CodeAddress>,
     body: CodeAddress,
+    /// The events of the scan's own header.
+    events: HeaderCoverage,
+    initial_coverage: Coverage,
 }
 
 #[derive(Debug)]
@@ -49,6 +52,7 @@ pub(crate) struct PointResult {
     pub(crate) value: PointValue,
     /// See [`ChecksumKind`](crate::routine::ChecksumKind).
     pub(crate) checksum: u128,
+    pub(crate) coverage: Coverage,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,7 +75,8 @@ impl<'s> PointEvaluator<'s> {
         point_units: u64,
         control: &'s Control,
     ) -> Result<Self, EvalStop> {
-        let mut builder = CodeBuilder::new(rules.answers);
+        let headers = scan.headers();
+        let mut builder = CodeBuilder::new(rules.answers, &headers);
         let starts: Vec<CodeAddress> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let mut bounds = Vec::new();
@@ -85,9 +90,29 @@ impl<'s> PointEvaluator<'s> {
         let code = builder.finish();
 
         let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
-        let evaluator = Evaluator::new(&code, arithmetic, Variables::new(&[], &[]), Evidence::Ignored);
+        let mut evaluator = Evaluator::new(&code, arithmetic, Variables::new(&[], &[]), Evidence::Ignored);
         let constants = evaluator.constants(&starts)?;
-        Ok(Self { scan, rules, point_units, control, code, constants, bounds, filter, body })
+        let events = HeaderCoverage::of(&scan.header, &headers);
+        evaluator.cover(events.reached);
+        let initial_coverage = evaluator.coverage();
+        Ok(Self {
+            scan,
+            rules,
+            point_units,
+            control,
+            code,
+            constants,
+            bounds,
+            filter,
+            body,
+            events,
+            initial_coverage,
+        })
+    }
+
+    /// Returns what the scan has met before its first point.
+    pub(crate) fn initial_coverage(&self) -> Coverage {
+        self.initial_coverage
     }
 
     /// Returns the value of each constant that is an exact integer.
@@ -135,7 +160,11 @@ impl<'s> PointEvaluator<'s> {
     fn evaluate_within(&self, point: &[i128], units: u64) -> Result<PointResult, EvalStop> {
         let mut evaluator = self.evaluator(point, units, Evidence::of_point(self.rules.answers, point));
         let value = self.value(&mut evaluator)?;
-        Ok(PointResult { value, checksum: evaluator.evidence().point_checksum() })
+        Ok(PointResult {
+            value,
+            checksum: evaluator.evidence().point_checksum(),
+            coverage: evaluator.coverage(),
+        })
     }
 
     fn evaluator(&self, point: &[i128], units: u64, evidence: Evidence) -> Evaluator<'_> {
@@ -148,6 +177,7 @@ impl<'s> PointEvaluator<'s> {
         if filter.is_false() {
             return Ok(PointValue::Filtered);
         }
+        evaluator.cover(self.events.evaluated);
         let reducer = match self.scan.goal {
             Goal::Holds | Goal::Find | Goal::Count => {
                 return Ok(self.boolean(filter, evaluator.truth(self.body)?));
@@ -169,6 +199,9 @@ impl<'s> PointEvaluator<'s> {
         let is_irrelevant = if self.scan.goal == Goal::Holds { body == Truth::True } else { body.is_false() };
         match (filter, body) {
             (Truth::Unknown(_), _) if is_irrelevant => PointValue::Filtered,
+            (Truth::Unknown(first), Truth::Unknown(second)) if second.is_weaker_than(first) => {
+                PointValue::Unsettled(second)
+            }
             (Truth::Unknown(reason), _) | (_, Truth::Unknown(reason)) => PointValue::Unsettled(reason),
             _ => PointValue::Boolean(body == Truth::True),
         }

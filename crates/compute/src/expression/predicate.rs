@@ -5,9 +5,10 @@ use job::expressions::{RefusalKind, Uncertainty, Words};
 use wire::limits::SEPARATION_BITS_MAX;
 
 use super::{
+    enclosed::unsettled,
     exact_function, history,
     prime::{self, Primality},
-    relation::{Relation, evident_order, exact_parts_after, relate, try_separate},
+    relation::{Relation, evident_order, exact_parts_after, is_zero, relate, sharpen, try_separate},
     term::Arithmetic,
     truth::Truth,
     value::{StackValue, TermValue, word_bits},
@@ -38,12 +39,25 @@ pub(super) fn compare(
         return Ok((operator.accepts(ordering) != is_negated).into());
     }
     let relation = relation(arithmetic, operator, left, right)?;
-    let (Relation::Exact(ordering) | Relation::Apart { ordering, .. }) = relation else {
-        return Ok(Truth::Unknown(Uncertainty::SidesAgree));
+    let digits = arithmetic.rules.digits();
+    // Zero has no significant digit that another value could share.
+    let has_zero =
+        (is_zero(left) || is_zero(right)) && !history::counts_leading_zeros(arithmetic.rules.answers);
+    let ordering = match relation {
+        Relation::Exact(ordering) | Relation::Apart { ordering, .. } => ordering,
+        Relation::Agree if has_zero => {
+            return Ok(Truth::Unknown(Uncertainty::NearZero(-digits.cast_signed())));
+        }
+        Relation::Agree => return Ok(Truth::Unknown(Uncertainty::SidesAgree)),
+        Relation::Blurred(closeness, reason) => {
+            let refusal = || unsettled(reason, arithmetic.limits.last_bits);
+            return closeness.uncertainty(digits).map(Truth::Unknown).ok_or_else(refusal);
+        }
     };
     let is_accepted = operator.accepts(ordering);
     let parts_after = match (relation, left, right) {
         _ if !counts_digits || (is_accepted && !is_negated) => None,
+        _ if has_zero && ordering.is_ne() => Some(0),
         (Relation::Apart { parts_after, .. }, ..) => Some(parts_after),
         (_, TermValue::Exact(left), TermValue::Exact(right)) if ordering.is_ne() => {
             Some(exact_parts_after(&mut arithmetic.work, left, right)?)
@@ -60,10 +74,22 @@ fn relation(
     right: &TermValue,
 ) -> Result<Relation, EvalStop> {
     let Arithmetic { work, rules, limits, .. } = arithmetic;
-    match relate(work, left, right, rules.digits(), limits.last_bits)? {
+    let digits = rules.digits();
+    // Most sides that are claimed to be equal are equal, so more precision would be wasted on an equation.
+    let is_equation = operator == Comparison::Equal;
+    let relation = match relate(work, left, right, digits, limits.last_bits)? {
+        Relation::Blurred(closeness, reason) if history::counts_leading_zeros(rules.answers) => closeness
+            .is_within(digits)
+            .then_some(Relation::Agree)
+            .ok_or_else(|| unsettled(reason, limits.last_bits))?,
+        relation => relation,
+    };
+    match relation {
+        Relation::Blurred(closeness, reason) => {
+            let closeness = sharpen(work, [left, right], closeness, limits.last_bits, digits, is_equation)?;
+            Ok(closeness.apart().unwrap_or(Relation::Blurred(closeness, reason)))
+        }
         Relation::Agree if !history::stops_at_agreement(rules.answers) => {
-            // Most sides that are claimed to be equal are equal, so more precision would be wasted on an equation.
-            let is_equation = operator == Comparison::Equal;
             try_separate(work, left, right, if is_equation { limits.last_bits } else { SEPARATION_BITS_MAX })
         }
         relation => Ok(relation),

@@ -2,15 +2,18 @@
 //! of digits.
 //!
 //! Two sides *agree to k digits*, where k is the floor of `-log10(|a - b| / max(|a|, |b|))` and at least 0.
-//! If one side is exactly zero, k is the floor of `-log10(|a - b|)`. Exact sides are always proven equal or
-//! unequal. Enclosed sides are reported to differ after k digits if k is proven to be less than the requested
-//! number of digits. Otherwise they are reported to agree.
+//! Exact sides are always proven equal or unequal. Enclosed sides are reported to differ after k digits if k is proven
+//! to be less than the requested number of digits. Otherwise they are reported to agree.
+//!
+//! If one side is exactly zero, k is here the floor of `-log10(|a - b|)`. These are no significant digits, so
+//! `predicate` gives a bound in their place.
 
 use std::cmp::Ordering;
 
 use expression::BinaryOperator;
-use job::expressions::Words;
+use job::expressions::{Uncertainty, Words};
 use rug::{Complete, Float, Integer, Rational, float::Round, ops::Pow};
+use wire::limits::SEPARATION_BITS_MAX;
 
 use super::{
     enclosed::{EnclosureResult, PRECISION_BITS_FIRST, enclose, precisions, unsettled},
@@ -36,6 +39,75 @@ pub(super) enum Relation {
     Apart { ordering: Ordering, parts_after: u32 },
     /// The values agree to the requested digits. [`try_separate`] may still be able to order them.
     Agree,
+    /// Cancellation has left too few digits. Holds the reason for a refusal. [`sharpen`] may still find them.
+    Blurred(Closeness, Words),
+}
+
+/// What the enclosures at one precision prove about two values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Closeness {
+    ordering: Option<Ordering>,
+    significant: AgreeingDigits,
+    /// The values differ by at most this power of ten.
+    difference_exponent: i32,
+    /// Neither value is further from zero than this power of ten.
+    size_exponent: i32,
+    /// Whether both enclosures hold zero.
+    may_be_zero: bool,
+}
+
+impl Closeness {
+    fn of(left: Interval, right: Interval) -> Self {
+        let distance = Distance::between(left, right, false);
+        Self {
+            ordering: distance.ordering,
+            significant: distance.agreement(),
+            difference_exponent: decimal_exponent(&distance.difference.high),
+            size_exponent: decimal_exponent(&distance.scale.high),
+            may_be_zero: distance.scale.low.is_zero(),
+        }
+    }
+
+    /// Returns whether the values differ by at most `10^-digits`.
+    pub(super) fn is_within(self, digits: u32) -> bool {
+        self.difference_exponent <= -digits.cast_signed()
+    }
+
+    /// Returns the relation if the order is proven.
+    pub(super) fn apart(self) -> Option<Relation> {
+        self.ordering.map(|ordering| Relation::Apart { ordering, parts_after: self.proven_digits() })
+    }
+
+    /// Returns what can be said of values whose order is open, or `None` if they are not even known to be close.
+    pub(super) fn uncertainty(self, digits: u32) -> Option<Uncertainty> {
+        let near_zero = Uncertainty::NearZero(self.size_exponent.max(-digits.cast_signed()));
+        match self.proven_digits() {
+            _ if self.may_be_zero => Some(near_zero),
+            proven if proven >= digits => Some(Uncertainty::SidesAgree),
+            _ if !self.is_within(digits) => None,
+            0 => Some(near_zero),
+            proven => Some(Uncertainty::FewerDigits(proven)),
+        }
+    }
+
+    fn proven_digits(self) -> u32 {
+        u32::try_from(self.significant.fewest).unwrap_or(u32::MAX)
+    }
+
+    /// Returns whether a higher precision is not worth its work. Only an equation is content without an order.
+    fn suffices(self, digits: u32, is_equation: bool) -> bool {
+        if self.ordering.is_some() {
+            return self.significant.fewest == self.significant.most;
+        }
+        is_equation && (self.proven_digits() >= digits || (self.may_be_zero && self.is_within(digits)))
+    }
+}
+
+/// Returns the exponent of a power of ten that is at least `size`.
+fn decimal_exponent(size: &Float) -> i32 {
+    let mut logarithm = Float::with_val_round(COUNT_BITS, size, Round::Up).0;
+    logarithm.log10_round(Round::Up);
+    logarithm.to_i32_saturating_round(Round::Up).unwrap_or(i32::MAX)
 }
 
 /// Compares two values to `digits` significant digits.
@@ -59,6 +131,7 @@ pub(super) fn relate(
                 continue;
             }
         };
+        let last = is_last.then(|| Closeness::of(left.clone(), right.clone()));
         let distance = Distance::between(left, right, is_absolute);
         work.charge(2 * elementary_units(u64::from(COUNT_BITS)))?;
         let AgreeingDigits { fewest, most } = distance.agreement();
@@ -75,8 +148,8 @@ pub(super) fn relate(
                 _ => Relation::Agree,
             });
         }
-        if is_last && agreement(&distance.difference, &one(bits)).fewest >= i64::from(digits) {
-            return Ok(Relation::Agree);
+        if let Some(closeness) = last {
+            return Ok(Relation::Blurred(closeness, reason));
         }
     }
     Err(unsettled(reason, precision_bits_max))
@@ -146,7 +219,50 @@ pub(super) fn try_separate(
     Ok(relation)
 }
 
-fn is_zero(value: &TermValue) -> bool {
+/// Goes on beyond the precision `reached_bits`, at which two values were blurred, with a share of the budget.
+pub(super) fn sharpen(
+    work: &mut WorkBudget<'_>,
+    sides: [&TermValue; 2],
+    mut closeness: Closeness,
+    reached_bits: u32,
+    digits: u32,
+    is_equation: bool,
+) -> Result<Closeness, EvalStop> {
+    // The equations of a loop must not use up, share by share, the budget that its other turns need.
+    if is_equation && work.spent() > work.remaining() {
+        return Ok(closeness);
+    }
+    work.attempt(SEPARATION_SHARES, |work| {
+        for (bits, _) in precisions(SEPARATION_BITS_MAX).filter(|(bits, _)| *bits > reached_bits) {
+            if closeness.suffices(digits, is_equation) {
+                break;
+            }
+            let (EnclosureResult::Within(left), EnclosureResult::Within(right)) =
+                (enclose_value(work, sides[0], bits)?, enclose_value(work, sides[1], bits)?)
+            else {
+                continue;
+            };
+            work.charge(4 * elementary_units(u64::from(COUNT_BITS)))?;
+            let earlier = std::mem::replace(&mut closeness, Closeness::of(left, right));
+            // The first step may be too short to change anything.
+            if closeness != earlier || bits < 2 * reached_bits {
+                continue;
+            }
+            let AgreeingDigits { fewest, most } = closeness.significant;
+            if most - 1 == fewest {
+                // The ratio lies on the boundary between two counts, as in `relate`.
+                closeness.significant.fewest = most;
+            } else if is_equation {
+                // A fixed interval does not narrow.
+                break;
+            }
+        }
+        Ok(())
+    })?;
+    Ok(closeness)
+}
+
+pub(super) fn is_zero(value: &TermValue) -> bool {
     matches!(value, TermValue::Exact(value) if value.is_zero())
 }
 
@@ -159,6 +275,7 @@ struct Distance {
 }
 
 /// The lower and the upper bound on the number of digits to which two sides agree.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct AgreeingDigits {
     fewest: i64,
     most: i64,

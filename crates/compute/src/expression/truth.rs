@@ -39,6 +39,7 @@ impl Truth {
         match (self, right) {
             (Self::False(_), _) => self,
             (_, Self::False(_)) | (Self::True, _) => right,
+            (Self::Unknown(own), Self::Unknown(other)) if other.is_weaker_than(own) => right,
             (Self::Unknown(_), _) => self,
         }
     }
@@ -48,6 +49,7 @@ impl Truth {
             (Self::True, _) | (_, Self::True) => Self::True,
             (Self::False(_), Self::False(_)) => Self::False(None),
             (Self::False(_), _) => right,
+            (Self::Unknown(own), Self::Unknown(other)) if other.is_weaker_than(own) => right,
             (Self::Unknown(_), _) => self,
         }
     }
@@ -66,7 +68,9 @@ impl Truth {
 #[cold]
 fn unsettled_condition(name: &str, uncertainty: Uncertainty) -> EvalStop {
     let words = match uncertainty {
-        Uncertainty::SidesAgree => Words::ConditionAgrees,
+        Uncertainty::SidesAgree | Uncertainty::FewerDigits(_) | Uncertainty::NearZero(_) => {
+            Words::ConditionAgrees
+        }
         Uncertainty::ProbablePrime => Words::ConditionProbablePrime,
     };
     refuse(RefusalKind::Undefined, words.of([name.into()]))

@@ -39,6 +39,11 @@ pub(super) enum StackValue {
 }
 
 impl StackValue {
+    /// Returns whether the value is exact, and no integer.
+    pub(super) fn is_fraction(&self) -> bool {
+        matches!(self, Self::General(TermValue::Exact(value)) if !value.is_integer())
+    }
+
     pub(super) fn into_term(self) -> TermValue {
         match self {
             Self::Word(word) => TermValue::Exact(word.into()),

@@ -4,7 +4,7 @@ use expression::Goal;
 use rug::Integer;
 
 use super::{
-    code::{BlockCode, Column, GROUP_LANES, Mask},
+    code::{BlockCode, Column, GROUP_LANES, Mask, MaskTest},
     instruction_set::InstructionSet,
     memory::LaneBuffers,
     runner::FrameRunner,
@@ -130,6 +130,9 @@ impl PointBlock<'_> {
         }
         memory.select_first(code.accepted, 0, lanes);
         memory.select_first(code.rejected, 0, lanes);
+        for (_, covered) in &code.covered {
+            memory.select_first(*covered, 0, lanes);
+        }
         if code.checksum_kind == ChecksumKind::Mixed {
             self.runner.mixed.clear();
             self.runner.mixed.resize(lanes, None);
@@ -142,6 +145,7 @@ impl PointBlock<'_> {
         }
         memory.subtract(code.accepted, code.accepted, code.frame.deferred, lanes);
         self.add_checksums();
+        self.add_coverage();
         let accepted = self.runner.count(code.accepted, lanes);
         match code.goal {
             _ if accepted == 0 => {}
@@ -182,6 +186,20 @@ impl PointBlock<'_> {
             }
         }
         self.result.totals.checksum = sum;
+    }
+
+    fn add_coverage(&mut self) {
+        for &(event, covered) in &self.code.covered {
+            if self.result.totals.coverage.has(event) {
+                continue;
+            }
+            let [happened, settled] =
+                [covered, self.code.settled].map(|mask| MaskTest { mask, is_inverted: false });
+            self.runner.memory.intersect(covered, happened, settled, self.lanes);
+            if self.runner.count(covered, self.lanes) > 0 {
+                self.result.totals.coverage |= event;
+            }
+        }
     }
 
     fn add_hits(&mut self, count: usize) {

@@ -7,6 +7,7 @@
 //! No vector step traps or hangs on garbage, and a mask keeps it from having any effect.
 
 use expression::{BinaryOperator, Function, Goal};
+use job::expressions::Coverage;
 
 use super::divisor::WordDivisor;
 use crate::routine::{ChecksumKind, RegisterWidth};
@@ -235,6 +236,8 @@ pub(super) struct BlockCode {
     pub(super) rejected: Mask,
     /// The limbs of a numeric body, and one more that extends its sign.
     pub(super) term: Vec<Column>,
+    /// Each event, with the lanes at which it has happened.
+    pub(super) covered: Vec<(Coverage, Mask)>,
     /// Takes the lanes that count.
     pub(super) settled: Mask,
 }

@@ -1,6 +1,7 @@
 //! Defines the instructions of a routine.
 
 use expression::{BinaryOperator, Comparison, Function, Goal};
+use job::expressions::Coverage;
 use rug::Integer;
 
 use super::{bounds::IntegerBounds, checksum::ChecksumKind};
@@ -62,8 +63,10 @@ pub enum Instruction {
     },
     /// Absorbs a value into the point's checksum. Never stands in a loop.
     Observe(Operand),
-    /// Gives the value of the body. It occurs once, is the last instruction to run, and is skipped if the filter is
-    /// false.
+    /// Adds an event to the point's coverage. Never stands in a loop.
+    Cover(Coverage),
+    /// Gives the value of the body. It occurs once, and is skipped if the filter is false. No register is written
+    /// after it.
     Yield(Operand),
 }
 

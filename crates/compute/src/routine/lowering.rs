@@ -5,16 +5,20 @@
 //!
 //! A method returns `None` if a routine cannot express the statement.
 
+mod coverage;
 mod loops;
 
-use expression::{BinaryOperator, Expression, Form, Function, Goal, LogicFormula, PostfixStep, Scan};
+use expression::{
+    BinaryOperator, Expression, Form, Function, Goal, LogicFormula, NamedHeader, PostfixStep, Scan,
+};
+use job::expressions::Coverage;
 use rug::{Integer, ops::Pow};
 
 use super::{
     bounds::{IntegerBounds, RegisterWidth},
     builder::{Bounded, RoutineBuilder},
     checksum::ChecksumKind,
-    code::{Instruction, Operation, Routine},
+    code::{Instruction, Operation, Register, Routine},
     polynomial::PendingPolynomial,
 };
 use crate::words::{self, STEP_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS};
@@ -36,6 +40,8 @@ pub(crate) struct RoutineSource<'s> {
     pub(crate) constants: &'s [Option<Integer>],
     pub(crate) variables: &'s [IntegerBounds],
     pub(crate) checksum: ChecksumKind,
+    /// The headers whose coverage is recorded.
+    pub(crate) headers: &'s [NamedHeader<'s>],
     /// The budget of exact arithmetic for one point.
     pub(crate) point_units: u64,
 }
@@ -55,8 +61,11 @@ impl RoutineSource<'_> {
     }
 }
 
-struct Lowering {
+struct Lowering<'s> {
     builder: RoutineBuilder,
+    headers: &'s [NamedHeader<'s>],
+    /// Each event of a reducer, with the register that says whether it has happened.
+    flags: Vec<(Coverage, Register)>,
     /// The variables in scope. `None` stands for a constant that is no wide integer.
     slots: Vec<Option<Bounded>>,
     /// The work so far, in this turn of the innermost loop or else outside all loops.
@@ -66,12 +75,14 @@ struct Lowering {
     steps: usize,
 }
 
-impl Lowering {
-    fn new(source: RoutineSource<'_>, guessed_width: RegisterWidth) -> Self {
+impl<'s> Lowering<'s> {
+    fn new(source: RoutineSource<'s>, guessed_width: RegisterWidth) -> Self {
         let wide =
             |value: &Option<Integer>| value.clone().filter(|value| value.significant_bits() <= WIDE_BITS_MAX);
         Self {
             builder: RoutineBuilder::new(guessed_width),
+            headers: source.headers,
+            flags: Vec::new(),
             slots: source.constants.iter().map(|value| wide(value).map(Bounded::constant)).collect(),
             units: 0,
             point_units: source.point_units,
@@ -91,7 +102,9 @@ impl Lowering {
             self.observe(&variable)?;
             self.slots.push(Some(variable));
         }
+        self.clear_flags()?;
         self.filtered(header.filter.as_ref(), &mut |lowering| {
+            lowering.cover_body(header);
             let value = lowering.expression(body)?;
             if body.is_value() {
                 lowering.observe(&value)?;
@@ -99,6 +112,7 @@ impl Lowering {
             lowering.builder.push(Instruction::Yield(value.to_operand()?));
             Some(())
         })?;
+        self.cover_flags();
         let cost_ratio = if source.checksum == ChecksumKind::Mixed { EARLIER_COST_RATIO } else { 1 };
         (self.builder.registers.len() <= STEPS_MAX).then_some(())?;
         Some(Routine {

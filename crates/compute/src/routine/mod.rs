@@ -13,6 +13,7 @@ mod inference;
 mod lowering;
 mod polynomial;
 
+use job::expressions::Coverage;
 use rug::Integer;
 
 pub(crate) use self::lowering::RoutineSource;
@@ -41,4 +42,6 @@ pub struct PointTotals {
     pub hits: u64,
     /// The sum, minimum or maximum of their terms. `None` if there is no term.
     pub value: Option<Integer>,
+    /// The union of their coverage.
+    pub coverage: Coverage,
 }

@@ -58,7 +58,12 @@ impl ChunkScanner<'_> {
         {
             // The routines have also counted points after the end.
             let before = self.scan(&runs_before(runs, point))?;
-            return Ok(ScanPart { end: part.end, end_checksum: part.end_checksum, ..before });
+            return Ok(ScanPart {
+                end: part.end,
+                end_checksum: part.end_checksum,
+                end_coverage: part.end_coverage,
+                ..before
+            });
         }
         part.listed.sort_unstable();
         part.listed.truncate(self.listed_max);
@@ -107,6 +112,7 @@ impl ChunkScanner<'_> {
                 PointValue::Boolean(false) if self.goal == Goal::Holds => {
                     part.end = Some(BlockEnd::Counterexample(point));
                     part.end_checksum = result.checksum;
+                    part.end_coverage = result.coverage;
                     break;
                 }
                 PointValue::Boolean(true) if self.goal != Goal::Holds => {
@@ -117,7 +123,7 @@ impl ChunkScanner<'_> {
                 }
                 PointValue::Boolean(_) | PointValue::Filtered => {}
                 PointValue::Unsettled(reason) => {
-                    part.add_unsettled(UnsettledPoints { count: 1, first: point, reason });
+                    UnsettledPoints { count: 1, first: point, reason }.append_to(&mut part.unsettled);
                 }
                 PointValue::Term(term) => {
                     let factor = part.totals.value.as_ref().filter(|_| self.goal == Goal::Product);
@@ -131,6 +137,7 @@ impl ChunkScanner<'_> {
                 }
             }
             part.totals.checksum = part.totals.checksum.wrapping_add(result.checksum);
+            part.totals.coverage |= result.coverage;
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Adds up the results of consecutive points.
 
 use expression::Goal;
-use job::expressions::{BlockEnd, Point, ScannedBlock, SignedBytes, UnsettledPoints};
+use job::expressions::{BlockEnd, Coverage, Point, ScannedBlock, SignedBytes, UnsettledPoints};
 use rug::{Integer, integer::Order};
 
 use crate::routine::PointTotals;
@@ -16,12 +16,15 @@ pub(super) struct ScanPart {
     pub(super) end: Option<BlockEnd>,
     /// The checksum of the counterexample, which `totals` leaves out.
     pub(super) end_checksum: u128,
+    /// Its coverage, likewise.
+    pub(super) end_coverage: Coverage,
 }
 
 impl ScanPart {
     pub(super) fn add_totals(&mut self, goal: Goal, other: PointTotals) {
         self.totals.checksum = self.totals.checksum.wrapping_add(other.checksum);
         self.totals.hits = self.totals.hits.saturating_add(other.hits);
+        self.totals.coverage |= other.coverage;
         if let Some(value) = other.value {
             self.add_term(goal, value);
         }
@@ -37,13 +40,6 @@ impl ScanPart {
         });
     }
 
-    pub(super) fn add_unsettled(&mut self, later: UnsettledPoints) {
-        match &mut self.unsettled {
-            Some(unsettled) => unsettled.count = unsettled.count.saturating_add(later.count),
-            None => self.unsettled = Some(later),
-        }
-    }
-
     /// Adds the points that follow, unless the scan has ended.
     pub(super) fn append(&mut self, goal: Goal, next: Self, listed_max: usize) {
         if self.end.is_some() {
@@ -53,15 +49,18 @@ impl ScanPart {
         self.listed.extend(next.listed);
         self.listed.truncate(listed_max);
         if let Some(unsettled) = next.unsettled {
-            self.add_unsettled(unsettled);
+            unsettled.append_to(&mut self.unsettled);
         }
         self.end = next.end;
         self.end_checksum = next.end_checksum;
+        self.end_coverage = next.end_coverage;
     }
 
     pub(super) fn to_block(&self) -> ScannedBlock {
         let to_bytes =
             |value: &Integer| SignedBytes { is_negative: *value < 0, magnitude: value.to_digits(Order::Lsf) };
+        let mut coverage = self.totals.coverage;
+        coverage |= self.end_coverage;
         ScannedBlock {
             #[expect(clippy::cast_possible_truncation, reason = "a block's checksum is taken modulo 2^64")]
             checksum: self.totals.checksum as u64,
@@ -70,6 +69,7 @@ impl ScanPart {
             value: self.totals.value.as_ref().map(to_bytes),
             unsettled: self.unsettled.clone(),
             end: self.end.clone(),
+            coverage,
         }
     }
 }
@@ -81,11 +81,17 @@ impl From<ScannedBlock> for ScanPart {
             if value.is_negative { -magnitude } else { magnitude }
         });
         Self {
-            totals: PointTotals { checksum: block.checksum.into(), hits: block.hits, value },
+            totals: PointTotals {
+                checksum: block.checksum.into(),
+                hits: block.hits,
+                value,
+                coverage: block.coverage,
+            },
             listed: block.listed,
             unsettled: block.unsettled,
             end: block.end,
             end_checksum: 0,
+            end_coverage: Coverage::default(),
         }
     }
 }

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use expression::{Goal, Scan};
+use expression::{Goal, NamedHeader, Scan};
 use rayon::prelude::*;
 use rug::Integer;
 
@@ -46,6 +46,8 @@ pub(super) struct BlockScanner<'s> {
     scan: &'s Scan,
     evaluator: PointEvaluator<'s>,
     checksum: ChecksumKind,
+    /// The headers whose coverage is recorded.
+    headers: Vec<NamedHeader<'s>>,
     point_units: u64,
     positions: RangeInclusive<u128>,
     control: &'s Control,
@@ -116,7 +118,8 @@ impl<'s> BlockScanner<'s> {
     ) -> Result<Self, EvalStop> {
         let evaluator = PointEvaluator::new(scan, rules, point_units, control)?;
         let checksum = if rules.answers.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
-        Ok(Self { scan, evaluator, checksum, point_units, positions, control })
+        let headers = if rules.answers.has_coverage() { scan.headers() } else { Vec::new() };
+        Ok(Self { scan, evaluator, checksum, headers, point_units, positions, control })
     }
 
     pub(super) fn walk(&self, positions: &RangeInclusive<u128>) -> PointWalk<'_> {
@@ -133,6 +136,7 @@ impl<'s> BlockScanner<'s> {
         accelerator: &A,
         after_batch: &mut dyn FnMut(&PointWalk<'_>, &ScanPart),
     ) -> Result<(), A::Error> {
+        part.totals.coverage |= self.evaluator.initial_coverage();
         while part.end.is_none() {
             let Some(row) = walk.row()? else {
                 part.end = walk.end.take();
@@ -215,6 +219,7 @@ impl<'s> BlockScanner<'s> {
             constants: &self.evaluator.integer_constants(),
             variables: &variables,
             checksum: self.checksum,
+            headers: &self.headers,
             point_units: self.point_units,
         };
         source.routines()

@@ -16,6 +16,7 @@ use expression::{
     BinaryOperator::{self, Add, Divide, FloorDivide, Modulo, Multiply, Power, Subtract},
     Comparison, Function, Goal,
 };
+use job::expressions::Coverage;
 use rug::{
     Integer,
     ops::{DivRounding, Pow, RemRounding},
@@ -63,6 +64,7 @@ struct PlainInterpreter<'a> {
     routine: &'a Routine,
     registers: Vec<Integer>,
     checksum: FoldedChecksum,
+    coverage: Coverage,
     units: u64,
     body: Option<Integer>,
 }
@@ -108,6 +110,7 @@ impl PlainInterpreter<'_> {
                     self.run(body)?;
                 },
                 Instruction::Observe(operand) => self.checksum.absorb(self.value(operand).to_u128_wrapping()),
+                Instruction::Cover(event) => self.coverage |= *event,
                 Instruction::Yield(operand) => self.body = Some(self.value(operand)),
             }
         }
@@ -127,6 +130,7 @@ fn expected(routine: &Routine, runs: &[PointRun]) -> LaneResult {
             routine,
             registers,
             checksum: FoldedChecksum::default(),
+            coverage: Coverage::default(),
             units: 0,
             body: None,
         };
@@ -137,6 +141,7 @@ fn expected(routine: &Routine, runs: &[PointRun]) -> LaneResult {
         }
         let totals = &mut result.totals;
         totals.checksum += u128::from(interpreter.checksum.0);
+        totals.coverage |= interpreter.coverage;
         let Some(body) = interpreter.body else { continue };
         match routine.goal {
             Goal::Find | Goal::Count if body == 1 => {

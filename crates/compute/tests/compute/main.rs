@@ -12,6 +12,7 @@ mod constants;
 mod digit_extraction;
 mod expression_answers;
 mod expression_bounds;
+mod expression_claims;
 mod expression_forms;
 mod expression_functions;
 mod expression_integers;

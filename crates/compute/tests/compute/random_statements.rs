@@ -14,7 +14,7 @@ pub(crate) fn whole_task(statement: &str) -> ScanTask {
         last: 0,
         work: 1,
         hits: 5,
-        answers: Version::Fourth,
+        answers: Version::NEWEST,
     };
     let positions = task.statement.scan().and_then(expression::Scan::positions);
     task.last = positions.unwrap_or_else(|| panic!("no scan: {statement}")) - 1;

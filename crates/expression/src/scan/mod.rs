@@ -44,6 +44,22 @@ pub enum Goal {
     Max,
 }
 
+impl Goal {
+    /// Returns the word with which the statement or its reducer begins.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Holds => "for",
+            Self::Find => "find",
+            Self::Count => "count",
+            Self::Sum => "sum",
+            Self::Product => "product",
+            Self::Min => "min",
+            Self::Max => "max",
+        }
+    }
+}
+
 /// The other side, where the statement is `REDUCER operator VALUE` or its mirror image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ComparedValue {
@@ -73,6 +89,11 @@ impl Scan {
             body,
             compared: None,
         }
+    }
+
+    /// Returns the constants, the bounds, the filter and the body.
+    pub(crate) fn parts(&self) -> Vec<&Expression> {
+        self.constants.iter().chain(self.header.parts()).chain([&self.body]).collect()
     }
 
     /// Returns the number of positions, which is at least 1, or `None` if it is 2^128 or more.

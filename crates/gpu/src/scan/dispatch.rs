@@ -245,6 +245,7 @@ fn is_possible(report: &PieceReport, length: u32, steps_max: u32) -> bool {
 /// Adds a settled piece. The order of the pieces does not matter.
 fn add_totals(goal: Goal, totals: &mut PointTotals, piece: PieceReport) {
     totals.checksum = totals.checksum.wrapping_add(piece.checksum);
+    totals.coverage |= piece.coverage;
     if let Goal::Holds | Goal::Find | Goal::Count = goal {
         totals.hits += u64::from(piece.count);
     } else if piece.count > 0 {

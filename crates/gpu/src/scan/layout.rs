@@ -2,6 +2,7 @@
 
 use compute::routine::{ChecksumKind, Instruction, IntegerBounds, PointRun, RegisterWidth, Routine};
 use expression::Goal;
+use job::expressions::Coverage;
 use rug::{Integer, integer::Order};
 
 /// The most points of a run, and so of a piece.
@@ -11,7 +12,7 @@ pub(super) const NO_STOP: u32 = u32::MAX;
 /// The value of `Report::turns` for a piece whose loops the driver has cut short.
 pub(super) const CUT_SHORT: u32 = u32::MAX;
 /// The words of a `Report` before its checksum.
-const REPORT_HEADER_WORDS: usize = 3;
+const REPORT_HEADER_WORDS: usize = 4;
 
 /// The bounds of the integers in the buffers. Each takes [`limb_count`] limbs.
 #[derive(Debug, Clone)]
@@ -30,6 +31,7 @@ pub(super) struct PieceReport {
     pub(super) stop: u32,
     pub(super) turns: u32,
     pub(super) count: u32,
+    pub(super) coverage: Coverage,
     pub(super) checksum: u128,
     pub(super) value: Integer,
     pub(super) steps: u32,
@@ -100,7 +102,15 @@ impl ScanLayout {
             value.keep_signed_bits_mut(bits_of(limbs.len()));
         }
         let checksum = checksum.iter().rfold(0, |sum, limb| sum << u32::BITS | u128::from(*limb));
-        PieceReport { stop: words[0], turns: words[1], count: words[2], checksum, value, steps: words[last] }
+        PieceReport {
+            stop: words[0],
+            turns: words[1],
+            count: words[2],
+            coverage: Coverage(words[3]),
+            checksum,
+            value,
+            steps: words[last],
+        }
     }
 }
 

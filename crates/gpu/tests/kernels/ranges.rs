@@ -64,7 +64,13 @@ fn exact_report(task: &ScanTask, offset: u32, length: u32) -> PointRunReport {
     match block.end {
         Some(BlockEnd::Counterexample(_)) => PointRunReport::Ends,
         None if block.unsettled.is_none() => {
-            PointRunReport::Settled(PointTotals { checksum: block.checksum.into(), ..PointTotals::default() })
+            // The lowest bit says that the scan has begun, which no point records.
+            let coverage = job::expressions::Coverage(block.coverage.0 & !1);
+            PointRunReport::Settled(PointTotals {
+                checksum: block.checksum.into(),
+                coverage,
+                ..PointTotals::default()
+            })
         }
         _ => PointRunReport::Deferred,
     }

@@ -93,6 +93,7 @@ fn the_gpu_settles_every_point_of_ordinary_statements() {
         ("for n in 2..=10^6: exists(p in 2..=n: is_prime(p) and is_prime(2*n - p))".to_owned(), 2000),
         ("find p in 3..=10^6 if is_prime(p): powmod(2, p - 1, p^2) == 1".to_owned(), 4000),
         ("count(a in 1..=10^6, b in a - a % 9..=a: gcd(a, b) == 1)".to_owned(), 3000),
+        ("for n in 1..=10^6 if n % 500 == 7: all(k in 1..=3 if k * n == 3021: k > 2)".to_owned(), 3000),
         ("sum(n in 1..=10^6: moebius(n) * n^7)".to_owned(), 3000),
         ("min(a in -99..=10^6, b in -40..=40 if a % 7 == 3: a * b - 2^70)".to_owned(), 20_000),
     ] {

@@ -246,9 +246,12 @@ fn struct_layouts_match_the_host() {
         assert_eq!(layout(&scan, "Piece"), (16, offsets(&[("length", 0), ("first", 4)])));
         assert_eq!(
             layout(&scan, "Report"),
-            (32, offsets(&[("stop", 0), ("turns", 4), ("totals", 8), ("steps", 28)]))
+            (36, offsets(&[("stop", 0), ("turns", 4), ("totals", 8), ("steps", 32)]))
         );
-        assert_eq!(layout(&scan, "PointTotals").1, offsets(&[("count", 0), ("checksum", 4), ("value", 12)]));
+        assert_eq!(
+            layout(&scan, "PointTotals").1,
+            offsets(&[("count", 0), ("coverage", 4), ("checksum", 8), ("value", 16)])
+        );
         let long = parsed(Shader::LongForward, variant);
         let work = [
             ("first_group", 0),

@@ -21,10 +21,25 @@ impl Version {
         self >= Self::Fifth
     }
 
+    /// In versions 1 to 5 an outcome records no [coverage](crate::expressions::Coverage), and has no notes.
+    #[must_use]
+    pub fn has_coverage(self) -> bool {
+        self >= Self::Sixth
+    }
+
+    /// Returns the version of expressions for a peer that knows none after this one, unless that is the newest.
+    pub(crate) fn for_earlier_expressions(self) -> Option<Self> {
+        match self {
+            Self::First | Self::Second | Self::Third => Some(Self::BEFORE_SCANS),
+            Self::Fourth | Self::Fifth => Some(Self::Fourth),
+            Self::Sixth => None,
+        }
+    }
+
     /// The version of expressions for a peer that does not know scans.
     pub const BEFORE_SCANS: Self = Self::Second;
 
-    /// Returns the version that corrects the answers of this one. Versions after the second only answer more.
+    /// Returns the version with which a recheck compares this one. No later version has the same tasks and checksums.
     pub(crate) fn upgraded(self) -> Option<Self> {
         self.is_first().then_some(Self::BEFORE_SCANS)
     }

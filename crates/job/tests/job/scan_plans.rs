@@ -89,11 +89,11 @@ fn the_keys_reach_the_tasks_and_are_written_only_if_given() {
 }
 
 #[test]
-fn a_scan_needs_the_fourth_version_and_names_the_gpu_if_it_has_a_kernel() {
+fn a_scan_needs_the_newest_version_and_names_the_gpu_if_it_has_a_kernel() {
     for (line, engines) in [("count(n in 1..9: is_prime(n))", 2), ("for n in 1..9: sin(n) < 1", 1)] {
         let plan = plan("", line);
         let task = plan.task(0).expect("a task");
-        assert_eq!(task.needs(), Vec::from_iter(Version::Fourth.need()));
+        assert_eq!(task.needs(), Vec::from_iter(Version::Sixth.need()));
         assert_eq!((task.engines().len(), plan.has_kernel()), (engines, engines == 2), "{line}");
     }
 }

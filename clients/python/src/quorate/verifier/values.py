@@ -113,9 +113,31 @@ def _answers(accepted: Accepted) -> list[bytes | None]:
             raise NotCompared("the answers to ranges, or to lines with definitions")
         answers = accepted.outcome(index, "Answers") or []
         for number, text in enumerate(task["Expressions"][1]):
-            columns = (_answer(answers[number]) if number < len(answers) else "undecided", text)
+            columns = _columns(answers[number], text) if number < len(answers) else ["undecided", text]
             lines.append("\t".join(re.sub("[\0-\x1f\x7f-\x9f]", " ", column) for column in columns).encode() + b"\n")
     return lines
+
+
+def _columns(answer: dict[str, list[Any]], text: str) -> list[str]:
+    match answer:
+        case {"Noted": [dict(plain), [_, *_] as notes]}:
+            return [_answer(plain), text, "; ".join(map(_note, notes))]
+    return [_answer(answer), text]
+
+
+def _note(note: object) -> str:
+    cause = "its range is empty, or nothing passes its filter"
+    match note:
+        case {"NothingChecked": str(form)}:
+            return f"`{form}` checked no value: {cause}"
+        case {"NoTerm": str(form)}:
+            return f"`{form}` had no term: {cause}"
+        case "FractionRemainder":
+            return (
+                "`%` of a fraction is the real remainder, so `(1/2) % 7` is 1/2; "
+                "for a congruence modulo m, write `a/b` as `a * powmod(b, -1, m)`"
+            )
+    raise NotCompared("a note of an unknown form")
 
 
 def _answer(answer: dict[str, list[Any]]) -> str:
@@ -129,6 +151,8 @@ def _answer(answer: dict[str, list[Any]]) -> str:
             return "false"
         case ["Agrees", digits, *_]:
             return f"agrees to {digits} digits"
+        case ["NearZero", int(exponent), *_]:
+            return f"both sides are within 1e{exponent} of zero"
         case ["Value", str(text), *_]:
             return text
         case ["Refused", _, str(message)]:

@@ -85,7 +85,7 @@ impl ClaimedBlock {
         let fields = |block: &ScannedBlock| {
             let next_hit = block.listed.get(same_hits).map(|point| format!("a hit at {}", self.name(point)));
             let unsettled = block.unsettled.as_ref().map(|points| {
-                format!("{} from {} on", counted(points.count, "unsettled point"), self.name(&points.first))
+                format!("{} with {}", counted(points.count, "unsettled point"), self.name(&points.first))
             });
             [
                 self.describe_end(block),

@@ -84,6 +84,7 @@ impl RegisterMentions {
                     self.visit(body);
                 }
                 Instruction::Observe(operand) | Instruction::Yield(operand) => self.read(operand),
+                Instruction::Cover(_) => {}
             }
             self.ends[position] = self.ends.len() - 1;
         }

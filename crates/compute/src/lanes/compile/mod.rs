@@ -8,6 +8,7 @@ mod operations;
 use std::{cell::RefCell, collections::HashMap, ops::RangeInclusive};
 
 use expression::Goal;
+use job::expressions::Coverage;
 
 use self::{
     emitter::{HeldColumn, MemoryPlanner, StepEmitter},
@@ -64,6 +65,7 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
         accepted: emitter.lasting_mask(),
         rejected: emitter.lasting_mask(),
         term: Vec::new(),
+        covered: Vec::new(),
     };
     let mut compiler = FrameCompiler {
         routine,
@@ -88,6 +90,7 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
         accepted: results.accepted,
         rejected: results.rejected,
         term: columns(&results.term),
+        covered: results.covered,
         settled,
     }
 }
@@ -102,6 +105,7 @@ struct BlockResults {
     accepted: Mask,
     rejected: Mask,
     term: Vec<HeldColumn>,
+    covered: Vec<(Coverage, Mask)>,
 }
 
 /// Compiles the routine itself, or one of its loops.
@@ -141,6 +145,7 @@ impl FrameCompiler<'_> {
                     self.repeat(test, *condition, body, *turn_units);
                 }
                 Instruction::Observe(operand) => self.observe(operand),
+                Instruction::Cover(event) => self.cover(*event),
                 Instruction::Yield(operand) => self.yield_body(operand),
             }
         }
@@ -342,7 +347,7 @@ impl FrameCompiler<'_> {
     }
 
     fn results(&mut self) -> &mut BlockResults {
-        self.results.as_mut().expect("a loop neither observes nor yields")
+        self.results.as_mut().expect("a loop does not observe, cover or yield")
     }
 
     fn observe(&mut self, operand: &Operand) {
@@ -366,6 +371,13 @@ impl FrameCompiler<'_> {
         }
         let state = self.results().checksum.clone();
         self.emitter.write(LaneKernel::Absorb { is_masked }, &state, &previous, &folded);
+    }
+
+    fn cover(&mut self, event: Coverage) {
+        let selection = self.emitter.selection();
+        let lanes = self.emitter.lasting_mask();
+        self.emitter.push(LaneKernel::Intersect(selection, selection)).flags = lanes;
+        self.results().covered.push((event, lanes));
     }
 
     fn yield_body(&mut self, operand: &Operand) {

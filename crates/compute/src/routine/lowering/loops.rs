@@ -4,6 +4,7 @@
 //! is computed from it within a turn stays valid for that turn.
 
 use expression::{BinaryOperator, Comparison, Expression, Header, IterationResult, RangeVariable, Reducer};
+use job::expressions::{Coverage, HeaderCoverage};
 use rug::Integer;
 
 use super::Lowering;
@@ -28,10 +29,12 @@ struct LoweredReducer<'e> {
     is_guessed: bool,
     /// For `min` and `max`, whether there has been a term.
     has_term: Register,
+    /// The event that the body is evaluated.
+    evaluated: Coverage,
     turns: Option<Register>,
 }
 
-impl Lowering {
+impl Lowering<'_> {
     /// No point that keeps its budget has more turns.
     fn turns_max(&self) -> Integer {
         Integer::from(self.point_units / TURN_UNITS) + 1
@@ -84,8 +87,19 @@ impl Lowering {
         let initial = Bounded::constant(matches!(reducer, Reducer::Product | Reducer::Exists | Reducer::All));
         let state = self.builder.new_register(IntegerBounds::boolean());
         let has_term = self.builder.new_register(IntegerBounds::boolean());
-        let mut lowered =
-            LoweredReducer { reducer, header, body, state, initial, is_guessed: false, has_term, turns };
+        let HeaderCoverage { reached, evaluated } = HeaderCoverage::of(header, self.headers);
+        self.set_flag(reached)?;
+        let mut lowered = LoweredReducer {
+            reducer,
+            header,
+            body,
+            state,
+            initial,
+            is_guessed: false,
+            has_term,
+            evaluated,
+            turns,
+        };
 
         self.builder.open();
         self.range_loop(&mut lowered, &header.variables, &Integer::from(1))?;
@@ -127,6 +141,9 @@ impl Lowering {
         let Some((variable, inner)) = variables.split_first() else {
             self.count_turn(lowered.turns)?;
             return self.filtered(lowered.header.filter.as_ref(), &mut |lowering| {
+                if lowered.header.filter.is_some() {
+                    lowering.set_flag(lowered.evaluated)?;
+                }
                 lowering.add_term(lowered, outer_points)
             });
         };
@@ -138,13 +155,18 @@ impl Lowering {
         let values = IntegerBounds::new(&first.bounds.min, last_max.max(first.bounds.min.clone()));
         let length = Integer::from(&values.max - &values.min) + 1_u32;
         let points = (length * outer_points).min(self.turns_max());
+        let comparison = if variable.includes_end { Comparison::LessOrEqual } else { Comparison::Less };
+        // Without a filter, the flag is set before the loop, and costs its turns nothing.
+        if inner.is_empty() && lowered.header.filter.is_none() && !lowered.evaluated.is_empty() {
+            let has_value = self.builder.compare(comparison, &first, &end)?;
+            self.only_if(&has_value, &mut |lowering| lowering.set_flag(lowered.evaluated))?;
+        }
 
         // The register also holds the value that ends the loop.
         let held = first.bounds.hull(&values.sum(&IntegerBounds::boolean()));
         let register = self.builder.new_register(held.clone());
         self.builder.assign(register, &first)?;
         self.builder.open();
-        let comparison = if variable.includes_end { Comparison::LessOrEqual } else { Comparison::Less };
         let mut goes_on =
             self.builder.compare(comparison, &Bounded::register(register, held, is_guessed), &end)?;
         if matches!(lowered.reducer, Reducer::Exists | Reducer::All) {

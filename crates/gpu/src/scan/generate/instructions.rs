@@ -57,6 +57,7 @@ pub(super) fn merged_function(layout: &ScanLayout) -> String {
     let mut writer = ShaderWriter::default();
     writer.statement("var totals: PointTotals;");
     writer.statement("totals.count = left.count + right.count;");
+    writer.statement("totals.coverage = left.coverage | right.coverage;");
     let [left, right] =
         ["left.checksum", "right.checksum"].map(|array| read_array(&mut writer, array, 0, &layout.checksum));
     let checksum = writer.add(&left, &right);
@@ -157,6 +158,7 @@ impl RoutineTranslator<'_> {
                 let value = self.operand(operand);
                 self.absorb(&value);
             }
+            Instruction::Cover(event) => self.writer.statement(format!("totals.coverage |= {}u;", event.0)),
             Instruction::Yield(operand) => {
                 let value = self.operand(operand);
                 self.write_result(&value);

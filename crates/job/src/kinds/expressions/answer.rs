@@ -6,8 +6,11 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
-use super::Refusal;
-use crate::kinds::{Outcome, traits::OutcomeKind};
+use super::{Refusal, coverage::AnswerNote};
+use crate::{
+    kinds::{Outcome, traits::OutcomeKind},
+    value::AnswerClass,
+};
 
 /// A checksum of the values evaluated for an answer: a truncated digest in
 /// [`Domain::Values`](wire::digest::Domain::Values).
@@ -59,6 +62,50 @@ pub enum Answer {
     Refused(Refusal),
     /// The answer depends on a probable prime whose primality could not be proven.
     ProbablePrime { checksum: Checksum },
+    /// The sides were neither proven different nor found to share a significant digit.
+    NearZero {
+        /// Neither side is further from zero than this power of ten.
+        exponent: i32,
+        checksum: Checksum,
+    },
+    /// An answer other than a refusal, with at least one note.
+    Noted { answer: Box<Self>, notes: Vec<AnswerNote> },
+}
+
+impl Answer {
+    #[must_use]
+    pub fn with_notes(self, notes: Vec<AnswerNote>) -> Self {
+        if notes.is_empty() { self } else { Self::Noted { answer: Box::new(self), notes } }
+    }
+
+    #[must_use]
+    pub fn notes(&self) -> &[AnswerNote] {
+        if let Self::Noted { notes, .. } = self { notes } else { &[] }
+    }
+
+    pub(super) fn class(&self) -> AnswerClass {
+        match self {
+            Self::True { .. } => AnswerClass::True,
+            Self::False { .. } => AnswerClass::False,
+            Self::Agrees { .. } | Self::NearZero { .. } => AnswerClass::Agrees,
+            Self::Value { .. } => AnswerClass::Value,
+            Self::Refused(_) => AnswerClass::Refused,
+            Self::ProbablePrime { .. } => AnswerClass::ProbablePrime,
+            Self::Noted { answer, .. } => answer.class(),
+        }
+    }
+
+    fn inverted(&self) -> Self {
+        match self {
+            Self::False { checksum, .. } => Self::True { checksum: *checksum },
+            Self::True { checksum }
+            | Self::Agrees { checksum, .. }
+            | Self::NearZero { checksum, .. }
+            | Self::ProbablePrime { checksum } => Self::False { equal_digits: None, checksum: *checksum },
+            Self::Value { .. } | Self::Refused(_) => Self::True { checksum: Checksum([0; 16]) },
+            Self::Noted { answer, .. } => answer.inverted(),
+        }
+    }
 }
 
 impl OutcomeKind for Vec<Answer> {
@@ -70,15 +117,7 @@ impl OutcomeKind for Vec<Answer> {
     fn falsified(&self) -> Outcome {
         let mut answers = self.clone();
         if let Some(answer) = answers.first_mut() {
-            *answer = match answer {
-                Answer::False { checksum, .. } => Answer::True { checksum: *checksum },
-                Answer::True { checksum }
-                | Answer::Agrees { checksum, .. }
-                | Answer::ProbablePrime { checksum } => {
-                    Answer::False { equal_digits: None, checksum: *checksum }
-                }
-                Answer::Value { .. } | Answer::Refused(_) => Answer::True { checksum: Checksum([0; 16]) },
-            };
+            *answer = answer.inverted();
         }
         Outcome::Answers(answers)
     }
@@ -139,6 +178,8 @@ impl fmt::Display for Answer {
             Self::Value { text, .. } => f.write_str(text),
             Self::Refused(refusal) => write!(f, "refused: {}", refusal.message),
             Self::ProbablePrime { .. } => f.write_str("probably prime"),
+            Self::NearZero { exponent, .. } => write!(f, "both sides are within 1e{exponent} of zero"),
+            Self::Noted { answer, .. } => answer.fmt(f),
         }
     }
 }

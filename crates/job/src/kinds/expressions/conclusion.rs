@@ -111,7 +111,12 @@ struct LineNote {
 
 impl LineGroups {
     /// Adds the next line. A missing answer counts as undecided.
-    pub(super) fn add(&mut self, answer: Option<(AnswerClass, &dyn fmt::Display)>, expression: &str) {
+    pub(super) fn add(
+        &mut self,
+        answer: Option<(AnswerClass, &dyn fmt::Display)>,
+        expression: &str,
+        note: Option<&str>,
+    ) {
         self.lines += 1;
         let (class, answer) = answer.unwrap_or((AnswerClass::Undecided, &"undecided"));
         let group = self.groups.entry(LineClass::of(class, expression)).or_insert_with(|| LineGroup {
@@ -121,19 +126,24 @@ impl LineGroups {
             answer: answer.to_string(),
         });
         group.count += 1;
+        if let Some(note) = note {
+            self.add_note(note, expression);
+        }
     }
 
     /// Adds the next line, which the cluster has shared.
     pub(super) fn add_shared(&mut self, answer: &LineAnswer, expression: &str) {
-        self.add(Some((answer.class, &answer.text)), expression);
+        self.add(Some((answer.class, &answer.text)), expression, answer.note.as_deref());
         self.hits = answer.hits;
-        let Some(note) = &answer.note else { return };
+    }
+
+    fn add_note(&mut self, note: &str, expression: &str) {
         self.noted_lines += 1;
         if self.notes.len() < NOTES_REMARKED_MAX {
             self.notes.push(LineNote {
                 number: self.lines,
                 expression: quoted(expression),
-                note: note.clone(),
+                note: note.to_owned(),
             });
         }
     }

@@ -5,6 +5,7 @@ mod answer;
 mod batch;
 mod classify;
 mod conclusion;
+mod coverage;
 mod fault;
 mod history;
 mod inline;
@@ -23,6 +24,7 @@ mod shared_line;
 mod source;
 mod split;
 mod total;
+mod uncertainty;
 
 use std::sync::Arc;
 
@@ -33,14 +35,16 @@ use wire::limits::{
 pub use answer::{Answer, Checksum};
 pub(crate) use answer::{decode_all_true, encode_all_true};
 pub use batch::Batch;
+pub use coverage::{AnswerNote, Coverage, HeaderCoverage};
 pub use history::{RangeAnswer, RangeBody, RangeTask};
 pub use inline::InlineChecks;
 pub use packed_strings::PackedStrings;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
 pub use scan_shape::ShapeFault;
 pub use scan_task::{ScanTask, ScanText};
-pub use scanned::{BlockEnd, Point, ScannedBlock, ScannedBlocks, SignedBytes, Uncertainty, UnsettledPoints};
+pub use scanned::{BlockEnd, Point, ScannedBlock, ScannedBlocks, SignedBytes, UnsettledPoints};
 pub use shared_line::{AGREE_DIGITS_DEFAULT, HITS_DEFAULT, WORK_DEFAULT};
+pub use uncertainty::Uncertainty;
 
 use crate::{
     answers::Version,
@@ -220,7 +224,7 @@ impl WorkKind for Expressions {
     }
 
     fn earlier_version(&self, known: Version) -> Option<Version> {
-        (!known.has_scans()).then_some(Version::BEFORE_SCANS)
+        known.for_earlier_expressions()
     }
 
     fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {

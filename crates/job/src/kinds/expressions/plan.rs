@@ -11,6 +11,7 @@ use super::{
     Answer, Batch, ExpressionSource, Expressions,
     batch::{answers_bytes_max, batch_bytes},
     conclusion::LineGroups,
+    coverage::note_column,
     fault::ExpressionsFault,
     shared_line::{LineJoin, PlanRules, SharedLine, WrittenLine},
     source::{ExpressionStore, SourceExpression},
@@ -24,7 +25,7 @@ use crate::{
         excerpts::around_first_difference,
         traits::{Assembler, TaskList},
     },
-    value::{AnswerClass, ValueWriter},
+    value::ValueWriter,
 };
 
 #[derive(Debug)]
@@ -223,9 +224,11 @@ impl Assembler for LineAssembler<'_> {
                     _ => &[],
                 };
                 for (number, text) in split.written(unit).enumerate() {
-                    let answer = answers.get(number).map(|answer| (class_of(answer), answer as _));
-                    self.groups.add(answer, text);
-                    value.line(answer, text, None)?;
+                    let answer = answers.get(number);
+                    let note = answer.and_then(|answer| note_column(None, answer.notes()));
+                    let answer = answer.map(|answer| (answer.class(), answer as _));
+                    self.groups.add(answer, text, note.as_deref());
+                    value.line(answer, text, note.as_deref())?;
                 }
             }
             UnitKind::Shared(tasks) => {
@@ -262,16 +265,5 @@ impl Assembler for LineAssembler<'_> {
 
     fn conclusion(&self, counts: &AnswerCounts) -> Conclusion {
         self.groups.conclusion(counts)
-    }
-}
-
-fn class_of(answer: &Answer) -> AnswerClass {
-    match answer {
-        Answer::True { .. } => AnswerClass::True,
-        Answer::False { .. } => AnswerClass::False,
-        Answer::Agrees { .. } => AnswerClass::Agrees,
-        Answer::Value { .. } => AnswerClass::Value,
-        Answer::Refused(_) => AnswerClass::Refused,
-        Answer::ProbablePrime { .. } => AnswerClass::ProbablePrime,
     }
 }

@@ -11,10 +11,12 @@ use num_bigint::BigInt;
 use wire::thousands::{counted, with_commas};
 
 use super::{
+    answer::Checksum,
+    coverage::{AnswerNote, Coverage, note_column},
     point_names,
     refusal::Refusal,
     scan_cut::{ScanCut, StatementPart},
-    scanned::{BlockEnd, Point, ScannedBlock, Uncertainty, UnsettledPoints},
+    scanned::{BlockEnd, Point, ScannedBlock, UnsettledPoints},
     shared_line::{LineAnswer, LineJoin},
     total::{RunningTotal, integer, integer_text},
 };
@@ -26,6 +28,9 @@ pub(super) struct ScanJoin {
     gaps: ScanGaps,
     /// The gaps in the value that the reducer is compared with.
     rounding_gaps: ScanGaps,
+    coverage: Coverage,
+    /// The notes on the value that the reducer is compared with.
+    rounding_notes: Vec<AnswerNote>,
     counterexample: Option<Point>,
     hits: u64,
     /// The first hits of a `find`.
@@ -51,6 +56,8 @@ impl ScanJoin {
             cut,
             gaps: ScanGaps::default(),
             rounding_gaps: ScanGaps::default(),
+            coverage: Coverage::default(),
+            rounding_notes: Vec::new(),
             counterexample: None,
             hits: 0,
             listed: Vec::new(),
@@ -61,6 +68,7 @@ impl ScanJoin {
 
     fn add_block(&mut self, block: &ScannedBlock) {
         self.gaps.add(block);
+        self.coverage |= block.coverage;
         if let Some(BlockEnd::Counterexample(point)) = &block.end {
             self.counterexample = Some(point.clone());
         }
@@ -77,8 +85,13 @@ impl ScanJoin {
     }
 
     /// Returns the value of a task that rounds the compared value.
-    fn rounding(&mut self, block: &ScannedBlock) -> Option<BigInt> {
+    fn rounding(&mut self, number: u64, block: &ScannedBlock) -> Option<BigInt> {
         self.rounding_gaps.add(block);
+        if block.end.is_none()
+            && let Some(scan) = self.cut.scan_task(number).statement.scan()
+        {
+            self.rounding_notes = block.coverage.notes(&scan.headers());
+        }
         block.value.as_ref().map(integer)
     }
 
@@ -97,18 +110,23 @@ impl ScanJoin {
                 (AnswerClass::Refused, format!("refused{}: {}", at(point), refusal.message))
             }
             ScanGaps { has_missing_outcome: true, .. } => return Some(undecided()),
-            ScanGaps { unsettled: Some(UnsettledPoints { first, reason, .. }), .. } => match reason {
-                Uncertainty::SidesAgree => {
-                    let digits = self.cut.rules.agree_digits;
-                    (AnswerClass::Agrees, format!("agrees to {digits} digits{}", at(first)))
-                }
-                Uncertainty::ProbablePrime => {
-                    (AnswerClass::ProbablePrime, format!("probably prime{}", at(first)))
-                }
-            },
+            ScanGaps { unsettled: Some(UnsettledPoints { first, reason, .. }), .. } => {
+                let answer = reason.answer(self.cut.rules.agree_digits, Checksum([0; 16]));
+                (answer.class(), format!("{answer}{}", at(first)))
+            }
             ScanGaps { unsettled: None, .. } => return None,
         };
         Some(LineAnswer::new(class, text))
+    }
+
+    fn notes(&self) -> Vec<AnswerNote> {
+        // A header may have values at the points that were not evaluated.
+        let is_partial = self.gaps.first_refusal.is_some() || self.gaps.has_missing_outcome;
+        let headers = if is_partial { Vec::new() } else { self.cut.scan().headers() };
+        let mut notes = self.coverage.notes(&headers);
+        notes.retain(|note| !self.rounding_notes.contains(note));
+        notes.extend_from_slice(&self.rounding_notes);
+        notes
     }
 
     /// Says how much a `find` or a `count` with gaps has proven.
@@ -200,18 +218,20 @@ impl LineJoin for ScanJoin {
         for block in blocks {
             match part {
                 StatementPart::Positions(_) => self.add_block(block),
-                StatementPart::Floor => self.floor = self.rounding(block),
-                StatementPart::Ceiling => self.ceiling = self.rounding(block),
+                StatementPart::Floor => self.floor = self.rounding(number, block),
+                StatementPart::Ceiling => self.ceiling = self.rounding(number, block),
             }
         }
     }
 
     fn answer(self: Box<Self>) -> LineAnswer {
-        match self.cut.scan().goal {
+        let notes = self.notes();
+        let answer = match self.cut.scan().goal {
             Goal::Holds => self.truth(),
             Goal::Find => self.found(),
             Goal::Count | Goal::Sum | Goal::Product | Goal::Min | Goal::Max => self.reduced(),
-        }
+        };
+        LineAnswer { note: note_column(answer.note, &notes), ..answer }
     }
 }
 
@@ -221,8 +241,7 @@ impl ScanGaps {
             self.first_refusal.get_or_insert_with(|| (point.clone(), refusal.clone()));
         }
         if let Some(more) = &block.unsettled {
-            let all = self.unsettled.get_or_insert_with(|| UnsettledPoints { count: 0, ..more.clone() });
-            all.count = all.count.saturating_add(more.count);
+            more.clone().append_to(&mut self.unsettled);
         }
     }
 }

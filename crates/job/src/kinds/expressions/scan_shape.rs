@@ -50,6 +50,9 @@ impl ScanTask {
             if block.end.is_some() && number < found {
                 return Err(ShapeFault::EarlyEnd(number));
             }
+            if !self.answers.has_coverage() && !block.coverage.is_empty() {
+                return Err(ShapeFault::ForeignField(number));
+            }
             let listed_max = self.listed_max(scan.goal, earlier_hits);
             BlockShape { scan, positions, listed_max, number }.check(block)?;
             earlier_hits += block.hits;

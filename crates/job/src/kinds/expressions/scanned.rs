@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Refusal;
+use super::{Refusal, coverage::Coverage, uncertainty::Uncertainty};
 use crate::kinds::{Outcome, traits::OutcomeKind};
 
 /// A value for each variable. Where a bound is refused, only the variables before it have one.
@@ -25,6 +25,9 @@ pub struct ScannedBlock {
     pub value: Option<SignedBytes>,
     pub unsettled: Option<UnsettledPoints>,
     pub end: Option<BlockEnd>,
+    /// What the constants and the points have met, a counterexample included.
+    #[serde(default, skip_serializing_if = "Coverage::is_empty")]
+    pub coverage: Coverage,
 }
 
 /// An integer of any size.
@@ -40,18 +43,25 @@ pub struct SignedBytes {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnsettledPoints {
     pub count: u64,
+    /// The first of those with the weakest reason.
     pub first: Point,
-    /// The reason at the first.
+    /// The reason at that point.
     pub reason: Uncertainty,
 }
 
-/// The reason that a formula is neither proven nor disproven.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Uncertainty {
-    /// Two sides agree to the requested number of digits.
-    SidesAgree,
-    /// A number is a probable prime but was not proven prime.
-    ProbablePrime,
+impl UnsettledPoints {
+    /// Adds these points to the `earlier` ones.
+    pub fn append_to(self, earlier: &mut Option<Self>) {
+        let Some(earlier) = earlier else {
+            *earlier = Some(self);
+            return;
+        };
+        earlier.count = earlier.count.saturating_add(self.count);
+        if self.reason.is_weaker_than(earlier.reason) {
+            earlier.first = self.first;
+            earlier.reason = self.reason;
+        }
+    }
 }
 
 /// The point at which a scan stops.

@@ -79,7 +79,7 @@ pub(super) trait LineJoin: fmt::Debug + Send {
 pub(super) struct LineAnswer {
     pub(super) class: AnswerClass,
     pub(super) text: String,
-    /// What stands beside the answer: the number of hits, or what is proven despite a gap.
+    /// What stands beside the answer: the number of hits, what is proven despite a gap, and the notes on its coverage.
     pub(super) note: Option<String>,
     /// The number of all hits of a `find`, if it is known.
     pub(super) hits: Option<u64>,

@@ -1,0 +1,47 @@
+//! Lets a routine record the coverage that exact arithmetic records. An event of a reducer may happen in a loop, so it
+//! sets a flag, which the end of the routine reads. A routine defers every fraction, so it never takes `%` of one.
+
+use expression::Header;
+use job::expressions::{Coverage, HeaderCoverage};
+
+use super::Lowering;
+use crate::routine::{bounds::IntegerBounds, builder::Bounded, code::Instruction};
+
+impl Lowering<'_> {
+    /// Gives each event of a reducer its flag. The first header is that of the scan, which needs none.
+    pub(super) fn clear_flags(&mut self) -> Option<()> {
+        for events in HeaderCoverage::all().take(self.headers.len()).skip(1) {
+            for event in [events.reached, events.evaluated] {
+                let flag = self.builder.new_register(IntegerBounds::boolean());
+                self.builder.assign(flag, &Bounded::constant(false))?;
+                self.flags.push((event, flag));
+            }
+        }
+        Some(())
+    }
+
+    pub(super) fn set_flag(&mut self, event: Coverage) -> Option<()> {
+        let Some((_, flag)) = self.flags.iter().find(|(flagged, _)| *flagged == event) else {
+            return Some(());
+        };
+        self.builder.assign(*flag, &Bounded::constant(true))
+    }
+
+    /// Records that the body of the scan is evaluated.
+    pub(super) fn cover_body(&mut self, header: &Header) {
+        let event = HeaderCoverage::of(header, self.headers).evaluated;
+        if !event.is_empty() {
+            self.builder.push(Instruction::Cover(event));
+        }
+    }
+
+    pub(super) fn cover_flags(&mut self) {
+        for &(event, condition) in &self.flags {
+            self.builder.push(Instruction::If {
+                condition,
+                then: vec![Instruction::Cover(event)],
+                otherwise: Vec::new(),
+            });
+        }
+    }
+}
