@@ -24,7 +24,7 @@ use wasmtime::{Engine, Module};
 use wire::digest::Digest;
 
 use crate::code_cache::CacheEntry;
-use crate::engines::{EngineKind, LazyEngines};
+use crate::engines::{EngineKind, LazyEngines, check_tables};
 use crate::failure::SandboxFailure;
 use crate::machine_code::{self, CodeTrailer, CountingMode, Meter};
 use crate::state_exports::{CollectedTypes, Unpreparable};
@@ -89,6 +89,7 @@ impl ProgramCompiler {
     pub(crate) fn load(&self, bytes: &[u8], rules: u32) -> Result<MachineCode, SandboxFailure> {
         let (code, trailer) = CodeTrailer::split_off(bytes).map_err(SandboxFailure::Load)?;
         let module = self.load_module(code, rules, trailer.meter == Meter::Fuel, &trailer)?;
+        check_tables(&module).map_err(SandboxFailure::Compile)?;
         Ok(MachineCode { module, trailer })
     }
 

@@ -6,8 +6,9 @@ use std::{
 };
 
 use job::programs::RULES_WITH_STATES;
-use wasmtime::{Config, Engine, PoolingAllocationConfig, Result};
+use wasmtime::{Config, Engine, Module, PoolingAllocationConfig, Result, ensure};
 
+use crate::address_layout::AddressLayout;
 use crate::history;
 use crate::nan_canonicalization::COSTS;
 use crate::wasi::TABLE_MAX;
@@ -39,7 +40,7 @@ pub(crate) struct EngineKind {
 }
 
 impl EngineKind {
-    /// An engine that reuses one memory for all runs. It also checks the limits of a program that it compiles.
+    /// An engine that reuses one memory for all runs, if the [`AddressLayout`] has room for that.
     pub(crate) fn pooled(rules: u32, has_fuel: bool) -> Self {
         Self { has_earlier_rules: rules < RULES_WITH_STATES, has_fuel, is_pooled: true }
     }
@@ -54,12 +55,13 @@ impl EngineKind {
 #[derive(Clone)]
 pub(crate) struct LazyEngines {
     target: CodegenTarget,
+    layout: AddressLayout,
     started: Arc<Mutex<BTreeMap<EngineKind, Engine>>>,
 }
 
 impl LazyEngines {
     pub(crate) fn new(target: CodegenTarget) -> Self {
-        Self { target, started: Arc::default() }
+        Self { target, layout: AddressLayout::of_this_process(), started: Arc::default() }
     }
 
     pub(crate) fn get(&self, kind: EngineKind) -> Result<Engine> {
@@ -87,7 +89,8 @@ impl LazyEngines {
         if kind.has_earlier_rules {
             history::restrict(&mut config);
         }
-        if kind.is_pooled {
+        self.layout.configure(&mut config);
+        if kind.is_pooled && self.layout == AddressLayout::Pooled {
             // The heap for exceptions takes the place of a second memory.
             config.allocation_strategy(instance_pool(if kind.has_earlier_rules { 1 } else { 2 }));
         }
@@ -97,6 +100,22 @@ impl LazyEngines {
         }
         Ok(config)
     }
+}
+
+/// Refuses the tables that a pool refuses, so that a program is usable under all layouts or under none.
+pub(crate) fn check_tables(module: &Module) -> Result<()> {
+    let needed = module.resources_required();
+    ensure!(
+        needed.num_tables <= TABLES_MAX,
+        "its count of {} tables exceeds the limit of {TABLES_MAX}",
+        needed.num_tables
+    );
+    let elements = needed.max_initial_table_size.unwrap_or(0);
+    ensure!(
+        elements <= TABLE_MAX as u64 + 1,
+        "a table of {elements} elements exceeds the limit of {TABLE_MAX}"
+    );
+    Ok(())
 }
 
 /// Configures a pool with one instance slot, which is reset between runs. Mapping fresh memory for each run

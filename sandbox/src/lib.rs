@@ -5,6 +5,7 @@
 //! that no program can crash the worker. The worker kills the sandbox when a run is no longer needed.
 #![deny(unsafe_code)]
 
+mod address_layout;
 mod code_cache;
 mod compiler;
 mod counter_globals;

@@ -26,7 +26,7 @@ fn report(program: &[u8]) -> RunReport {
 }
 
 /// Returns a program that throws so many exceptions of a kilobyte. With `is_kept`, each holds the one before.
-fn throwing(count: u32, is_kept: bool, declarations: &str) -> Vec<u8> {
+pub(crate) fn throwing(count: u32, is_kept: bool, declarations: &str) -> Vec<u8> {
     let previous = if is_kept { "(local.get $last)" } else { "(ref.null exn)" };
     let declarations = format!(
         "(tag $large (param exnref {})) {declarations}

@@ -1,6 +1,8 @@
 //! Tests the sandbox process through the protocol that a worker uses. Every run must end with its output or
 //! with a reason, whatever the program does.
 
+#[cfg(target_os = "linux")]
+mod address_layouts;
 mod call_script;
 mod code_cache;
 mod counting;
@@ -38,7 +40,10 @@ impl SandboxChild {
 
     fn start_with(arguments: &[&str]) -> Self {
         let mut command = Command::new(env!("CARGO_BIN_EXE_quorate-sandbox"));
-        command.args(arguments);
+        Self::spawn(command.args(arguments))
+    }
+
+    fn spawn(command: &mut Command) -> Self {
         Self(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts"))
     }
 
