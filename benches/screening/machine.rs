@@ -72,7 +72,7 @@ impl ScreenedMachine {
     pub(crate) fn command(&self, program: &Path) -> Result<Command, Box<dyn Error>> {
         let mut command = command_at(program);
         command.env("VK_ICD_FILENAMES", env::join_paths(&self.manifests)?).env_remove("VK_DRIVER_FILES");
-        command.env("LP_NUM_THREADS", "1").env("MESA_SHADER_CACHE_DIR", self.dir.path());
+        command.env("LP_NUM_THREADS", "1").env("XDG_CACHE_HOME", self.dir.path());
         Ok(command)
     }
 

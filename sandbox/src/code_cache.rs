@@ -1,5 +1,7 @@
 //! Keeps machine code in a folder that all sandboxes of one user share.
 //!
+//! Several machines may see the folder. A key begins with its machine, so none runs what another has compiled.
+//!
 //! `KEY.code` holds the code, followed by its hash under that key. A sandbox that compiles locks `KEY.partial`, so that
 //! others wait for it, writes there, and renames the file. Nothing is synced: after a crash the hash is wrong, and the
 //! program is compiled again. The least recently loaded files are deleted to stay within the room.
@@ -43,12 +45,14 @@ pub(crate) struct EntryLock<'s> {
 
 impl<'s> CacheEntry<'s> {
     /// Creates the folder if it is missing.
-    pub(crate) fn open(settings: &'s CodeCacheSettings, key: Hash) -> io::Result<Self> {
+    pub(crate) fn open(settings: &'s CodeCacheSettings, program: Hash) -> io::Result<Self> {
         DirBuilder::new().recursive(true).mode(0o700).create(&settings.folder)?;
         if !is_private(&fs::metadata(&settings.folder)?) {
             return Err(io::Error::other("other users can write to it"));
         }
-        Ok(Self { settings, key })
+        let mut key = *program.as_bytes();
+        key[..size_of::<u64>()].copy_from_slice(&settings.machine.to_be_bytes());
+        Ok(Self { settings, key: key.into() })
     }
 
     fn path(&self, extension: &str) -> PathBuf {

@@ -109,6 +109,7 @@ async fn join_and_read_nothing(
             memory_bytes: None,
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
+            drops_caches: false,
         }),
     };
     let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");

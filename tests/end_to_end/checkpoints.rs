@@ -73,6 +73,22 @@ fn a_worker_killed_during_a_computation_resumes_from_its_checkpoint() {
 }
 
 #[test]
+fn a_worker_does_not_resume_from_the_checkpoints_of_another() {
+    let (mut cluster, submitted) = killed_in_the_middle();
+    let [from, to] = ["ada", "bea"].map(|name| cluster.worker_dir(name));
+    transport::identity::load_or_create(&to).expect("a key");
+    fs::rename(from.join("checkpoints"), to.join("checkpoints")).expect("they are moved");
+    // Otherwise the task would wait for its lease to expire.
+    cluster.crash_coordinator();
+    let mut worker = cluster.worker(&WorkerSpec { name: "bea", ..ADA });
+    let first = worker.wait_for_any(&["resumed from a checkpoint", "kept a checkpoint"]);
+    assert!(first.contains("kept"), "{first}");
+    assert_pi(&cluster, submitted);
+    worker.interrupt();
+    assert!(!worker.wait().1.contains("resumed from a checkpoint"));
+}
+
+#[test]
 fn a_damaged_checkpoint_is_reported_and_recomputed() {
     let (mut cluster, submitted) = killed_in_the_middle();
     for piece in pieces(&cluster.worker_dir("ada").join("checkpoints")) {

@@ -10,7 +10,7 @@ use quorate_tests::{
 use serde_json::Value;
 
 /// A job with one task: the digits of pi after 2000 hexadecimal digits.
-const HEX: &str =
+pub(crate) const HEX: &str =
     "name = \"hex\"\nkind = \"hex-digits\"\n[hex-digits]\nconstant = \"pi\"\nafter = 2000\ndigits = 16\n";
 
 /// Returns whether the test must be skipped for lack of an adapter. Prints the adapter's name or the skip.

@@ -109,6 +109,7 @@ fn worker() -> Introduction {
         memory_bytes: None,
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
+        drops_caches: false,
     })
 }
 

@@ -26,6 +26,7 @@ mod histories;
 mod history_checker;
 mod hostile;
 mod hosts;
+mod independence;
 mod inspection;
 mod jobs;
 mod language;

@@ -2,7 +2,6 @@
 
 use std::thread;
 
-use cli::byte_size::ByteSize;
 use compute::programs::{NotRun, Preparation, ProgramLaunch};
 use job::programs::{Bounds, Code, Run, RunAbort, RunInput, RunReport, RunSetup, SANDBOX_RULES};
 use quorate_tests::process::executable;
@@ -30,7 +29,7 @@ const LETTERS: &str = r#"(module
     (drop (call $write (i32.const 1) (i32.const 0) (i32.const 1) (i32.const 8)))))"#;
 
 fn new_worker() -> Sandboxes {
-    Sandboxes::of(executable("quorate-sandbox")).expect("it is built").with_code_cache(None, ByteSize(0))
+    Sandboxes::of(executable("quorate-sandbox")).expect("it is built").without_code_cache()
 }
 
 /// Runs `program` after a preparation for each of `letters`. The key of each is made of the start of `keys`, so a state
@@ -132,4 +131,17 @@ fn only_a_program_that_no_machine_can_run_is_invalid() {
     let endless = "(module (func $f (export \"prepare\") (call $f)) (func (export \"_start\")))";
     assert!(matches!(failure(endless), Some(NotRun::Failed(reason)) if reason.contains("stack")));
     assert_eq!(failure("(module (func (export \"_start\")))"), None);
+}
+
+#[test]
+fn a_state_is_prepared_again_by_another_worker_and_after_a_quarantine() {
+    let output = |worker: &Sandboxes, letters| {
+        let report = launch(worker, LETTERS, "k", letters, Bounds::default()).expect("it runs");
+        report.run.result().expect("it ends").to_vec()
+    };
+    let worker = new_worker();
+    assert_eq!([output(&worker, "a"), output(&worker, "b")], [b"a"; 2]);
+    assert_eq!(output(&new_worker(), "b"), b"b");
+    worker.drop_caches().expect("it has no files");
+    assert_eq!(output(&worker, "c"), b"c");
 }

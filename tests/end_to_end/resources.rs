@@ -133,3 +133,27 @@ fn a_new_job_does_not_wait_for_an_abandoned_computation() {
     worker.wait_for("resumed from a checkpoint");
     abandon_long();
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_program_runs_under_ulimit_or_its_failure_names_the_limit() {
+    let folder = tempfile::tempdir().expect("a folder");
+    std::fs::write(folder.path().join("p.wat"), crate::independence::PRINTS_244).expect("writable");
+    let compute = |flag, limit, memory_mib: u32| {
+        let job = format!(
+            "name = \"p\"\nkind = \"program\"\n[program]\nfile = \"p.wat\"\nmemory_mib = {memory_mib}\n"
+        );
+        std::fs::write(folder.path().join("p.toml"), job).expect("writable");
+        run(under_limit(flag, limit, "worker")
+            .args(["compute", "p.toml", "--threads", "1"])
+            .current_dir(&folder))
+    };
+    for (flag, limit) in [('v', 8 << 20), ('v', 2 << 20), ('d', 1 << 20)] {
+        quorate_tests::process::succeeds(&compute(flag, limit, 64));
+    }
+    for (flag, limit, memory_mib) in [('v', 400_000, 4096), ('d', 400_000, 4096), ('f', 1, 64)] {
+        let output = compute(flag, limit, memory_mib);
+        let is_named = String::from_utf8_lossy(&output.stderr).contains(&format!("`ulimit -{flag}`"));
+        assert!(!output.status.success() && is_named, "{output:?}");
+    }
+}

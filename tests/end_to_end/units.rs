@@ -54,6 +54,7 @@ impl ScriptedWorker {
             capabilities: job::task::worker_capabilities(&[]),
             units: [Unit::Gpu(1), Unit::Gpu(0), Unit::Core(0), Unit::Core(1)].map(identity).to_vec(),
             wrong_cards: wrong_cards.to_vec(),
+            drops_caches: true,
         });
         let credential = Some(Credential::from(&token));
         let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction };
@@ -200,6 +201,23 @@ fn cards_that_their_worker_has_found_wrong_are_held_and_readmitted_singly() {
     assert_eq!(rack.next_avoid(), [Unit::Gpu(1)]);
     let table = stdout(&cluster.run_client(&["workers"]));
     assert!(table.contains("gpu 1 (a card, at 0000:65:00.0) in quarantine"), "{table}");
+}
+
+#[test]
+fn a_worker_learns_of_a_units_quarantine_even_after_its_end() {
+    let mut cluster = Cluster::start();
+    let mark_at_joining = |cluster: &mut Cluster, wrong_cards: &[Unit]| {
+        cluster.crash_coordinator();
+        let mut rack = ScriptedWorker::join(&cluster.token("rack", &[]), wrong_cards);
+        rack.next_avoid();
+        rack.next()
+    };
+    assert_eq!(mark_at_joining(&mut cluster, &[]), CoordinatorMessage::Quarantines { mark: 0 });
+    let held = mark_at_joining(&mut cluster, &[Unit::Gpu(1)]);
+    assert!(matches!(held, CoordinatorMessage::Quarantines { mark: 1.. }), "{held:?}");
+    stdout(&cluster.run_client(&["readmit", "rack"]));
+    assert_eq!(mark_at_joining(&mut cluster, &[]), held);
+    assert_ne!(mark_at_joining(&mut cluster, &[Unit::Gpu(1)]), held);
 }
 
 #[test]

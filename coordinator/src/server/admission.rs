@@ -261,6 +261,7 @@ mod tests {
             memory_bytes: None,
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
+            drops_caches: false,
         }
     }
 

@@ -62,6 +62,7 @@ async fn a_leader_neither_writes_an_invalid_entry_nor_answers_after_it() {
         memory_bytes: None,
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
+        drops_caches: false,
     };
     let admitted = AdmittedWorker {
         worker: revoked.worker,

@@ -504,6 +504,7 @@ impl SlowWorker {
             memory_bytes: None,
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
+            drops_caches: false,
         });
         let credential = Some(Credential::from(&token));
         let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction };

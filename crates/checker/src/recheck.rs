@@ -7,7 +7,10 @@ use indicatif::{ProgressBar, ProgressStyle};
 use job::{outcome::Outcome, plan::Plan, task::Task};
 use user_files::local_pieces::LocalPieces;
 use wire::digest::Digest;
-use worker::{alone::AloneError, programs::LocalPrograms};
+use worker::{
+    alone::AloneError,
+    programs::{LocalPrograms, Sandboxes},
+};
 
 /// What follows from a difference between this machine and a certificate.
 pub(crate) const WRONG_PARTY: &str = "the workers that agreed are wrong, or this machine is";
@@ -27,8 +30,15 @@ impl Recheck {
     /// # Errors
     /// If the job has a program, and this machine has no sandbox.
     pub(crate) fn of(plan: &Plan, pieces: Arc<LocalPieces>) -> Result<Self, CommandError> {
-        let programs = LocalPrograms::of(plan, &pieces);
-        Ok(Self { programs: programs.map_err(|error| CommandError::Unchecked(error.to_string()))?, pieces })
+        if !plan.runs_programs() {
+            return Ok(Self { programs: None, pieces });
+        }
+        let sandboxes =
+            Sandboxes::next_to_current_exe().map_err(|error| CommandError::Unchecked(error.to_string()))?;
+        // Kept machine code may be the very code with which a worker of this machine has voted.
+        let sandboxes = sandboxes.without_code_cache();
+        let programs = LocalPrograms::in_sandboxes(plan, Arc::<LocalPieces>::clone(&pieces), sandboxes);
+        Ok(Self { programs, pieces })
     }
 
     /// Computes a task and returns the canonical bytes of its outcome. Blocks and uses all CPUs. The caller
@@ -37,7 +47,7 @@ impl Recheck {
         worker::alone::outcome_of(task, self.programs.as_ref(), &self.pieces).map_err(|error| {
             let reason = match error {
                 AloneError::Engine { reason, .. } => reason,
-                AloneError::TooLarge { error, .. } => error.to_string(),
+                AloneError::TooLarge { error, .. } => worker::machine::memory::explain(&error),
                 other => other.to_string(),
             };
             CommandError::Unchecked(format!("task {index} cannot be computed here: {reason}"))

@@ -19,7 +19,16 @@ pub fn state(part: &str) -> PathBuf {
 /// Returns the directory for the machine code of programs, such as `~/.cache/quorate/code`, or `None` if the user has no
 /// home directory.
 pub fn code_cache() -> Option<PathBuf> {
-    Some(choose_native_strategy().ok()?.cache_dir().join("quorate").join("code"))
+    Some(cache()?.join("code"))
+}
+
+/// Returns the directory for the shaders that drivers compile, such as `~/.cache/quorate/shaders`.
+pub fn shader_cache() -> PathBuf {
+    cache().map_or_else(|| state("shaders"), |cache| cache.join("shaders"))
+}
+
+fn cache() -> Option<PathBuf> {
+    Some(choose_native_strategy().ok()?.cache_dir().join("quorate"))
 }
 
 /// Returns the user's configuration file, such as `~/.config/quorate/config.toml`, or `None` if the user has

@@ -70,6 +70,7 @@ impl GpuAdapter {
     /// Returns all adapters in index order, hardware first. A GPU that several backends expose is listed
     /// once.
     pub fn all() -> Vec<Self> {
+        crate::shader_cache::prepare();
         let mut descriptor = wgpu::InstanceDescriptor::new_without_display_handle();
         // Disable the backend's validation layers, which are meant for developers. wgpu does its own
         // validation.

@@ -1,6 +1,9 @@
 //! Adjusts the environment variables that GPU drivers read, and ends a process in which a driver is stuck.
 
-use std::{ffi::c_int, io::Write as _};
+use std::{
+    ffi::{OsStr, c_int},
+    io::Write as _,
+};
 
 /// Suppresses a driver warning about the environment on standard error. Has no effect unless it is called
 /// before the process starts a second thread.
@@ -12,11 +15,19 @@ use std::{ffi::c_int, io::Write as _};
 pub fn quiet_drivers() {
     let is_usable = std::env::var_os("XDG_RUNTIME_DIR")
         .is_some_and(|directory| directory.as_encoded_bytes().starts_with(b"/"));
-    if is_usable || !is_single_threaded() {
-        return;
+    if !is_usable {
+        set_variable("XDG_RUNTIME_DIR", "/dev/null".as_ref());
+    }
+}
+
+/// Returns `false` if the variable cannot be set, because another thread may exist.
+pub(crate) fn set_variable(name: &str, value: &OsStr) -> bool {
+    if !is_single_threaded() {
+        return false;
     }
     // SAFETY: the environment may be changed while no other thread reads it, and there is no other thread.
-    unsafe { std::env::set_var("XDG_RUNTIME_DIR", "/dev/null") };
+    unsafe { std::env::set_var(name, value) };
+    true
 }
 
 /// Flushes standard output and ends the process without running exit handlers. Drivers register such handlers,
@@ -32,8 +43,8 @@ pub fn exit_without_drivers(code: u8) -> ! {
     _exit(code.into())
 }
 
-/// Returns whether this is known to be the only thread. Always `false` outside Linux, where no driver needs
-/// the workaround.
+/// Returns whether this is known to be the only thread. Always `false` outside Linux, where no driver reads
+/// these variables.
 fn is_single_threaded() -> bool {
     cfg!(target_os = "linux")
         && std::fs::read_dir("/proc/self/task").is_ok_and(|threads| threads.count() == 1)

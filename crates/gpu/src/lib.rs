@@ -69,6 +69,7 @@ mod scan;
 mod scan_answers;
 pub mod screening;
 mod shader;
+pub mod shader_cache;
 mod slurm;
 pub mod translation;
 mod variant_choice;

@@ -89,6 +89,8 @@ pub struct WorkerIntroduction {
     pub units: Vec<UnitIdentity>,
     /// The cards among `units` that the worker's own checks have found wrong. They go into quarantine.
     pub wrong_cards: Vec<Unit>,
+    /// Whether the worker understands [`CoordinatorMessage::Quarantines`].
+    pub drops_caches: bool,
 }
 
 /// One of a worker's engines.
@@ -178,6 +180,10 @@ pub enum CoordinatorMessage {
     /// Lists all of the worker's units that are in quarantine. It computes nothing on them but screenings. Sent only
     /// to a worker that has named its units: before its first lease, and whenever the list changes.
     Avoid { units: Vec<Unit> },
+    /// `mark` is 0 until the first quarantine of one of the worker's engines or units, and changes with each. The
+    /// worker drops its caches at a new mark. Sent only to a worker that has announced this: before its first lease,
+    /// and at each quarantine.
+    Quarantines { mark: u64 },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

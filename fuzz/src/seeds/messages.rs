@@ -50,6 +50,7 @@ pub fn hellos() -> Vec<Hello> {
         memory_bytes: Some(1 << 30),
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
+        drops_caches: false,
     };
     let credential = Some(Credential::from(&token(Role::Worker)));
     vec![
@@ -145,6 +146,7 @@ pub fn coordinator_messages() -> Vec<CoordinatorMessage> {
         CoordinatorMessage::Counted { replicas: vec![replica, replica] },
         CoordinatorMessage::Correct { replica, accepted: Digest([5; 32]) },
         CoordinatorMessage::Screening { replica, order: ScreeningOrder::Finish },
+        CoordinatorMessage::Quarantines { mark: 3 },
         CoordinatorMessage::Avoid { units: vec![Unit::Core(1), Unit::Gpu(0)] },
     ]);
     messages

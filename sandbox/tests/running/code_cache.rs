@@ -21,7 +21,7 @@ fn exiting(code: u32, folder: &Path, room_bytes: u64) -> SandboxRequest {
         r#"(module (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
            (memory (export "memory") 1) (func (export "_start") (call $exit (i32.const {code}))))"#
     );
-    let code_cache = Some(CodeCacheSettings { folder: folder.to_owned(), room_bytes });
+    let code_cache = Some(CodeCacheSettings { folder: folder.to_owned(), room_bytes, machine: 1 });
     SandboxRequest {
         code_cache,
         ..newest_request(program.as_bytes(), Bounds::default(), vec![input(&[], "")])
@@ -70,6 +70,18 @@ fn a_program_is_compiled_again_only_if_its_file_is_not_right() {
     }
     fs::set_permissions(&file, Permissions::from_mode(0o666)).expect("anybody may write");
     assert!(is_compiled_again(3, &file));
+}
+
+#[test]
+fn a_machine_loads_no_code_of_another_even_under_its_own_name() {
+    let folder = private_folder();
+    let mut request = exiting(3, folder.path(), ROOM_BYTES);
+    request.code_cache.as_mut().expect("a cache").machine = 2;
+    assert_eq!(exit_code(&mut SandboxChild::start(), &request), 3);
+    let foreign = files(folder.path()).pop_first().expect("its code is kept");
+    let own = run_anew(3, folder.path(), ROOM_BYTES).expect("the program is compiled again");
+    fs::rename(foreign, &own).expect("it is renamed");
+    assert!(is_compiled_again(3, &own));
 }
 
 #[test]

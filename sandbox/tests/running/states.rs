@@ -19,7 +19,8 @@ struct PreparingSandbox {
 impl PreparingSandbox {
     fn with(program: &str, arguments: &[&str]) -> Self {
         let folder = private_folder();
-        let code_cache = Some(CodeCacheSettings { folder: folder.path().join("code"), room_bytes: 1 << 30 });
+        let code_cache =
+            Some(CodeCacheSettings { folder: folder.path().join("code"), room_bytes: 1 << 30, machine: 1 });
         let bounds = Bounds { output_kib: 1024, memory_mib: 2, ..Bounds::default() };
         let mut request =
             SandboxRequest { code_cache, ..newest_request(program.as_bytes(), bounds, Vec::new()) };

@@ -46,7 +46,10 @@ use crate::{
         memory::{self, Reservation},
     },
     programs::{LocalPrograms, NoSandbox},
-    state::{checkpoints::CheckpointStore, long_outcome},
+    state::{
+        checkpoints::{CheckpointAuthor, CheckpointStore},
+        long_outcome,
+    },
 };
 
 /// The arguments of `worker compute`.
@@ -110,7 +113,7 @@ pub enum AloneError {
     )]
     GpuFailed { index: u64 },
     /// A task needs more memory than is available.
-    #[error("task {index} does not fit here: {error}")]
+    #[error("task {index} does not fit here: {}", memory::explain(error))]
     TooLarge { index: u64, error: TooLarge },
     #[error("cannot start the computing threads: {0}; try fewer with --threads")]
     Threads(#[from] rayon::ThreadPoolBuildError),
@@ -382,7 +385,7 @@ fn compute_task(
 /// Opens the checkpoint store, if requested. An unwritable directory is reported before anything is computed.
 fn open_checkpoints(arguments: &Compute) -> Result<Option<Arc<CheckpointStore>>, AloneError> {
     let Some(directory) = &arguments.checkpoints else { return Ok(None) };
-    let store = CheckpointStore::open(directory, arguments.checkpoint_every);
+    let store = CheckpointStore::open(directory, CheckpointAuthor::Alone, arguments.checkpoint_every);
     let failed = |source| AloneError::File { action: "keep checkpoints in", path: directory.clone(), source };
     store.check_writable().map_err(failed)?;
     Ok(Some(store))

@@ -26,6 +26,7 @@ use worker::{
     embedded::{CoreSharing, EmbeddedWorkers},
     machine::{
         gpus::Gpus as _,
+        identity::MachineIdentity,
         memory::{self, AddressSpaceTooSmall},
     },
     placement::{Placer, PlacerOptions},
@@ -121,8 +122,9 @@ impl WorkerExitError {
 /// # Errors
 /// Returns a [`WorkerExitError`], which determines the exit code.
 pub(crate) fn run(arguments: WorkerArguments) -> Result<ExitCode, WorkerExitError> {
-    // This must run before any other thread exists.
+    // These must run before any other thread exists.
     quiet_drivers();
+    gpu::shader_cache::separate(&paths::shader_cache(), MachineIdentity::own().until_reboot);
     match arguments.command {
         Some(WorkerCommand::Compute(compute)) => compute_alone(&compute),
         Some(WorkerCommand::Gpus(gpus)) => Ok(survey::list_gpus(&gpus)?),

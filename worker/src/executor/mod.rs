@@ -14,6 +14,7 @@ mod pools;
 mod units;
 
 use std::{
+    io,
     num::NonZeroUsize,
     sync::{
         Arc, Mutex, PoisonError,
@@ -59,6 +60,7 @@ use crate::{
     config::WorkerConfig,
     machine::{
         gpus::{GpuNeed, Gpus},
+        identity::MachineIdentity,
         memory::{self, NoMemory, Reservation},
     },
     pieces::PieceCache,
@@ -66,7 +68,7 @@ use crate::{
     programs,
     screening::leased::{LeasedScreenings, NotScreened, ScreeningLease},
     state::{
-        checkpoints::CheckpointStore,
+        checkpoints::{CheckpointAuthor, CheckpointStore},
         long_outcome::{self, SHARE_BYTES},
         store::{OutcomeClass, OutcomeLabel, OutcomeStore, StoreError},
     },
@@ -227,7 +229,7 @@ pub struct Executor {
     pub(crate) units: Arc<WorkerUnits>,
     pub(crate) screenings: Arc<LeasedScreenings>,
     store: Arc<OutcomeStore>,
-    checkpoints: Arc<CheckpointStore>,
+    pub(crate) checkpoints: Arc<CheckpointStore>,
     gpus: Arc<dyn Gpus>,
     /// `None` if this worker runs no user programs.
     programs: Option<Arc<programs::ProgramCache>>,
@@ -263,7 +265,8 @@ impl Executor {
             .sandboxes
             .as_ref()
             .map(|sandboxes| Arc::new(programs::ProgramCache::new(Arc::clone(sandboxes), runtime.clone())));
-        let checkpoints = CheckpointStore::open(&config.state_dir, config.checkpoint_every);
+        let author = CheckpointAuthor::Worker(key.node_id(), MachineIdentity::own());
+        let checkpoints = CheckpointStore::open(&config.state_dir, author, config.checkpoint_every);
         let light = LightQueue::new("light", config.threads, 1, &units.threads)?;
         let questions = LightQueue::new("question", config.threads, QUESTION_THREADS_MIN, &units.threads)?;
         let behaviour = config.behaviour();
@@ -302,6 +305,18 @@ impl Executor {
         if let (Some(programs), Some(connection)) = (&self.programs, connection) {
             programs.connect(connection);
         }
+    }
+
+    /// Drops what earlier tasks have left for later ones. Stored outcomes stay, because no lease is answered from them.
+    ///
+    /// # Errors
+    /// If some files cannot be deleted. All else is dropped nevertheless.
+    pub(crate) fn drop_caches(&self) -> io::Result<()> {
+        compute::words::sieve_again();
+        compute::product::drop_tables();
+        self.pieces.distrust();
+        let programs = self.programs.as_ref().map_or(Ok(()), |programs| programs.drop_caches());
+        programs.and(self.checkpoints.clear()).and(self.gpus.drop_caches())
     }
 
     /// Starts executing `leases`. Results arrive on the `completed` channel. Tasks too large to fit in a

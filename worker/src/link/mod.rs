@@ -390,6 +390,7 @@ async fn join(
             memory_bytes: memory::available_bytes(threads_available()),
             capabilities: worker_capabilities(config.sandboxes.is_some().then_some(&SANDBOX).as_slice()),
             wrong_cards: config.gpus.wrong_cards(),
+            drops_caches: true,
         }),
     };
     let mut stream = match connection.open_stream(&Opening::Control(hello)).await {

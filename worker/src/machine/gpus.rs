@@ -1,7 +1,7 @@
 //! Defines the interface to a worker's GPUs. The binary implements it, so the library does not depend on a
 //! GPU driver.
 
-use std::{fmt, ops::Range};
+use std::{fmt, io, ops::Range};
 
 use compute::{
     card::LongCard,
@@ -79,6 +79,14 @@ pub trait Gpus: fmt::Debug + Send + Sync {
 
     /// Returns the handle through which a computation of decimals uses the card.
     fn long_card(&self, card: Unit) -> Option<Box<dyn LongCard>>;
+
+    /// Makes the cards compile their kernels anew for later tasks.
+    ///
+    /// # Errors
+    /// If the drivers' files cannot be deleted.
+    fn drop_caches(&self) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Returns a receiver that is told whenever a card enters or leaves service.
     fn changes(&self) -> watch::Receiver<()>;

@@ -21,6 +21,8 @@ use std::{
 use compute::{control::Control, engine::EXPRESSION_BYTES};
 use wire::memory::TooLarge;
 
+use super::process_limits::{self, ProcessLimit, ProcessLimits};
+
 /// How often a task that waits for memory retries and checks for cancellation.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// How often a task that has waited for others retries if it then seems too large. The allocator may take some seconds to
@@ -130,6 +132,16 @@ impl Drop for Reservation {
     fn drop(&mut self) {
         MEMORY.lock().reserved -= self.0;
     }
+}
+
+/// Returns the message of `error`, with advice if the address space is scarcer than the memory.
+#[must_use]
+pub fn explain(error: &TooLarge) -> String {
+    let MemoryLimits { memory, address_space } = MemoryLimits::now();
+    if address_space.is_some_and(|free| memory.is_none_or(|memory| free < memory.free)) {
+        return format!("{error}, because its address space is limited; raise `ulimit -v` or `ulimit -d`");
+    }
+    error.to_string()
 }
 
 /// Reserves memory without waiting, for a task that runs alone.
@@ -272,15 +284,13 @@ fn machine_free_bytes(meminfo: &str, is_commit_limited: bool) -> Option<u64> {
 
 /// Returns the tighter of `RLIMIT_AS` and `RLIMIT_DATA`, or `None` if neither is set.
 fn address_space() -> Option<Bound> {
-    let limits = fs::read_to_string("/proc/self/limits").ok()?;
-    let bound = |(name, used): (&str, &str)| {
-        let limit = limits.lines().find_map(|line| line.strip_prefix(name))?;
-        // Parsing fails for `unlimited`.
-        let limit: u64 = limit.split_whitespace().next()?.parse().ok()?;
+    let limits = ProcessLimits::read();
+    let bound = |(limit, used): (ProcessLimit, &str)| {
+        let (limit, _) = limits.get(&limit)?;
         let own = kib(&fs::read_to_string("/proc/self/status").ok()?, used)?;
         Some(Bound { free: limit.saturating_sub(own), own })
     };
-    [("Max address space", "VmSize:"), ("Max data size", "VmData:")]
+    [(process_limits::ADDRESS_SPACE, "VmSize:"), (process_limits::DATA_SIZE, "VmData:")]
         .into_iter()
         .filter_map(bound)
         .min_by_key(|bound| bound.free)

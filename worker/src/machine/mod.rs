@@ -1,7 +1,9 @@
-//! Describes what this machine has for computing tasks: cores, GPUs and memory.
+//! Describes what this machine has for computing tasks: cores, GPUs and memory, and what tells it from others.
 
 pub(crate) mod confinement;
 pub(crate) mod core_stay;
 pub mod cores;
 pub mod gpus;
+pub mod identity;
 pub mod memory;
+pub(crate) mod process_limits;

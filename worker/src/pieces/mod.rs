@@ -1,8 +1,8 @@
 //! Fetches the pieces that tasks read, and caches them on the disk.
 //!
-//! A piece is checked against its digest when it arrives, when it is first needed after a restart, and whenever
-//! this process reads it. A fetch that loses its connection continues on the next one, and a restarted worker
-//! finds the pieces that it had. Beyond [`PIECES_CACHED_MAX`], the least recently used pieces that no task holds
+//! A piece is checked against its digest when it arrives, when it is first needed after a restart or a quarantine,
+//! and whenever this process reads it. A fetch that loses its connection continues on the next one, and a restarted
+//! worker finds the pieces that it had. Beyond [`PIECES_CACHED_MAX`], the least recently used pieces that no task holds
 //! are deleted.
 
 mod peers;
@@ -102,6 +102,11 @@ impl PieceCache {
 
     pub(crate) fn connect(&self, connection: Option<&Connection>) {
         self.offer.coordinator.send_replace(connection.cloned());
+    }
+
+    /// Has each piece checked again when it is next needed.
+    pub(crate) fn distrust(&self) {
+        *self.unchecked.lock().unwrap_or_else(PoisonError::into_inner) = self.cache.store().on_disk();
     }
 
     fn is_unchecked(&self, digest: &Digest) -> bool {

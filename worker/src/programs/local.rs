@@ -71,7 +71,7 @@ impl LocalPrograms {
     }
 
     /// Returns `None` if the job has no program.
-    pub(crate) fn in_sandboxes(
+    pub fn in_sandboxes(
         plan: &Plan,
         pieces: Arc<dyn PieceSource>,
         sandboxes: Sandboxes,

@@ -9,6 +9,7 @@ mod sandboxes;
 
 use std::{
     collections::VecDeque,
+    io,
     sync::{Arc, Mutex, PoisonError},
 };
 
@@ -35,11 +36,14 @@ pub use sandboxes::{NoSandbox, Sandboxes};
 /// The maximum number of jobs whose files are cached.
 const FILES_MAX: usize = 4;
 
+type RecentFiles = VecDeque<(Digest, Arc<ProgramFiles>)>;
+
 /// The state that the programs of all jobs share.
 #[derive(Debug)]
 pub(crate) struct ProgramCache {
     sandboxes: Arc<Sandboxes>,
-    files: Mutex<VecDeque<(Digest, Arc<ProgramFiles>)>>,
+    /// The outer lock is never held during a fetch.
+    files: Mutex<Arc<Mutex<RecentFiles>>>,
     /// The most recent connection to the coordinator.
     connection: Mutex<Option<Connection>>,
     runtime: Handle,
@@ -52,6 +56,11 @@ impl ProgramCache {
 
     pub(crate) fn connect(&self, connection: &Connection) {
         *self.connection.lock().unwrap_or_else(PoisonError::into_inner) = Some(connection.clone());
+    }
+
+    pub(crate) fn drop_caches(&self) -> io::Result<()> {
+        *self.files.lock().unwrap_or_else(PoisonError::into_inner) = Arc::default();
+        self.sandboxes.drop_caches()
     }
 
     fn fetch(&self, name: BlobName, bytes_max: u64) -> Result<bytes::Bytes, NotRun> {
@@ -92,8 +101,9 @@ fn bad_input(index: u64, reason: impl std::fmt::Display) -> NotRun {
 
 impl ProgramRunner for JobPrograms {
     fn files(&self, digest: Digest) -> Result<Arc<ProgramFiles>, NotRun> {
+        let recent = Arc::clone(&self.cache.files.lock().unwrap_or_else(PoisonError::into_inner));
         // The lock is held during the fetch, so that concurrent tasks do not fetch the same files.
-        let mut cache = self.cache.files.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = recent.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, files)) = cache.iter().find(|(known, _)| *known == digest) {
             return Ok(Arc::clone(files));
         }

@@ -8,8 +8,9 @@ mod shared_work;
 mod states;
 
 use std::{
+    fs, io,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, Mutex, PoisonError},
 };
 
 use cli::byte_size::ByteSize;
@@ -19,10 +20,10 @@ use job::programs::{Bounds, Code, CodeCacheSettings, RunInput, RunReport, RunSet
 
 use self::{
     pool::{PooledProgram, SandboxPool, count_preparation},
-    process::NAME,
+    process::{NAME, SandboxExecutable},
     states::PreparedStates,
 };
-use crate::machine::confinement::Confinement;
+use crate::machine::{confinement::Confinement, identity::MachineIdentity, process_limits::ProcessLimits};
 
 /// The sandbox binary is missing.
 #[derive(Debug, thiserror::Error)]
@@ -35,6 +36,17 @@ pub struct NoSandbox(PathBuf);
 /// A pool of sandbox processes, with the machine code and the prepared states that they share.
 #[derive(Debug)]
 pub struct Sandboxes {
+    executable: SandboxExecutable,
+    code_cache: Option<CodeCacheSettings>,
+    /// Read in advance, because a process at its limit of open files cannot read them.
+    limits: ProcessLimits,
+    /// Replaced as a whole, so that launches under way add nothing to its successor.
+    current: Mutex<Arc<SandboxGeneration>>,
+}
+
+/// The processes, machine code and prepared states since the caches were last dropped.
+#[derive(Debug)]
+struct SandboxGeneration {
     pool: Arc<SandboxPool>,
     states: PreparedStates,
 }
@@ -61,35 +73,64 @@ impl Sandboxes {
         let folder = std::env::var_os(CODE_CACHE_VARIABLE).filter(|folder| !folder.is_empty());
         let room = std::env::var(CODE_CACHE_ROOM_VARIABLE).ok().and_then(|room| room.parse().ok());
         let room = room.or_else(|| CODE_CACHE_ROOM_DEFAULT.parse().ok()).unwrap_or(ByteSize(0));
-        Ok(Self::new(executable, folder.map(PathBuf::from), room))
+        let executable = SandboxExecutable { path: executable, confinement: Arc::default() };
+        Ok(Self::new(executable, None).with_code_cache(folder.map(PathBuf::from), room))
     }
 
     /// Keeps machine code in `folder`, or else in the user's cache directory. Without room, none is kept on the disk.
     #[must_use]
     pub fn with_code_cache(self, folder: Option<PathBuf>, room: ByteSize) -> Self {
-        Self::new(self.executable().to_owned(), folder, room)
-    }
-
-    fn new(executable: PathBuf, folder: Option<PathBuf>, room: ByteSize) -> Self {
         let folder = folder.or_else(cli::paths::code_cache).filter(|_| room.0 > 0);
-        let code_cache = folder.map(|folder| CodeCacheSettings { folder, room_bytes: room.0 });
-        Self { pool: Arc::new(SandboxPool::new(executable, code_cache)), states: PreparedStates::default() }
+        let machine = MachineIdentity::own().until_reboot;
+        Self::new(
+            self.executable,
+            folder.map(|folder| CodeCacheSettings { folder, room_bytes: room.0, machine }),
+        )
     }
 
-    /// Returns sandboxes that run only on this core, and share no process or state with these.
+    /// Neither reads machine code from the disk nor keeps any there.
+    #[must_use]
+    pub fn without_code_cache(self) -> Self {
+        Self::new(self.executable, None)
+    }
+
+    fn new(executable: SandboxExecutable, code_cache: Option<CodeCacheSettings>) -> Self {
+        let current = SandboxGeneration::new(executable.clone(), code_cache.clone()).into();
+        Self { executable, code_cache, limits: ProcessLimits::read(), current }
+    }
+
+    /// Returns sandboxes that run only on this core. The core may be faulty, so they share no process, machine code or
+    /// state with others.
     pub(crate) fn on_core(&self, core: u16) -> Self {
-        Self { pool: Arc::new(self.pool.on_core(core)), states: PreparedStates::default() }
+        let confinement = Arc::new(Confinement::to_core(core));
+        Self::new(SandboxExecutable { path: self.executable.path.clone(), confinement }, None)
+    }
+
+    pub(crate) fn code_folder(&self) -> Option<&Path> {
+        self.code_cache.as_ref().map(|cache| &*cache.folder)
+    }
+
+    /// Makes later launches compile and prepare their programs anew, in new processes.
+    ///
+    /// # Errors
+    /// If this machine's code cannot be deleted from the disk. These sandboxes then do without the disk.
+    pub fn drop_caches(&self) -> io::Result<()> {
+        let deleted = self.code_cache.as_ref().map_or(Ok(()), delete_own_code);
+        let code_cache = self.code_cache.clone().filter(|_| deleted.is_ok());
+        *self.current.lock().unwrap_or_else(PoisonError::into_inner) =
+            SandboxGeneration::new(self.executable.clone(), code_cache);
+        deleted
     }
 
     /// The sandbox binary.
     #[must_use]
     pub fn executable(&self) -> &Path {
-        &self.pool.executable().path
+        &self.executable.path
     }
 
     /// Keeps the processes off the cores in quarantine.
     pub(crate) fn confinement(&self) -> &Confinement {
-        &self.pool.executable().confinement
+        &self.executable.confinement
     }
 
     /// Runs a program without data files on each input.
@@ -117,6 +158,46 @@ impl Sandboxes {
     /// # Errors
     /// As [`Sandboxes::run`].
     pub fn launch(
+        &self,
+        launch: ProgramLaunch<'_>,
+        runs: Vec<RunInput>,
+        is_wanted: &dyn Fn() -> bool,
+    ) -> Result<Vec<RunReport>, NotRun> {
+        let generation = Arc::clone(&self.current.lock().unwrap_or_else(PoisonError::into_inner));
+        generation.launch(launch, runs, is_wanted).map_err(|error| match error {
+            NotRun::Failed(reason) => NotRun::Failed(self.limits.explain(reason)),
+            error => error,
+        })
+    }
+}
+
+/// Deletes this machine's files. That includes unfinished ones, so that a compilation under way leaves none.
+fn delete_own_code(cache: &CodeCacheSettings) -> io::Result<()> {
+    let prefix = format!("{:016x}", cache.machine);
+    if !cache.folder.is_dir() {
+        return Ok(());
+    }
+    for entry in fs::read_dir(&cache.folder)? {
+        let entry = entry?;
+        if entry.file_name().as_encoded_bytes().starts_with(prefix.as_bytes())
+            && let Err(error) = fs::remove_file(entry.path())
+            && error.kind() != io::ErrorKind::NotFound
+        {
+            return Err(error);
+        }
+    }
+    Ok(())
+}
+
+impl SandboxGeneration {
+    fn new(executable: SandboxExecutable, code_cache: Option<CodeCacheSettings>) -> Arc<Self> {
+        Arc::new(Self {
+            pool: Arc::new(SandboxPool::new(executable, code_cache)),
+            states: PreparedStates::default(),
+        })
+    }
+
+    fn launch(
         &self,
         launch: ProgramLaunch<'_>,
         runs: Vec<RunInput>,

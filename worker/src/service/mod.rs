@@ -47,8 +47,11 @@ use crate::{
     config::{self, WorkerConfig},
     executor::{Completed, Computed, Executor, LIGHT_PER_HEAVY, NotComputed, control_of},
     link::{self, LinkEvent},
-    machine::gpus::Gpus,
-    state::store::{OutcomeStore, StoreError},
+    machine::{gpus::Gpus, memory},
+    state::{
+        quarantine_mark::QuarantineMark,
+        store::{OutcomeStore, StoreError},
+    },
 };
 
 /// The maximum number of replicas in progress: twice the number that a coordinator may lease.
@@ -90,12 +93,19 @@ pub fn run(config: WorkerConfig, stop: CancellationToken) -> BoxFuture<'static, 
 
 async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Result<(), WorkerError> {
     check_drill(&config)?;
+    let is_new_worker = identity::load(&config.state_dir).is_ok_and(|key| key.is_none());
     let key = identity::load_or_create(&config.state_dir)?;
     let _state_lock = state_lock::lock_state_dir(&config.state_dir)?;
     let store = Arc::new(OutcomeStore::open(&config.state_dir, config.persistent)?);
     let (completed, completions) = mpsc::channel(PEER_QUEUE_MAX);
     let runtime = tokio::runtime::Handle::current();
     let executor = Executor::new(&config, &key, Arc::clone(&store), completed, runtime)?;
+    if is_new_worker {
+        // Any checkpoints came with a copy of another worker's state. The store logs a failure.
+        let _ = executor.checkpoints.clear();
+    }
+    // The liar of an embedded cluster has no fault, and its caches are those of the honest workers.
+    let is_embedded_liar = config.misbehaviour.is_some() && !config.persistent;
     if let Some(kind) = &config.misbehaviour {
         warn!(%kind, "this worker misbehaves on purpose (a drill)");
     }
@@ -123,6 +133,8 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         uncounted: BTreeMap::new(),
         batcher: BallotBatcher::default(),
         ballot_cache: BallotCache::default(),
+        quarantine: (!is_embedded_liar).then(|| QuarantineMark::open(&config)),
+        suspect: BTreeSet::new(),
         resumed: BTreeMap::new(),
         reassigned: BTreeMap::new(),
         quorums: Quorums::default(),
@@ -170,6 +182,10 @@ struct Service {
     batcher: BallotBatcher,
     /// Ballots for replicas that the coordinator lost in a crash.
     ballot_cache: BallotCache,
+    /// `None` if this worker keeps its caches in a quarantine.
+    quarantine: Option<QuarantineMark>,
+    /// The replicas that were running or uncounted at the last quarantine. Their results answer no other lease.
+    suspect: BTreeSet<ReplicaId>,
     /// The replicas that were running or uncounted when the link came up, by computation.
     resumed: BTreeMap<ComputationKey, ReplicaId>,
     /// Maps the replica for which a computation started to the replica that it now serves.
@@ -370,7 +386,17 @@ impl Service {
                 self.executor.screenings.obey(replica.job, order);
             }
             CoordinatorMessage::Avoid { units } => self.avoid(&units.into_iter().collect()),
+            CoordinatorMessage::Quarantines { mark } => self.note_quarantines(mark),
         }
+    }
+
+    fn note_quarantines(&mut self, mark: u64) {
+        let Some(quarantine) = &mut self.quarantine else { return };
+        quarantine.update(mark, || {
+            self.ballot_cache = BallotCache::default();
+            self.suspect = self.running.keys().chain(self.uncounted.keys()).copied().collect();
+            self.executor.drop_caches()
+        });
     }
 
     fn avoid(&mut self, units: &BTreeSet<Unit>) {
@@ -387,7 +413,7 @@ impl Service {
         }
         for vote in self.uncounted.remove(replica).into_iter().flatten() {
             // An audit's finding concerns another worker's outcome and cannot be reused.
-            if vote.ballot.audit.is_none() {
+            if vote.ballot.audit.is_none() && !self.suspect.contains(replica) {
                 self.ballot_cache.insert(vote);
             }
         }
@@ -436,7 +462,8 @@ impl Service {
     /// the computation has already finished, its ballot moves to the cache for reuse.
     fn reassign(&mut self, lease: &Lease, key: &ComputationKey) -> bool {
         let replica = lease.replica;
-        let Some(earlier) = self.resumed.remove(key).filter(|earlier| earlier.task == replica.task) else {
+        let serves = |earlier: &ReplicaId| earlier.task == replica.task && !self.suspect.contains(earlier);
+        let Some(earlier) = self.resumed.remove(key).filter(serves) else {
             return false;
         };
         match self.running.remove(&earlier) {
@@ -538,7 +565,7 @@ impl Service {
                 (Err(NotComputed::Failed(reason)), _) => self.fail(replica, reason).await,
                 (Err(NotComputed::TooLarge(error)), _) => {
                     self.too_large = self.too_large.into_iter().chain([error.needed_bytes]).min();
-                    self.fail(replica, error.to_string()).await;
+                    self.fail(replica, memory::explain(&error)).await;
                 }
                 (Err(NotComputed::Hardware(fault)), _) => {
                     self.fail(replica, fault.to_string()).await;

@@ -4,6 +4,9 @@
 //! file, synced and renamed, so it is either complete or absent. The directory is removed when its task
 //! finishes.
 //!
+//! A directory's name ends in its author: a worker on a machine. A store resumes only those of its own author, so a
+//! state directory that is shared or copied passes no progress on.
+//!
 //! The checkpoints of a cancelled task are retained, because a worker cannot tell whether the lease was lost,
 //! the worker is stopping, or the task is not needed. Their age and total size are bounded. A piece that
 //! cannot be written is skipped without failing the task. A damaged piece is logged and recomputed.
@@ -26,7 +29,10 @@ use compute::{
 };
 use tracing::{debug, info, warn};
 use transport::directory::sync_directory;
-use wire::{formula::Formula, ids::TaskId};
+use wire::{formula::Formula, identity::NodeId, ids::TaskId};
+
+use super::history;
+use crate::machine::identity::MachineIdentity;
 
 /// The default checkpoint interval: the maximum compute time that a crash may lose.
 pub const CHECKPOINT_EVERY_DEFAULT: Duration = Duration::from_secs(10);
@@ -39,10 +45,31 @@ pub const CHECKPOINT_AGE_MAX: Duration = Duration::from_hours(7 * 24);
 /// The file name prefix of a piece that is being written.
 const TEMPORARY_PREFIX: &str = "unfinished";
 
+/// Who writes checkpoints, and alone may resume them.
+#[derive(Debug, Clone, Copy)]
+pub enum CheckpointAuthor {
+    Worker(NodeId, MachineIdentity),
+    /// `worker compute`, which casts no ballot and may thus continue on any machine.
+    Alone,
+}
+
+impl CheckpointAuthor {
+    /// Returns the extension of its directories.
+    fn extension(self) -> String {
+        match self {
+            Self::Worker(key, machine) => {
+                blake3::keyed_hash(&key.0, &machine.lasting.to_le_bytes()).to_hex()[..16].to_owned()
+            }
+            Self::Alone => "alone".to_owned(),
+        }
+    }
+}
+
 /// The checkpoints of one state directory.
 #[derive(Debug)]
 pub struct CheckpointStore {
     directory: PathBuf,
+    author: CheckpointAuthor,
     interval: Duration,
     bytes_max: u64,
     /// The owners of the directories that running computations use, by directory name.
@@ -70,16 +97,36 @@ pub struct CheckpointGuard {
 impl CheckpointStore {
     /// Opens the `checkpoints` directory in `state_dir` and removes expired checkpoints. A computation writes
     /// nothing until it has run for `interval`.
-    pub fn open(state_dir: &Path, interval: Duration) -> Arc<Self> {
+    pub fn open(state_dir: &Path, author: CheckpointAuthor, interval: Duration) -> Arc<Self> {
         let store = Self {
             directory: state_dir.join("checkpoints"),
+            author,
             interval,
             bytes_max: CHECKPOINT_BYTES_MAX,
             in_use: Mutex::default(),
             next_owner: AtomicU64::new(0),
         };
         store.remove_expired();
+        for (directory, _) in store.directories() {
+            history::adopt_checkpoints(&directory, &author.extension());
+        }
         Arc::new(store)
+    }
+
+    /// Removes all checkpoints. The computations under way write no further ones.
+    ///
+    /// # Errors
+    /// If some cannot be removed.
+    pub fn clear(&self) -> io::Result<()> {
+        let mut in_use = self.in_use();
+        in_use.clear();
+        for (directory, _) in self.directories() {
+            remove_directory(&directory);
+        }
+        match self.directories().iter().find(|(directory, _)| bytes_of(directory) > 0) {
+            Some((left, _)) => Err(io::Error::other(format!("{} cannot be removed", left.display()))),
+            None => Ok(()),
+        }
     }
 
     fn remove_expired(&self) {
@@ -118,7 +165,7 @@ impl CheckpointStore {
     #[must_use]
     pub fn attach(self: &Arc<Self>, control: &Control, task: &TaskId, formula: Formula) -> CheckpointGuard {
         self.remove_expired();
-        let name = format!("{task}-{formula}");
+        let name = format!("{task}-{formula}.{}", self.author.extension());
         let number = self.next_owner.fetch_add(1, Ordering::Relaxed);
         {
             let mut in_use = self.in_use();
@@ -210,7 +257,18 @@ impl CheckpointDir {
 
     /// Returns whether this computation, rather than a duplicate of it, owns the directory.
     fn is_ours(&self) -> bool {
-        self.store.in_use().get(&self.name).is_some_and(|owner| owner.number == self.number)
+        self.while_ours(|| ()).is_ok()
+    }
+
+    /// Calls `action` while no other computation can take the directory, and nobody can clear it.
+    fn while_ours<T>(&self, action: impl FnOnce() -> T) -> io::Result<T> {
+        let in_use = self.store.in_use();
+        if in_use.get(&self.name).is_some_and(|owner| owner.number == self.number) {
+            return Ok(action());
+        }
+        Err(io::Error::other(
+            "another computation of the same task owns these checkpoints, or a quarantine has dropped them",
+        ))
     }
 }
 
@@ -245,9 +303,7 @@ impl CheckpointStorage for CheckpointDir {
         bytes: u64,
         fill: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
-        if !self.is_ours() {
-            return Err(io::Error::other("another computation of the same task owns these checkpoints"));
-        }
+        self.while_ours(|| ())?;
         self.store.evict_for(bytes)?;
         let path = self.path();
         fs::create_dir_all(&path)?;
@@ -256,7 +312,7 @@ impl CheckpointStorage for CheckpointDir {
         fill(&mut buffered)?;
         let written = buffered.into_inner()?;
         written.as_file().sync_all()?;
-        written.persist(path.join(name))?;
+        self.while_ours(|| written.persist(path.join(name)))??;
         // Makes the rename durable.
         sync_directory(&path)
     }
@@ -307,7 +363,7 @@ mod tests {
     }
 
     fn store(state_dir: &Path, bytes_max: u64) -> Arc<CheckpointStore> {
-        let opened = CheckpointStore::open(state_dir, Duration::ZERO);
+        let opened = CheckpointStore::open(state_dir, CheckpointAuthor::Alone, Duration::ZERO);
         let store = Arc::into_inner(opened).expect("the only reference");
         Arc::new(CheckpointStore { bytes_max, ..store })
     }

@@ -1,6 +1,7 @@
-//! Holds what a worker keeps in its state directory: the outcomes that it voted for, and checkpoints.
+//! Holds what a worker keeps in its state directory: the outcomes that it voted for, checkpoints, and its last quarantine.
 
 pub mod checkpoints;
 mod history;
 pub mod long_outcome;
+pub(crate) mod quarantine_mark;
 pub mod store;

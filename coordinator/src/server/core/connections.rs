@@ -30,6 +30,8 @@ pub(super) struct ConnectedWorker {
     units: Vec<UnitIdentity>,
     /// Whether the worker announced that it is shutting down.
     is_leaving: bool,
+    /// Whether the worker understands [`CoordinatorMessage::Quarantines`].
+    pub(super) drops_caches: bool,
 }
 
 impl ConnectedWorker {
@@ -39,9 +41,20 @@ impl ConnectedWorker {
         session: u64,
         memory_bytes: Option<u64>,
         mut units: Vec<UnitIdentity>,
+        drops_caches: bool,
     ) -> Self {
         units.sort_by_key(|identity| identity.unit);
-        Self { outbox, connection, session, rejected: 0, bundles: 0, memory_bytes, units, is_leaving: false }
+        Self {
+            outbox,
+            connection,
+            session,
+            rejected: 0,
+            bundles: 0,
+            memory_bytes,
+            units,
+            is_leaving: false,
+            drops_caches,
+        }
     }
 
     /// Queues a message. Returns `false` if the queue is full. The connection's reader reports a closed one.

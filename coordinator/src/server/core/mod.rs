@@ -236,10 +236,16 @@ impl Core {
         }
         self.quarantine_wrong_cards(worker, &introduction.units, &introduction.wrong_cards);
         let units = introduction.units.iter().map(|identity| identity.unit).collect();
-        let peer =
-            ConnectedWorker::new(outbox, connection, session, introduction.memory_bytes, introduction.units);
+        let peer = ConnectedWorker::new(
+            outbox,
+            connection,
+            session,
+            introduction.memory_bytes,
+            introduction.units,
+            introduction.drops_caches,
+        );
         self.connections.add_worker(worker, peer);
-        self.send_avoid(worker);
+        self.send_quarantines(worker);
         self.apply_setting(&ClusterSetting::Drained(worker));
         self.apply_or_log(Input::WorkerJoined {
             worker,

@@ -1,4 +1,4 @@
-//! Tells workers which of their units are in quarantine, logs what happens to units, and lists them for clients.
+//! Tells workers of their quarantines, logs what happens to units, and lists them for clients.
 
 use record::{
     ledger::Record,
@@ -16,11 +16,21 @@ use super::{Core, connections::ConnectedWorker};
 use crate::server::unit_queries::LiveUnits;
 
 impl Core {
+    /// Tells a worker which units to avoid, and then whether to drop its caches, so that no such unit fills them again.
+    pub(super) fn send_quarantines(&self, worker: NodeId) {
+        self.send_avoid(worker);
+        if let Some(peer) = self.connections.worker(worker).filter(|peer| peer.drops_caches) {
+            peer.send_or_close([CoordinatorMessage::Quarantines {
+                mark: self.state().quarantine_mark(&worker),
+            }]);
+        }
+    }
+
     /// Sends a worker the list of its units in quarantine, if it has named units.
     ///
     /// The message does not wait for the commit, because it must precede the next lease. A later leader sends its own
     /// list when the worker connects.
-    pub(super) fn send_avoid(&self, worker: NodeId) {
+    fn send_avoid(&self, worker: NodeId) {
         let Some(peer) = self.connections.worker(worker).filter(|peer| !peer.units().is_empty()) else {
             return;
         };
@@ -51,6 +61,7 @@ impl Core {
     /// Logs a new record about units, and tells the worker if its quarantines have changed.
     pub(super) fn announce_units(&self, record: &Record) {
         match record {
+            Record::Quarantined(quarantined) => self.send_quarantines(quarantined.worker),
             Record::UnitsScreened(screened) => {
                 let failed = || screened.units.iter().filter(|result| result.verdict == UnitVerdict::Fail);
                 for result in failed() {
@@ -58,17 +69,17 @@ impl Core {
                     self.log_unit_quarantine(screened.worker, result.unit, reason);
                 }
                 if failed().next().is_some() {
-                    self.send_avoid(screened.worker);
+                    self.send_quarantines(screened.worker);
                 }
             }
             Record::UnitQuarantined(quarantined) => {
                 self.log_unit_quarantine(quarantined.worker, quarantined.unit, quarantined.reason);
-                self.send_avoid(quarantined.worker);
+                self.send_quarantines(quarantined.worker);
             }
             Record::UnitReadmitted { worker, unit } => {
                 let name = self.state().name_of(worker);
                 info!(worker = %worker.short(), %name, %unit, "a unit of a worker is released from quarantine");
-                self.send_avoid(*worker);
+                self.send_quarantines(*worker);
             }
             Record::UnitDissented(dissent) => {
                 let worker = dissent.worker.short();

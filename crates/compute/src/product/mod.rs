@@ -34,7 +34,6 @@ use rug::{Integer, integer::Order};
 use self::{convolution::Fft, lanes::Registers};
 use crate::control::Control;
 
-pub use self::lanes::avoid_avx512;
 pub(crate) use self::{
     convolution::TransformedFactor,
     exact_quotient::ExactDivisor,
@@ -43,6 +42,7 @@ pub(crate) use self::{
     quotient::{Reciprocal, div_rem},
     root::{is_root_remainder, sqrt_rem},
 };
+pub use self::{lanes::avoid_avx512, tree::drop_tables};
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
 /// a measurement.

@@ -58,6 +58,12 @@ pub(super) enum FftStep {
 /// Cached plans, by number of blocks and [`Thresholds::table_blocks`].
 static PLANS: RwLock<BTreeMap<[usize; 2], Arc<FftPlan>>> = RwLock::new(BTreeMap::new());
 
+/// Drops the cached plans and their twiddle factors, in case that a faulty core has computed them.
+pub fn drop_tables() {
+    twiddles::drop_cached();
+    PLANS.write().unwrap_or_else(PoisonError::into_inner).clear();
+}
+
 impl FftPlan {
     /// Returns the plan for polynomials of `blocks` blocks modulo `x^length - i`.
     pub(super) fn for_blocks(blocks: usize, thresholds: &Thresholds) -> Arc<Self> {

@@ -10,7 +10,7 @@ use std::{
     array,
     collections::BTreeMap,
     f64::consts::{FRAC_PI_2, PI},
-    sync::{Arc, LazyLock, Mutex, PoisonError},
+    sync::{Arc, LazyLock, Mutex, PoisonError, RwLock},
 };
 
 use rug::{Float, float::Constant};
@@ -103,9 +103,15 @@ pub(super) fn computed(angle: UnitAngle, blocks: usize) -> Arc<[Radix4Twiddles]>
     (0..nodes(blocks)).map(|index| angle.of_node(index).radix4()).collect()
 }
 
+static TABLES: Mutex<BTreeMap<UnitAngle, Arc<[Radix4Twiddles]>>> = Mutex::new(BTreeMap::new());
+
+pub(super) fn drop_cached() {
+    TABLES.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    *UNROTATED.write().unwrap_or_else(PoisonError::into_inner) = LazyLock::new(unrotated);
+}
+
 /// Like [`computed`]. The table is kept, and may be that of a larger subtree.
 pub(super) fn cached(angle: UnitAngle, blocks: usize) -> Arc<[Radix4Twiddles]> {
-    static TABLES: Mutex<BTreeMap<UnitAngle, Arc<[Radix4Twiddles]>>> = Mutex::new(BTreeMap::new());
     let mut tables = TABLES.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(table) = tables.get(&angle).filter(|table| table.len() >= nodes(blocks)) {
         return Arc::clone(table);
@@ -117,7 +123,8 @@ pub(super) fn cached(angle: UnitAngle, blocks: usize) -> Arc<[Radix4Twiddles]> {
 
 /// Like [`computed`] and no less accurate, at a few multiply-adds for each factor.
 pub(super) fn derived(registers: Registers, angle: UnitAngle, blocks: usize) -> Arc<[Radix4Twiddles]> {
-    let mut table: Arc<[Radix4Twiddles]> = UNROTATED[..nodes(blocks)].iter().map(|node| node.high).collect();
+    let unrotated = UNROTATED.read().unwrap_or_else(PoisonError::into_inner);
+    let mut table: Arc<[Radix4Twiddles]> = unrotated[..nodes(blocks)].iter().map(|node| node.high).collect();
     let entries = Arc::make_mut(&mut table);
     for depth in 0..blocks.ilog(4) {
         let count = 4_usize.pow(depth);
@@ -130,7 +137,7 @@ pub(super) fn derived(registers: Registers, angle: UnitAngle, blocks: usize) -> 
         let square = angle.divided(0, 2 * count as u64).root_minus_one();
         registers.short().run(TableRotation {
             minus_one: Radix4Twiddles { root, square },
-            from: &UNROTATED[level.clone()],
+            from: &unrotated[level.clone()],
             to: &mut entries[level],
         });
     }
@@ -144,7 +151,9 @@ struct PreciseTwiddles {
 }
 
 /// The table of the largest derived subtree for the angle 0.
-static UNROTATED: LazyLock<Vec<PreciseTwiddles>> = LazyLock::new(|| {
+static UNROTATED: RwLock<LazyLock<Vec<PreciseTwiddles>>> = RwLock::new(LazyLock::new(unrotated));
+
+fn unrotated() -> Vec<PreciseTwiddles> {
     const PRECISION: u32 = 128;
     let steps = DERIVED_BLOCKS_MAX as u64;
     let step = Float::with_val(PRECISION, Constant::Pi) * 2_u32 / steps;
@@ -169,7 +178,7 @@ static UNROTATED: LazyLock<Vec<PreciseTwiddles>> = LazyLock::new(|| {
         PreciseTwiddles { high, low }
     };
     (0..nodes(DERIVED_BLOCKS_MAX)).map(node).collect()
-});
+}
 
 /// Multiplies twiddle factors by `1 + minus_one`. Only the last addition rounds by a noticeable amount.
 struct TableRotation<'t> {

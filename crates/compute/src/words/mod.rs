@@ -25,7 +25,7 @@ pub use self::{
     arithmetic::{binary, is_square},
     power::powmod_each,
     prime::{is_prime, is_prime_each, is_prime_u64},
-    sieve::SIEVE_END,
+    sieve::{SIEVE_END, sieve_again},
     units::{
         IS_SQUARE_UNITS, STEP_UNITS, TURN_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS, call_units, is_prime_units,
     },

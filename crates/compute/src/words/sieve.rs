@@ -2,7 +2,10 @@
 //!
 //! A segment of the sieve is computed at its first use, in a fifth of a millisecond. All segments take 1.5 MiB.
 
-use std::sync::OnceLock;
+use std::sync::{
+    OnceLock,
+    atomic::{AtomicU32, AtomicU64, Ordering::Relaxed},
+};
 
 pub(super) const SIEVE_BITS: u32 = 24;
 /// The sieve has the numbers below this.
@@ -62,11 +65,26 @@ pub(super) static TRIAL_DIVISORS: [TrialDivisor; 563] = {
     divisors
 };
 
+// The entries are atomic only for `sieve_again`. A relaxed load is an ordinary one.
+static SIEVED: [OnceLock<Box<[AtomicU64; SEGMENT_WORDS]>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
+static COUNTED: [OnceLock<Vec<AtomicU32>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
+
+/// Computes the segments in use again, in case that a faulty core has computed them.
+pub fn sieve_again() {
+    for index in 0..SEGMENTS {
+        if let Some(words) = SIEVED[index].get() {
+            words.iter().zip(*sieve_segment(index)).for_each(|(kept, word)| kept.store(word, Relaxed));
+        }
+        if let Some(counts) = COUNTED[index].get() {
+            counts.iter().zip(count_segment(index)).for_each(|(kept, count)| kept.store(count, Relaxed));
+        }
+    }
+}
+
 /// Returns a bit for each odd number of a segment, which is set if the number is prime.
 #[inline]
-fn segment(index: usize) -> &'static [u64; SEGMENT_WORDS] {
-    static SIEVED: [OnceLock<Box<[u64; SEGMENT_WORDS]>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
-    SIEVED[index].get_or_init(|| sieve_segment(index))
+fn segment(index: usize) -> &'static [AtomicU64; SEGMENT_WORDS] {
+    SIEVED[index].get_or_init(|| Box::new(sieve_segment(index).map(AtomicU64::new)))
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "a trial divisor has 12 bits")]
@@ -91,7 +109,7 @@ fn sieve_segment(index: usize) -> Box<[u64; SEGMENT_WORDS]> {
 #[inline]
 pub(super) fn lookup(n: u64) -> Option<bool> {
     let n = position(n)?;
-    let word = segment(n / SEGMENT_NUMBERS)[n % SEGMENT_NUMBERS / WORD_NUMBERS];
+    let word = segment(n / SEGMENT_NUMBERS)[n % SEGMENT_NUMBERS / WORD_NUMBERS].load(Relaxed);
     Some(n == 2 || word >> (n % WORD_NUMBERS / 2) & n as u64 & 1 == 1)
 }
 
@@ -103,8 +121,8 @@ pub(super) fn prime_count(n: u64) -> Option<u32> {
     }
     let word_index = n % SEGMENT_NUMBERS / WORD_NUMBERS;
     let odd_numbers = (n % WORD_NUMBERS).div_ceil(2);
-    let word = u128::from(segment(n / SEGMENT_NUMBERS)[word_index]) & ((1 << odd_numbers) - 1);
-    Some(counts(n / SEGMENT_NUMBERS)[word_index] + word.count_ones())
+    let word = u128::from(segment(n / SEGMENT_NUMBERS)[word_index].load(Relaxed)) & ((1 << odd_numbers) - 1);
+    Some(counts(n / SEGMENT_NUMBERS)[word_index].load(Relaxed) + word.count_ones())
 }
 
 #[inline]
@@ -113,16 +131,17 @@ fn position(n: u64) -> Option<usize> {
 }
 
 /// Returns the number of primes before each word of a segment, and before its end. The prime 2 counts from the start.
-fn counts(index: usize) -> &'static [u32] {
-    static COUNTED: [OnceLock<Vec<u32>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
-    COUNTED[index].get_or_init(|| {
-        let mut count = index.checked_sub(1).map_or(1, |previous| counts(previous)[SEGMENT_WORDS]);
-        let mut counts = Vec::with_capacity(SEGMENT_WORDS + 1);
+fn counts(index: usize) -> &'static [AtomicU32] {
+    COUNTED[index].get_or_init(|| count_segment(index).into_iter().map(AtomicU32::new).collect())
+}
+
+fn count_segment(index: usize) -> Vec<u32> {
+    let mut count = index.checked_sub(1).map_or(1, |previous| counts(previous)[SEGMENT_WORDS].load(Relaxed));
+    let mut counts = Vec::with_capacity(SEGMENT_WORDS + 1);
+    counts.push(count);
+    for word in segment(index) {
+        count += word.load(Relaxed).count_ones();
         counts.push(count);
-        for word in segment(index) {
-            count += word.count_ones();
-            counts.push(count);
-        }
-        counts
-    })
+    }
+    counts
 }

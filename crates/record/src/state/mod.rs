@@ -365,6 +365,14 @@ impl State {
         &self.units
     }
 
+    /// Returns a number that is 0 for a worker without faults, and that changes whenever one of its engines or units goes
+    /// into quarantine. A readmission does not undo the change.
+    pub fn quarantine_mark(&self, worker: &NodeId) -> u64 {
+        let of_engines = self.standings().get(worker).map_or(0, standings::Standing::quarantines);
+        let of_units = self.units().of_worker(worker).filter_map(|(_, record)| record.last_fault_ms());
+        of_units.fold(of_engines, u64::wrapping_add)
+    }
+
     pub fn recent_dissents(&self) -> &RecentDissents {
         &self.dissents
     }

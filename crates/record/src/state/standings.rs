@@ -149,6 +149,11 @@ fn engine_index(engine: Engine) -> usize {
 }
 
 impl Standing {
+    /// Returns how often its engines were put in quarantine.
+    pub(super) fn quarantines(&self) -> u64 {
+        self.engines.iter().map(|record| u64::from(record.quarantines)).sum()
+    }
+
     #[must_use]
     pub fn equivocations(&self) -> u64 {
         self.engines.iter().map(|record| record.equivocations).sum()

@@ -12,6 +12,7 @@ use wire::{
     unit::{Unit, UnitVerdict},
 };
 
+use super::dissents::REPEATED_DISSENTS_MIN;
 use crate::units::{RecordedScreening, UnitDissented, UnitQuarantineReason, UnitsVoted};
 
 /// An eviction leaves this many records.
@@ -49,6 +50,15 @@ impl UnitRecord {
     #[must_use]
     pub fn quarantine(&self) -> Option<UnitQuarantine> {
         self.errors.as_ref()?.quarantine
+    }
+
+    /// Returns the start of the unit's quarantine. A readmission erases that, so the time of the last error stands for
+    /// it, unless the errors are too few for a quarantine.
+    pub(super) fn last_fault_ms(&self) -> Option<u64> {
+        let errors = self.errors.as_ref()?;
+        let are_few =
+            errors.wrong_rounds == 0 && (1..REPEATED_DISSENTS_MIN.into()).contains(&errors.dissents);
+        errors.quarantine.map(|held| held.since_ms).or((!are_few).then_some(errors.last_ms))
     }
 
     fn note_error(&mut self, at_ms: u64) -> &mut UnitErrors {

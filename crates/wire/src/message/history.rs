@@ -33,6 +33,8 @@ pub(super) struct SentIntroduction {
     units: Vec<UnitIdentity>,
     #[serde(default)]
     wrong_cards: Vec<Unit>,
+    #[serde(default)]
+    drops_caches: bool,
 }
 
 const fn first_answers() -> u32 {
@@ -53,6 +55,7 @@ impl From<WorkerIntroduction> for SentIntroduction {
             capabilities: Some(worker.capabilities),
             units: worker.units,
             wrong_cards: worker.wrong_cards,
+            drops_caches: worker.drops_caches,
         }
     }
 }
@@ -70,6 +73,7 @@ impl From<SentIntroduction> for WorkerIntroduction {
             capabilities: sent.capabilities.unwrap_or_else(from_fields),
             units: sent.units,
             wrong_cards: sent.wrong_cards,
+            drops_caches: sent.drops_caches,
         }
     }
 }

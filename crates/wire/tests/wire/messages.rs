@@ -24,6 +24,7 @@ fn hello(protocol_version: u32) -> Hello {
         memory_bytes: None,
         capabilities: [("answers", 1)].into_iter().collect(),
         wrong_cards: Vec::new(),
+        drops_caches: false,
     };
     Hello { protocol_version, credential: None, introduction: Introduction::Worker(introduction) }
 }

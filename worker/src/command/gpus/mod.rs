@@ -4,6 +4,7 @@ mod decimals;
 mod slot;
 
 use std::{
+    io,
     num::NonZeroUsize,
     ops::Range,
     sync::{
@@ -178,6 +179,13 @@ impl GpuPool {
         self.slots().find(|slot| slot.identity.unit == card)
     }
 
+    /// Returns a card that is in service, with kernels that were compiled after the last quarantine.
+    fn slot_for_work(&self, card: Unit) -> Option<&Arc<GpuSlot>> {
+        let slot = self.slot(card).filter(|slot| slot.serving().is_some())?;
+        slot.renew_if_stale(|adapter| open_engine(adapter, self.options));
+        slot.serving().map(|_| slot)
+    }
+
     /// Returns the cards that never entered service.
     fn refused(&self) -> impl Iterator<Item = &RefusedCard> {
         self.cards.get().into_iter().flatten().filter_map(|card| card.as_ref().err())
@@ -199,7 +207,7 @@ impl GpuPool {
         card: Unit,
         work: impl FnOnce(&GpuEngine) -> Result<T, GpuError>,
     ) -> Result<Option<T>, Cancelled> {
-        let Some(slot) = self.slot(card).filter(|slot| slot.serving().is_some()) else { return Ok(None) };
+        let Some(slot) = self.slot_for_work(card) else { return Ok(None) };
         let engine = slot.engine();
         self.run_loss_drill(&engine);
         match work(&engine) {
@@ -275,9 +283,18 @@ impl Gpus for GpuPool {
     }
 
     fn long_card(&self, card: Unit) -> Option<Box<dyn LongCard>> {
-        let loan = CardLoan::from_slot(self.slot(card)?);
+        let loan = CardLoan::from_slot(self.slot_for_work(card)?);
         self.run_loss_drill(&loan.engine);
         Some(Box::new(GpuCard::new(loan)))
+    }
+
+    fn drop_caches(&self) -> io::Result<()> {
+        if self.cards().is_empty() {
+            return Ok(());
+        }
+        let cleared = gpu::shader_cache::clear();
+        self.slots().for_each(|slot| slot.mark_stale());
+        cleared
     }
 
     fn changes(&self) -> watch::Receiver<()> {
@@ -285,11 +302,14 @@ impl Gpus for GpuPool {
     }
 }
 
+fn open_engine(adapter: &GpuAdapter, options: GpuOptions) -> Result<GpuEngine, GpuError> {
+    let engine = GpuEngine::open(adapter)?;
+    Ok(if options.drill == Some(MachineFault::GpuBitFlip) { engine.with_bit_flip() } else { engine })
+}
+
 /// Opens a GPU, and compares it with the cores at decimals.
 fn open(adapter: &GpuAdapter, options: GpuOptions) -> Result<OpenedGpu, GpuError> {
-    let engine = GpuEngine::open(adapter)?;
-    let is_drilled = options.drill == Some(MachineFault::GpuBitFlip);
-    let loan = CardLoan::for_measuring(if is_drilled { engine.with_bit_flip() } else { engine }, adapter);
+    let loan = CardLoan::for_measuring(open_engine(adapter, options)?, adapter);
     let threads = options.threads.unwrap_or_else(worker::config::threads_available);
     let decimals_gain =
         if adapter.is_hardware() && !options.is_preferred { loan.gain(threads)? } else { 0.0 };

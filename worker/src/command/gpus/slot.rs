@@ -41,6 +41,8 @@ pub(super) struct GpuSlot {
     /// The name of its model, which ballots give as their device.
     model: String,
     state: Mutex<GpuSlotState>,
+    /// Locked while a stale engine is replaced.
+    renewal: Mutex<()>,
     /// Wakes [`GpuSlot::keep_in_service`].
     failure: Notify,
     changes: watch::Sender<()>,
@@ -54,6 +56,8 @@ struct GpuSlotState {
     adapter: GpuAdapter,
     /// Whether the GPU has computed a wrong result.
     is_wrong: bool,
+    /// Whether the engine has kernels that were compiled before a quarantine.
+    is_stale: bool,
     /// `None` once a failure of the engine is reported.
     serves_since: Option<Instant>,
     reopenings: Reopenings,
@@ -86,6 +90,7 @@ impl GpuSlot {
             opened,
             adapter: adapter.clone(),
             is_wrong: false,
+            is_stale: false,
             serves_since: Some(Instant::now()),
             reopenings: Reopenings::default(),
             reopen_delay: None,
@@ -95,6 +100,7 @@ impl GpuSlot {
             device: adapter.device_name(),
             model: adapter.model_name(),
             state,
+            renewal: Mutex::default(),
             failure: Notify::new(),
             changes,
         })
@@ -172,19 +178,41 @@ impl GpuSlot {
         }
     }
 
-    fn reopen(&self, open: impl Fn(&GpuAdapter) -> Result<OpenedGpu, GpuError>) {
-        // The driver may have been reset, so enumerate the adapters again.
-        let adapter = GpuAdapter::all().into_iter().find(|adapter| adapter.device_name() == self.device);
-        let opened = match adapter {
-            Some(adapter) => {
-                self.state().adapter = adapter.clone();
-                open(&adapter)
+    pub(super) fn mark_stale(&self) {
+        self.state().is_stale = true;
+    }
+
+    /// Replaces a stale engine. Other callers wait for that, and the GPU leaves service only if it fails.
+    pub(super) fn renew_if_stale(&self, open: impl FnOnce(&GpuAdapter) -> Result<GpuEngine, GpuError>) {
+        let _renewal = self.renewal.lock().unwrap_or_else(PoisonError::into_inner);
+        if !std::mem::take(&mut self.state().is_stale) {
+            return;
+        }
+        match self.find_adapter().and_then(|adapter| open(&adapter)) {
+            Ok(engine) => {
+                self.state().opened.engine = Arc::new(engine);
+                info!(
+                    device = self.device,
+                    "a GPU has compiled its kernels anew: its known-answer tests passed"
+                );
             }
-            None => Err(GpuError::Unusable {
-                device: self.device.clone(),
-                reason: "its driver does not list it any more".to_owned(),
-            }),
-        };
+            Err(error) => self.leave_service(&self.engine(), &error),
+        }
+    }
+
+    /// Enumerates the adapters again, because the driver may have been reset, or may hold compiled shaders.
+    fn find_adapter(&self) -> Result<GpuAdapter, GpuError> {
+        let adapter = GpuAdapter::all().into_iter().find(|adapter| adapter.device_name() == self.device);
+        let adapter = adapter.ok_or_else(|| GpuError::Unusable {
+            device: self.device.clone(),
+            reason: "its driver does not list it any more".to_owned(),
+        })?;
+        self.state().adapter = adapter.clone();
+        Ok(adapter)
+    }
+
+    fn reopen(&self, open: impl Fn(&GpuAdapter) -> Result<OpenedGpu, GpuError>) {
+        let opened = self.find_adapter().and_then(|adapter| open(&adapter));
         let mut state = self.state();
         match opened {
             Ok(opened) => {

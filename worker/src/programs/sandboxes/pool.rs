@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    path::PathBuf,
     sync::{Arc, Mutex, PoisonError},
 };
 
@@ -18,7 +17,6 @@ use super::{
     shared_file::SharedFile,
     shared_work::SharedWork,
 };
-use crate::machine::confinement::Confinement;
 
 /// A process that has loaded this many programs is replaced.
 const PROGRAMS_MAX: usize = 16;
@@ -133,20 +131,8 @@ pub(super) fn count_preparation(reports: &mut [RunReport], preparation: &RunRepo
 }
 
 impl SandboxPool {
-    pub(super) fn new(path: PathBuf, code_cache: Option<CodeCacheSettings>) -> Self {
-        let executable = SandboxExecutable { path, confinement: Arc::default() };
+    pub(super) fn new(executable: SandboxExecutable, code_cache: Option<CodeCacheSettings>) -> Self {
         Self { executable, code_cache, idle: Mutex::default(), compilations: Mutex::default() }
-    }
-
-    /// Returns an empty pool whose processes run only on this core.
-    pub(super) fn on_core(&self, core: u16) -> Self {
-        let mut pool = Self::new(self.executable.path.clone(), self.code_cache.clone());
-        pool.executable.confinement = Arc::new(Confinement::to_core(core));
-        pool
-    }
-
-    pub(super) fn executable(&self) -> &SandboxExecutable {
-        &self.executable
     }
 
     /// Returns a request for [`Self::execute`] that has no runs yet.

@@ -3,7 +3,7 @@
 use std::{
     io::{self, Read, Write},
     path::PathBuf,
-    process::{Child, ChildStdin, ChildStdout, Command, Stdio},
+    process::{Child, ChildStdin, ChildStdout, Command, ExitStatus, Stdio},
     sync::{
         Arc,
         mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel},
@@ -28,7 +28,7 @@ const RESPONSE_BYTES_MAX: u64 = 2 * PROGRAM_TASK_OUTPUT_KIB_MAX as u64 * 1024;
 const _: () = assert!(RESPONSE_BYTES_MAX <= DECODED_OUTCOME_BYTES_MAX);
 
 /// The sandbox binary, and the cores that its processes avoid.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct SandboxExecutable {
     pub(super) path: PathBuf,
     pub(super) confinement: Arc<Confinement>,
@@ -73,36 +73,43 @@ impl SandboxProcess {
         request: &SandboxRequest,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<SandboxResponse, NotRun> {
-        let ended = |error: &io::Error| {
-            NotRun::Failed(format!(
-                "{NAME} ended while it ran the program, perhaps for lack of memory: {error}"
-            ))
-        };
         let bytes = codec::encode(request);
         let length =
             u32::try_from(bytes.len()).map_err(|_| NotRun::Failed("the inputs are too long".to_owned()))?;
         let sent =
             self.requests.write_all(&length.to_be_bytes()).and_then(|()| self.requests.write_all(&bytes));
-        sent.and_then(|()| self.requests.flush()).map_err(|error| ended(&error))?;
+        sent.and_then(|()| self.requests.flush()).map_err(|error| self.ended(&error))?;
         loop {
             match self.responses.recv_timeout(CANCEL_POLL_INTERVAL) {
-                Ok(response) => return decode(&response.map_err(|error| ended(&error))?),
+                Ok(response) => return decode(&response.map_err(|error| self.ended(&error))?),
                 Err(RecvTimeoutError::Timeout) if is_wanted() => {}
                 Err(RecvTimeoutError::Timeout) => return Err(NotRun::Cancelled),
                 Err(RecvTimeoutError::Disconnected) => {
-                    return Err(ended(&io::ErrorKind::UnexpectedEof.into()));
+                    return Err(self.ended(&io::ErrorKind::UnexpectedEof.into()));
                 }
             }
         }
+    }
+
+    /// Ends a process whose pipe has failed, and says how it ended. The signal tells which limit it has exceeded.
+    fn ended(&mut self, error: &io::Error) -> NotRun {
+        let status = self.end().map_or_else(|error| error.to_string(), |status| status.to_string());
+        NotRun::Failed(format!(
+            "{NAME} ended while it ran the program ({status}), perhaps for lack of memory: {error}"
+        ))
+    }
+
+    fn end(&mut self) -> io::Result<ExitStatus> {
+        self.confined = None;
+        // The process may have exited already.
+        let _ = self.child.kill();
+        self.child.wait()
     }
 }
 
 impl Drop for SandboxProcess {
     fn drop(&mut self) {
-        self.confined = None;
-        // The process may have exited already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let _ = self.end();
     }
 }
 

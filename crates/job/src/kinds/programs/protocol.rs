@@ -54,6 +54,9 @@ pub enum SandboxAction {
 pub struct CodeCacheSettings {
     pub folder: PathBuf,
     pub room_bytes: u64,
+    /// Identifies this machine among those that share the folder. The name of each of its files begins with this number,
+    /// in 16 hexadecimal digits, and it reads no others.
+    pub machine: u64,
 }
 
 /// A read-only file or folder that a program sees.
