@@ -11,13 +11,19 @@ import base64
 import hashlib
 import os
 import platform
+import re
 import stat
+import subprocess
 import time
 import tomllib
 import zipfile
 from pathlib import Path
 
 CLIENT = Path(__file__).resolve().parent.parent / "clients" / "python"
+# On most architectures pip knows no older tag.
+OLDEST_GLIBC = (2, 17)
+# Versions that have a name, and the release that brought each.
+NAMED_VERSIONS = {"ABI_DT_RELR": "2.36"}
 
 
 def files_below(folder: Path, prefix: str) -> dict[str, bytes]:
@@ -25,10 +31,19 @@ def files_below(folder: Path, prefix: str) -> dict[str, bytes]:
     return {f"{prefix}/{file.relative_to(folder).as_posix()}": file.read_bytes() for file in files}
 
 
-def platform_tag() -> str:
-    """With this tag pip refuses a machine whose C library is older than this one's."""
-    _, version = platform.libc_ver()
-    major, minor = version.split(".")[:2]
+def glibc_release(version: str) -> tuple[int, int]:
+    """Returns the release that has this version of symbols. For an unknown name, only this machine's is sure to."""
+    number = version if version[0].isdigit() else NAMED_VERSIONS.get(version, platform.libc_ver()[1])
+    major, minor = number.split(".")[:2]
+    return int(major), int(minor)
+
+
+def platform_tag(executables: Path) -> str:
+    """With this tag pip refuses a machine whose C library lacks a version that one of the executables needs."""
+    command = ["readelf", "--version-info", "--wide", *map(str, executables.iterdir())]
+    listing = subprocess.check_output(command, text=True, env=os.environ | {"LC_ALL": "C"})
+    versions = re.findall(r"Name: GLIBC_(\S+)", listing)
+    major, minor = max([OLDEST_GLIBC, *map(glibc_release, versions)])
     return f"py3-none-manylinux_{major}_{minor}_{platform.machine()}"
 
 
@@ -60,7 +75,7 @@ def main() -> None:
     release = f"{project['name']}-{project['version']}"
     scripts = f"{release}.data/scripts"
     info = f"{release}.dist-info"
-    tag = platform_tag()
+    tag = platform_tag(arguments.prefix / "bin")
 
     files = files_below(CLIENT / "src" / "quorate", "quorate")
     files |= files_below(arguments.prefix / "bin", scripts)
