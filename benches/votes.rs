@@ -33,6 +33,7 @@ use wire::{
     identity::{NodeId, SecretKey},
     ids::{JobId, TaskId},
     message::EngineIntroduction,
+    topology::CoreTopology,
 };
 
 const USAGE: &str = "usage: votes [--ballots N] [--referendums N] [--workers N --tasks N]";
@@ -133,6 +134,7 @@ fn measure(workers: u32, tasks: u64, ballots: u64) -> Result<(), Box<dyn Error>>
             capabilities: job::task::worker_capabilities(&[]),
             resumes: Vec::new(),
             units: Vec::new(),
+            topology: CoreTopology::default(),
         });
     }
     let joined_bytes = resident_bytes()?;

@@ -13,6 +13,7 @@ use std::{
 
 use quorate_benches::timing::median;
 use wire::unit::{Unit, UnitVerdict};
+use worker::machine::cores::topology;
 
 use crate::{
     faults::{BenchFault, FAULT_KINDS},
@@ -71,7 +72,8 @@ fn locate(
         }
         let screening = PrintedScreening::of(&mut screen)?;
         let elapsed = started.elapsed();
-        for other in screening.units.iter().filter(|other| other.unit != fault.unit) {
+        for other in screening.units.iter().filter(|other| !topology().share_hardware(other.unit, fault.unit))
+        {
             if other.verdict == UnitVerdict::Fail && wrongly_blamed.insert(other.unit) {
                 println!(
                     "{fault}: {} was blamed: {}",

@@ -63,6 +63,11 @@ def make_faulty(worker: dict[str, Any], unit: str, **fields: object) -> None:
     worker["faulty"] = [*worker["faulty"], {**record(0, unit, **errors), "worker": worker["worker"], **fields}]
 
 
+def threads_of(core: int) -> str:
+    siblings = Path(f"/sys/devices/system/cpu/cpu{core}/topology/thread_siblings_list")
+    return siblings.read_text() if siblings.exists() else str(core)
+
+
 class Units(unittest.TestCase):
     browser: Browser
 
@@ -106,9 +111,16 @@ class Units(unittest.TestCase):
 
     @unittest.skipUnless(hasattr(os, "sched_getaffinity"), "threads cannot be pinned")
     def test_a_faulty_core_is_named_on_every_page_in_metrics_and_in_notifications(self) -> None:
-        core = min(os.sched_getaffinity(0))
+        cores = os.sched_getaffinity(0)
+        core = min(cores)
         self.cluster.worker("ada")
-        self.cluster.worker("bea", "--misbehave", f"faulty-unit=core{core}")
+        # The other threads of that core would fail too, so the worker does not get them.
+        threads = {other for other in cores if threads_of(other) == threads_of(core)}
+        os.sched_setaffinity(0, cores - threads | {core})
+        try:
+            self.cluster.worker("bea", "--misbehave", f"faulty-unit=core{core}")
+        finally:
+            os.sched_setaffinity(0, cores)
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         notifier = folder / "notify"
         notifier.write_text('#!/bin/sh\necho "$QUORATE_EVENT with [$QUORATE_QUARANTINED_UNITS]"\n')

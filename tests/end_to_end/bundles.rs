@@ -14,6 +14,7 @@ use wire::{
     limits::{FRAME_BYTES_MAX, NAME_BYTES_MAX, PROTOCOL_VERSION},
     message::{EngineIntroduction, Hello, Introduction, Welcome, WorkerIntroduction},
     token::{Credential, Token},
+    topology::CoreTopology,
 };
 
 const TASKS: usize = 2000;
@@ -110,6 +111,7 @@ async fn join_and_read_nothing(
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
             drops_caches: false,
+            topology: CoreTopology::default(),
         }),
     };
     let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");

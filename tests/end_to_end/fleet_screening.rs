@@ -18,9 +18,9 @@ use wire::{
     merkle::Frontier,
     message::{Hello, Introduction, Request, Response, Welcome},
 };
-use worker::machine::cores::{allowed_cores, confine_to};
+use worker::machine::cores::{allowed_cores, confine_to, separate_cores};
 
-use crate::{gateway::Gateway, gpu::no_adapter};
+use crate::{gateway::Gateway, gpu::no_adapter, machine_screening::preloaded};
 
 /// A bound that no healthy worker reaches, even on a loaded machine.
 const LONG_WAIT: &str = "150s";
@@ -121,7 +121,7 @@ fn worker_with_two_cards(cluster: &Cluster, core: u16) -> Process {
 /// every task of a job wrong.
 fn screen_twenty_workers(has_cards: bool) {
     let cluster = Cluster::start();
-    let cores: Vec<u16> = allowed_cores().into_iter().take(2).collect();
+    let cores: Vec<u16> = separate_cores().into_iter().take(2).collect();
     let last_core = cores[cores.len() - 1];
     let copies = if has_cards { "18" } else { "19" };
     let _healthy = start_on(&cores[..1], &mut worker_command(&cluster, "node", &["--copies", copies]));
@@ -180,6 +180,33 @@ fn a_bad_core_is_named_among_twenty_workers_and_the_other_core_goes_on_working()
 fn a_bad_core_and_a_bad_second_card_are_named_among_twenty_workers_and_their_other_units_go_on_working() {
     if !no_adapter() {
         screen_twenty_workers(true);
+    }
+}
+
+#[test]
+fn all_threads_of_a_bad_core_are_held_and_so_is_a_bad_cpu_that_pins_no_threads() {
+    let cluster = Cluster::start();
+    let library = preloaded("other_cpus", cluster.folder());
+    let _faulty = ["obeyed", "refused"].map(|pinning| {
+        let mut worker = worker_command(&cluster, pinning, &["--misbehave", "faulty-unit=core3000,tasks=1"]);
+        start_on(&allowed_cores()[..1], worker.env("LD_PRELOAD", &library).env("PINNING", pinning))
+    });
+    let _sound = ["ada", "bea"].map(|name| small_worker(&cluster, name, &[]));
+    until(|| query(&cluster, &["workers"]).len(), |workers| *workers == 4);
+    let held = || {
+        query(&cluster, &["workers", "--units"]).iter().filter(|unit| unit["quarantine"].is_string()).count()
+    };
+    let job = cluster
+        .job_file("sum", "name = \"sum\"\nkind = \"expressions\"\n[expressions]\ncheck = [\"1 < 2\"]\n");
+    for tests in [&[][..], &["--job", job.to_str().expect("UTF-8")]] {
+        let flags = [&["--for", "1ms", "--wait", LONG_WAIT], tests].concat();
+        let findings = findings(start_screening(&cluster, &flags), 1);
+        let failed = ["core 1500 of obeyed", "core 3000 of obeyed", "cpu of refused"];
+        assert_eq!(found_units("fail", &findings), failed, "{findings}");
+        assert_eq!(held(), 3);
+        succeeds(&cluster.run_client(&["readmit", "obeyed", "--unit", "core1500"]));
+        succeeds(&cluster.run_client(&["readmit", "refused", "--unit", "cpu"]));
+        assert_eq!(held(), 0);
     }
 }
 

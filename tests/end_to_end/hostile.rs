@@ -20,6 +20,7 @@ use wire::{
         WorkerIntroduction, WorkerMessage,
     },
     token::{Credential, Token},
+    topology::CoreTopology,
     unit::{Unit, UnitIdentity},
 };
 
@@ -110,6 +111,7 @@ fn worker() -> Introduction {
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
         drops_caches: false,
+        topology: CoreTopology::default(),
     })
 }
 

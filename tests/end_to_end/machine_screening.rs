@@ -1,24 +1,31 @@
-//! Tests `worker screen` on this machine's cores and on software cards, and the health checks in `packages/`.
+//! Tests `worker screen` on this machine's cores and on software cards, and the rule for node-problem-detector.
 #![cfg(target_os = "linux")]
 
 use std::{
     fs,
-    os::unix::fs::PermissionsExt as _,
-    path::Path,
+    path::{Path, PathBuf},
     process::{Command, Output},
 };
 
 use quorate_tests::process::{Process, command, executable, printed, run, succeeds, until};
 use serde_json::Value;
-use worker::machine::cores::allowed_cores;
+use worker::machine::cores::separate_cores;
 
 /// The shortest screening, which no load on the machine cuts off.
 const BRIEFLY: [&str; 4] = ["--for", "1ms", "--wait", "5m"];
-const PACKAGES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../packages");
+pub(crate) const PACKAGES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../packages");
 
-/// Returns two of the allowed cores, or the only one.
+/// Returns a thread of each of two physical cores, or the only one.
 fn some_cores() -> Vec<u16> {
-    allowed_cores().into_iter().take(2).collect()
+    separate_cores().into_iter().take(2).collect()
+}
+
+/// Compiles `tests/src/NAME.c` into a library in `folder`.
+pub(crate) fn preloaded(name: &str, folder: &Path) -> PathBuf {
+    let library = folder.join(name).with_extension("so");
+    let source = format!("{}/src/{name}.c", env!("CARGO_MANIFEST_DIR"));
+    succeeds(&run(Command::new("cc").args(["-shared", "-fPIC", &source, "-lm", "-o"]).arg(&library)));
+    library
 }
 
 fn screen_on(cores: &[u16]) -> Command {
@@ -73,14 +80,26 @@ fn a_planted_fault_is_located_and_the_printed_command_repeats_it() {
 #[test]
 fn a_rounding_mode_that_a_library_changes_on_one_core_fails_that_core() {
     let folder = tempfile::tempdir().unwrap();
-    let library = folder.path().join("rounding.so");
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/rounding.c");
-    succeeds(&run(Command::new("cc").args(["-shared", "-fPIC", source, "-lm", "-o"]).arg(&library)));
+    let library = preloaded("rounding", folder.path());
     let cores = some_cores();
     let bad = cores[cores.len() - 1];
     let output =
         run(screen_on(&cores).arg("--json").env("LD_PRELOAD", library).env("FAULTY_CORE", bad.to_string()));
     assert_eq!(verdicts(&findings(&output, 1)), only_failing(&cores, bad));
+}
+
+#[test]
+fn a_fault_fails_a_machine_with_thousands_of_cpus_and_one_that_pins_no_threads() {
+    let folder = tempfile::tempdir().unwrap();
+    let library = preloaded("other_cpus", folder.path());
+    for (pinning, expected) in
+        [("obeyed", "core 1500: fail, core 3000: fail"), ("refused", "cpu: fail"), ("ignored", "cpu: fail")]
+    {
+        let mut screen = command("worker");
+        screen.args(["screen", "--json", "--misbehave=faulty-unit=core3000"]).args(BRIEFLY);
+        let output = run(screen.env("LD_PRELOAD", &library).env("PINNING", pinning));
+        assert_eq!(verdicts(&findings(&output, 1)).join(", "), expected);
+    }
 }
 
 #[test]
@@ -127,32 +146,6 @@ fn the_rule_for_node_problem_detector_gives_its_exit_code_and_a_short_line() {
     let line = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{}", printed(&output));
     assert!(line.trim().len() <= 80 && line.contains(&format!("core {core}")), "{line}");
-}
-
-#[test]
-fn the_health_check_of_slurm_drains_a_faulty_node_and_logs_an_unknown_one() {
-    let folder = tempfile::tempdir().unwrap();
-    let imitate = |name: &str, body: &str| {
-        let path = folder.path().join(name);
-        // A file that this process had open for writing may be busy in another test's child.
-        fs::write(path.with_extension("text"), format!("#!/bin/sh\n{body}\n")).unwrap();
-        succeeds(&run(Command::new("cp").arg(path.with_extension("text")).arg(&path)));
-        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
-    };
-    imitate("worker", "echo the line; exit $CODE");
-    imitate("scontrol", "echo scontrol \"$@\"");
-    imitate("logger", "echo logger \"$@\"");
-    let check = |code: &str| {
-        let mut script = Command::new(Path::new(PACKAGES).join("slurm-health-check.sh"));
-        succeeds(&run(script
-            .env_clear()
-            .env("PATH", folder.path())
-            .env("SLURMD_NODENAME", "n7")
-            .env("CODE", code)))
-    };
-    assert_eq!(check("0"), "");
-    assert!(check("1").ends_with("scontrol update NodeName=n7 State=DRAIN Reason=quorate: the line"));
-    assert_eq!(check("3"), "logger -t quorate -p daemon.warning no verdict (exit code 3): the line");
 }
 
 #[test]

@@ -22,6 +22,7 @@ use wire::{
         Welcome, WorkerIntroduction, WorkerMessage,
     },
     token::{Credential, Token},
+    topology::CoreTopology,
     unit::{CardIdentity, Unit, UnitIdentity},
 };
 
@@ -55,6 +56,7 @@ impl ScriptedWorker {
             units: [Unit::Gpu(1), Unit::Gpu(0), Unit::Core(0), Unit::Core(1)].map(identity).to_vec(),
             wrong_cards: wrong_cards.to_vec(),
             drops_caches: true,
+            topology: CoreTopology::default(),
         });
         let credential = Some(Credential::from(&token));
         let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction };

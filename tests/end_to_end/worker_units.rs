@@ -14,7 +14,7 @@ use quorate_tests::{
     process::{Process, command, printed, run, succeeds, until},
 };
 use serde_json::Value;
-use worker::machine::cores::{allowed_cores, confine_to};
+use worker::machine::cores::{allowed_cores, confine_to, separate_cores};
 
 use crate::{gpu::no_adapter, programs};
 
@@ -52,7 +52,7 @@ fn start_on(cores: &[u16], cluster: &Cluster, worker: &mut Command) -> Process {
 }
 
 fn two_cores() -> Option<[u16; 2]> {
-    let cores = allowed_cores().first_chunk().copied();
+    let cores = separate_cores().first_chunk().copied();
     if cores.is_none() {
         println!("SKIPPED: the test needs two cores");
     }

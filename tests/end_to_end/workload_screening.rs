@@ -8,6 +8,8 @@ use quorate_tests::{
     process::{command, printed, run, succeeds},
 };
 use serde_json::Value;
+use wire::unit::Unit;
+use worker::machine::cores::{allowed_cores, topology};
 
 use crate::gpu::no_adapter;
 
@@ -22,13 +24,6 @@ fn screen(cluster: &Cluster, job: &Path) -> (Option<i32>, Vec<Value>) {
     (output.status.code(), report["units"].as_array().expect("a list of units").clone())
 }
 
-fn first_core() -> String {
-    let status = std::fs::read_to_string("/proc/self/status").expect("Linux has it");
-    let list =
-        status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).expect("a list of cores");
-    list.trim().chars().take_while(char::is_ascii_digit).collect()
-}
-
 fn worker(name: &str) -> WorkerSpec<'_> {
     WorkerSpec { name, operator: "tests", ..WorkerSpec::default() }
 }
@@ -36,7 +31,7 @@ fn worker(name: &str) -> WorkerSpec<'_> {
 #[test]
 fn a_core_that_gets_the_tasks_of_a_job_wrong_is_named() {
     let mut cluster = Cluster::start();
-    let core = first_core();
+    let core = allowed_cores()[0];
     let drill = format!("faulty-unit=core{core},tasks=1");
     let _honest = cluster.honest_workers(&["ada", "bea"]);
     let _faulty = cluster.worker(&WorkerSpec { misbehave: Some(&drill), ..worker("cai") });
@@ -46,8 +41,10 @@ fn a_core_that_gets_the_tasks_of_a_job_wrong_is_named() {
     let (status, units) = screen(&cluster, &job);
     assert_eq!(status, Some(1), "{units:?}");
     for unit in &units {
-        let is_faulty = unit["worker"] == "cai" && unit["unit"] == format!("core {core}");
-        assert_eq!(unit["verdict"], if is_faulty { "fail" } else { "pass" }, "{unit}");
+        let named: Unit = serde_json::from_value(unit["unit"].clone()).expect("a unit");
+        let fails = unit["worker"] == "cai" && topology().share_hardware(named, Unit::Core(core));
+        let is_faulty = fails && named == Unit::Core(core);
+        assert_eq!(unit["verdict"], if fails { "fail" } else { "pass" }, "{unit}");
         assert_eq!(unit.to_string().contains(r"coordinator screen --job='"), is_faulty, "{unit}");
     }
     let certificate = cluster.folder().join("results/screening/certificate.quorate");

@@ -12,7 +12,7 @@ use wire::{
     limits::SLOTS_MAX,
     message::EngineIntroduction,
     token::{Credential, Token},
-    unit::{Unit, UnitIdentity},
+    unit::UnitIdentity,
 };
 
 use crate::{
@@ -103,9 +103,7 @@ impl WorkerConfig {
 
     /// Returns the cores that the worker may use, and all its cards.
     pub fn units(&self) -> Vec<UnitIdentity> {
-        let cores = cores::allowed_cores()
-            .into_iter()
-            .map(|core| UnitIdentity { unit: Unit::Core(core), card: None });
+        let cores = cores::units().into_iter().map(|unit| UnitIdentity { unit, card: None });
         cores.chain(self.gpus.cards()).collect()
     }
 

@@ -4,7 +4,7 @@ use std::{
     cell::Cell,
     collections::BTreeSet,
     sync::{
-        Arc, Mutex,
+        Arc, Mutex, OnceLock,
         atomic::{AtomicU64, Ordering},
         mpsc,
     },
@@ -16,9 +16,12 @@ use job::{
     drill::PlantedFault,
     screening::{MachineReport, RoundOracle, ScreeningFindings, UntestedPart},
 };
-use wire::unit::{
-    Unit, UnitIdentity,
-    UnitVerdict::{self, Fail, Pass, Unknown},
+use wire::{
+    topology::CoreTopology,
+    unit::{
+        Unit, UnitIdentity,
+        UnitVerdict::{self, Fail, Pass, Unknown},
+    },
 };
 use worker::screening::{
     CardUnderTest, ScreenedProcessor, ScreeningRequest, ScreeningSignals, TestSelection, run_on,
@@ -127,6 +130,8 @@ struct FakeMachine {
     cards: u16,
     cards_have_reference: bool,
     can_pin: bool,
+    threads_per_core: u16,
+    quota: Option<f64>,
     fault: FakeFault,
     signals: Arc<ScreeningSignals>,
 }
@@ -138,6 +143,14 @@ impl ScreenedProcessor for FakeMachine {
 
     fn allowed_cores(&self) -> Vec<u16> {
         (0..self.cores).filter(|_| self.can_pin).collect()
+    }
+
+    fn topology(&self) -> CoreTopology {
+        (0..self.cores).map(|core| (core, core - core % self.threads_per_core)).collect()
+    }
+
+    fn quota(&self) -> Option<f64> {
+        self.quota
     }
 
     fn withheld(&self) -> Vec<UntestedPart> {
@@ -163,7 +176,16 @@ impl ScreenedProcessor for FakeMachine {
 impl FakeMachine {
     fn new(cores: u16, cards: u16, fault: impl Fn(&FakeComputation) -> u64 + Send + Sync + 'static) -> Self {
         let fault = Arc::new(fault);
-        Self { cores, cards, cards_have_reference: true, can_pin: true, fault, signals: Arc::default() }
+        Self {
+            cores,
+            cards,
+            cards_have_reference: true,
+            can_pin: true,
+            threads_per_core: 1,
+            quota: None,
+            fault,
+            signals: Arc::default(),
+        }
     }
 
     /// Asks for the least that a screening does.
@@ -195,6 +217,10 @@ impl FakeMachine {
         self.run(self.request())
     }
 
+    fn findings(&self) -> ScreeningFindings {
+        ScreeningFindings::of_machine(self.screen(), &self.topology())
+    }
+
     /// Screens until every unit has run at least `runs` rounds.
     fn screen_for(&self, runs: u64) -> MachineReport {
         let Self { fault, signals, .. } = self.clone();
@@ -211,7 +237,10 @@ impl FakeMachine {
 }
 
 fn verdicts(report: &MachineReport) -> Vec<UnitVerdict> {
-    ScreeningFindings::of_machine(report.clone()).units().map(|found| found.1.verdict).collect()
+    ScreeningFindings::of_machine(report.clone(), &CoreTopology::default())
+        .units()
+        .map(|found| found.1.verdict)
+        .collect()
 }
 
 fn runs_of(unit: Unit) -> impl Fn(&FakeComputation) -> u64 {
@@ -389,13 +418,53 @@ fn a_thread_that_is_moved_or_cannot_be_pinned_blames_nobody() {
     let machine = FakeMachine::new(2, 0, moved);
     let report = machine.run(ScreeningRequest { cores: vec![0, 1, 7], ..machine.request() });
     assert_eq!(verdicts(&report), [Pass, Unknown, Unknown], "{report:#?}");
-    let machine = FakeMachine { can_pin: false, ..FakeMachine::new(2, 0, runs_of(Unit::Core(0))) };
-    let report = machine.screen();
-    assert_eq!(verdicts(&report), [Unknown, Unknown]);
+}
+
+#[test]
+fn without_pinning_the_whole_cpu_fails_and_a_card_only_beside_a_sound_one() {
+    let headline = |machine| FakeMachine { can_pin: false, ..machine }.findings().headline();
+    assert_eq!(headline(FakeMachine::new(2, 0, runs_of(Unit::Core(0)))), "fail: cpu");
+    assert_eq!(headline(FakeMachine::new(2, 1, runs_of(Unit::Gpu(0)))), "fail: gpu 0; 1 unknown");
+    let all_runs = |computation: &FakeComputation| u64::from(!computation.is_reference);
+    assert_eq!(headline(FakeMachine::new(2, 1, all_runs)), "fail: cpu; 1 unknown");
+    let first = OnceLock::new();
+    let one_thread = move |_: &FakeComputation| {
+        let thread = std::thread::current().id();
+        u64::from(*first.get_or_init(|| thread) == thread)
+    };
+    assert_eq!(headline(FakeMachine::new(2, 0, one_thread)), "fail: cpu");
+    assert!(headline(FakeMachine::new(2, 0, |_| 0)).starts_with("unknown: cpu (no error"));
+}
+
+#[test]
+fn the_threads_of_a_core_never_confirm_each_other_and_fail_together() {
+    let findings = |machine| FakeMachine { threads_per_core: 2, ..machine }.findings();
+    let below = |core| move |computation: &FakeComputation| u64::from(computation.unit < Unit::Core(core));
+    for (machine, expected) in [
+        (FakeMachine::new(2, 0, below(1)), "fail: core 0, core 1"),
+        (FakeMachine::new(4, 0, runs_of(Unit::Core(3))), "fail: core 2, core 3; 2 pass"),
+        (FakeMachine::new(5, 0, below(2)), "fail: core 0, core 1; 3 pass"),
+        // The faulty core outvotes neither a sound core nor a sound card.
+        (FakeMachine::new(3, 0, below(2)), "fail: this machine; 3 unknown"),
+        (FakeMachine::new(2, 1, below(2)), "fail: this machine; 3 unknown"),
+    ] {
+        assert_eq!(findings(machine).headline(), expected);
+    }
+    let sound = findings(FakeMachine::new(2, 0, |_| 0));
     assert!(
-        report.units[0].trouble.as_ref().is_some_and(|trouble| trouble.contains("was wrong")),
-        "{report:#?}"
+        sound.verdict() == Pass && sound.to_string().contains("cores 0-1 against another core"),
+        "{sound}"
     );
+    let counts = FakeMachine { threads_per_core: 8, ..FakeMachine::new(24, 1, below(8)) }.findings().counts();
+    assert_eq!([counts.fail, counts.pass], [8, 17]);
+}
+
+#[test]
+fn a_screening_that_a_quota_starves_says_so_in_its_line() {
+    let machine = FakeMachine { quota: Some(0.01), ..FakeMachine::new(16, 0, |_| 0) };
+    let report = machine.run(ScreeningRequest { grace: Duration::ZERO, ..machine.request() });
+    let line = ScreeningFindings::of_machine(report, &machine.topology()).headline();
+    assert_eq!(line, "unknown: it hangs, or a CPU quota of 0.01 cores starves it; raise the limit");
 }
 
 #[test]

@@ -20,6 +20,7 @@ use wire::{
     ids::JobId,
     limits::FRAME_BYTES_MAX,
     message::{CoordinatorMessage, EngineIntroduction, Lease, WorkerMessage},
+    topology::CoreTopology,
 };
 
 use crate::{
@@ -168,6 +169,7 @@ impl StageHarness {
                 capabilities: job::task::worker_capabilities(&[]),
                 resumes: Vec::new(),
                 units: Vec::new(),
+                topology: CoreTopology::default(),
             };
             machine.handle(joined, 0)?;
             workers.push(Voter { key, domain, leases: Vec::new(), counted: Vec::new() });

@@ -196,7 +196,7 @@ fn check_peer(peer: &PeerIntroduction) -> Result<(), &'static str> {
 
 /// Checks the units of a hello, and returns what is wrong with them.
 fn check_units(units: &[UnitIdentity]) -> Result<(), &'static str> {
-    let is_core = |identity: &&UnitIdentity| matches!(identity.unit, Unit::Core(_));
+    let is_core = |identity: &&UnitIdentity| !matches!(identity.unit, Unit::Gpu(_));
     let cores = units.iter().filter(is_core).count();
     if cores > CORES_MAX || units.len() - cores > CARDS_MAX {
         return Err("the worker names too many cores or cards");
@@ -262,6 +262,7 @@ mod tests {
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
             drops_caches: false,
+            topology: wire::topology::CoreTopology::default(),
         }
     }
 

@@ -6,6 +6,7 @@ use record::state::{State, units::UnitRecord};
 use wire::{
     identity::NodeId,
     limits::FAULTY_UNITS_LISTED_MAX,
+    topology::CoreTopology,
     unit::{Unit, UnitIdentity, UnitStatus},
 };
 
@@ -14,6 +15,7 @@ use wire::{
 pub(super) struct LiveUnits<'a> {
     /// The units of its hello, sorted. `None` while it is disconnected.
     pub(super) named: Option<&'a [UnitIdentity]>,
+    pub(super) topology: Option<&'a CoreTopology>,
     pub(super) unwritten_ballots: Option<&'a BTreeMap<Unit, u64>>,
 }
 
@@ -76,5 +78,6 @@ fn status(state: &State, worker: NodeId, unit: Unit, live: LiveUnits<'_>) -> Uni
         first_error_ms: errors.map(|errors| errors.first_ms),
         last_error_ms: errors.map(|errors| errors.last_ms),
         quarantine: record.quarantine().map(|quarantine| quarantine.reason.to_string()),
+        first_thread: identity.and(live.topology).and_then(|topology| topology.first_thread(unit)),
     }
 }

@@ -16,7 +16,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 use transport::{Listener, ListenerConfig, connect};
-use wire::{identity::NodeId, message::WorkerIntroduction};
+use wire::{identity::NodeId, message::WorkerIntroduction, topology::CoreTopology};
 
 use crate::fixtures::{enrolment, key, worker};
 
@@ -63,6 +63,7 @@ async fn a_leader_neither_writes_an_invalid_entry_nor_answers_after_it() {
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
         drops_caches: false,
+        topology: CoreTopology::default(),
     };
     let admitted = AdmittedWorker {
         worker: revoked.worker,

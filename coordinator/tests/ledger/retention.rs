@@ -42,6 +42,7 @@ use wire::{
     },
     status::JobState,
     token::{Credential, Grant, Role, Token},
+    topology::CoreTopology,
 };
 use worker::{
     config::WorkerConfig, machine::gpus::NoGpus, service, state::checkpoints::CHECKPOINT_EVERY_DEFAULT,
@@ -505,6 +506,7 @@ impl SlowWorker {
             capabilities: job::task::worker_capabilities(&[]),
             wrong_cards: Vec::new(),
             drops_caches: false,
+            topology: CoreTopology::default(),
         });
         let credential = Some(Credential::from(&token));
         let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction };

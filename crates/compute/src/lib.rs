@@ -9,6 +9,7 @@
 //! ([`control::Control`]). Long computations write checkpoints, so they can resume after a crash
 //! ([`checkpoint`]).
 
+pub mod affinity;
 pub mod audit;
 pub mod card;
 pub mod card_arithmetic;

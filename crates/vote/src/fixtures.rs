@@ -15,6 +15,7 @@ use wire::{
     identity::{NodeId, SecretKey},
     ids::JobId,
     message::EngineIntroduction,
+    topology::CoreTopology,
 };
 
 use crate::{
@@ -52,6 +53,7 @@ pub(crate) fn roster(workers: u8) -> WorkerRoster {
         let engines = vec![EngineIntroduction { engine: Engine::Cpu, device: format!("processor {number}") }];
         let arrival = Arrival {
             units: Vec::new(),
+            topology: CoreTopology::default(),
             operator: format!("operator {number}"),
             engines,
             slots: 2,

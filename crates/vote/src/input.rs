@@ -26,6 +26,7 @@ use wire::{
     ids::{JobId, TaskId},
     message::{AuditOrder, EngineIntroduction, ScreeningOrder},
     status::{JobState, Liveness},
+    topology::CoreTopology,
     unit::Unit,
 };
 
@@ -169,6 +170,7 @@ pub enum Input {
         resumes: Vec<ReplicaId>,
         /// Its cores and cards. Empty if it names none.
         units: Vec<Unit>,
+        topology: CoreTopology,
     },
     /// A worker disconnected.
     WorkerLost {

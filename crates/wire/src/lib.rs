@@ -33,4 +33,5 @@ pub mod peer;
 pub mod status;
 pub mod thousands;
 pub mod token;
+pub mod topology;
 pub mod unit;

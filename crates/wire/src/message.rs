@@ -31,6 +31,7 @@ use crate::{
     peer::{PeerIntroduction, PeerStatus},
     status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
     token::Credential,
+    topology::CoreTopology,
     unit::{Unit, UnitIdentity, UnitStatus, WorkerActivity},
 };
 
@@ -91,6 +92,8 @@ pub struct WorkerIntroduction {
     pub wrong_cards: Vec<Unit>,
     /// Whether the worker understands [`CoordinatorMessage::Quarantines`].
     pub drops_caches: bool,
+    /// Which of the cores among `units` are threads of one physical core.
+    pub topology: CoreTopology,
 }
 
 /// One of a worker's engines.

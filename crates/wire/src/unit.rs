@@ -6,20 +6,37 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::{domain::Engine, identity::NodeId, ids::JobId};
 
-/// A core or a card. It is written `core 1` or `gpu 0`, and encoded as one number.
+/// A core or a card. It is written `core 1`, `cpu` or `gpu 0`, and encoded as one number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Unit {
     /// A logical CPU, numbered as by the operating system and `taskset`.
     Core(u16),
+    /// All cores of a machine on which no single core can be named.
+    Cpu,
     /// An adapter, numbered as by `worker gpus`.
     Gpu(u16),
 }
 
 impl Unit {
+    /// Encodings give [`Unit::Cpu`] the number of this core, which no system has.
+    pub const CPU_NUMBER: u16 = u16::MAX;
+
+    /// Returns the unit that an encoding means by the number of a core.
+    #[must_use]
+    pub fn of_core_number(number: u16) -> Self {
+        if number == Self::CPU_NUMBER { Self::Cpu } else { Self::Core(number) }
+    }
+
+    /// Returns the number of a single core.
+    #[must_use]
+    pub fn core(self) -> Option<u16> {
+        if let Self::Core(number) = self { Some(number) } else { None }
+    }
+
     #[must_use]
     pub fn engine(self) -> Engine {
         match self {
-            Self::Core(_) => Engine::Cpu,
+            Self::Core(_) | Self::Cpu => Engine::Cpu,
             Self::Gpu(_) => Engine::Gpu,
         }
     }
@@ -29,6 +46,7 @@ impl fmt::Display for Unit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&match self {
             Self::Core(number) => format!("core {number}"),
+            Self::Cpu => "cpu".to_owned(),
             Self::Gpu(number) => format!("gpu {number}"),
         })
     }
@@ -43,8 +61,12 @@ impl FromStr for Unit {
 
     /// Takes `core 1` and `core1`.
     fn from_str(text: &str) -> Result<Self, NotAUnit> {
+        if text == "cpu" {
+            return Ok(Self::Cpu);
+        }
         let number_after = |word: &str| text.strip_prefix(word)?.trim_start().parse().ok();
-        let unit = number_after("core").map(Self::Core).or_else(|| number_after("gpu").map(Self::Gpu));
+        let unit =
+            number_after("core").map(Self::of_core_number).or_else(|| number_after("gpu").map(Self::Gpu));
         unit.ok_or_else(|| NotAUnit(text.to_owned()))
     }
 }
@@ -55,6 +77,7 @@ impl Serialize for Unit {
         match *self {
             _ if serializer.is_human_readable() => serializer.collect_str(self),
             Self::Core(number) => serializer.serialize_u32(2 * u32::from(number)),
+            Self::Cpu => serializer.serialize_u32(2 * u32::from(Self::CPU_NUMBER)),
             Self::Gpu(number) => serializer.serialize_u32(2 * u32::from(number) + 1),
         }
     }
@@ -67,7 +90,7 @@ impl<'de> Deserialize<'de> for Unit {
         }
         let code = u32::deserialize(deserializer)?;
         let number = u16::try_from(code / 2).map_err(de::Error::custom)?;
-        Ok(if code % 2 == 0 { Self::Core(number) } else { Self::Gpu(number) })
+        Ok(if code % 2 == 0 { Self::of_core_number(number) } else { Self::Gpu(number) })
     }
 }
 
@@ -141,6 +164,9 @@ pub struct UnitStatus {
     pub last_error_ms: Option<u64>,
     /// Why the unit is in quarantine, if it is.
     pub quarantine: Option<String>,
+    /// The number of the first hardware thread of its physical core. Only the later threads of a connected worker have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_thread: Option<u16>,
 }
 
 /// A worker's recent past.

@@ -27,6 +27,7 @@ use wire::{
         ResultsUsage, WorkerStatus,
     },
     token::{Credential, Grant, Role, Token},
+    topology::CoreTopology,
     unit::{Unit, VotedJob, VotingHour, WorkerActivity},
 };
 
@@ -51,6 +52,7 @@ pub fn hellos() -> Vec<Hello> {
         capabilities: job::task::worker_capabilities(&[]),
         wrong_cards: Vec::new(),
         drops_caches: false,
+        topology: CoreTopology::default(),
     };
     let credential = Some(Credential::from(&token(Role::Worker)));
     vec![

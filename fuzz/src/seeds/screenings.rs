@@ -7,7 +7,10 @@ use job::{
         UnitReport, UntestedPart, WorkerPresence, WrongRound, WrongWord,
     },
 };
-use wire::unit::{CardIdentity, Unit, UnitIdentity, UnitStatus, UnitVerdict};
+use wire::{
+    topology::CoreTopology,
+    unit::{CardIdentity, Unit, UnitIdentity, UnitStatus, UnitVerdict},
+};
 
 use super::worker;
 
@@ -29,6 +32,7 @@ pub fn texts() -> ScreeningTexts {
         name: format!("w{number}"),
         presence: if number == 2 { WorkerPresence::Disconnected } else { WorkerPresence::Ready },
         units: units(),
+        topology: CoreTopology::from_iter([(1, 0)]),
     };
     let period = ScreeningPeriod { duration_ms: 90_500, wait_ms: 30_000, is_idle: true };
     ScreeningTexts::new("screening", SEED, period, &[1, 2, 3, 4].map(listed))
@@ -102,6 +106,7 @@ pub fn unit_statuses() -> Vec<UnitStatus> {
         dissents: 3,
         first_error_ms: Some(5),
         last_error_ms: None,
+        first_thread: None,
         quarantine: Some("why".to_owned()),
     };
     units().into_iter().map(status).collect()

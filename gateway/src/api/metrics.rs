@@ -318,6 +318,7 @@ mod tests {
             dissents: 0,
             first_error_ms: None,
             last_error_ms: None,
+            first_thread: None,
             quarantine: None,
         }
     }

@@ -28,7 +28,7 @@ export const isFault = (condition) => condition === "failed" || condition === "e
 export const isHeld = ({ quarantine }) => quarantine !== null;
 
 // A number that sorts cores before cards, and `core 2` before `core 10`.
-export const placeOf = (unit) => (unit.startsWith("gpu") ? 2 ** 16 : 0) + Number(unit.split(" ")[1]);
+export const placeOf = (unit) => (unit.startsWith("gpu") ? 2 ** 16 : 0) + Number(unit.split(" ")[1] ?? 0);
 
 // Sorts records, the worst first.
 export const worstFirst = (records) => records.toSorted((one, other) =>

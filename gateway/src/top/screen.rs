@@ -433,6 +433,7 @@ mod tests {
             dissents: 3,
             first_error_ms: Some(1),
             last_error_ms: Some(2),
+            first_thread: None,
             quarantine: Some("it dissents".to_owned()),
         };
         let mut workers = vec![worker("sound", Vec::new()); 99];

@@ -19,7 +19,7 @@ use gpu::{
     screening::{CardScreeningOptions, CardTester},
 };
 use job::{
-    drill::{MachineFault, PlantedFault},
+    drill::MachineFault,
     screening::{MachineReport, ScreeningFindings, UntestedPart},
 };
 use wire::{
@@ -28,7 +28,7 @@ use wire::{
     unit::{Unit, UnitIdentity, UnitVerdict},
 };
 use worker::{
-    machine::cores::{allowed_cores, confine_to},
+    machine::cores::{self, allowed_cores, confine_to},
     screening::{self, CardUnderTest, ScreeningRequest, ScreeningSignals, TestSelection},
 };
 
@@ -77,7 +77,7 @@ fn screen(arguments: &WorkerScreenArguments) -> Result<ExitCode, WorkerScreenErr
         report.untested.push(missing_test(name)?);
     }
     leave_faulty_cores(&report);
-    let mut findings = ScreeningFindings::of_machine(report);
+    let mut findings = ScreeningFindings::of_machine(report, cores::topology());
     if arguments.gpu_memory != CardScreeningOptions::MEMORY_PERCENT_DEFAULT {
         findings.set_gpu_memory(arguments.gpu_memory);
     }
@@ -106,15 +106,11 @@ fn request(arguments: &WorkerScreenArguments) -> Result<ScreeningRequest, Worker
     };
     let listing = Instant::now();
     let ChosenCards { cards, untested } = choose_cards(&arguments.gpu, wait, &options)?;
-    let cores = allowed_cores();
-    if let Some(PlantedFault { unit, .. }) = planted {
-        let is_tested = match unit {
-            Unit::Core(core) => cores.is_empty() || cores.contains(&core),
-            Unit::Gpu(_) => cards.iter().any(|card| card.identity.unit == unit),
-        };
-        if !is_tested {
-            return Err(WorkerScreenError::DrillOutside(unit));
-        }
+    let mut units = cores::units().into_iter().chain(cards.iter().map(|card| card.identity.unit));
+    if let Some(planted) = planted
+        && !units.any(|unit| planted.strikes(unit))
+    {
+        return Err(WorkerScreenError::DrillOutside(planted.unit));
     }
     if fault.is_some() {
         tracing::warn!("this is a drill: the fault is planted, and says nothing about the hardware");
@@ -125,7 +121,7 @@ fn request(arguments: &WorkerScreenArguments) -> Result<ScreeningRequest, Worker
             .map_or_else(|| getrandom::u32().map_err(|error| io::Error::other(error.to_string())), Ok)?,
         duration,
         grace: wait.saturating_sub(listing.elapsed()),
-        cores,
+        cores: allowed_cores(),
         cards,
         untested,
         selection: TestSelection { tests: arguments.test.iter().cloned().collect(), round: arguments.round },
@@ -212,10 +208,10 @@ fn choose_cards(
 /// Moves this thread off the cores that were wrong, because they might garble the report.
 fn leave_faulty_cores(report: &MachineReport) {
     let is_faulty = |core: u16| {
-        report
-            .units
-            .iter()
-            .any(|unit| unit.identity.unit == Unit::Core(core) && !unit.wrong_rounds.is_empty())
+        report.units.iter().any(|unit| {
+            !unit.wrong_rounds.is_empty()
+                && cores::topology().share_hardware(unit.identity.unit, Unit::Core(core))
+        })
     };
     let mut cores = allowed_cores();
     cores.retain(|core| !is_faulty(*core));

@@ -76,9 +76,13 @@ impl WorkerUnits {
         if earlier == *units {
             return;
         }
-        let core_of = |unit: &Unit| if let Unit::Core(core) = unit { Some(*core) } else { None };
+        // The coordinator names the other threads of a physical core in a later message, or never if it is older.
+        let mut held = cores::allowed_cores();
+        held.retain(|core| {
+            units.iter().any(|unit| cores::topology().share_hardware(*unit, Unit::Core(*core)))
+        });
         for confinement in self.confinements() {
-            confinement.avoid(self.worker, units.iter().filter_map(core_of).collect());
+            confinement.avoid(self.worker, held.iter().copied().collect());
         }
         for unit in units.difference(&earlier) {
             warn!(%unit, "a unit is in quarantine: it computes only screenings");

@@ -27,7 +27,7 @@ use wire::{
 
 use crate::{
     config::{WorkerConfig, threads_available},
-    machine::memory,
+    machine::{cores, memory},
     state::store::OutcomeStore,
 };
 
@@ -391,6 +391,7 @@ async fn join(
             capabilities: worker_capabilities(config.sandboxes.is_some().then_some(&SANDBOX).as_slice()),
             wrong_cards: config.gpus.wrong_cards(),
             drops_caches: true,
+            topology: cores::topology().clone(),
         }),
     };
     let mut stream = match connection.open_stream(&Opening::Control(hello)).await {

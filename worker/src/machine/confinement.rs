@@ -56,9 +56,12 @@ impl Confinement {
         Self(Mutex::new(ConfinementState { members, ..ConfinementState::default() }))
     }
 
-    /// Returns a confinement whose members run only on this core.
-    pub(crate) fn to_core(core: u16) -> Self {
-        Self(Mutex::new(ConfinementState { usable: Some(vec![core]), ..ConfinementState::default() }))
+    /// Returns a confinement whose members run only on this core, or anywhere without one.
+    pub(crate) fn to_core(core: Option<u16>) -> Self {
+        Self(Mutex::new(ConfinementState {
+            usable: core.map(|core| vec![core]),
+            ..ConfinementState::default()
+        }))
     }
 
     fn lock(&self) -> MutexGuard<'_, ConfinementState> {

@@ -1,15 +1,28 @@
 //! Lists the cores that this process may use, and binds threads to them.
 //!
-//! Only Linux lets a thread choose its core. Elsewhere the list is empty.
+//! Only Linux lets a thread choose its core. The list is empty elsewhere, where Linux forbids it, and if there are more
+//! cores than a worker may name. The whole CPU is then one unit.
 
 use std::{
     collections::BTreeSet,
-    io,
+    fs, io,
     sync::{LazyLock, Mutex, MutexGuard, PoisonError},
+    thread,
 };
 
+use wire::{limits::CORES_MAX, topology::CoreTopology, unit::Unit};
+
 /// Read before the first thread is pinned.
-static ALLOWED_CORES: LazyLock<Vec<u16>> = LazyLock::new(affinity::of_process);
+static ALLOWED_CORES: LazyLock<Vec<u16>> = LazyLock::new(|| {
+    let cores = affinity::of_process();
+    if cores.len() <= CORES_MAX && is_pinning_obeyed(&cores) { cores } else { Vec::new() }
+});
+
+static TOPOLOGY: LazyLock<CoreTopology> = LazyLock::new(|| {
+    let first_thread =
+        |core: u16| listed_cores(&format!("cpu{core}/topology/thread_siblings_list")).into_iter().min();
+    ALLOWED_CORES.iter().filter_map(|core| Some((*core, first_thread(*core)?))).collect()
+});
 
 /// The threads that have chosen their own cores.
 static PINNED_THREADS: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
@@ -31,6 +44,20 @@ fn pinned_threads() -> MutexGuard<'static, BTreeSet<i32>> {
     PINNED_THREADS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Moves a thread to the first and the last of `cores`, because a sandbox may list cores and refuse or ignore a choice.
+fn is_pinning_obeyed(cores: &[u16]) -> bool {
+    let reaches = |core: &u16| {
+        affinity::set_for_thread(this_thread(), &[*core]).is_ok()
+            && current_core().is_none_or(|current| current == *core)
+    };
+    let probe = || cores.first().into_iter().chain(cores.last()).all(reaches);
+    thread::scope(|scope| match thread::Builder::new().spawn_scoped(scope, probe) {
+        Ok(thread) => thread.join().unwrap_or(false),
+        // A lack of threads says nothing about pinning.
+        Err(_) => true,
+    })
+}
+
 /// A thread cannot be bound to its cores.
 #[derive(Debug, thiserror::Error)]
 #[error("a thread cannot be pinned: {0}")]
@@ -41,6 +68,43 @@ pub struct NotPinned(#[from] io::Error);
 #[must_use]
 pub fn allowed_cores() -> Vec<u16> {
     ALLOWED_CORES.clone()
+}
+
+/// Returns one of the allowed threads of each physical core, ascending.
+#[must_use]
+pub fn separate_cores() -> Vec<u16> {
+    let mut seen = BTreeSet::new();
+    ALLOWED_CORES.iter().copied().filter(|core| seen.insert(TOPOLOGY.physical(Unit::Core(*core)))).collect()
+}
+
+/// Returns the allowed cores as units, or the whole CPU if none can be named.
+#[must_use]
+pub fn units() -> Vec<Unit> {
+    if ALLOWED_CORES.is_empty() {
+        vec![Unit::Cpu]
+    } else {
+        ALLOWED_CORES.iter().copied().map(Unit::Core).collect()
+    }
+}
+
+/// Returns which of the allowed cores are threads of one physical core, as far as the system tells.
+#[must_use]
+pub fn topology() -> &'static CoreTopology {
+    &TOPOLOGY
+}
+
+/// Reads one of the kernel's lists of cores, such as `online`. A missing list is empty.
+pub(crate) fn listed_cores(name: &str) -> Vec<u16> {
+    parse_cores(&fs::read_to_string(format!("/sys/devices/system/cpu/{name}")).unwrap_or_default())
+}
+
+/// Parses a list such as `0-3,8`.
+pub(crate) fn parse_cores(text: &str) -> Vec<u16> {
+    let range = |part: &str| {
+        let (first, last) = part.split_once('-').unwrap_or((part, part));
+        Some(first.parse::<u16>().ok()?..=last.parse().ok()?)
+    };
+    text.trim().split(',').filter_map(range).flatten().collect()
 }
 
 /// Moves the calling thread to `core`, and keeps it there. Threads that it starts later inherit that.
@@ -95,19 +159,18 @@ pub fn lower_priority() -> io::Result<()> {
 mod affinity {
     use std::io;
 
+    pub(super) use compute::affinity::current_core;
+    use compute::affinity::{cores_of, set_cores_of};
     use rustix::{
         io::Errno,
-        process::{Pid, getpid, setpriority_process},
-        thread::{CpuSet, gettid, sched_getaffinity, sched_getcpu, sched_setaffinity},
+        process::{getpid, setpriority_process},
+        thread::gettid,
     };
-    use wire::limits::CORES_MAX;
 
     const NICEST: i32 = 19;
 
     pub(super) fn of_process() -> Vec<u16> {
-        let Ok(set) = sched_getaffinity(Some(getpid())) else { return Vec::new() };
-        let allowed = (0..CpuSet::MAX_CPU.min(CORES_MAX)).filter(|core| set.is_set(*core));
-        allowed.filter_map(|core| u16::try_from(core).ok()).collect()
+        cores_of(getpid().as_raw_pid()).unwrap_or_default()
     }
 
     pub(super) fn this_thread() -> i32 {
@@ -115,19 +178,11 @@ mod affinity {
     }
 
     pub(super) fn set_for_thread(thread: i32, cores: &[u16]) -> io::Result<()> {
-        let mut set = CpuSet::new();
-        for core in cores {
-            set.set(usize::from(*core));
-        }
-        match sched_setaffinity(Pid::from_raw(thread), &set) {
+        match set_cores_of(thread, cores) {
             // The thread has ended.
-            Err(Errno::SRCH) => Ok(()),
-            result => Ok(result?),
+            Err(error) if Errno::from_io_error(&error) == Some(Errno::SRCH) => Ok(()),
+            result => result,
         }
-    }
-
-    pub(super) fn current_core() -> Option<u16> {
-        u16::try_from(sched_getcpu()).ok()
     }
 
     pub(super) fn lower_priority() -> io::Result<()> {

@@ -99,9 +99,9 @@ impl Sandboxes {
         Self { executable, code_cache, limits: ProcessLimits::read(), current }
     }
 
-    /// Returns sandboxes that run only on this core. The core may be faulty, so they share no process, machine code or
-    /// state with others.
-    pub(crate) fn on_core(&self, core: u16) -> Self {
+    /// Returns sandboxes that run only on this core, if one is given. The core may be faulty, so they share no process,
+    /// machine code or state with others.
+    pub(crate) fn on_core(&self, core: Option<u16>) -> Self {
         let confinement = Arc::new(Confinement::to_core(core));
         Self::new(SandboxExecutable { path: self.executable.path.clone(), confinement }, None)
     }

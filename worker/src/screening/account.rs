@@ -9,12 +9,12 @@ use compute::screening::{RoundSeed, ScreeningTest, TestShape};
 use job::screening::{
     RoundOracle, RoundReplay, RoundsChecksum, TestCoverage, UnitReport, UntestedPart, WrongRound, WrongWord,
 };
-use wire::{
-    limits::WRONG_ROUNDS_REPORTED_MAX,
-    unit::{Unit, UnitIdentity},
-};
+use wire::{limits::WRONG_ROUNDS_REPORTED_MAX, unit::UnitIdentity};
 
-use super::results::{ConfirmedRuns, RunCount, UnitIndex, WrongResult};
+use super::{
+    results::{ConfirmedRuns, RunCount, WrongResult},
+    siblings::UnitIndex,
+};
 
 /// A test's position in the list of a screening. Tests of one name and class share it.
 pub(super) type BoardIndex = usize;
@@ -113,6 +113,8 @@ impl TestAccount {
 #[derive(Debug)]
 pub(super) struct UnitAccount {
     pub identity: UnitIdentity,
+    /// Whether it was in quarantine when the screening began.
+    pub is_known_faulty: bool,
     pub activity: UnitActivity,
     /// Whether the unit is a core that only computes references.
     pub is_helper: bool,
@@ -133,6 +135,7 @@ impl UnitAccount {
     pub(super) fn new(identity: UnitIdentity, is_helper: bool) -> Self {
         Self {
             identity,
+            is_known_faulty: false,
             activity: UnitActivity::Unopened,
             is_helper,
             tests: BTreeMap::new(),
@@ -147,7 +150,7 @@ impl UnitAccount {
     }
 
     pub(super) fn core(&self) -> Option<u16> {
-        if let Unit::Core(number) = self.identity.unit { Some(number) } else { None }
+        self.identity.unit.core()
     }
 
     pub(super) fn is_live(&self) -> bool {

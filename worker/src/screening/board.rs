@@ -20,7 +20,8 @@ use wire::limits::WRONG_ROUNDS_REPORTED_MAX;
 use super::{
     account::{BoardIndex, OpenDisagreement, UnitAccount},
     checksum::ROUNDS_SUMMED_MAX,
-    results::{ReplayCount, RoundResults, RunCount, UnitIndex, UnitTrust},
+    results::{ReplayCount, RoundResults, RunCount, UnitTrust},
+    siblings::{Siblings, UnitIndex},
 };
 
 /// The number of rounds that are kept.
@@ -46,8 +47,15 @@ const REFERENCE_PATIENCE: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(super) struct ScreenedUnits {
     pub accounts: Vec<UnitAccount>,
-    /// The units with a wrong round.
+    pub siblings: Siblings,
+    /// The units with a wrong round, and their siblings.
     pub failed: BTreeSet<UnitIndex>,
+}
+
+impl ScreenedUnits {
+    fn trust<'a>(&'a self, has_reference: bool, wrong_in_test: &'a BTreeSet<UnitIndex>) -> UnitTrust<'a> {
+        UnitTrust { has_reference, siblings: &self.siblings, failed: &self.failed, wrong_in_test }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -138,7 +146,7 @@ impl TestBoard {
             let account = &units.accounts[*unit];
             account.is_live() && account.runs(self.index) && !self.wrong_units.contains(unit)
         };
-        (0..units.accounts.len()).filter(is_peer).nth(1).is_some()
+        units.siblings.has_two_separate((0..units.accounts.len()).filter(is_peer))
     }
 
     /// Returns at most `count` rounds from `next` on for a unit to run, or none if too many wait for a check.
@@ -232,7 +240,7 @@ impl TestBoard {
     /// Looks at a round that has new results: it is checked, waits for a check, or needs an inquiry.
     pub(super) fn review(&mut self, round: u64, units: &mut ScreenedUnits) {
         let has_reference = self.has_reference();
-        let trust = UnitTrust { has_reference, failed: &units.failed, wrong_in_test: &self.wrong_units };
+        let trust = units.trust(has_reference, &self.wrong_units);
         let Some(kept) = self.rounds.get_mut(&round) else { return };
         kept.results.sort(&trust);
         if self.inquiry.as_ref().is_some_and(|inquiry| inquiry.round == round) {
@@ -253,7 +261,7 @@ impl TestBoard {
         if !dissenters.is_empty() {
             self.decide(round, self.unheard(round, units), units);
         }
-        let trust = UnitTrust { has_reference, failed: &units.failed, wrong_in_test: &self.wrong_units };
+        let trust = units.trust(has_reference, &self.wrong_units);
         let kept = &self.rounds[&round];
         if has_reference && !kept.is_given_up && !kept.results.is_referenced() {
             self.unreferenced.insert(round);
@@ -274,9 +282,9 @@ impl TestBoard {
         let is_unheard = |unit: &UnitIndex| {
             let account = &units.accounts[*unit];
             let may_answer = self.may_run(account) || (self.has_reference() && account.core().is_some());
-            may_answer && !self.rounds[&round].results.has_heard(*unit)
+            may_answer && !self.rounds[&round].results.has_heard(*unit, &units.siblings)
         };
-        (0..units.accounts.len()).filter(is_unheard).count()
+        units.siblings.separate((0..units.accounts.len()).filter(is_unheard)).count()
     }
 
     /// Ends the inquiry if it has its answers, opens the next, and counts the rounds that leave the window.
@@ -306,9 +314,13 @@ impl TestBoard {
         let mut candidates: Vec<UnitIndex> = (0..units.accounts.len()).collect();
         candidates.sort_by_key(|unit| units.failed.contains(unit));
         let may_replay = |unit: &UnitIndex| self.may_run(&units.accounts[*unit]);
-        let outsiders =
-            candidates.iter().copied().filter(may_replay).filter(|unit| !results.has_heard(*unit));
-        let replays = parties.iter().flatten().copied().filter(may_replay).chain(outsiders.take(ASKED_UNITS));
+        let outsiders = candidates
+            .iter()
+            .copied()
+            .filter(may_replay)
+            .filter(|unit| !results.has_heard(*unit, &units.siblings));
+        let outsiders = units.siblings.separate(outsiders).take(ASKED_UNITS);
+        let replays = parties.iter().flatten().copied().filter(may_replay).chain(outsiders);
         let may_refer = |unit: &UnitIndex| {
             self.has_reference() && units.accounts[*unit].is_live() && units.accounts[*unit].core().is_some()
         };
@@ -316,7 +328,8 @@ impl TestBoard {
         let mut references: BTreeSet<UnitIndex> =
             parties.iter().filter_map(|party| party.iter().copied().find(may_refer)).collect();
         for core in candidates.iter().copied().filter(may_refer) {
-            if references.len() < ASKED_UNITS {
+            let is_asked = units.siblings.of(core).iter().any(|sibling| references.contains(sibling));
+            if references.len() < ASKED_UNITS && !is_asked {
                 references.insert(core);
             }
         }
@@ -333,7 +346,8 @@ impl TestBoard {
         let results = &self.rounds[&inquiry.round].results;
         let dissenters = results.dissenters();
         let silent: Vec<UnitIndex> = inquiry.replays.union(&inquiry.references).copied().collect();
-        let unheard = silent.iter().filter(|unit| !results.has_heard(**unit)).count();
+        let unheard = silent.iter().copied().filter(|unit| !results.has_heard(*unit, &units.siblings));
+        let unheard = units.siblings.separate(unheard).count();
         if !silent.is_empty() {
             let trust = self.trust(units);
             let can_go_on = now > inquiry.started + INQUIRY_PATIENCE
@@ -356,11 +370,7 @@ impl TestBoard {
     }
 
     fn trust<'a>(&'a self, units: &'a ScreenedUnits) -> UnitTrust<'a> {
-        UnitTrust {
-            has_reference: self.has_reference(),
-            failed: &units.failed,
-            wrong_in_test: &self.wrong_units,
-        }
+        units.trust(self.has_reference(), &self.wrong_units)
     }
 
     /// Records the wrong results of a round, and any difference that remains.
@@ -374,7 +384,12 @@ impl TestBoard {
         };
         let replays: Vec<RoundReplay> = kept.results.replays().into_iter().map(as_replay).collect();
         let has_reference = self.has_reference();
-        let trust = UnitTrust { has_reference, failed: &units.failed, wrong_in_test: &self.wrong_units };
+        let trust = UnitTrust {
+            has_reference,
+            siblings: &units.siblings,
+            failed: &units.failed,
+            wrong_in_test: &self.wrong_units,
+        };
         let mut wrong_units = Vec::new();
         kept.results.remove_wrong(&trust, unheard, &mut |wrong| {
             let account = &mut units.accounts[wrong.unit];
@@ -383,7 +398,7 @@ impl TestBoard {
             let listed = own.chain(others.take(OTHER_REPLAYS_LISTED)).copied().collect();
             let seed = RoundSeed { seed: self.seed, number: round };
             account.record_wrong(self.index, &*self.test, seed, &wrong, listed);
-            wrong_units.push(wrong.unit);
+            wrong_units.extend_from_slice(units.siblings.of(wrong.unit));
         });
         units.failed.extend(&wrong_units);
         self.wrong_units.extend(wrong_units);

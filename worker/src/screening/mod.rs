@@ -7,7 +7,8 @@
 //! | `orders` | decides what each unit does next |
 //! | `board` | keeps the recent rounds of a test, and has differences replayed |
 //! | `results` | decides which results of a round are wrong |
-//! | `account`, `checksum`, `closing` | write each unit's report |
+//! | `siblings` | groups the threads of each physical core |
+//! | `account`, `checksum`, `closing`, `whole_cpu` | write each unit's report |
 //! | `processor` | pins threads, and lists the cores that are left out |
 //! | `workload` | screens with the tasks of a user's job |
 //! | `leased` | steers the screenings that a coordinator leases |
@@ -21,8 +22,10 @@ mod orders;
 mod processor;
 mod request;
 mod results;
+mod siblings;
 mod supervisor;
 mod unit_thread;
+mod whole_cpu;
 mod workload;
 
 pub use processor::ScreenedProcessor;

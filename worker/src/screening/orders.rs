@@ -6,13 +6,14 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use compute::screening::{RoundSeed, ScreeningTest};
 use job::screening::{RoundsChecksum, UntestedPart};
-use wire::unit::Unit;
+use wire::topology::CoreTopology;
 
 use super::{
     account::{BoardIndex, TestAccount, UnitAccount, UnitActivity},
     board::{InquiryErrand, ScreenedUnits, TestBoard},
     request::TestSelection,
-    results::{RunCount, UnitIndex},
+    results::RunCount,
+    siblings::{Siblings, UnitIndex},
 };
 
 /// How a kind of unit spends its time between two orders.
@@ -109,7 +110,6 @@ pub(super) struct ScreeningState {
     pub boards: Vec<TestBoard>,
     seed: u32,
     selection: TestSelection,
-    known_faulty: BTreeSet<Unit>,
     orders: u64,
     working_units: usize,
     /// All runs so far, checked or not.
@@ -121,15 +121,15 @@ impl ScreeningState {
         accounts: Vec<UnitAccount>,
         seed: u32,
         selection: TestSelection,
-        known_faulty: BTreeSet<Unit>,
+        topology: &CoreTopology,
     ) -> Self {
+        let siblings = Siblings::new(accounts.iter().map(|account| account.identity.unit), topology);
         Self {
             phase: ScreeningPhase::Yielding,
-            units: ScreenedUnits { accounts, failed: BTreeSet::new() },
+            units: ScreenedUnits { accounts, siblings, failed: BTreeSet::new() },
             boards: Vec::new(),
             seed,
             selection,
-            known_faulty,
             orders: 0,
             working_units: 0,
             runs: 0,
@@ -141,9 +141,7 @@ impl ScreeningState {
     }
 
     pub(super) fn has_new_fault(&self) -> bool {
-        let is_new =
-            |unit: &UnitIndex| !self.known_faulty.contains(&self.units.accounts[*unit].identity.unit);
-        self.units.failed.iter().any(is_new)
+        self.units.failed.iter().any(|unit| !self.units.accounts[*unit].is_known_faulty)
     }
 
     /// Returns the units that have tests to run, or may have.
@@ -289,16 +287,14 @@ impl ScreeningState {
         })
     }
 
-    /// Returns the cores that may drive a card: those without a known fault, if there are any.
+    /// Returns a thread of each physical core that may drive a card: those without a known fault, if there are any.
     pub(super) fn hosts(&self) -> Vec<u16> {
-        let live = || self.units.accounts.iter().enumerate().filter(|(_, account)| account.is_live());
-        let good: Vec<u16> = live()
-            .filter(|(unit, account)| {
-                !self.units.failed.contains(unit) && !self.known_faulty.contains(&account.identity.unit)
-            })
-            .filter_map(|(_, account)| account.core())
-            .collect();
-        if good.is_empty() { live().filter_map(|(_, account)| account.core()).collect() } else { good }
+        let ScreenedUnits { accounts, siblings, failed } = &self.units;
+        let live = || siblings.separate((0..accounts.len()).filter(|unit| accounts[*unit].is_live()));
+        let core = |unit: UnitIndex| accounts[unit].core();
+        let is_good = |unit: &UnitIndex| !failed.contains(unit) && !accounts[*unit].is_known_faulty;
+        let good: Vec<u16> = live().filter(is_good).filter_map(core).collect();
+        if good.is_empty() { live().filter_map(core).collect() } else { good }
     }
 
     fn host(&self, turn: usize) -> Option<u16> {

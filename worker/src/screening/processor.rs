@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use compute::screening::{CoreTester, UnitTester, UnitTrouble};
 use job::{drill::PlantedFault, screening::UntestedPart};
-use wire::limits::{CORES_MAX, NAME_BYTES_MAX};
+use wire::{limits::NAME_BYTES_MAX, topology::CoreTopology};
 
 use crate::machine::cores;
 
@@ -14,6 +14,11 @@ pub trait ScreenedProcessor: Send + Sync {
 
     /// The cores to which a thread can be pinned, ascending. Empty if the system pins no threads.
     fn allowed_cores(&self) -> Vec<u16>;
+
+    fn topology(&self) -> CoreTopology;
+
+    /// The CPU quota in cores, if it is less than the allowed cores could use.
+    fn quota(&self) -> Option<f64>;
 
     /// What the system withholds from this process.
     fn withheld(&self) -> Vec<UntestedPart>;
@@ -46,23 +51,24 @@ impl ScreenedProcessor for LocalProcessor {
         cores::allowed_cores()
     }
 
+    fn topology(&self) -> CoreTopology {
+        cores::topology().clone()
+    }
+
+    #[expect(clippy::cast_precision_loss, reason = "a count of cores is small")]
+    fn quota(&self) -> Option<f64> {
+        let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+        quota_cores(&groups, Path::new("/sys/fs/cgroup")).filter(|quota| *quota < cores::units().len() as f64)
+    }
+
     fn withheld(&self) -> Vec<UntestedPart> {
-        let listed = |name: &str| {
-            parse_cores(
-                &fs::read_to_string(Path::new("/sys/devices/system/cpu").join(name)).unwrap_or_default(),
-            )
-        };
         let allowed = cores::allowed_cores();
-        let online = listed("online");
+        let online = cores::listed_cores("online");
         let mut forbidden = online.clone();
         forbidden.retain(|core| !allowed.is_empty() && !allowed.contains(core));
-        let mut offline = listed("present");
+        let mut offline = cores::listed_cores("present");
         offline.retain(|core| !online.is_empty() && !online.contains(core));
-        let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-        #[expect(clippy::cast_precision_loss, reason = "a count of cores is small")]
-        let quota =
-            quota_cores(&groups, Path::new("/sys/fs/cgroup")).filter(|quota| *quota < allowed.len() as f64);
-        let quota = quota.map(|quota| UntestedPart {
+        let quota = self.quota().map(|quota| UntestedPart {
             part: "the full load".to_owned(),
             reason: format!("a CPU quota gives this process the time of {quota:.2} cores"),
         });
@@ -102,15 +108,6 @@ pub(super) fn core_list(cores: &[u16]) -> String {
 
 pub(super) fn untested_cores(cores: &[u16], reason: &str) -> Option<UntestedPart> {
     (!cores.is_empty()).then(|| UntestedPart { part: core_list(cores), reason: reason.to_owned() })
-}
-
-/// Parses a list of the kernel, such as `0-3,8`.
-fn parse_cores(text: &str) -> Vec<u16> {
-    let range = |part: &str| {
-        let (first, last) = part.split_once('-').unwrap_or((part, part));
-        Some(first.parse::<u16>().ok()?..=last.parse().ok()?)
-    };
-    text.trim().split(',').filter_map(range).flatten().take(CORES_MAX).collect()
 }
 
 /// Finds the CPU's model in the contents of `/proc/cpuinfo`. ARM's kernels give numbers in place of a name.
@@ -155,8 +152,8 @@ mod tests {
 
     #[test]
     fn lists_of_cores_are_read_and_written_as_the_kernel_does() {
-        assert_eq!(parse_cores("0-2,5,8-9\n"), [0, 1, 2, 5, 8, 9]);
-        assert!(parse_cores("\n").is_empty());
+        assert_eq!(cores::parse_cores("0-2,5,8-9\n"), [0, 1, 2, 5, 8, 9]);
+        assert!(cores::parse_cores("\n").is_empty());
         assert_eq!(core_list(&[0, 1, 2, 5, 8, 9]), "cores 0-2,5,8-9");
         assert_eq!(core_list(&[7]), "core 7");
     }

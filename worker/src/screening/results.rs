@@ -9,6 +9,8 @@
 //! - Both variants are sound, or the test has no reference, and the other has the majority of the credible units,
 //!   whatever the units that have not yet answered may say.
 //!
+//! In all these rules the threads of a physical core count as one unit.
+//!
 //! So no single faulty core makes another unit wrong, even if it computes references. Words are moved here, and never
 //! copied, so such a core does not write another unit's words either.
 
@@ -20,8 +22,7 @@ use std::{
 
 use job::screening::RoundOracle;
 
-/// A unit's position in the list of a screening.
-pub(super) type UnitIndex = usize;
+use super::siblings::{Siblings, UnitIndex};
 
 /// The runs in which one unit gave one result.
 #[derive(Debug, Clone, Default)]
@@ -65,24 +66,31 @@ impl ResultVariant {
         self.runs.keys().chain(others).copied()
     }
 
-    fn is_backed_by(&self, unit: UnitIndex) -> bool {
-        self.runs.contains_key(&unit) || self.references.contains_key(&unit)
+    /// Returns whether the unit or one of its siblings backs the variant.
+    fn is_backed_by(&self, unit: UnitIndex, siblings: &Siblings) -> bool {
+        siblings
+            .of(unit)
+            .iter()
+            .any(|unit| self.runs.contains_key(unit) || self.references.contains_key(unit))
     }
 
-    fn is_sound(&self) -> bool {
-        !self.references.is_empty() && self.references.len() + self.runs.len() >= 2
+    fn is_sound(&self, siblings: &Siblings) -> bool {
+        !self.references.is_empty() && (!self.runs.is_empty() || siblings.has_two_separate(self.backers()))
     }
 
     /// Returns whether the words are sound, or two units gave them that were never wrong in this test.
     fn is_proven(&self, trust: &UnitTrust<'_>) -> bool {
-        self.is_sound()
-            || self.runs.keys().filter(|unit| !trust.wrong_in_test.contains(unit)).nth(1).is_some()
+        self.is_sound(trust.siblings)
+            || trust.siblings.has_two_separate(
+                self.runs.keys().copied().filter(|unit| !trust.wrong_in_test.contains(unit)),
+            )
     }
 }
 
 /// What is known about a test and its units apart from one round.
 pub(super) struct UnitTrust<'a> {
     pub has_reference: bool,
+    pub siblings: &'a Siblings,
     pub failed: &'a BTreeSet<UnitIndex>,
     pub wrong_in_test: &'a BTreeSet<UnitIndex>,
 }
@@ -131,13 +139,15 @@ impl RoundResults {
         self.variant(words).references.entry(unit).or_insert(after);
     }
 
-    fn contradicts_itself(&self, unit: UnitIndex) -> bool {
-        self.variants.iter().filter(|variant| variant.is_backed_by(unit)).nth(1).is_some()
+    fn contradicts_itself(&self, unit: UnitIndex, siblings: &Siblings) -> bool {
+        self.variants.iter().filter(|variant| variant.is_backed_by(unit, siblings)).nth(1).is_some()
     }
 
     fn credible_backers(&self, variant: &ResultVariant, trust: &UnitTrust<'_>) -> Vec<UnitIndex> {
-        let is_credible = |unit: &UnitIndex| !trust.failed.contains(unit) && !self.contradicts_itself(*unit);
-        variant.backers().filter(is_credible).collect()
+        let is_credible = |unit: &UnitIndex| {
+            !trust.failed.contains(unit) && !self.contradicts_itself(*unit, trust.siblings)
+        };
+        trust.siblings.separate(variant.backers().filter(is_credible)).collect()
     }
 
     /// Moves the best supported variant to the front. The methods below rely on that.
@@ -148,7 +158,12 @@ impl RoundResults {
         let support = |index: &usize| {
             let variant = &self.variants[*index];
             let runs: u64 = variant.runs.values().map(|count| count.runs).sum();
-            (variant.is_sound(), self.credible_backers(variant, trust).len(), variant.references.len(), runs)
+            (
+                variant.is_sound(trust.siblings),
+                self.credible_backers(variant, trust).len(),
+                variant.references.len(),
+                runs,
+            )
         };
         let best = (0..self.variants.len()).rev().max_by_key(support).unwrap_or(0);
         self.variants.swap(0, best);
@@ -173,8 +188,8 @@ impl RoundResults {
         self.variants.iter().map(|variant| variant.backers().collect()).collect()
     }
 
-    pub(super) fn has_heard(&self, unit: UnitIndex) -> bool {
-        self.variants.iter().any(|variant| variant.is_backed_by(unit))
+    pub(super) fn has_heard(&self, unit: UnitIndex, siblings: &Siblings) -> bool {
+        self.variants.iter().any(|variant| variant.is_backed_by(unit, siblings))
     }
 
     /// Returns whether a reference gave the best variant.
@@ -203,17 +218,22 @@ impl RoundResults {
     fn wrong_backers(&self, rival: &ResultVariant, trust: &UnitTrust<'_>, unheard: usize) -> Vec<UnitIndex> {
         let best = &self.variants[0];
         let votes = |variant: &ResultVariant| self.credible_backers(variant, trust).len();
-        let is_refuted = if trust.has_reference && !rival.is_sound() {
-            best.is_sound() && best.backers().nth(1).is_some()
+        let is_refuted = if trust.has_reference && !rival.is_sound(trust.siblings) {
+            best.is_sound(trust.siblings) && trust.siblings.has_two_separate(best.backers())
         } else {
-            let opponents = self.rivals().iter().filter(|other| other.is_sound() == best.is_sound());
+            let opponents = self
+                .rivals()
+                .iter()
+                .filter(|other| other.is_sound(trust.siblings) == best.is_sound(trust.siblings));
             votes(best) >= 2 && votes(best) > opponents.map(votes).sum::<usize>() + unheard
         };
         // Less proof suffices to count further errors of a unit that is known to fail this test.
         let has_good_reference = best.references.keys().any(|unit| !trust.failed.contains(unit));
         let is_likely = (best.is_proven(trust) || has_good_reference) && !self.is_contested(trust);
         let is_wrong = |unit: &UnitIndex| {
-            is_refuted || self.contradicts_itself(*unit) || (is_likely && trust.wrong_in_test.contains(unit))
+            is_refuted
+                || self.contradicts_itself(*unit, trust.siblings)
+                || (is_likely && trust.wrong_in_test.contains(unit))
         };
         rival.backers().filter(is_wrong).collect()
     }
@@ -226,13 +246,13 @@ impl RoundResults {
         self.rivals().iter().all(is_refuted)
     }
 
-    fn oracle_for(&self, unit: UnitIndex) -> RoundOracle {
+    fn oracle_for(&self, unit: UnitIndex, siblings: &Siblings) -> RoundOracle {
         let best = &self.variants[0];
-        let is_backed_by_others = best.backers().any(|other| other != unit);
+        let others = || best.backers().filter(|other| !siblings.of(unit).contains(other));
         if best.references.is_empty() {
-            let has_majority = best.runs.keys().filter(|other| **other != unit).nth(1).is_some();
+            let has_majority = siblings.has_two_separate(others());
             if has_majority { RoundOracle::OtherUnits } else { RoundOracle::Repetition }
-        } else if is_backed_by_others {
+        } else if others().next().is_some() {
             RoundOracle::Reference
         } else {
             RoundOracle::OwnReference
@@ -272,7 +292,7 @@ impl RoundResults {
                         after: reference.unwrap_or_default(),
                         ..RunCount::default()
                     }),
-                    oracle: self.oracle_for(unit),
+                    oracle: self.oracle_for(unit, trust.siblings),
                 });
             }
             self.variants[index] = rival;

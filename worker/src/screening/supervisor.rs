@@ -1,14 +1,18 @@
 //! Starts a thread for each unit, keeps the time, and ends the screening whatever the units do.
 
 use std::{
+    collections::BTreeSet,
     sync::{Arc, Mutex},
     thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
 
-use job::screening::{MachineReport, UntestedPart};
+use job::{
+    drill::PlantedFault,
+    screening::{MachineReport, UntestedPart},
+};
 use wire::{
-    limits::CORES_MAX,
+    topology::CoreTopology,
     unit::{Unit, UnitIdentity},
 };
 
@@ -18,7 +22,7 @@ use super::{
     orders::{ScreeningPhase, ScreeningState},
     processor::{LocalProcessor, ScreenedProcessor, untested_cores},
     request::{CardOpener, ScreeningProgress, ScreeningRequest, ScreeningSignals},
-    results::UnitIndex,
+    siblings::UnitIndex,
     unit_thread::{SharedScreening, UnitThread},
 };
 
@@ -61,10 +65,11 @@ pub fn run_on(
     untested.extend(processor.withheld());
     let unasked: Vec<u16> = allowed.iter().copied().filter(|core| !request.cores.contains(core)).collect();
     untested.extend(untested_cores(&unasked, "the screening was not asked for them"));
-    let (accounts, openers) = list_units(&processor, &allowed, &mut request);
+    let topology = processor.topology();
+    let quota = processor.quota();
+    let (accounts, openers) = list_units(&processor, &allowed, &topology, &mut request);
     let cores: Vec<Option<u16>> = accounts.iter().map(UnitAccount::core).collect();
-    let state =
-        ScreeningState::new(accounts, request.seed, request.selection.clone(), request.known_faulty.clone());
+    let state = ScreeningState::new(accounts, request.seed, request.selection.clone(), &topology);
     let shared = Arc::new(SharedScreening {
         state: Mutex::new(state),
         started,
@@ -90,7 +95,7 @@ pub fn run_on(
         is_finishing: false,
     };
     let end = supervisor.supervise();
-    let closed = closing::close(&mut shared.lock(), end, can_pin);
+    let closed = closing::close(&mut shared.lock(), end, can_pin, quota);
     supervisor.wait_for_threads();
     untested.extend(closed.untested);
     if let Some(round) = request.selection.round {
@@ -115,14 +120,17 @@ pub fn run_on(
 fn list_units(
     processor: &Arc<dyn ScreenedProcessor>,
     allowed: &[u16],
+    topology: &CoreTopology,
     request: &mut ScreeningRequest,
 ) -> (Vec<UnitAccount>, Vec<CardOpener>) {
     let mut cores = request.cores.clone();
     let are_helpers = cores.is_empty() && !allowed.is_empty();
     if are_helpers {
-        cores.extend(allowed.iter().take(if request.cards.is_empty() { 0 } else { HELPERS }));
+        let mut seen = BTreeSet::new();
+        let separate = allowed.iter().filter(|core| seen.insert(topology.physical(Unit::Core(**core))));
+        cores.extend(separate.take(if request.cards.is_empty() { 0 } else { HELPERS }));
     } else if cores.is_empty() {
-        cores.extend((0..).take(crate::config::threads_available().get().min(CORES_MAX)));
+        cores.extend((0..).take(crate::config::threads_available().get()));
     }
     cores.sort_unstable();
     cores.dedup();
@@ -130,7 +138,15 @@ fn list_units(
     let mut openers: Vec<CardOpener> = Vec::new();
     for unit in cores.into_iter().map(Unit::Core) {
         let processor = processor.clone();
-        let planted = request.planted.filter(|fault| fault.unit == unit);
+        // Of threads that are not pinned, the first takes the fault.
+        let is_struck = |fault: &PlantedFault| {
+            if allowed.is_empty() {
+                accounts.is_empty() && fault.strikes(Unit::Cpu)
+            } else {
+                fault.strikes(unit)
+            }
+        };
+        let planted = request.planted.filter(is_struck);
         accounts.push(UnitAccount::new(UnitIdentity { unit, card: None }, are_helpers));
         openers.push(Box::new(move || Ok(processor.tester(planted))));
     }
@@ -138,6 +154,10 @@ fn list_units(
     for card in request.cards.drain(..) {
         accounts.push(UnitAccount::new(card.identity, false));
         openers.push(card.open);
+    }
+    for account in &mut accounts {
+        account.is_known_faulty =
+            request.known_faulty.iter().any(|held| topology.share_hardware(*held, account.identity.unit));
     }
     (accounts, openers)
 }

@@ -18,7 +18,7 @@ use super::{
     orders::{DoneOrder, EqualRuns, RoundBatch, ScreeningPhase, ScreeningState, UnitOrder},
     processor::ScreenedProcessor,
     request::CardOpener,
-    results::UnitIndex,
+    siblings::UnitIndex,
 };
 
 /// What the threads of a screening share.

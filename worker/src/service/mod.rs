@@ -16,7 +16,7 @@ use std::{
 };
 
 use compute::control::{Control, HardwareFault};
-use job::drill::{DrillBehaviour, PlantedFault};
+use job::drill::DrillBehaviour;
 use tokio::{sync::mpsc, time::MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -152,14 +152,13 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
 
 /// Refuses a drill that could have no effect, because it plants its fault in a unit that the worker lacks.
 fn check_drill(config: &WorkerConfig) -> Result<(), WorkerError> {
-    let Some(PlantedFault { unit, .. }) = config.behaviour().planted() else { return Ok(()) };
+    let Some(fault) = config.behaviour().planted() else { return Ok(()) };
     let units = config.units();
-    if units.iter().any(|known| known.unit == unit) {
+    if units.iter().any(|known| fault.strikes(known.unit)) {
         return Ok(());
     }
     let names: Vec<String> = units.iter().map(|known| known.unit.to_string()).collect();
-    let units = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-    Err(WorkerError::DrillLacksUnit { unit, units })
+    Err(WorkerError::DrillLacksUnit { unit: fault.unit, units: names.join(", ") })
 }
 
 struct Service {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use glob::Pattern;
 use job::screening::{ListedWorker, WorkerPresence};
-use wire::{identity::NodeId, unit::UnitIdentity};
+use wire::{identity::NodeId, topology::CoreTopology, unit::UnitIdentity};
 
 use crate::{client::Client, exit::CommandError};
 
@@ -16,7 +16,11 @@ pub(super) async fn matching(
     // A worker that connects between the two requests has units in the second answer.
     let workers = client.workers().await?;
     let mut units: BTreeMap<NodeId, Vec<UnitIdentity>> = BTreeMap::new();
+    let mut topologies: BTreeMap<NodeId, CoreTopology> = BTreeMap::new();
     for status in client.units(None).await? {
+        if let Some((thread, first)) = status.unit.core().zip(status.first_thread) {
+            topologies.entry(status.worker).or_default().insert(thread, first);
+        }
         units.entry(status.worker).or_default().push(UnitIdentity { unit: status.unit, card: status.card });
     }
     let matching = workers.into_iter().filter(|worker| names.is_none_or(|names| names.matches(&worker.name)));
@@ -28,7 +32,8 @@ pub(super) async fn matching(
                 (true, true) => WorkerPresence::TooOld,
                 (true, false) => WorkerPresence::Ready,
             };
-            ListedWorker { key: worker.worker, name: worker.name, presence, units }
+            let topology = topologies.remove(&worker.worker).unwrap_or_default();
+            ListedWorker { key: worker.worker, name: worker.name, presence, units, topology }
         })
         .collect();
     listed.sort_by(|one, other| (&one.name, one.key).cmp(&(&other.name, other.key)));

@@ -20,14 +20,7 @@ use job::{
 };
 use record::report::JobReport;
 use tokio_util::sync::CancellationToken;
-use wire::{
-    domain::Engine,
-    identity::NodeId,
-    ids::JobId,
-    status::JobState,
-    thousands::counted,
-    unit::{Unit, UnitVerdict},
-};
+use wire::{domain::Engine, identity::NodeId, ids::JobId, status::JobState, thousands::counted, unit::Unit};
 
 use super::{
     connection::LastingConnection,
@@ -222,7 +215,7 @@ impl<'a> ScreeningSeries<'a> {
             }
         }
         let known = self.failed_units.len();
-        let failed = findings.units().filter(|(_, unit)| unit.verdict == UnitVerdict::Fail);
+        let failed = findings.units().filter(|(_, unit)| unit.fails_its_machine());
         self.failed_units.extend(
             failed.filter_map(|(machine, unit)| Some((machine.worker.as_ref()?.key, unit.identity.unit))),
         );

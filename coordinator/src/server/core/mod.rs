@@ -255,6 +255,7 @@ impl Core {
             capabilities: introduction.capabilities,
             resumes: introduction.resumes,
             units,
+            topology: introduction.topology,
         });
     }
 

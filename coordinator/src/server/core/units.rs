@@ -119,6 +119,7 @@ impl Core {
     pub(super) fn live_units(&self, worker: NodeId) -> LiveUnits<'_> {
         LiveUnits {
             named: self.connections.worker(worker).map(ConnectedWorker::units),
+            topology: self.driver.machine().topology(&worker),
             unwritten_ballots: self.driver.machine().unwritten_ballots(&worker),
         }
     }

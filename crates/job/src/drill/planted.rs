@@ -18,6 +18,14 @@ pub struct PlantedFault {
     pub one_task_in: Option<NonZeroU64>,
 }
 
+impl PlantedFault {
+    /// Returns whether the fault is in `unit`. Where no core can be named, that of any core is in the whole CPU.
+    #[must_use]
+    pub fn strikes(&self, unit: Unit) -> bool {
+        self.unit == unit || (unit == Unit::Cpu && self.unit.core().is_some())
+    }
+}
+
 /// The part of a unit that is faulty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PlantedSite {

@@ -2,14 +2,17 @@
 //!
 //! Checksums are comparable if they have the same test, class and number of rounds. Each machine has one vote, which
 //! its units share equally, so one machine never outvotes another. A checksum wins with more than half of the votes,
-//! if at least [`COMPARED_UNITS_MIN`] units vote. The units with another checksum are then wrong.
+//! if at least [`COMPARED_UNITS_MIN`] units vote. The units with another checksum are then wrong. The threads of a
+//! physical core count as one unit.
 //!
 //! A unit that is known to be wrong has no vote. If the remaining units differ and no checksum wins, they are all in
 //! dispute. A reference does not help then, because each side claims to agree with it.
 //!
-//! A unit in trouble takes no part: its results may come from another unit, as where threads cannot be pinned.
+//! A unit in trouble takes no part: its results may come from another unit.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use wire::unit::Unit;
 
 use super::{
     findings::OutvotedChecksum,
@@ -22,10 +25,16 @@ pub(super) const COMPARED_UNITS_MIN: usize = 3;
 /// The vote of one machine. The shares of its units are rounded down, which can never make a majority.
 const MACHINE_VOTE: u64 = 1 << 32;
 
-/// A unit, and the index of its machine.
+/// A physical core or a card, and the index of its machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct PhysicalUnit {
+    pub(super) machine: usize,
+    pub(super) unit: Unit,
+}
+
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ComparedUnit<'r> {
-    pub(super) machine: usize,
+    pub(super) voter: PhysicalUnit,
     pub(super) report: &'r UnitReport,
 }
 
@@ -44,29 +53,30 @@ pub(super) struct PeerJudgement {
 #[derive(Debug, Clone, Copy)]
 struct ChecksumVote<'r> {
     unit: usize,
-    machine: usize,
+    voter: PhysicalUnit,
     checksum: &'r RoundsChecksum,
     needs_peers: bool,
 }
 
-/// Returns a judgement for each of the units, which must be in the order of their machines.
+/// Returns a judgement for each of the units.
 pub(super) fn compare(units: &[ComparedUnit<'_>]) -> Vec<PeerJudgement> {
     let groups = comparable_groups(units);
     let mut judgements: Vec<PeerJudgement> = units.iter().map(|_| PeerJudgement::default()).collect();
-    let mut is_wrong: Vec<bool> = units.iter().map(|unit| unit.report.has_wrong_round()).collect();
+    let mut wrong: BTreeSet<PhysicalUnit> =
+        units.iter().filter(|unit| unit.report.has_wrong_round()).map(|unit| unit.voter).collect();
     // The first count finds wrong units, and the second is held without them.
     for is_final in [false, true] {
         for group in &groups {
-            let voters: Vec<&ChecksumVote<'_>> = group.iter().filter(|vote| !is_wrong[vote.unit]).collect();
+            let voters: Vec<&ChecksumVote<'_>> =
+                group.iter().filter(|vote| !wrong.contains(&vote.voter)).collect();
             match winner(&voters) {
                 Some(winner) => judge_by(winner, group, &mut judgements),
                 None if is_final => note_dispute(&voters, &mut judgements),
                 None => {}
             }
         }
-        for (is_wrong, judgement) in is_wrong.iter_mut().zip(&judgements) {
-            *is_wrong |= !judgement.outvoted.is_empty();
-        }
+        let outvoted = units.iter().zip(&judgements).filter(|(_, judgement)| !judgement.outvoted.is_empty());
+        wrong.extend(outvoted.map(|(unit, _)| unit.voter));
     }
     judgements
 }
@@ -80,7 +90,7 @@ fn comparable_groups<'r>(units: &[ComparedUnit<'r>]) -> Vec<Vec<ChecksumVote<'r>
             report.tests.iter().filter(|test| test.needs_peers).map(|test| test.test.as_str()).collect();
         for checksum in &report.checksums {
             let needs_peers = without_reference.contains(checksum.test.as_str());
-            let vote = ChecksumVote { unit, machine: compared.machine, checksum, needs_peers };
+            let vote = ChecksumVote { unit, voter: compared.voter, checksum, needs_peers };
             groups.entry((checksum.rounds, &checksum.test, &checksum.class)).or_default().push(vote);
         }
     }
@@ -94,35 +104,71 @@ struct WinningChecksum<'r> {
     units: u64,
 }
 
-/// The hash that a unit of this machine gives.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct MachineVote {
-    pub(super) machine: usize,
-    pub(super) hash: u64,
+/// The hashes that units give for the same work, with one vote for each physical unit.
+#[derive(Debug)]
+pub(super) struct HashVotes {
+    /// In ascending order.
+    votes: Vec<(PhysicalUnit, u64)>,
+    /// The physical cores whose threads differ. They have no vote.
+    pub(super) contradictory: BTreeSet<PhysicalUnit>,
 }
 
-/// Returns the hash with a majority. The votes must be in the order of their machines.
-pub(super) fn winning_hash(votes: &[MachineVote]) -> Option<u64> {
-    if votes.len() < COMPARED_UNITS_MIN {
-        return None;
+impl HashVotes {
+    pub(super) fn new(votes: impl Iterator<Item = (PhysicalUnit, u64)>) -> Self {
+        let mut votes: Vec<_> = votes.collect();
+        votes.sort_unstable();
+        votes.dedup();
+        let contradictory: BTreeSet<PhysicalUnit> =
+            votes.windows(2).filter(|pair| pair[0].0 == pair[1].0).map(|pair| pair[0].0).collect();
+        votes.retain(|(voter, _)| !contradictory.contains(voter));
+        Self { votes, contradictory }
     }
-    let mut weights: BTreeMap<u64, u64> = BTreeMap::new();
-    let mut total = 0;
-    for of_machine in votes.chunk_by(|one, next| one.machine == next.machine) {
-        total += MACHINE_VOTE;
-        for vote in of_machine {
-            *weights.entry(vote.hash).or_default() += MACHINE_VOTE / of_machine.len() as u64;
+
+    fn by_machine(&self) -> impl Iterator<Item = &[(PhysicalUnit, u64)]> {
+        self.votes.chunk_by(|(one, _), (next, _)| one.machine == next.machine)
+    }
+
+    /// Returns the hash with a majority.
+    pub(super) fn winner(&self) -> Option<u64> {
+        if self.votes.len() < COMPARED_UNITS_MIN {
+            return None;
         }
+        let mut weights: BTreeMap<u64, u64> = BTreeMap::new();
+        let mut total = 0;
+        for of_machine in self.by_machine() {
+            total += MACHINE_VOTE;
+            for (_, hash) in of_machine {
+                *weights.entry(*hash).or_default() += MACHINE_VOTE / of_machine.len() as u64;
+            }
+        }
+        weights.into_iter().find(|(_, weight)| *weight > total / 2).map(|(hash, _)| hash)
     }
-    weights.into_iter().find(|(_, weight)| *weight > total / 2).map(|(hash, _)| hash)
+
+    /// Returns the hash that all give, if at least two vote.
+    pub(super) fn unanimous(&self) -> Option<u64> {
+        self.votes.get(1).filter(|_| !self.differ()).map(|(_, hash)| *hash)
+    }
+
+    pub(super) fn differ(&self) -> bool {
+        hashes_differ(&self.votes)
+    }
+
+    /// Returns the machines whose own units differ.
+    pub(super) fn divided_machines(&self) -> BTreeSet<usize> {
+        self.by_machine().filter(|votes| hashes_differ(votes)).map(|votes| votes[0].0.machine).collect()
+    }
+}
+
+fn hashes_differ(votes: &[(PhysicalUnit, u64)]) -> bool {
+    !votes.is_sorted_by(|(_, one), (_, next)| one == next)
 }
 
 fn winner<'r>(voters: &[&ChecksumVote<'r>]) -> Option<WinningChecksum<'r>> {
-    let hashes = voters.iter().map(|vote| MachineVote { machine: vote.machine, hash: vote.checksum.hash });
-    let hash = winning_hash(&hashes.collect::<Vec<_>>())?;
-    let mut majority = voters.iter().filter(|vote| vote.checksum.hash == hash);
-    let checksum = majority.next()?.checksum;
-    Some(WinningChecksum { checksum, units: 1 + majority.count() as u64 })
+    let hashes = HashVotes::new(voters.iter().map(|vote| (vote.voter, vote.checksum.hash)));
+    let winner = hashes.winner()?;
+    let checksum = voters.iter().find(|vote| vote.checksum.hash == winner)?.checksum;
+    let units = hashes.votes.iter().filter(|(_, hash)| *hash == winner).count() as u64;
+    Some(WinningChecksum { checksum, units })
 }
 
 fn judge_by(winner: WinningChecksum<'_>, group: &[ChecksumVote<'_>], judgements: &mut [PeerJudgement]) {

@@ -6,7 +6,7 @@ use wire::{
     unit::{Unit, UnitIdentity, UnitVerdict},
 };
 
-use super::report::{TestCoverage, UntestedPart, WrongRound};
+use super::report::{TestCoverage, UNATTRIBUTED_ERROR, UntestedPart, WrongRound};
 
 /// The result of a screening, of one machine or of a fleet. It displays as the report for people. All its texts are
 /// single lines without control characters.
@@ -86,7 +86,7 @@ pub struct UnitVerdictCounts {
 }
 
 impl ScreeningFindings {
-    /// Fail if any unit fails, and pass only if all units of all machines pass.
+    /// Fail if any machine fails, and pass only if all units of all machines pass.
     #[must_use]
     pub fn verdict(&self) -> UnitVerdict {
         self.machines.iter().map(MachineFindings::verdict).max().unwrap_or(UnitVerdict::Unknown)
@@ -119,9 +119,12 @@ impl ScreeningFindings {
 }
 
 impl MachineFindings {
-    /// The worst verdict of its units, and unknown if it has none.
+    /// The worst verdict of its units, and unknown if it has none. An error that no unit is blamed for fails it too.
     #[must_use]
     pub fn verdict(&self) -> UnitVerdict {
+        if self.units.iter().any(UnitFindings::fails_its_machine) {
+            return UnitVerdict::Fail;
+        }
         self.units.iter().map(|unit| unit.verdict).max().unwrap_or(UnitVerdict::Unknown)
     }
 
@@ -136,6 +139,13 @@ impl MachineFindings {
 }
 
 impl UnitFindings {
+    /// Returns whether the unit fails, or is among the possible causes of an error.
+    #[must_use]
+    pub fn fails_its_machine(&self) -> bool {
+        self.verdict == UnitVerdict::Fail
+            || self.reason.as_ref().is_some_and(|reason| reason.starts_with(UNATTRIBUTED_ERROR))
+    }
+
     /// Returns the command that runs a test again on the unit's machine: one round of it, or all. A user's job needs the
     /// other machines too.
     #[must_use]
@@ -147,7 +157,7 @@ impl UnitFindings {
         let memory =
             self.gpu_memory_percent.map(|percent| format!(" --gpu-memory {percent}")).unwrap_or_default();
         let card = match self.identity.unit {
-            Unit::Core(_) => String::new(),
+            Unit::Core(_) | Unit::Cpu => String::new(),
             // Alone, a card that repeats its error would pass.
             Unit::Gpu(_) if needs_peers => format!(" --gpu{memory}"),
             Unit::Gpu(number) => format!(" --gpu={number}{memory}"),

@@ -1,21 +1,24 @@
 //! Derives the verdict of each unit from the reports of all machines.
 //!
-//! A unit fails if it had a wrong round, or if its checksum was outvoted. It passes if it had a checked round of each
-//! of its tests, no trouble and no dispute. Every other unit is unknown.
+//! A unit fails if it had a wrong round, if its checksum was outvoted, or if another thread of its physical core fails. It
+//! passes if it had a checked round of each of its tests, no trouble and no dispute. Every other unit is unknown.
+
+use std::collections::BTreeMap;
 
 use wire::{
     domain::Engine,
     thousands::counted,
-    unit::{UnitIdentity, UnitVerdict},
+    topology::CoreTopology,
+    unit::{Unit, UnitIdentity, UnitVerdict},
 };
 
 use super::{
-    comparison::{self, COMPARED_UNITS_MIN, ComparedUnit, PeerJudgement},
+    comparison::{self, COMPARED_UNITS_MIN, ComparedUnit, PeerJudgement, PhysicalUnit},
     credibility,
     findings::{MachineFindings, ScreenedWorker, ScreeningFindings, UnitFindings},
     report::{MachineReport, UnitReport, UntestedPart},
     workload::Workload,
-    workload_vote,
+    workload_vote::{self, AnsweringMachine},
 };
 
 /// What is known of one machine before the comparison.
@@ -24,6 +27,7 @@ pub(crate) struct MachineEvidence<'l> {
     pub(crate) worker: Option<ScreenedWorker>,
     /// The units that its report must cover.
     pub(crate) listed: &'l [UnitIdentity],
+    pub(crate) topology: &'l CoreTopology,
     /// Its report, or why it has none.
     pub(crate) report: Result<MachineReport, &'static str>,
 }
@@ -31,8 +35,12 @@ pub(crate) struct MachineEvidence<'l> {
 impl ScreeningFindings {
     /// Judges a machine that has screened itself.
     #[must_use]
-    pub fn of_machine(report: MachineReport) -> Self {
-        judge(report.seed, None, vec![MachineEvidence { worker: None, listed: &[], report: Ok(report) }])
+    pub fn of_machine(report: MachineReport, topology: &CoreTopology) -> Self {
+        judge(
+            report.seed,
+            None,
+            vec![MachineEvidence { worker: None, listed: &[], topology, report: Ok(report) }],
+        )
     }
 }
 
@@ -45,14 +53,18 @@ pub(crate) fn judge(
     let mut reported: Vec<Vec<UnitReport>> = Vec::with_capacity(evidence.len());
     let mut listings = Vec::with_capacity(evidence.len());
     let mut reports = Vec::with_capacity(evidence.len());
-    for MachineEvidence { worker, listed, report } in evidence {
+    let topologies: Vec<&CoreTopology> = evidence.iter().map(|machine| machine.topology).collect();
+    for MachineEvidence { worker, listed, report, .. } in evidence {
         listings.push((worker, listed));
         reports.push(report.map_err(str::to_owned).and_then(|report| {
             credibility::believed(report, seed).map_err(|flaw| format!("the report is not believed: {flaw}"))
         }));
     }
     if workload.is_some() {
-        workload_vote::settle(&mut reports.iter_mut().flatten().collect::<Vec<_>>());
+        let believed = reports.iter_mut().zip(&topologies).filter_map(|(report, topology)| {
+            Some(AnsweringMachine { report: report.as_mut().ok()?, topology })
+        });
+        workload_vote::settle(&mut believed.collect::<Vec<_>>());
     }
     for ((worker, listed), report) in listings.into_iter().zip(reports) {
         let mut machine = MachineFindings { worker, ..MachineFindings::default() };
@@ -74,21 +86,43 @@ pub(crate) fn judge(
         machines.push(machine);
         reported.push(units);
     }
-    let compared: Vec<ComparedUnit<'_>> = (reported.iter().enumerate())
-        .flat_map(|(machine, units)| units.iter().map(move |report| ComparedUnit { machine, report }))
-        .collect();
+    let mut compared = Vec::new();
+    for (machine, units) in reported.iter().enumerate() {
+        for report in units {
+            let voter = PhysicalUnit { machine, unit: topologies[machine].physical(report.identity.unit) };
+            compared.push(ComparedUnit { voter, report });
+        }
+    }
     let mut judgements = comparison::compare(&compared).into_iter();
-    for (machine, units) in machines.iter_mut().zip(reported) {
+    for ((machine, units), topology) in machines.iter_mut().zip(reported).zip(topologies) {
         machine
             .units
             .extend(units.into_iter().zip(&mut judgements).map(|(unit, peers)| judged(unit, seed, peers)));
         machine.units.sort_by_key(|unit| unit.identity.unit);
         excuse_cards(&mut machine.units);
+        share_fate(&mut machine.units, topology);
     }
     for unit in machines.iter_mut().flat_map(|machine| &mut machine.units) {
         unit.workload = workload.map(|workload| workload.path.clone());
     }
     ScreeningFindings { seed, machines }
+}
+
+/// Gives the verdict of a thread that was wrong, or may have been, to the other threads of its physical core.
+fn share_fate(units: &mut [UnitFindings], topology: &CoreTopology) {
+    for (verdict, finding) in
+        [(UnitVerdict::Fail, "was wrong"), (UnitVerdict::Unknown, "may have been wrong")]
+    {
+        let suspects = units.iter().filter(|unit| unit.verdict == verdict && unit.fails_its_machine());
+        let suspects: BTreeMap<Unit, Unit> =
+            suspects.map(|unit| (topology.physical(unit.identity.unit), unit.identity.unit)).collect();
+        for unit in units.iter_mut().filter(|unit| unit.verdict < verdict) {
+            if let Some(sibling) = suspects.get(&topology.physical(unit.identity.unit)) {
+                unit.verdict = verdict;
+                unit.reason = Some(format!("it shares its physical core with {sibling}, which {finding}"));
+            }
+        }
+    }
 }
 
 /// Cores make a card's operands and sum up its results, so a faulty core can get a good card outvoted.
@@ -163,7 +197,10 @@ fn doubt(report: &UnitReport, peers: &PeerJudgement) -> Option<String> {
     }
     let mut unchecked =
         report.tests.iter().filter(|test| test.rounds == 0 && !peers.confirmed.contains(&test.test));
-    let first = &unchecked.next()?.test;
+    let Some(first) = unchecked.next().map(|test| &test.test) else {
+        let is_unpinned = report.identity.unit == Unit::Cpu;
+        return is_unpinned.then(|| "no error, but unpinned threads may have missed a core".to_owned());
+    };
     Some(match unchecked.count() {
         0 => format!("no round of {first} was checked"),
         more => format!("no round of {first} and {} was checked", counted(more as u64, "more test")),

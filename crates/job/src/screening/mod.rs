@@ -19,8 +19,8 @@ pub use findings::{
     MachineFindings, OutvotedChecksum, ScreenedWorker, ScreeningFindings, UnitFindings, UnitVerdictCounts,
 };
 pub use report::{
-    MachineReport, RoundOracle, RoundReplay, RoundsChecksum, TestCoverage, UnitReport, UntestedPart,
-    WrongRound, WrongWord,
+    MachineReport, RoundOracle, RoundReplay, RoundsChecksum, TestCoverage, UNATTRIBUTED_ERROR, UnitReport,
+    UntestedPart, WrongRound, WrongWord,
 };
 pub use roster::{ListedWorker, WorkerPresence};
 pub use task::{SCREENING, SCREENING_MS_DEFAULT, SCREENING_WAIT_MS_DEFAULT, ScreeningPeriod, ScreeningTask};

@@ -5,6 +5,10 @@ use wire::unit::{Unit, UnitIdentity};
 
 use super::workload::WorkloadAnswers;
 
+/// Begins the trouble of each unit that may have caused an error. The machine then fails, although no unit does. It is
+/// part of the report's format.
+pub const UNATTRIBUTED_ERROR: &str = "the machine computed wrongly: ";
+
 /// The facts of one machine's screening. Verdicts follow from them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MachineReport {
@@ -38,6 +42,11 @@ pub struct UnitReport {
 }
 
 impl UnitReport {
+    /// Returns the first trouble that is an [`UNATTRIBUTED_ERROR`], or else the first.
+    pub fn gravest_trouble(troubles: impl Iterator<Item = String>) -> Option<String> {
+        troubles.min_by_key(|trouble| !trouble.starts_with(UNATTRIBUTED_ERROR))
+    }
+
     pub(super) fn has_wrong_round(&self) -> bool {
         !self.wrong_rounds.is_empty() || self.tests.iter().any(|test| test.wrong_rounds > 0)
     }
@@ -62,6 +71,19 @@ pub struct TestCoverage {
     pub needs_peers: bool,
     /// What else limits the test, such as the share of a card's memory.
     pub extent: Option<String>,
+}
+
+impl TestCoverage {
+    /// Adds these counts to those of the same test among `tests`.
+    pub fn add_to(self, tests: &mut Vec<Self>) {
+        let Some(test) = tests.iter_mut().find(|test| test.test == self.test) else {
+            return tests.push(self);
+        };
+        test.rounds = test.rounds.saturating_add(self.rounds);
+        test.rounds_alone = test.rounds_alone.saturating_add(self.rounds_alone);
+        test.wrong_rounds = test.wrong_rounds.saturating_add(self.wrong_rounds);
+        test.operations = test.operations.saturating_add(self.operations);
+    }
 }
 
 /// Something that was not tested.

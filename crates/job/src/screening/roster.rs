@@ -1,7 +1,8 @@
 //! Reads and writes the list of the workers that a screening covers.
 //!
 //! Each line ends with a line feed, and tabs separate its fields. A worker's cards follow its own line. An unknown bus
-//! address or UUID is empty. The first line may name a [`Workload`].
+//! address or UUID is empty. The first line may name a [`Workload`]. A later thread of a physical core is followed by a
+//! colon and the first thread, as in `0 1 2:0 3:1`.
 //!
 //! ```text
 //! job     PATH    PIECES OF THE JOB   ALL PIECES, both separated by spaces
@@ -18,6 +19,7 @@ use wire::{
         CARDS_MAX, CORES_MAX, NAME_BYTES_MAX, PIECES_CACHED_MAX, SCREENED_UNITS_MAX, SCREENED_WORKERS_MAX,
         TEXT_BYTES_MAX,
     },
+    topology::CoreTopology,
     unit::{CardIdentity, Unit, UnitIdentity},
 };
 
@@ -38,6 +40,7 @@ pub struct ListedWorker {
     pub presence: WorkerPresence,
     /// Empty if the worker has never named them.
     pub units: Vec<UnitIdentity>,
+    pub topology: CoreTopology,
 }
 
 /// Whether a listed worker can be screened. Only one that is ready gets a task, so nobody waits for the others.
@@ -93,7 +96,11 @@ pub(crate) fn write(workers: &[ListedWorker]) -> String {
         // Writing to a `String` cannot fail.
         for identity in units {
             match identity.unit {
-                Unit::Core(number) => cores.push(number.to_string()),
+                Unit::Core(number) => cores.push(match worker.topology.first_thread(identity.unit) {
+                    Some(first) => format!("{number}:{first}"),
+                    None => number.to_string(),
+                }),
+                Unit::Cpu => cores.push(Unit::CPU_NUMBER.to_string()),
                 Unit::Gpu(number) => {
                     let card = identity.card.as_ref();
                     let model = field(card.map_or("", |card| &card.model));
@@ -167,15 +174,19 @@ pub(crate) fn parse(text: &str) -> Result<ScreeningRoster, RosterFault> {
 
 fn parse_worker(key: &str, name: &str, presence: &str, cores: &str) -> Option<ListedWorker> {
     let mut units: Vec<UnitIdentity> = Vec::new();
+    let mut topology = CoreTopology::default();
     for core in cores.split(' ').filter(|_| !cores.is_empty()) {
-        let unit = Unit::Core(parse_number(core)?);
+        let (thread, first) = core.split_once(':').unwrap_or((core, core));
+        let thread = parse_number(thread)?;
+        topology.insert(thread, parse_number(first)?);
+        let unit = Unit::of_core_number(thread);
         if units.len() == CORES_MAX || units.last().is_some_and(|last| last.unit >= unit) {
             return None;
         }
         units.push(UnitIdentity { unit, card: None });
     }
     let presence = WorkerPresence::ALL.into_iter().find(|known| known.name() == presence)?;
-    Some(ListedWorker { key: NodeId::from_hex(key)?, name: parse_text(name)?, presence, units })
+    Some(ListedWorker { key: NodeId::from_hex(key)?, name: parse_text(name)?, presence, units, topology })
 }
 
 fn parse_card(number: &str, model: &str, bus_address: &str, uuid: &str) -> Option<UnitIdentity> {

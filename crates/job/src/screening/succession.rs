@@ -9,7 +9,7 @@ use wire::unit::{Unit, UnitVerdict};
 
 use super::{
     findings::{MachineFindings, ScreeningFindings, UnitFindings},
-    report::{TestCoverage, UntestedPart},
+    report::UntestedPart,
 };
 
 /// Stands for the time in which a unit that passed later was unknown.
@@ -46,7 +46,7 @@ impl MachineFindings {
                 unit.add_earlier(earlier);
             }
         }
-        self.units.extend(earlier.into_values().filter(|unit| unit.verdict == UnitVerdict::Fail));
+        self.units.extend(earlier.into_values().filter(UnitFindings::fails_its_machine));
         self.units.sort_by_key(|unit| unit.identity.unit);
     }
 }
@@ -55,35 +55,29 @@ impl UnitFindings {
     fn add_earlier(&mut self, earlier: Self) {
         let is_in_doubt = earlier.verdict == UnitVerdict::Unknown && !earlier.tests.is_empty();
         for test in earlier.tests {
-            self.add_coverage(test);
+            test.add_to(&mut self.tests);
         }
         let gap = match earlier.verdict {
             UnitVerdict::Unknown if is_in_doubt => {
-                self.verdict = UnitVerdict::Unknown;
-                self.reason = earlier.reason;
+                if !self.fails_its_machine() {
+                    self.verdict = UnitVerdict::Unknown;
+                    self.reason.clone_from(&earlier.reason);
+                }
                 None
             }
-            UnitVerdict::Unknown => earlier.reason,
+            UnitVerdict::Unknown => earlier.reason.clone(),
             _ => earlier.untested.into_iter().find(|gap| gap.part == EARLIER_PART).map(|gap| gap.reason),
         };
         let gap = gap.filter(|_| self.verdict != UnitVerdict::Unknown);
         self.untested.extend(gap.map(|reason| UntestedPart { part: EARLIER_PART.to_owned(), reason }));
         if earlier.verdict == UnitVerdict::Fail {
+            self.verdict = UnitVerdict::Fail;
+            self.reason = earlier.reason;
             self.identity = earlier.identity;
             self.seed = earlier.seed;
             self.wrong_rounds = earlier.wrong_rounds;
             self.outvoted = earlier.outvoted;
         }
         self.fail_if_wrong();
-    }
-
-    fn add_coverage(&mut self, earlier: TestCoverage) {
-        let Some(test) = self.tests.iter_mut().find(|test| test.test == earlier.test) else {
-            return self.tests.push(earlier);
-        };
-        test.rounds = test.rounds.saturating_add(earlier.rounds);
-        test.rounds_alone = test.rounds_alone.saturating_add(earlier.rounds_alone);
-        test.wrong_rounds = test.wrong_rounds.saturating_add(earlier.wrong_rounds);
-        test.operations = test.operations.saturating_add(earlier.operations);
     }
 }

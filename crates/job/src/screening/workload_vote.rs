@@ -1,7 +1,8 @@
 //! Compares the answers of all units to the tasks of a user's job, and writes the result into their reports.
 //!
 //! The majority is that of `comparison.rs`. An outvoted answer becomes a wrong round. An answer counts as checked if it
-//! wins, or if another unit gave it and none contradicts it.
+//! wins, or if another unit gave it and none contradicts it. A physical core whose threads differ is wrong even without a
+//! majority, and so is a machine whose units differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,18 +10,26 @@ use wire::{
     domain::Engine,
     limits::{TEXT_BYTES_MAX, WORKLOAD_TASKS_MAX, WRONG_ROUNDS_REPORTED_MAX},
     thousands::{counted, with_commas},
+    topology::CoreTopology,
 };
 
 use super::{
-    comparison::{MachineVote, winning_hash},
-    report::{MachineReport, RoundOracle, UnitReport, WrongRound},
+    comparison::{HashVotes, PhysicalUnit},
+    report::{MachineReport, RoundOracle, UNATTRIBUTED_ERROR, UnitReport, WrongRound},
     workload::{WORKLOAD_TEST, WorkloadAnswer},
 };
+
+/// A machine whose report is [well formed](is_well_formed).
+#[derive(Debug)]
+pub(super) struct AnsweringMachine<'r> {
+    pub(super) report: &'r mut MachineReport,
+    pub(super) topology: &'r CoreTopology,
+}
 
 /// One unit's answer to one task.
 #[derive(Debug, Clone, Copy)]
 struct UnitAnswer<'r> {
-    machine: usize,
+    voter: PhysicalUnit,
     /// The unit's position in its report.
     position: usize,
     answer: &'r WorkloadAnswer,
@@ -36,6 +45,8 @@ struct AnswerTally {
     wrong_rounds: Vec<WrongRound>,
     /// A task on which it differs from other units, without a majority.
     disputed: Option<u64>,
+    /// Such a task on which the units of its own machine differ.
+    disputed_in_machine: Option<u64>,
 }
 
 /// Returns whether a report names each unit at most once for each task, and no other units or more tasks than there are.
@@ -53,10 +64,10 @@ pub(super) fn is_well_formed(report: &MachineReport) -> bool {
     })
 }
 
-/// Updates the units of reports that are [well formed](is_well_formed).
-pub(super) fn settle(reports: &mut [&mut MachineReport]) {
-    let tallies = tally(reports);
-    for (report, tallies) in reports.iter_mut().zip(tallies) {
+/// Updates the units in the machines' reports.
+pub(super) fn settle(machines: &mut [AnsweringMachine<'_>]) {
+    let tallies = tally(machines);
+    for (AnsweringMachine { report, .. }, tallies) in machines.iter_mut().zip(tallies) {
         let tasks = report.workload.as_ref().map_or(0, |workload| workload.tasks);
         for (unit, tally) in report.units.iter_mut().zip(tallies) {
             apply(unit, tally, tasks);
@@ -65,65 +76,80 @@ pub(super) fn settle(reports: &mut [&mut MachineReport]) {
     }
 }
 
-fn tally(reports: &[&mut MachineReport]) -> Vec<Vec<AnswerTally>> {
+fn tally(machines: &[AnsweringMachine<'_>]) -> Vec<Vec<AnswerTally>> {
+    let voter = |machine: usize, position: usize| {
+        let AnsweringMachine { report, topology } = &machines[machine];
+        PhysicalUnit { machine, unit: topology.physical(report.units[position].identity.unit) }
+    };
     let mut by_task: BTreeMap<u64, Vec<(usize, &WorkloadAnswer)>> = BTreeMap::new();
-    for (machine, report) in reports.iter().enumerate() {
+    let mut wrong = BTreeSet::new();
+    for (machine, AnsweringMachine { report, .. }) in machines.iter().enumerate() {
         for answer in report.workload.iter().flat_map(|workload| &workload.answers) {
             by_task.entry(answer.task).or_default().push((machine, answer));
         }
+        let positions = (0..report.units.len()).filter(|position| report.units[*position].has_wrong_round());
+        wrong.extend(positions.map(|position| voter(machine, position)));
     }
-    let mut is_wrong: Vec<Vec<bool>> =
-        reports.iter().map(|report| report.units.iter().map(UnitReport::has_wrong_round).collect()).collect();
-    let mut tallies = Vec::new();
+    let mut tallies: Vec<Vec<AnswerTally>> = Vec::new();
     // The first count finds wrong units, and the second is held without them.
     for _ in 0..2 {
-        tallies = reports.iter().map(|report| vec![AnswerTally::default(); report.units.len()]).collect();
+        tallies =
+            machines.iter().map(|machine| vec![AnswerTally::default(); machine.report.units.len()]).collect();
         for answers in by_task.values() {
             let of_units = answers.iter().flat_map(|&(machine, answer)| {
-                answer.unit_positions().map(move |position| UnitAnswer { machine, position, answer })
+                answer.unit_positions().map(move |position| UnitAnswer {
+                    voter: voter(machine, position),
+                    position,
+                    answer,
+                })
             });
-            count_task(&of_units.collect::<Vec<_>>(), &is_wrong, &mut tallies);
+            count_task(&of_units.collect::<Vec<_>>(), &wrong, &mut tallies);
         }
-        for (is_wrong, tally) in is_wrong.iter_mut().flatten().zip(tallies.iter().flatten()) {
-            *is_wrong |= tally.outvoted > 0;
+        for (machine, units) in tallies.iter().enumerate() {
+            let positions = (0..units.len()).filter(|position| units[*position].outvoted > 0);
+            wrong.extend(positions.map(|position| voter(machine, position)));
         }
     }
     tallies
 }
 
-fn count_task(answers: &[UnitAnswer<'_>], is_wrong: &[Vec<bool>], tallies: &mut [Vec<AnswerTally>]) {
-    let vote_of = |given: &UnitAnswer<'_>| MachineVote { machine: given.machine, hash: given.answer.hash };
-    let all: Vec<MachineVote> = answers.iter().map(vote_of).collect();
-    let sound: Vec<MachineVote> =
-        answers.iter().filter(|given| !is_wrong[given.machine][given.position]).map(vote_of).collect();
-    let is_unanimous = |votes: &[MachineVote]| votes.is_sorted_by(|one, next| one.hash == next.hash);
-    let unanimous = |votes: &[MachineVote]| (votes.len() > 1 && is_unanimous(votes)).then(|| votes[0].hash);
+fn count_task(answers: &[UnitAnswer<'_>], wrong: &BTreeSet<PhysicalUnit>, tallies: &mut [Vec<AnswerTally>]) {
+    let votes = || answers.iter().map(|given| (given.voter, given.answer.hash));
+    let all = HashVotes::new(votes());
+    let sound = HashVotes::new(votes().filter(|(voter, _)| !wrong.contains(voter)));
     // Two sound units that agree suffice against one that is known to be wrong.
-    let winner = winning_hash(&sound).or_else(|| unanimous(&sound)).or_else(|| unanimous(&all));
-    let sound_units_differ = !is_unanimous(&sound);
-    let any_differ = !is_unanimous(&all);
+    let winner = sound.winner().or_else(|| sound.unanimous()).or_else(|| all.unanimous());
+    let sound_units_differ = sound.differ();
+    let any_differ = all.differ();
+    let divided_machines = all.divided_machines();
     for given in answers {
-        let is_disputed =
-            if is_wrong[given.machine][given.position] { any_differ } else { sound_units_differ };
-        let tally = &mut tallies[given.machine][given.position];
+        let is_disputed = if wrong.contains(&given.voter) { any_differ } else { sound_units_differ };
+        let tally = &mut tallies[given.voter.machine][given.position];
+        let task = Some(given.answer.task);
         tally.answered += 1;
         match winner {
             Some(hash) if hash == given.answer.hash => tally.confirmed += 1,
-            Some(_) => {
-                tally.outvoted += 1;
-                if tally.wrong_rounds.len() < WRONG_ROUNDS_REPORTED_MAX {
-                    tally.wrong_rounds.push(outvoted_round(given.answer));
-                }
+            Some(_) => tally.count_wrong(given.answer, RoundOracle::OtherUnits),
+            None if all.contradictory.contains(&given.voter) => {
+                tally.count_wrong(given.answer, RoundOracle::Repetition);
             }
-            None if is_disputed => tally.disputed = tally.disputed.or(Some(given.answer.task)),
+            None if is_disputed && divided_machines.contains(&given.voter.machine) => {
+                tally.disputed_in_machine = tally.disputed_in_machine.or(task);
+            }
+            None if is_disputed => tally.disputed = tally.disputed.or(task),
             None => {}
         }
     }
 }
 
-fn outvoted_round(answer: &WorkloadAnswer) -> WrongRound {
-    let place = answer.difference.as_ref().map(|text| text.replace(char::is_control, " "));
-    WrongRound::of_task(answer.task, RoundOracle::OtherUnits, place)
+impl AnswerTally {
+    fn count_wrong(&mut self, answer: &WorkloadAnswer, oracle: RoundOracle) {
+        self.outvoted += 1;
+        if self.wrong_rounds.len() < WRONG_ROUNDS_REPORTED_MAX {
+            let place = answer.difference.as_ref().map(|text| text.replace(char::is_control, " "));
+            self.wrong_rounds.push(WrongRound::of_task(answer.task, oracle, place));
+        }
+    }
 }
 
 fn apply(unit: &mut UnitReport, tally: AnswerTally, tasks: u64) {
@@ -149,7 +175,10 @@ fn apply(unit: &mut UnitReport, tally: AnswerTally, tasks: u64) {
         None if compared == 0 && tally.answered > 0 => Some("no other unit computed its tasks".to_owned()),
         None => None,
     };
-    unit.trouble = unit.trouble.take().or(doubt);
+    let error = tally.disputed_in_machine.map(|task| {
+        format!("{UNATTRIBUTED_ERROR}its units differ on task {task}, and no majority says which is right")
+    });
+    unit.trouble = error.or(unit.trouble.take()).or(doubt);
 }
 
 /// A core prepares and completes each task of a card, so its error could pass for the card's.

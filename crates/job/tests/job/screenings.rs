@@ -9,7 +9,8 @@ use job::{
     plan::{Plan, ResultAssembler, VoteEnding},
     screening::{
         ListedWorker, MachineReport, RoundOracle, RoundReplay, RoundsChecksum, ScreeningFindings,
-        ScreeningPeriod, TestCoverage, UnitReport, UntestedPart, WorkerPresence, WrongRound, WrongWord,
+        ScreeningPeriod, TestCoverage, UNATTRIBUTED_ERROR, UnitReport, UntestedPart, WorkerPresence,
+        WrongRound, WrongWord,
     },
 };
 use serde_json::json;
@@ -17,6 +18,7 @@ use wire::{
     conclusion::ConclusionKind,
     identity::NodeId,
     status::JobState,
+    topology::CoreTopology,
     unit::{CardIdentity, Unit, UnitIdentity, UnitVerdict},
 };
 
@@ -104,7 +106,13 @@ fn listed(number: usize, report: &MachineReport) -> ListedWorker {
     let mut key = [0; 32];
     key[..8].copy_from_slice(&(number as u64).to_be_bytes());
     let units = report.units.iter().map(|unit| unit.identity.clone()).collect();
-    ListedWorker { key: NodeId(key), name: format!("node{number}"), presence: WorkerPresence::Ready, units }
+    ListedWorker {
+        key: NodeId(key),
+        name: format!("node{number}"),
+        presence: WorkerPresence::Ready,
+        units,
+        topology: CoreTopology::default(),
+    }
 }
 
 fn plan_of(workers: &[ListedWorker]) -> Plan {
@@ -122,6 +130,10 @@ fn fleet(reports: Vec<MachineReport>) -> ScreeningFindings {
     judged(&workers, reports.into_iter().map(|report| Some(report.into())).collect())
 }
 
+fn alone(report: MachineReport) -> ScreeningFindings {
+    ScreeningFindings::of_machine(report, &CoreTopology::default())
+}
+
 /// One letter for each unit, and a blank between machines.
 fn verdicts(findings: &ScreeningFindings) -> String {
     let letters = findings.machines.iter().map(|machine| {
@@ -135,6 +147,7 @@ fn only_ready_workers_get_a_task_and_the_list_is_read_back() {
     let mut workers = [0, 1, 2, 3].map(|number| listed(number, &machine(2, 1)));
     workers[0].presence = WorkerPresence::Disconnected;
     workers[2] = ListedWorker { presence: WorkerPresence::TooOld, units: Vec::new(), ..workers[2].clone() };
+    workers[1].topology.insert(1, 0);
     let plan = plan_of(&workers);
     assert_eq!(
         plan.task_list::<job::fleet_screening::ScreeningTasks>().expect("a screening").workers(),
@@ -238,9 +251,9 @@ fn a_unit_is_not_blamed_for_what_another_may_have_computed() {
 fn cards_of_different_classes_are_not_compared_and_the_report_says_so() {
     let mut report = differing(machine(0, 3), 2);
     report.units[2].checksums.iter_mut().for_each(|checksum| checksum.class = "another".into());
-    let findings = ScreeningFindings::of_machine(report);
+    let findings = alone(report);
     assert_eq!(findings.headline(), "pass: 3 cards; not tested: errors that repeat in random-f32");
-    assert_eq!(ScreeningFindings::of_machine(machine(0, 3)).headline(), "pass: 3 cards");
+    assert_eq!(alone(machine(0, 3)).headline(), "pass: 3 cards");
 }
 
 #[test]
@@ -312,7 +325,7 @@ fn an_impossible_report_is_not_believed() {
         assert_eq!(verdicts(&findings), "uu pp", "flaw {number}");
         assert!(findings.to_string().contains("not believed"), "flaw {number}");
     }
-    assert_eq!(ScreeningFindings::of_machine(machine(0, 0)).verdict(), UnitVerdict::Unknown);
+    assert_eq!(alone(machine(0, 0)).verdict(), UnitVerdict::Unknown);
 }
 
 fn two_faults() -> ScreeningFindings {
@@ -353,7 +366,7 @@ Not tested:
 
 #[test]
 fn the_command_that_repeats_a_fault_of_a_card_tests_the_same_memory() {
-    let mut findings = ScreeningFindings::of_machine(machine(1, 1));
+    let mut findings = alone(machine(1, 1));
     findings.set_gpu_memory(90);
     let [core, card] = &findings.machines[0].units[..] else { panic!("{findings:?}") };
     assert_eq!(core.repeat_command("fma-f64x4", None), "worker screen --seed 77 --test fma-f64x4");
@@ -373,7 +386,7 @@ fn the_json_has_a_flat_list_of_units_and_words_as_strings() {
     let card = &json["units"][5];
     assert_eq!([&card["unit"], &card["bus_address"]], ["gpu 1", "0000:65:00.0"]);
     assert_eq!([&card["findings"][0]["lanes"], &card["findings"][0]["bits"]], [&json!([2]), &json!([4])]);
-    assert!(ScreeningFindings::of_machine(machine(1, 0)).to_json()["units"][0].get("worker").is_none());
+    assert!(alone(machine(1, 0)).to_json()["units"][0].get("worker").is_none());
 }
 
 #[test]
@@ -411,10 +424,10 @@ fn the_conclusion_names_failed_units_and_workers_without_a_report() {
 
 #[test]
 fn a_later_screening_keeps_an_earlier_fault_with_its_seed() {
-    let later = || ScreeningFindings::of_machine(MachineReport { seed: 1, ..machine(3, 0) });
+    let later = || alone(MachineReport { seed: 1, ..machine(3, 0) });
     let mut first = with_wrong_round(machine(3, 0), 1);
     first.units[2].trouble = Some("it hung".into());
-    let joined = later().after(Some(later().after(Some(ScreeningFindings::of_machine(first)))));
+    let joined = later().after(Some(later().after(Some(alone(first)))));
     assert_eq!(verdicts(&joined), "pfu");
     let text = joined.to_string();
     for expected in ["wrong in 3 of 3,000 rounds", "--seed 77 --test", "core 2: it hung"] {
@@ -425,4 +438,37 @@ fn a_later_screening_keeps_an_earlier_fault_with_its_seed() {
     assert_eq!(returned.headline(), "pass: 1 core of 1 worker; not tested: an earlier part of the time");
     // The worker is gone from the later list.
     assert_eq!(verdicts(&fleet(vec![machine(1, 0)]).after(Some(two_faults()))), "pf pppf");
+}
+
+#[test]
+fn the_threads_of_a_core_fail_together_and_have_one_vote() {
+    let judge = |report| ScreeningFindings::of_machine(report, &CoreTopology::from_iter([(2, 0)]));
+    let failed = judge(with_wrong_round(machine(3, 0), 2));
+    assert_eq!(verdicts(&failed), "fpf");
+    assert!(failed.to_string().contains("fails: it shares its physical core with core 2"), "{failed}");
+    assert_eq!(verdicts(&judge(machine(3, 0)).after(Some(failed))), "fpf");
+    assert_eq!(verdicts(&judge(differing(machine(3, 0), 1))), "uuu");
+    assert_eq!(verdicts(&judge(differing(machine(4, 0), 1))), "pfpp");
+}
+
+#[test]
+fn an_error_that_no_unit_is_blamed_for_fails_its_machine_in_a_series_too() {
+    let with_trouble = |trouble: &str| {
+        let mut report = machine(2, 0);
+        report.units[1].trouble = Some(trouble.to_owned());
+        fleet(vec![machine(1, 0), report])
+    };
+    let wrong = with_trouble(UNATTRIBUTED_ERROR);
+    let hung = with_trouble("it hung");
+    assert_eq!(hung.verdict(), UnitVerdict::Unknown);
+    for findings in [wrong.clone().after(Some(hung.clone())), hung.after(Some(wrong))] {
+        assert_eq!(findings.headline(), "fail: node1; 1 unknown; 2 pass");
+    }
+}
+
+#[test]
+fn a_cpu_whose_cores_have_no_names_never_passes_and_can_be_outvoted() {
+    let unpinned = || MachineReport { units: vec![unit(Unit::Cpu)], ..machine(0, 0) };
+    let findings = fleet(vec![unpinned(), all_differing(unpinned()), machine(1, 0)]);
+    assert_eq!(findings.headline(), "fail: cpu of node1; 1 unknown; 1 pass");
 }

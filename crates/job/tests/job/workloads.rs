@@ -14,6 +14,7 @@ use job::{
 use wire::{
     identity::SecretKey,
     limits::WORKLOAD_TASKS_MAX,
+    topology::CoreTopology,
     unit::{Unit, UnitIdentity},
 };
 
@@ -58,11 +59,16 @@ fn report(machine: &str) -> MachineReport {
 }
 
 fn findings_of(reports: Vec<MachineReport>) -> ScreeningFindings {
+    findings_with(reports, &CoreTopology::default())
+}
+
+fn findings_with(reports: Vec<MachineReport>, topology: &CoreTopology) -> ScreeningFindings {
     let listed = |number: u8| ListedWorker {
         key: SecretKey::from_seed(&[number; 32]).node_id(),
         name: number.to_string(),
         presence: WorkerPresence::Ready,
-        units: Vec::new(),
+        units: reports[usize::from(number)].units.iter().map(|unit| unit.identity.clone()).collect(),
+        topology: topology.clone(),
     };
     let workers: Vec<ListedWorker> = (0..).take(reports.len()).map(listed).collect();
     let period = ScreeningPeriod { duration_ms: 1, wait_ms: 1, is_idle: false };
@@ -106,6 +112,26 @@ fn a_majority_decides_and_anything_less_is_unknown() {
 }
 
 #[test]
+fn the_threads_of_a_core_are_one_witness_and_a_machine_whose_units_differ_fails() {
+    let cases: [(&[&str], &str); 6] = [
+        (&["a a"], "unknown: core 0 of 0, core 1 of 0 (no other unit computed its tasks)"),
+        (&["a b"], "fail: core 0 of 0, core 1 of 0"),
+        (&["a b a a"], "fail: core 0 of 0, core 1 of 0; 2 pass"),
+        (&["b b a a"], "fail: core 0 of 0, core 1 of 0; 2 pass"),
+        (&["b b a"], "fail: 0; 3 unknown"),
+        (&["b b", "a"], "unknown: core 0 of 0, core 1 of 0, core 0 of 1"),
+    ];
+    for (machines, expected) in cases {
+        let reports = machines.iter().copied().map(report).collect();
+        assert_eq!(
+            findings_with(reports, &CoreTopology::from_iter([(1, 0)])).headline(),
+            expected,
+            "{machines:?}"
+        );
+    }
+}
+
+#[test]
 fn every_run_of_an_outvoted_answer_counts_as_wrong() {
     let mut repeated = report("aba");
     repeated.units[0].tests[0].rounds = 300;
@@ -119,7 +145,7 @@ fn a_report_that_repeats_or_omits_its_answers_passes_nothing() {
     let mut repeating = report("a");
     let answers = &mut repeating.workload.as_mut().expect("it has answers").answers;
     answers.push(answers[0].clone());
-    assert_eq!(judge(vec![repeating]), [""]);
+    assert_eq!(judge(vec![repeating]), ["unknown"]);
     let silent = MachineReport { workload: None, ..report("a a") };
     assert_eq!(judge(vec![silent, report("a a")]), ["unknown unknown", "pass pass"]);
 }

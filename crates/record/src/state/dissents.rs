@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wire::{domain::Engine, identity::NodeId, limits::CARDS_MAX, unit::Unit};
+use wire::{domain::Engine, identity::NodeId, limits::CARDS_MAX, topology::CoreTopology, unit::Unit};
 
 use super::eviction::make_room;
 
@@ -15,8 +15,8 @@ use super::eviction::make_room;
 pub const REPEATED_DISSENTS_MIN: u32 = 3;
 /// Dissents count for 30 days.
 pub const DISSENT_MEMORY_MS: u64 = 30 * 24 * 60 * 60 * 1000;
-/// Errors on this many cores are a fault of the whole CPU. Two are not, because two threads of one core share its
-/// vector unit.
+/// Errors on this many physical cores are a fault of the whole CPU. Two are not, because a virtual machine may hide that
+/// they are threads of one.
 pub const SPREAD_CORES_MIN: usize = 3;
 /// Enough for every card to reach [`REPEATED_DISSENTS_MIN`].
 const DISSENTS_PER_WORKER_MAX: usize = CARDS_MAX * REPEATED_DISSENTS_MIN as usize;
@@ -51,20 +51,25 @@ impl EngineDissents {
         self.last_ms.is_none()
     }
 
-    /// Returns a unit whose fault repeats.
+    /// Returns a unit whose fault repeats. The threads of a physical core count together.
     #[must_use]
-    pub fn faulty_unit(&self) -> Option<Unit> {
-        self.by_unit.iter().find(|(_, dissents)| **dissents >= REPEATED_DISSENTS_MIN).map(|(unit, _)| *unit)
+    pub fn faulty_unit(&self, topology: &CoreTopology) -> Option<Unit> {
+        let dissents_of = |unit: Unit| -> u32 {
+            let shared = self.by_unit.iter().filter(|(other, _)| topology.share_hardware(unit, **other));
+            shared.map(|(_, dissents)| dissents).sum()
+        };
+        self.by_unit.keys().copied().find(|unit| dissents_of(*unit) >= REPEATED_DISSENTS_MIN)
     }
 
     /// Returns whether a fault repeats that no single unit explains. `earlier` are the worker's units that are in
     /// quarantine for their dissents.
     #[must_use]
-    pub fn blames_engine(&self, earlier: impl Iterator<Item = Unit>) -> bool {
+    pub fn blames_engine(&self, earlier: impl Iterator<Item = Unit>, topology: &CoreTopology) -> bool {
+        let physical = |unit| topology.physical(unit);
         let is_core = |unit: &Unit| unit.engine() == Engine::Cpu;
-        let mut cores: BTreeSet<Unit> = self.by_unit.keys().copied().filter(is_core).collect();
+        let mut cores: BTreeSet<Unit> = self.by_unit.keys().copied().filter(is_core).map(physical).collect();
         if !cores.is_empty() {
-            cores.extend(earlier.filter(is_core));
+            cores.extend(earlier.filter(is_core).map(physical));
         }
         self.without_unit >= REPEATED_DISSENTS_MIN || cores.len() >= SPREAD_CORES_MIN
     }

@@ -12,6 +12,7 @@ use record::{
 };
 use wire::{
     status::JobState,
+    topology::CoreTopology,
     unit::{CardIdentity, Unit, UnitIdentity},
 };
 
@@ -33,6 +34,7 @@ fn certificate(signer: u8, duration_ms: u64) -> Vec<u8> {
         name: format!("Ada's n\u{153}ud {number}"),
         presence: if number == 1 { WorkerPresence::Disconnected } else { WorkerPresence::Ready },
         units: units.to_vec(),
+        topology: CoreTopology::from_iter([(3, 1)]),
     });
     let period = ScreeningPeriod { duration_ms, wait_ms: 30_000, is_idle: true };
     let texts = ScreeningTexts::new("screening", u32::MAX, period, &workers);

@@ -9,6 +9,7 @@ use wire::{
     identity::{NodeId, Signature},
     ids::JobId,
     status::Liveness,
+    topology::CoreTopology,
 };
 
 use super::{
@@ -101,6 +102,7 @@ impl<D: SimDecider> World<D> {
             capabilities: job::task::worker_capabilities(&[]),
             resumes: worker.resumes(),
             units: Vec::new(),
+            topology: CoreTopology::default(),
         };
         self.handle_input(joined)?;
         self.fail_evidence_of(number)

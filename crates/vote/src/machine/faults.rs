@@ -51,7 +51,9 @@ impl Machine {
         }
         let units = self.state.units().quarantined(&worker);
         let earlier = units.filter(|(_, held)| held.reason == UnitQuarantineReason::Dissents);
-        let repeats = recent.faulty_unit().is_some() || recent.blames_engine(earlier.map(|(unit, _)| unit));
+        let topology = self.topology(&worker).cloned().unwrap_or_default();
+        let repeats = recent.faulty_unit(&topology).is_some()
+            || recent.blames_engine(earlier.map(|(unit, _)| unit), &topology);
         let wrong = record.total.wrong;
         let answers = wrong.saturating_add(record.total.right);
         (repeats && self.can_spare(job?)).then_some(QuarantineReason::ErrorRate { wrong, answers })

@@ -247,8 +247,18 @@ impl Machine {
 
     fn apply_input(&mut self, input: Input, now_ms: u64) -> Result<(), Rejected> {
         match input {
-            Input::WorkerJoined { worker, operator, engines, slots, capabilities, resumes, units } => {
-                self.worker_joined(worker, Arrival { operator, engines, slots, capabilities, units }, now_ms);
+            Input::WorkerJoined {
+                worker,
+                operator,
+                engines,
+                slots,
+                capabilities,
+                resumes,
+                units,
+                topology,
+            } => {
+                let arrival = Arrival { operator, engines, slots, capabilities, units, topology };
+                self.worker_joined(worker, arrival, now_ms);
                 self.address_worker(worker);
                 self.resume_leases(worker, &resumes, now_ms);
             }

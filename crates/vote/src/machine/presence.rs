@@ -21,6 +21,7 @@ impl Machine {
                 .evict_absent(self.config.workers_known_max, |worker| self.settlement.has_pending(worker));
         }
         self.roster.join(id, arrival, self.state.standings().quarantined_engines(&id), now_ms);
+        self.quarantine_siblings(id);
         self.roster.sync_units(&id, self.state.units());
         self.resync_worker(id, now_ms);
         self.schedule.restart_search(id, &mut self.jobs, &self.roster);
@@ -85,7 +86,8 @@ impl Machine {
         for engine in quarantined {
             self.end_quarantine(worker, engine);
         }
-        units.into_iter().try_for_each(|unit| self.readmit_unit(worker, unit))
+        self.end_unit_quarantines(worker, units);
+        Ok(())
     }
 
     /// Reschedules after a change in which tasks a worker may take.

@@ -9,7 +9,7 @@ use record::{
     ledger::Record,
     units::{UnitDissented, UnitQuarantineReason, UnitQuarantined, UnitsVoted},
 };
-use wire::{domain::Engine, identity::NodeId, ids::JobId, unit::Unit};
+use wire::{domain::Engine, identity::NodeId, ids::JobId, topology::CoreTopology, unit::Unit};
 
 use super::Machine;
 use crate::{
@@ -42,6 +42,11 @@ impl Machine {
     /// Returns the right ballots of a worker's units that the state does not count yet.
     pub fn unwritten_ballots(&self, worker: &NodeId) -> Option<&BTreeMap<Unit, u64>> {
         self.unwritten.by_worker.get(worker)
+    }
+
+    /// Returns the topology that a worker has named last.
+    pub fn topology(&self, worker: &NodeId) -> Option<&CoreTopology> {
+        Some(&self.roster.get(worker)?.units.topology)
     }
 
     /// Counts the ballots of an accepted task for their units, directly after the entry that holds them. That is the
@@ -93,26 +98,53 @@ impl Machine {
     /// is the engine's, whose quarantine ends by itself.
     pub(super) fn quarantine_faulty_unit(&mut self, worker: NodeId, engine: Engine, job: Option<JobId>) {
         let recent = self.state.recent_dissents().of_engine(&worker, engine, self.now_ms);
-        let Some(unit) = recent.faulty_unit() else { return };
         let Some(known) = self.roster.get(&worker) else { return };
-        if known.units.usable(engine).any(|other| other != unit) && self.records_units {
+        let topology = &known.units.topology;
+        let Some(unit) = recent.faulty_unit(topology) else { return };
+        if known.units.usable(engine).any(|other| !topology.share_hardware(unit, other)) && self.records_units
+        {
             let reason = UnitQuarantineReason::Dissents;
             self.append(Record::UnitQuarantined(UnitQuarantined { worker, unit, reason, job }));
             self.sync_units(worker);
         }
     }
 
+    /// Extends each quarantine of a worker's units to the other threads of the same physical core.
+    pub(super) fn quarantine_siblings(&mut self, worker: NodeId) {
+        let Some(known) = self.roster.get(&worker) else { return };
+        let records = self.state.units();
+        let mut siblings = BTreeMap::new();
+        for (held, quarantine) in records.quarantined(&worker) {
+            let free = known.units.sharing_with(held).filter(|unit| !records.is_quarantined(&worker, *unit));
+            siblings.extend(free.map(|unit| (unit, quarantine.reason)));
+        }
+        for (unit, reason) in siblings {
+            self.append(Record::UnitQuarantined(UnitQuarantined { worker, unit, reason, job: None }));
+        }
+    }
+
+    /// Readmits a unit with the other threads of its physical core.
     pub(super) fn readmit_unit(&mut self, worker: NodeId, unit: Unit) -> Result<(), Rejected> {
         if !self.state.units().is_quarantined(&worker, unit) {
             return Err(Rejected::UnitNotQuarantined { worker, unit });
         }
-        self.append(Record::UnitReadmitted { worker, unit });
-        self.sync_units(worker);
+        let topology = self.topology(&worker).cloned().unwrap_or_default();
+        let held = self.state.units().quarantined(&worker).map(|(other, _)| other);
+        let units = held.filter(|other| topology.share_hardware(unit, *other)).collect();
+        self.end_unit_quarantines(worker, units);
         Ok(())
+    }
+
+    pub(super) fn end_unit_quarantines(&mut self, worker: NodeId, units: Vec<Unit>) {
+        for unit in units {
+            self.append(Record::UnitReadmitted { worker, unit });
+        }
+        self.sync_units(worker);
     }
 
     /// Follows a change in the quarantines of a worker's units. An engine without a usable unit loses its leases.
     pub(super) fn sync_units(&mut self, worker: NodeId) {
+        self.quarantine_siblings(worker);
         if !self.roster.sync_units(&worker, self.state.units()) {
             return;
         }

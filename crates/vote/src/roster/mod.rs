@@ -21,7 +21,7 @@ use record::state::{
 };
 use wire::{
     ballot::ReplicaId, capability::Capabilities, domain::Engine, identity::NodeId, ids::TaskId,
-    message::EngineIntroduction, status::Liveness, unit::Unit,
+    message::EngineIntroduction, status::Liveness, topology::CoreTopology, unit::Unit,
 };
 
 use crate::{
@@ -66,6 +66,7 @@ pub(crate) struct Arrival {
     pub(crate) slots: u32,
     pub(crate) capabilities: Capabilities,
     pub(crate) units: Vec<Unit>,
+    pub(crate) topology: CoreTopology,
 }
 
 impl WorkerRoster {
@@ -152,12 +153,12 @@ impl WorkerRoster {
         quarantined: QuarantinedEngines,
         now_ms: u64,
     ) {
-        let Arrival { operator, engines, slots, capabilities, units } = arrival;
+        let Arrival { operator, engines, slots, capabilities, units, topology } = arrival;
         self.workers.entry(id).or_insert_with(Worker::unknown);
         self.change(&id, |worker| {
             worker.introduce(operator, engines, slots);
             worker.capabilities = capabilities;
-            worker.units = NamedUnits::new(units);
+            worker.units = NamedUnits::new(units, topology);
             worker.connected = true;
             worker.liveness = Liveness::Alive;
             worker.owes_inventory = false;
@@ -407,6 +408,7 @@ mod tests {
             slots: 2,
             capabilities: Capabilities::default(),
             units: Vec::new(),
+            topology: CoreTopology::default(),
         };
         roster.join(WORKER, arrival, QuarantinedEngines::default(), 0);
         roster

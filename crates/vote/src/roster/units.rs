@@ -1,12 +1,13 @@
 //! Holds the cores and cards that a worker has named, and which of them are in quarantine.
 
 use record::state::units::UnitRecords;
-use wire::{domain::Engine, identity::NodeId, unit::Unit};
+use wire::{domain::Engine, identity::NodeId, topology::CoreTopology, unit::Unit};
 
 #[derive(Debug, Default)]
 pub(crate) struct NamedUnits {
     /// Sorted.
     named: Vec<Unit>,
+    pub(crate) topology: CoreTopology,
     /// The named units that are in quarantine, each with the start of that.
     quarantined: Vec<(Unit, u64)>,
     /// The engines that have named units, all of which are in quarantine.
@@ -14,10 +15,10 @@ pub(crate) struct NamedUnits {
 }
 
 impl NamedUnits {
-    pub(crate) fn new(mut named: Vec<Unit>) -> Self {
+    pub(crate) fn new(mut named: Vec<Unit>, topology: CoreTopology) -> Self {
         named.sort_unstable();
         named.dedup();
-        Self { named, ..Self::default() }
+        Self { named, topology, ..Self::default() }
     }
 
     /// Copies the quarantines from the records.
@@ -29,6 +30,11 @@ impl NamedUnits {
         engines.dedup();
         engines.retain(|engine| self.usable(*engine).next().is_none());
         self.exhausted = engines;
+    }
+
+    /// Returns the named units that share hardware with `unit`.
+    pub(crate) fn sharing_with(&self, unit: Unit) -> impl Iterator<Item = Unit> {
+        self.named.iter().copied().filter(move |other| self.topology.share_hardware(unit, *other))
     }
 
     fn contains(&self, unit: Unit) -> bool {

@@ -8,6 +8,7 @@ use wire::{
     identity::{NodeId, SecretKey},
     ids::JobId,
     message::EngineIntroduction,
+    topology::CoreTopology,
     unit::Unit,
 };
 
@@ -52,6 +53,7 @@ fn with_cards(named: u16, in_service: usize) -> Machine {
         capabilities: job::task::worker_capabilities(&[]),
         resumes: Vec::new(),
         units: (0..named).map(Unit::Gpu).collect(),
+        topology: CoreTopology::default(),
     };
     machine.handle(joined, 0).expect("a new worker");
     machine

@@ -33,12 +33,14 @@ use wire::{
     memory::TooLarge,
     message::{AuditOrder, EngineIntroduction},
     status::{JobState, Liveness},
+    topology::CoreTopology,
     unit::Unit,
 };
 
 /// A worker's cores or cards, which compute its tasks in turn.
 pub(crate) struct FakeHardware {
     pub(crate) units: Vec<Unit>,
+    pub(crate) topology: CoreTopology,
     /// Takes the unit and the number of the worker's earlier answers.
     pub(crate) is_wrong: fn(Option<Unit>, u64) -> bool,
     /// The unit that every ballot names instead of the true one.
@@ -48,7 +50,13 @@ pub(crate) struct FakeHardware {
 
 impl Default for FakeHardware {
     fn default() -> Self {
-        Self { units: Vec::new(), is_wrong: |_, _| false, claim: None, answers: 0 }
+        Self {
+            units: Vec::new(),
+            topology: CoreTopology::default(),
+            is_wrong: |_, _| false,
+            claim: None,
+            answers: 0,
+        }
     }
 }
 
@@ -258,6 +266,7 @@ impl VoteCluster {
             capabilities: worker.capabilities.clone(),
             resumes,
             units: worker.hardware.units.clone(),
+            topology: worker.hardware.topology.clone(),
         };
         let worker = self.worker(id);
         let operator = worker.operator.clone();

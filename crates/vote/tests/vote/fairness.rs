@@ -11,6 +11,7 @@ use wire::{
     identity::{NodeId, SecretKey},
     ids::JobId,
     message::EngineIntroduction,
+    topology::CoreTopology,
 };
 
 use super::cluster::truth;
@@ -95,6 +96,7 @@ impl FairnessCluster {
                 capabilities: job::task::worker_capabilities(&[]),
                 resumes: Vec::new(),
                 units: Vec::new(),
+                topology: CoreTopology::default(),
             });
         }
         cluster

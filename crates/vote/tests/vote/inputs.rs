@@ -2,7 +2,7 @@
 
 use job::policy::Policy;
 use vote::{Input, Rejected};
-use wire::{ballot::ReplicaId, domain::Engine, formula::Formula};
+use wire::{ballot::ReplicaId, domain::Engine, formula::Formula, topology::CoreTopology};
 
 use crate::cluster::{FakeBehaviour, JOB, VoteCluster, truth};
 
@@ -46,6 +46,7 @@ fn disconnected_workers_are_evicted_when_too_many_are_known() {
             capabilities: job::task::worker_capabilities(&[]),
             resumes: Vec::new(),
             units: Vec::new(),
+            topology: CoreTopology::default(),
         };
         machine.handle(joined, 0).expect("joining is always possible");
         machine.handle(Input::WorkerLost { worker }, 0).expect("it had joined");

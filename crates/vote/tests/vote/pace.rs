@@ -11,6 +11,7 @@ use wire::{
     formula::Formula,
     identity::{NodeId, SecretKey},
     message::EngineIntroduction,
+    topology::CoreTopology,
 };
 
 use super::cluster::{JOB, task, truth};
@@ -70,6 +71,7 @@ impl PaceCluster {
             capabilities: job::task::worker_capabilities(&[]),
             resumes: Vec::new(),
             units: Vec::new(),
+            topology: CoreTopology::default(),
         };
         self.handle(joined, 0);
     }

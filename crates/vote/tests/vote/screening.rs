@@ -23,6 +23,7 @@ use wire::{
         ScreeningOrder::{self, Finish, Resume, Yield},
     },
     status::JobState,
+    topology::CoreTopology,
 };
 
 use crate::cluster::{JOB, takeover, task, truth};
@@ -122,6 +123,7 @@ impl ScreenedFleet {
             capabilities,
             resumes,
             units: Vec::new(),
+            topology: CoreTopology::default(),
         });
     }
 

@@ -14,6 +14,7 @@ use wire::{
     ids::JobId,
     message::EngineIntroduction,
     status::JobState,
+    topology::CoreTopology,
 };
 
 use crate::cluster::{FakeBehaviour, VoteCluster, task, truth};
@@ -191,6 +192,7 @@ fn a_light_task_avoids_a_busy_gpu_unless_the_policy_needs_its_ballot() {
             capabilities: job::task::worker_capabilities(&[]),
             resumes: Vec::new(),
             units: Vec::new(),
+            topology: CoreTopology::default(),
         };
         machine.handle(joined, 0).expect("a new worker");
         for (number, weight) in [(1, Weight::Heavy), (2, Weight::Light)] {

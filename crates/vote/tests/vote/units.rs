@@ -12,6 +12,7 @@ use wire::{
     domain::{Axis, Engine},
     identity::NodeId,
     ids::JobId,
+    topology::CoreTopology,
     unit::{
         Unit::{self, Core, Gpu},
         UnitVerdict,
@@ -277,4 +278,31 @@ fn without_recording_no_entry_names_a_unit_and_the_engine_is_held() {
     assert_eq!(suspect.engine_quarantines().len(), 1);
     suspect.cluster.pass_ms(2 * UNIT_BALLOTS_PERIOD_MS);
     assert_eq!(suspect.unit_entries(), 0);
+}
+
+#[test]
+fn the_threads_of_a_core_count_their_dissents_together_and_are_held_and_readmitted_together() {
+    let topology = CoreTopology::from_iter([(2, 1), (3, 1)]);
+    // Each of the three threads is wrong once.
+    let is_wrong = |_, earlier| [1, 22, 43].contains(&earlier);
+    let mut suspect =
+        Suspect::among(2, Engine::Cpu, FakeHardware { topology, ..hardware(&CORES, is_wrong) }, 2);
+    suspect.run(100);
+    assert_eq!(suspect.held_units(), CORES[1..]);
+    assert_eq!(suspect.engine_quarantines(), []);
+    suspect.cluster.handle(Input::UnitReadmitted { worker: suspect.id, unit: Core(2) }).expect("it is held");
+    assert_eq!(suspect.held_units(), []);
+}
+
+#[test]
+fn a_quarantine_spreads_to_the_threads_that_a_worker_names_later() {
+    let mut suspect = Suspect::among(3, Engine::Cpu, hardware(&CORES[..2], |_, _| false), 1);
+    suspect.fail_screening(&[Core(1)]);
+    suspect.cluster.worker(suspect.id).hardware.topology.insert(1, 0);
+    suspect.cluster.join(suspect.id);
+    suspect.run(10);
+    assert_eq!(suspect.held_units(), CORES[..2]);
+    assert_eq!(suspect.leases(), 0);
+    suspect.cluster.handle(Input::Readmitted { worker: suspect.id }).expect("they are held");
+    assert_eq!(suspect.held_units(), []);
 }

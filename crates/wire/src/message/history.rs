@@ -7,6 +7,7 @@ use super::{EngineIntroduction, WorkerIntroduction};
 use crate::{
     ballot::ReplicaId,
     capability::Capabilities,
+    topology::CoreTopology,
     unit::{Unit, UnitIdentity},
 };
 
@@ -35,6 +36,7 @@ pub(super) struct SentIntroduction {
     wrong_cards: Vec<Unit>,
     #[serde(default)]
     drops_caches: bool,
+    topology: CoreTopology,
 }
 
 const fn first_answers() -> u32 {
@@ -56,6 +58,7 @@ impl From<WorkerIntroduction> for SentIntroduction {
             units: worker.units,
             wrong_cards: worker.wrong_cards,
             drops_caches: worker.drops_caches,
+            topology: worker.topology,
         }
     }
 }
@@ -74,6 +77,7 @@ impl From<SentIntroduction> for WorkerIntroduction {
             units: sent.units,
             wrong_cards: sent.wrong_cards,
             drops_caches: sent.drops_caches,
+            topology: sent.topology,
         }
     }
 }

@@ -7,6 +7,7 @@ use wire::{
     limits::FRAME_BYTES_MAX,
     message::{EngineIntroduction, Hello, Introduction, Welcome, WorkerIntroduction},
     token::Credential,
+    topology::CoreTopology,
 };
 
 fn engines() -> Vec<EngineIntroduction> {
@@ -25,6 +26,7 @@ fn hello(protocol_version: u32) -> Hello {
         capabilities: [("answers", 1)].into_iter().collect(),
         wrong_cards: Vec::new(),
         drops_caches: false,
+        topology: CoreTopology::default(),
     };
     Hello { protocol_version, credential: None, introduction: Introduction::Worker(introduction) }
 }

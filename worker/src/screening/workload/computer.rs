@@ -9,7 +9,7 @@ use compute::{
 use job::{
     drill::DrillBehaviour, outcome::Outcome, pieces::PieceSource, plan::Plan, screening::Workload, task::Task,
 };
-use wire::{formula::Formula, unit::Unit};
+use wire::{domain::Engine, formula::Formula, unit::Unit};
 
 use crate::{
     machine::{cores, gpus::Gpus, memory},
@@ -48,15 +48,14 @@ pub(super) struct UnitComputer {
 impl UnitComputer {
     /// Must be called on the only thread of a rayon pool. For a core it pins that thread.
     pub(super) fn open(unit: Unit, plan: &Plan, tools: WorkloadTools) -> Result<Self, String> {
-        let mut programs = None;
         if let Unit::Core(core) = unit {
             cores::pin_to(core).map_err(|error| error.to_string())?;
-            if plan.runs_programs() {
-                let sandboxes =
-                    tools.sandboxes.as_ref().ok_or("the worker was not started with --programs")?;
-                programs =
-                    LocalPrograms::in_sandboxes(plan, Arc::clone(&tools.pieces), sandboxes.on_core(core));
-            }
+        }
+        let mut programs = None;
+        if unit.engine() == Engine::Cpu && plan.runs_programs() {
+            let sandboxes = tools.sandboxes.as_ref().ok_or("the worker was not started with --programs")?;
+            programs =
+                LocalPrograms::in_sandboxes(plan, Arc::clone(&tools.pieces), sandboxes.on_core(unit.core()));
         }
         Ok(Self { unit, tools, programs })
     }
@@ -64,12 +63,12 @@ impl UnitComputer {
     pub(super) fn compute(&self, task: &Task, control: &Control) -> Result<Outcome, Unanswered> {
         control.set_pieces(Arc::clone(&self.tools.pieces));
         match self.unit {
-            Unit::Core(core) => self.on_core(core, task, control),
+            Unit::Core(_) | Unit::Cpu => self.on_core(task, control),
             Unit::Gpu(_) => self.on_card(task, control),
         }
     }
 
-    fn on_core(&self, core: u16, task: &Task, control: &Control) -> Result<Outcome, Unanswered> {
+    fn on_core(&self, task: &Task, control: &Control) -> Result<Outcome, Unanswered> {
         if let Some(programs) = &self.programs {
             control.set_program_runner(Arc::<LocalPrograms>::clone(programs));
         }
@@ -81,7 +80,7 @@ impl UnitComputer {
             return Err(Unanswered::Postponed);
         }
         let computed = engine::run_on_cpu(task, formula, control);
-        if cores::current_core() != Some(core) {
+        if self.unit.core().is_some_and(|core| cores::current_core() != Some(core)) {
             return Err(Unanswered::Trouble("its thread was moved to another core".to_owned()));
         }
         match computed {

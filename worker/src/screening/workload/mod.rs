@@ -1,7 +1,8 @@
 //! Screens this machine with the tasks of a user's job.
 //!
 //! Each unit computes the same tasks in the same order, on one thread, and then begins again. A unit that contradicts
-//! itself is wrong. Everything else is decided when the reports of all machines are compared.
+//! itself is wrong. Everything else is decided when the reports of all machines are compared. Where no core can be
+//! named, several threads answer for the whole CPU.
 
 mod account;
 mod computer;
@@ -35,8 +36,9 @@ use super::{
     account::milliseconds,
     processor::{LocalProcessor, ScreenedProcessor as _},
     request::{ScreeningRequest, ScreeningSignals},
+    whole_cpu,
 };
-use crate::machine::cores;
+use crate::{config::threads_available, machine::cores};
 
 /// How often the signals are read, and a resting unit looks for work.
 const TICK: Duration = Duration::from_millis(50);
@@ -54,7 +56,9 @@ struct WorkloadRun {
 #[derive(Debug)]
 struct WorkloadState {
     book: AnswerBook,
-    /// For each unit, the control of the task that it computes, or `None` if it has stopped.
+    /// For each thread, the position of its unit in the book.
+    positions: Vec<usize>,
+    /// For each thread, the control of the task that it computes, or `None` if it has stopped.
     controls: Vec<Option<Control>>,
     is_yielding: bool,
 }
@@ -69,6 +73,7 @@ pub(super) fn run(
     let plan = workload.plan(&*tools.pieces)?;
     let sample = Workload::sample(&plan);
     let mut untested = LocalProcessor.withheld();
+    untested.extend(request.cores.is_empty().then(whole_cpu::untested_part));
     let mut leave_out = |part: &str, reason: &str| {
         untested.push(UntestedPart { part: part.to_owned(), reason: reason.to_owned() });
     };
@@ -76,22 +81,27 @@ pub(super) fn run(
     let cores = request.cores.iter().map(|core| UnitIdentity { unit: Unit::Core(*core), card: None });
     let mut units: Vec<UnitIdentity> = cores.collect();
     if units.is_empty() {
-        leave_out("the cores", "this system pins no threads");
+        units.push(UnitIdentity { unit: Unit::Cpu, card: None });
     }
     if Workload::uses_cards(&plan) {
         units.extend(request.cards.iter().map(|card| card.identity.clone()));
     } else if !request.cards.is_empty() {
         leave_out("the cards", "no task of the job runs wholly on a card");
     }
+    let threads_of =
+        |position: usize| if units[position].unit == Unit::Cpu { threads_available().get() } else { 1 };
+    let positions: Vec<usize> =
+        (0..units.len()).flat_map(|position| std::iter::repeat_n(position, threads_of(position))).collect();
     let state = Mutex::new(WorkloadState {
         book: AnswerBook::new(units.iter().cloned()),
-        controls: units.iter().map(|_| Some(Control::default())).collect(),
+        positions: positions.clone(),
+        controls: positions.iter().map(|_| Some(Control::default())).collect(),
         is_yielding: signals.is_yielding(),
     });
     let run =
         Arc::new(WorkloadRun { plan, sample, behaviour: tools.behaviour, is_idle: request.is_idle, state });
-    for (position, identity) in units.iter().enumerate() {
-        run.start(position, identity.unit, tools.clone());
+    for (thread, position) in positions.into_iter().enumerate() {
+        run.start(thread, units[position].unit, tools.clone());
     }
     let elapsed = run.supervise(request, signals);
     let state = run.lock();
@@ -106,11 +116,12 @@ pub(super) fn run(
 }
 
 impl WorkloadState {
-    fn stop(&mut self, position: usize, trouble: Option<String>) {
-        // A unit that was stopped already has only been cancelled.
-        if let Some(control) = self.controls[position].take() {
+    fn stop(&mut self, thread: usize, trouble: Option<String>) {
+        // A thread that was stopped already has only been cancelled.
+        if let Some(control) = self.controls[thread].take() {
             control.cancel();
-            self.book.units[position].trouble = trouble;
+            let unit = &mut self.book.units[self.positions[thread]];
+            unit.trouble = unit.trouble.take().or(trouble);
         }
     }
 }
@@ -121,36 +132,37 @@ impl WorkloadRun {
     }
 
     /// Gives the unit a pool of one thread, so that no part of a task runs elsewhere.
-    fn start(self: &Arc<Self>, position: usize, unit: Unit, tools: WorkloadTools) {
+    fn start(self: &Arc<Self>, thread: usize, unit: Unit, tools: WorkloadTools) {
         let panicked = Arc::clone(self);
         let pool = rayon::ThreadPoolBuilder::new()
             .num_threads(1)
             .thread_name(|_| "screening".to_owned())
-            .panic_handler(move |_| panicked.lock().stop(position, Some("a task panicked".to_owned())));
+            .panic_handler(move |_| panicked.lock().stop(thread, Some("a task panicked".to_owned())));
         let run = Arc::clone(self);
         match pool.build() {
             Ok(pool) => pool.spawn(move || {
-                let trouble = run.compute_on(position, unit, tools).err();
-                run.lock().stop(position, trouble);
+                let trouble = run.compute_on(thread, unit, tools).err();
+                run.lock().stop(thread, trouble);
             }),
-            Err(error) => self.lock().stop(position, Some(format!("its thread cannot start: {error}"))),
+            Err(error) => self.lock().stop(thread, Some(format!("its thread cannot start: {error}"))),
         }
     }
 
     /// Computes the sample again and again, until the unit is stopped, refuted or in trouble.
-    fn compute_on(&self, position: usize, unit: Unit, tools: WorkloadTools) -> Result<(), String> {
+    fn compute_on(&self, thread: usize, unit: Unit, tools: WorkloadTools) -> Result<(), String> {
         if self.is_idle {
             // The screening also yields without a lower priority.
             let _ = cores::lower_priority();
         }
         let computer = UnitComputer::open(unit, &self.plan, tools)?;
+        let position = self.lock().positions[thread];
         let mut runs = 0;
         loop {
             let earlier_runs = runs;
             for &index in &self.sample {
                 let Some(task) = self.plan.task(index) else { continue };
                 let outcome = loop {
-                    let Some(control) = self.next_control(position) else { return Ok(()) };
+                    let Some(control) = self.next_control(thread) else { return Ok(()) };
                     match computer.compute(&task, &control) {
                         Ok(outcome) => break Some(outcome),
                         Err(Unanswered::Unsuited) => break None,
@@ -175,11 +187,11 @@ impl WorkloadRun {
     }
 
     /// Waits while the screening yields. Returns `None` once the unit is stopped.
-    fn next_control(&self, position: usize) -> Option<Control> {
+    fn next_control(&self, thread: usize) -> Option<Control> {
         loop {
             let mut state = self.lock();
             let is_yielding = state.is_yielding;
-            let control = state.controls[position].as_mut()?;
+            let control = state.controls[thread].as_mut()?;
             if !is_yielding {
                 *control = Control::default();
                 return Some(control.clone());
@@ -196,7 +208,7 @@ impl WorkloadRun {
         }
         let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
         let period =
-            self.behaviour.planted().filter(|fault| fault.unit == unit).and_then(|fault| fault.one_task_in);
+            self.behaviour.planted().filter(|fault| fault.strikes(unit)).and_then(|fault| fault.one_task_in);
         let is_wrong = period.is_some_and(|period| (earlier + 1) % period == 0)
             || self.behaviour.lies_about(&task.id(), formula, earlier);
         if is_wrong { outcome.falsified() } else { outcome }
@@ -223,12 +235,12 @@ impl WorkloadRun {
                 finishing_since.get_or_insert(now);
             }
             let is_overdue = finishing_since.is_some_and(|since| now - since >= request.grace);
-            for position in 0..state.controls.len() {
-                let is_done = finishing_since.is_some() && state.book.units[position].has_answered();
+            for thread in 0..state.controls.len() {
+                let is_done =
+                    finishing_since.is_some() && state.book.units[state.positions[thread]].has_answered();
                 if is_done || is_overdue || signals.is_cancelled() {
-                    state.stop(position, None);
-                } else if let Some(control) = state.controls[position].as_ref().filter(|_| state.is_yielding)
-                {
+                    state.stop(thread, None);
+                } else if let Some(control) = state.controls[thread].as_ref().filter(|_| state.is_yielding) {
                     control.cancel();
                 }
             }

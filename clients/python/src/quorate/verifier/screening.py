@@ -9,7 +9,8 @@ from .series import Task
 
 _TEXT = r"[^\x00-\x1f\x7f-\x9f]*"
 _NUMBER = r"(?:0|[1-9][0-9]*)"
-_WORKER = re.compile(rf"worker\t([0-9a-f]{{64}})\t{_TEXT}\t(ready|disconnected|too-old)\t(?:{_NUMBER}(?: {_NUMBER})*)?")
+_CORE = rf"{_NUMBER}(?::{_NUMBER})?"
+_WORKER = re.compile(rf"worker\t([0-9a-f]{{64}})\t{_TEXT}\t(ready|disconnected|too-old)\t(?:{_CORE}(?: {_CORE})*)?")
 _DIGESTS = r"[0-9a-f]{64}(?: [0-9a-f]{64})*"
 _JOB = re.compile(rf"job\t({_TEXT})\t({_DIGESTS})\t({_DIGESTS})")
 _CARD = re.compile(rf"gpu\t{_NUMBER}(?:\t{_TEXT}){{3}}")

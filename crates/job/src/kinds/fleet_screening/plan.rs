@@ -56,6 +56,7 @@ impl ScreeningTasks {
         let machines = self.workers.iter().map(|worker| MachineEvidence {
             worker: Some(ScreenedWorker { key: worker.key, name: worker.name.clone() }),
             listed: &worker.units,
+            topology: &worker.topology,
             report: match worker.presence {
                 WorkerPresence::Ready => report_in(outcomes.next().flatten()),
                 WorkerPresence::Disconnected => Err("the worker was disconnected"),

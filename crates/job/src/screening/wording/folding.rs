@@ -62,12 +62,18 @@ impl<'f> UnitGroup<'f> {
 
 fn unit_ranges(units: &[Unit]) -> String {
     let mut cores = Vec::new();
+    let mut cpu = None;
     let mut cards = Vec::new();
     for unit in units {
         match *unit {
             Unit::Core(number) => cores.push(number.into()),
+            Unit::Cpu => cpu = Some(unit.to_string()),
             Unit::Gpu(number) => cards.push(number.into()),
         }
     }
-    [numbered("core", &cores), numbered("gpu", &cards)].into_iter().flatten().collect::<Vec<_>>().join(", ")
+    [numbered("core", &cores), cpu, numbered("gpu", &cards)]
+        .into_iter()
+        .flatten()
+        .collect::<Vec<_>>()
+        .join(", ")
 }

@@ -84,6 +84,10 @@ impl ScreeningFindings {
         let mut headline = fitting.unwrap_or_else(|| line(most.min(1)));
         if let Some(reason) = self.only_reason().filter(|_| verdict == UnitVerdict::Unknown) {
             headline = format!("{headline} ({reason})");
+            // The reader of a health check has only this line, and needs the reason more than the names.
+            if headline.len() > LINE_BYTES_MAX && self.machines[0].worker.is_none() {
+                headline = format!("{verdict}: {reason}");
+            }
         }
         cut(headline)
     }
@@ -98,13 +102,16 @@ impl ScreeningFindings {
     }
 }
 
-/// Names the machine's units with this verdict, or the machine itself if it has no report.
+/// Names the machine's units with this verdict, or the machine itself if it has no report or fails without a unit.
 fn names(machine: &MachineFindings, verdict: UnitVerdict) -> Vec<String> {
-    if machine.absence.is_some() && verdict == UnitVerdict::Unknown {
+    let units = machine.units.iter().filter(|unit| unit.verdict == verdict);
+    let names: Vec<String> = units.map(|unit| machine.name_of(&unit.identity.unit)).collect();
+    if (machine.absence.is_some() && verdict == UnitVerdict::Unknown)
+        || (names.is_empty() && machine.verdict() == verdict)
+    {
         return vec![machine.worker.as_ref().map_or("this machine", |worker| &worker.name).to_owned()];
     }
-    let units = machine.units.iter().filter(|unit| unit.verdict == verdict);
-    units.map(|unit| machine.name_of(&unit.identity.unit)).collect()
+    names
 }
 
 fn cut(mut line: String) -> String {
