@@ -45,8 +45,14 @@ spec:
       containers:
         - name: worker
           image: registry.example.org/quorate:0.3.0
-          command: [worker, --gpu]
+          # Reports name a worker by its node and the end of its pod's name, within the 64 bytes of a name.
+          command: [sh, -c, 'exec worker --name "$(printf %.64s "${NODE}_${POD##*-}")" "$@"', worker]
+          args: [--gpu]
           env:
+            - name: NODE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            - name: POD
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: QUORATE_JOIN
               valueFrom: { secretKeyRef: { name: quorate, key: worker } }
             # Hides lavapipe, so that a worker that cannot reach its GPU fails, and does not imitate one on the CPU.

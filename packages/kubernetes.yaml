@@ -191,9 +191,15 @@ spec:
       containers:
         - name: worker
           image: registry.example.org/quorate:0.3.0
+          # Reports name a worker by its node and the end of its pod's name, within the 64 bytes of a name.
+          command: [sh, -c, 'exec worker --name "$(printf %.64s "${NODE}_${POD##*-}")" "$@"', worker]
           # Add --programs to run the programs that jobs supply.
-          command: [worker]
+          args: []
           env:
+            - name: NODE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            - name: POD
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: QUORATE_JOIN
               valueFrom: { secretKeyRef: { name: quorate, key: worker } }
           # A worker writes this file when it is admitted, so an update with workers that cannot join keeps the old ones.

@@ -38,6 +38,7 @@ mod maintenance;
 mod members;
 mod openapi;
 mod organisation;
+mod packaged_scripts;
 mod partitions;
 mod peer_links;
 mod peer_roles;
