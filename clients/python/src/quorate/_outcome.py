@@ -176,7 +176,7 @@ class Outcome:
     def answers(self) -> list[dict[str, str]]:
         """Of a job with expressions: a dictionary with `expression` and `answer` for each, in their order.
 
-        That of a `find` also has `note`, with the number of all hits.
+        It also has `note` if the answer has one, such as the number of hits of a `find`, or that no value was checked.
         """
         lines = (line.split("\t", 2) for line in self.value.splitlines())
         return [dict(zip(("expression", "answer", "note"), (expression, answer, *note), strict=False)) for answer, expression, *note in lines]
