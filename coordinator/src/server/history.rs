@@ -156,7 +156,9 @@ pub(crate) fn plan_for_earlier_peers(
     let lowest = Version::BEFORE_SCANS.number();
     let highest = client_answers.unwrap_or(lowest).min(Version::HIGHEST.number());
     let known = (lowest..=highest).rev().find(has_enough_workers).unwrap_or(lowest);
-    plan_for_version(spec, file, Version::try_from(known).ok()?)
+    // A job that the oldest workers cannot compute gets the first version that takes it.
+    (known..=highest.max(known))
+        .find_map(move |known| plan_for_version(spec, file.clone(), Version::try_from(known).ok()?))
 }
 
 #[cfg(test)]
@@ -185,9 +187,11 @@ mod tests {
         let spec = JobSpec::parse(text).expect("valid");
         // Each worker is its version of answers and its version of the sandbox rules.
         for (client, workers, expected) in [
-            (Some(5), &[][..], None),
-            (Some(5), &[[5, 3], [5, 3], [5, 3], [2, 2]], None),
-            (Some(5), &[[5, 3], [2, 0]], None),
+            (Some(6), &[][..], None),
+            (Some(6), &[[6, 4], [6, 4], [6, 4], [2, 2]], None),
+            (Some(6), &[[6, 4], [2, 0]], None),
+            (Some(6), &[[6, 4], [5, 3]], Some(5)),
+            (Some(5), &[[6, 4]], Some(5)),
             (Some(5), &[[5, 3], [5, 0], [5, 0], [4, 2]], Some(3)),
             (Some(5), &[[5, 3], [4, 2], [2, 2]], Some(2)),
             (Some(4), &[[5, 3]], Some(3)),

@@ -33,7 +33,8 @@ pub enum Version {
     /// A program runs under version 3 of the sandbox rules, and may be a Python script. Only programs get this version.
     Fifth,
     /// Sides agree only by significant digits, and sides near zero get a bound. An answer notes a header without
-    /// values, and `%` of a fraction. Only expressions get this version.
+    /// values, and `%` of a fraction. A program runs under version 4 of the sandbox rules. A screening fails a machine
+    /// whose units differ.
     Sixth,
 }
 

@@ -27,6 +27,11 @@ impl Version {
         self >= Self::Sixth
     }
 
+    /// In versions 1 to 5 a screening leaves a machine unknown whose units differ without a majority.
+    pub(crate) fn fails_divided_machines(self) -> bool {
+        self >= Self::Sixth
+    }
+
     /// Returns the version of expressions for a peer that knows none after this one, unless that is the newest.
     pub(crate) fn for_earlier_expressions(self) -> Option<Self> {
         match self {

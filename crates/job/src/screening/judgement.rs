@@ -20,6 +20,7 @@ use super::{
     workload::Workload,
     workload_vote::{self, AnsweringMachine},
 };
+use crate::answers::Version;
 
 /// What is known of one machine before the comparison.
 #[derive(Debug)]
@@ -40,6 +41,7 @@ impl ScreeningFindings {
             report.seed,
             None,
             vec![MachineEvidence { worker: None, listed: &[], topology, report: Ok(report) }],
+            Version::HIGHEST,
         )
     }
 }
@@ -48,6 +50,7 @@ pub(crate) fn judge(
     seed: u32,
     workload: Option<&Workload>,
     evidence: Vec<MachineEvidence<'_>>,
+    version: Version,
 ) -> ScreeningFindings {
     let mut machines = Vec::with_capacity(evidence.len());
     let mut reported: Vec<Vec<UnitReport>> = Vec::with_capacity(evidence.len());
@@ -64,7 +67,7 @@ pub(crate) fn judge(
         let believed = reports.iter_mut().zip(&topologies).filter_map(|(report, topology)| {
             Some(AnsweringMachine { report: report.as_mut().ok()?, topology })
         });
-        workload_vote::settle(&mut believed.collect::<Vec<_>>());
+        workload_vote::settle(&mut believed.collect::<Vec<_>>(), version);
     }
     for ((worker, listed), report) in listings.into_iter().zip(reports) {
         let mut machine = MachineFindings { worker, ..MachineFindings::default() };

@@ -18,6 +18,7 @@ use super::{
     report::{MachineReport, RoundOracle, UNATTRIBUTED_ERROR, UnitReport, WrongRound},
     workload::{WORKLOAD_TEST, WorkloadAnswer},
 };
+use crate::answers::Version;
 
 /// A machine whose report is [well formed](is_well_formed).
 #[derive(Debug)]
@@ -65,8 +66,8 @@ pub(super) fn is_well_formed(report: &MachineReport) -> bool {
 }
 
 /// Updates the units in the machines' reports.
-pub(super) fn settle(machines: &mut [AnsweringMachine<'_>]) {
-    let tallies = tally(machines);
+pub(super) fn settle(machines: &mut [AnsweringMachine<'_>], version: Version) {
+    let tallies = tally(machines, version);
     for (AnsweringMachine { report, .. }, tallies) in machines.iter_mut().zip(tallies) {
         let tasks = report.workload.as_ref().map_or(0, |workload| workload.tasks);
         for (unit, tally) in report.units.iter_mut().zip(tallies) {
@@ -76,7 +77,7 @@ pub(super) fn settle(machines: &mut [AnsweringMachine<'_>]) {
     }
 }
 
-fn tally(machines: &[AnsweringMachine<'_>]) -> Vec<Vec<AnswerTally>> {
+fn tally(machines: &[AnsweringMachine<'_>], version: Version) -> Vec<Vec<AnswerTally>> {
     let voter = |machine: usize, position: usize| {
         let AnsweringMachine { report, topology } = &machines[machine];
         PhysicalUnit { machine, unit: topology.physical(report.units[position].identity.unit) }
@@ -103,7 +104,7 @@ fn tally(machines: &[AnsweringMachine<'_>]) -> Vec<Vec<AnswerTally>> {
                     answer,
                 })
             });
-            count_task(&of_units.collect::<Vec<_>>(), &wrong, &mut tallies);
+            count_task(&of_units.collect::<Vec<_>>(), &wrong, &mut tallies, version);
         }
         for (machine, units) in tallies.iter().enumerate() {
             let positions = (0..units.len()).filter(|position| units[*position].outvoted > 0);
@@ -113,7 +114,12 @@ fn tally(machines: &[AnsweringMachine<'_>]) -> Vec<Vec<AnswerTally>> {
     tallies
 }
 
-fn count_task(answers: &[UnitAnswer<'_>], wrong: &BTreeSet<PhysicalUnit>, tallies: &mut [Vec<AnswerTally>]) {
+fn count_task(
+    answers: &[UnitAnswer<'_>],
+    wrong: &BTreeSet<PhysicalUnit>,
+    tallies: &mut [Vec<AnswerTally>],
+    version: Version,
+) {
     let votes = || answers.iter().map(|given| (given.voter, given.answer.hash));
     let all = HashVotes::new(votes());
     let sound = HashVotes::new(votes().filter(|(voter, _)| !wrong.contains(voter)));
@@ -121,7 +127,8 @@ fn count_task(answers: &[UnitAnswer<'_>], wrong: &BTreeSet<PhysicalUnit>, tallie
     let winner = sound.winner().or_else(|| sound.unanimous()).or_else(|| all.unanimous());
     let sound_units_differ = sound.differ();
     let any_differ = all.differ();
-    let divided_machines = all.divided_machines();
+    let divided_machines =
+        if version.fails_divided_machines() { all.divided_machines() } else { BTreeSet::new() };
     for given in answers {
         let is_disputed = if wrong.contains(&given.voter) { any_differ } else { sound_units_differ };
         let tally = &mut tallies[given.voter.machine][given.position];

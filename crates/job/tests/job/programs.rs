@@ -214,7 +214,7 @@ fn a_refusal_advises_no_higher_limit_where_there_is_none() {
 fn a_job_that_uses_nothing_new_is_planned_for_earlier_peers_and_no_other_is() {
     let earlier = |keys: &str, known| {
         let PackedJob { spec, file, plan } = pack(keys, LINES).expect("valid");
-        assert_eq!((plan.answer_version(), tasks(&plan).first().setup.sandbox.rules), (Version::Fifth, 3));
+        assert_eq!((plan.answer_version(), tasks(&plan).first().setup.sandbox.rules), (Version::Sixth, 4));
         let earlier = plan_for_version(&spec, file, known)?;
         let recorded = plan.as_recorded(earlier.answer_version()).expect("valid");
         assert_eq!(recorded.task_bytes(0), earlier.task_bytes(0));
@@ -224,7 +224,8 @@ fn a_job_that_uses_nothing_new_is_planned_for_earlier_peers_and_no_other_is() {
     assert_eq!(earlier("data = ['w']", Version::Second), Some((2, 2)));
     assert_eq!(earlier("lines = 'l'\nfold = true", Version::Fourth), Some((3, 1)));
     assert_eq!(earlier("lines = 'l'\nfold = true", Version::Second), Some((2, 1)));
-    assert_eq!(earlier("", Version::Fifth), None);
+    assert_eq!(earlier("", Version::Fifth), Some((5, 3)));
+    assert_eq!(earlier("", Version::Sixth), None);
     for keys in [
         "file = 'p.py'",
         "data = ['tree']",

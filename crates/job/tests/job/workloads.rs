@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use job::{
     JobSpec,
+    answers::Version,
     fleet_screening::ScreeningTexts,
     plan::Plan,
     screening::{
@@ -59,10 +60,14 @@ fn report(machine: &str) -> MachineReport {
 }
 
 fn findings_of(reports: Vec<MachineReport>) -> ScreeningFindings {
-    findings_with(reports, &CoreTopology::default())
+    findings_with(reports, &CoreTopology::default(), Version::Sixth)
 }
 
-fn findings_with(reports: Vec<MachineReport>, topology: &CoreTopology) -> ScreeningFindings {
+fn findings_with(
+    reports: Vec<MachineReport>,
+    topology: &CoreTopology,
+    version: Version,
+) -> ScreeningFindings {
     let listed = |number: u8| ListedWorker {
         key: SecretKey::from_seed(&[number; 32]).node_id(),
         name: number.to_string(),
@@ -78,7 +83,7 @@ fn findings_with(reports: Vec<MachineReport>, topology: &CoreTopology) -> Screen
         .expect("a plan");
     assert_eq!(plan.pieces(), workload.pieces);
     let outcomes = reports.into_iter().map(|report| Some(report.into())).collect();
-    plan.screening_findings(outcomes).expect("a screening")
+    plan.as_recorded(version).expect("a plan").screening_findings(outcomes).expect("a screening")
 }
 
 /// Returns each machine's verdicts.
@@ -124,11 +129,18 @@ fn the_threads_of_a_core_are_one_witness_and_a_machine_whose_units_differ_fails(
     for (machines, expected) in cases {
         let reports = machines.iter().copied().map(report).collect();
         assert_eq!(
-            findings_with(reports, &CoreTopology::from_iter([(1, 0)])).headline(),
+            findings_with(reports, &CoreTopology::from_iter([(1, 0)]), Version::Sixth).headline(),
             expected,
             "{machines:?}"
         );
     }
+}
+
+#[test]
+fn a_recorded_screening_keeps_its_verdict_on_a_machine_whose_units_differ() {
+    let verdict =
+        |version| findings_with(vec![report("a b")], &CoreTopology::default(), version).verdict().to_string();
+    assert_eq!([Version::First, Version::Sixth].map(verdict), ["unknown", "fail"]);
 }
 
 #[test]

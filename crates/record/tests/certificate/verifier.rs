@@ -308,7 +308,7 @@ fn python_knows_the_rules_and_defaults_of_programs() {
     ] {
         let file = ProgramFiles::pack(code.as_bytes(), None, &[]) + &long.to_string();
         let text = format!("name = \"own\"\nkind = \"program\"\n[program]\nfile = \"p.wasm\"\n{keys}\n");
-        for version in [Version::First, Version::Second, Version::Fifth] {
+        for version in [Version::First, Version::Second, Version::Fifth, Version::Sixth] {
             let scenario = voted(JobScenario::with_version(&text, Some(&file), version), 2);
             assert_accepted(&format!("{keys} {code} {version:?}"), &scenario);
         }

@@ -9,7 +9,7 @@ from .history import earlier_program_rules
 from .series import Task
 
 _FIRST_VERSION_WITH_SETUP = 5
-_RULES = 3
+_RULES_OF_VERSIONS = {5: 3, 6: 4}
 
 
 def program_tasks(
@@ -33,7 +33,7 @@ def program_tasks(
     has_runtime = any(line.startswith(b"#interpreter ") for line in long)
     setup: int | list[Any]
     if version >= _FIRST_VERSION_WITH_SETUP:
-        setup = _setup(table)
+        setup = _setup(table, _RULES_OF_VERSIONS[version])
         has_script = any(_script_name(table.get(key, "")) for key in ("file", "check"))
         demand(has_runtime == has_script, "the job's file is not that of its text")
     else:
@@ -83,11 +83,11 @@ def _script_name(path: str) -> str | None:
     return path.rsplit("/", 1)[-1] if path.lower().endswith(".py") else None
 
 
-def _setup(table: dict[str, Any]) -> list[Any]:
+def _setup(table: dict[str, Any], rules: int) -> list[Any]:
     variables = sorted(table.get("environment", {}).items())
     outputs = [re.sub(r"^(\./)*|/$", "", path) for path in table.get("outputs", [])]
     sandbox = [
-        _RULES,
+        rules,
         [f"{name}={value}" for name, value in variables],
         sorted(outputs),
         sorted(set(table.get("exit_codes", [0]))),

@@ -1,10 +1,12 @@
 //! Gives each ready worker of a screening its task, and derives the findings from the outcomes.
 
-use std::io;
+use std::{io, sync::Arc};
 
 use wire::{conclusion::Conclusion, digest::Digest, identity::NodeId, thousands::counted};
 
 use crate::{
+    answers::Version,
+    file::JobFileErrors,
     kinds::{
         Outcome, Task,
         traits::{Assembler, Assessment, TaskList},
@@ -19,7 +21,7 @@ use crate::{
 };
 
 /// The tasks of a screening.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct ScreeningTasks {
     seed: u32,
     period: ScreeningPeriod,
@@ -27,6 +29,7 @@ pub struct ScreeningTasks {
     workload: Option<Workload>,
     /// For each task, the index of its worker.
     addressees: Vec<usize>,
+    answers: Version,
 }
 
 impl ScreeningTasks {
@@ -34,6 +37,7 @@ impl ScreeningTasks {
         seed: u32,
         period: ScreeningPeriod,
         roster: ScreeningRoster,
+        answers: Version,
     ) -> Result<Self, RosterFault> {
         let ScreeningRoster { workload, workers } = roster;
         let is_ready = |index: &usize| workers[*index].presence == WorkerPresence::Ready;
@@ -41,7 +45,7 @@ impl ScreeningTasks {
         if addressees.is_empty() {
             return Err(RosterFault::NobodyReady);
         }
-        Ok(Self { seed, period, workers, workload, addressees })
+        Ok(Self { seed, period, workers, workload, addressees, answers })
     }
 
     /// All listed workers, also those without a task.
@@ -65,7 +69,7 @@ impl ScreeningTasks {
                 }
             },
         });
-        judgement::judge(self.seed, self.workload.as_ref(), machines.collect())
+        judgement::judge(self.seed, self.workload.as_ref(), machines.collect(), self.answers)
     }
 
     fn listed(&self, index: u64) -> Option<&ListedWorker> {
@@ -94,6 +98,10 @@ impl TaskList for ScreeningTasks {
             ScreeningTask { worker, seed: self.seed, period: self.period, workload: self.workload.clone() }
                 .into(),
         )
+    }
+
+    fn with_version(&self, answers: Version) -> Option<Result<Arc<dyn TaskList>, JobFileErrors>> {
+        Some(Ok(Arc::new(Self { answers, ..self.clone() })))
     }
 
     fn addressee(&self, index: u64) -> Option<NodeId> {

@@ -103,8 +103,13 @@ impl Table for FleetScreening {
 }
 
 impl FleetScreening {
-    fn tasks(&self, file: Option<&str>) -> Result<ScreeningTasks, RosterFault> {
-        ScreeningTasks::new(self.seed, self.period, roster::parse(file.ok_or(RosterFault::NotGiven)?)?)
+    fn tasks(&self, file: Option<&str>, answers: Version) -> Result<ScreeningTasks, RosterFault> {
+        ScreeningTasks::new(
+            self.seed,
+            self.period,
+            roster::parse(file.ok_or(RosterFault::NotGiven)?)?,
+            answers,
+        )
     }
 }
 
@@ -143,8 +148,16 @@ impl WorkKind for FleetScreening {
         Ok(NormalizedInput { file, ..NormalizedInput::default() })
     }
 
-    fn plan(&self, file: Option<Arc<str>>, _answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
-        let tasks = self.tasks(file.as_deref()).map_err(|fault| {
+    fn answer_version(&self) -> Version {
+        Version::Sixth
+    }
+
+    fn earlier_version(&self, known: Version) -> Option<Version> {
+        (!known.fails_divided_machines()).then_some(Version::First)
+    }
+
+    fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
+        let tasks = self.tasks(file.as_deref(), answers).map_err(|fault| {
             let mut faults = JobFaults::default();
             faults.push(0, fault);
             faults.into_errors("", Some(&self.workers))

@@ -3,12 +3,16 @@
 //! Version 2 of the sandbox rules added data files, inputs in pieces, chains and `prepare`. Version 2 of answers raised
 //! the default of `instructions`, and made `prepare` run. Version 3 of answers made folds and chains name their inputs.
 //! Version 5 of answers brought version 3 of the rules, with all that a [`TaskSetup`] holds and with folders as data.
+//! Version 6 brought version 4 of the rules, with devices.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Bounds, Code, Inputs, LongFiles, OutputUse, Program, ProgramFiles, RunLayout, TaskSetup};
+use super::{
+    Bounds, Code, Inputs, LongFiles, OutputUse, Program, ProgramFiles, RULES_WITH_STATES, RunLayout,
+    SANDBOX_RULES, TaskSetup,
+};
 use crate::answers::Version;
 
 /// The default of `instructions` in version 1 of answers.
@@ -18,6 +22,11 @@ const LAST_RULES_WITHOUT_SETUP: u32 = 2;
 
 pub(super) fn instructions_default(answers: Version) -> u64 {
     if answers.is_first() { FIRST_INSTRUCTIONS_DEFAULT } else { Bounds::default().instructions }
+}
+
+/// Returns the sandbox rules for version 5 of answers, or a later one.
+pub(super) fn rules_of(answers: Version) -> u32 {
+    if answers == Version::Fifth { RULES_WITH_STATES } else { SANDBOX_RULES }
 }
 
 /// Returns the setup of a job that uses nothing of version 5 of answers, under an earlier version.
@@ -39,8 +48,11 @@ pub(super) fn is_known_earlier(program: &Program, long: &LongFiles) -> bool {
         && !long.data.iter().any(|data| data.is_tree)
 }
 
-/// Returns the version of a job for peers that know no later one than `known`, which is below 5.
+/// Returns the version of a job for peers that know no later one than `known`, which is below 6.
 pub(super) fn earlier_version(program: &Program, known: Version) -> Version {
+    if known.has_run_setup() {
+        return known;
+    }
     let reads_outcomes = program.outputs != OutputUse::Concatenated;
     if reads_outcomes && known.names_inputs() { Version::Third } else { Version::Second }
 }

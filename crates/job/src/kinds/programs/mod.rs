@@ -214,14 +214,14 @@ impl Program {
         is_script(&self.file) || self.check.as_deref().is_some_and(is_script)
     }
 
-    /// Returns the setup of the tasks under the newest rules.
-    fn setup(&self) -> TaskSetup {
-        let defaults = RunSetup::of_rules(SANDBOX_RULES);
+    /// Returns the setup of the tasks under this version of the rules.
+    fn setup(&self, rules: u32) -> TaskSetup {
+        let defaults = RunSetup::of_rules(rules);
         let SandboxKeys { environment, outputs, exit_codes, scratch_mib } = SandboxKeys::clone(&self.sandbox);
         let script = |path: &str| is_script(path).then(|| tree::last_part(path).to_owned());
         TaskSetup {
             sandbox: RunSetup {
-                rules: defaults.rules,
+                rules,
                 environment,
                 outputs,
                 exit_codes: exit_codes.unwrap_or(defaults.exit_codes),
@@ -316,11 +316,11 @@ impl WorkKind for Program {
     }
 
     fn answer_version(&self) -> Version {
-        Version::Fifth
+        Version::Sixth
     }
 
     fn earlier_version(&self, known: Version) -> Option<Version> {
-        (!known.has_run_setup()).then(|| history::earlier_version(self, known))
+        (known < self.answer_version()).then(|| history::earlier_version(self, known))
     }
 
     fn write(&self, table: &mut TableWriter) {

@@ -100,7 +100,7 @@ impl ProgramTasks {
         }
 
         let setup = if version.has_run_setup() {
-            program.setup()
+            program.setup(history::rules_of(version))
         } else {
             history::earlier_setup(files, layout, version)
         };

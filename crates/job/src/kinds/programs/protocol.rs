@@ -11,7 +11,7 @@ use crate::capability::{Capability, SANDBOX};
 
 /// The newest version of the sandbox rules: the environment that a program sees, the cost of each instruction and
 /// the points at which a run is stopped. A task names its version and runs only on workers that support it.
-pub const SANDBOX_RULES: u32 = 3;
+pub const SANDBOX_RULES: u32 = 4;
 
 /// The first rules under which a prepared state is kept apart from the machine code, and instantiation is free.
 pub const RULES_WITH_STATES: u32 = 3;

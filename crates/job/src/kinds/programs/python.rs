@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, de::IgnoredAny};
+use serde::Deserialize;
 use toml::de::DeTable;
 
 /// The file of the runtime that has the interpreter.
@@ -63,7 +63,7 @@ impl RaisedException {
 /// Returns whether an [`EFFECTS_FILE`] has more than a changed setting, such as a precision, which most functions
 /// set in each call.
 pub(super) fn has_notable_effects(report: &[u8]) -> bool {
-    let kinds = serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(report);
+    let kinds = serde_json::from_slice::<BTreeMap<String, Vec<String>>>(report);
     !kinds.is_ok_and(|kinds| kinds.keys().all(|kind| kind == "setting"))
 }
 
