@@ -96,7 +96,7 @@ fn a_shader_that_misses_its_deadline_leaves_the_task_to_the_cpu_and_the_gpu_in_s
 
 /// Sets one word in each report of a range's kernel. The first word is twice the offset of a counterexample.
 fn set_in_each_report<const INDEX: usize, const VALUE: u32>(words: &mut [u32]) {
-    const REPORT_WORDS: usize = 9;
+    const REPORT_WORDS: usize = 10;
     words.iter_mut().skip(INDEX).step_by(REPORT_WORDS).for_each(|word| *word = VALUE);
 }
 
@@ -133,5 +133,6 @@ fn a_sample_finds_wrong_sums_and_residues() {
     assert_mismatch(in_each_sum, digits, "digit_extraction", "the CPU gives");
     assert_mismatch(in_each_sum, series, "series_residues", "the CPU gives");
     assert_mismatch(in_each_residue, expressions, "residues", "the CPU gives");
-    assert_mismatch(set_in_each_report::<3, 0>, true_range, "scan", "the CPU gives");
+    assert_mismatch(set_in_each_report::<3, 2>, true_range, "scan", "the CPU gives");
+    assert_mismatch(set_in_each_report::<4, 0>, true_range, "scan", "the CPU gives");
 }
