@@ -66,7 +66,7 @@ EFFECTS = {
     "open('out.txt', 'w').close()": {"left_file": ["out.txt"]},
     "pathlib.Path('/tmp/kept').write_text('')": {"left_file": ["/tmp/kept"]},
     "pathlib.Path('factor.txt').exists()": {"missed_file": ["factor.txt"]},
-    "os.path.exists('/home/ada/x')": {"missed_file": ["/home/ada/x"]},
+    "os.path.exists('/archive/x')": {"missed_file": ["/archive/x"]},
     "import configparser; configparser.ConfigParser().read('a.ini')": {"missed_file": ["a.ini"]},
     "glob.glob('*.csv')": {"missed_file": ["./*"]},
     "list(os.walk('inputs'))": {"missed_file": ["inputs"]},

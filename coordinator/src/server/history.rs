@@ -157,7 +157,7 @@ pub(crate) fn plan_for_earlier_peers(
     let highest = client_answers.unwrap_or(lowest).min(Version::HIGHEST.number());
     let known = (lowest..=highest).rev().find(has_enough_workers).unwrap_or(lowest);
     // A job that the oldest workers cannot compute gets the first version that takes it.
-    (known..=highest.max(known))
+    (known..=Version::HIGHEST.number())
         .find_map(move |known| plan_for_version(spec, file.clone(), Version::try_from(known).ok()?))
 }
 
