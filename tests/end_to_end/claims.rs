@@ -9,7 +9,7 @@ use std::{
 
 use quorate_tests::{
     cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
-    digit_layouts::{gzip, layouts},
+    digit_layouts::{grouped, gzip, layouts},
     group::CoordinatorGroup,
     process::{Process, command, printed, run, succeeds, until},
 };
@@ -408,6 +408,34 @@ fn the_verdict_accounts_for_every_number_and_line() {
             );
         }
     }
+}
+
+#[test]
+fn a_long_file_is_not_wrong_for_its_layout_by_any_method() {
+    let mut cluster = Cluster::start();
+    let _workers = cluster.honest_workers(&["ada", "bob"]);
+    let pi = decimals_of(cluster.folder(), "pi", 12_100);
+    let page = |range: std::ops::Range<usize>| grouped(&pi[range], 100, "\n");
+    let whole = page(0..12_000);
+    for (digits, code, part) in [
+        (format!("{whole}\n\n1999"), 0, "right: the file is pi up to decimal 12,000"),
+        (format!("{whole}\nrest = {};", &pi[12_000..12_030]), 2, "error: ./pi.txt continues pi in line 121"),
+        (
+            format!("{}\n17\n{}", page(0..11_000), page(11_000..12_000)),
+            2,
+            "error: ./pi.txt has digits in line 111",
+        ),
+    ] {
+        fs::write(cluster.folder().join("pi.txt"), format!("3.{digits}")).expect("writable");
+        for method in ["window", "computation"] {
+            let output = cluster.run_client(&["verify", "./pi.txt", "--method", method]);
+            let text = printed(&output);
+            assert!(output.status.code() == Some(code) && text.contains(part), "{method}: {text}");
+        }
+    }
+    succeeds(&run(python()
+        .args(["-m", "quorate.verifier"])
+        .arg(cluster.folder().join("results/claim-pi/certificate.quorate"))));
 }
 
 #[test]

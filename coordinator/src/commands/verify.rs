@@ -116,7 +116,14 @@ async fn submit_claim(arguments: Verify, named: ClaimedConstant) -> Result<ExitC
     };
     let read = |wanted: Attachment<'_>, pieces: &mut LocalPieces| read_attachment(path, wanted, pieces);
     let job = CheckedJob::check(&spec.to_toml(), &path.display().to_string(), cli::output::tell, read)?;
-    submit::run_job(job, &arguments.run, submit::Awaiting { is_detached: false, json: arguments.json }).await
+    let awaiting = submit::Awaiting { is_detached: false, json: arguments.json };
+    submit::run_job(job, &arguments.run, awaiting).await.map_err(|error| match error {
+        // The job knows only the last part of the path.
+        CommandError::Unjudged { reason, .. } => {
+            CommandError::Unjudged { subject: path.display().to_string(), reason }
+        }
+        other => other,
+    })
 }
 
 /// Derives a job's name from its file's: `claim-pi-1m` from `Pi 1M.txt.gz`.

@@ -12,6 +12,9 @@ pub enum CommandError {
     /// The user's input is invalid.
     #[error("{0}")]
     Input(String),
+    /// A job has shown that the thing which it tests cannot be judged as it was given.
+    #[error("{subject} {reason}")]
+    Unjudged { subject: String, reason: String },
     /// Only some of the TLS certificate files were given.
     #[error(transparent)]
     Certificates(#[from] IncompleteTlsArgs),
@@ -80,7 +83,10 @@ impl CommandError {
     pub fn exit_code(&self) -> ExitCode {
         ExitCode::from(match self {
             Self::Unproven(_) => FALSE,
-            Self::Input(_) | Self::Certificates(_) | Self::Secret(SecretError::NoToken { .. }) => NEITHER,
+            Self::Input(_)
+            | Self::Unjudged { .. }
+            | Self::Certificates(_)
+            | Self::Secret(SecretError::NoToken { .. }) => NEITHER,
             Self::Connect(_) | Self::Broken(_) | Self::ProposalUnanswered { .. } | Self::Leaderless(_) => {
                 UNREACHABLE
             }

@@ -145,6 +145,11 @@ impl Follower {
         } else {
             print!("{}", summary::closing_text(&written));
         }
+        if let Some(assessment) = &written.assessment
+            && let Some(reason) = assessment.refusal()
+        {
+            return Err(CommandError::Unjudged { subject: assessment.subject().to_owned(), reason });
+        }
         let is_removed = matches!(written.value, ValueSummary::Removed(_));
         let JobReport { accepted, tasks, status, .. } = &written.report;
         // The value is already final while dissenters are being corrected.

@@ -138,7 +138,7 @@ pub const CLAIM_DIGITS_MAX: u64 = DECIMALS_MAX + DECIMALS_MAX / 20;
 const _: () = assert!(CLAIM_DIGITS_MAX / 2 / (PIECE_BYTES_MAX as u64) < PIECES_CACHED_MAX as u64);
 /// The maximum number of spot checks in a table that is claimed.
 pub const CLAIM_SPOTS_MAX: usize = 1000;
-/// The maximum number of numbers that are read from a claimed file. Later ones are passed over.
+/// The maximum number of numbers that are compared in a claimed file. A file with more is refused.
 pub const CLAIM_NUMBERS_MAX: usize = 1000;
 /// The maximum number of spans of lines that a claim names as passed over. Later lines widen the last spans.
 pub const CLAIM_SKIPS_MAX: usize = 4000;

@@ -122,7 +122,9 @@ fn manifest_seeds() -> Vec<Vec<u8>> {
     let other_base = run(12).replace("integer 3", "lines 1 2\nconstant e\nbase 2\nfactor 2\nexponent 1");
     let ball = run(20).replace("integer", "radius 5e-9\ninteger");
     let several = format!("version 2\n{other_base}{ball}spot 100 679 7\nskipped far 8 9\nblocks 1 missing\n");
-    texts(&[&run(12), &run(20_000), "spot 10 1415926535\nspot 100 679\n", &several])
+    let doubts =
+        format!("version 3\n{}", run(20).replace("piece", "seam 5 2 1\nseam 16 0 3\npassed 2643 4\npiece"));
+    texts(&[&run(12), &run(20_000), "spot 10 1415926535\nspot 100 679\n", &several, &doubts])
 }
 
 /// Plans a claim, and derives a verdict from outcomes of every kind.

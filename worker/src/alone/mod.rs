@@ -192,6 +192,7 @@ pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, Alo
     Ok(ExitCode::from(match report.assessment.as_deref().map(Assessment::is_right) {
         Some(Some(false)) => exit::FALSE,
         None | Some(Some(true)) if !has_failed => exit::DONE,
+        _ if report.assessment.as_deref().and_then(Assessment::refusal).is_some() => exit::NEITHER,
         _ => exit::INCOMPLETE,
     }))
 }

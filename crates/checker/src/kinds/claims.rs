@@ -93,14 +93,17 @@ impl LocalChecks for Claim {
 
     fn check_data(&self, path: &Path, plan: &Plan, pieces: &mut LocalPieces) -> Result<bool, CommandError> {
         let Some(recorded) = plan.task_list().map(ClaimTasks::manifest) else { return Ok(false) };
-        let is_recorded = |found: &ClaimManifest| found.has_digits_of(recorded, self.constant);
-        let found = claim_file::read(path, self.wanted_digits(), pieces).map(|mut found| {
+        let is_recorded = |found: &ClaimManifest| {
+            let mut found = found.clone();
             // A reader with an earlier limit has passed over the spot checks beyond it.
             found.spots.retain(|spot| spot.place <= recorded.decimals_limit());
-            found
-        });
+            found.has_digits_of(recorded, self.constant)
+        };
+        let found = claim_file::read(path, self.wanted_digits(), pieces);
         if found.as_ref().is_ok_and(is_recorded)
-            || claim_file::history::has_digits_of(recorded, path, self.constant, pieces)
+            || claim_file::history::read_like(recorded, path, self.wanted_digits(), pieces)
+                .as_ref()
+                .is_some_and(is_recorded)
         {
             return Ok(true);
         }

@@ -469,6 +469,11 @@ pub trait Assessment: Any + fmt::Debug + fmt::Display + Send + Sync {
     /// Returns whether a fault was found and narrowed down to its place.
     fn is_fault_located(&self) -> bool;
 
+    /// Says why the thing cannot be judged as it was given, in words that follow its name.
+    fn refusal(&self) -> Option<String> {
+        None
+    }
+
     /// Says how the user can find out more, if the job has added no stages to do so.
     fn advice(&self) -> Option<String> {
         None

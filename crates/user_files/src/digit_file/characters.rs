@@ -75,26 +75,10 @@ pub(super) fn without_ending(line: &[u8]) -> &[u8] {
 
 /// Appends the digits at the start of `text` to `digits`, skipping separators. Returns the rest of the text.
 pub(super) fn take_digits<'a>(mut text: &'a [u8], digits: &mut Vec<u8>) -> &'a [u8] {
-    const ONES: u128 = u128::MAX / 255;
     loop {
-        if let Some(block) = text.first_chunk::<16>() {
-            // A digit becomes 0 to 9. Any other byte has its top bit set, or sets it when 0x76 is added. A
-            // carry only disturbs the bytes after such a byte.
-            let values = u128::from_le_bytes(*block) ^ (ONES * 0x30);
-            let others = (values | values.wrapping_add(ONES * 0x76)) & (ONES * 0x80);
-            digits.extend_from_slice(block);
-            if others == 0 {
-                text = &text[16..];
-                continue;
-            }
-            let run = others.trailing_zeros() as usize / 8;
-            digits.truncate(digits.len() - 16 + run);
-            text = &text[run..];
-        } else {
-            let run = leading_digits(text);
-            digits.extend_from_slice(&text[..run]);
-            text = &text[run..];
-        }
+        let (group, rest) = text.split_at(leading_digits(text));
+        digits.extend_from_slice(group);
+        text = rest;
         // Programming languages group digits with `_` or `'`.
         let is_group_mark = matches!(text, [b' ', ..] | [b'_' | b'\'', b'0'..=b'9', ..]);
         match if is_group_mark { 1 } else { separator_bytes(text) } {
@@ -157,6 +141,18 @@ pub(super) fn has_digit(text: &[u8]) -> bool {
         || !text.is_ascii() && text.utf8_chunks().any(|chunk| chunk.valid().contains(char::is_numeric))
 }
 
+/// Whether a text has digits that could be a part of a constant: many in whole groups, and not in a checksum or a
+/// measurement.
+pub(super) fn has_long_number(text: &[u8]) -> bool {
+    const DIGITS_MIN: usize = 10;
+    let words = text.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'.');
+    let whole = words.filter(|word| word.len() >= GROUP_DIGITS_MIN && leading_digits(word) == word.len());
+    let (count, digits) = whole.fold((0, 0), |(count, digits), group| (count + 1, digits + group.len()));
+    // Two short groups may be a range.
+    digits >= if count == 2 { LONG_RUN_DIGITS } else { DIGITS_MIN }
+        || groups(text).any(|group| group.len() >= LONG_RUN_DIGITS)
+}
+
 /// Returns the length of a group of digits that fills a *cell*: a comma or a tab follows, and then a short number,
 /// which is another value.
 pub(super) fn cell_bytes(text: &[u8]) -> Option<usize> {
@@ -171,7 +167,18 @@ pub(super) fn cell_bytes(text: &[u8]) -> Option<usize> {
 }
 
 pub(super) fn leading_digits(text: &[u8]) -> usize {
-    text.iter().take_while(|byte| byte.is_ascii_digit()).count()
+    const ONES: u128 = u128::MAX / 255;
+    let (blocks, rest) = text.as_chunks::<16>();
+    for (index, block) in blocks.iter().enumerate() {
+        // A digit becomes 0 to 9. Any other byte has its top bit set, or sets it when 0x76 is added. A carry only
+        // disturbs the bytes after such a byte.
+        let values = u128::from_le_bytes(*block) ^ (ONES * 0x30);
+        let others = (values | values.wrapping_add(ONES * 0x76)) & (ONES * 0x80);
+        if others != 0 {
+            return 16 * index + others.trailing_zeros() as usize / 8;
+        }
+    }
+    16 * blocks.len() + rest.iter().take_while(|byte| byte.is_ascii_digit()).count()
 }
 
 pub(super) fn count_digits(text: &[u8]) -> usize {
@@ -241,4 +248,9 @@ pub(super) fn count_characters(text: &[u8]) -> u64 {
 
 fn is_continuation(byte: u8) -> bool {
     byte & 0xc0 == 0x80
+}
+
+/// Returns `None` unless the text starts with a character of UTF-8.
+pub(super) fn first_character(text: &[u8]) -> Option<char> {
+    text[..text.len().min(CHARACTER_BYTES_MAX)].utf8_chunks().next()?.valid().chars().next()
 }

@@ -83,6 +83,11 @@ impl NumberSuffix {
         (!taken.is_empty()).then_some(suffix)
     }
 
+    /// Whether `text` starts with an exponent or a precision, which no more digits of the number can follow.
+    pub(super) fn starts(text: &[u8], radix: Radix) -> bool {
+        Self::at(text, radix).is_some_and(|suffix| suffix.exponent.is_some() || suffix.precision.is_some())
+    }
+
     /// The error that the suffix allows a number with this integer part and this many decimals. A precision allows
     /// none unless the number has digits beyond it.
     pub(super) fn radius(&self, integer_part: Option<&str>, decimals: u64) -> Option<Radius> {

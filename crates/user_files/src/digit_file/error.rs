@@ -2,7 +2,9 @@
 
 use std::io;
 
-use wire::limits::{CLAIM_DIGITS_MAX, CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX};
+use wire::limits::{
+    CLAIM_DIGITS_MAX, CLAIM_NUMBERS_MAX, CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX,
+};
 
 /// The messages are written to follow the file's name. Lines and characters are counted from 1.
 #[derive(Debug, thiserror::Error)]
@@ -25,6 +27,12 @@ pub enum DigitFileError {
         "has more than {CLAIM_DIGITS_MAX} digits in all its numbers, which is the limit; give each number a file"
     )]
     TooManyDigits,
+    #[error(
+        "has more than {CLAIM_NUMBERS_MAX} numbers up to line {line}, which is the limit; split it into several files"
+    )]
+    TooManyNumbers { line: u64 },
+    #[error("has far more invisible characters than others; remove them")]
+    MostlyInvisible,
     #[error(
         "has its point in another place than the constant, and is not read as far as an exponent; write the number \
          without an exponent"

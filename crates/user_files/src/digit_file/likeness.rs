@@ -1,6 +1,6 @@
 //! Recognises a constant by the first digits of a number, in any base and wherever its point stands.
 //!
-//! The digits that are known here come from doubles. They choose what a number is compared with, and never verify it.
+//! The digits that are known here choose what a number is compared with, and never verify it.
 
 use std::sync::LazyLock;
 
@@ -25,11 +25,33 @@ const NEAR_LEADING_DIGITS: usize = 3;
 /// How many digits of a number are examined.
 pub(super) const SAMPLE_DIGITS: usize = 64;
 
+/// Decimals 41 to 50, with which published tables of spot checks begin.
+const FIRST_SPOTS: [(Constant, &[u8]); 11] = [
+    (Constant::Pi, b"6939937510"),
+    (Constant::E, b"4709369995"),
+    (Constant::GoldenRatio, b"0917980576"),
+    (Constant::Sqrt(2), b"7187537694"),
+    (Constant::Ln2, b"0013436025"),
+    (Constant::Ln(10), b"0148862877"),
+    (Constant::Zeta3, b"8629234049"),
+    (Constant::Catalan, b"4937428167"),
+    (Constant::EulerGamma, b"5933593992"),
+    (Constant::GammaThird, b"8937795730"),
+    (Constant::GammaQuarter, b"6768288006"),
+];
+
 static KNOWN: LazyLock<Vec<KnownValue>> = LazyLock::new(|| {
     let roots = (2..=ARGUMENT_MAX).filter(|n| n.isqrt().pow(2) != *n).map(Constant::Sqrt);
     let logarithms = (3..=ARGUMENT_MAX).map(Constant::Ln);
     Constant::without_argument().chain(roots).chain(logarithms).flat_map(KnownValue::all_of).collect()
 });
+
+/// A version whose rules for reading a file are in `history/`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EarlierManifest {
+    Version1,
+    Version2,
+}
 
 /// What precedes the digits of a number.
 #[derive(Clone)]
@@ -86,7 +108,8 @@ pub(super) struct Recognition {
 /// Knows the claimed constant, and the others.
 pub(super) struct Likeness {
     claimed: Vec<KnownValue>,
-    is_blind: bool,
+    /// Set if the file is read for an earlier manifest.
+    version: Option<EarlierManifest>,
 }
 
 impl KnownValue {
@@ -141,21 +164,29 @@ impl KnownDigits {
 
 impl Likeness {
     pub(super) fn to(claimed: Constant) -> Self {
-        Self { claimed: KnownValue::all_of(claimed).collect(), is_blind: false }
+        Self { claimed: KnownValue::all_of(claimed).collect(), version: None }
     }
 
-    /// Recognises nothing.
-    pub(super) fn blind(claimed: Constant) -> Self {
-        Self { is_blind: true, ..Self::to(claimed) }
+    pub(super) fn of_version(version: EarlierManifest, claimed: Constant) -> Self {
+        Self { version: Some(version), ..Self::to(claimed) }
     }
 
     /// Treats all known constants alike.
     pub(super) const fn unclaimed() -> Self {
-        Self { claimed: Vec::new(), is_blind: false }
+        Self { claimed: Vec::new(), version: None }
     }
 
-    pub(super) const fn is_blind(&self) -> bool {
-        self.is_blind
+    /// Whether nothing is recognised.
+    pub(super) fn is_blind(&self) -> bool {
+        self.version == Some(EarlierManifest::Version1)
+    }
+
+    pub(super) const fn is_of_earlier_version(&self) -> bool {
+        self.version.is_some()
+    }
+
+    pub(super) const fn has_claim(&self) -> bool {
+        !self.claimed.is_empty()
     }
 
     pub(super) fn is_claimed(&self, constant: Constant) -> bool {
@@ -175,7 +206,7 @@ impl Likeness {
         digits: &[u8],
         radix: Radix,
     ) -> Option<Recognition> {
-        if self.is_blind {
+        if self.is_blind() {
             return None;
         }
         let recognition = |value: &KnownValue, point, has_integer_part| Recognition {
@@ -260,6 +291,14 @@ impl Likeness {
             None => Kinship::Unknown,
         }
     }
+}
+
+/// Names the constant that has these digits at this place.
+pub(super) fn constant_of_spot(place: &[u8], digits: &[u8]) -> Option<Constant> {
+    FIRST_SPOTS
+        .into_iter()
+        .find(|(_, known)| place == b"50" && *known == digits)
+        .map(|(constant, _)| constant)
 }
 
 fn significant(digits: &[u8]) -> &[u8] {

@@ -40,7 +40,22 @@ pub(super) struct DigitLine<'a> {
     pub(super) is_cut: bool,
 }
 
-impl DigitLine<'_> {
+impl<'a> DigitLine<'a> {
+    /// A line whose position does not matter.
+    pub(super) const fn alone(text: &'a [u8]) -> Self {
+        Self {
+            text,
+            onward: text,
+            bytes: text.len(),
+            number: 1,
+            index: 0,
+            characters_of_rows: 0,
+            characters_before: 0,
+            continues: false,
+            is_cut: false,
+        }
+    }
+
     fn position(&self) -> LinePosition {
         let Self { number, index, characters_of_rows, characters_before, .. } = *self;
         LinePosition { number, index, characters_of_rows, characters_before }
@@ -116,6 +131,17 @@ impl<'a> TextCursor<'a> {
 
     pub(super) fn line_number(&self) -> u64 {
         self.position.number
+    }
+
+    /// The number of the line that is `bytes` ahead.
+    pub(super) fn line_number_at(&self, bytes: usize) -> u64 {
+        let mut text = &self.rest()[..bytes];
+        let mut position = self.position;
+        while let Some(LineLength { bytes, .. }) = self.line_length(text) {
+            position = self.position_after(position, &text[..bytes]);
+            text = &text[bytes..];
+        }
+        position.number
     }
 
     /// The rest of the current line, or `None` at the end of the text.

@@ -5,35 +5,46 @@
 //! then streams it. It passes wrong digits on as they are, and names every line whose digits it does not pass on.
 //! If only the beginning of a number is wanted, it stops there, and marks the number as unread beyond.
 //!
+//! The reader knows only the first digits of a constant. Where the layout leaves it guessing, it records
+//! [doubts](job::claims::LayoutDoubts), which the verdict settles with the computed digits.
+//!
 //! | rule | file | says |
 //! |---|---|---|
+//! | invisible | `invisible.rs` | colour codes and characters without width are removed |
 //! | markup | `markup.rs` | tags are blanks, and a row is a line |
 //! | opening | `opening.rs` | where a number begins within any text |
+//! | first digits | `first_digits.rs` | where it begins behind other numbers |
 //! | start, numbering | `start.rs`, `layout.rs` | where digits without an opening begin, and whether lines have counts |
 //! | likeness | `likeness.rs` | which constant, base and scale the first digits show |
-//! | run | `run.rs` | how a number goes on over lines and pages |
-//! | joint | `literal.rs` | how it goes on over string literals |
+//! | run | `run.rs`, `step/` | which groups of digits continue a number, and which stand apart |
 //! | closing | `closing.rs` | what may follow it: an exponent, a precision, a delimiter |
 //! | row | `table.rs` | what a spot check is |
 //! | selection | `selection.rs` | which numbers are compared with which constant |
 
+mod bounds;
 mod characters;
 mod closing;
 mod error;
+mod first_digits;
+mod gap;
+mod groups;
 mod history;
+mod invisible;
+mod joint;
 mod layout;
 mod likeness;
 mod lines;
-mod literal;
 mod markup;
 mod numbering;
 mod numbers;
 mod opening;
+mod pattern;
 mod run;
 mod selection;
 mod skips;
 mod source;
 mod start;
+mod step;
 mod table;
 mod text;
 mod ycd;
@@ -41,15 +52,17 @@ mod ycd;
 use std::{fs::File, io::Read, path::Path};
 
 pub use error::DigitFileError;
-pub use history::read_as_decimals;
+pub use history::read_for;
 use job::{
     claims::{Radix, WantedDigits},
     digits::Constant,
 };
+pub use likeness::EarlierManifest;
 use likeness::Likeness;
 use numbers::NumberSink;
 pub use selection::DigitFile;
 use source::DigitSource;
+pub(crate) use source::GZIP_MAGIC;
 
 /// Receives the digits after the point of each number that is found, in order and as lowercase ASCII. The first
 /// argument counts the numbers from 0.
@@ -93,7 +106,7 @@ pub fn constant_in(input: impl Read, digits_min: usize) -> Option<Constant> {
     if source.unread().starts_with(ycd::MAGIC) {
         return ycd::constant_in(&mut source);
     }
-    opening::named_constant(&lines::TextCursor::new(source), digits_min)
+    opening::named_constant(&lines::TextCursor::new(source.without_invisible().ok()?), digits_min)
 }
 
 fn open(path: &Path) -> Result<DigitSource<'static>, DigitFileError> {

@@ -1,6 +1,6 @@
 //! Collects the digits of each number, passes them on in large chunks, and enforces the limit on their count.
 
-use job::claims::{DigitsEnd, LineSpan, NumberForm, Radix};
+use job::claims::{DigitsEnd, LayoutDoubts, LayoutSeam, LineSpan, NumberForm, PassedGroup, Radix};
 use wire::limits::{CLAIM_DIGITS_MAX, DECIMALS_MAX};
 
 use super::{
@@ -78,6 +78,17 @@ impl<'a, 's> NumberSink<'a, 's> {
         self.form.lines.get_or_insert(LineSpan::of(line)).last = line;
     }
 
+    /// Records a seam before the next digits. If there are too many, it replaces the latest.
+    pub(super) fn note_seam(&mut self, skipped_digits: usize, line: u64) {
+        let seam = LayoutSeam { place: self.count(), skipped_digits, line };
+        self.form.doubts.seams.truncate(LayoutDoubts::SEAMS_MAX - 1);
+        self.form.doubts.seams.push(seam);
+    }
+
+    pub(super) fn note_passed(&mut self, groups: Vec<PassedGroup>) {
+        self.form.doubts.passed = groups;
+    }
+
     /// The digits of the current number so far.
     pub(super) fn count(&self) -> u64 {
         self.passed + self.chunk.len() as u64
@@ -107,6 +118,7 @@ impl<'a, 's> NumberSink<'a, 's> {
         // A suffix is about the whole number, and says nothing about its beginning.
         let suffix = if self.has_enough() { NumberSuffix::default() } else { suffix };
         let mut form = std::mem::take(&mut self.form);
+        form.doubts.seams.retain(|seam| (1..digits).contains(&seam.place));
         if form.end == DigitsEnd::Unread && form.exponent != 0 {
             return Err(DigitFileError::ExponentUnread);
         }
@@ -130,7 +142,12 @@ impl<'a, 's> NumberSink<'a, 's> {
 
     fn pass(&mut self) -> Result<(), DigitFileError> {
         if let Some(lead) = self.lead.take() {
+            let written = self.count();
             self.kinship = self.likeness.align(lead, &mut self.chunk, &mut self.form);
+            let aligned = self.count();
+            for seam in &mut self.form.doubts.seams {
+                seam.place = (seam.place + aligned).saturating_sub(written);
+            }
         }
         if let Some(wanted) = self.beginning_digits.filter(|wanted| self.count() > *wanted) {
             self.chunk.truncate(usize::try_from(wanted - self.passed).unwrap_or(usize::MAX));

@@ -7,12 +7,16 @@ use job::{claims::Radix, digits::Constant};
 
 use super::{
     characters::{
-        COMMENT_MARKS, DIGITS_PER_LETTER_MAX, GROUP_DIGITS_MIN, LONG_RUN_DIGITS, cell_bytes, has_word,
-        leading_digits, take_digits_in, trim_end, trim_start, unindented, words,
+        COMMENT_MARKS, DIGITS_PER_LETTER_MAX, GROUP_DIGITS_MIN, LONG_RUN_DIGITS, THOUSANDS_DIGITS,
+        cell_bytes, count_digits, groups, has_word, leading_digits, looks_like_digits, take_digits_in,
+        trim_end, trim_start, unindented, words,
     },
-    likeness::{Likeness, NumberLead, Recognition, SAMPLE_DIGITS},
+    first_digits,
+    gap::TextGap,
+    groups::DigitGroup,
+    joint::joint,
+    likeness::{Likeness, NumberLead, Recognition, SAMPLE_DIGITS, constant_of_spot},
     lines::{DigitLine, TextCursor},
-    literal,
 };
 
 /// A shorter number opens only if it is alone on its line.
@@ -46,6 +50,20 @@ pub(super) struct NumberOpening {
     digits: usize,
 }
 
+impl NumberOpening {
+    const fn known(begins: usize, at: usize, lead: NumberLead, recognised: Recognition) -> Self {
+        Self {
+            begins,
+            at,
+            lead,
+            radix: Radix::Decimal,
+            recognised: Some(recognised),
+            is_known: true,
+            digits: LONG_RUN_DIGITS,
+        }
+    }
+}
+
 /// Which digits without a point may open a number.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum BareDigits {
@@ -72,9 +90,37 @@ pub(super) fn find(
     let mut starts = std::iter::successors(next_word(text, from), |begins| next_word(text, begins + 1));
     starts.find_map(|begins| {
         let label = &text[begins.saturating_sub(LABEL_BYTES)..begins];
-        let search = OpeningSearch { text: line.onward, label, begins, likeness };
-        search.with_point().or_else(|| search.without_point(bare))
+        OpeningSearch { text: line.onward, label, begins, likeness }.opening(bare)
     })
+}
+
+/// Returns the number that opens at the start of `text`, whatever precedes it.
+pub(super) fn at_start(text: &[u8], likeness: &Likeness, bare: BareDigits) -> Option<NumberOpening> {
+    OpeningSearch { text, label: b"", begins: 0, likeness }.opening(bare)
+}
+
+/// Finds the claimed constant without a point where numbers precede it, such as the time in a log.
+pub(super) fn behind_numbers<'t>(
+    lines: impl Iterator<Item = DigitLine<'t>>,
+    likeness: &Likeness,
+) -> Option<(DigitLine<'t>, NumberOpening)> {
+    // A line of other digits is no header.
+    const OTHER_DIGITS_MAX: usize = 24;
+    for line in lines {
+        if let Some((start, recognised)) =
+            first_digits::find(line.onward, line.text.len(), Radix::Decimal, likeness)
+        {
+            let search =
+                OpeningSearch { text: line.onward, label: &line.text[..start], begins: start, likeness };
+            return (!search.is_place())
+                .then(|| (line, NumberOpening::known(start, start, NumberLead::Bare, recognised)));
+        }
+        let sample = &line.text[..line.text.len().min(SAMPLE_BYTES)];
+        if count_digits(sample) > OTHER_DIGITS_MAX && looks_like_digits(sample) {
+            break;
+        }
+    }
+    None
 }
 
 /// Names the constant of the first among the longest numbers in the look-ahead. A list of expressions has none.
@@ -84,6 +130,12 @@ pub(super) fn named_constant(cursor: &TextCursor<'_>, digits_min: usize) -> Opti
     for line in cursor.lines() {
         if is_statement(line.text) {
             break;
+        }
+        // A row is better evidence than a place that spells a constant.
+        if let [place, digits] = groups(line.text).take(3).collect::<Vec<_>>()[..]
+            && digits.len() >= digits_min
+        {
+            best = best.or(constant_of_spot(place, digits).map(|constant| (LONG_RUN_DIGITS, constant)));
         }
         let mut from = 0;
         while let Some(opening) = find(&line, from, &likeness, BareDigits::All) {
@@ -142,6 +194,73 @@ struct OpeningSearch<'a> {
 }
 
 impl OpeningSearch<'_> {
+    fn opening(&self, bare: BareDigits) -> Option<NumberOpening> {
+        if self.likeness.is_of_earlier_version() {
+            return self.with_point().or_else(|| self.without_point(bare));
+        }
+        let pointed = self.with_point().or_else(|| self.with_distant_digits());
+        let opening = pointed.or_else(|| self.without_point(bare))?;
+        // The lines below a short unknown number, such as a duration, do not make it a long one.
+        let line =
+            TextGap(&self.text[opening.at..self.text.len().min(opening.at + SAMPLE_BYTES)]).first_line();
+        let is_short =
+            !opening.is_known && opening.radix == Radix::Decimal && count_digits(line.0) < LONG_RUN_DIGITS;
+        let is_aside =
+            || first_digits::is_aside(TextGap(self.label), &self.text[self.begins..], self.likeness);
+        (!is_short && !self.is_place() && !is_aside()).then_some(opening)
+    }
+
+    /// Whether the number is written in thousands beside a longer group, as the place of a spot check is.
+    fn is_place(&self) -> bool {
+        // The length of a record often spells its constant, so a place may still name the constant.
+        if !self.likeness.has_claim() {
+            return false;
+        }
+        let text = &self.text[self.begins..self.text.len().min(self.begins + LABEL_BYTES)];
+        let is_part = |byte: &&u8| byte.is_ascii_digit() || b",.".contains(byte);
+        let (number, rest) = text.split_at(text.iter().take_while(is_part).count());
+        let is_in_thousands = groups(number).all(|group| group.len() <= THOUSANDS_DIGITS)
+            && number.iter().rev().nth(THOUSANDS_DIGITS).is_some_and(|mark| !mark.is_ascii_digit())
+            && (number.contains(&b',') != number.contains(&b'.'))
+            && (number.contains(&b',') || groups(number).count() > 2);
+        let before =
+            trim_end(self.label, b":;|\"").iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
+        is_in_thousands && before.max(leading_digits(trim_start(rest, b":;|\""))) >= SENTENCE_DECIMALS_MIN
+    }
+
+    /// Opens at a point from which signs, or the number of a line, separate the decimals of a known constant.
+    fn with_distant_digits(&self) -> Option<NumberOpening> {
+        let rest = &self.text[self.begins..];
+        let (integer, rest) = rest.split_at(leading_digits(&rest[..rest.len().min(INTEGER_DIGITS_MAX)]));
+        let after = [&b"."[..], b"{.}", b"{,}"].into_iter().find_map(|point| rest.strip_prefix(point))?;
+        let first = DigitGroup::all(&after[..after.len().min(SAMPLE_BYTES)], Radix::Decimal).next()?;
+        if integer.is_empty() || first.gap_before().first_line().has_letters() {
+            return None;
+        }
+        let start = match first_digits::find(
+            after,
+            if first.start == 0 { 1 } else { usize::MAX },
+            Radix::Decimal,
+            self.likeness,
+        )? {
+            (start, decimals) if !decimals.has_integer_part => start,
+            _ => return None,
+        };
+        let recognised =
+            first_digits::recognise(Some(integer), &after[start..], Radix::Decimal, self.likeness)?;
+        // A point may also end a sentence.
+        let gap = TextGap(&after[..start]);
+        let label = TextGap(self.label);
+        let is_point = recognised.has_integer_part
+            || integer.len() == 1
+                && (!gap.ends_line()
+                    || !label.has_letters()
+                    || label.has_any(b"=:")
+                    || label.shape() == gap.last_line().shape());
+        let lead = NumberLead::Point(String::from_utf8_lossy(integer).into_owned());
+        is_point.then(|| NumberOpening::known(self.begins, self.text.len() - after.len(), lead, recognised))
+    }
+
     /// The byte after a prefix `0x` or `0b`.
     fn first_digit(&self) -> usize {
         let has_prefix = matches!(
@@ -294,7 +413,7 @@ impl DigitSamples {
                 after_digits = rest;
             }
             text = match rest {
-                [b'"' | b'\'', ..] => match literal::joint(rest, radix, SENTENCE_DECIMALS_MIN as u64) {
+                [b'"' | b'\'', ..] => match joint(rest, radix, SENTENCE_DECIMALS_MIN as u64) {
                     Some(bytes) => &rest[bytes..],
                     None => break,
                 },

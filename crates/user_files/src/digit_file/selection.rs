@@ -6,6 +6,7 @@
 //! is. So is an unknown number that dwarfs a short anchor, or if all numbers have the claimed integer part.
 
 use job::claims::{DigitsEnd, FileAccount, NumberForm, SkipReason, SpotCheck};
+use wire::limits::CLAIM_NUMBERS_MAX;
 
 use super::{
     DigitFileError,
@@ -77,12 +78,19 @@ pub(super) fn select(
             return Err(error.unwrap_or(DigitFileError::UnknownUnread));
         }
         if let Some(lines) = lines.filter(|_| selected.is_none()) {
-            skips.add(if error.is_some() { SkipReason::Text } else { SkipReason::Unknown }, lines);
+            skips.add(SkipReason::Unknown, lines);
         }
         numbers.push(selected);
+    }
+    if let Some(form) = numbers.iter().flatten().nth(CLAIM_NUMBERS_MAX) {
+        return Err(DigitFileError::TooManyNumbers { line: form.lines.map_or(1, |lines| lines.first) });
     }
     if spots.is_empty() && numbers.iter().all(Option::is_none) {
         return Err(if numbers.is_empty() { DigitFileError::NoDecimals } else { DigitFileError::Rescaled });
     }
-    Ok(DigitFile { numbers, spots, account: FileAccount { skipped: skips.finish(), blocks: None } })
+    Ok(DigitFile {
+        numbers,
+        spots,
+        account: FileAccount { skipped: skips.finish(), ..FileAccount::default() },
+    })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use job::claims::{LineSpan, SkipReason, SkippedLines};
 use wire::limits::CLAIM_SKIPS_MAX;
 
-use super::characters::has_digit;
+use super::characters::{has_digit, has_long_number};
 
 const SPANS_MAX: usize = CLAIM_SKIPS_MAX / SkipReason::ALL.len();
 
@@ -34,8 +34,11 @@ impl SkipLog {
             return;
         }
         self.reach(line);
-        let reason =
-            if reason == SkipReason::Text && line == self.latest_read { SkipReason::Beside } else { reason };
+        let reason = match reason {
+            SkipReason::Text | SkipReason::Beside if has_long_number(text) => SkipReason::Unknown,
+            SkipReason::Text if line == self.latest_read => SkipReason::Beside,
+            reason => reason,
+        };
         let spans = self.spans.entry(reason).or_default();
         let is_full = spans.len() >= SPANS_MAX;
         match spans.last_mut() {

@@ -6,12 +6,15 @@ use flate2::read::MultiGzDecoder;
 
 use super::{
     DigitFileError,
+    invisible::InvisibleFilter,
     markup::{self, MarkupEraser},
 };
 
 /// How far the reader looks ahead. The largest table of spot checks fits, also in groups of five.
 const WINDOW_BYTES: usize = 2 << 20;
-const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+pub(crate) const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+/// Keeps reads large while removed characters leave the window almost full.
+const READ_BYTES_MIN: usize = 4096;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 /// A file with a zero among this many first bytes is no text.
 const TEXT_PROBE_BYTES: usize = 16;
@@ -43,6 +46,7 @@ pub(super) struct DigitSource<'a> {
     utf16: Option<fn([u8; 2]) -> u16>,
     /// Present if the text is HTML or XML.
     pub(super) eraser: Option<MarkupEraser>,
+    filter: Option<InvisibleFilter>,
     window: Vec<u8>,
     /// The number of bytes at the end of the window that the eraser has not seen yet.
     held: usize,
@@ -63,6 +67,7 @@ impl<'a> DigitSource<'a> {
             is_gzip,
             utf16: None,
             eraser: None,
+            filter: None,
             window: Vec::new(),
             held: 0,
             taken: 0,
@@ -81,6 +86,19 @@ impl<'a> DigitSource<'a> {
         }
         source.check_format()?;
         Ok(source)
+    }
+
+    /// Removes invisible characters from here on.
+    pub(super) fn without_invisible(mut self) -> Result<Self, DigitFileError> {
+        self.filter = Some(InvisibleFilter::default());
+        self.remove_invisible(self.taken)?;
+        self.refill()?;
+        Ok(self)
+    }
+
+    fn remove_invisible(&mut self, from: usize) -> Result<(), DigitFileError> {
+        let has_ended = self.has_ended();
+        self.filter.as_mut().map_or(Ok(()), |filter| filter.apply(&mut self.window, from, has_ended))
     }
 
     /// Erases markup from here on, if the window has any.
@@ -142,7 +160,7 @@ impl<'a> DigitSource<'a> {
         while !self.has_ended() && self.window.len() < WINDOW_BYTES {
             let before = self.window.len();
             // An even number keeps the code units of UTF-16 whole.
-            let wanted = (WINDOW_BYTES - before).next_multiple_of(2);
+            let wanted = (WINDOW_BYTES - before).max(READ_BYTES_MIN).next_multiple_of(2);
             match self.input.by_ref().take(wanted as u64).read_to_end(&mut self.window) {
                 Ok(bytes) if bytes < wanted => self.input_end = InputEnd::Reached,
                 Ok(_) => {}
@@ -155,6 +173,7 @@ impl<'a> DigitSource<'a> {
                 Err(error) => return Err(error.into()),
             }
             self.convert(before);
+            self.remove_invisible(before)?;
         }
         self.erase(erased);
         Ok(())

@@ -8,11 +8,11 @@ use wire::limits::{CLAIM_SPOT_DIGITS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX, EARLIER
 use super::{
     DigitFileError,
     characters::{
-        THOUSANDS_DIGITS, count_digits, groups, has_word, leading_digits, looks_hexadecimal,
+        LONG_RUN_DIGITS, THOUSANDS_DIGITS, count_digits, groups, has_word, leading_digits, looks_hexadecimal,
         looks_like_digits, separator_bytes, take_digits, without_ending, words,
     },
     lines::DigitLine,
-    numbering::LineNumbering,
+    numbering::{self, LineNumbering},
     start::DigitStart,
 };
 
@@ -50,6 +50,22 @@ impl SpotRows {
         self.has_heading || are_long || have_one_width(&self.rows) && self.rows.iter().all(is_clear)
     }
 
+    /// Whether the rows are rather the lines of one number: each follows the one before, or `lines` have the digits
+    /// between them in another form.
+    pub(super) fn are_part_of_run(&self, lines: &[DigitLine<'_>]) -> bool {
+        let width = self.rows.first().map_or(0, |row| row.digits.len());
+        let is_close = |pair: &[DigitRow]| pair[1].place.abs_diff(pair[0].place) <= 2 * width as u64;
+        let is_left_out = |line: &DigitLine<'_>| {
+            line.index > self.first_index()
+                && count_digits(line.text) >= width.min(LONG_RUN_DIGITS)
+                && self.in_line(line.index).is_none()
+        };
+        let is_next =
+            |pair: &[DigitRow]| pair[1].place.checked_sub(pair[0].place) == Some(pair[1].digits.len() as u64);
+        self.rows.windows(2).all(is_next)
+            || self.rows.windows(2).all(is_close) && lines.iter().any(is_left_out)
+    }
+
     /// The index of the first row's line.
     pub(super) fn first_index(&self) -> u64 {
         self.rows.first().map_or(0, |row| row.index)
@@ -65,6 +81,25 @@ impl SpotRows {
 /// Whether a line is a spot check with a mark between its columns.
 pub(super) fn is_marked_row(line: &DigitLine<'_>) -> bool {
     [true, false].into_iter().filter_map(|is_first| DigitRow::parse(line, is_first)).any(|row| row.is_marked)
+}
+
+/// Returns the place and the count of digits for each way in which a line reads clearly as a spot check.
+pub(super) fn spots_in(line: &DigitLine<'_>) -> impl Iterator<Item = (u64, u64)> {
+    let rows = [true, false].into_iter().filter_map(|is_first| DigitRow::parse(line, is_first));
+    let is_clear = |row: &DigitRow| {
+        row.digits.len() >= CLEAR_ROW_DIGITS_MIN && (row.is_marked || row.place.is_multiple_of(10))
+    };
+    rows.filter(is_clear).map(|row| (row.place, row.digits.len() as u64))
+}
+
+/// Whether a line has only one number, which is not as long as the `width` digits of a row: a page, a year, or a
+/// place whose digits are not known.
+fn stands_apart(text: &[u8], width: usize) -> bool {
+    let is_sign = |sign: char| !sign.is_alphanumeric();
+    let text = String::from_utf8_lossy(text);
+    let number = text.trim_matches(is_sign).as_bytes();
+    let is_short = groups(number).all(|group| group.len() < width.min(CLEAR_ROW_DIGITS_MIN));
+    numbering::number(number).is_some_and(|value| is_short || value.is_multiple_of(FAR_PLACE_STEP))
 }
 
 /// Removes a remark: what follows the first blank or mark that no digit, mark or dash follows.
@@ -98,6 +133,9 @@ struct DigitRow {
 impl DigitRow {
     fn parse(line: &DigitLine<'_>, is_first: bool) -> Option<Self> {
         let text = without_ending(line.text);
+        if text.ends_with(b",000,000") && numbering::number(text.trim_ascii()).is_some() {
+            return None;
+        }
         Self::parse_whole(line, text, is_first).or_else(|| {
             let row = Self::parse_whole(line, without_remark(text), is_first);
             row.filter(|row| {
@@ -193,7 +231,8 @@ pub(super) fn read(
             (top..bottom).contains(&line.index) && count_digits(line.text) > 0 && !has_word(line.text);
         // y-cruncher lists hexadecimal digits below the decimal ones.
         let is_other_base = line.index > bottom && looks_hexadecimal(line.text);
-        !is_other_base && (is_between || resembles_row(line.text, rows[0].digits.len()))
+        let width = rows[0].digits.len();
+        !is_other_base && !stands_apart(line.text, width) && (is_between || resembles_row(line.text, width))
     };
     if let Some(line) = lines.iter().filter(|line| !is_row(line)).find(is_damaged) {
         return Err(DigitFileError::NotARow { line: line.number });

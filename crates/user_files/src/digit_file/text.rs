@@ -8,33 +8,37 @@ use wire::limits::{CLAIM_NUMBERS_MAX, CLAIM_SPOTS_MAX, DECIMALS_MAX};
 
 use super::{
     DigitFileError,
-    characters::{as_decimals, cell_bytes, count_digits, take_digits, take_digits_in, trim_start},
+    bounds::{NumberAhead, NumberEnd},
+    characters::{as_decimals, count_digits, take_digits, trim_start},
     closing::{NumberSuffix, NumberTail},
+    first_digits,
+    gap::TextGap,
+    history::extent::NumberExtent,
     layout::{self, TextLayout},
-    likeness::{Kinship, NumberLead},
+    likeness::{Kinship, Likeness, NumberLead},
     lines::{DigitLine, TextCursor},
-    literal::{self, QUOTES},
     numbering::LineNumbering,
-    numbers::NumberSink,
+    numbers::{FoundNumber, NumberSink},
     opening::{self, BareDigits, NumberOpening},
-    run::{DigitRun, RunStep},
+    run,
     selection::{self, DigitFile},
     skips::SkipLog,
     source::DigitSource,
     start::DigitStart,
-    table::{self, SpotRows},
+    table::SpotRows,
 };
 
 /// The number of lines that are examined: enough for the largest table below a long preamble.
 const LINES_MAX: usize = 4 * CLAIM_SPOTS_MAX;
+/// The most numbers that are read, including those that are near no constant.
+const FOUND_NUMBERS_MAX: usize = 20 * CLAIM_NUMBERS_MAX;
 /// How much of a line after a number is examined.
 const TAIL_BYTES_MAX: usize = 256;
 /// A line of this many digits after a closed number shows that it goes on.
 const LINE_DIGITS_MIN: usize = 10;
-/// A number with a label is the title of a table whose first row is among this many lines, its own included.
-const TITLE_LINES_MAX: usize = 3;
 
 pub(super) fn read(source: DigitSource<'_>, sink: NumberSink<'_, '_>) -> Result<DigitFile, DigitFileError> {
+    let source = if sink.likeness.is_of_earlier_version() { source } else { source.without_invisible()? };
     let mut reader =
         TextReader { cursor: TextCursor::new(source), sink, skips: SkipLog::default(), spots: Vec::new() };
     loop {
@@ -47,9 +51,13 @@ pub(super) fn read(source: DigitSource<'_>, sink: NumberSink<'_, '_>) -> Result<
         match content {
             TextContent::Nothing => reader.pass_over(bytes),
             TextContent::Table(rows) => reader.read_table(bytes, &rows)?,
-            TextContent::Number(number) => {
+            TextContent::Number(..) if reader.sink.found.len() == FOUND_NUMBERS_MAX => {
                 reader.pass_over(bytes);
-                reader.read_number(*number)?;
+                return Err(DigitFileError::TooManyNumbers { line: reader.cursor.line_number() });
+            }
+            TextContent::Number(number, extent) => {
+                reader.pass_over(bytes);
+                reader.read_number(&number, extent)?;
             }
         }
     }
@@ -59,27 +67,8 @@ pub(super) fn read(source: DigitSource<'_>, sink: NumberSink<'_, '_>) -> Result<
 enum TextContent {
     Nothing,
     Table(SpotRows),
-    Number(Box<NumberAhead>),
-}
-
-/// A number in the line at the cursor.
-struct NumberAhead {
-    /// The byte of the line at which it begins.
-    begins: usize,
-    /// The byte at which its digits start, after any point.
-    at: usize,
-    lead: NumberLead,
-    radix: Radix,
-    has_label: bool,
-    extent: NumberExtent,
-}
-
-/// How a number goes on.
-enum NumberExtent {
-    Run(Box<DigitRun>),
-    Literals,
-    /// It has this many bytes after its point.
-    Bytes(usize),
+    /// It has an extent if the file is read for an earlier manifest.
+    Number(NumberAhead, Option<NumberExtent>),
 }
 
 struct TextReader<'i, 'a, 's> {
@@ -94,7 +83,8 @@ impl TextReader<'_, '_, '_> {
     fn next_content(&self) -> Result<(usize, TextContent), DigitFileError> {
         let likeness = self.sink.likeness;
         let is_first = self.cursor.offset == 0;
-        let has_room = self.sink.found.len() < CLAIM_NUMBERS_MAX && (is_first || !likeness.is_blind());
+        let has_room = !likeness.is_of_earlier_version()
+            || self.sink.found.len() < CLAIM_NUMBERS_MAX && (is_first || !likeness.is_blind());
         let offset_of = |line: &DigitLine<'_>| self.cursor.rest().len() - line.onward.len();
         let mut lines = Vec::new();
         let mut bytes = 0;
@@ -116,7 +106,32 @@ impl TextReader<'_, '_, '_> {
         }
         is_whole &= next.is_some() || self.cursor.source.has_ended() && bytes == self.cursor.rest().len();
         let is_only = is_first && next.is_none();
-        match layout::first_of(&lines, likeness) {
+        let layout = layout::first_of(&lines, likeness);
+        let section = self
+            .cursor
+            .lines()
+            .take_while(|line| offset_of(line) < bytes && !likeness.is_of_earlier_version());
+        if let Some((line, opening)) = opening::behind_numbers(section.take(LINES_MAX), likeness) {
+            match &layout {
+                Ok(Some(TextLayout::Run(start, _))) if starts_constant(&lines, start, &line, likeness) => {}
+                Ok(Some(TextLayout::Table(rows)))
+                    if rows
+                        .in_line(line.index)
+                        .is_some_and(|(spot, _)| spot.place == spot.digits.len() as u64)
+                        && !rows.are_part_of_run(&lines) => {}
+                Ok(Some(TextLayout::Table(rows)))
+                    if rows.is_convincing()
+                        && rows.first_index() < line.index
+                        && rows.in_line(line.index).is_none() =>
+                {
+                    bytes = offset_of(&line);
+                }
+                _ => {
+                    return Ok((offset_of(&line), self.opened(&[], &line, opening)));
+                }
+            }
+        }
+        match layout {
             Err(error) if is_only => return Err(error),
             Ok(Some(TextLayout::Table(_))) if is_only && !is_whole => {
                 return Err(DigitFileError::TableTooLong);
@@ -129,18 +144,21 @@ impl TextReader<'_, '_, '_> {
             }
             Ok(Some(TextLayout::Run(start, numbering))) if is_only || start.is_convincing() => {
                 let number = started(&lines, &start, numbering);
-                return Ok((offset_of(&lines[start.index]), TextContent::Number(Box::new(number))));
+                let line = &lines[start.index];
+                let extent = likeness
+                    .is_of_earlier_version()
+                    .then(|| NumberExtent::run(&lines[..start.index], line, &number));
+                return Ok((offset_of(line), TextContent::Number(number, extent)));
             }
             _ => {}
         }
-        let content = next.map_or(TextContent::Nothing, |(line, opening)| {
-            TextContent::Number(Box::new(self.opened(&lines, &line, opening)))
-        });
+        let content =
+            next.map_or(TextContent::Nothing, |(line, opening)| self.opened(&lines, &line, opening));
         Ok((bytes, content))
     }
 
     /// Decides how the number goes on that opens in `line`.
-    fn opened(&self, header: &[DigitLine<'_>], line: &DigitLine<'_>, opening: NumberOpening) -> NumberAhead {
+    fn opened(&self, header: &[DigitLine<'_>], line: &DigitLine<'_>, opening: NumberOpening) -> TextContent {
         let NumberOpening { begins, at, lead, radix, .. } = opening;
         let label = &line.text[..begins];
         let has_label = line.characters_before > 0 || !trim_start(label, b"").is_empty();
@@ -165,25 +183,13 @@ impl TextReader<'_, '_, '_> {
         } else {
             layout::numbering(&lines, &start)
         };
-        let is_title = || {
-            let rows = table::read(&lines[1..], None).ok().flatten();
-            rows.is_some_and(|rows| {
-                rows.is_convincing()
-                    && lines.iter().take(TITLE_LINES_MAX).any(|line| line.index == rows.first_index())
-            })
-        };
-        let extent = if numbering.is_some() {
-            NumberExtent::Run(Box::new(DigitRun::new(header, label, at, numbering)))
-        } else if label.last().is_some_and(|last| QUOTES.contains(last)) {
-            NumberExtent::Literals
-        } else if let Some(bytes) = cell_bytes(&line.onward[at..]).filter(|_| radix == Radix::Decimal) {
-            NumberExtent::Bytes(bytes)
-        } else if has_label && radix == Radix::Decimal && start.line_digits > 0 && is_title() {
-            NumberExtent::Bytes(digits.len() - take_digits(digits, &mut Vec::new()).len())
-        } else {
-            NumberExtent::Run(Box::new(DigitRun::new(header, label, at, None)))
-        };
-        NumberAhead { begins, at, lead, radix, has_label, extent }
+        let number = NumberAhead { begins, at, lead, radix, has_label, is_convincing: true, numbering };
+        let extent = self
+            .sink
+            .likeness
+            .is_of_earlier_version()
+            .then(|| NumberExtent::opened(header, &lines, &number, start.line_digits));
+        TextContent::Number(number, extent)
     }
 
     fn pass_over(&mut self, bytes: usize) {
@@ -206,7 +212,11 @@ impl TextReader<'_, '_, '_> {
     }
 
     /// A stray character is an error in the claimed constant. In another number, the selection decides.
-    fn read_number(&mut self, number: NumberAhead) -> Result<(), DigitFileError> {
+    fn read_number(
+        &mut self,
+        number: &NumberAhead,
+        extent: Option<NumberExtent>,
+    ) -> Result<(), DigitFileError> {
         let Some(line) = self.cursor.line() else { return Ok(()) };
         let offset = self.cursor.offset;
         self.skips.read(line.number);
@@ -215,7 +225,8 @@ impl TextReader<'_, '_, '_> {
         self.sink.reach(line.number);
         let first_line = line.number;
         let has_label = number.has_label;
-        let closed = self.read_digits(number).and_then(|end| self.close(end, has_label));
+        let may_be_chance = !number.is_convincing && extent.is_none();
+        let closed = self.read_digits(number, extent).and_then(|end| self.close(end, has_label));
         let (NumberClosing { suffix, is_in_sentence }, error) = match closed {
             Ok(closing) => (closing, None),
             Err(error @ DigitFileError::Stray { .. }) => (NumberClosing::default(), Some(error)),
@@ -223,7 +234,12 @@ impl TextReader<'_, '_, '_> {
         };
         let is_cut_short = self.cursor.source.is_cut_short();
         let is_first = self.sink.found.is_empty();
-        match (self.sink.end(suffix)?, error) {
+        let mut found = self.sink.end(suffix)?;
+        if let Some(found) = found.as_mut().filter(|found| may_be_chance && found.kinship == Kinship::Claimed)
+        {
+            found.kinship = Kinship::Unknown;
+        }
+        match (found, error) {
             (Some(found), Some(error)) if found.kinship == Kinship::Claimed => return Err(error),
             (Some(found), error) => {
                 if is_cut_short && found.form.end == DigitsEnd::Reached {
@@ -242,49 +258,23 @@ impl TextReader<'_, '_, '_> {
     }
 
     /// Leaves the cursor behind the digits.
-    fn read_digits(&mut self, number: NumberAhead) -> Result<NumberEnd, DigitFileError> {
-        let mut run = match number.extent {
-            NumberExtent::Run(run) => run,
-            NumberExtent::Literals => {
-                self.cursor.skip(number.at);
-                let is_glued = literal::read(&mut self.cursor, &mut self.sink, &mut self.skips)?;
-                return Ok(if self.sink.has_enough() {
-                    NumberEnd::Closed
-                } else {
-                    NumberEnd::InLine { is_glued }
-                });
-            }
-            NumberExtent::Bytes(bytes) => {
-                let digits = &self.cursor.rest()[number.at..][..bytes];
-                take_digits_in(number.radix, digits, &mut self.sink.chunk);
-                let is_glued = digits.last().is_some_and(u8::is_ascii_digit);
-                self.cursor.skip(number.at + bytes);
-                return Ok(if is_glued { NumberEnd::Closed } else { NumberEnd::InLine { is_glued } });
-            }
-        };
-        let mut end = NumberEnd::Closed;
-        while let Some(line) = self.cursor.line() {
-            match run.read(line, &mut self.sink, &mut self.skips)? {
-                RunStep::Continues if self.sink.has_enough() => break,
-                RunStep::Continues => self.cursor.skip_line(line.bytes),
-                RunStep::EndsBefore => break,
-                RunStep::EndsAt(at) => {
-                    end = NumberEnd::InLine {
-                        is_glued: line.text[..at].last().is_some_and(u8::is_ascii_hexdigit),
-                    };
-                    self.cursor.skip(at);
-                    break;
-                }
-            }
-            self.cursor.look_ahead(self.sink.total())?;
+    fn read_digits(
+        &mut self,
+        number: &NumberAhead,
+        extent: Option<NumberExtent>,
+    ) -> Result<NumberEnd, DigitFileError> {
+        let Self { cursor, sink, skips, .. } = self;
+        match extent {
+            Some(extent) => extent.read(number.at, cursor, sink, skips),
+            None => run::read(number, cursor, sink, skips),
         }
-        run.finish(self.sink.count())?;
-        Ok(end)
     }
 
     /// Reads what follows a number.
     fn close(&mut self, end: NumberEnd, has_label: bool) -> Result<NumberClosing, DigitFileError> {
-        let (NumberEnd::InLine { is_glued }, Some(line)) = (end, self.cursor.line()) else {
+        let (NumberEnd::InLine { is_glued } | NumberEnd::BeforeText { is_glued }, Some(line)) =
+            (end, self.cursor.line())
+        else {
             return Ok(NumberClosing::default());
         };
         let likeness = self.sink.likeness;
@@ -303,7 +293,8 @@ impl TextReader<'_, '_, '_> {
         };
         let is_last = tail.is_final()
             || !self.cursor.lines().skip(1).find(|next| !next.is_filler()).is_some_and(goes_on);
-        if !(opens(&line) || (suffix.is_some() || tail.closes()) && is_last) {
+        let must_close = matches!(end, NumberEnd::InLine { .. });
+        if must_close && !(opens(&line) || (suffix.is_some() || tail.closes()) && is_last) {
             return Err(line.stray(0));
         }
         let suffix = suffix.unwrap_or_default();
@@ -317,18 +308,17 @@ impl TextReader<'_, '_, '_> {
             let is_beside = self.sink.found.iter().filter_map(|number| number.form.lines).any(is_within);
             self.skips.add(if is_beside { SkipReason::Beside } else { SkipReason::Text }, lines);
         }
+        // A spot check may list the digits that follow a number. A place next to the number's end is rather an offset.
+        for FoundNumber { form, digits, .. } in &mut self.sink.found {
+            let lists_next =
+                |spot: &&SpotCheck| (spot.place - spot.digits.len() as u64..spot.place - 1).contains(digits);
+            for spot in self.spots.iter().filter(lists_next) {
+                form.doubts.passed.retain(|group| Some(group.line) != spot.line);
+            }
+        }
         self.spots.sort_unstable();
         selection::select(self.sink, self.spots, self.skips)
     }
-}
-
-/// Where the digits of a number have ended.
-#[derive(Clone, Copy)]
-enum NumberEnd {
-    /// What follows is known to be no part of the number.
-    Closed,
-    /// The rest of the line must close the number. It may touch the last digit.
-    InLine { is_glued: bool },
 }
 
 /// What the text after a number says about it.
@@ -336,6 +326,22 @@ enum NumberEnd {
 struct NumberClosing {
     suffix: NumberSuffix,
     is_in_sentence: bool,
+}
+
+/// Whether a start takes in the first digits of the constant, which are in `known`, and no number that stands apart.
+fn starts_constant(
+    lines: &[DigitLine<'_>],
+    start: &DigitStart,
+    known: &DigitLine<'_>,
+    likeness: &Likeness,
+) -> bool {
+    let line = &lines[start.index];
+    let (label, text) = line.onward.split_at(started(lines, start, None).begins);
+    start.is_expected
+        && start.is_convincing()
+        && line.index <= known.index
+        && matches!(text, [b'0'..=b'9' | b'.', ..])
+        && !first_digits::is_aside(TextGap(label), text, likeness)
 }
 
 /// Describes a run of decimals that has no opening.
@@ -354,6 +360,7 @@ fn started(lines: &[DigitLine<'_>], start: &DigitStart, numbering: Option<LineNu
         lead,
         radix: Radix::Decimal,
         has_label: !trim_start(label, b"").is_empty(),
-        extent: NumberExtent::Run(Box::new(DigitRun::new(&lines[..start.index], label, start.at, numbering))),
+        is_convincing: start.has_point || start.is_expected,
+        numbering,
     }
 }

@@ -10,7 +10,7 @@ pub mod python_runtime;
 pub mod python_script;
 pub mod run_outputs;
 
-use std::{io::Read, path::Path};
+use std::path::Path;
 
 use job::FileFormat;
 
@@ -44,15 +44,11 @@ pub fn read(path: &Path, format: FileFormat, pieces: &mut LocalPieces) -> Result
     }
 }
 
-/// Like [`read`], for a stream.
+/// Like [`read`], for a file in memory.
 ///
 /// # Errors
 /// As [`read`].
-pub fn read_from(
-    input: impl Read,
-    format: FileFormat,
-    pieces: &mut LocalPieces,
-) -> Result<String, FormatError> {
+pub fn read_from(input: &[u8], format: FileFormat, pieces: &mut LocalPieces) -> Result<String, FormatError> {
     match format {
         FileFormat::Digits(wanted) => Ok(claim_file::read_from(input, wanted, pieces)?.to_string()),
     }

@@ -12,7 +12,7 @@ use wire::limits::DECIMALS_MAX;
 
 use crate::{
     PI, describe, random_decimals,
-    writing::{layouts, ycd},
+    writing::{gzip, layouts, ycd},
 };
 
 fn read_beginning(input: impl Read, digits: u64) -> String {
@@ -62,7 +62,7 @@ fn the_pieces_of_a_long_file_come_back_from_a_temporary_file_unless_it_is_damage
     // The period does not divide a piece, so all pieces differ.
     let decimals = random_decimals(7, 1009).repeat(3 * piece_digits / 1009 + 1);
     let mut pieces = LocalPieces::default();
-    let manifest = claim_file::read_from(b"3.".chain(decimals.as_bytes()), Constant::Pi, &mut pieces)
+    let manifest = claim_file::read_from(format!("3.{decimals}").as_bytes(), Constant::Pi, &mut pieces)
         .expect("it is read");
     let mut packer = DigitPacker::new(Radix::Decimal);
     packer.push(decimals.as_bytes());
@@ -77,4 +77,18 @@ fn the_pieces_of_a_long_file_come_back_from_a_temporary_file_unless_it_is_damage
     copy[usize::try_from(offset).expect("it fits") + 5] ^= 1;
     std::fs::write(&path, copy).expect("the copy is writable");
     assert!(pieces.piece(&digest).is_err_and(|error| error.to_string().contains("has changed")));
+}
+
+#[test]
+#[ignore = "long: three minutes"]
+fn a_packed_file_beyond_the_limit_is_refused_before_its_pieces_are_written() {
+    let piece = |digit: u8| vec![digit; usize::try_from(DECIMALS_PER_PIECE).expect("it fits")];
+    let beyond_limit = usize::try_from(DECIMALS_MAX / DECIMALS_PER_PIECE).expect("it fits");
+    let file = [gzip(b"3."), gzip(&piece(b'7')).repeat(50), gzip(&piece(b'8')).repeat(beyond_limit)].concat();
+    let mut pieces = LocalPieces::default();
+    let error = claim_file::read_from(&file, Constant::Pi, &mut pieces).expect_err("it is too long");
+    assert!(matches!(error, digit_file::DigitFileError::TooManyDecimals), "{error}");
+    let mut packer = DigitPacker::new(Radix::Decimal);
+    packer.push(&piece(b'8'));
+    assert!(!pieces.contains(&packer.finish().0.packed.pieces[0]));
 }

@@ -3,10 +3,12 @@
 mod beginnings;
 mod containers;
 mod markup;
+mod mixtures;
 mod numbers;
 mod program_files;
 mod tables;
 mod texts;
+mod verdicts;
 // The end-to-end tests write their files with the same code.
 #[expect(unreachable_pub, reason = "the module is public in its own package")]
 #[path = "../../../../tests/src/digit_layouts.rs"]

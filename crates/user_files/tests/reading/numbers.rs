@@ -1,10 +1,11 @@
 //! Numbers within other text, several in one file, and the lines that are passed over.
 
-use job::{claims::SkipReason, digits::Constant};
+use job::{Assessment as _, claims::SkipReason, digits::Constant};
 use user_files::{digit_file, kinds::claim_file};
 
 use crate::{
     E, PI, assert_all, describe, random_decimals, read_text,
+    verdicts::verdict_on,
     writing::{grouped, gzip, layouts, lines, radix_layouts, wrapped_layouts},
 };
 
@@ -15,8 +16,9 @@ const HEXADECIMAL: &str =
 fn a_number_is_read_out_of_markup_code_and_the_output_of_other_software() {
     for count in [61, 100, 102, 163, 200] {
         for (name, text) in wrapped_layouts("3", &PI[..count]) {
-            let found = read_text(&text);
-            assert_eq!(found.split(" +/-").next(), Some(&*format!("3.{}", &PI[..count])), "{name}:\n{text}");
+            let verdict = verdict_on(&text, &format!("{PI}4428810975")).expect(name);
+            assert_eq!(verdict.is_right(), Some(true), "{name}:\n{text}\n{verdict}");
+            assert_eq!(verdict.decimals, count as u64, "{name}:\n{text}");
         }
     }
 }
@@ -123,7 +125,7 @@ fn every_line_with_digits_that_are_not_read_is_named() {
     );
     assert_eq!(
         skipped("place,digits\n50,6939937510 // 2020\n#REF!,1234567890\n10^11,1234567890\n1000,2164201989"),
-        [(SkipReason::Text, 3, 3), (SkipReason::Beside, 2, 2), (SkipReason::Far, 4, 4)]
+        [(SkipReason::Beside, 2, 2), (SkipReason::Unknown, 3, 3), (SkipReason::Far, 4, 4)]
     );
     assert_eq!(
         skipped(&format!("<h1>Pi</h1>\r\n<p>3.{PI}</p>\r\n<p>6.{E}</p>")),
@@ -166,6 +168,8 @@ fn the_first_digits_name_the_constant_but_not_in_a_list_of_expressions() {
     ] {
         assert_eq!(named(text), None, "{text}");
     }
+    let table = format!("50 | {}\n31,415,926,535,897 | 1234567890", &E[40..50]);
+    assert_eq!(digit_file::constant_in(table.as_bytes(), 0), Some(Constant::E));
     let twice = "524411510858423962092967917978";
     assert_eq!(
         describe(|sink| digit_file::read_from(twice.as_bytes(), Constant::Lemniscate, sink)),

@@ -72,6 +72,11 @@ fn tables_from_other_software_are_read() {
         ("50 | 6939937510\n2,000,000,000 | 0000000000", "50: 6939937510, 2000000000: 0000000000"),
         ("10000000000: 12345", "10000000000: 12345"),
         ("Decimal\n50 | 6939937510\nHexadecimal\n100 | 1234567890", "50: 6939937510"),
+        ("100: 3421170679\n//200 | \n500 |\n1000: 2164201989\n\n2024", "100: 3421170679, 1000: 2164201989"),
+        (
+            "50 | 6939937510\n3,140,000,000,100 | 1234567890\n31,415,926,535,897 | 1234567890",
+            "50: 6939937510",
+        ),
         ("12: 1592653589", "12: 1592653589"),
         ("100: 70679\n1000: 21989", "100: 70679, 1000: 21989"),
         ("20: 8979323846\n30: 2643383279", "20: 8979323846, 30: 2643383279"),
@@ -83,7 +88,7 @@ fn a_doubtful_or_impossible_row_is_refused_with_its_line() {
     assert_all([
         ("place,digits\nNaN,3421170679\n1000,2164201989", "error: line 2 is not a place and digits"),
         ("12345: 67890", "error: which number in line 1 is a place"),
-        ("7182818284 590", "error: which number in line 1 is a place"),
+        ("5820974944 592", "error: which number in line 1 is a place"),
         ("100: 3421170679\n0: 1415926535", "error: 10 digits that end at place 0 in line 2"),
         ("9 1415926535\n100 3421170679", "error: 10 digits that end at place 9 in line 1"),
         ("place,digits\n10000000001,34211", "error: beyond the limit of 10000000000 in line 2"),
@@ -92,7 +97,7 @@ fn a_doubtful_or_impossible_row_is_refused_with_its_line() {
         ("10^99: 12345", "error: beyond the limit of 10000000000 in line 1"),
         ("100: 3421170679\n1000: 21642O1989", "error: line 2 is not a place and digits"),
         ("100: 34211?0679\n1000: 2164201989", "error: line 1 is not a place and digits"),
-        ("100: 3421170679\n500\n1000: 2164201989", "error: line 2 is not a place and digits"),
+        ("100: 3421170679\n8301194912\n1000: 2164201989", "error: line 2 is not a place and digits"),
     ]);
 }
 

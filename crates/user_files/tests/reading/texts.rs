@@ -139,7 +139,7 @@ fn counts_and_offsets_are_skipped_even_where_digits_or_lines_are_missing() {
 }
 
 #[test]
-fn page_headings_are_skipped_and_other_text_between_digits_is_an_error() {
+fn text_between_digits_is_skipped_but_an_ellipsis_or_a_damaged_line_is_an_error() {
     let between = |texts: [&str; 2]| {
         format!("3.{}\n{}\n{}\n{}\n{}", &PI[..80], texts[0], &PI[80..160], texts[1], &PI[160..])
     };
@@ -149,7 +149,7 @@ fn page_headings_are_skipped_and_other_text_between_digits_is_an_error() {
         (format!("Table of pi\n{}", between(["Table of pi", ""])), &whole),
         (between(["Page 2", "- 3 -"]), &whole),
         (between(["-----", "=====\nPage 3\n====="]), &whole),
-        (between(["", "some are left out"]), "error: `s` among its digits (line 4, character 1)"),
+        (between(["", "and so it goes on"]), &whole),
         (between(["...", "..."]), "error: `.` among its digits (line 2, character 1)"),
         (between(["12x4", "12x4"]), "error: `x` among its digits (line 2, character 3)"),
     ]);

@@ -62,7 +62,7 @@ pub enum SkipReason {
     Text,
     /// The skipped digits share a line with checked digits: a count, a label, a remark, markup.
     Beside,
-    /// The number is near no known constant.
+    /// The number is long, and near no known constant.
     Unknown,
     /// The place of the spot check is beyond the limit, or beyond the job's `decimals`.
     Far,
@@ -125,9 +125,18 @@ impl SetEnd {
 pub struct FileAccount {
     pub skipped: Vec<SkippedLines>,
     pub blocks: Option<BlocksRead>,
+    /// Whether the manifest has version 2: see `history.rs`.
+    #[serde(skip)]
+    pub is_version_2: bool,
 }
 
 impl FileAccount {
+    /// Whether digits were skipped that could be the constant's. Dates, counts and labels are not among those.
+    pub(super) fn has_unchecked_digits(&self) -> bool {
+        let counts = |reason| self.is_version_2 || matches!(reason, SkipReason::Unknown | SkipReason::Far);
+        self.skipped.iter().any(|skipped| counts(skipped.reason))
+    }
+
     /// Returns a sentence for each reason. `place_max` is the last place at which a spot check is checked.
     pub(super) fn remarks(&self, place_max: u64) -> Vec<String> {
         let remark = |reason: SkipReason| {

@@ -1,27 +1,34 @@
 //! Compares the digits of a claimed number with computed ones, and decides whether a difference is an error.
 
-use super::{ClaimFinding, HEAD_DECIMALS, Mistake, NumberEnding, NumberForm, Radix};
+use super::{
+    ClaimFinding, HEAD_DECIMALS, LayoutSeam, Mistake, NumberEnding, NumberForm, PassedGroup, Radix,
+    doubts::{DigitDifference, SeamReading},
+};
 
 /// The result of a comparison.
 pub(super) struct Judgement {
     pub(super) finding: ClaimFinding,
     pub(super) ending: NumberEnding,
+    /// The seam at which the number ends, if another number stands behind it.
+    pub(super) ends_at: Option<LayoutSeam>,
 }
 
 impl Judgement {
     const fn right(ending: NumberEnding) -> Self {
-        Self { finding: ClaimFinding::Right, ending }
+        Self { finding: ClaimFinding::Right, ending, ends_at: None }
     }
 
     /// Whether every compared digit is the constant's.
     pub(super) fn is_exact(&self) -> bool {
-        self.finding == ClaimFinding::Right && self.ending == NumberEnding::Truncated
+        self.finding == ClaimFinding::Right
+            && self.ending == NumberEnding::Truncated
+            && self.ends_at.is_none()
     }
 }
 
 impl From<ClaimFinding> for Judgement {
     fn from(finding: ClaimFinding) -> Self {
-        Self { finding, ending: NumberEnding::Truncated }
+        Self { finding, ending: NumberEnding::Truncated, ends_at: None }
     }
 }
 
@@ -34,6 +41,8 @@ pub(super) struct DigitComparer<'f> {
     pub(super) in_file: Option<u64>,
     /// Whether neither rounding nor a radius excuses a digit.
     pub(super) is_strict: bool,
+    /// The groups after the number, which must not continue the constant.
+    pub(super) passed: &'f [PassedGroup],
 }
 
 impl DigitComparer<'_> {
@@ -42,10 +51,48 @@ impl DigitComparer<'_> {
         let claimed = claimed.as_bytes();
         let computed = computed.as_bytes();
         let same = claimed.iter().zip(computed).take_while(|(claimed, computed)| claimed == computed).count();
-        let right = skipped.saturating_add(same as u64);
-        let is_end = Some(skipped.saturating_add(claimed.len() as u64)) == self.in_file;
-        let claimed = &claimed[same..];
-        let computed = &computed[same..];
+        let difference = DigitDifference {
+            right: skipped.saturating_add(same as u64),
+            claimed: &claimed[same..],
+            computed: &computed[same..],
+            radix: self.form.radix,
+        };
+        let judgement = self.judge(difference)?;
+        let ClaimFinding::WrongAt { mistake, .. } = judgement.finding else { return Some(judgement) };
+        Some(self.judge_at_seam(difference, mistake).unwrap_or(judgement))
+    }
+
+    /// Returns `None` unless the last seam before which the number is right may explain the difference.
+    fn judge_at_seam(self, difference: DigitDifference<'_>, mistake: Option<Mistake>) -> Option<Judgement> {
+        let seams = &self.form.doubts.seams;
+        let (seam, before) = seams.iter().rev().find_map(|seam| {
+            let claimed = difference.claimed.get(..difference.index_after(seam.place))?;
+            let shortened = Self { checked: self.checked.min(seam.place), in_file: Some(seam.place), ..self };
+            let before = shortened.judge(DigitDifference { claimed, ..difference })?;
+            (!matches!(before.finding, ClaimFinding::WrongAt { .. })).then_some((*seam, before))
+        })?;
+        // A radius shows where its number ends.
+        let may_end = self.form.doubts.may_end_at(seam) && self.form.radius.is_none();
+        let last_digits = self.in_file.filter(|_| may_end).map(|count| count.saturating_sub(seam.place));
+        match difference.behind(seam, mistake, last_digits) {
+            SeamReading::Constant => None,
+            SeamReading::OtherNumber => Some(Judgement { ends_at: Some(seam), ..before }),
+            SeamReading::Unclear => Some(ClaimFinding::UnclearDigits { line: seam.line }.into()),
+        }
+    }
+
+    fn judge(self, difference: DigitDifference<'_>) -> Option<Judgement> {
+        let judgement = self.judge_digits(difference)?;
+        let is_all_right = judgement.finding == ClaimFinding::Right && self.in_file == Some(self.checked);
+        Some(match difference.continuing_line(self.checked, self.passed).filter(|_| is_all_right) {
+            Some(line) => ClaimFinding::UnreadDigits { line }.into(),
+            None => judgement,
+        })
+    }
+
+    fn judge_digits(self, difference: DigitDifference<'_>) -> Option<Judgement> {
+        let DigitDifference { right, claimed, computed, .. } = difference;
+        let is_end = Some(right.saturating_add(claimed.len() as u64)) == self.in_file;
         let is_within_radius = self.form.radius.map(|radius| {
             let zeros = std::iter::repeat_n(b'0', if is_end { computed.len() } else { 0 });
             radius.covers(right, claimed.iter().copied().chain(zeros).zip(computed.iter().copied()))

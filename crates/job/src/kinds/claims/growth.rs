@@ -108,7 +108,9 @@ impl SearchRule {
             SearchStage::Comparison { .. } => search.after_comparison(outcomes.iter().all(Option::is_some)),
             _ => tasks.window_pair(outcomes).and_then(|pair| search.after_conversion(pair)),
         };
-        let is_named = |verdict: &NumberVerdict| matches!(verdict.finding, ClaimFinding::WrongAt { .. });
+        let is_named = |verdict: &NumberVerdict| {
+            matches!(verdict.finding, ClaimFinding::WrongAt { .. } | ClaimFinding::UnclearDigits { .. })
+        };
         Replayed { search, found: tasks.main_verdict(outcomes).filter(is_named) }
     }
 }

@@ -2,10 +2,12 @@
 //!
 //! A manifest of version 1 has no account of the file. It has one number in plain decimals or one table, and no line numbers.
 //! Every digit must be the constant's, and the verdict has no remarks.
+//!
+//! A manifest of version 2 has no doubts about the layout. Its verdict counts every skipped line as unchecked digits.
 
 use wire::limits::{DECIMALS_MAX, EARLIER_DECIMALS_MAX};
 
-use super::{ClaimManifest, ClaimedNumber, DigitsEnd, NumberForm};
+use super::{ClaimManifest, ClaimedNumber, DigitsEnd, LayoutDoubts, NumberForm};
 
 /// Returns the limit on decimals that applies to a file whose digits reach this far. Near that limit a claim computes
 /// fewer decimals, so a file within the earlier one keeps it.
@@ -19,6 +21,11 @@ impl ClaimManifest {
         self.account.is_none()
     }
 
+    #[must_use]
+    pub fn is_version_2(&self) -> bool {
+        self.account.as_ref().is_some_and(|account| account.is_version_2)
+    }
+
     /// The limit on decimals under which this manifest is planned.
     #[must_use]
     pub fn decimals_limit(&self) -> u64 {
@@ -26,8 +33,11 @@ impl ClaimManifest {
         decimals_limit(counts.chain(self.spots.last().map(|spot| spot.place)).max().unwrap_or(0))
     }
 
-    /// Returns `false` if the manifest has version 1, and anything that this version lacks.
+    /// Returns `false` if the manifest has anything that its version lacks.
     pub(super) fn fits_its_version(&self) -> bool {
+        if self.is_version_2() {
+            return self.numbers.iter().all(|number| number.form.doubts == LayoutDoubts::default());
+        }
         let is_bare = |ClaimedNumber { form, .. }: &ClaimedNumber| {
             let integer_part = form.integer_part.clone();
             form.end != DigitsEnd::Unread

@@ -11,8 +11,8 @@ use wire::{
 };
 
 use super::{
-    BlocksRead, FileAccount, FractionDigits, LineSpan, PackedDecimals, Radius, Radix, SetEnd, SkipReason,
-    SkippedLines, packing::HEAD_LENGTH,
+    BlocksRead, FileAccount, FractionDigits, LayoutDoubts, LayoutSeam, LineSpan, PackedDecimals, PassedGroup,
+    Radius, Radix, SetEnd, SkipReason, SkippedLines, packing::HEAD_LENGTH,
 };
 use crate::kinds::digits::Constant;
 
@@ -48,6 +48,7 @@ pub struct NumberForm {
     /// `None` if the number starts with the first digit after the point.
     pub integer_part: Option<String>,
     pub end: DigitsEnd,
+    pub doubts: LayoutDoubts,
 }
 
 /// What follows the last digit that was read of a number.
@@ -106,7 +107,8 @@ impl ClaimedNumber {
                     .is_ok_and(|integer| (0.0..1.0).contains(&(value - f64::from(integer))))
             };
             let integer_part = form.integer_part.clone().filter(is_wrong);
-            NumberForm { integer_part, lines: None, end: DigitsEnd::Reached, ..form.clone() }
+            let doubts = LayoutDoubts::default();
+            NumberForm { integer_part, lines: None, end: DigitsEnd::Reached, doubts, ..form.clone() }
         };
         self.digits == other.digits && essence(self) == essence(other)
     }
@@ -130,7 +132,7 @@ impl ClaimManifest {
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let mut lines = ManifestLines(text.lines().peekable());
-        let has_account = lines.take("version").is_some();
+        let version = lines.take("version");
         let mut manifest = Self::default();
         while manifest.numbers.len() < CLAIM_NUMBERS_MAX
             && lines.0.peek().is_some_and(|line| !is_after_numbers(line))
@@ -140,7 +142,8 @@ impl ClaimManifest {
         manifest.spots = lines.all("spot", CLAIM_SPOTS_MAX, spot)?;
         let skipped = lines.all("skipped", CLAIM_SKIPS_MAX, skipped)?;
         let blocks = lines.take("blocks").and_then(blocks);
-        manifest.account = has_account.then_some(FileAccount { skipped, blocks });
+        manifest.account =
+            version.map(|version| FileAccount { skipped, blocks, is_version_2: version == "2" });
         (manifest.is_valid() && manifest.to_string() == text).then_some(manifest)
     }
 
@@ -191,8 +194,18 @@ impl<'t> ManifestLines<'t> {
         let end_name = self.take("end");
         let ends = [DigitsEnd::Reached, DigitsEnd::Missing, DigitsEnd::Unread];
         let end = ends.into_iter().find(|end| end.name() == end_name)?;
+        let seams = self.all("seam", LayoutDoubts::SEAMS_MAX, seam)?;
+        let passed = self.all("passed", LayoutDoubts::PASSED_MAX, passed)?;
+        let is_group = |PassedGroup { digits, .. }: &PassedGroup| {
+            digits.len() <= PassedGroup::digits_max(radix) && radix.are_digits(digits.as_bytes())
+        };
+        let are_valid = seams.is_sorted_by_key(|seam| seam.place)
+            && seams.iter().all(|seam| (1..count).contains(&seam.place))
+            && passed.iter().all(is_group);
+        let doubts = are_valid.then_some(LayoutDoubts { seams, passed })?;
         let packed = PackedDecimals { count, pieces: self.all("piece", usize::MAX, Digest::from_hex)? };
-        let form = NumberForm { lines, constant, radix, is_doubled, exponent, radius, integer_part, end };
+        let form =
+            NumberForm { lines, constant, radix, is_doubled, exponent, radius, integer_part, end, doubts };
         packed.is_valid(radix).then_some(ClaimedNumber { form, digits: FractionDigits { head, packed } })
     }
 }
@@ -200,6 +213,20 @@ impl<'t> ManifestLines<'t> {
 fn span(value: &str) -> Option<LineSpan> {
     let (first, last) = value.split_once(' ')?;
     Some(LineSpan { first: first.parse().ok()?, last: last.parse().ok()? })
+}
+
+fn seam(value: &str) -> Option<LayoutSeam> {
+    let mut words = value.split(' ');
+    Some(LayoutSeam {
+        place: words.next()?.parse().ok()?,
+        skipped_digits: words.next()?.parse().ok()?,
+        line: words.next()?.parse().ok()?,
+    })
+}
+
+fn passed(value: &str) -> Option<PassedGroup> {
+    let (digits, line) = value.split_once(' ')?;
+    Some(PassedGroup { digits: digits.to_owned(), line: line.parse().ok()? })
 }
 
 fn spot(value: &str) -> Option<SpotCheck> {
@@ -246,6 +273,12 @@ impl fmt::Display for ClaimedNumber {
         for (key, value) in lines {
             value.map_or(Ok(()), |value| writeln!(f, "{key} {value}"))?;
         }
+        for LayoutSeam { place, skipped_digits, line } in &form.doubts.seams {
+            writeln!(f, "seam {place} {skipped_digits} {line}")?;
+        }
+        for PassedGroup { digits, line } in &form.doubts.passed {
+            writeln!(f, "passed {digits} {line}")?;
+        }
         digits.packed.pieces.iter().try_for_each(|piece| writeln!(f, "piece {piece}"))
     }
 }
@@ -253,7 +286,7 @@ impl fmt::Display for ClaimedNumber {
 impl fmt::Display for ClaimManifest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.account.is_some() {
-            writeln!(f, "version 2")?;
+            writeln!(f, "version {}", if self.is_version_2() { 2 } else { 3 })?;
         }
         self.numbers.iter().try_for_each(|number| write!(f, "{number}"))?;
         for SpotCheck { place, digits, line } in &self.spots {

@@ -10,6 +10,7 @@ mod account;
 mod assembler;
 mod comparer;
 mod conclusion;
+mod doubts;
 mod growth;
 mod history;
 mod manifest;
@@ -32,6 +33,7 @@ use std::{str::FromStr, sync::Arc};
 use wire::limits::{DECIMALS_MAX, EARLIER_DECIMALS_MAX};
 
 pub use account::{BlocksRead, FileAccount, LineSpan, SetEnd, SkipReason, SkippedLines};
+pub use doubts::{LayoutDoubts, LayoutSeam, PassedGroup};
 pub use manifest::{ClaimManifest, ClaimedNumber, DigitsEnd, NumberForm, SpotCheck};
 pub use mistake::Mistake;
 pub use number_verdict::{ClaimFinding, ClaimProof, NumberEnding, NumberVerdict};

@@ -3,7 +3,7 @@
 use serde::{Serialize, Serializer};
 use wire::thousands::with_commas;
 
-use super::{HEAD_DECIMALS, LineSpan, Mistake, Radix, window::AGREEING_BITS};
+use super::{HEAD_DECIMALS, LayoutSeam, LineSpan, Mistake, Radix, window::AGREEING_BITS};
 use crate::kinds::{digits::Constant, hex_digits::HexFormula};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -38,6 +38,9 @@ pub struct NumberVerdict {
     /// The number of decimals that `proof` is about, if a search has cut the file short to find the error.
     #[serde(skip)]
     pub(super) searched: Option<u64>,
+    /// The lines of another number, which the reader took for the last digits of this one.
+    #[serde(skip)]
+    pub(super) apart: Option<LineSpan>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
@@ -85,6 +88,14 @@ pub enum ClaimFinding {
     WrongAfterHead,
     /// The digits are right, but the constant is farther from them than the file allows.
     OutsideRadius,
+    /// The digits that were read are right, but the constant goes on in digits that were passed over.
+    UnreadDigits {
+        line: u64,
+    },
+    /// The digits are right up to a seam. Those behind it are either wrong or another number.
+    UnclearDigits {
+        line: u64,
+    },
     /// A task has no outcome, or the window is too close to a carry.
     Undecided,
 }
@@ -118,6 +129,7 @@ impl NumberVerdict {
             has_radius: false,
             in_file: Some(decimals),
             searched: None,
+            apart: None,
         }
     }
 
@@ -131,10 +143,37 @@ impl NumberVerdict {
         }
     }
 
+    /// Leaves out the digits behind a seam.
+    pub(super) fn end_at(&mut self, seam: LayoutSeam) {
+        self.decimals = self.decimals.min(seam.place);
+        self.in_file = Some(seam.place);
+        self.apart = self.lines.map(|lines| LineSpan { first: seam.line, ..lines });
+    }
+
+    /// Says why the layout allows no verdict, in words that follow the file's name.
+    pub(super) fn refusal(&self) -> Option<String> {
+        let constant = self.constant;
+        match self.finding {
+            ClaimFinding::UnreadDigits { line } => Some(format!(
+                "continues {constant} in {} with digits that could not be read as a part of the number; remove the \
+                 text before them",
+                LineSpan::of(line)
+            )),
+            ClaimFinding::UnclearDigits { line } => Some(format!(
+                "has digits in {} that stand apart, and do not continue {constant} as they were read; remove any other \
+                 number there, and write the digits of {constant} like those before them",
+                LineSpan::of(line)
+            )),
+            _ => None,
+        }
+    }
+
     /// Returns `None` if the number is undecided.
     pub(super) fn is_right(&self) -> Option<bool> {
         match self.finding {
-            ClaimFinding::Undecided => None,
+            ClaimFinding::Undecided
+            | ClaimFinding::UnreadDigits { .. }
+            | ClaimFinding::UnclearDigits { .. } => None,
             ClaimFinding::Right => Some(!self.is_cut_short),
             _ => Some(false),
         }
@@ -180,6 +219,9 @@ impl NumberVerdict {
             ),
             (ClaimFinding::OutsideRadius, _) => {
                 format!("wrong: {subject} has the digits of {constant}, but too few for the precision that it states")
+            }
+            (ClaimFinding::UnreadDigits { .. } | ClaimFinding::UnclearDigits { .. }, _) => {
+                format!("refused: the file {}", self.refusal().unwrap_or_default())
             }
             (ClaimFinding::Undecided, _) => {
                 "undecided: a task has no accepted outcome, or the window ends too close to a carry; submit the \
@@ -274,7 +316,7 @@ impl NumberVerdict {
     /// States in one sentence what the verdict is worth. `is_all` tells whether the file has no unchecked digits.
     pub(super) fn worth(&self, is_all: bool) -> String {
         match (&self.finding, &self.proof) {
-            (ClaimFinding::Undecided, _) => "nothing is proven about the file".to_owned(),
+            _ if self.is_right().is_none() => "nothing is proven about the file".to_owned(),
             (ClaimFinding::Right, ClaimProof::Window { .. }) => format!(
                 "the window finds accidents, and misses one with a probability of 2^-{AGREEING_BITS}, but proof \
                  against a forger needs the full computation, which the method `computation` runs"

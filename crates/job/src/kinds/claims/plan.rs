@@ -260,7 +260,9 @@ impl ClaimTasks {
             ..NumberVerdict::undecided(self.constant_of(number), checked)
         };
         let is_strict = self.claim.is_strict || self.manifest.is_version_1();
-        let comparer = DigitComparer { form, checked, in_file, is_strict };
+        let wants_more = self.claim.decimals.is_none_or(|wanted| wanted > checked);
+        let passed = if wants_more { &form.doubts.passed[..] } else { &[] };
+        let comparer = DigitComparer { form, checked, in_file, is_strict, passed };
         let of_rest = match (self.comparison(number), &self.window) {
             (Some(task), _) => match self.outcome_of(&task, outcomes) {
                 Some(Outcome::Compared(CommonPrefix { decimals, claimed, computed })) => {
@@ -279,11 +281,15 @@ impl ClaimTasks {
             let other = resembling(form.integer_part.as_deref(), &digits.head);
             verdict.resembles = other.filter(|it| *it != verdict.constant).map(|it| it.to_string());
         }
-        if let Some(Judgement { finding, ending }) =
+        if let Some(Judgement { finding, ending, ends_at }) =
             of_head.and_then(|head| if head.is_exact() { of_rest } else { Some(head) })
         {
             verdict.finding = finding;
             verdict.ending = ending;
+            if let Some(seam) = ends_at {
+                verdict.end_at(seam);
+                verdict.is_cut_short |= wanted.is_some_and(|wanted| wanted > seam.place);
+            }
         }
         verdict
     }

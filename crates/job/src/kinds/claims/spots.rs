@@ -68,8 +68,13 @@ impl SpotTable {
             computed = rest;
             let right = if is_doubled { doubled(excerpt) } else { excerpt.get(..length)?.to_owned() };
             let form = &NumberForm::default();
-            let comparer =
-                DigitComparer { form, checked: spot.place, in_file: Some(spot.place), is_strict: true };
+            let comparer = DigitComparer {
+                form,
+                checked: spot.place,
+                in_file: Some(spot.place),
+                is_strict: true,
+                passed: &[],
+            };
             match comparer.compare(spot.place - length as u64, &spot.digits, &right)?.finding {
                 ClaimFinding::Right => {}
                 finding => wrong.push((spot, finding)),

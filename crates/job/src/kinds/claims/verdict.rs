@@ -4,7 +4,10 @@ use std::{any::Any, fmt, ops::Deref};
 
 use serde::Serialize;
 
-use super::{BlocksRead, Claim, ClaimFinding, ClaimProof, FileAccount, LineSpan, NumberVerdict};
+use super::{
+    BlocksRead, Claim, ClaimFinding, ClaimProof, FileAccount, LineSpan, NumberVerdict, SkipReason,
+    SkippedLines,
+};
 use crate::kinds::traits::Assessment;
 
 /// What the accepted outcomes of a job say about its claim. It dereferences to the verdict that it leads with.
@@ -38,18 +41,22 @@ impl ClaimVerdict {
     /// at which a spot check is checked.
     pub(super) fn new(
         claim: &Claim,
-        numbers: Vec<NumberVerdict>,
+        mut numbers: Vec<NumberVerdict>,
         main: usize,
-        account: Option<FileAccount>,
+        mut account: Option<FileAccount>,
         place_max: u64,
     ) -> Self {
+        excuse_continuations(&mut numbers);
         let with = |is_right| numbers.iter().rev().filter(move |number| number.is_right() == is_right);
         let wrong = with(Some(false)).max_by_key(|number| number.decimals);
         let lead = wrong.or_else(|| with(None).next()).unwrap_or(&numbers[main]).clone();
         let mut remarks = Vec::new();
         let mut has_unchecked_digits = false;
-        if let Some(account) = &account {
+        if let Some(account) = &mut account {
             for number in &numbers {
+                account
+                    .skipped
+                    .extend(number.apart.map(|lines| SkippedLines { reason: SkipReason::Text, lines }));
                 let unchecked = number.unchecked();
                 has_unchecked_digits |= !unchecked.is_empty();
                 let own = number.notes().into_iter().chain(unchecked);
@@ -62,7 +69,7 @@ impl ClaimVerdict {
                     remarks.extend(all.map(|remark| format!("{place}: {remark}")));
                 }
             }
-            has_unchecked_digits |= !account.skipped.is_empty();
+            has_unchecked_digits |= account.has_unchecked_digits();
             remarks.extend(account.remarks(place_max));
         }
         if claim.is_named_log {
@@ -93,6 +100,27 @@ impl ClaimVerdict {
     #[must_use]
     pub fn remarks(&self) -> Vec<String> {
         self.remarks.clone()
+    }
+}
+
+/// The reader may take the rest of a number for another number or a table. That one is then not wrong.
+fn excuse_continuations(numbers: &mut [NumberVerdict]) {
+    /// Digits from another place differ within so many.
+    const FIRST_DECIMALS: u64 = 6;
+    let mut refused = None;
+    for number in numbers {
+        match (&number.finding, &refused) {
+            (finding @ (ClaimFinding::UnreadDigits { line } | ClaimFinding::UnclearDigits { line }), _) => {
+                refused = Some((*line, finding.clone()));
+            }
+            (ClaimFinding::WrongAt { decimal, .. }, Some((line, finding)))
+                if *decimal <= FIRST_DECIMALS || number.wrong_lines.contains(line) =>
+            {
+                number.finding = finding.clone();
+                number.wrong_lines.clear();
+            }
+            _ => {}
+        }
     }
 }
 
@@ -153,7 +181,11 @@ impl Assessment for ClaimVerdict {
     }
 
     fn is_fault_located(&self) -> bool {
-        matches!(self.finding, ClaimFinding::WrongAt { .. })
+        matches!(self.finding, ClaimFinding::WrongAt { .. } | ClaimFinding::UnclearDigits { .. })
+    }
+
+    fn refusal(&self) -> Option<String> {
+        self.lead.refusal()
     }
 
     fn advice(&self) -> Option<String> {

@@ -1,21 +1,27 @@
-//! Reads a file as the releases did that wrote manifests of version 1: as one run of decimals, or one table.
+//! Reads a file as the releases did that wrote manifests of versions 1 and 2.
 
 use std::path::Path;
 
-use job::{claims::ClaimManifest, digits::Constant};
+use job::claims::{ClaimManifest, WantedDigits};
 
-use super::pack;
-use crate::{digit_file, local_pieces::LocalPieces};
+use super::{may_be_too_long, pack};
+use crate::{
+    digit_file::{self, EarlierManifest},
+    local_pieces::LocalPieces,
+};
 
-/// Returns whether `recorded` has version 1, and the file has its digits when it is read that way. Adds the file's
-/// pieces to `pieces`.
-pub fn has_digits_of(
+/// Reads a file by the rules of the version of `recorded`, and adds its pieces to `pieces`. Returns `None` if that is the
+/// current version, or if those rules refuse the file.
+pub fn read_like(
     recorded: &ClaimManifest,
     path: &Path,
-    constant: Constant,
+    wanted: WantedDigits,
     pieces: &mut LocalPieces,
-) -> bool {
-    recorded.is_version_1()
-        && pack(pieces, |sink| digit_file::read_as_decimals(path, constant, sink))
-            .is_ok_and(|found| found.has_digits_of(recorded, constant))
+) -> Option<ClaimManifest> {
+    let version = if recorded.is_version_1() {
+        EarlierManifest::Version1
+    } else {
+        recorded.is_version_2().then_some(EarlierManifest::Version2)?
+    };
+    pack(pieces, may_be_too_long(path), |sink| digit_file::read_for(version, path, wanted, sink)).ok()
 }

@@ -2,20 +2,23 @@
 
 pub mod history;
 
-use std::{io::Read, path::Path};
+use std::{fs::File, io::Read, path::Path};
 
 use job::{
     claims::{ClaimManifest, ClaimedNumber, DigitPacker, WantedDigits},
     digits::Constant,
 };
+use wire::limits::DECIMALS_MAX;
 
 use crate::{
-    digit_file::{self, DigitFile, DigitFileError, DigitSink},
+    digit_file::{self, DigitFile, DigitFileError, DigitSink, GZIP_MAGIC},
     local_pieces::LocalPieces,
 };
 
 /// A file is taken for one of digits, unasked, if it has this many of a known constant.
 const UNASKED_DIGITS_MIN: usize = 20;
+/// Of a file that may exceed the limit, only this many digits are kept before its length is known. They take 113 MB.
+const UNMEASURED_DIGITS_MAX: usize = 1 << 28;
 
 /// Reads claimed digits of a constant, and adds their pieces to `pieces`.
 ///
@@ -26,19 +29,21 @@ pub fn read(
     wanted: impl Into<WantedDigits>,
     pieces: &mut LocalPieces,
 ) -> Result<ClaimManifest, DigitFileError> {
-    pack(pieces, |sink| digit_file::read(path, wanted, sink))
+    let wanted = wanted.into();
+    pack(pieces, may_be_too_long(path), |sink| digit_file::read(path, wanted, sink))
 }
 
-/// Like [`read`], for a stream.
+/// Like [`read`], for a file in memory.
 ///
 /// # Errors
 /// As [`read`].
 pub fn read_from(
-    input: impl Read,
+    input: &[u8],
     wanted: impl Into<WantedDigits>,
     pieces: &mut LocalPieces,
 ) -> Result<ClaimManifest, DigitFileError> {
-    pack(pieces, |sink| digit_file::read_from(input, wanted, sink))
+    let wanted = wanted.into();
+    pack(pieces, input.starts_with(GZIP_MAGIC), |sink| digit_file::read_from(input, wanted, sink))
 }
 
 /// Names the known constant with whose first 20 digits the content of a file begins. The first 14 or so decide,
@@ -47,7 +52,39 @@ pub fn constant_of(input: impl Read) -> Option<Constant> {
     digit_file::constant_in(input, UNASKED_DIGITS_MIN)
 }
 
+/// Whether a file is packed or huge. A pipe counts as neither, because it cannot be read twice.
+fn may_be_too_long(path: &Path) -> bool {
+    let is_packed = || {
+        let mut magic = [0; GZIP_MAGIC.len()];
+        File::open(path).and_then(|mut file| file.read_exact(&mut magic)).is_ok() && magic == GZIP_MAGIC
+    };
+    path.metadata().is_ok_and(|file| file.is_file() && (file.len() > DECIMALS_MAX || is_packed()))
+}
+
+/// A long file that may exceed the limit is read twice, and its pieces are written only once it is known to fit.
 fn pack(
+    pieces: &mut LocalPieces,
+    may_be_too_long: bool,
+    read: impl Fn(&mut DigitSink<'_>) -> Result<DigitFile, DigitFileError>,
+) -> Result<ClaimManifest, DigitFileError> {
+    if may_be_too_long {
+        let mut count = 0_usize;
+        let manifest = pack_all(pieces, |sink| {
+            read(&mut |index, radix, digits| {
+                count = count.saturating_add(digits.len());
+                if count <= UNMEASURED_DIGITS_MAX {
+                    sink(index, radix, digits);
+                }
+            })
+        })?;
+        if count <= UNMEASURED_DIGITS_MAX {
+            return Ok(manifest);
+        }
+    }
+    pack_all(pieces, read)
+}
+
+fn pack_all(
     pieces: &mut LocalPieces,
     read: impl FnOnce(&mut DigitSink<'_>) -> Result<DigitFile, DigitFileError>,
 ) -> Result<ClaimManifest, DigitFileError> {

@@ -1,71 +1,22 @@
-//! Reads a number that stands in quotes, and goes on in further string literals.
+//! Finds where the digits of a string literal go on.
 //!
 //! A *joint* leads from the digits of one literal to those of the next: quotes with blanks, comments and operators
 //! between them. Within a literal, a line end or its escape is a joint too. A *loose* joint has a comma or names in
 //! it, as in an array or in `s += "…"`. It may also lead to another value, so it needs a long literal behind it.
 
-use job::claims::{Radix, SkipReason};
+use job::claims::Radix;
 
-use super::{
-    DigitFileError,
-    characters::{CHARACTER_BYTES_MAX, take_digits_in, trim_start},
-    lines::TextCursor,
-    numbers::NumberSink,
-    skips::SkipLog,
-};
+use super::characters::{take_digits_in, trim_start};
 
 pub(super) const QUOTES: &[u8] = b"\"'";
-/// How much text is taken at once.
-const STEP_BYTES: usize = 1 << 14;
 /// The longest joint, and how much of the literal behind it is examined.
-const JOINT_BYTES_MAX: usize = 512;
+pub(super) const JOINT_BYTES_MAX: usize = 512;
 /// What a joint between two literals may hold, besides blanks and comments.
 const OPERATORS: &[u8] = b"+.&_\\<|~";
 /// A joint with names must hold one of these.
 const APPENDERS: [&str; 8] = ["+", ".=", "&", "<<", "append", "cat", "push", "add"];
 /// The first loose joint needs a literal of this many digits, or of as many as the one before.
-const LOOSE_DIGITS_MIN: u64 = 10;
-
-/// Reads digits up to the first text that is no joint, and leaves the cursor there. Returns whether that text
-/// touches the last digit.
-pub(super) fn read(
-    cursor: &mut TextCursor<'_>,
-    sink: &mut NumberSink<'_, '_>,
-    skips: &mut SkipLog,
-) -> Result<bool, DigitFileError> {
-    let radix = sink.radix();
-    let mut loose_digits_min = None;
-    loop {
-        cursor.look_ahead(sink.total())?;
-        let text = &cursor.rest()[..cursor.rest().len().min(STEP_BYTES)];
-        let before = sink.chunk.len();
-        let taken = text.len() - take_digits_in(radix, text, &mut sink.chunk).len();
-        if sink.chunk.len() > before {
-            sink.reach(cursor.line_number());
-            skips.read(cursor.line_number());
-        }
-        let is_glued = text[..taken].last().is_some_and(u8::is_ascii_hexdigit);
-        // The end of a step may fall within a separator.
-        let is_cut = taken + CHARACTER_BYTES_MAX > STEP_BYTES;
-        cursor.skip(taken);
-        sink.pass_if_full()?;
-        if sink.has_enough() {
-            return Ok(is_glued);
-        }
-        if is_cut {
-            continue;
-        }
-        let digits_min = loose_digits_min.unwrap_or(sink.count().min(LOOSE_DIGITS_MIN));
-        let rest = cursor.rest();
-        let Some(bytes) = joint(&rest[..rest.len().min(2 * JOINT_BYTES_MAX)], radix, digits_min) else {
-            return Ok(is_glued);
-        };
-        if sink.count() > 0 {
-            loose_digits_min = Some(1);
-        }
-        cursor.pass(bytes, |line, text| skips.note(SkipReason::Beside, line.number, text));
-    }
-}
+pub(super) const LOOSE_DIGITS_MIN: u64 = 10;
 
 /// Returns the length of the joint at the start of `text`.
 pub(super) fn joint(text: &[u8], radix: Radix, loose_digits_min: u64) -> Option<usize> {

@@ -1,0 +1,154 @@
+//! Finds what ends a number: a suffix, a stray character, an ellipsis, another number or a table.
+
+use job::claims::{HEAD_DECIMALS, Radix};
+
+use super::{
+    GAP_BYTES_MAX, PAGE_LINE_DIGITS_MAX, ROW_DIGITS_MIN, RunStep, StepSearch, TELLING_DIGITS_MIN,
+    counts::LineCount, opening_at,
+};
+use crate::digit_file::{
+    characters::{LONG_RUN_DIGITS, leading_digits, looks_like_digits, trim_start},
+    closing::NumberSuffix,
+    gap::{LINE_BREAKS, TextGap},
+    groups::DigitGroup,
+    lines::DigitLine,
+    opening::NumberOpening,
+    table,
+};
+
+impl<'t> StepSearch<'t> {
+    /// Finds a suffix or a stray character before the next group.
+    pub(super) fn interruption(&self) -> Option<RunStep> {
+        let rest = trim_start(self.text, LINE_BREAKS);
+        let at = self.text.len() - rest.len();
+        let first = DigitGroup::all(&self.text[..self.text.len().min(GAP_BYTES_MAX)], self.radix).next();
+        if first.is_some_and(|first| first.start == at) {
+            return None;
+        }
+        let is_literal = self.radix == Radix::Hexadecimal && matches!(rest, [b'u' | b'U' | b'l' | b'L', ..]);
+        let is_slip = TextGap(self.text).slip_bytes().is_some() && !is_literal;
+        if is_slip || self.has_suffix_at(at) {
+            return Some(RunStep::Closing);
+        }
+        let first = first?;
+        let gap = first.gap();
+        let is_explained =
+            first.width() == self.pattern.width || self.pattern.separates(gap) || self.is_count(first);
+        if matches!(gap.0, b"." | b":" | b"#" | b"\0") && self.count > 0 && !is_explained {
+            return Some(RunStep::Closing);
+        }
+        // Digits after an ellipsis are from an unknown place.
+        let is_ellipsis = gap.has_ellipsis() && TextGap(trim_start(&gap.0[at..], ".…".as_bytes())).is_plain();
+        (is_ellipsis && gap.ends_line() && self.is_row(first) && !self.begins_other(first))
+            .then_some(RunStep::Stray(at))
+    }
+
+    fn has_suffix_at(&self, at: usize) -> bool {
+        let (blanks, rest) = self.text.split_at(at);
+        let blanks = TextGap(blanks);
+        let is_placed = match rest {
+            // A backtick may also open more digits.
+            [b'`', digits @ ..] => !blanks.skips_lines() && leading_digits(digits) < ROW_DIGITS_MIN,
+            [b'+', ..] => !blanks.skips_lines(),
+            _ => !blanks.ends_line(),
+        };
+        is_placed && NumberSuffix::starts(rest, self.radix)
+    }
+
+    /// Finds a letter that takes the place of a digit before this group, in the current line of digits or the next.
+    pub(super) fn slip_before(&self, group: DigitGroup<'t>) -> Option<usize> {
+        let before = group.gap_before();
+        let sign = trim_start(before.last_line().0, b"");
+        let at = group.start - TextGap(sign).slip_bytes().filter(|bytes| *bytes == sign.len())?;
+        let line = &self.text
+            [group.start - group.gap().last_line().0.len()..group.end + group.rest_of_line().0.len()];
+        let is_in_group = sign.len() == before.0.len() && !NumberSuffix::starts(&self.text[at..], self.radix)
+            || group.width() + 1 == self.pattern.width;
+        let above = TextGap(&self.text[..at]);
+        (is_in_group
+            && looks_like_digits(line)
+            && !above.has_letters()
+            && !above.has_any(b";\"")
+            && self.radix != Radix::Hexadecimal)
+            .then_some(at)
+    }
+
+    pub(super) fn ends_before(&self, group: DigitGroup<'t>) -> bool {
+        let gap = group.gap_before();
+        // A log may say `working...` between its digits.
+        let is_omission = |line: TextGap<'_>| line.has_ellipsis() && !line.has_letters();
+        let is_cut_off = gap.has_ellipsis()
+            && (group.is_first() && gap.first_line().has_ellipsis()
+                || is_omission(gap.last_line())
+                || gap.whole_lines().any(is_omission));
+        is_cut_off || self.begins_other(group)
+    }
+
+    /// Whether a group begins another number, or a table.
+    pub(super) fn begins_other(&self, group: DigitGroup<'t>) -> bool {
+        // Recognising a constant takes too long for each line of a long file with uneven groups.
+        let before = group.gap_before();
+        let is_amid_groups = self.count > HEAD_DECIMALS
+            && group.width() < LONG_RUN_DIGITS
+            && before.is_plain()
+            && !before.skips_lines();
+        if is_amid_groups && group.has_bare_line() {
+            return false;
+        }
+        let has_begun = self.count >= TELLING_DIGITS_MIN as u64;
+        let is_separator =
+            |at: usize| at > 0 && (group.gap().0 == b"." || self.pattern.separates(TextGap(b".")));
+        // Without an integer part, the first decimals in the next line of the layout are a misplaced line.
+        let is_next_line = group.gap().is_plain()
+            && !group.gap().skips_lines()
+            && self.pattern.aligns(group.gap())
+            && self.has_width(group)
+            && self.count <= PAGE_LINE_DIGITS_MAX as u64;
+        let is_new = |it: &NumberOpening| {
+            it.at > 0 || has_begun && (!is_next_line || it.recognised.is_some_and(|it| it.has_integer_part))
+        };
+        let opens = opening_at(self.text, group, self.likeness)
+            .is_some_and(|it| is_new(&it) && (it.is_known || !is_separator(it.at)));
+        opens || has_begun && self.is_spot_check(group)
+    }
+
+    /// Whether a group begins a line whose digits are from another place than the next.
+    fn is_spot_check(&self, group: DigitGroup<'t>) -> bool {
+        if !group.gap_before().ends_line() {
+            return false;
+        }
+        let start = group.start - group.gap_before().last_line().0.len();
+        let has_width = group.width() == self.pattern.width;
+        if has_width && self.pattern.separates(group.gap())
+            || !matches!(self.line_count(start), LineCount::None)
+        {
+            return false;
+        }
+        let has_only_blanks = group.gap().is_plain() && group.has_bare_line();
+        if has_only_blanks
+            && (!group.gap().skips_lines()
+                && (self.pattern.digits_above > 0 || self.count < ROW_DIGITS_MIN as u64)
+                || group.onward_in_line().count() > 3)
+        {
+            return false;
+        }
+        // A group of a row is no place.
+        let is_in_row =
+            has_width && group.next_in_line().is_some_and(|next| self.pattern.separates(next.gap_before()));
+        let is_all_row =
+            is_in_row && group.onward_in_line().skip(1).all(|it| self.pattern.separates(it.gap_before()));
+        let keeps_row =
+            |(_, digits): &(u64, u64)| !is_in_row || !is_all_row && *digits == group.row_digits() as u64;
+        let line = DigitLine::alone(&self.text[start..group.end + group.rest_of_line().0.len()]);
+        let spots: Vec<_> = table::spots_in(&line).filter(keeps_row).collect();
+        let may_be_line = |digits: u64| {
+            self.pattern.latest_aside.is_some()
+                || digits >= LONG_RUN_DIGITS as u64 && digits == self.pattern.line_digits as u64
+        };
+        let is_elsewhere =
+            |&(place, digits): &(u64, u64)| place >= digits && (place > self.count || !may_be_line(digits));
+        let is_next =
+            |&(place, digits): &(u64, u64)| self.counts(place, digits) && (may_be_line(digits) || has_width);
+        spots.iter().any(is_elsewhere) && !spots.iter().any(is_next)
+    }
+}
