@@ -36,6 +36,7 @@ pub(super) struct SentIntroduction {
     wrong_cards: Vec<Unit>,
     #[serde(default)]
     drops_caches: bool,
+    #[serde(default)]
     topology: CoreTopology,
 }
 
