@@ -32,7 +32,7 @@ pub fn texts() -> ScreeningTexts {
         name: format!("w{number}"),
         presence: if number == 2 { WorkerPresence::Disconnected } else { WorkerPresence::Ready },
         units: units(),
-        topology: CoreTopology::from_iter([(1, 0)]),
+        topology: if number == 1 { CoreTopology::from_iter([(1, 0)]) } else { CoreTopology::default() },
     };
     let period = ScreeningPeriod { duration_ms: 90_500, wait_ms: 30_000, is_idle: true };
     ScreeningTexts::new("screening", SEED, period, &[1, 2, 3, 4].map(listed))
