@@ -25,6 +25,8 @@ CONTAINERS: dict[type, str] = {kind: kind.__name__ for kind in (*_COLLECTIONS, C
 CONTAINERS_BY_NAME = {name: kind for kind, name in CONTAINERS.items()}
 #: The flag of a type that was made at run time, as every class in Python is.
 HEAP_TYPE = 1 << 9
+#: The flag that most compiled types among those have.
+_IMMUTABLE_TYPE = 1 << 8
 
 
 @lru_cache
@@ -39,7 +41,7 @@ def base_of(kind: Any) -> Any:
                 base.__new__(kind)
                 return base
             return None
-        if not base.__flags__ & HEAP_TYPE:
+        if not base.__flags__ & HEAP_TYPE or base.__flags__ & _IMMUTABLE_TYPE:
             return None
     return None
 
