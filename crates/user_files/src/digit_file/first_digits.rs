@@ -30,7 +30,7 @@ fn sample(text: &[u8], radix: Radix) -> impl Iterator<Item = DigitGroup<'_>> {
 }
 
 /// Recognises the digits at the start of `text`: those of all groups up to a word, or else without the short numbers
-/// that follow the first line.
+/// that follow the first line, or else those of the groups that are as wide as the first.
 pub(super) fn recognise(
     integer: Option<&[u8]>,
     text: &[u8],
@@ -44,18 +44,24 @@ pub(super) fn recognise(
     };
     let is_joined =
         |group: &DigitGroup<'_>| !group.gap_before().has_letters() && !group.gap_before().has_any(b"?.");
-    recognise(&mut sample(text, radix).take_while(is_joined)).or_else(|| {
-        let mut digits = 0;
-        let mut groups = sample(text, radix)
-            .map_while(|group| {
-                let is_in_first_line = digits < LINE_DIGITS_MIN;
-                digits += group.width();
-                let is_taken = is_in_first_line || group.width() >= GROUP_DIGITS_MIN;
-                (!is_in_first_line || is_joined(&group)).then_some(is_taken.then_some(group))
-            })
-            .flatten();
-        recognise(&mut groups)
-    })
+    recognise(&mut sample(text, radix).take_while(is_joined))
+        .or_else(|| {
+            let mut digits = 0;
+            let mut groups = sample(text, radix)
+                .map_while(|group| {
+                    let is_in_first_line = digits < LINE_DIGITS_MIN;
+                    digits += group.width();
+                    let is_taken = is_in_first_line || group.width() >= GROUP_DIGITS_MIN;
+                    (!is_in_first_line || is_joined(&group)).then_some(is_taken.then_some(group))
+                })
+                .flatten();
+            recognise(&mut groups)
+        })
+        .or_else(|| {
+            let width = leading_digits(text);
+            let mut column = sample(text, radix).filter(|group| group.width() == width);
+            (GROUP_DIGITS_MIN..LINE_DIGITS_MIN).contains(&width).then(|| recognise(&mut column))?
+        })
 }
 
 /// Returns the byte at which the digits of a known constant start, if only a few short numbers precede them. They start

@@ -1,7 +1,7 @@
 //! Removes what a person does not see in a text: a terminal's escape sequences, control characters, and the characters
 //! that Unicode calls default ignorable.
 
-use super::DigitFileError;
+use super::{DigitFileError, emphasis};
 
 /// The longest escape sequence that is removed.
 const SEQUENCE_BYTES_MAX: usize = 512;
@@ -49,6 +49,7 @@ impl InvisibleFilter {
             at += invisible.max(1);
         }
         window.truncate(kept);
+        emphasis::remove(window, from);
         self.visible_bytes += (kept - from) as u64;
         self.invisible_bytes += (at - kept) as u64;
         if self.invisible_bytes > INVISIBLE_BYTES_MAX + BYTES_PER_VISIBLE_MAX * self.visible_bytes {

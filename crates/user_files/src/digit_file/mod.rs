@@ -11,6 +11,7 @@
 //! | rule | file | says |
 //! |---|---|---|
 //! | invisible | `invisible.rs` | colour codes and characters without width are removed |
+//! | emphasis | `emphasis.rs` | bold digits within a group are plain ones |
 //! | markup | `markup.rs` | tags are blanks, and a row is a line |
 //! | opening | `opening.rs` | where a number begins within any text |
 //! | first digits | `first_digits.rs` | where it begins behind other numbers |
@@ -24,6 +25,7 @@
 mod bounds;
 mod characters;
 mod closing;
+mod emphasis;
 mod error;
 mod first_digits;
 mod gap;

@@ -33,6 +33,22 @@ impl LineMargin {
     }
 }
 
+/// Whether the first groups of a number have no layout: only blanks and commas separate them, no width has most of the
+/// digits, and the widths do not recur as those of columns do.
+pub(super) fn is_picture<'t>(groups: impl Iterator<Item = DigitGroup<'t>>) -> bool {
+    const GROUPS_MIN: usize = 12;
+    const GROUPS_MAX: usize = 256;
+    let plain = groups.take(GROUPS_MAX).take_while(|group| group.gap_before().is_plain());
+    let widths: Vec<usize> = plain.map(DigitGroup::width).collect();
+    let digits: usize = widths.iter().sum();
+    let prevails = |width: &usize| 5 * widths.iter().filter(|it| *it == width).sum::<usize>() > 3 * digits;
+    let recurs = |period: usize| {
+        let equal = widths.iter().zip(&widths[period..]).filter(|(one, other)| one == other).count();
+        2 * equal > widths.len() - period
+    };
+    widths.len() >= GROUPS_MIN && !widths.iter().any(prevails) && !(1..=widths.len() / 3).any(recurs)
+}
+
 #[derive(Default)]
 pub(super) struct RunPattern {
     pub(super) numbering: Option<LineNumbering>,
@@ -43,6 +59,8 @@ pub(super) struct RunPattern {
     pub(super) latest_width: usize,
     /// Whether the latest group followed a mark that is no known separator.
     pub(super) is_after_piece: bool,
+    /// Whether the number begins as a [picture](is_picture).
+    pub(super) is_picture: bool,
     /// The number of groups so far.
     groups: u64,
     /// How many of them differ in width from the one before.
@@ -89,6 +107,17 @@ impl RunPattern {
     /// Whether the groups have no common width, as in a picture made of digits.
     pub(super) const fn is_ragged(&self) -> bool {
         self.groups > 2 && 2 * self.uneven_groups > self.groups + 1 && self.latest_aside.is_none()
+    }
+
+    /// Whether the lines are alike, have no numbers beside them, and go on behind this gap as they did before.
+    pub(super) fn is_steady_across(&self, gap: TextGap<'_>) -> bool {
+        self.numbering.is_none()
+            && self.latest_aside.is_none()
+            && self.is_margin_repeated
+            && self.line_digits == self.digits_above
+            && self.latest_width == self.width
+            && gap.is_plain()
+            && self.aligns(gap)
     }
 
     /// Whether the latest line is as long as the one before.
@@ -143,6 +172,10 @@ impl RunPattern {
         }
         self.has_short_lines |= !self.is_line_whole();
         self.digits_above = std::mem::take(&mut self.line_digits);
+    }
+
+    pub(super) const fn note_whole_groups(&mut self, count: usize) {
+        self.groups += count as u64;
     }
 
     /// A piece joins the group before it, unless that is whole.

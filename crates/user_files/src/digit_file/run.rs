@@ -12,7 +12,7 @@ use super::{
     groups::{DigitGroup, width_at},
     lines::TextCursor,
     numbers::NumberSink,
-    pattern::RunPattern,
+    pattern::{self, RunPattern},
     skips::SkipLog,
     step::{self, GAP_BYTES_MAX, NextGroup, RunStep, StepSearch},
 };
@@ -29,8 +29,12 @@ pub(super) fn read(
     sink: &mut NumberSink<'_, '_>,
     skips: &mut SkipLog,
 ) -> Result<NumberEnd, DigitFileError> {
-    let pattern = RunPattern::new(TextGap(&cursor.rest()[..number.begins]), number.numbering);
+    let mut pattern = RunPattern::new(TextGap(&cursor.rest()[..number.begins]), number.numbering);
     cursor.skip(number.at);
+    let sample = &cursor.rest()[..cursor.rest().len().min(GAP_BYTES_MAX)];
+    pattern.is_picture = number.numbering.is_none()
+        && !pattern.has_numbers_in_margin()
+        && pattern::is_picture(DigitGroup::all(sample, sink.radix()));
     let is_unknown = !number.is_convincing;
     let mut run = DigitRun { cursor, sink, skips, pattern, is_unknown };
     run.pattern.number_offset = run.search().first_number_offset();
@@ -75,6 +79,9 @@ impl DigitRun<'_, '_, '_, '_> {
     }
 
     fn go_on(&mut self, next: NextGroup) -> Result<(), DigitFileError> {
+        if next.is_whole && !next.is_seam && self.read_lines(next.start) {
+            return self.sink.pass_if_full();
+        }
         let gap = TextGap(&self.cursor.rest()[..next.start]);
         let is_piece = !self.pattern.separates(gap) && gap.may_split_group();
         let aside = DigitGroup::all(gap.0, Radix::Decimal).next();
@@ -130,8 +137,41 @@ impl DigitRun<'_, '_, '_, '_> {
         Ok(())
     }
 
-    /// Reads whole groups of decimals while the separator at the cursor stands on both sides of them, which is most of a
-    /// long file. Returns whether there was one.
+    /// Reads whole lines of decimals while they differ only in their digits, which is most of a long file. The first has
+    /// its digits from byte `start` on. Returns whether there was one.
+    fn read_lines(&mut self, start: usize) -> bool {
+        let text = &self.cursor.rest()[..self.cursor.rest().len().min(STEP_BYTES)];
+        let Some(gap) = text.get(..start).map(TextGap) else { return false };
+        if self.sink.radix() != Radix::Decimal || !gap.ends_line() || !self.pattern.is_steady_across(gap) {
+            return false;
+        }
+        let line = &text[..start + TextGap(&text[start..]).first_line().0.len()];
+        let groups: Vec<_> = DigitGroup::all(line, Radix::Decimal).collect();
+        let RunPattern { width, line_digits, .. } = self.pattern;
+        let is_whole = |it: &DigitGroup<'_>| it.width() == width && self.pattern.separates(it.gap_before());
+        let are_whole = groups.len() * width == line_digits && groups.iter().all(is_whole);
+        let Some(last) = groups.last().filter(|_| are_whole) else { return false };
+        // A fold has no early exit, so it compares many bytes at once.
+        let is_alike = |other: &&[u8]| {
+            other.iter().zip(line).fold(true, |is_alike, (byte, model)| {
+                is_alike & ((byte == model) | (byte.is_ascii_digit() & model.is_ascii_digit()))
+            })
+        };
+        // Only the next line shows that a line has ended.
+        let lines = text.chunks_exact(last.end).take_while(is_alike).count().saturating_sub(1);
+        for line in text.chunks_exact(last.end).take(lines) {
+            for group in &groups {
+                self.sink.chunk.extend_from_slice(&line[group.start..group.end]);
+            }
+        }
+        self.pattern.note_whole_groups(lines * groups.len());
+        self.cursor.pass(lines * last.end, |line, _| self.skips.read(line.number));
+        self.sink.reach(self.cursor.line_number());
+        lines > 0
+    }
+
+    /// Reads whole groups of decimals while the separator at the cursor stands on both sides of them.
+    /// Returns whether there was one.
     fn read_row(&mut self, separator_bytes: usize) -> bool {
         let before_number = self
             .pattern

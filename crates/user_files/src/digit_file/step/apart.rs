@@ -5,6 +5,7 @@ use job::claims::Radix;
 use super::{GroupAhead, PAGE_LINE_DIGITS_MAX, ROW_DIGITS_MIN, SLACK_DIGITS, StepSearch, TELLING_DIGITS_MIN};
 use crate::digit_file::{
     characters::{GROUP_DIGITS_MIN, LONG_RUN_DIGITS, THOUSANDS_DIGITS, count_digits, trim_start},
+    gap::TextGap,
     groups::DigitGroup,
     joint::QUOTES,
     pattern::RunPattern,
@@ -51,8 +52,17 @@ impl<'t> StepSearch<'t> {
             && (group.follows_letter() || is_in_checksum() || is_decimal && group.width() < ROW_DIGITS_MIN)
     }
 
+    /// Whether the number is a picture, and nothing but separators and digits surround a group.
+    pub(super) fn is_drawn(&self, group: DigitGroup<'t>) -> bool {
+        let gap = group.gap();
+        let is_bare = || group.rest_of_line().0.split(u8::is_ascii_digit).all(|it| TextGap(it).is_plain());
+        self.pattern.is_picture
+            && gap.is_plain()
+            && if gap.ends_line() { is_bare() } else { !matches!(group.rest(), [b'.', b'0'..=b'9', ..]) }
+    }
+
     /// Whether a group follows others of any width, among nothing but blanks and digits.
-    pub(super) fn is_in_picture(&self, group: DigitGroup<'t>) -> bool {
+    pub(super) fn is_in_ragged_text(&self, group: DigitGroup<'t>) -> bool {
         let gap = group.gap();
         self.pattern.is_ragged()
             && gap.is_plain()
@@ -275,7 +285,8 @@ impl<'t> StepSearch<'t> {
         let is_second_line = pattern.digits_above == 0;
         let is_footer = gap.whole_lines().filter(|line| line.has_letters()).count() > 1;
         let is_column = pattern.line_digits == group.width() && pattern.line_digits == pattern.width;
-        if (is_aligned && is_column && !gap.has_letters() || gap.joins_literals() && !is_cell)
+        if (is_aligned && is_column && (!gap.has_letters() || pattern.has_numbers_in_margin())
+            || gap.joins_literals() && !is_cell)
             && !gap.skips_lines()
         {
             return true;

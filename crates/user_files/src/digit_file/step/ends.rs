@@ -109,7 +109,7 @@ impl<'t> StepSearch<'t> {
         };
         let opens = opening_at(self.text, group, self.likeness)
             .is_some_and(|it| is_new(&it) && (it.is_known || !is_separator(it.at)));
-        opens || has_begun && self.is_spot_check(group)
+        opens || has_begun && !self.is_drawn(group) && self.is_spot_check(group)
     }
 
     /// Whether a group begins a line whose digits are from another place than the next.

@@ -149,6 +149,9 @@ impl<'t> StepSearch<'t> {
             if first_decimals == Some(group.start) {
                 return ahead.step(!group.gap().is_plain(), false);
             }
+            if self.is_drawn(group) && !(group.gap().ends_line() && self.begins_other(group)) {
+                return ahead.step(false, group.gap().ends_line() || group.next_in_line().is_none());
+            }
             if few.is_empty() && self.repeats_layout(group) {
                 let may_be_count = self.pattern.latest_aside.is_some() && group.value() == Some(self.count);
                 return ahead.step(true, may_be_count);
@@ -164,7 +167,7 @@ impl<'t> StepSearch<'t> {
             }
             let may_be_aside =
                 |it: &GroupAhead<'_>| it.group.is_alone_in_line() && it.group.width() <= GROUP_DIGITS_MIN;
-            if self.is_in_picture(group) || self.is_piece(ahead) && few.iter().all(may_be_aside) {
+            if self.is_in_ragged_text(group) || self.is_piece(ahead) && few.iter().all(may_be_aside) {
                 return self.interruption().unwrap_or(ahead.step(false, true));
             }
             let was_joined = std::mem::replace(&mut is_joined, self.is_joined_to_next(group));
