@@ -141,12 +141,16 @@ pub(super) fn has_digit(text: &[u8]) -> bool {
         || !text.is_ascii() && text.utf8_chunks().any(|chunk| chunk.valid().contains(char::is_numeric))
 }
 
-/// Whether a text has digits that could be a part of a constant: many in whole groups, and not in a checksum or a
-/// measurement.
+/// Whether a text has digits that could be a part of a constant: many in whole groups, and not in a checksum, a
+/// measurement or the time in a log.
 pub(super) fn has_long_number(text: &[u8]) -> bool {
     const DIGITS_MIN: usize = 10;
     let words = text.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'.');
     let whole = words.filter(|word| word.len() >= GROUP_DIGITS_MIN && leading_digits(word) == word.len());
+    let is_unix_time =
+        |word: &&[u8]| matches!(word, [b'1', b'4'..=b'9', ..]) && matches!(word.len(), 10 | 13);
+    let has_text = text.iter().any(|byte| !byte.is_ascii_digit());
+    let whole = whole.filter(|word| !(has_text && is_unix_time(word)));
     let (count, digits) = whole.fold((0, 0), |(count, digits), group| (count + 1, digits + group.len()));
     // Two short groups may be a range.
     digits >= if count == 2 { LONG_RUN_DIGITS } else { DIGITS_MIN }

@@ -1,9 +1,14 @@
-//! Removes the marks of Markdown, TeX and HTML that emphasise a part of a group, as in `3.14**159**26`.
+//! Removes the marks of Markdown, TeX and HTML that emphasise digits among others, as in `3.14**159**26`.
 //!
-//! The marks around a whole group stay, because they may set a count or a page apart.
+//! The marks around the last group of a line stay, because they may set a count or a page apart.
 
-use super::characters::leading_digits;
+use super::{
+    characters::{count_digits, leading_digits},
+    gap::TextGap,
+};
 
+/// The next group begins within this many bytes.
+const SEPARATOR_BYTES_MAX: usize = 8;
 /// The marks that open and close.
 const MARKS: [(&str, &str); 12] = [
     ("**", "**"),
@@ -31,9 +36,10 @@ pub(super) fn remove(text: &mut Vec<u8>, from: usize) {
             let inner = text[at..].strip_prefix(open.as_bytes())?;
             let count = leading_digits(inner);
             let after = inner[count..].strip_prefix(close.as_bytes())?;
-            let is_in_group = matches!(text[..at], [.., b'0'..=b'9']) || matches!(after, [b'0'..=b'9', ..]);
+            let onward = TextGap(&after[..after.len().min(SEPARATOR_BYTES_MAX)]).first_line();
+            let is_among_digits = matches!(text[..at], [.., b'0'..=b'9']) || count_digits(onward.0) > 0;
             let start = at + open.len();
-            (count > 0 && is_in_group).then_some((start..start + count, text.len() - after.len()))
+            (count > 0 && is_among_digits).then_some((start..start + count, text.len() - after.len()))
         });
         let Some((digits, end)) = pair else {
             at += 1;

@@ -29,8 +29,21 @@ fn sample(text: &[u8], radix: Radix) -> impl Iterator<Item = DigitGroup<'_>> {
     DigitGroup::all(&text[..text.len().min(SAMPLE_BYTES)], radix)
 }
 
+/// If `text` starts with a few digits in a line of a log, returns the groups that have their place in each line.
+fn column(text: &[u8], radix: Radix) -> Option<impl Iterator<Item = DigitGroup<'_>>> {
+    let first = sample(text, radix).next().filter(|first| first.width() < LINE_DIGITS_MIN)?;
+    let later_groups = first.onward_in_line().count() - 1;
+    let lines = text[..text.len().min(SAMPLE_BYTES)].split(|byte| *byte == b'\n').skip(1);
+    let below = lines.map_while(move |line| {
+        let index = DigitGroup::all(line, radix).count().checked_sub(later_groups + 1)?;
+        let is_in_log = first.width() >= GROUP_DIGITS_MIN || TextGap(line).has_letters();
+        DigitGroup::all(line, radix).nth(index).filter(|group| is_in_log && group.width() == first.width())
+    });
+    Some(std::iter::once(first).chain(below))
+}
+
 /// Recognises the digits at the start of `text`: those of all groups up to a word, or else without the short numbers
-/// that follow the first line, or else those of the groups that are as wide as the first.
+/// that follow the first line, or else those of a narrow column.
 pub(super) fn recognise(
     integer: Option<&[u8]>,
     text: &[u8],
@@ -57,11 +70,7 @@ pub(super) fn recognise(
                 .flatten();
             recognise(&mut groups)
         })
-        .or_else(|| {
-            let width = leading_digits(text);
-            let mut column = sample(text, radix).filter(|group| group.width() == width);
-            (GROUP_DIGITS_MIN..LINE_DIGITS_MIN).contains(&width).then(|| recognise(&mut column))?
-        })
+        .or_else(|| recognise(&mut column(text, radix)?))
 }
 
 /// Returns the byte at which the digits of a known constant start, if only a few short numbers precede them. They start

@@ -11,7 +11,7 @@
 //! | rule | file | says |
 //! |---|---|---|
 //! | invisible | `invisible.rs` | colour codes and characters without width are removed |
-//! | emphasis | `emphasis.rs` | bold digits within a group are plain ones |
+//! | emphasis | `emphasis.rs` | bold digits among others are plain ones |
 //! | markup | `markup.rs` | tags are blanks, and a row is a line |
 //! | opening | `opening.rs` | where a number begins within any text |
 //! | first digits | `first_digits.rs` | where it begins behind other numbers |

@@ -59,6 +59,8 @@ pub(super) struct RunPattern {
     pub(super) latest_width: usize,
     /// Whether the latest group followed a mark that is no known separator.
     pub(super) is_after_piece: bool,
+    /// The number of digits before the latest seam.
+    pub(super) seam_place: Option<u64>,
     /// Whether the number begins as a [picture](is_picture).
     pub(super) is_picture: bool,
     /// The number of groups so far.

@@ -88,6 +88,7 @@ impl DigitRun<'_, '_, '_, '_> {
         if next.is_seam {
             let line =
                 self.cursor.line_number_at(aside.filter(|_| next.is_whole).map_or(next.start, |it| it.start));
+            self.pattern.seam_place = Some(self.sink.count());
             self.sink.note_seam(count_digits(gap.0), line);
         }
         if next.is_whole {

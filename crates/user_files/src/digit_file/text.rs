@@ -113,7 +113,8 @@ impl TextReader<'_, '_, '_> {
             .take_while(|line| offset_of(line) < bytes && !likeness.is_of_earlier_version());
         if let Some((line, opening)) = opening::behind_numbers(section.take(LINES_MAX), likeness) {
             match &layout {
-                Ok(Some(TextLayout::Run(start, _))) if starts_constant(&lines, start, &line, likeness) => {}
+                Ok(Some(TextLayout::Run(start, _)))
+                    if starts_constant(&lines, start, (line.index, opening.begins), likeness) => {}
                 Ok(Some(TextLayout::Table(rows)))
                     if rows
                         .in_line(line.index)
@@ -328,18 +329,19 @@ struct NumberClosing {
     is_in_sentence: bool,
 }
 
-/// Whether a start takes in the first digits of the constant, which are in `known`, and no number that stands apart.
+/// Whether a start takes in the first digits of the constant, and no number that stands apart. `known` is the index of
+/// their line and their byte in it.
 fn starts_constant(
     lines: &[DigitLine<'_>],
     start: &DigitStart,
-    known: &DigitLine<'_>,
+    known: (u64, usize),
     likeness: &Likeness,
 ) -> bool {
     let line = &lines[start.index];
     let (label, text) = line.onward.split_at(started(lines, start, None).begins);
     start.is_expected
         && start.is_convincing()
-        && line.index <= known.index
+        && (line.index, label.len()) <= known
         && matches!(text, [b'0'..=b'9' | b'.', ..])
         && !first_digits::is_aside(TextGap(label), text, likeness)
 }

@@ -14,7 +14,7 @@ use user_files::{kinds::claim_file, local_pieces::LocalPieces};
 use wire::limits::CLAIM_NUMBERS_MAX;
 
 use crate::{
-    E, PI,
+    E, PI, random_decimals,
     writing::{grouped, lines},
 };
 
@@ -56,7 +56,13 @@ fn assert_said<'a>(cases: impl IntoIterator<Item = (String, &'a str)>) {
 
 #[test]
 fn digits_are_read_across_whatever_separates_them() {
-    let layouts: [fn(&str) -> String; 11] = [
+    let layouts: [fn(&str) -> String; 13] = [
+        |digits| lines(digits, 50, |line, end| format!("time={} digits={line}", 1_700_000_000 + end)),
+        |digits| {
+            lines(digits, 50, |line, end| {
+                format!("<tr>\n<td>{}</td>\n<td>{end}</td>\n</tr>", grouped(line, 10, "</td>\n<td>"))
+            })
+        },
         |digits| {
             format!("\\pi = 3.{}", lines(digits, 50, |line, _| format!("&{} \\\\", grouped(line, 10, "\\ "))))
         },
@@ -78,6 +84,93 @@ fn digits_are_read_across_whatever_separates_them() {
             (layout(&wrong), "wrong: the first wrong decimal is 155:"),
         ]);
     }
+}
+
+/// Checks that all decimals are read, and that a wrong one near the end is noticed.
+fn assert_read_whole(decimals: &str, layout: impl Fn(&str) -> String) {
+    let constant = format!("{decimals}{E}");
+    let text = layout(decimals);
+    let verdict = verdict_on(&text, &constant).expect("it is read");
+    assert_eq!(
+        (verdict.is_right(), verdict.decimals),
+        (Some(true), decimals.len() as u64),
+        "{text}\n{verdict}"
+    );
+    let mut other = constant.into_bytes();
+    other[decimals.len() - 2] ^= 1;
+    let verdict = verdict_on(&text, str::from_utf8(&other).expect("digits")).expect("it is read");
+    assert_ne!(verdict.is_right(), Some(true), "{text}\n{verdict}");
+}
+
+#[test]
+fn a_picture_is_read_whatever_the_widths_of_its_groups() {
+    const GAPS: [&str; 10] = [" ", " ", "  ", "   ", "     ", ",", "\n", "\n  ", "\n      ", "\n\n "];
+    for seed in 0..20 {
+        assert_read_whole(PI, |mut digits| {
+            let mut text = "3.".to_owned();
+            for [width, gap] in random_decimals(seed, 400).as_bytes()[8..].as_chunks().0 {
+                let (group, rest) = digits.split_at(digits.len().min(usize::from(width - b'0') + 1));
+                text.extend([group, GAPS[usize::from(gap - b'0')]]);
+                digits = rest;
+            }
+            text
+        });
+    }
+}
+
+#[test]
+fn a_log_may_have_few_digits_in_each_line() {
+    for width in [1, 2, 4, 9] {
+        assert_read_whole(PI, |digits| {
+            lines(digits, width, |line, end| format!("up to place {end}: {line}"))
+        });
+    }
+}
+
+#[test]
+fn emphasis_does_not_change_the_layout() {
+    for (open, close) in [("**", "**"), ("\\textbf{", "}"), ("<b>", "</b>")] {
+        assert_read_whole(&PI[..102], |it| {
+            format!(
+                "{}\n{open}{}{close}{}\n(c) 2024\n{}\n\n<102>",
+                &it[..50],
+                &it[50..56],
+                &it[56..100],
+                &it[100..]
+            )
+        });
+        assert_read_whole(&PI[..136], |digits| {
+            lines(digits, 40, |line, end| format!("{} : {end}", grouped(line, 4, " ")))
+                .replace("6647", &format!("{open}6647{close}"))
+        });
+    }
+}
+
+#[test]
+fn digits_may_look_like_a_count_or_like_the_first_digits() {
+    assert_read_whole(&format!("{PI}200"), |digits| {
+        lines(digits, 50, |line, end| format!("{line}\n{end} digits"))
+    });
+    assert_read_whole(&format!("{PI}203"), |digits| {
+        lines(digits, 50, |line, end| format!("{}) {}", end.div_ceil(50), grouped(line, 5, " ")))
+    });
+    assert_read_whole(&PI[..104], |digits| {
+        lines(digits, 100, |line, end| {
+            format!("<tr>\n <td>{}</td>\n <td>{end}</td>\n</tr>", grouped(line, 10, " "))
+        })
+    });
+    assert_read_whole(&format!("{}3141269065{}", &PI[..20], &PI[30..]), |digits| {
+        lines(digits, 100, |line, _| format!("  \"{}\" +", grouped(line, 10, "\\quad ")))
+    });
+}
+
+#[test]
+fn a_page_or_a_date_that_looks_like_digits_is_named() {
+    let dashed = lines(&PI[..160], 40, |line, _| grouped(line, 4, "-"));
+    assert_said([
+        (format!("3.{}\n\n1\n\n{}", grouped(&PI[..102], 34, "\n"), &PI[102..104]), "refused: "),
+        (format!("3.{dashed}2024-05-01 12:30"), "line 5"),
+    ]);
 }
 
 #[test]

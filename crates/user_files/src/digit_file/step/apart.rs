@@ -226,7 +226,8 @@ impl<'t> StepSearch<'t> {
         {
             false
         } else if self.count <= 1 {
-            !gap.has_letters()
+            let is_remark = self.pattern.has_numbers_in_margin() && gap.has_any(REMARK_SIGNS);
+            !gap.has_letters() && !is_remark || self.pattern.aligns(gap)
         } else if gap.ends_line() {
             self.may_be_last_line(group)
         } else {
@@ -243,8 +244,9 @@ impl<'t> StepSearch<'t> {
             return false;
         }
         let is_framed = pattern.aligns(gap) && pattern.is_margin_repeated && !margin.is_plain();
-        let is_nearly_aligned =
-            pattern.separates(gap) && pattern.is_line_whole() && margin.0.len() <= TAG_BYTES;
+        let is_nearly_aligned = pattern.separates(gap)
+            && pattern.is_line_whole()
+            && (margin.0.len() <= TAG_BYTES || !gap.is_plain());
         self.is_in_layout(gap) || (is_framed || is_nearly_aligned) && !pattern.sets_apart(gap)
     }
 
@@ -284,9 +286,9 @@ impl<'t> StepSearch<'t> {
         let is_cell = self.follows_cell(group);
         let is_second_line = pattern.digits_above == 0;
         let is_footer = gap.whole_lines().filter(|line| line.has_letters()).count() > 1;
+        let is_in_log = pattern.has_numbers_in_margin() || group.ends_like_line_above();
         let is_column = pattern.line_digits == group.width() && pattern.line_digits == pattern.width;
-        if (is_aligned && is_column && (!gap.has_letters() || pattern.has_numbers_in_margin())
-            || gap.joins_literals() && !is_cell)
+        if (is_aligned && is_column && (!gap.has_letters() || is_in_log) || gap.joins_literals() && !is_cell)
             && !gap.skips_lines()
         {
             return true;
@@ -301,7 +303,16 @@ impl<'t> StepSearch<'t> {
             return !is_second_line
                 || self.is_telling(group)
                 || is_alike
+                || pattern.has_numbers_in_margin()
                 || !gap.has_letters() && !gap.skips_lines();
+        }
+        // A single digit that was a guess may be a page, and the constant's next digit by chance.
+        if is_aligned
+            && pattern.line_digits == 1
+            && pattern.seam_place == Some(self.count - 1)
+            && gap.is_plain()
+        {
+            return true;
         }
         let is_formula = !margin.has_any(QUOTES)
             && (gap.first_line().has_any(b"*/+-")
@@ -350,6 +361,10 @@ impl<'t> StepSearch<'t> {
             return (self.is_in_layout(gap) || is_second_group)
                 && latest_width == width
                 && line_digits != digits_above;
+        }
+        // Where dashes separate the groups, a date or a range looks like a last line.
+        if matches!(group.rest(), [b'-' | b'/' | b':' | b'.', b'0'..=b'9', ..]) {
+            return false;
         }
         let is_second_line = digits_above == 0
             && gap.is_plain()

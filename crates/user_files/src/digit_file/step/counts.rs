@@ -37,13 +37,20 @@ impl<'t> StepSearch<'t> {
     /// after a gap, as in a table.
     pub(super) fn digits_of_line(&self, first: DigitGroup<'t>) -> Option<Range<usize>> {
         let start = first.start - first.gap_before().last_line().0.len();
+        let margin_end = self.pattern.margin_end(first);
         match self.line_count(start) {
+            // What follows the usual margin is no count.
+            LineCount::Fits(digits) | LineCount::Jumps(digits)
+                if self.pattern.is_margin_repeated && margin_end >= Some(start + digits.end) =>
+            {
+                margin_end.map(|end| end..usize::MAX)
+            }
             LineCount::Jumps(_) if first.gap().skips_lines() => None,
             LineCount::Fits(digits) | LineCount::Jumps(digits) => {
-                let margin_end = self.pattern.margin_end(first).filter(|end| *end < start + digits.end);
+                let margin_end = margin_end.filter(|end| *end < start + digits.end);
                 Some(margin_end.unwrap_or(0).max(start + digits.start)..start + digits.end)
             }
-            LineCount::None => Some(self.pattern.margin_end(first).unwrap_or(0)..usize::MAX),
+            LineCount::None => Some(margin_end.unwrap_or(0)..usize::MAX),
         }
     }
 
@@ -71,7 +78,11 @@ impl<'t> StepSearch<'t> {
                 && memchr::memmem::find(&line[numbered.digits.clone()], mark).is_none()
         };
         let is_whole = self.count == 0 || digits.abs_diff(self.pattern.line_digits) <= SLACK_DIGITS;
-        if self.counts(numbered.number, digits as u64) || is_near && is_whole {
+        // The numbers in a margin may make a short line look whole.
+        let may_be_group = !numbering.is_first
+            && self.pattern.has_numbers_in_margin()
+            && self.pattern.separates(TextGap(mark));
+        if self.counts(numbered.number, digits as u64) || is_near && is_whole && !may_be_group {
             LineCount::Fits(numbered.digits)
         } else if !is_marked() || !is_whole && numbered.number.saturating_add(slack) < self.count {
             LineCount::None
@@ -106,11 +117,25 @@ impl<'t> StepSearch<'t> {
         if could_be_digits && !self.pattern.sets_apart(gap) {
             let is_telling = group.width() >= THOUSANDS_DIGITS && group.width() != self.pattern.width;
             let follows_line = self.pattern.line_digits == self.pattern.digits_above && !gap.ends_line();
-            let is_apart = gap.skips_lines() || gap.ends_line() && group.precedes_word();
+            let is_next_cell = gap.first_line().has_any(b"\t") && !self.pattern.separates(gap);
+            let is_apart = (gap.skips_lines() || gap.ends_line() && (group.precedes_word() || is_next_cell))
+                && !self.is_row(group);
             return value == self.count && (is_telling && follows_line || is_apart);
         }
         let is_in_row = gap.is_plain() && !gap.ends_line() && !self.pattern.sets_apart(gap);
         value == self.count || !could_be_digits && !is_in_row && self.counts(value, 0)
+    }
+
+    /// Whether a count stands where the next line of digits would. `is_only` says that no other digits follow the number.
+    pub(super) fn may_be_no_count(&self, group: DigitGroup<'t>, is_only: bool) -> bool {
+        let pattern = self.pattern;
+        let gap = group.gap();
+        let is_cell_of_counts = pattern.sets_apart(gap) && gap.first_line().has_any(b"\t");
+        let is_next_line = is_only && !gap.skips_lines() && !pattern.sets_apart(gap);
+        pattern.aligns(gap)
+            && pattern.is_line_whole()
+            && !is_cell_of_counts
+            && (pattern.separates(gap) || !gap.last_line().is_plain() || is_next_line)
     }
 
     /// Whether a count in its line confirms that a row, however short, has the next digits.

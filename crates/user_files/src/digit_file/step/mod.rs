@@ -127,15 +127,16 @@ impl<'t> StepSearch<'t> {
         let mut number_offset = self.pattern.number_offset;
         let mut is_joined = false;
         let mut few = Vec::new();
+        let mut counts = Vec::new();
         for (index, group) in DigitGroup::all(self.text, self.radix).enumerate() {
             if group.start > GAP_BYTES_MAX && few.is_empty() {
                 return self.interruption().unwrap_or(RunStep::Filler(group.start - GAP_BYTES_MAX / 2));
             }
             if index == GROUPS_MAX || group.start > GAP_BYTES_MAX {
-                return self.end(&few, None);
+                return self.end(&few, &counts, None);
             }
             if group.gap_before().ends_line() {
-                let Some(digits) = self.digits_of_line(group) else { return self.end(&few, None) };
+                let Some(digits) = self.digits_of_line(group) else { return self.end(&few, &counts, None) };
                 digits_start = digits_start.max(digits.start);
                 number_offset = (digits.end < usize::MAX).then(|| self.offset + digits.end as u64);
                 is_joined = false;
@@ -163,7 +164,7 @@ impl<'t> StepSearch<'t> {
                 return self.interruption().unwrap_or(RunStep::Stray(at));
             }
             if self.ends_before(group) {
-                return self.end(&few, Some(group));
+                return self.end(&few, &counts, Some(group));
             }
             let may_be_aside =
                 |it: &GroupAhead<'_>| it.group.is_alone_in_line() && it.group.width() <= GROUP_DIGITS_MIN;
@@ -171,7 +172,11 @@ impl<'t> StepSearch<'t> {
                 return self.interruption().unwrap_or(ahead.step(false, true));
             }
             let was_joined = std::mem::replace(&mut is_joined, self.is_joined_to_next(group));
-            if was_joined || is_joined || self.has_other_form(group) || self.is_count(group) {
+            if was_joined || is_joined || self.has_other_form(group) {
+                continue;
+            }
+            if self.is_count(group) {
+                counts.push(ahead);
                 continue;
             }
             if self.is_counted(group) {
@@ -182,13 +187,13 @@ impl<'t> StepSearch<'t> {
             } else if self.continues_with(group) {
                 return self.interruption().unwrap_or_else(|| self.step_to_row(&few, ahead));
             } else {
-                return self.end(&few, Some(group));
+                return self.end(&few, &counts, Some(group));
             }
         }
         if few.is_empty() && self.text.len() > GAP_BYTES_MAX {
             return self.interruption().unwrap_or(RunStep::Filler(self.text.len() - GAP_BYTES_MAX / 2));
         }
-        self.end(&few, None)
+        self.end(&few, &counts, None)
     }
 
     /// Before the first digit, returns where the constant's decimals start.
@@ -199,13 +204,22 @@ impl<'t> StepSearch<'t> {
     }
 
     /// Chooses the last digits among a few that no row follows. `other` begins something else.
-    fn end(&self, few: &[GroupAhead<'t>], other: Option<DigitGroup<'t>>) -> RunStep {
+    ///
+    /// The last digits may equal their count by chance, so `counts` are a second choice where a line of digits would begin.
+    fn end(
+        &self,
+        few: &[GroupAhead<'t>],
+        counts: &[GroupAhead<'t>],
+        other: Option<DigitGroup<'t>>,
+    ) -> RunStep {
         let is_label = |group: DigitGroup<'t>| {
             group.gap().ends_line()
                 && other.is_some_and(|other| !TextGap(&self.text[group.end..other.start]).ends_line())
         };
         self.interruption().unwrap_or_else(|| {
-            let candidates = few.iter().filter(|it| !is_label(it.group) && self.may_be_last(it.group));
+            let counts = counts.iter().filter(|it| self.may_be_no_count(it.group, few.is_empty()));
+            let candidates =
+                few.iter().chain(counts).filter(|it| !is_label(it.group) && self.may_be_last(it.group));
             candidates.min_by_key(|it| self.distance(it.group)).map_or(RunStep::End, |last| {
                 last.step(self.is_whole(last.group), self.count > 1 && !self.ends_layout(last.group))
             })
