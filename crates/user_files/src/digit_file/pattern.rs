@@ -42,11 +42,16 @@ pub(super) fn is_picture<'t>(groups: impl Iterator<Item = DigitGroup<'t>>) -> bo
     let widths: Vec<usize> = plain.map(DigitGroup::width).collect();
     let digits: usize = widths.iter().sum();
     let prevails = |width: &usize| 5 * widths.iter().filter(|it| *it == width).sum::<usize>() > 3 * digits;
+    // One long value may have many short ones beside it.
+    let is_value = widths.first().is_some_and(|first| 4 * first > digits);
     let recurs = |period: usize| {
         let equal = widths.iter().zip(&widths[period..]).filter(|(one, other)| one == other).count();
         2 * equal > widths.len() - period
     };
-    widths.len() >= GROUPS_MIN && !widths.iter().any(prevails) && !(1..=widths.len() / 3).any(recurs)
+    widths.len() >= GROUPS_MIN
+        && !is_value
+        && !widths.iter().any(prevails)
+        && !(1..=widths.len() / 3).any(recurs)
 }
 
 #[derive(Default)]
@@ -71,8 +76,8 @@ pub(super) struct RunPattern {
     pub(super) line_digits: usize,
     /// The number of digits in the line before, or 0.
     pub(super) digits_above: usize,
-    /// Whether the digits have gone on after a short line.
-    pub(super) has_short_lines: bool,
+    /// The number of short lines after which the digits have gone on.
+    pub(super) short_lines: u64,
     /// The gaps that have led to whole groups.
     separators: BTreeSet<GapShape>,
     /// The gaps that have led to numbers which stand apart.
@@ -172,7 +177,7 @@ impl RunPattern {
             self.is_margin_repeated = margin == self.margin;
             self.margin = margin;
         }
-        self.has_short_lines |= !self.is_line_whole();
+        self.short_lines += u64::from(!self.is_line_whole());
         self.digits_above = std::mem::take(&mut self.line_digits);
     }
 

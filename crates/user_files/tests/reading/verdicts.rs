@@ -139,6 +139,10 @@ fn emphasis_does_not_change_the_layout() {
                 &it[100..]
             )
         });
+        assert_read_whole(&PI[..196], |digits| {
+            lines(digits, 64, |line, end| format!("<tr>\n <td>{line}</td>\n <td>{end}</td>\n</tr>"))
+                .replace(">9303<", &format!(">{open}9303{close}<"))
+        });
         assert_read_whole(&PI[..136], |digits| {
             lines(digits, 40, |line, end| format!("{} : {end}", grouped(line, 4, " ")))
                 .replace("6647", &format!("{open}6647{close}"))

@@ -52,11 +52,17 @@ impl<'t> StepSearch<'t> {
             && (group.follows_letter() || is_in_checksum() || is_decimal && group.width() < ROW_DIGITS_MIN)
     }
 
-    /// Whether the number is a picture, and nothing but separators and digits surround a group.
+    /// Whether the number is a picture, and nothing but separators and digits surround a group that is no page or count.
     pub(super) fn is_drawn(&self, group: DigitGroup<'t>) -> bool {
+        if !self.pattern.is_picture {
+            return false;
+        }
         let gap = group.gap();
         let is_bare = || group.rest_of_line().0.split(u8::is_ascii_digit).all(|it| TextGap(it).is_plain());
-        self.pattern.is_picture
+        let is_next_page = group.value() == Some(self.pattern.latest_aside.unwrap_or(0).saturating_add(1))
+            && self.pattern.latest_width >= LONG_RUN_DIGITS;
+        let is_count = is_next_page || group.width() >= THOUSANDS_DIGITS && group.value() == Some(self.count);
+        !(is_count && gap.skips_lines() && group.is_alone_in_line())
             && gap.is_plain()
             && if gap.ends_line() { is_bare() } else { !matches!(group.rest(), [b'.', b'0'..=b'9', ..]) }
     }
@@ -240,7 +246,7 @@ impl<'t> StepSearch<'t> {
         let pattern = self.pattern;
         let gap = group.gap();
         let margin = gap.last_line();
-        if gap.skips_lines() && !pattern.is_line_whole() && !pattern.has_short_lines {
+        if gap.skips_lines() && !pattern.is_line_whole() && pattern.short_lines == 0 {
             return false;
         }
         let is_framed = pattern.aligns(gap) && pattern.is_margin_repeated && !margin.is_plain();
@@ -339,6 +345,7 @@ impl<'t> StepSearch<'t> {
         let gap = group.gap();
         if !gap.ends_line()
             || group.row_digits() >= ROW_DIGITS_MIN
+            || gap.0 != gap.without_emphasis().0 && self.is_in_layout(gap.without_emphasis())
             || !gap.skips_lines()
                 && (self.pattern.aligns(gap) || gap.is_plain() && group.width() >= GROUP_DIGITS_MIN)
         {

@@ -135,6 +135,9 @@ impl<'t> StepSearch<'t> {
         // A group of a row is no place.
         let is_in_row =
             has_width && group.next_in_line().is_some_and(|next| self.pattern.separates(next.gap_before()));
+        if is_in_row && self.pattern.aligns(group.gap()) && group.gap().joins_literals() {
+            return false;
+        }
         let is_all_row =
             is_in_row && group.onward_in_line().skip(1).all(|it| self.pattern.separates(it.gap_before()));
         let keeps_row =
