@@ -158,6 +158,12 @@ fn digits_may_look_like_a_count_or_like_the_first_digits() {
     assert_read_whole(&format!("{PI}203"), |digits| {
         lines(digits, 50, |line, end| format!("{}) {}", end.div_ceil(50), grouped(line, 5, " ")))
     });
+    assert_read_whole(&PI[..151], |digits| {
+        lines(digits, 50, |line, end| {
+            let rule = if end == 150 { "\n-----" } else { "" };
+            format!("<tr>\n <td>{}</td>\n <td>{line}</td>\n</tr>{rule}", end.div_ceil(50))
+        })
+    });
     assert_read_whole(&PI[..104], |digits| {
         lines(digits, 100, |line, end| {
             format!("<tr>\n <td>{}</td>\n <td>{end}</td>\n</tr>", grouped(line, 10, " "))

@@ -105,7 +105,11 @@ impl<'t> StepSearch<'t> {
             return false;
         };
         let gap = group.gap();
-        if self.pattern.sets_apart(gap)
+        let begins_table_row = group.is_first()
+            && gap.skips_lines()
+            && group.rest().starts_with(b"\t")
+            && group.is_alone_in_line();
+        if (self.pattern.sets_apart(gap) || begins_table_row)
             && self.pattern.latest_aside.is_some_and(|page| value.checked_sub(1) == Some(page))
             && !self.pattern.separates(gap)
         {
