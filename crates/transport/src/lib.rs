@@ -23,6 +23,7 @@ mod fallback;
 pub mod frame;
 pub mod gossip;
 pub mod identity;
+pub mod key_chain_file;
 mod key_proof;
 pub mod known_roster;
 pub mod leader_watch;

@@ -24,6 +24,7 @@ pub mod hexadecimal;
 pub mod history;
 pub mod identity;
 pub mod ids;
+pub mod key_change;
 pub mod limits;
 pub mod memory;
 pub mod merkle;

@@ -313,6 +313,10 @@ pub const WORKERS_MAX: usize = 4096;
 pub const REJECTED_MESSAGES_MAX: u32 = 8192;
 /// The maximum number of client connections to one coordinator.
 pub const CLIENTS_MAX: usize = 256;
+/// How often a cluster can change its key.
+pub const KEY_CHANGES_MAX: usize = 1024;
+/// The size limit for all encoded changes of a cluster's key.
+pub const KEY_CHAIN_BYTES_MAX: usize = KEY_CHANGES_MAX * 4096;
 /// The maximum number of coordinators in a group, including unreachable ones.
 pub const GROUP_MEMBERS_MAX: usize = 32;
 /// The maximum number of entries in a roster. Further machines join as workers.
