@@ -13,8 +13,9 @@ use crate::{
     history,
     reader::LedgerReader,
     tables::{
-        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, META, NODES, OUTCOME_BYTES,
-        OUTCOMES, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT, SUBMITTED_FILES,
+        BLOCKS, ENTRIES, HEADS, JOB_ENTRIES, JOB_NAMES, JOB_NAMES_SIZE, JOBS, KEY_CHANGES, META, NODES,
+        OUTCOME_BYTES, OUTCOMES, PAST_JOB_ENDS, PAST_JOBS, PAST_OUTCOMES, PAST_VALUES, SNAPSHOT,
+        SUBMITTED_FILES,
     },
 };
 
@@ -44,6 +45,7 @@ impl LedgerReader {
                 .and_then(|()| copy_table(&from, &to, ENTRIES))
                 .and_then(|()| copy_table(&from, &to, NODES))
                 .and_then(|()| copy_table(&from, &to, HEADS))
+                .and_then(|()| copy_table(&from, &to, KEY_CHANGES))
                 .and_then(|()| copy_table(&from, &to, JOBS))
                 .and_then(|()| copy_table(&from, &to, JOB_NAMES))
                 .and_then(|()| copy_table(&from, &to, JOB_NAMES_SIZE))

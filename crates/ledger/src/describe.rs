@@ -7,13 +7,13 @@ use std::{
 
 use record::{
     agreed::Agreed,
-    ledger::{Decided, Enrolment, NoteTopic, Record},
+    ledger::{Decided, Enrolment, KeyChanged, NoteTopic, Record},
     report::AnswerExcerpts,
     standing::Quarantined,
     units::{UnitDissented, UnitQuarantined, UnitsScreened, UnitsVoted},
     verdict::Verdict,
 };
-use wire::{ballot::CountedBallot, unit::UnitVerdict};
+use wire::{ballot::CountedBallot, key_change::KeySuccession, unit::UnitVerdict};
 
 /// The end of the year 9999. RFC 3339 cannot represent later times.
 const TIME_MS_MAX: u64 = 253_402_300_799_999;
@@ -108,8 +108,21 @@ pub fn describe(record: &Record) -> String {
             format!("quarantined {unit} of worker {}: {reason}", worker.short())
         }
         Record::UnitReadmitted { worker, unit } => format!("readmitted  {unit} of worker {}", worker.short()),
+        Record::KeyChanged(changed) => describe_key_change(changed),
     };
     line.chars().map(|character| if character.is_control() { ' ' } else { character }).collect()
+}
+
+fn describe_key_change(KeyChanged { change, peers }: &KeyChanged) -> String {
+    let KeySuccession { old, new, voters } = &change.succession;
+    let mut parts = vec![format!("rotated     the cluster's key from {old} to {new}")];
+    if !voters.is_empty() {
+        parts.push(format!("approved by {} of {} voters", change.approvals.len(), voters.len()));
+    }
+    if !peers.is_empty() {
+        parts.push(format!("{} peers stay admitted", peers.len()));
+    }
+    parts.join("; ")
 }
 
 fn describe_screened(screened: &UnitsScreened) -> String {

@@ -65,11 +65,11 @@ pub enum LedgerError {
     Absent { path: PathBuf },
     /// The ledger belongs to another coordinator.
     #[error(
-        "the ledger {} belongs to the coordinator {founder}, and the key here is {ours}; put the right key back, or \
+        "the ledger {} belongs to the coordinator {owner}, and the key here is {ours}; put the right key back, or \
          choose another --state-dir",
         path.display()
     )]
-    Foreign { path: PathBuf, founder: NodeId, ours: NodeId },
+    Foreign { path: PathBuf, owner: NodeId, ours: NodeId },
     /// The ledger was written by an incompatible version.
     #[error(
         "the ledger {} has version {found} and this coordinator knows version {known}; use the coordinator that wrote it",

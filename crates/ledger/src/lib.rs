@@ -2,7 +2,7 @@
 //!
 //! | in the state directory | holds |
 //! |---|---|
-//! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, an index by job, the retired jobs, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables/`) |
+//! | `ledger.redb` | a database (redb): the entries, the nodes of the Merkle tree over them, signed heads, the changes of the cluster's key, an index by job, the retired jobs, and accepted outcomes of at most 256 KiB until their job's value is removed (`tables/`) |
 //! | `ledger.head` | the mark: the last acknowledged head, and the header of the last synced database state (`disk/mark.rs`, `disk/synced.rs`) |
 //! | `ledger.journal` | the [`journal`]: recent commits until they are durable in the database, and a member's Raft vote |
 //! | `ledger.files/` | the attached files of jobs, named by their digests (`disk/attached_files.rs`) |
@@ -83,7 +83,7 @@ pub use store::{
     unix_now_ms,
     writer::{BatchRefused, CommitProgress, Committer, LedgerWriter},
 };
-pub use tables::past::PastJob;
+pub use tables::{keys::LedgerKeys, past::PastJob};
 pub use verify::{FAULTS_SHOWN_MAX, LedgerFault, LedgerFindings, verify};
 
 /// Name of the database in the state directory.

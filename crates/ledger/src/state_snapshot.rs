@@ -75,13 +75,14 @@ impl LedgerReader {
         let (_, bytes) =
             row.split_first_chunk::<32>().filter(|(sum, bytes)| leaf_digest(bytes).0 == **sum)?;
         let stored: StoredState<String, Applied> = codec::decode("snapshot", bytes, bytes.len()).ok()?;
-        let (format, tree, applied, task_counts) = stored;
+        let (format, tree, mut applied, task_counts) = stored;
         if history::snapshots::format_name(&format) != expected
             || self.root(applied.state.size()).ok() != Some(tree)
         {
             warn!("the snapshot is of another version or another ledger; reading all of the ledger");
             return None;
         }
+        applied.state.set_founder(self.keys().ok()?.founder);
         *self.task_counts() = task_counts;
         Some(applied)
     }

@@ -7,7 +7,7 @@
 
 mod history;
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use job::{
     JobFileErrors, JobSpec, Stage,
@@ -24,6 +24,7 @@ use wire::{
     history::{BrokenSeal, LocatedFault, Tested},
     identity::NodeId,
     ids::{JobId, TaskId},
+    key_change::KeyChange,
     limits::LEDGER_ENTRY_BYTES_MAX,
     message::EngineIntroduction,
     status::JobState,
@@ -66,7 +67,7 @@ pub struct Entry {
 pub enum Record {
     /// The first entry of every ledger. It appears nowhere else.
     Founded {
-        /// The ledger's key.
+        /// The cluster's first key.
         coordinator: NodeId,
         /// [`LEDGER_VERSION`].
         version: u32,
@@ -153,6 +154,16 @@ pub enum Record {
         worker: NodeId,
         unit: Unit,
     },
+    /// The cluster replaced its key.
+    KeyChanged(Box<KeyChanged>),
+}
+
+/// A change of the cluster's key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyChanged {
+    pub change: KeyChange,
+    /// The own keys of the peers that stay admitted, although their passes came from a retired key.
+    pub peers: BTreeSet<NodeId>,
 }
 
 /// The subject of a [`Record::Noted`].
@@ -372,6 +383,7 @@ impl Record {
             | Self::UnitDissented(_)
             | Self::UnitQuarantined(_)
             | Self::UnitReadmitted { .. }
+            | Self::KeyChanged(_)
             | Self::Agreed(_) => None,
         }
     }

@@ -40,7 +40,7 @@ use crate::{
     batch::ShortOutcome,
     disk::{attached_files::AttachedFiles, database::OpenDatabase},
     error::{LedgerError, guarded},
-    tables::snapshot::Snapshot,
+    tables::{keys::LedgerKeys, snapshot::Snapshot},
 };
 
 #[derive(Clone)]
@@ -99,6 +99,15 @@ impl LedgerReader {
     pub fn head(&self) -> Result<SignedHead, LedgerError> {
         let last = self.snapshot()?.heads_before(u64::MAX, 1)?.pop();
         last.ok_or_else(|| LedgerError::damaged(&self.path, "it has no head"))
+    }
+
+    /// Returns the keys that the cluster has had. Reads no archive.
+    ///
+    /// # Errors
+    /// If the first entry or the list of changes is unreadable or damaged.
+    pub fn keys(&self) -> Result<LedgerKeys, LedgerError> {
+        self.barrier.wait();
+        LedgerKeys::read(&self.database, &self.path)
     }
 
     /// Returns the stored heads in ascending order: one for each recent commit, and a sample of older ones.

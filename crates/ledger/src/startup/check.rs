@@ -1,4 +1,4 @@
-//! Runs the startup checks. A few reads establish that the ledger belongs to this coordinator, is complete
+//! Runs the startup checks. A few reads establish that the ledger is signed by its cluster, is complete
 //! and is up to date.
 //!
 //! Only the first entry is read here. Every other entry is checked when it is read, and [`crate::verify()`]
@@ -6,10 +6,9 @@
 
 use std::{fs::OpenOptions, path::Path};
 
-use record::ledger::{LEDGER_VERSION, Record};
 use redb::backends::FileBackend;
 use transport::directory::sync_directory;
-use wire::{head::SignedHead, identity::NodeId, merkle::Frontier};
+use wire::{head::SignedHead, merkle::Frontier};
 
 use crate::{
     HEAD_FILE,
@@ -20,7 +19,7 @@ use crate::{
     error::LedgerError,
     history,
     reader::LedgerReader,
-    tables::{LAYOUT, LAYOUT_KEY, META, snapshot::Snapshot},
+    tables::{LAYOUT, LAYOUT_KEY, META, keys::LedgerKeys, snapshot::Snapshot},
 };
 
 /// The tree of all entries, and the signed head that matches it.
@@ -31,50 +30,41 @@ pub(crate) struct LedgerEnd {
 
 /// Checks the versions and the founder. Also checks that the last head is authentic and matches the stored
 /// tree, and that every entry acknowledged in the mark is present.
-pub(crate) fn check(
-    reader: &LedgerReader,
-    ours: Option<NodeId>,
-    marked: Option<&SignedHead>,
-) -> Result<LedgerEnd, LedgerError> {
+pub(crate) fn check(reader: &LedgerReader, marked: Option<&SignedHead>) -> Result<LedgerEnd, LedgerError> {
     check_layout(&reader.database, &reader.path, marked)?;
     // Check the size first: "entries are lost" is a more useful error than "the last head does not match".
     check_size(&reader.snapshot()?, marked)?;
-    let checked = check_base(reader, ours, marked)?;
-    check_acknowledged(reader, checked.head.head.coordinator, marked)?;
+    let checked = check_base(reader, marked)?;
+    check_acknowledged(reader, marked)?;
     Ok(checked)
 }
 
 /// Like [`check`], but does not compare the ledger with the acknowledged head.
 pub(crate) fn check_base(
     reader: &LedgerReader,
-    ours: Option<NodeId>,
     marked: Option<&SignedHead>,
 ) -> Result<LedgerEnd, LedgerError> {
     let path = &*reader.path;
     check_layout(&reader.database, path, marked)?;
     let snapshot = reader.snapshot()?;
     let size = snapshot.size()?;
-    let founder = founder(&snapshot)?;
-    if let Some(ours) = ours.filter(|ours| *ours != founder) {
-        return Err(LedgerError::Foreign { path: path.to_owned(), founder, ours });
-    }
+    let keys = reader.keys()?;
     let head = reader.head()?;
     let frontier = Frontier::load(size, &snapshot)?;
-    if head.head.coordinator != founder || head.head.tree != frontier.root() {
+    if !keys.contains(head.head.coordinator) || head.head.tree != frontier.root() {
         return Err(LedgerError::damaged(path, "its last head does not match its entries"));
     }
     Ok(LedgerEnd { frontier, head })
 }
 
-/// Checks that the ledger of `founder` contains everything that the mark records as acknowledged.
+/// Checks that the ledger contains everything that the mark records as acknowledged.
 pub(crate) fn check_acknowledged(
     reader: &LedgerReader,
-    founder: NodeId,
     marked: Option<&SignedHead>,
 ) -> Result<(), LedgerError> {
     let snapshot = reader.snapshot()?;
     check_size(&snapshot, marked)?;
-    check_mark(&snapshot, founder, marked)
+    check_mark(&snapshot, &reader.keys()?, marked)
 }
 
 fn check_size(snapshot: &Snapshot, marked: Option<&SignedHead>) -> Result<(), LedgerError> {
@@ -93,7 +83,7 @@ fn check_size(snapshot: &Snapshot, marked: Option<&SignedHead>) -> Result<(), Le
 /// If the ledger is unusable for another reason, or the file cannot be written.
 pub fn restore_head(state_dir: &Path) -> Result<SignedHead, LedgerError> {
     let (reader, acknowledged) = LedgerReader::open(state_dir)?;
-    let head = check_base(&reader, None, acknowledged.as_ref())?.head;
+    let head = check_base(&reader, acknowledged.as_ref())?.head;
     check_size(&reader.snapshot()?, acknowledged.as_ref())?;
     if let Some(acknowledged) = acknowledged {
         return Ok(acknowledged);
@@ -132,24 +122,18 @@ fn check_layout(
     }
 }
 
-fn founder(snapshot: &Snapshot) -> Result<NodeId, LedgerError> {
-    match snapshot.entry(0)?.record {
-        Record::Founded { coordinator, version: LEDGER_VERSION } => Ok(coordinator),
-        Record::Founded { version: found, .. } => {
-            Err(LedgerError::Version { path: snapshot.path().to_owned(), found, known: LEDGER_VERSION })
-        }
-        _ => Err(LedgerError::damaged(snapshot.path(), "its first entry is not a founding entry")),
-    }
-}
-
-fn check_mark(snapshot: &Snapshot, founder: NodeId, marked: Option<&SignedHead>) -> Result<(), LedgerError> {
+fn check_mark(
+    snapshot: &Snapshot,
+    keys: &LedgerKeys,
+    marked: Option<&SignedHead>,
+) -> Result<(), LedgerError> {
     let mark_path = snapshot.path().with_file_name(HEAD_FILE);
     let Some(marked) = marked else {
         // A crash right after the founding leaves no mark, but nothing has been acknowledged at that point.
         return if snapshot.size()? == 1 { Ok(()) } else { Err(LedgerError::MarkLost { path: mark_path }) };
     };
     let tree = marked.head.tree;
-    if marked.head.coordinator != founder || !marked.is_authentic() || snapshot.root(tree.size)? != tree {
+    if !keys.has_signed(marked) || snapshot.root(tree.size)? != tree {
         return Err(LedgerError::damaged(&mark_path, "its head does not belong to this ledger"));
     }
     Ok(())

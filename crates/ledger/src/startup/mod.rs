@@ -2,4 +2,5 @@
 
 pub(crate) mod check;
 pub(crate) mod recovery;
+pub(crate) mod signer;
 pub(crate) mod stopped;

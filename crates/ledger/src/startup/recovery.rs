@@ -32,14 +32,12 @@ pub(crate) fn replay(
     path: &Path,
 ) -> Result<Recovered, LedgerError> {
     let recovered = read_journal(file, path)?;
+    let keys = reader.keys()?;
     let mut tree = end.head.head.tree;
     let mut append = |batch: LedgerBatch, head: Option<SignedHead>| {
         let prepared = Prepared::encode(&batch.entries, Vec::new(), &end.frontier, end.head.head.at_ms)?;
-        let fits = |signed: &SignedHead| {
-            signed.head.coordinator == end.head.head.coordinator
-                && signed.head.tree == prepared.frontier.root()
-                && signed.is_authentic()
-        };
+        let fits =
+            |signed: &SignedHead| keys.has_signed(signed) && signed.head.tree == prepared.frontier.root();
         let head = head.filter(fits).ok_or_else(|| {
             LedgerError::damaged(
                 path,

@@ -8,6 +8,7 @@ use wire::{head::SignedHead, identity::SecretKey};
 use super::{
     check::{check, check_base},
     recovery,
+    signer::keys_including,
 };
 use crate::{
     DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE,
@@ -41,7 +42,7 @@ impl LedgerReader {
             journal => journal?,
         };
         // The journal is not replayed on a damaged database. `LedgerReader::check` and `verify` report the damage.
-        if let Ok(mut end) = check_base(&reader, None, acknowledged.as_ref()) {
+        if let Ok(mut end) = check_base(&reader, acknowledged.as_ref()) {
             recovery::replay(&reader, &mut end, &journal, &journal_path)?;
         }
         Ok((reader, acknowledged))
@@ -62,7 +63,7 @@ impl LedgerReader {
     /// # Errors
     /// If the ledger is damaged, has lost entries or has another version.
     pub fn check(&self, acknowledged: Option<&SignedHead>) -> Result<(), LedgerError> {
-        check(self, None, acknowledged).map(drop)
+        check(self, acknowledged).map(drop)
     }
 
     /// Appends a batch to a ledger opened by [`LedgerReader::open`]. The change stays in memory.
@@ -70,11 +71,20 @@ impl LedgerReader {
     /// # Errors
     /// [`LedgerError`] if the batch does not continue the ledger, or the ledger cannot be read.
     pub fn append_in_memory(&self, mut batch: LedgerBatch, key: &SecretKey) -> Result<(), LedgerError> {
-        let last = self.head()?.head;
+        let signed = self.head()?;
+        let last = signed.head;
         let prepared = Prepared::new(&mut batch, &self.frontier(last.tree.size)?, last.at_ms)?;
         let head = prepared.head(key);
         batch.check_root(head.head.tree)?;
         guarded(&self.path, || {
+            if last.coordinator != key.node_id() {
+                commit::write_signer(
+                    &self.database,
+                    &self.path,
+                    &keys_including(self, key.node_id())?,
+                    &signed,
+                )?;
+            }
             commit::write(&self.database, &self.path, &[Pending { batch, prepared, head }])
         })
     }

@@ -9,7 +9,7 @@ use redb::{
     backends::{FileBackend, InMemoryBackend},
 };
 use transport::{blob::BlobStore, directory::sync_directory};
-use wire::{identity::SecretKey, merkle::Frontier};
+use wire::{head::Head, identity::SecretKey, merkle::Frontier};
 
 use super::{Ledger, LedgerPhase, SNAPSHOT_EVERY, reset_journal, unix_now_ms};
 use crate::{
@@ -27,6 +27,7 @@ use crate::{
     startup::{
         check::{LedgerEnd, check_acknowledged, check_base},
         recovery,
+        signer::keys_including,
     },
     tables::commit,
 };
@@ -57,6 +58,8 @@ pub struct LedgerStorage<S, J = S> {
 impl Ledger {
     /// Opens the ledger in a state directory, or creates it. Blocks for milliseconds after a clean shutdown,
     /// and for one full read of the file after a crash.
+    ///
+    /// `key` is any key that the cluster has had. It signs the current head and all further ones.
     ///
     /// # Errors
     /// If the ledger is in use, is damaged, belongs to another coordinator or version, or I/O fails.
@@ -127,12 +130,17 @@ impl Ledger {
             }
             let reader = LedgerReader::new(database, path, files);
             let marked = marked.as_ref();
-            let mut end = check_base(&reader, Some(key.node_id()), marked)?;
+            let mut end = check_base(&reader, marked)?;
             let needs_upgrade = history::layouts::needs_upgrade(&reader)?;
             let stored = end.head;
             let recovered = recovery::replay(&reader, &mut end, &journal, &journal_path)?;
-            let LedgerEnd { frontier, head } = end;
-            check_acknowledged(&reader, head.head.coordinator, marked)?;
+            let LedgerEnd { frontier, mut head } = end;
+            check_acknowledged(&reader, marked)?;
+            if head.head.coordinator != key.node_id() {
+                let keys = keys_including(&reader, key.node_id())?;
+                head = Head { coordinator: key.node_id(), ..head.head }.sign(key);
+                commit::write_signer(&reader.database, path, &keys, &head)?;
+            }
             // The database must be durable before the journal is reset.
             if needs_upgrade || head != stored || recovered.contents.payload_bytes() > 0 {
                 commit::write(&reader.database, path, &[])?;
@@ -142,6 +150,10 @@ impl Ledger {
             // Write the mark even if it already has this head, because that write may not have reached the
             // disk.
             mark.set(&head)?;
+            if marked.is_some_and(|marked| marked.head.coordinator != key.node_id()) {
+                // The other slot may have the same size, and must not be taken for the newer one.
+                mark.set(&head)?;
+            }
             let journal = Journal::resume(Box::new(journal), recovered)
                 .map_err(LedgerError::io("write", &journal_path))?;
             reset_journal(&journal);

@@ -18,6 +18,7 @@ use super::{
     OUTCOMES, PACKED_KEY,
     blocks::{self, BLOCK_ENTRIES},
     checked_bytes,
+    keys::LedgerKeys,
     names::NameIndex,
     row_prefix,
     snapshot::{outcome_bytes, rows_of},
@@ -40,9 +41,7 @@ const BLOCK_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// # Errors
 /// If the database write fails.
 pub(crate) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -> Result<(), LedgerError> {
-    let mut transaction = database.begin_write()?;
-    transaction.set_durability(Durability::None).map_err(LedgerError::database("write", path))?;
-    let commit = Commit { transaction, path };
+    let commit = Commit::begin(database, path)?;
     let mut names = NameIndex::default();
     for Pending { batch, prepared, .. } in batches {
         for (position, entry) in (prepared.first..).zip(&batch.entries) {
@@ -65,8 +64,25 @@ pub(crate) fn write(database: &OpenDatabase, path: &Path, batches: &[Pending]) -
         names
             .write(&commit.transaction, batches[0].prepared.first, head.head.tree.size)
             .map_err(commit.failed())?;
+        commit.write_key_changes(database, batches)?;
         commit.write_head(head)?;
     }
+    commit.transaction.commit().map_err(LedgerError::database("write", path))
+}
+
+/// Stores the ledger's keys and replaces its last head, in one transaction. It is durable as with [`write()`].
+///
+/// # Errors
+/// If the database write fails.
+pub(crate) fn write_signer(
+    database: &OpenDatabase,
+    path: &Path,
+    keys: &LedgerKeys,
+    head: &SignedHead,
+) -> Result<(), LedgerError> {
+    let commit = Commit::begin(database, path)?;
+    keys.write(&commit.transaction).map_err(commit.failed())?;
+    commit.write_head(head)?;
     commit.transaction.commit().map_err(LedgerError::database("write", path))
 }
 
@@ -76,6 +92,12 @@ struct Commit<'a> {
 }
 
 impl Commit<'_> {
+    fn begin<'a>(database: &OpenDatabase, path: &'a Path) -> Result<Commit<'a>, LedgerError> {
+        let mut transaction = database.begin_write()?;
+        transaction.set_durability(Durability::None).map_err(LedgerError::database("write", path))?;
+        Ok(Commit { transaction, path })
+    }
+
     fn failed<E: Into<redb::Error>>(&self) -> impl Fn(E) -> LedgerError + use<'_, E> {
         LedgerError::database("write", self.path)
     }
@@ -189,6 +211,22 @@ impl Commit<'_> {
             sums.remove(&job.0).map_err(self.failed())?;
         }
         Ok(())
+    }
+
+    fn write_key_changes(&self, database: &OpenDatabase, batches: &[Pending]) -> Result<(), LedgerError> {
+        let entries = batches.iter().flat_map(|pending| &pending.batch.entries);
+        let changes: Vec<_> = entries
+            .filter_map(|entry| match &entry.record {
+                Record::KeyChanged(changed) => Some(&changed.change),
+                _ => None,
+            })
+            .collect();
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let mut keys = LedgerKeys::read(database, self.path)?;
+        keys.extend(changes);
+        keys.write(&self.transaction).map_err(self.failed())
     }
 
     fn write_head(&self, head: &SignedHead) -> Result<(), LedgerError> {

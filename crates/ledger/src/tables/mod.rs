@@ -2,6 +2,7 @@
 
 pub(crate) mod blocks;
 pub(crate) mod commit;
+pub(crate) mod keys;
 pub(crate) mod names;
 pub(crate) mod past;
 pub(crate) mod snapshot;
@@ -36,6 +37,8 @@ pub(crate) const ENTRIES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new
 pub(crate) const NODES: TableDefinition<'_, u64, &[u8; 32]> = TableDefinition::new("nodes");
 /// Maps a ledger size to the signed head of that size. `commit.rs` explains which heads are kept.
 pub(crate) const HEADS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("heads");
+/// Holds the encoded changes of the cluster's key (`keys.rs`). The first change creates the table.
+pub(crate) const KEY_CHANGES: TableDefinition<'_, (), &[u8]> = TableDefinition::new("key changes");
 /// Maps a job to its [`JobRow`].
 pub(crate) const JOBS: TableDefinition<'_, &[u8; 16], &[u8; JOB_ROW_BYTES]> = TableDefinition::new("jobs");
 /// Maps a job and the zero-based number of one of its entries to that entry's position. An entry without a

@@ -26,6 +26,7 @@ use crate::{
     reader::LedgerReader,
     tables::{
         JobRow,
+        keys::LedgerKeys,
         snapshot::{Snapshot, StoredEntry},
     },
 };
@@ -121,6 +122,7 @@ pub fn verify(
         found,
         frontier: Frontier::default(),
         heads: VecDeque::new(),
+        keys: reader.keys().ok(),
         rules: RuleChecker::new(),
         signatures: Signatures::default(),
         unchecked: Vec::new(),
@@ -137,6 +139,8 @@ struct LedgerVerifier<'a> {
     frontier: Frontier,
     /// The heads not yet compared, smallest first.
     heads: VecDeque<SignedHead>,
+    /// `None` if they are unreadable, which the startup checks report.
+    keys: Option<LedgerKeys>,
     rules: RuleChecker,
     signatures: Signatures,
     /// The number of index rows that pointed to an entry.
@@ -153,7 +157,7 @@ impl LedgerVerifier<'_> {
         acknowledged: Option<&SignedHead>,
         mut on_progress: impl FnMut(u64, u64),
     ) -> Result<LedgerFindings, LedgerError> {
-        if let Err(error) = crate::startup::check::check(self.reader, None, acknowledged) {
+        if let Err(error) = crate::startup::check::check(self.reader, acknowledged) {
             self.found.fault(None, error.to_string());
         }
         match self.reader.heads() {
@@ -282,8 +286,11 @@ impl LedgerVerifier<'_> {
             self.found.heads += 1;
             let head = signed.head;
             let size = signed.head.tree.size;
-            if !signed.is_authentic() || Some(head.coordinator) != self.found.coordinator {
-                self.found.fault(None, format!("the head of {size} entries is not signed by the founder"));
+            if self.keys.as_ref().is_some_and(|keys| !keys.has_signed(&signed)) {
+                self.found.fault(
+                    None,
+                    format!("the head of {size} entries is not signed by the founder or a successor"),
+                );
             }
             if head.tree != self.frontier.root() || head.at_ms != self.found.from_to_ms.1 {
                 self.found.fault(None, format!("the head of {size} entries does not match the entries"));

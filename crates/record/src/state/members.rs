@@ -1,9 +1,9 @@
-//! Tracks which keys are enrolled, and which are revoked.
+//! Tracks which keys are enrolled, which are revoked, and which the cluster itself has had.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wire::identity::NodeId;
+use wire::{identity::NodeId, key_change::KeyChain};
 
 use super::violation::RuleViolation;
 use crate::ledger::{Enrolment, Entry, Record};
@@ -17,6 +17,17 @@ pub struct Members {
     pub unlisted: BTreeSet<NodeId>,
     pub clients: BTreeMap<NodeId, EnrolledClient>,
     pub revoked: BTreeSet<NodeId>,
+    /// The changes of the cluster's key. This field and the next are omitted while they are empty, so that earlier
+    /// versions can read the snapshot.
+    #[serde(default, skip_serializing_if = "has_no_changes")]
+    pub keys: KeyChain,
+    /// The peers that the latest change of the key has kept admitted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub kept_peers: BTreeSet<NodeId>,
+}
+
+fn has_no_changes(keys: &KeyChain) -> bool {
+    keys.changes().is_empty()
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +38,7 @@ pub struct EnrolledClient {
 }
 
 impl Members {
-    /// Applies an entry about a member, and ignores any other.
+    /// Applies an entry about a member or the cluster's key, and ignores any other.
     ///
     /// # Errors
     /// The rule that the entry violates. A revoked key stays revoked.
@@ -50,6 +61,11 @@ impl Members {
             Record::Removed { worker } => {
                 self.unlisted.insert(*worker);
                 return self.workers.get(worker).map(drop).ok_or(RuleViolation::NotEnrolled(*worker));
+            }
+            Record::KeyChanged(changed) => {
+                self.keys.push(changed.change.clone())?;
+                self.kept_peers.clone_from(&changed.peers);
+                return Ok(());
             }
             _ => return Ok(()),
         };

@@ -31,6 +31,7 @@ use serde::{Deserialize, Serialize};
 use wire::{
     identity::NodeId,
     ids::JobId,
+    key_change::KeyChangeFault,
     status::JobState,
     unit::{Unit, UnitVerdict},
 };
@@ -85,6 +86,9 @@ pub struct State {
     dissents: RecentDissents,
     #[serde(default)]
     activities: Activities,
+    /// The key in the first entry. A snapshot omits it: see [`State::set_founder`].
+    #[serde(skip)]
+    founder: Option<NodeId>,
 }
 
 /// What an entry did, besides changing the state.
@@ -172,7 +176,14 @@ impl State {
                 self.standings.readmit(*worker, *engine);
             }
             Record::Readmitted { worker, .. } => violations.push(RuleViolation::NotQuarantined(*worker)),
+            Record::Founded { coordinator, .. } if position == 0 => self.set_founder(*coordinator),
+            Record::KeyChanged(changed)
+                if self.key().is_some_and(|key| key != changed.change.succession.old) =>
+            {
+                violations.push(KeyChangeFault::Gap.into());
+            }
             Record::Enrolled(_)
+            | Record::KeyChanged(_)
             | Record::ClientEnrolled { .. }
             | Record::Revoked { .. }
             | Record::Removed { .. } => {
@@ -332,6 +343,16 @@ impl State {
         let job = record.job().and_then(|job| self.job(job));
         let at_ms = now_ms.max(job.map_or(0, |job| job.last_entry_ms));
         Entry { at_ms: if may_follow(self.at_ms, at_ms) { at_ms } else { self.at_ms }, record }
+    }
+
+    /// Completes a state that was read from a snapshot with the key in the ledger's first entry.
+    pub fn set_founder(&mut self, founder: NodeId) {
+        self.founder = Some(founder);
+    }
+
+    /// Returns the cluster's key according to the applied entries.
+    pub fn key(&self) -> Option<NodeId> {
+        self.members.keys.newest().or(self.founder)
     }
 
     /// The number of applied entries.

@@ -1,6 +1,6 @@
 //! Lists the ways in which a ledger entry can contradict the entries before it.
 
-use wire::{identity::NodeId, ids::JobId, unit::Unit};
+use wire::{identity::NodeId, ids::JobId, key_change::KeyChangeFault, unit::Unit};
 
 use crate::agreed::ProposalError;
 
@@ -45,6 +45,8 @@ pub enum RuleViolation {
     Revoked { role: &'static str, key: NodeId },
     #[error("an agreed value is invalid: {0}")]
     Agreed(#[from] ProposalError),
+    #[error(transparent)]
+    KeyChange(#[from] KeyChangeFault),
 }
 
 impl RuleViolation {

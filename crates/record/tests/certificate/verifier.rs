@@ -394,6 +394,7 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         Record::Founded { .. }
         | Record::Enrolled(_)
         | Record::Revoked { .. }
+        | Record::KeyChanged(_)
         | Record::Readmitted { .. }
         | Record::ClientEnrolled { .. }
         | Record::Removed { .. }
