@@ -49,6 +49,7 @@ pub(super) fn synced(history: &mut WorldHistory, entries: &[Entry]) -> Result<()
             | Record::Corrected { .. }
             | Record::Extended { .. }
             | Record::Revoked { .. }
+            | Record::KeyChanged(_)
             | Record::ClientEnrolled { .. }
             | Record::Removed { .. }
             | Record::Quarantined(_)
