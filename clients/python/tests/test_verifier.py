@@ -35,6 +35,21 @@ class Verifier(unittest.TestCase):
         with self.assertRaisesRegex(Fault, "1 of the workers that agree are among the keys that you trust"):
             verify((VECTORS / "digits.quorate").read_bytes(), trust=[WORKERS[0]] * 2)
 
+    def test_trust_follows_a_change_of_the_key_only_forward(self):
+        rotated = VECTORS / "rotated.quorate"
+        said = verify(rotated.read_bytes(), trust=COORDINATOR)
+        self.assertIn(f"you trust only the retired key {COORDINATOR}", said)
+        self.assertNotIn("trusted", said)
+        new = said.split("coordinator ")[1][:64]
+        self.assertNotIn("you trust only", verify(rotated.read_bytes(), trust=[COORDINATOR, new]))
+        for keys, code in (([COORDINATOR], 0), ([new], 0), ([COORDINATOR, *WORKERS], 0), ([COORDINATOR, STRANGER], 1)):
+            self.assertEqual(exit_codes(rotated, "--trust", *keys), [code, code], keys)
+        text = subprocess.check_output([cluster.PROGRAMS / "coordinator", "verify", rotated, "--trust", COORDINATOR], text=True)
+        self.assertRegex(text, "holds: .*the key that you trust is retired")
+        self.assertEqual(exit_codes(VECTORS / "digits.quorate", "--trust", new), [1, 1])
+        with self.assertRaisesRegex(Fault, "fetch the result again"):
+            verify((VECTORS / "digits.quorate").read_bytes(), trust=new)
+
     def test_a_file_must_have_the_accepted_digits(self):
         file = Path(self.enterContext(tempfile.TemporaryDirectory()), "value.txt")
         for value, code in (("2.7182818284", 0), ("\ufeff2.71828 18284\r\n", 0), ("2.7182818285", 1), ("2.718281828", 1), ("", 1)):

@@ -14,7 +14,9 @@ use std::{
 
 use cli::output;
 use indicatif::ProgressBar;
-use ledger::{LedgerError, LedgerFindings, LedgerReader, acknowledged_head, restore_head, time, verify};
+use ledger::{
+    LedgerError, LedgerFindings, LedgerKeyChange, LedgerReader, acknowledged_head, restore_head, time, verify,
+};
 use record::certificate::{CERTIFICATE_MAGIC, CertificateHead, read_head};
 use serde_json::json;
 use wire::{cosigned::Cosigned, head::SignedHead, limits::TEXT_BYTES_MAX, merkle::TreeRoot};
@@ -82,7 +84,10 @@ fn verify_and_print(arguments: &LedgerVerify, view: &LedgerView) -> Result<ExitC
         found.heads = found.heads.saturating_sub(own.count() as u64);
     }
     let lines = if arguments.json {
-        vec![json!({ "sound": found.is_valid(), "found": found, "tree": tree }).to_string()]
+        vec![
+            json!({ "sound": found.is_valid(), "found": found, "tree": tree, "warnings": found.warnings() })
+                .to_string(),
+        ]
     } else {
         report_lines(&found, tree, reader.path())
     };
@@ -96,10 +101,10 @@ fn report_lines(found: &LedgerFindings, tree: Option<TreeRoot>, path: &Path) -> 
     } = found;
     let [accepted, undecided, failed] = found.verdicts;
     let (from, to) = found.from_to_ms;
-    let founder = found.coordinator.map_or_else(|| "nobody".to_owned(), |node| node.to_string());
+    let key = found.key.or(found.coordinator).map_or_else(|| "nobody".to_owned(), |node| node.to_string());
     let root = tree.map_or_else(|| "unknown".to_owned(), |tree| tree.root.to_string());
     let mut lines = vec![
-        format!("{}: the ledger of coordinator {founder}", path.display()),
+        format!("{}: the ledger of coordinator {key}", path.display()),
         format!("read: {entries} entries, from {} to {}", time(from), time(to)),
         format!("hashes: taken of every entry, and of all {nodes} nodes of the tree over them; root {root}"),
         format!("heads: {heads} signed heads compared with the entries that they vouch for"),
@@ -110,6 +115,11 @@ fn report_lines(found: &LedgerFindings, tree: Option<TreeRoot>, path: &Path) -> 
         ),
         format!("beside the log: the index, {outcomes} short outcomes and {files} expression files"),
     ];
+    for LedgerKeyChange { position, change } in &found.key_changes {
+        let place = position.map_or_else(String::new, |position| format!(" in entry {position}"));
+        lines.push(format!("key: changed{place} {change}"));
+    }
+    lines.extend(found.warnings().iter().map(|warning| format!("warning: {warning}")));
     if found.is_valid() {
         lines.push("sound: everything is as it was written and signed".to_owned());
         return lines;
@@ -193,19 +203,31 @@ fn head(arguments: &LedgerHead) -> Result<ExitCode, CommandError> {
 }
 
 fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<ExitCode, CommandError> {
-    let founder = reader.head().map_err(CommandError::coordinator)?.head.coordinator;
+    let keys = reader.keys().map_err(CommandError::coordinator)?;
+    let key = keys.current();
+    let note_if_retired = |name: &str, signed: &SignedHead| {
+        let retired = signed.head.coordinator;
+        if retired != key {
+            eprintln!(
+                "note: {name} is signed by the retired key {retired}; it is evidence only if it was saved before that key \
+                 could be stolen"
+            );
+        }
+    };
+    note_if_retired("the last head of the ledger here", &reader.head().map_err(CommandError::coordinator)?);
     let mut heads_to_compare = Vec::new();
     for text in [&arguments.old, &arguments.new] {
         if let Ok(size) = text.parse::<u64>() {
             heads_to_compare.push((reader.root(size).map_err(CommandError::coordinator)?, BTreeSet::new()));
             continue;
         }
-        let CertificateHead { head: signed, cosigned } = read_head_file(Path::new(text))?;
-        if signed.head.coordinator != founder || !signed.is_authentic() {
+        let CertificateHead { head: signed, cosigned, .. } = read_head_file(Path::new(text))?;
+        if !keys.has_signed(&signed) {
             return Ok(print_inconsistent(&format!(
-                "{text} is not signed by the coordinator {founder}, whose ledger this is"
+                "{text} is not signed by the coordinator {key}, whose ledger this is"
             )));
         }
+        note_if_retired(text, &signed);
         heads_to_compare.push((signed.head.tree, cosigned.iter().flat_map(Cosigned::signers).collect()));
     }
     let [(old, old_signers), (new, new_signers)] = &heads_to_compare[..] else {
@@ -248,9 +270,10 @@ fn consistency(arguments: &LedgerConsistency, reader: &LedgerReader) -> Result<E
     if new.check_consistency(&old, &path).is_err() {
         return Ok(print_inconsistent("the later head does not continue the earlier one"));
     }
+    let earlier = if key == keys.founder { "" } else { " or of its earlier keys" };
     println!(
         "yes: the first {} of {} entries are the same, as {} nodes of the tree prove; both heads are those of \
-         coordinator {founder}",
+         coordinator {key}{earlier}",
         old.size,
         new.size,
         path.nodes.len()

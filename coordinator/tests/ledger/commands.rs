@@ -16,7 +16,7 @@ use wire::{
     merkle::MerkleTree,
 };
 
-use crate::fixtures::{enrolments, key, submitted, whole_job, worker};
+use crate::fixtures::{cluster_key, enrolments, key, key_changed, submitted, whole_job, worker};
 
 fn run(folder: &Path, arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_coordinator"))
@@ -166,7 +166,8 @@ fn cosigned(head: SignedHead, signers: &[u8]) -> Vec<u8> {
     let cosigned =
         Some(Cosigned { signatures: signers.iter().map(sign).collect(), members: members.clone() });
     let mut bytes = Vec::new();
-    CertificateBuilder::begin(&mut bytes, CertificateHead { head, cosigned }, 1, None).expect("writable");
+    CertificateBuilder::begin(&mut bytes, CertificateHead { cosigned, ..head.into() }, 1, None)
+        .expect("writable");
     bytes
 }
 
@@ -216,4 +217,40 @@ fn every_command_reports_a_missing_ledger() {
         assert!(code == 6 && text.contains("there is no ledger"), "{command:?}: {text}");
     }
     assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 0);
+}
+
+#[test]
+fn heads_from_both_sides_of_a_key_change_are_compared_with_the_ledger() {
+    let [folder, other] = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
+    let path = folder.path();
+    let append_and_save = |state_dir: &Path, key, entries, name: &str| {
+        let mut ledger = Ledger::open(state_dir, &cluster_key(key), Durability::Synced).expect("a ledger");
+        ledger.append(&LedgerBatch { entries, ..LedgerBatch::default() }).expect("writable");
+        std::fs::write(path.join(name), run(state_dir, &["head"]).stdout).expect("a file");
+    };
+    let expect = |arguments: &[&str], expected_code, words: &str| {
+        let (text, code) = run_text(path, arguments);
+        assert!(code == expected_code && text.contains(words), "{arguments:?}: {text}");
+    };
+    append_and_save(path, 1, enrolments(), "before");
+    append_and_save(path, 1, vec![key_changed(1, 2)], "between");
+    expect(&["verify"], 0, "warning: the last head is signed by the retired key");
+    append_and_save(path, 2, whole_job(1, 3), "after");
+    expect(&["verify"], 0, "key: changed in entry 8 from");
+    expect(&["show"], 0, "rotated     the cluster's key from");
+    let json: serde_json::Value =
+        serde_json::from_slice(&run(path, &["verify", "--json"]).stdout).expect("JSON");
+    assert_eq!(json["found"]["coordinator"], key().node_id().to_string());
+    assert_eq!(json["found"]["key"], cluster_key(2).node_id().to_string());
+    assert_eq!(json["found"]["key_changes"][0]["position"], 8);
+    assert_eq!(json["warnings"], serde_json::json!([]));
+    expect(&["consistency", "before", "after"], 0, "note: before is signed by the retired key");
+    expect(&["consistency", "between", "after"], 0, "yes: the first 9 of 16");
+
+    append_and_save(other.path(), 1, vec![key_changed(1, 9)], "forked");
+    append_and_save(other.path(), 1, whole_job(2, 20), "longer");
+    append_and_save(other.path(), 9, Vec::new(), "side");
+    expect(&["consistency", "forked", "after"], 1, "with another root");
+    expect(&["consistency", "after", "longer"], 1, "note: longer is signed by the retired key");
+    expect(&["consistency", "before", "side"], 1, "is not signed by the coordinator");
 }

@@ -195,7 +195,8 @@ impl Draft {
             }
             None => None,
         };
-        let heading = CertificateHead { head, cosigned: (signers.cosign)(head.head.tree) };
+        let key_changes = ledger.keys()?.changes_up_to(head.head.coordinator);
+        let heading = CertificateHead { head, cosigned: (signers.cosign)(head.head.tree), key_changes };
         let mut builder = match extent {
             Extent::Whole => CertificateBuilder::begin(out, heading, count, file.as_deref())?,
             Extent::Abridged => CertificateBuilder::abridged(out, heading, count, file.as_deref())?,

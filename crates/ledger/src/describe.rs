@@ -7,13 +7,14 @@ use std::{
 
 use record::{
     agreed::Agreed,
+    key_change::KeyChangeSummary,
     ledger::{Decided, Enrolment, KeyChanged, NoteTopic, Record},
     report::AnswerExcerpts,
     standing::Quarantined,
     units::{UnitDissented, UnitQuarantined, UnitsScreened, UnitsVoted},
     verdict::Verdict,
 };
-use wire::{ballot::CountedBallot, key_change::KeySuccession, unit::UnitVerdict};
+use wire::{ballot::CountedBallot, unit::UnitVerdict};
 
 /// The end of the year 9999. RFC 3339 cannot represent later times.
 const TIME_MS_MAX: u64 = 253_402_300_799_999;
@@ -114,15 +115,9 @@ pub fn describe(record: &Record) -> String {
 }
 
 fn describe_key_change(KeyChanged { change, peers }: &KeyChanged) -> String {
-    let KeySuccession { old, new, voters } = &change.succession;
-    let mut parts = vec![format!("rotated     the cluster's key from {old} to {new}")];
-    if !voters.is_empty() {
-        parts.push(format!("approved by {} of {} voters", change.approvals.len(), voters.len()));
-    }
-    if !peers.is_empty() {
-        parts.push(format!("{} peers stay admitted", peers.len()));
-    }
-    parts.join("; ")
+    let kept =
+        if peers.is_empty() { String::new() } else { format!("; peers that stay admitted: {}", peers.len()) };
+    format!("rotated     the cluster's key {}{kept}", KeyChangeSummary::from(change))
 }
 
 fn describe_screened(screened: &UnitsScreened) -> String {

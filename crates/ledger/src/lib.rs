@@ -84,7 +84,7 @@ pub use store::{
     writer::{BatchRefused, CommitProgress, Committer, LedgerWriter},
 };
 pub use tables::{keys::LedgerKeys, past::PastJob};
-pub use verify::{FAULTS_SHOWN_MAX, LedgerFault, LedgerFindings, verify};
+pub use verify::{FAULTS_SHOWN_MAX, LedgerFault, LedgerFindings, LedgerKeyChange, verify};
 
 /// Name of the database in the state directory.
 pub const DATABASE_FILE: &str = "ledger.redb";

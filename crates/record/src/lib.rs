@@ -7,6 +7,7 @@
 pub mod agreed;
 pub mod audit;
 pub mod certificate;
+pub mod key_change;
 pub mod ledger;
 pub mod report;
 pub mod rule;

@@ -67,7 +67,13 @@ impl CertificateCheck {
     }
 
     pub fn headline(&self) -> String {
-        format!("{} holds: job {} ({})", self.file.display(), self.findings.name, self.findings.job)
+        let Findings { name, job, trusted, .. } = &self.findings;
+        let caveat = if trusted.retired_key.is_some() {
+            "; the key that you trust is retired, and a successor has signed"
+        } else {
+            ""
+        };
+        format!("{} holds: job {name} ({job}){caveat}", self.file.display())
     }
 
     pub fn sections(&self) -> Vec<ExplanationSection> {
@@ -289,6 +295,7 @@ fn signers(found: &Findings) -> Vec<String> {
         found.ledger.size,
         time(found.head_at_ms)
     ));
+    sentences.extend(found.key_changes.iter().map(|change| format!("the cluster changed its key {change}")));
     sentences.extend(found.cosigned.as_ref().map(cosigners));
     sentences
 }
@@ -370,8 +377,13 @@ fn assumptions(verified: &CertificateCheck) -> Vec<String> {
             tasks(found.fewer_ways)
         ));
     }
-    if !found.trusted.coordinator {
-        let key: NodeId = found.coordinator;
+    let key: NodeId = found.coordinator;
+    if let Some(retired) = found.trusted.retired_key {
+        sentences.push(format!(
+            "the cluster itself replaced {retired}, which you trust, with {key}: a thief of a retired key can forge a change \
+             and its voters; ask the cluster's owner for the new key, and name it with --trust"
+        ));
+    } else if !found.trusted.coordinator {
         sentences.push(format!("{key} is the coordinator's key: only the certificate itself says so"));
     }
     if found.cosigned.is_some() {

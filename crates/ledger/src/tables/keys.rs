@@ -48,6 +48,11 @@ impl LedgerKeys {
         self.contains(signed.head.coordinator) && signed.is_authentic()
     }
 
+    /// Returns the changes that lead from the founder's key to `key`, which is one of these keys.
+    pub(crate) fn changes_up_to(&self, key: NodeId) -> Vec<KeyChange> {
+        self.chain.changes().iter().take_while(|change| change.succession.old != key).cloned().collect()
+    }
+
     /// Appends each change that continues the chain. Known and invalid changes are skipped.
     pub(crate) fn extend<'c>(&mut self, changes: impl IntoIterator<Item = &'c KeyChange>) {
         for change in changes {

@@ -6,6 +6,7 @@
 
 mod ballots;
 mod enrolled;
+mod key_changes;
 mod rules;
 
 use std::collections::VecDeque;
@@ -20,6 +21,7 @@ use wire::{
     merkle::{Frontier, NodeStore, leaf_digest},
 };
 
+pub use self::key_changes::LedgerKeyChange;
 use self::{ballots::Signatures, rules::RuleChecker};
 use crate::{
     error::{LedgerError, guarded},
@@ -41,6 +43,10 @@ pub const FAULTS_SHOWN_MAX: usize = 100;
 pub struct LedgerFindings {
     /// The founder, or `None` if the founding entry is unreadable.
     pub coordinator: Option<NodeId>,
+    /// The cluster's current key, or `None` if its changes are damaged.
+    pub key: Option<NodeId>,
+    /// The changes from the founder's key to the current one.
+    pub key_changes: Vec<LedgerKeyChange>,
     /// The last signed head, or `None` if it is unreadable.
     pub head: Option<SignedHead>,
     pub entries: u64,
@@ -101,6 +107,8 @@ pub fn verify(
     let snapshot = reader.snapshot()?;
     let found = LedgerFindings {
         coordinator: None,
+        key: None,
+        key_changes: Vec::new(),
         head: None,
         entries: 0,
         from_to_ms: (0, 0),
@@ -243,6 +251,7 @@ impl LedgerVerifier<'_> {
         for what in self.rules.check_entry(&entry) {
             self.found.fault(position, what);
         }
+        self.found.note_key_change(position, &self.rules.state.members().keys);
         if let Some(job) = entry.record.job()
             && let Some(number) = self.rules.state.job(job).map(|job| job.entries - 1)
         {
@@ -311,6 +320,9 @@ impl LedgerVerifier<'_> {
             if self.rules.state.job(job).is_none_or(|job| job.removal.is_none()) {
                 self.found.fault(position, format!("its expression file {file} is missing"));
             }
+        }
+        if let Some(keys) = &self.keys {
+            self.found.compare_key_changes(keys, &self.rules.state.members().keys);
         }
         self.check_index();
         self.check_outcomes();

@@ -24,7 +24,7 @@ use wire::{
     status::JobState,
 };
 
-use crate::fixtures::{key, submitted, worker};
+use crate::fixtures::{cluster_key, entry, key, key_changed, submitted, worker};
 
 const TEXT: &str =
     "name = \"lines\"\nkind = \"expressions\"\n[expressions]\nfile = \"lines.txt\"\nbatch = 1\n";
@@ -117,4 +117,26 @@ fn a_certificate_from_the_ledger_verifies_and_an_unknown_job_is_refused() {
     let unknown =
         certificate::write(ledger.reader(), &key(), JobId([0; 16]), Extent::Whole, stored, Vec::new());
     assert!(matches!(unknown, Err(CertificateError::UnknownJob(_))));
+}
+
+#[test]
+fn a_certificate_has_the_changes_that_lead_to_its_signer() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let open = |key| Ledger::open(folder.path(), &cluster_key(key), Durability::Synced).expect("a ledger");
+    let (job, records, _) = job();
+    let mut entries: Vec<Entry> = records.into_iter().map(entry).collect();
+    // The job runs across the first change, and ends before the second.
+    entries.insert(2, key_changed(1, 2));
+    entries.push(key_changed(2, 3));
+    let file = Digest::of(Domain::AttachedFile, FILE.as_bytes());
+    open(1).reader().files().put(file, FILE.as_bytes().into()).expect("writable");
+    open(1).append(&LedgerBatch { entries, ..LedgerBatch::default() }).expect("writable");
+    for number in 1..=3 {
+        let signer = cluster_key(number);
+        let bytes =
+            certificate::write(open(number).reader(), &signer, job, Extent::Whole, |_| None, Vec::new());
+        let found = verify(&bytes.expect("it is written")[..], &[key().node_id()]).expect("it holds");
+        assert_eq!(found.coordinator, signer.node_id());
+        assert_eq!(found.key_changes.len(), usize::from(number) - 1);
+    }
 }

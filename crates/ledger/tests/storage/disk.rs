@@ -9,6 +9,7 @@ use std::{
 
 use ledger::{AttachedFiles, Ledger, LedgerError, LedgerStorage};
 use redb::StorageBackend;
+use wire::identity::SecretKey;
 
 use crate::fixtures::key;
 
@@ -156,9 +157,13 @@ pub(crate) fn replay(files: &mut Images, operation: &DiskOperation) {
 }
 
 pub(crate) fn open(disk: &SharedDisk) -> Result<Ledger, LedgerError> {
+    open_with(disk, &key())
+}
+
+pub(crate) fn open_with(disk: &SharedDisk, key: &SecretKey) -> Result<Ledger, LedgerError> {
     let file = |file| DiskFile { disk: Arc::clone(disk), file };
     let storage = LedgerStorage { database: file(0), mark: file(1), journal: file(2) };
-    Ledger::open_on(storage, Path::new("ledger.redb"), AttachedFiles::in_memory(), &key())
+    Ledger::open_on(storage, Path::new("ledger.redb"), AttachedFiles::in_memory(), key)
 }
 
 /// Returns the current contents of the files.

@@ -4,7 +4,7 @@ use job::{answers::Version, outcome::Outcome, policy::Policy};
 use ledger::{LedgerReader, ProvenEntries, WrittenEntry, certificate::CertificateError};
 use record::{
     certificate::CertificateBuilder,
-    ledger::{Decided, Enrolment, Entry, Record, Submitted},
+    ledger::{Decided, Enrolment, Entry, KeyChanged, Record, Submitted},
     verdict::Verdict,
 };
 use wire::{
@@ -14,6 +14,7 @@ use wire::{
     formula::Formula,
     identity::SecretKey,
     ids::{JobId, TaskId},
+    key_change::KeyChange,
     message::EngineIntroduction,
     status::JobState,
 };
@@ -154,4 +155,19 @@ pub(crate) fn check_inclusion(
     }
     let is_there = builder.end_entries(|leaves| root_of(&proven, leaves))?;
     if is_there || count == 0 { Ok(found) } else { Err(CertificateError::Unreadable(job)) }
+}
+
+/// Returns the cluster's key with this number. Key 1 is the founder's.
+pub(crate) fn cluster_key(number: u8) -> SecretKey {
+    SecretKey::from_seed(&[number; 32])
+}
+
+pub(crate) fn key_change(old: u8, new: u8) -> KeyChange {
+    KeyChange::new(&cluster_key(old), &cluster_key(new), [].into())
+}
+
+/// Returns the entry of a change that keeps worker `new` as a peer.
+pub(crate) fn key_changed(old: u8, new: u8) -> Entry {
+    let changed = KeyChanged { change: key_change(old, new), peers: [worker(new).node_id()].into() };
+    entry(Record::KeyChanged(Box::new(changed)))
 }

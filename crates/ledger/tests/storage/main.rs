@@ -7,6 +7,7 @@ mod crash;
 mod damage;
 mod disk;
 mod fixtures;
+mod keys;
 mod retired;
 mod state;
 mod store;

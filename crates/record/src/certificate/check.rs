@@ -21,8 +21,9 @@ use wire::{
 };
 
 use super::{
-    CertificateFault, Findings, JobEnding, Preamble, UnacceptedTask,
+    CertificateFault, Findings, JobEnding, UnacceptedTask,
     findings::{AxisSpread, Cosigners, TrustedKeys, WorkerFindings},
+    preamble::Preamble,
 };
 use crate::{
     audit::AuditTally,
@@ -71,7 +72,7 @@ pub(super) struct EntryVerifier {
 impl EntryVerifier {
     /// Starts from the job's submission and the plan derived from its text.
     pub(super) fn new(
-        Preamble { head, cosigned, .. }: &Preamble,
+        Preamble { head, cosigned, key_changes, .. }: &Preamble,
         submitted: Submitted,
         at_ms: u64,
         name: String,
@@ -81,10 +82,8 @@ impl EntryVerifier {
         let Submitted { job, submitter, policy, .. } = submitted;
         let coordinator = head.head.coordinator;
         let trust: BTreeSet<NodeId> = trust.iter().copied().collect();
-        let trusted = TrustedKeys {
-            coordinator: trust.contains(&coordinator),
-            workers: trust.iter().any(|key| *key != coordinator),
-        };
+        let key_changes: Vec<_> = key_changes.iter().map(Into::into).collect();
+        let trusted = TrustedKeys::of(&trust, coordinator, &key_changes);
         let cosigned = cosigned.as_ref().map(|cosigned| {
             let signed = cosigned.signers().collect::<Vec<_>>();
             let coordinators = cosigned.members.len();
@@ -95,6 +94,7 @@ impl EntryVerifier {
             name,
             submitter,
             coordinator,
+            key_changes,
             ledger: head.head.tree,
             cosigned,
             head_at_ms: head.head.at_ms,

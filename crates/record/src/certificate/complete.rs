@@ -7,8 +7,9 @@ use std::io::Write;
 use wire::identity::{NodeId, Signature};
 
 use super::{
-    CERTIFICATE_MAGIC, PREAMBLE_BYTES_MAX,
+    CERTIFICATE_MAGIC,
     hashing_writer::{BuildError, HashingWriter},
+    preamble::Preamble,
 };
 
 /// The size of the header before the preamble: magic, version and preamble length. The attached file is
@@ -33,7 +34,8 @@ pub enum CompletionError {
 pub fn preamble_bytes(header: &[u8]) -> Option<u64> {
     let (before, length) = header.split_last_chunk::<4>()?;
     let length = u64::from(u32::from_be_bytes(*length));
-    (before.starts_with(&CERTIFICATE_MAGIC) && length <= PREAMBLE_BYTES_MAX).then_some(length)
+    let version = u32::from_be_bytes(before.strip_prefix(&CERTIFICATE_MAGIC)?.try_into().ok()?);
+    (length <= Preamble::bytes_max(version)).then_some(length)
 }
 
 /// Merges an abridged certificate with the omitted parts.

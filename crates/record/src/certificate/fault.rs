@@ -4,10 +4,17 @@
 use std::io;
 
 use job::JobFileErrors;
-use wire::{codec::DecodeError, digest::Digest, identity::NodeId, ids::JobId, status::JobState};
+use wire::{
+    codec::DecodeError, digest::Digest, identity::NodeId, ids::JobId, key_change::KeyChangeFault,
+    status::JobState,
+};
 
 use super::CERTIFICATE_VERSION;
 use crate::rule::Shortfall;
+
+/// A certificate does not know later keys of its cluster, so such a key looks like that of a worker without ballots.
+const AFTER_KEY_CHANGE: &str = "; if the cluster has changed its key, its new key does not vouch for a certificate of \
+                                an earlier one: fetch the result again, or name the workers' keys";
 
 /// Why a certificate is rejected.
 #[derive(Debug, thiserror::Error)]
@@ -39,6 +46,12 @@ pub enum CertificateFault {
     /// version.
     #[error("the coordinators' signatures on the head of the ledger are missing or invalid")]
     Cosignatures,
+    #[error(transparent)]
+    KeyChange(#[from] KeyChangeFault),
+    #[error(
+        "the changes of the cluster's key do not end at coordinator {coordinator}, or do not fit the certificate's version"
+    )]
+    KeyChainEnd { coordinator: NodeId },
     #[error("the certificate's entries are not in the ledger of {size} entries that its head names")]
     NotInLedger { size: u64 },
     #[error(
@@ -143,7 +156,8 @@ pub enum CertificateFault {
     #[error("the outcome of task {index} has the digest {found}, but {accepted} was accepted")]
     OutcomeDiffers { index: u64, found: Digest, accepted: Digest },
     #[error(
-        "task {index}: {trusted} of the workers that agree are among the keys that you trust, and the quorum is {quorum}"
+        "task {index}: {trusted} of the workers that agree are among the keys that you trust, and the quorum is {quorum}{}",
+        if *trusted == 0 { AFTER_KEY_CHANGE } else { "" }
     )]
     Untrusted { index: u64, trusted: u32, quorum: u32 },
 }

@@ -7,6 +7,8 @@ use job::policy::Policy;
 use serde::Serialize;
 use wire::{identity::NodeId, ids::JobId, merkle::TreeRoot, status::JobState};
 
+use crate::key_change::KeyChangeSummary;
+
 /// The facts that a valid certificate establishes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Findings {
@@ -15,8 +17,10 @@ pub struct Findings {
     pub name: String,
     /// The submitter, according to the coordinator.
     pub submitter: NodeId,
-    /// The ledger's key.
+    /// The cluster's key at the time of signing.
     pub coordinator: NodeId,
+    /// The changes that led to that key, the oldest first.
+    pub key_changes: Vec<KeyChangeSummary>,
     pub ledger: TreeRoot,
     /// `None` if the coordinator was alone or no member could cosign.
     pub cosigned: Option<Cosigners>,
@@ -144,8 +148,26 @@ pub struct WorkerFindings {
 /// Which keys the caller supplied as trusted. All other keys come from the certificate alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct TrustedKeys {
+    /// Whether the key that signed the certificate was itself supplied.
     pub coordinator: bool,
+    /// Otherwise, the newest supplied key from which changes lead to the signer. A thief of that key, or of a later
+    /// retired one, could have forged them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retired_key: Option<NodeId>,
     /// Whether worker keys were supplied. If so, on every accepted task the trusted workers alone reach the
     /// quorum and the diversity that the policy requires.
     pub workers: bool,
+}
+
+impl TrustedKeys {
+    /// Sorts the supplied keys. A key that the cluster has not had counts as a worker's.
+    pub(super) fn of(trust: &BTreeSet<NodeId>, signer: NodeId, changes: &[KeyChangeSummary]) -> Self {
+        let retired: Vec<NodeId> = changes.iter().map(|change| change.old).collect();
+        let coordinator = trust.contains(&signer);
+        Self {
+            coordinator,
+            retired_key: retired.iter().copied().rfind(|key| !coordinator && trust.contains(key)),
+            workers: trust.iter().any(|key| *key != signer && !retired.contains(key)),
+        }
+    }
 }

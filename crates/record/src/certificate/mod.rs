@@ -16,13 +16,14 @@ mod fault;
 mod findings;
 mod hashing_writer;
 mod inclusion;
+mod preamble;
 mod read;
 mod stages;
 mod value;
 mod write;
 
 use serde::{Deserialize, Serialize};
-use wire::{cosigned::Cosigned, digest::Digest, head::SignedHead};
+use wire::{cosigned::Cosigned, digest::Digest, head::SignedHead, key_change::KeyChange};
 
 pub use complete::{ABRIDGED_HEADER_BYTES, Completion, CompletionError, SIGNATURE_BYTES, preamble_bytes};
 pub use fault::CertificateFault;
@@ -35,16 +36,12 @@ pub use write::{CertificateBuilder, EntrySpool};
 /// The first bytes of every certificate.
 pub const CERTIFICATE_MAGIC: [u8; 8] = *b"QUORCERT";
 /// The newest format version. The version follows the magic bytes as a big-endian `u32`.
-pub const CERTIFICATE_VERSION: u32 = 2;
-/// The version of certificates without cosignatures, used if the coordinator is alone or no member could
-/// cosign.
-const VERSION_WITHOUT_COSIGNATURES: u32 = 1;
+pub const CERTIFICATE_VERSION: u32 = preamble::VERSION_WITH_KEY_CHANGES;
 /// The default file name in a job's result directory.
 pub const CERTIFICATE_FILE: &str = "certificate.quorate";
 
 /// This length means that a task has no outcome.
 const NO_OUTCOME: u32 = u32::MAX;
-const PREAMBLE_BYTES_MAX: u64 = 8192;
 /// The maximum size of an entry's part, excluding the entry itself: a position and at most 96 digests.
 const PROOF_BYTES_MAX: u64 = 4096;
 
@@ -55,25 +52,14 @@ pub struct CertificateHead {
     pub head: SignedHead,
     /// The members' individual signatures. `None` if the coordinator is alone or no member could cosign.
     pub cosigned: Option<Cosigned>,
+    /// The changes that lead from the cluster's first key to the key of the head.
+    pub key_changes: Vec<KeyChange>,
 }
 
 impl From<SignedHead> for CertificateHead {
     fn from(head: SignedHead) -> Self {
-        Self { head, cosigned: None }
+        Self { head, cosigned: None, key_changes: Vec::new() }
     }
-}
-
-/// The first part of a certificate, which identifies the ledger and announces the parts that follow.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Preamble {
-    head: SignedHead,
-    /// The length of the attached file that follows, or `None` if the job has none.
-    file_bytes: Option<u64>,
-    /// The number of entries that follow the file.
-    entries: u64,
-    /// Present from version 2 on.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    cosigned: Option<Cosigned>,
 }
 
 /// An entry with its share of the inclusion proof.

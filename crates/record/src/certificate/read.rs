@@ -15,9 +15,10 @@ use wire::{
 
 use super::{
     CERTIFICATE_MAGIC, CERTIFICATE_VERSION, CertificateFault, CertificateHead, EntryPart, Findings,
-    NO_OUTCOME, PREAMBLE_BYTES_MAX, PROOF_BYTES_MAX, Preamble, VERSION_WITHOUT_COSIGNATURES,
+    NO_OUTCOME, PROOF_BYTES_MAX,
     check::EntryVerifier,
     inclusion::{Multiproof, MultiproofError},
+    preamble::{Preamble, VERSION_PLAIN},
 };
 use crate::ledger::{Entry, Record, Submitted};
 
@@ -51,8 +52,8 @@ pub fn verify<R: Read>(input: R, trust: &[NodeId]) -> Result<Findings, Certifica
 /// # Errors
 /// [`CertificateFault`] names the check that failed.
 pub fn read_head<R: Read>(input: R) -> Result<CertificateHead, CertificateFault> {
-    let Preamble { head, cosigned, .. } = HashingReader::new(input).preamble()?;
-    Ok(CertificateHead { head, cosigned })
+    let Preamble { head, cosigned, key_changes, .. } = HashingReader::new(input).preamble()?;
+    Ok(CertificateHead { head, cosigned, key_changes })
 }
 
 /// Removes and decodes the complete entries at the front of `parts`, which is a section of a certificate's
@@ -243,21 +244,12 @@ impl<R: Read> HashingReader<R> {
             return Err(CertificateFault::NotACertificate);
         }
         let found = self.number("the version")?;
-        if !(VERSION_WITHOUT_COSIGNATURES..=CERTIFICATE_VERSION).contains(&found) {
+        if !(VERSION_PLAIN..=CERTIFICATE_VERSION).contains(&found) {
             return Err(CertificateFault::Version { found });
         }
-        let preamble: Preamble = self.value("the preamble", PREAMBLE_BYTES_MAX)?;
-        let head = &preamble.head.head;
-        if !preamble.head.is_authentic() {
-            return Err(CertificateFault::HeadSignature { coordinator: head.coordinator });
-        }
-        let are_authentic = match &preamble.cosigned {
-            Some(cosigned) => {
-                found > VERSION_WITHOUT_COSIGNATURES && cosigned.is_authentic(head.coordinator, head.tree)
-            }
-            None => found == VERSION_WITHOUT_COSIGNATURES,
-        };
-        if are_authentic { Ok(preamble) } else { Err(CertificateFault::Cosignatures) }
+        let preamble: Preamble = self.value("the preamble", Preamble::bytes_max(found))?;
+        preamble.check(found)?;
+        Ok(preamble)
     }
 
     /// Reads exactly `count` bytes. The buffer grows only with the bytes that arrive, so a false length

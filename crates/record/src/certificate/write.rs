@@ -8,10 +8,10 @@ use std::{
 use wire::{codec, digest::Digest, identity::SecretKey, merkle::TreeRoot};
 
 use super::{
-    CERTIFICATE_MAGIC, CERTIFICATE_VERSION, CertificateHead, EntryPart, Preamble,
-    VERSION_WITHOUT_COSIGNATURES,
+    CERTIFICATE_MAGIC, CertificateHead, EntryPart,
     hashing_writer::{BuildError, HashingWriter, length_of},
     inclusion::Multiproof,
+    preamble::Preamble,
 };
 
 /// The chunk size for writing and reading spooled entries.
@@ -157,18 +157,18 @@ impl<W: Write> CertificateBuilder<W> {
 
     fn begin_on(
         mut out: HashingWriter<W>,
-        CertificateHead { head, cosigned }: CertificateHead,
+        CertificateHead { head, cosigned, key_changes }: CertificateHead,
         entries: u64,
         file: Option<&[u8]>,
     ) -> Result<Self, BuildError> {
         let tree = head.head.tree;
         let given = EntryEncoder { proof: Multiproof::new(tree), given: 0 };
         out.write(&CERTIFICATE_MAGIC)?;
-        let version = if cosigned.is_some() { CERTIFICATE_VERSION } else { VERSION_WITHOUT_COSIGNATURES };
-        out.write(&version.to_be_bytes())?;
         let file_bytes = file.map(|bytes| bytes.len() as u64);
+        let preamble = Preamble { head, file_bytes, entries, cosigned, key_changes };
+        out.write(&preamble.version().to_be_bytes())?;
         let mut builder = Self { out, tree, entries: given, announced: entries, entries_ended: false };
-        builder.write_part(&codec::encode(&Preamble { head, file_bytes, entries, cosigned }))?;
+        builder.write_part(&codec::encode(&preamble))?;
         if let Some(file) = file {
             builder.out.write_unless_abridged(file)?;
         }

@@ -3,6 +3,7 @@
 mod audits;
 mod falsified;
 mod inputs;
+mod key_changes;
 mod retired;
 mod retired_records;
 mod scans;

@@ -24,6 +24,7 @@ use wire::{
     head::{Head, SignedHead},
     identity::{NodeId, SecretKey},
     ids::JobId,
+    key_change::KeyChange,
     merkle::{Frontier, MerkleError, NodeStore, leaf_digest, subtree_root},
     status::JobState,
 };
@@ -179,29 +180,40 @@ impl JobScenario {
     }
 
     pub(crate) fn certificate(&self) -> Vec<u8> {
-        self.build_with(CertificateBuilder::begin)
+        self.build_with(&coordinator(), CertificateBuilder::begin)
     }
 
     /// Returns the certificate of a ledger that coordinators 50, 51 and 52 share, cosigned by `signers`.
     pub(crate) fn cosigned_certificate(&self, signers: &[u8]) -> Vec<u8> {
-        self.build_with(|out, head, entries, file| {
-            let members = (50..53).map(|number| node(number).number()).collect();
-            let sign = |number: &u8| {
-                Cosignature::new(&worker(*number), head.head.coordinator, head.head.tree, &members)
-            };
-            let signatures = signers.iter().map(sign).collect();
-            let cosigned = Some(Cosigned { signatures, members });
-            CertificateBuilder::begin(out, CertificateHead { head, cosigned }, entries, file)
+        self.certificate_of(&coordinator(), Some(signers), Vec::new())
+    }
+
+    /// Returns the certificate that `key` signs after these changes, which need not be valid.
+    pub(crate) fn certificate_of(
+        &self,
+        key: &SecretKey,
+        signers: Option<&[u8]>,
+        key_changes: Vec<KeyChange>,
+    ) -> Vec<u8> {
+        self.build_with(key, |out, head, entries, file| {
+            let cosigned = signers.map(|numbers| {
+                let members = (50..53).map(|number| node(number).number()).collect();
+                let sign =
+                    |number: &u8| Cosignature::new(&worker(*number), key.node_id(), head.head.tree, &members);
+                Cosigned { signatures: numbers.iter().map(sign).collect(), members }
+            });
+            CertificateBuilder::begin(out, CertificateHead { head, cosigned, key_changes }, entries, file)
         })
     }
 
     /// Returns the certificate without the expression file and the outcomes.
     pub(crate) fn abridged_certificate(&self) -> Vec<u8> {
-        self.build_with(CertificateBuilder::abridged)
+        self.build_with(&coordinator(), CertificateBuilder::abridged)
     }
 
     fn build_with(
         &self,
+        key: &SecretKey,
         begin: impl FnOnce(
             Vec<u8>,
             SignedHead,
@@ -210,6 +222,7 @@ impl JobScenario {
         ) -> Result<CertificateBuilder<Vec<u8>>, BuildError>,
     ) -> Vec<u8> {
         let (nodes, entries, head) = self.ledger();
+        let head = Head { coordinator: key.node_id(), ..head.head }.sign(key);
         let file = self.file.as_ref().map(String::as_bytes);
         let count = entries.len() as u64;
         let mut builder = begin(Vec::new(), head, count, file).expect("writing to memory succeeds");
@@ -223,7 +236,7 @@ impl JobScenario {
         for outcome in &self.outcomes {
             builder.outcome(outcome.as_deref()).expect("writing to memory succeeds");
         }
-        builder.finish(&coordinator()).expect("writing to memory succeeds")
+        builder.finish(key).expect("writing to memory succeeds")
     }
 }
 

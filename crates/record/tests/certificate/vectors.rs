@@ -61,6 +61,7 @@ fn first_decided(scenario: &JobScenario) -> &Decided {
 fn the_committed_certificates_are_what_is_written_today() {
     compare("digits.quorate", &digits().certificate());
     compare("cosigned.quorate", &digits().cosigned_certificate(&[50, 51]));
+    compare("rotated.quorate", &crate::key_changes::rotated());
     compare("digits-value.txt", DIGITS_VALUE.as_bytes());
     compare("expressions.quorate", &expressions_with_version(Version::First).certificate());
     compare("expressions-2.quorate", &expressions_with_version(Version::Second).certificate());

@@ -1,5 +1,6 @@
-//! Tests of ballots, Merkle trees and message encodings.
+//! Tests of ballots, key changes, Merkle trees and message encodings.
 
 mod ballots;
+mod key_change;
 mod merkle;
 mod messages;

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from .digests import derive, in_bundle, root_of
 from .encoding import decode, demand, encode
+from .key_changes import describe_signer, retired_keys
 from .policy import as_run_today, lead_of, policy_of
 from .programs import inputs_of
 from .screening import addressee_of
@@ -22,6 +23,10 @@ STAGES_MAX = 128
 AXES = ["operator", "engine", "formula", "device"]
 NO_RULE = ["Quarantined", "Tested", "Located", "SealBroken"]
 """Records at which no rule looks."""
+AFTER_KEY_CHANGE = (
+    "; if the cluster has changed its key, its new key does not vouch for a certificate of an earlier one: "
+    "fetch the result again, or name the workers' keys"
+)
 
 
 class Ballot(NamedTuple):
@@ -286,7 +291,7 @@ class Job:
             trusted = [ballot for ballot in supporters if ballot.worker in self.trusted_workers]
             count = len({ballot.worker for ballot in trusted})
             reason = f"{count} of the workers that agree are among the keys that you trust, and the quorum is {quorum}"
-            demand(count >= quorum, f"task {index}: {reason}")
+            demand(count >= quorum, f"task {index}: {reason}{'' if count else AFTER_KEY_CHANGE}")
             self._check_axes(trusted, needed, index)
 
     def _check_axes(self, carriers: list[Ballot], needed: dict[str, int], index: int) -> None:
@@ -430,19 +435,21 @@ def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable
     """Check a certificate; say what it shows, or raise a `Fault`.
 
     `value` is the content of a file, which must be the accepted value. `trust` has keys of workers or of the coordinator. If it has any
-    but the coordinator's, these workers alone must make up the quorum of each accepted task.
+    but the coordinator's key and its predecessors, these workers alone must make up the quorum of each accepted task.
     """
     trusted = set(map(key_of, [trust] if isinstance(trust, str | bytes) else trust))
     source = Input(data)
     demand(source.take(8) == b"QUORCERT", "this is no certificate")
     version = source.number()
-    demand(version in (1, 2), "the certificate has another version")
-    (head, head_signature), file_bytes, count, *cosigned = source.part()
+    demand(version in (1, 2, 3), "the certificate has another version")
+    (head, head_signature), file_bytes, count, *added = source.part()
     coordinator, (size, root), _ = head
     is_signed = signed(coordinator, head_signature, derive("ledger head", encode(head)))
     demand(is_signed, "the head is not signed")
-    demand(len(cosigned) == version - 1, "the preamble is that of another version")
-    for members, told in cosigned:
+    demand(len(added) == version - 1, "the preamble is that of another version")
+    retired = retired_keys(added[1], coordinator) if version == 3 else []
+    if version == 2 or (version == 3 and added[0] is not None):
+        members, told = added[0]
         check_cosigned(coordinator, head[1], members, told)
     file = None if file_bytes is None else source.take(file_bytes)
     demand(count > 0, "there are no entries")
@@ -460,7 +467,7 @@ def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable
         before, at_ms = position, time_ms
         if job is None:
             demand("Submitted" in record, "the first entry is no submission")
-            job = Job(record["Submitted"], file, trusted - {coordinator})
+            job = Job(record["Submitted"], file, trusted - {coordinator, *retired})
         else:
             job.entry(record)
     assert job is not None
@@ -487,5 +494,5 @@ def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable
     return (
         f"job {job.name} ({job.id.hex()}): {job.accepted} of {len(job.tasks)} tasks "
         f"accepted, {len(held)} outcomes here, {stages}ended {job.state}; "
-        f"{unchecked}{compared}{'trusted ' * (coordinator in trusted)}coordinator {coordinator.hex()}"
+        f"{unchecked}{compared}{describe_signer(coordinator, retired, trusted)}"
     )
