@@ -21,7 +21,7 @@ use job::{
 };
 use record::{
     agreed::Agreed,
-    ledger::{Decided, Enrolment, Entry, LEDGER_VERSION, Record, Submitted},
+    ledger::{Decided, Enrolment, Entry, KeyChanged, LEDGER_VERSION, Record, Submitted},
     standing::{QuarantineReason, Quarantined},
     units::{
         RecordedScreening, UnitDissented, UnitQuarantineReason, UnitQuarantined, UnitsScreened, UnitsVoted,
@@ -37,6 +37,7 @@ use wire::{
     history::{BrokenSeal, FaultClass, FaultLocation, FaultyTerms, LocatedFault, Salt, TermRange, Tested},
     identity::SecretKey,
     ids::{JobId, TaskId},
+    key_change::KeyChange,
     merkle::MerkleTree,
     message::EngineIntroduction,
     status::JobState,
@@ -404,10 +405,24 @@ pub fn entries() -> Vec<Entry> {
     records.push(Record::Extended { job: JobId([1; 16]), stage, tasks: 6 });
     records.extend(retired());
     records.extend(about_units(worker));
+    records.extend(
+        key_changes()
+            .into_iter()
+            .map(|change| Record::KeyChanged(Box::new(KeyChanged { change, peers: [worker].into() }))),
+    );
     for value in [Some("12".to_owned()), None] {
         records.push(Record::Agreed(Agreed { key: "team/budget".to_owned(), value, version: 1, by: worker }));
     }
     entries_of(records)
+}
+
+/// Returns a change without a group and one with a group, which lead to the coordinator's key.
+#[must_use]
+pub fn key_changes() -> Vec<KeyChange> {
+    let voters = (1..=3).map(|number| worker(number).node_id().number()).collect();
+    let mut second = KeyChange::new(&worker(21), &coordinator(), voters);
+    second.approvals = [1, 2].map(|number| second.succession.approve(&worker(number))).into();
+    vec![KeyChange::new(&worker(20), &worker(21), [].into()), second]
 }
 
 /// Timestamps the records one millisecond apart.

@@ -4,11 +4,11 @@
 use std::{io::Cursor, ops::Range};
 
 use record::{
-    certificate::{self, CertificateBuilder, CertificateFault},
+    certificate::{self, CertificateBuilder, CertificateFault, CertificateHead},
     ledger::Entry,
     verdict::TaskCertificate,
 };
-use wire::merkle::MerkleTree;
+use wire::{key_change::KeyChange, merkle::MerkleTree};
 
 use super::{FuzzResult, FuzzTarget, MemoryBound, ROUND_TRIP, classify, seeds};
 
@@ -38,7 +38,9 @@ fn verify(bytes: &[u8]) -> Result<certificate::Findings, CertificateFault> {
 }
 
 fn job_certificate_seeds() -> Vec<Vec<u8>> {
-    lie_seeds().iter().filter_map(|parts| certificate_from_parts(parts)).collect()
+    let parts = framed(seeds::records::recorded_job());
+    let chains = [Vec::new(), seeds::records::key_changes()];
+    chains.into_iter().filter_map(|changes| certificate_from_parts(&parts, changes)).collect()
 }
 
 /// Splits the input into parts, each with a three-byte length prefix. The first part is the expression file.
@@ -75,25 +77,26 @@ pub fn framed(job: seeds::records::RecordedJob) -> Vec<u8> {
 /// Builds a ledger from the parts and signs its head and the certificate, so that verification gets past the
 /// signatures and reaches every check.
 fn signed_lie(bytes: &[u8]) -> FuzzResult {
-    certificate_from_parts(bytes).map_or(FuzzResult::Refused, |certificate| classify(&verify(&certificate)))
+    certificate_from_parts(bytes, Vec::new())
+        .map_or(FuzzResult::Refused, |certificate| classify(&verify(&certificate)))
 }
 
-fn certificate_from_parts(bytes: &[u8]) -> Option<Vec<u8>> {
+fn certificate_from_parts(bytes: &[u8], key_changes: Vec<KeyChange>) -> Option<Vec<u8>> {
     let parts = parts(bytes);
     let [file, count, rest @ ..] = parts.as_slice() else { return None };
     let (entries, outcomes) = rest.split_at(count.len().min(rest.len()));
     let tree = MerkleTree::new(entries.iter().map(|entry| entry.to_vec()));
     let file = if file.is_empty() { None } else { Some(*file) };
-    build(&tree, file, entries, outcomes).ok()
+    let head = CertificateHead { key_changes, ..seeds::records::head(&tree).into() };
+    build(head, file, entries, outcomes).ok()
 }
 
 fn build(
-    tree: &MerkleTree,
+    head: CertificateHead,
     file: Option<&[u8]>,
     entries: &[&[u8]],
     outcomes: &[&[u8]],
 ) -> Result<Vec<u8>, certificate::BuildError> {
-    let head = seeds::records::head(tree);
     let mut builder = CertificateBuilder::begin(Vec::new(), head, entries.len() as u64, file)?;
     // The ledger has no other entries, so there is no gap to fill.
     let between = |leaves: Range<u64>| Err(certificate::BuildError::Position { position: leaves.start });

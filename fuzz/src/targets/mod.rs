@@ -40,6 +40,7 @@ pub const ALL: &[FuzzTarget] = &[
     records::TREE_PATHS,
     records::LEDGER_ENTRIES,
     records::LEDGER_HEADS,
+    records::KEY_CHAINS,
     certificates::TASK_CERTIFICATES,
     certificates::JOB_CERTIFICATES,
     certificates::SIGNED_LIES,

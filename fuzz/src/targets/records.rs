@@ -1,5 +1,5 @@
 //! Fuzzes the values that are hashed, signed or stored: tasks, outcomes, ballots, Merkle paths, ledger
-//! entries and heads.
+//! entries, heads, and changes of the cluster's key.
 
 use std::sync::LazyLock;
 
@@ -14,6 +14,7 @@ use record::ledger::Entry;
 use wire::{
     ballot::SignedBallot,
     head::SignedHead,
+    key_change::KeyChain,
     merkle::{AuditPath, ConsistencyPath, MerkleTree, TreeRoot},
 };
 
@@ -50,6 +51,12 @@ pub(super) const LEDGER_HEADS: FuzzTarget = FuzzTarget {
     name: "ledger_heads",
     read: ledger_head,
     seeds: || encoded(&[seeds::records::head(&MerkleTree::new([vec![1], vec![2]]))]),
+    memory: ROUND_TRIP,
+};
+pub(super) const KEY_CHAINS: FuzzTarget = FuzzTarget {
+    name: "key_chains",
+    read: key_chain,
+    seeds: || encoded(&[seeds::records::key_changes()]),
     memory: ROUND_TRIP,
 };
 
@@ -156,6 +163,14 @@ fn ledger_entry(bytes: &[u8]) -> FuzzResult {
     if let Ok(entry) = &result {
         assert_eq!(entry.to_bytes(), bytes, "an entry has one encoding");
         let _ = entry.record.job();
+    }
+    classify(&result)
+}
+
+fn key_chain(bytes: &[u8]) -> FuzzResult {
+    let result = message::<KeyChain>("list of key changes", bytes);
+    for change in result.iter().flat_map(KeyChain::changes) {
+        assert!(seeds::records::key_changes().contains(change), "a forged change passes: {change:?}");
     }
     classify(&result)
 }

@@ -67,6 +67,7 @@ no_input_breaks! {
     the_check_of_tree_paths: "tree_paths",
     the_decoder_of_ledger_entries: "ledger_entries",
     the_check_of_ledger_heads: "ledger_heads",
+    the_check_of_key_chains: "key_chains",
     the_check_of_task_certificates: "task_certificates",
     the_check_of_job_certificates: "job_certificates",
     the_check_of_signed_lies: "signed_lies",
