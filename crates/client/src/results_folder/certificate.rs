@@ -13,7 +13,7 @@ use record::certificate::{
 use wire::{identity::Signature, ids::JobId};
 
 use super::FILE_BUFFER_BYTES;
-use crate::{Client, certificate::CertificateStream, exit::CommandError};
+use crate::{CHUNK_BYTES_MAX, Client, certificate::CertificateStream, exit::CommandError};
 
 /// A certificate file whose outcomes are still to be written.
 pub struct CertificateFile<'c> {
@@ -44,7 +44,11 @@ impl<'c> CertificateFile<'c> {
     ) -> Result<Self, CommandError> {
         let damaged = || CommandError::Broken("the certificate is damaged".to_owned());
         let header = stream.take(ABRIDGED_HEADER_BYTES).await?;
-        let preamble = stream.take(preamble_bytes(&header).ok_or_else(damaged)?).await?;
+        let preamble_length = preamble_bytes(&header).ok_or_else(damaged)?;
+        let mut preamble = Vec::new();
+        while let left @ 1.. = preamble_length - preamble.len() as u64 {
+            preamble.extend(stream.take(left.min(CHUNK_BYTES_MAX)).await?);
+        }
         let failed = |error| failed(error, &path);
         let out = File::create(&path).map_err(|error| failed(error.into()))?;
         let mut completion = Completion::begin(BufWriter::with_capacity(FILE_BUFFER_BYTES, out));
