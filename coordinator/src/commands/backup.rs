@@ -62,6 +62,11 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
     let database = staging.path().join(DATABASE_FILE);
     ledger_view::copy(&arguments.state, &database).await?;
     copy_directory(&from, staging.path()).map_err(failed("copy", &from))?;
+    if read_key(staging.path()) != read_key(&from) {
+        let changed =
+            io::Error::other("the cluster changed its key during the backup; run the command again");
+        return Err(failed("copy", &from)(changed));
+    }
     let head = restore_head(staging.path()).map_err(CommandError::coordinator)?;
     fs::rename(staging.keep(), to).and_then(|()| sync_directory(parent)).map_err(failed("write", to))?;
     println!(
@@ -72,6 +77,10 @@ pub(super) async fn run(arguments: Backup) -> Result<ExitCode, CommandError> {
         to.display()
     );
     Ok(ExitCode::from(DONE))
+}
+
+fn read_key(state_dir: &Path) -> Option<Vec<u8>> {
+    fs::read(state_dir.join(transport::identity::KEY_FILE)).ok()
 }
 
 /// Recursively copies the files that `to` lacks. Files that are deleted during the copy are skipped.
