@@ -111,6 +111,8 @@ pub enum CoordinatorCommand {
     Remove(Remove),
     /// Permanently ban the key of a worker, client or peer
     Revoke(Revoke),
+    /// Change the cluster's key, so that a lost machine and all earlier tokens give no rights
+    RotateKey(Query),
     /// Set a client's share of the workers' time
     Share(Share),
     /// Have the cluster agree on a small value and store it under a key

@@ -29,6 +29,7 @@ mod hosts;
 mod independence;
 mod inspection;
 mod jobs;
+mod key_changes;
 mod language;
 mod language_statements;
 mod long_values;

@@ -21,6 +21,7 @@ mod peer;
 mod policies;
 mod probe;
 pub mod query;
+mod rotate_key;
 mod screen;
 mod serve;
 mod session;
@@ -93,6 +94,7 @@ fn runtime(command: &CoordinatorCommand) -> io::Result<Runtime> {
         | CoordinatorCommand::Pause(_)
         | CoordinatorCommand::Resume(_)
         | CoordinatorCommand::Revoke(_)
+        | CoordinatorCommand::RotateKey(_)
         | CoordinatorCommand::Token(_)
         | CoordinatorCommand::Ledger(_)
         | CoordinatorCommand::Backup(_)
@@ -145,6 +147,7 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Token(arguments) => token::issue(arguments),
         CoordinatorCommand::Readmit(arguments) => nodes::readmit(arguments).await,
         CoordinatorCommand::Revoke(arguments) => nodes::revoke(arguments).await,
+        CoordinatorCommand::RotateKey(arguments) => rotate_key::run(arguments).await,
         CoordinatorCommand::Ledger(arguments) => ledger::run(arguments.command).await,
         CoordinatorCommand::Backup(arguments) => backup::run(arguments).await,
         CoordinatorCommand::Bench(arguments) => match arguments.command {

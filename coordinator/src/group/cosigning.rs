@@ -27,7 +27,7 @@ pub(super) async fn root(ledger: &LedgerReader, size: u64) -> Option<TreeRoot> {
 }
 
 /// Returns the member numbers of all voters.
-fn voters(group: &Group) -> BTreeSet<u64> {
+pub(super) fn voters(group: &Group) -> BTreeSet<u64> {
     let members = group.views().now().members;
     members.into_iter().filter(|member| member.votes).map(|member| member.number).collect()
 }

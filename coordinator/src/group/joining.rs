@@ -22,7 +22,7 @@ use wire::{
     token::{Credential, Token},
 };
 
-use super::{membership::Membership, peers};
+use super::{membership::Membership, peers, rotation};
 use crate::{
     client::{Client, Target},
     exit::CommandError,
@@ -98,7 +98,15 @@ pub async fn join(
         move |source| CommandError::File { action, path, source }
     };
     let has_key = state_dir.join(identity::KEY_FILE).exists();
-    if has_key && identity::load_or_create(state_dir)?.node_id() != token.coordinator {
+    if has_key
+        && !rotation::is_of_cluster(
+            token,
+            identity::load_or_create(state_dir)?.node_id(),
+            state_dir,
+            certificates.as_ref(),
+        )
+        .await
+    {
         let reason = format!(
             "{} holds the state of another coordinator; name a new directory with --state-dir",
             state_dir.display()
@@ -204,10 +212,7 @@ async fn handshake(
 
 /// Fetches the key that all coordinators of the group share.
 async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey, CommandError> {
-    let mut seed = [0; 32];
-    getrandom::fill(&mut seed)
-        .map_err(|error| CommandError::Runtime(std::io::Error::other(error.to_string())))?;
-    let temporary_key = SecretKey::from_seed(&seed);
+    let temporary_key = identity::generate()?;
     let (connection, _control) = handshake_with_any(&temporary_key, token, config).await?;
     let answer = peers::call(&connection, GroupRequest::Key).await?;
     connection.close_and_flush(CloseCode::Finished, "received the key").await;

@@ -79,7 +79,10 @@ impl LedgerCopier {
             let target = Target { address: address.clone(), ..target.clone() };
             match self.copy_from(&target, until).await {
                 Err(CommandError::Broken(reason)) => debug!(%reason, "retrying to fetch the ledger"),
-                Err(CommandError::Connect(error)) if error.is_temporary() => {
+                // A member that shows another key may have taken the cluster's new one first.
+                Err(CommandError::Connect(error))
+                    if error.is_temporary() || matches!(error, transport::ConnectError::WrongKey { .. }) =>
+                {
                     debug!(%error, "retrying to fetch the ledger");
                 }
                 // That coordinator may have fewer entries than this copy.

@@ -25,6 +25,7 @@ use super::{
     peer_service::PeerService,
     proposer::Proposer,
     roster_file,
+    rotation::RotationState,
     shared_ledger::SharedLedger,
     steward::{Steward, StewardContext},
     tcp_entries::TcpEntries,
@@ -89,24 +90,30 @@ struct Services {
     stop: CancellationToken,
 }
 
-/// Starts a coordinator that is a group member or can become one. It runs until `stop` is cancelled.
-///
-/// # Errors
-/// Fails if the state directory or the ledger cannot be used.
-pub fn start(
+/// A coordinator that runs under one key.
+pub(super) struct RunningCoordinator {
+    pub(super) server: Server,
+    pub(super) service: Arc<PeerService>,
+    /// Receives the listener when the coordinator has stopped.
+    pub(super) listener: oneshot::Receiver<Listener>,
+    pub(super) stop: CancellationToken,
+}
+
+/// Starts a coordinator on the open ledger `disk`. It runs until `stop` is cancelled.
+pub(super) fn start(
     config: CoordinatorConfig,
+    disk: LocalLedger,
     listener: Listener,
     stop: &CancellationToken,
-) -> Result<Server, ServeError> {
+) -> Result<RunningCoordinator, ServeError> {
     let state_dir = config.state_dir.clone();
     let membership = Membership::read(&state_dir).map_err(ServeError::state(&state_dir))?;
     let address = listener.local_address();
-    let disk = LocalLedger::open(config.location())?;
     let (join_sender, join_requests) = mpsc::channel(1);
     let (role, published) = watch::channel(CoordinatorRole::default());
     let tcp = TcpEntries::new(config.tcp.clone(), &state::read_address(&state_dir).unwrap_or_default());
     let peers = PeerService::new(
-        &config.key,
+        RotationState::new(&config.key, &state_dir, config.target("").connection()),
         &config.address,
         tcp,
         &disk,
@@ -123,6 +130,7 @@ pub fn start(
         let keeping = stop.clone().run_until_cancelled_owned(keeping);
         tasks.spawn(task::boxed(async move { keeping.await.unwrap_or_default() }));
     }
+    config.roster.sign_again(&config.key, ledger::unix_now_ms());
     let (failure, failed) = oneshot::channel();
     match membership {
         // Start the leader synchronously, so that errors in the state surface before the coordinator reports
@@ -158,14 +166,18 @@ pub fn start(
     tasks.spawn(task::boxed(async move { monitor.await.unwrap_or_default() }));
     let acceptor = Acceptor {
         role: published,
-        peers: Some(peers),
+        peers: Some(peers.clone()),
         follower: Some(follower),
         tasks: tasks.clone(),
         stop: stop.clone(),
     };
-    tasks.spawn(task::boxed(acceptor.accept_connections(listener)));
+    let (listener_sender, returned) = oneshot::channel();
+    tasks.spawn(task::boxed(async move {
+        drop(listener_sender.send(acceptor.accept_connections(listener).await));
+    }));
     tasks.close();
-    Ok(Server { address, tasks, failed })
+    let server = Server { address, tasks, failed };
+    Ok(RunningCoordinator { server, service: peers, listener: returned, stop: stop.clone() })
 }
 
 /// The result of running the coordinator.

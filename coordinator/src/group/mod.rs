@@ -18,6 +18,7 @@
 //! | `ledger_copier.rs` | copies missing entries from a running coordinator |
 //! | `standalone.rs` | makes a member standalone after its group is lost |
 //! | `joining.rs` | fetches the key and the ledger for a new member |
+//! | `rotation/` | changes the cluster's key |
 //! | `steward/` | keeps the roles of peers while this coordinator leads |
 //! | `roster_file.rs` | stores the roster of a member that is no peer |
 
@@ -32,12 +33,14 @@ mod peer_service;
 mod peers;
 mod proposer;
 mod roster_file;
+pub(crate) mod rotation;
 mod shared_ledger;
 mod standalone;
 mod steward;
 mod tcp_entries;
 
-pub use lifecycle::{CoordinatorConfig, start};
+pub use lifecycle::CoordinatorConfig;
 pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
 pub(crate) use monitor::free_bytes;
+pub use rotation::start;
 pub use standalone::{force_standalone, overlay_log};

@@ -13,6 +13,7 @@ use std::{
 use bytes::Bytes;
 use group::{Group, GroupError, Member};
 use ledger::unix_now_ms;
+use record::ledger::KeyChanged;
 use tokio::{
     sync::{mpsc, watch},
     task::JoinSet,
@@ -27,7 +28,8 @@ use wire::{
     cosigned::Cosigned,
     group::{GroupRequest, GroupResponse},
     health::Health,
-    identity::SecretKey,
+    identity::{NodeId, SecretKey},
+    key_request::{KeyRequest, KeyResponse},
     limits::GROUP_MEMBERS_MAX,
     merkle::TreeRoot,
     message::{BlobName, Hello, Introduction, Request, Welcome},
@@ -38,6 +40,7 @@ use wire::{
 use super::{
     cosigning,
     peers::{call, is_unspecified, other_members, resolve_wildcard},
+    rotation::{self, RotationState},
     steward::LinkServer,
     tcp_entries::TcpEntries,
 };
@@ -49,7 +52,7 @@ use crate::server::{
     history,
     local_ledger::LocalLedger,
     outcomes::AcceptedOutcomes,
-    peer_group::{AdmittedPeer, MemberChangeError, PeerFuture, PeerGroup},
+    peer_group::{AdmittedPeer, MemberChangeError, PeerFuture, PeerGroup, RotationError},
 };
 
 /// The maximum number of concurrent requests per peer.
@@ -82,6 +85,7 @@ struct MemberHandle {
 pub(super) struct PeerService {
     /// Admits peers that have the group's key or a coordinator token.
     admission: Admission,
+    pub(super) rotation: RotationState,
     /// The address that this coordinator advertises.
     pub(super) address: String,
     pub(super) tcp: TcpEntries,
@@ -102,7 +106,7 @@ pub(super) struct PeerService {
 
 impl PeerService {
     pub(super) fn new(
-        key: &SecretKey,
+        rotation: RotationState,
         address: &str,
         tcp: TcpEntries,
         disk: &LocalLedger,
@@ -111,11 +115,12 @@ impl PeerService {
         roster: KnownRoster,
     ) -> Arc<Self> {
         let files = FileKeeper::new(disk.reader().clone());
-        let admission = Admission::new(key.clone());
+        let admission = Admission::new(rotation.key.clone());
         let address = address.to_owned();
         let disk = disk.clone();
         Arc::new(Self {
             admission,
+            rotation,
             address,
             tcp,
             disk,
@@ -462,6 +467,18 @@ impl PeerGroup for PeerService {
 
     fn roster(&self) -> &KnownRoster {
         &self.roster
+    }
+
+    fn prepare_key_change(self: Arc<Self>) -> PeerFuture<Result<KeyChanged, RotationError>> {
+        Box::pin(rotation::prepare(self))
+    }
+
+    fn answer_about_key(
+        self: Arc<Self>,
+        sender: NodeId,
+        request: KeyRequest,
+    ) -> PeerFuture<Vec<KeyResponse>> {
+        Box::pin(rotation::answer(self, sender, request))
     }
 
     fn confirm_leadership(&self) -> PeerFuture<bool> {

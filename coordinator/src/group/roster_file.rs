@@ -24,7 +24,7 @@ pub(super) fn load(state_dir: &Path, roster: &KnownRoster) {
     if file.and_then(|file| file.take(FRAME_BYTES_MAX as u64).read_to_end(&mut bytes)).is_ok()
         && let Ok(signed) = codec::decode("list of peers", &bytes, FRAME_BYTES_MAX)
     {
-        let _ = roster.offer(signed);
+        roster.restore(signed);
     }
 }
 

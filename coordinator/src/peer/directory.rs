@@ -16,15 +16,17 @@ use std::{
 use cli::peer_state::{PEER_WORKER_DIR, PeerState};
 use ledger::{DATABASE_FILE, FILES_DIR, HEAD_FILE, JOURNAL_FILE, OUTCOMES_DIR};
 use transport::{
+    CertificateFiles,
     directory::sync_directory,
     identity::{self, KEY_FILE},
+    key_chain_file,
     state_lock::{self, StateDirLock},
 };
 use wire::{identity::SecretKey, token::Token};
 
 use crate::{
     exit::CommandError,
-    group::{Membership, launch},
+    group::{Membership, launch, rotation},
     server::{ServeError, state, witnesses::WITNESSES_DIR},
 };
 
@@ -65,7 +67,10 @@ impl PeerStart {
     ///
     /// # Errors
     /// Fails if the directory cannot be used, or does not fit the flags.
-    pub(super) fn open(self) -> Result<OpenedPeer, CommandError> {
+    pub(super) async fn open(
+        self,
+        certificates: Option<&CertificateFiles>,
+    ) -> Result<OpenedPeer, CommandError> {
         let Self { state_dir: path, token, is_alone } = self;
         let refused = |reason: &str| Err(CommandError::Input(format!("{} {reason}", path.display())));
         identity::create_directory(&path).map_err(ServeError::state(&path))?;
@@ -83,12 +88,17 @@ impl PeerStart {
         let key = if is_marked_partial { None } else { identity::load(&path)? };
         let cluster = key.as_ref().map(SecretKey::node_id).or(stored.as_ref().map(|state| state.cluster));
         let is_bound = was_admitted || key.is_some();
-        if is_bound && token.as_ref().is_some_and(|token| Some(token.coordinator) != cluster) {
+        if is_bound
+            && let Some((token, cluster)) = token.as_ref().zip(cluster)
+            && !rotation::is_of_cluster(token, cluster, &path, certificates).await
+        {
             return refused(
                 "holds the state of another cluster than the token's; name a new directory with --state-dir",
             );
         }
-        if stored.as_ref().is_some_and(|state| Some(state.cluster) != cluster) {
+        let chain = key_chain_file::load(&path).map_err(ServeError::state(&path))?;
+        let newest = cluster.map(|cluster| chain.follow(cluster));
+        if stored.as_ref().is_some_and(|state| Some(chain.follow(state.cluster)) != newest) {
             return refused(
                 "holds the key of another cluster than this peer's; name a new directory with --state-dir",
             );
@@ -222,6 +232,7 @@ fn delete_coordinator_files(state_dir: &Path) -> io::Result<()> {
             let _ = fs::remove_dir(&folder);
         }
     }
+    rotation::delete_next_keys(state_dir)?;
     Membership::delete(state_dir)?;
     sync_directory(state_dir)
 }

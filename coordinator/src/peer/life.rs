@@ -24,12 +24,13 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use tracing::{info, warn};
 use transport::{
-    Backoff, ConnectionConfig, Listener, address_list, gossip, identity,
+    Backoff, ConnectionConfig, Listener, address_list, gossip, identity, key_chain_file,
+    key_exchange::KeyCaller,
     known_roster::KnownRoster,
     task::{self, BoxFuture},
 };
 use wire::{
-    identity::SecretKey,
+    identity::{NodeId, SecretKey},
     limits::TOKEN_ADDRESS_BYTES_MAX,
     peer::{PeerOrder, PeerRole},
     token::{Credential, Grant, Role, Token},
@@ -49,6 +50,7 @@ use crate::{
     group::{
         self, CoordinatorConfig, joining,
         launch::{self, CoordinatorSettings},
+        rotation,
     },
     server::{
         ServeError, ServerFailure,
@@ -134,7 +136,8 @@ pub(crate) async fn run(
     let signal = interrupted();
     let is_attached = settings.is_attached;
     let is_alone = start.is_alone;
-    let OpenedPeer { directory, cluster_key, token } = start.open()?;
+    let OpenedPeer { directory, cluster_key, token } =
+        start.open(settings.coordinator.certificates.as_ref()).await?;
     let mut peer = RunningPeer::start(settings, directory, cluster_key, is_alone).await?;
     let (events, _tasks) = peer.connect(token);
     let control = WorkerControl::default();
@@ -219,9 +222,9 @@ impl RunningPeer {
             coordinator.address(bound.port())
         };
         let roster = KnownRoster::new(directory.state.cluster);
+        roster.follow(key_chain_file::load(state_dir).map_err(ServeError::state(state_dir))?);
         if let Some(stored) = PeerState::read_roster(state_dir) {
-            // Any peer sends a damaged roster again.
-            let _ = roster.offer(stored);
+            roster.restore(stored);
         }
         let announcement = Announcement { address: address.clone(), credential: None, is_leaving: false };
         let mut peer = Self {
@@ -320,7 +323,11 @@ impl RunningPeer {
     /// Starts the link and the gossip, which run until their handles are dropped.
     fn connect(&self, token: Option<Token>) -> (mpsc::Receiver<LeaderLinkEvent>, [AbortOnDropHandle<()>; 2]) {
         let PeerDirectory { path, own_key, state, .. } = &self.directory;
-        let credential = state.pass.clone().or(token.as_ref().map(Credential::from));
+        // A token from after a change of the key that this peer has missed is worth more than its pass.
+        let is_newer =
+            |token: &Token| self.roster.key_chain().follow(token.coordinator) != self.roster.cluster();
+        let pass = state.pass.clone().filter(|_| !token.as_ref().is_some_and(is_newer));
+        let credential = pass.or(token.as_ref().map(Credential::from));
         self.announcement.send_modify(|announcement| announcement.credential = credential);
         let config = ConnectionConfig::with_certificates(self.settings.coordinator.certificates.clone());
         let (sender, events) = mpsc::channel(EVENTS_MAX);
@@ -496,8 +503,12 @@ impl RunningPeer {
         {
             let target =
                 Target::of_owner(self.leader.clone(), &key, self.settings.coordinator.certificates.clone());
-            self.step =
-                Some(task::boxed(wait_until_dispensable(self.directory.path.clone(), member, target)));
+            self.step = Some(task::boxed(wait_until_dispensable(
+                self.directory.path.clone(),
+                member,
+                target,
+                self.roster.cluster(),
+            )));
         }
         Ok(())
     }
@@ -551,7 +562,7 @@ impl RunningPeer {
 
     async fn handle_failure(&mut self, failure: Option<ServerFailure>) -> Result<(), CommandError> {
         match failure {
-            Some(ServerFailure::Removed) => {
+            Some(ServerFailure::Removed | ServerFailure::ShutOut) => {
                 info!("this member was removed; it keeps the ledger until the leader confirms that");
                 self.listen_as_spare().await
             }
@@ -578,6 +589,7 @@ impl RunningPeer {
         let entries = &newest.roster.entries;
         let addresses = entries.iter().map(|entry| entry.address.as_str()).collect::<Vec<_>>().join(",");
         let stored = block_in_place(|| {
+            self.store_cluster_key()?;
             PeerState::write_roster(&self.directory.path, &newest.signed)
                 .map_err(CommandError::coordinator)?;
             self.directory.update(|state| state.addresses = addresses)
@@ -588,6 +600,21 @@ impl RunningPeer {
                 warn!(%error, "cannot store the roster: after a restart this peer may not find its cluster");
             }
         }
+    }
+
+    /// Stores the cluster's new public key, and the changes that lead to it.
+    fn store_cluster_key(&mut self) -> Result<(), CommandError> {
+        let chain = self.roster.key_chain();
+        let cluster = chain.follow(self.directory.state.cluster);
+        if cluster != self.directory.state.cluster {
+            let state_dir = &self.directory.path;
+            // A coordinator stores the chain itself.
+            if !self.post.is_member() {
+                key_chain_file::store(state_dir, &chain).map_err(ServeError::state(state_dir))?;
+            }
+            self.directory.update(|state| state.cluster = cluster)?;
+        }
+        Ok(())
     }
 
     /// Prints the peer's role if it has changed, and the first time also whether jobs lack workers.
@@ -629,9 +656,22 @@ async fn next_step(step: &mut Option<BoxFuture<'static, CopyStep>>) -> CopyStep 
 }
 
 /// Waits until the leader at `target` shows that the copy of `member` in `state_dir` is not needed.
-async fn wait_until_dispensable(state_dir: PathBuf, member: u64, target: Target) -> CopyStep {
+async fn wait_until_dispensable(
+    state_dir: PathBuf,
+    member: u64,
+    target: Target,
+    cluster: NodeId,
+) -> CopyStep {
+    let caller = KeyCaller { key: target.key.clone(), config: target.connection() };
+    let check = || async {
+        if target.coordinator == cluster {
+            joining::check_dispensable(&state_dir, member, &target).await
+        } else {
+            rotation::check_continued(&state_dir, &caller, cluster, &target.address).await
+        }
+    };
     let mut backoff = Backoff::new();
-    while let Err(error) = joining::check_dispensable(&state_dir, member, &target).await {
+    while let Err(error) = check().await {
         if backoff.failures() == FAILED_CHECKS_TOLERATED {
             warn!(
                 %error,

@@ -12,7 +12,7 @@ use std::{
 use tokio::sync::watch;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{debug, warn};
-use transport::{CloseCode, Connection, Listener, Opening, Stream, gossip, task};
+use transport::{CloseCode, Connection, Listener, Opening, Stream, gossip, key_exchange, task};
 use wire::{
     group::LeaderStatus,
     message::{Hello, Introduction, Welcome},
@@ -60,8 +60,8 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// Accepts connections until the server stops.
-    pub async fn accept_connections(self, mut listener: Listener) {
+    /// Accepts connections until the server stops, and returns the listener.
+    pub async fn accept_connections(self, mut listener: Listener) -> Listener {
         let acceptor = Arc::new(self);
         loop {
             let connection = tokio::select! {
@@ -77,7 +77,7 @@ impl Acceptor {
         }
         // Each connection task closes its own connection. Waiting for QUIC to drain them all would take much
         // longer.
-        drop(listener);
+        listener
     }
 
     /// Reads a connection's hello and dispatches it. An admitted node is served in a new task, so that the
@@ -108,6 +108,13 @@ impl Acceptor {
             },
             Introduction::Gossip => match &self.peers {
                 Some(peers) => task::boxed(gossip::answer(connection, stream, peers.roster())).await,
+                None => connection.close(CloseCode::Refused, NO_PEERS),
+            },
+            Introduction::Keys(request) => match self.peers.clone() {
+                Some(peers) => {
+                    key_exchange::respond(connection, stream, peers.answer_about_key(peer, request).await)
+                        .await;
+                }
                 None => connection.close(CloseCode::Refused, NO_PEERS),
             },
             Introduction::Peer(_) => task::boxed(self.admit_peer(connection, stream, hello)).await,

@@ -1,5 +1,5 @@
 //! Decides which nodes may connect. The coordinator admits its own key, any key with a token that it issued,
-//! any peer with its pass, and any enrolled key. It rejects revoked keys.
+//! any peer with its pass, and any enrolled key. It rejects revoked and retired keys.
 //!
 //! A node needs a token only once. The ledger then records the key with its role and operator, and the node
 //! can reconnect without a token. This module keeps a copy of those records for all connection tasks to read.
@@ -46,6 +46,8 @@ pub enum AdmissionError {
     Token(#[from] TokenError),
     #[error("the key {0} is revoked; ask the coordinator's operator")]
     Revoked(NodeId),
+    #[error("the key {0} is retired and gives no rights, because the cluster has changed its key")]
+    Retired(NodeId),
     /// The hello has an invalid field.
     #[error("the introduction is not acceptable: {0}")]
     Introduction(&'static str),
@@ -90,6 +92,7 @@ impl Admission {
             Introduction::Client
             | Introduction::Reader
             | Introduction::LeaderWatch
+            | Introduction::Keys(_)
             | Introduction::Gossip => Role::Client,
             Introduction::Peer(peer) => {
                 check_peer(peer).map_err(AdmissionError::Introduction)?;
@@ -126,6 +129,9 @@ impl Admission {
         if members.revoked.contains(&peer) {
             return Err(AdmissionError::Revoked(peer));
         }
+        if members.keys.has_retired(peer) {
+            return Err(AdmissionError::Retired(peer));
+        }
         let granted = match &hello.credential {
             Some(credential) => {
                 let checked = self.check_credential(credential, peer, role).map_err(Into::into);
@@ -138,7 +144,12 @@ impl Admission {
             Role::Client => members.clients.get(&peer).map(|client| &client.operator),
             Role::Coordinator | Role::Peer => None,
         };
-        granted.or_else(|error| enrolled().ok_or(error)).cloned()
+        // The thief of a retired key could forge any pass, so the change of the key lists the peers that need none.
+        let kept = || {
+            let operator = members.workers.get(&peer).map_or(OWNER, |worker| &worker.operator);
+            (role != Role::Coordinator && members.kept_peers.contains(&peer)).then(|| operator.to_owned())
+        };
+        granted.cloned().or_else(|error| enrolled().cloned().or_else(kept).ok_or(error))
     }
 
     /// A pass admits its holder as a peer and as a client. A coordinator's token also admits a peer, which gets less with it.

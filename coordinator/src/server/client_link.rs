@@ -53,7 +53,7 @@ use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Requester, Submission, SubmitResult},
     history::{ReleaseCounts, plan_for_earlier_peers},
-    peer_group::{MemberChangeError, PeerGroup},
+    peer_group::{MemberChangeError, PeerGroup, RotationError},
     queries,
     refusal::RequestRefusal,
 };
@@ -261,6 +261,7 @@ async fn handle_request(
         | Request::HandOver(_)
         | Request::Dismiss(_)
         | Request::Promote(_)
+        | Request::RotateKey
             if !requester.is_owner =>
         {
             return Err(RequestRefusal::NotOperator.into());
@@ -298,6 +299,7 @@ async fn handle_request(
         Request::Promote(address) => {
             membership_response(async { peers(shared)?.promote(address).await }.await)
         }
+        Request::RotateKey => rotate_key(connection, shared).await,
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
         Request::FollowLedger { copy, awaited_bytes, reads_units } => {
             let _counted = shared.followers.count_standby(reads_units);
@@ -363,6 +365,22 @@ async fn handle_request(
 
 fn peers(shared: &ServerContext) -> Result<&dyn PeerGroup, MemberChangeError> {
     shared.peers.as_deref().ok_or(MemberChangeError::NoGroup)
+}
+
+async fn rotate_key(connection: &Connection, shared: &ServerContext) -> Response {
+    let changed = async {
+        let changed =
+            Box::new(shared.peers.clone().ok_or(RotationError::Embedded)?.prepare_key_change().await?);
+        match call_core(shared, |reply| CoreRequest::ChangeKey { changed, reply }).await {
+            Ok(recorded) => recorded?,
+            // The client asks the next leader whether the entry was committed.
+            Err(error) => connection.close(CloseCode::ShuttingDown, &error.to_string()),
+        }
+        Ok::<_, RotationError>(())
+    };
+    changed
+        .await
+        .map_or_else(|error| Response::Error(format!("the key is unchanged: {error}")), |()| Response::Done)
 }
 
 fn membership_response(changed: Result<(), MemberChangeError>) -> Response {

@@ -244,6 +244,14 @@ pub enum ServerFailure {
         "this coordinator was taken out of its group; start it with --join TOKEN to share the ledger again"
     )]
     Removed,
+    #[error(
+        "this coordinator is no member of its group, which has changed its key; let it join with a new token and an empty \
+         --state-dir"
+    )]
+    ShutOut,
+    /// The coordinator could not start again with a new key.
+    #[error(transparent)]
+    Restart(#[from] ServeError),
     #[error(transparent)]
     Ledger(#[from] Arc<LedgerError>),
 }
@@ -287,7 +295,7 @@ pub fn start(
     let leading = async move { Ok(leader.run().await?) };
     tasks.spawn(task::boxed(stop_on_failure(leading, failure, stop.clone())));
     let acceptor = Acceptor { role, peers: None, follower: None, tasks: tasks.clone(), stop: stop.clone() };
-    tasks.spawn(task::boxed(acceptor.accept_connections(listener)));
+    tasks.spawn(task::boxed(async move { drop(acceptor.accept_connections(listener).await) }));
     tasks.close();
     Ok(Server { address, tasks, failed })
 }

@@ -2,11 +2,15 @@
 
 use std::{collections::BTreeSet, error::Error, pin::Pin, sync::Arc};
 
+use record::ledger::KeyChanged;
 use tokio::task::JoinError;
-use transport::{Connection, Stream, known_roster::KnownRoster};
+use transport::{Connection, Stream, identity::IdentityError, known_roster::KnownRoster};
 use wire::{
     cosigned::Cosigned,
     health::Health,
+    identity::NodeId,
+    key_change::KeyChangeFault,
+    key_request::{KeyRequest, KeyResponse},
     merkle::TreeRoot,
     message::{BlobName, Hello},
     peer::{PeerIntroduction, PeerStatus},
@@ -41,6 +45,31 @@ pub enum MemberChangeError {
     Task(#[from] JoinError),
 }
 
+/// Why the cluster's key was not changed.
+#[derive(Debug, thiserror::Error)]
+pub enum RotationError {
+    #[error("an embedded cluster keeps its key")]
+    Embedded,
+    #[error("the members of the group are being changed; try again")]
+    Unsettled,
+    #[error(
+        "{0} is revoked but still a member, and would get the new key; run `coordinator members remove` on it first"
+    )]
+    RevokedMember(String),
+    #[error("{0} runs a version that cannot change the key; upgrade it first")]
+    OldMember(String),
+    #[error("the leader has no key of its own to sign with; remove it, and let it join again")]
+    NoOwnKey,
+    #[error("only {signed} of {voters} voters have signed, and more than half must: {}", failures.join("; "))]
+    NoMajority { signed: usize, voters: usize, failures: Vec<String> },
+    #[error(transparent)]
+    Invalid(#[from] KeyChangeFault),
+    #[error(transparent)]
+    Random(#[from] IdentityError),
+    #[error("the leader cannot store the new key: {0}")]
+    Disk(#[from] std::io::Error),
+}
+
 /// The connection of a peer whose credential the leader has checked. It has not been welcomed yet.
 pub struct AdmittedPeer {
     pub connection: Connection,
@@ -63,6 +92,13 @@ pub trait PeerGroup: Send + Sync {
     fn peers(self: Arc<Self>) -> PeerFuture<Vec<PeerStatus>>;
 
     fn roster(&self) -> &KnownRoster;
+
+    /// Returns the entry that changes the cluster's key, once a majority of the voters has stored the new one.
+    fn prepare_key_change(self: Arc<Self>) -> PeerFuture<Result<KeyChanged, RotationError>>;
+
+    /// Returns the responses to a request from the holder of the key `sender`.
+    fn answer_about_key(self: Arc<Self>, sender: NodeId, request: KeyRequest)
+    -> PeerFuture<Vec<KeyResponse>>;
 
     /// Confirms that this coordinator is still the leader. After a pause or a partition it may have been
     /// deposed without knowing.

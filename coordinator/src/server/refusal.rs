@@ -25,7 +25,7 @@ pub enum RequestRefusal {
     #[error("this coordinator is not the leader and serves only read requests")]
     ReadOnly,
     #[error(
-        "only the coordinator's operator may revoke keys, remove and readmit workers, change the group, or read the \
+        "only the coordinator's operator may revoke keys, remove and readmit workers, change the group or its key, or read the \
          ledger: run the command on the machine with the state directory; among peers, on a voter or a reserve, \
          which `coordinator members` lists"
     )]

@@ -26,6 +26,17 @@ pub fn record_grant(state_dir: &Path, grant: &Grant) -> io::Result<()> {
     file.write_all(line.as_bytes())
 }
 
+/// Empties the log, because the key that issued the tokens is retired.
+///
+/// # Errors
+/// Fails if the file cannot be written.
+pub fn forget_grants(state_dir: &Path) -> io::Result<()> {
+    match fs::remove_file(state_dir.join(GRANTS_FILE)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
 /// Reads the grants of all tokens that were issued from this state directory.
 ///
 /// # Errors

@@ -6,6 +6,7 @@
 //! its coordinators have changed. None of it is secret.
 
 use std::{
+    collections::BTreeMap,
     fs::{self, File},
     io::{self, Write as _},
     path::{Path, PathBuf},
@@ -17,6 +18,7 @@ use wire::{
     codec,
     head::{Head, SignedHead},
     identity::NodeId,
+    key_change::KeyChain,
     limits::FRAME_BYTES_MAX,
     peer::SignedRoster,
 };
@@ -25,6 +27,8 @@ use wire::{
 const COORDINATORS_FILE: &str = "coordinators.json";
 /// The file with the latest ledger heads. It changes much more often, and losing it is harmless.
 const HEADS_FILE: &str = "ledger-heads.json";
+/// The file that maps each retired key of a cluster to its newest key.
+const RETIRED_KEYS_FILE: &str = "retired-keys.json";
 /// The start of the name of a file with a signed roster. The cluster's key follows.
 const ROSTER_FILE_PREFIX: &str = "roster-";
 /// The maximum number of coordinators remembered. The least recently used one is evicted first.
@@ -78,7 +82,29 @@ impl KnownCoordinators {
     #[must_use]
     pub fn address_of(&self, key: NodeId) -> Option<String> {
         let known: Vec<KnownCoordinator> = self.read(COORDINATORS_FILE);
-        known.into_iter().find(|known| known.key == key).map(|known| known.address)
+        let key = self.newest_key(key);
+        known.into_iter().find(|known| self.newest_key(known.key) == key).map(|known| known.address)
+    }
+
+    /// Returns the newest key that this node knows of the cluster that has or had `key`.
+    #[must_use]
+    pub fn newest_key(&self, key: NodeId) -> NodeId {
+        let retired: BTreeMap<NodeId, NodeId> = self.read(RETIRED_KEYS_FILE);
+        retired.get(&key).copied().unwrap_or(key)
+    }
+
+    /// Durably records the keys that `chain` has retired.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub fn record_key_changes(&self, chain: &KeyChain) -> io::Result<()> {
+        let Some(last) = chain.changes().last() else { return Ok(()) };
+        let mut retired: BTreeMap<NodeId, NodeId> = self.read(RETIRED_KEYS_FILE);
+        if retired.contains_key(&last.succession.old) {
+            return Ok(());
+        }
+        retired.extend(chain.changes().iter().map(|change| (change.succession.old, last.succession.new)));
+        self.write(RETIRED_KEYS_FILE, &retired)?.sync_data()
     }
 
     /// Returns the stored roster of the cluster with `key`. The caller must check its signature.

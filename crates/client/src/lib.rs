@@ -8,6 +8,7 @@ extern crate cli as _;
 pub mod agreed;
 mod certificate;
 mod certified;
+mod current_key;
 pub mod display;
 pub mod exit;
 pub mod follow;
@@ -94,7 +95,7 @@ pub fn state_dir() -> PathBuf {
 pub struct Target {
     /// `host:port`, or a comma-separated list of the members of a group.
     pub address: String,
-    /// The key that the coordinator must present.
+    /// The cluster's key when the target was made. `ways_in` follows its changes.
     pub coordinator: NodeId,
     /// The client's key.
     pub key: SecretKey,
@@ -106,6 +107,8 @@ pub struct Target {
     pub certificates: Option<CertificateFiles>,
     /// Where else to look for the cluster if no leader is found at `address`.
     pub ways_in: WaysIn,
+    /// The state directory from which the keys were read, if a coordinator or a peer keeps them current there.
+    pub keys_dir: Option<PathBuf>,
 }
 
 impl Target {
@@ -143,7 +146,7 @@ impl Target {
             );
             return Err(CommandError::Input(reason));
         };
-        Ok(Self::of_owner(text.to_owned(), &key, None))
+        Ok(Self::of_owner(text.to_owned(), &key, None).with_keys_in(coordinator_dir))
     }
 
     /// Returns a target for a client that holds the coordinator's own key.
@@ -152,7 +155,16 @@ impl Target {
         let coordinator = key.node_id();
         let key = key.clone();
         let ways_in = WaysIn::new(coordinator, None, None);
-        Self { address, coordinator, key, credential: None, known: None, certificates, ways_in }
+        Self {
+            address,
+            coordinator,
+            key,
+            credential: None,
+            known: None,
+            certificates,
+            ways_in,
+            keys_dir: None,
+        }
     }
 
     /// Returns whether the client knows of more than one node at which it may find the leader.
@@ -193,8 +205,18 @@ impl Target {
     ) -> Result<Self, CommandError> {
         let key = identity::load_or_create(client_dir)?;
         let known = KnownCoordinators::in_directory(client_dir);
+        let coordinator = known.newest_key(coordinator);
         let ways_in = WaysIn::new(coordinator, known.address_of(coordinator), known.roster(coordinator));
-        Ok(Self { address, coordinator, key, credential, known: Some(known), certificates: None, ways_in })
+        Ok(Self {
+            address,
+            coordinator,
+            key,
+            credential,
+            known: Some(known),
+            certificates: None,
+            ways_in,
+            keys_dir: None,
+        })
     }
 }
 
@@ -323,8 +345,13 @@ impl Client {
     /// Returns whether this client has connected with the cluster's own key.
     #[must_use]
     pub fn is_owner(&self) -> bool {
-        let target = self.target.read().unwrap_or_else(PoisonError::into_inner);
-        target.key.node_id() == target.coordinator
+        self.target.read().unwrap_or_else(PoisonError::into_inner).is_owner()
+    }
+
+    /// Returns the changes of the cluster's key that this client has followed.
+    #[must_use]
+    pub fn key_chain(&self) -> Arc<wire::key_change::KeyChain> {
+        self.target().ways_in.roster().key_chain()
     }
 
     fn target(&self) -> Target {
@@ -379,6 +406,15 @@ impl Client {
     pub async fn request(&self, request: Request) -> Result<Response, CommandError> {
         let mut stream = self.open(request).await?;
         accepted(stream.reader.require_within(RESPONSE_TIMEOUT).await?)
+    }
+
+    /// Like [`Client::request`], for a request that an earlier version leaves unanswered.
+    ///
+    /// # Errors
+    /// As [`Client::request`].
+    pub async fn request_if_known(&self, request: Request) -> Result<Response, CommandError> {
+        let mut stream = self.open(request).await?;
+        accepted(next_response(&mut stream).await?.ok_or_else(history::unknown_request)?)
     }
 
     /// Lists the coordinator's jobs.
@@ -467,11 +503,9 @@ impl Client {
     /// # Errors
     /// As [`Client::request`].
     pub async fn activity(&self, worker: NodeId) -> Result<wire::unit::WorkerActivity, CommandError> {
-        let mut stream = self.open(Request::Activity(worker)).await?;
-        match next_response(&mut stream).await?.map(accepted).transpose()? {
-            Some(Response::Activity(activity)) => Ok(activity),
-            Some(other) => Err(unexpected(&other)),
-            None => Err(history::unknown_request()),
+        match self.request_if_known(Request::Activity(worker)).await? {
+            Response::Activity(activity) => Ok(activity),
+            other => Err(unexpected(&other)),
         }
     }
 

@@ -9,9 +9,9 @@ use tokio::{
     task::{AbortHandle, JoinSet},
 };
 use transport::{
-    CloseCode, ConnectError, Connection, ConnectionLost, LeaderWatch, Opening, Stream, address_list,
+    Backoff, CloseCode, ConnectError, Connection, ConnectionLost, LeaderWatch, Opening, Stream, address_list,
     connect_with,
-    leader_watch::{CoordinatorAddresses, HEAD_START, KnownLeader},
+    leader_watch::{CoordinatorAddresses, HEAD_START},
 };
 use wire::{
     limits::PROTOCOL_VERSION,
@@ -19,7 +19,7 @@ use wire::{
 };
 
 use super::{RESPONSE_TIMEOUT, Target};
-use crate::{exit::CommandError, recorder::RosterRecorder};
+use crate::{current_key::HandshakeKeys, exit::CommandError, recorder::RosterRecorder};
 
 /// How long a connection attempt may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -27,6 +27,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a read-only client waits for a leader before it falls back to a follower.
 const READ_ONLY_LEADER_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// How often a failed handshake with a known leader is repeated.
+const HANDSHAKE_RETRIES_MAX: u32 = 3;
 
 /// A connection to a coordinator, and its admission state.
 pub(super) struct CoordinatorLink {
@@ -99,10 +102,7 @@ impl CoordinatorLink {
         for address in target.ways_in.members(&target.address) {
             let target = target.clone();
             tries.spawn(async move {
-                let Target { key, coordinator, .. } = &target;
-                let config = target.connection();
-                let connection =
-                    connect_with(key, *coordinator, &address, CONNECT_TIMEOUT, &config).await.ok()?;
+                let connection = connect(&target, &address).await.ok()?;
                 let link = Self::send_hello(connection, &target, Introduction::Reader, None).await.ok()?;
                 link.await_welcome(&target).await.ok()?;
                 Some(Self { follower_address: Some(address), ..link })
@@ -118,6 +118,7 @@ impl CoordinatorLink {
 
     async fn open_to_leader(target: &Target, timeout: Duration) -> Result<Self, CommandError> {
         let (connection, failover) = connect_to_leader(target, timeout).await?;
+        target.record_key_changes();
         Self::send_hello(connection, target, Introduction::Client, failover).await
     }
 
@@ -224,9 +225,10 @@ async fn connect_to_leader(
     target: &Target,
     timeout: Duration,
 ) -> Result<(Connection, Option<FailoverTask>), CommandError> {
-    let Target { key, coordinator, address, ways_in, .. } = target;
+    let Target { address, ways_in, .. } = target;
+    let HandshakeKeys { own: key, cluster } = &target.current_keys().await?;
     let config = target.connection();
-    let mut direct = pin!(connect_with(key, *coordinator, address, CONNECT_TIMEOUT, &config));
+    let mut direct = pin!(connect_with(key, *cluster, address, CONNECT_TIMEOUT, &config));
     let mut is_direct_pending = false;
     let mut watched = address.clone();
     if !address_list::names_several(address) {
@@ -252,11 +254,27 @@ async fn connect_to_leader(
     };
     let leaderless =
         || CommandError::Leaderless(address_list::without_tcp(&ways_in.members(address).join(",")));
-    let KnownLeader { term, address } =
-        found.map_err(|error| error.map_or_else(leaderless, CommandError::from))?;
-    let connection = connect_with(key, *coordinator, &address, CONNECT_TIMEOUT, &config).await?;
-    let failover = close_on_leader_change(leader_watch, Some(term), &connection);
+    let mut leader = found.map_err(|error| error.map_or_else(leaderless, CommandError::from))?;
+    let mut backoff = Backoff::between_ms(25, 200);
+    let connection = loop {
+        match connect(target, &leader.address).await {
+            // The leader is taking a new key, which the watch follows.
+            Err(CommandError::Connect(ConnectError::WrongKey { .. } | ConnectError::Failed { .. }))
+                if backoff.failures() < HANDSHAKE_RETRIES_MAX =>
+            {
+                backoff.wait().await;
+                leader = leader_watch.leader_within(timeout).await.map_err(|_| leaderless())?;
+            }
+            connected => break connected?,
+        }
+    };
+    let failover = close_on_leader_change(leader_watch, Some(leader.term), &connection);
     Ok((connection, Some(failover)))
+}
+
+async fn connect(target: &Target, address: &str) -> Result<Connection, CommandError> {
+    let HandshakeKeys { own, cluster } = target.current_keys().await?;
+    Ok(Box::pin(connect_with(&own, cluster, address, CONNECT_TIMEOUT, &target.connection())).await?)
 }
 
 /// Returns whether the cluster may still be reached at another address after `error`.

@@ -51,7 +51,7 @@ pub(crate) fn target(
     if !state.has_partial_copy
         && let Some(key) = identity::load(state_dir)?
     {
-        let owner = Target::of_owner(address, &key, None);
+        let owner = Target::of_owner(address, &key, None).with_keys_in(state_dir);
         return Ok(if owner.coordinator == state.cluster { Target { ways_in, ..owner } } else { owner });
     }
     let (Some(key), Some(pass)) = (identity::load(&PeerState::dir(state_dir))?, state.pass) else {
@@ -70,6 +70,7 @@ pub(crate) fn target(
         known: None,
         certificates: None,
         ways_in,
+        keys_dir: Some(state_dir.to_owned()),
     })
 }
 

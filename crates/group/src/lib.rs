@@ -498,6 +498,12 @@ impl Group {
         self.raft.change_membership(change, false).await.map_err(write_error).map(drop)
     }
 
+    /// Begins a snapshot in the background, so that the next start replays few entries.
+    pub fn begin_snapshot(&self) -> BoxFuture<'_, ()> {
+        // This fails only if Raft has stopped.
+        Box::pin(async move { drop(self.raft.trigger().snapshot().await) })
+    }
+
     /// Subscribes to changes of the membership and the leader.
     #[must_use]
     pub fn views(&self) -> ViewWatch {

@@ -70,7 +70,7 @@ pub enum ConnectError {
     #[error("nothing answers at {address} over UDP, and TCP to {tcp} fails: {reason}")]
     Proxy { address: String, tcp: String, reason: String },
     #[error(
-        "the coordinator at {address} shows the key {shown}, the token names {expected}; its state \
+        "the coordinator at {address} shows the key {shown}, the token names {expected}; its key or its state \
          directory may have changed: start it with the original one, or ask its operator for a new token, and do not \
          continue if the change is unexplained"
     )]

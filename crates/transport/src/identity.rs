@@ -1,6 +1,6 @@
 //! Creates and loads the file that holds a node's secret key.
 //!
-//! The key is generated at the first start and never replaced, because a node with a new key is a different
+//! The key is generated at the first start and never replaced here, because a node with a new key is a different
 //! node. The file also holds the public key, so that corruption is detected. It is created atomically. If two
 //! processes start in one directory at the same time, both use the key of the first.
 
@@ -66,10 +66,18 @@ pub fn load_or_create(state_dir: &Path) -> Result<SecretKey, IdentityError> {
     if let Some(key) = load(state_dir)? {
         return Ok(key);
     }
+    // Another process may have created a key in the meantime.
+    load_or_store(state_dir, &generate()?)
+}
+
+/// Draws a new key.
+///
+/// # Errors
+/// [`IdentityError::Random`].
+pub fn generate() -> Result<SecretKey, IdentityError> {
     let mut seed = [0; 32];
     getrandom::fill(&mut seed).map_err(|error| IdentityError::Random(error.to_string()))?;
-    // Another process may have created a key in the meantime.
-    load_or_store(state_dir, &SecretKey::from_seed(&seed))
+    Ok(SecretKey::from_seed(&seed))
 }
 
 /// Stores `key` in `state_dir` unless a key is already there, and returns the key that the directory then

@@ -19,6 +19,7 @@ use tokio::{
 use wire::{
     group::LeaderStatus,
     identity::{NodeId, SecretKey},
+    key_change::KeyChain,
     limits::{GROUP_MEMBERS_MAX, PROTOCOL_VERSION},
     message::{Hello, Introduction},
 };
@@ -29,6 +30,7 @@ use crate::{
     address_list::udp_of,
     connect_from,
     gossip::{Contact, RosterIntake, Seeker},
+    key_news::KeyNews,
     known_roster::KnownRoster,
     task,
 };
@@ -77,7 +79,7 @@ impl GroupView {
                 self.best_error = Some(error);
                 None
             }
-            Sighting::Spare => {
+            Sighting::Spare | Sighting::NewKey(_) => {
                 // The spare may have been too slow at an earlier attempt.
                 self.best_error.take_if(|error| {
                     matches!(error, ConnectError::WrongKey { address: at, .. } if udp_of(at) == udp_of(&address))
@@ -139,6 +141,7 @@ impl GroupView {
 #[derive(Debug)]
 pub struct LeaderWatch {
     view: watch::Receiver<GroupView>,
+    roster: KnownRoster,
     task: AbortHandle,
 }
 
@@ -175,7 +178,7 @@ impl LeaderWatch {
             spares: BTreeSet::new(),
             is_in_head_start: true,
         };
-        Self { view, task: task::spawn(watcher.run(known, reports)).abort_handle() }
+        Self { view, roster: roster.clone(), task: task::spawn(watcher.run(known, reports)).abort_handle() }
     }
 
     /// Waits until a leader is known, and returns it. Cancel-safe.
@@ -205,9 +208,17 @@ impl LeaderWatch {
         timeout(limit, self.leader()).await.map_err(|_| self.view.borrow().reason())
     }
 
-    /// Waits for a leader with a term above `term`, or above the current leader's if `term` is `None`.
-    /// Cancel-safe.
+    /// Waits for a leader with a term above `term`, or above the current leader's if `term` is `None`, or for a change
+    /// of the cluster's key. Cancel-safe.
     pub async fn newer_than(&mut self, term: Option<u64>) {
+        let roster = self.roster.clone();
+        tokio::select! {
+            () = self.later_term(term) => {}
+            () = roster.key_differs_from(roster.cluster()) => {}
+        }
+    }
+
+    async fn later_term(&mut self, term: Option<u64>) {
         let term = match term {
             Some(term) => term,
             None => self.leader().await.term,
@@ -282,6 +293,7 @@ struct GroupWatcher {
 enum Sighting {
     Status(LeaderStatus),
     Spare,
+    NewKey(KeyChain),
     /// No status, with the reason if no connection was made.
     Lost(Option<ConnectError>),
 }
@@ -293,13 +305,28 @@ impl GroupWatcher {
     async fn run(self, mut known: KnownAddresses, reports: watch::Sender<GroupView>) {
         let roster = &self.seeker.roster;
         let mut roster_changes = roster.subscribe();
-        let (sender, mut updates) = mpsc::channel(GROUP_MEMBERS_MAX);
+        let (mut sender, mut updates) = mpsc::channel(GROUP_MEMBERS_MAX);
         let (finder, mut found) = mpsc::channel(1);
         let mut listening: BTreeMap<String, WatchTask> = BTreeMap::new();
         let mut seeking: Option<(Duration, WatchTask)> = None;
         let head_start_end = Instant::now() + HEAD_START;
         let mut wanted: BTreeSet<String> = BTreeSet::new();
+        let mut cluster = roster.cluster();
+        let mut news = KeyNews::new();
         loop {
+            if cluster != roster.cluster() {
+                // What the holders of a retired key have said counts no longer.
+                cluster = roster.cluster();
+                listening.clear();
+                (sender, updates) = mpsc::channel(GROUP_MEMBERS_MAX);
+                reports.send_replace(GroupView::default());
+            }
+            news.note_leader(
+                reports
+                    .borrow()
+                    .leader()
+                    .map(|(address, status)| status.coordinators.iter().chain([address])),
+            );
             known.update(&mut wanted, &reports.borrow(), roster);
             listening.retain(|address, _| wanted.contains(address));
             for address in &wanted {
@@ -322,6 +349,9 @@ impl GroupWatcher {
                         Sighting::Spare if known.given.contains(&address) => known.spares.insert(address.clone()),
                         _ => known.spares.remove(&address),
                     };
+                    if let Sighting::NewKey(chain) = &sighting {
+                        news.hear(&address, chain.clone());
+                    }
                     known.is_in_head_start &= !matches!(sighting, Sighting::Spare);
                     reports.send_modify(|view| view.note(address, sighting));
                 },
@@ -329,6 +359,8 @@ impl GroupWatcher {
                     wanted.insert(address);
                 },
                 _ = roster_changes.changed() => {}
+                chain = news.believed() => roster.follow(chain),
+                () = roster.key_differs_from(cluster) => {}
                 () = sleep_until(head_start_end), if known.is_in_head_start => known.is_in_head_start = false,
             }
         }
@@ -352,15 +384,19 @@ impl GroupWatcher {
         loop {
             let began = Instant::now();
             let ended = self.listen_once(&mut endpoints, &address, &sender).await;
-            let mut is_spare = false;
+            let mut contact = Contact::Unknown;
             if let Some(ConnectError::WrongKey { shown, .. }) = ended
                 && foreign != Some(shown)
             {
-                let contact = task::boxed(self.seeker.ask_holder_of(shown, &address)).await;
-                is_spare = contact.is_of_cluster();
+                contact = task::boxed(self.seeker.ask_holder_of(shown, &address)).await;
                 foreign = (contact == Contact::Foreign).then_some(shown);
             }
-            let sighting = if is_spare { Sighting::Spare } else { Sighting::Lost(ended) };
+            let sighting = match contact {
+                Contact::NewKey(chain) => Sighting::NewKey(chain),
+                Contact::Coordinator | Contact::Spare => Sighting::Spare,
+                Contact::Foreign | Contact::Unknown => Sighting::Lost(ended),
+            };
+            let is_spare = matches!(sighting, Sighting::Spare);
             if sender.send((address.clone(), sighting)).await.is_err() {
                 return;
             }

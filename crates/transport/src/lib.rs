@@ -24,6 +24,8 @@ pub mod frame;
 pub mod gossip;
 pub mod identity;
 pub mod key_chain_file;
+pub mod key_exchange;
+mod key_news;
 mod key_proof;
 pub mod known_roster;
 pub mod leader_watch;

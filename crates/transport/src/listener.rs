@@ -199,6 +199,21 @@ impl Listener {
         })
     }
 
+    /// Authenticates with `key` from now on. Handshakes that have begun with the earlier key are aborted.
+    ///
+    /// # Errors
+    /// Fails if TLS cannot be set up.
+    pub fn set_key(&mut self, key: &SecretKey) -> Result<(), ListenError> {
+        // With certificates, the key is proven after the TLS handshake.
+        if self.config.connection.certificates.is_none() {
+            self.server = Arc::new(server_config(key, &self.config)?);
+        }
+        self.key = key.clone();
+        self.handshakes = JoinSet::new();
+        self.by_age.clear();
+        Ok(())
+    }
+
     /// Returns the bound address, including the assigned port.
     #[must_use]
     pub fn local_address(&self) -> SocketAddr {

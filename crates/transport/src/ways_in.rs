@@ -64,8 +64,8 @@ impl WaysIn {
         LeaderWatch::with_roster(key, address_list, &self.group, &self.roster, config)
     }
 
-    /// Returns whether the connection to `address` failed with `error` only because a spare of this cluster listens there.
-    /// The spare's roster is then among the ways in.
+    /// Returns whether the connection to `address` failed with `error` only because a spare of this cluster listens there,
+    /// or because the cluster has changed its key. A watch then finds the leader.
     pub async fn learn_from_spare(
         &self,
         key: &SecretKey,

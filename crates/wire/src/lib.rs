@@ -25,6 +25,7 @@ pub mod history;
 pub mod identity;
 pub mod ids;
 pub mod key_change;
+pub mod key_request;
 pub mod limits;
 pub mod memory;
 pub mod merkle;

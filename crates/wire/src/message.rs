@@ -26,6 +26,7 @@ use crate::{
     health::Health,
     identity::NodeId,
     ids::JobId,
+    key_request::KeyRequest,
     merkle::TreeRoot,
     open_vote::OpenVote,
     peer::{PeerIntroduction, PeerStatus},
@@ -64,6 +65,8 @@ pub enum Introduction {
     Peer(PeerIntroduction),
     /// Compares rosters with any peer. [`GossipMessage`](crate::peer::GossipMessage)s follow, instead of a [`Welcome`].
     Gossip,
+    /// Asks about a change of the key. [`KeyResponse`](crate::key_request::KeyResponse)s follow, instead of a [`Welcome`].
+    Keys(KeyRequest),
 }
 
 /// A worker's name and capabilities.
@@ -456,6 +459,8 @@ pub enum Request {
     ReadmitUnit { worker: NodeId, unit: Unit },
     /// Lists the peers and their roles. The response is [`Response::Peers`].
     Peers,
+    /// Operator only: changes the cluster's key. The leader restarts after the commit, so the response may be lost.
+    RotateKey,
 }
 
 /// Counts the data that a [`Request::Archive`] has moved.

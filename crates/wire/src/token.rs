@@ -77,7 +77,9 @@ pub enum TokenError {
     TooLong(usize),
     #[error("the join token is damaged ({0}); copy the whole line that `coordinator token` printed")]
     Damaged(String),
-    #[error("the join token was not issued by this coordinator; ask its operator for a new one")]
+    #[error(
+        "the join token was not issued by this coordinator, or the cluster has changed its key since; ask its operator for a new one"
+    )]
     Foreign,
     /// Holds the role that the token was issued for.
     #[error(

@@ -64,6 +64,11 @@ pub fn hellos() -> Vec<Hello> {
             introduction: Introduction::Peer(peers::introduction()),
         },
         Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction: Introduction::Gossip },
+        Hello {
+            protocol_version: PROTOCOL_VERSION,
+            credential: None,
+            introduction: Introduction::Keys(peers::key_request()),
+        },
     ]
 }
 
@@ -193,6 +198,7 @@ pub fn requests() -> Vec<Request> {
         },
         Request::Members,
         Request::Peers,
+        Request::RotateKey,
         Request::Dismiss("a:1".to_owned()),
         Request::Promote("a:1".to_owned()),
         Request::Health,

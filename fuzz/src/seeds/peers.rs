@@ -1,6 +1,8 @@
 //! Builds one seed for each message between peers and their leader.
 
 use wire::{
+    key_change::KeyChange,
+    key_request::{KeyRequest, KeyResponse},
     peer::{
         GossipMessage, PeerIntroduction, PeerOrder, PeerReport, PeerRole, PeerStatus, RoleChangeNote, Roster,
         RosterEntry,
@@ -78,6 +80,27 @@ pub fn orders() -> Vec<PeerOrder> {
         PeerOrder::Join(token),
         PeerOrder::Leave { member: 7 },
         PeerOrder::Released,
+    ]
+}
+
+fn key_change() -> KeyChange {
+    KeyChange::new(&coordinator(), &worker(1), [7].into())
+}
+
+#[must_use]
+pub fn key_request() -> KeyRequest {
+    KeyRequest::Approve(key_change().succession)
+}
+
+#[must_use]
+pub fn key_responses() -> Vec<KeyResponse> {
+    vec![
+        KeyResponse::Change(Box::new(key_change())),
+        KeyResponse::Approved(key_change().succession.approve(&worker(2))),
+        KeyResponse::Secret([3; 32]),
+        KeyResponse::NoMember,
+        KeyResponse::Done,
+        KeyResponse::Refused("it is catching up".to_owned()),
     ]
 }
 

@@ -34,6 +34,7 @@ pub const ALL: &[FuzzTarget] = &[
     peers::ORDERS,
     peers::GOSSIP,
     peers::ROSTERS,
+    peers::KEY_RESPONSES,
     records::TASKS,
     records::OUTCOMES,
     records::BALLOTS,

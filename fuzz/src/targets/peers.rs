@@ -16,6 +16,12 @@ pub(super) const ORDERS: FuzzTarget = FuzzTarget {
     seeds: || encoded(&seeds::peers::orders()),
     memory: ROUND_TRIP,
 };
+pub(super) const KEY_RESPONSES: FuzzTarget = FuzzTarget {
+    name: "key_responses",
+    read: |bytes| classify(&message::<wire::key_request::KeyResponse>("response about the key", bytes)),
+    seeds: || encoded(&seeds::peers::key_responses()),
+    memory: ROUND_TRIP,
+};
 pub(super) const GOSSIP: FuzzTarget = FuzzTarget {
     name: "gossip",
     read: gossip,

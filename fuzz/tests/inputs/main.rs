@@ -61,6 +61,7 @@ no_input_breaks! {
     the_decoder_of_peer_orders: "peer_orders",
     the_decoder_of_gossip: "gossip",
     the_check_of_rosters: "rosters",
+    responses_about_the_key: "key_responses",
     the_decoder_of_tasks: "tasks",
     the_decoder_of_outcomes: "outcomes",
     the_check_of_ballots: "ballots",

@@ -24,17 +24,19 @@ pub(crate) async fn is_known(config: &WorkerConfig) -> bool {
 /// Returns what the worker remembers of its cluster.
 pub(crate) async fn ways_in(config: &WorkerConfig) -> WaysIn {
     let key = config.coordinator.key;
-    let stored = with_known(config, move |known| Ok((known.address_of(key), known.roster(key)))).await;
-    let (coordinators, roster) = stored.and_then(Result::ok).unwrap_or_default();
-    WaysIn::new(key, coordinators, roster)
+    let stored = with_known(config, move |known| {
+        let key = known.newest_key(key);
+        Ok(WaysIn::new(key, known.address_of(key), known.roster(key)))
+    });
+    stored.await.and_then(Result::ok).unwrap_or_else(|| WaysIn::new(key, None, None))
 }
 
 /// Stores each newer roster that the worker learns.
 pub(crate) async fn record_rosters(config: &WorkerConfig, roster: &KnownRoster) -> Infallible {
-    let key = roster.cluster();
     let mut changes = roster.subscribe();
     loop {
         let newest = changes.borrow_and_update().clone();
+        let key = roster.cluster();
         if let Some(newest) = newest
             && let Some(Err(error)) =
                 with_known(config, move |known| known.record_roster(key, &newest.signed)).await
@@ -49,7 +51,11 @@ pub(crate) async fn record_rosters(config: &WorkerConfig, roster: &KnownRoster) 
 }
 
 /// Records the coordinator after it has admitted the worker.
-pub(crate) async fn record(config: &WorkerConfig) {
+pub(crate) async fn record(config: &WorkerConfig, roster: &KnownRoster) {
+    let chain = roster.key_chain();
+    if let Some(Err(error)) = with_known(config, move |known| known.record_key_changes(&chain)).await {
+        warn!(%error, "cannot record that the cluster has changed its key");
+    }
     record_address(config, config.coordinator.address.clone()).await;
 }
 

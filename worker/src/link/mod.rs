@@ -110,7 +110,9 @@ async fn stay_connected(
                 continue;
             }
             SessionEnd::MetSpare => {
-                debug!("a spare listens at the coordinator's address; looking for the leader");
+                debug!(
+                    "another key of the cluster answers at the coordinator's address; looking for the leader"
+                );
             }
             SessionEnd::Lost(reason) => {
                 has_joined = true;
@@ -160,7 +162,7 @@ enum SessionEnd {
     LeaderChanged,
     /// The worker has ended the session, to introduce itself anew.
     Rejoining,
-    /// A spare listens at the coordinator's address.
+    /// A spare listens at the coordinator's address, or a coordinator with a new key.
     MetSpare,
     /// The worker joined, and then lost the connection.
     Lost(String),
@@ -305,7 +307,8 @@ async fn run_session(
         config.coordinator.address = coordinators.join(",");
         group.start_watch(config, key);
     }
-    known_coordinator::record(config).await;
+    config.coordinator.key = connection.peer();
+    known_coordinator::record(config, ways_in.roster()).await;
     info!(coordinator = %address, %operator, "joined");
     let (outbox, messages) = mpsc::channel(PEER_QUEUE_MAX);
     let heartbeat = Duration::from_millis(heartbeat_ms.clamp(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX));
@@ -357,7 +360,8 @@ async fn join(
     let connection_config = &config.connection;
     let without_redirect = |attempt| (attempt, Vec::new());
     let connected =
-        connect_from(endpoints, key, coordinator.key, address, CONNECT_TIMEOUT, connection_config).await;
+        connect_from(endpoints, key, ways_in.roster().cluster(), address, CONNECT_TIMEOUT, connection_config)
+            .await;
     if let Err(error) = &connected
         && ways_in.learn_from_spare(key, address, error, connection_config).await
     {

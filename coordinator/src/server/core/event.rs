@@ -313,6 +313,12 @@ pub enum CoreRequest {
         cursor: ChangeCursor,
         reply: oneshot::Sender<ChangePage>,
     },
+    /// Records a change of the cluster's key.
+    ChangeKey {
+        changed: Box<record::ledger::KeyChanged>,
+        /// Resolves when the current key is retired by a committed entry.
+        reply: oneshot::Sender<Result<(), wire::key_change::KeyChangeFault>>,
+    },
     /// Revokes a key.
     Revoke {
         node: NodeId,

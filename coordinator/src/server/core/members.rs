@@ -3,11 +3,11 @@
 //! Every change is a ledger entry. The vote ignores these changes, so a removed worker keeps its standing and
 //! its outstanding obligations.
 
-use record::ledger::Record;
+use record::ledger::{KeyChanged, Record};
 use tokio::sync::oneshot;
 use tracing::info;
 use transport::{CloseCode, Connection};
-use wire::{identity::NodeId, status::ClientStatus};
+use wire::{identity::NodeId, key_change::KeyChangeFault, status::ClientStatus};
 
 use super::{Core, DeferredAction};
 use crate::server::{queries, refusal::RequestRefusal};
@@ -67,6 +67,16 @@ impl Core {
             // The requester may have disconnected.
             let _ = reply.send(());
         })));
+    }
+
+    /// Records a change of the cluster's key, unless another request has just retired the same key.
+    pub(super) fn change_key(&mut self, changed: Box<KeyChanged>) -> Result<(), KeyChangeFault> {
+        let mut chain = self.state().members().keys.clone();
+        if !chain.has_retired(changed.change.succession.old) {
+            chain.push(changed.change.clone())?;
+            self.record(Record::KeyChanged(changed));
+        }
+        Ok(())
     }
 
     /// Removes workers from the list. If any of them is connected, removes none.

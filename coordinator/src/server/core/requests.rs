@@ -110,6 +110,10 @@ impl Core {
                 let removed = self.remove(workers);
                 self.reply(reply, removed);
             }
+            CoreRequest::ChangeKey { changed, reply } => {
+                let recorded = self.change_key(changed);
+                self.reply(reply, recorded);
+            }
             CoreRequest::Units { worker, reply } => {
                 let units = unit_queries::units(self.state(), worker, |worker| self.live_units(worker));
                 self.reply(reply, units);

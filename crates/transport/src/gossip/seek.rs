@@ -10,6 +10,7 @@ use tokio::{
 use wire::{
     group::LeaderStatus,
     identity::{NodeId, SecretKey},
+    key_change::KeyChain,
     message::Introduction,
 };
 
@@ -19,6 +20,7 @@ use super::{
 };
 use crate::{
     Backoff, CloseCode, ConnectError, ConnectionConfig, connect_with,
+    key_exchange::{KeyCaller, KeyExchangeError},
     known_roster::KnownRoster,
     task::{self, BoxFuture},
 };
@@ -34,12 +36,14 @@ const PAUSE_MS_MIN: u64 = 250;
 const PAUSE_MS_MAX: u64 = 8000;
 
 /// Who answers at an address.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Contact {
     /// A node with the cluster's key.
     Coordinator,
     /// A spare of this cluster.
     Spare,
+    /// A node that says that the cluster has changed its key.
+    NewKey(KeyChain),
     /// A coordinator or spare of another cluster.
     Foreign,
     /// Nobody, or a node that has shown no relation to this cluster.
@@ -47,8 +51,8 @@ pub(crate) enum Contact {
 }
 
 impl Contact {
-    pub(crate) fn is_of_cluster(self) -> bool {
-        matches!(self, Self::Coordinator | Self::Spare)
+    pub(crate) fn is_of_cluster(&self) -> bool {
+        matches!(self, Self::Coordinator | Self::Spare | Self::NewKey(_))
     }
 }
 
@@ -91,7 +95,7 @@ impl Seeker {
             sleep(STAGGER).await;
             let mut was_answered = false;
             while let Some(asked) = questions.try_join_next() {
-                was_answered |= asked.is_ok_and(Contact::is_of_cluster);
+                was_answered |= asked.is_ok_and(|contact| contact.is_of_cluster());
             }
             if was_answered || unasked.is_empty() {
                 pause.wait().await;
@@ -107,13 +111,24 @@ impl Seeker {
                 let _ = found.send(address).await;
                 Contact::Coordinator
             }
-            Err(ConnectError::WrongKey { shown, .. }) => self.ask_holder_of(shown, &address).await,
+            Err(ConnectError::WrongKey { shown, .. }) => {
+                let contact = self.ask_holder_of(shown, &address).await;
+                if matches!(contact, Contact::NewKey(_)) {
+                    // The watch decides whether to believe it.
+                    let _ = found.send(address).await;
+                }
+                contact
+            }
             Err(_) => Contact::Unknown,
         }
     }
 
     /// Takes the roster from the node at `address`, which has shown the key `shown`.
     pub(crate) async fn ask_holder_of(&self, shown: NodeId, address: &str) -> Contact {
+        if self.roster.key_chain().has_retired(shown) {
+            // A member may be about to take the new key.
+            return Contact::Coordinator;
+        }
         let asked = async {
             for _ in 0..ATTEMPTS_MAX {
                 if let Some(contact) = self.ask_once(shown, address).await {
@@ -122,9 +137,36 @@ impl Seeker {
             }
             Contact::Unknown
         };
-        match timeout(EXCHANGE_TIMEOUT, asked).await.unwrap_or(Contact::Unknown) {
-            Contact::Unknown if self.roster.lists(shown) => Contact::Spare,
-            contact => contact,
+        match timeout(EXCHANGE_TIMEOUT, asked).await {
+            Ok(Contact::Unknown) | Err(_) if self.roster.lists(shown) => Contact::Spare,
+            Ok(contact @ (Contact::Foreign | Contact::Unknown)) => {
+                self.ask_for_changes(shown, address, contact).await
+            }
+            Ok(contact) => contact,
+            Err(_) => Contact::Unknown,
+        }
+    }
+
+    /// Asks a node that has shown no relation to this cluster whether the cluster has changed its key.
+    async fn ask_for_changes(&self, shown: NodeId, address: &str, otherwise: Contact) -> Contact {
+        let caller = KeyCaller { key: self.key.clone(), config: self.config.clone() };
+        // A coordinator that takes yet another key breaks off the first attempt.
+        let changes = match caller.changes(shown, address).await {
+            Err(KeyExchangeError::Connect(ConnectError::WrongKey { shown, .. })) => {
+                caller.changes(shown, address).await
+            }
+            Err(KeyExchangeError::Frame(_) | KeyExchangeError::Stream(_)) => {
+                let chain = caller.changes_after(self.roster.cluster(), address).await;
+                return chain.map_or(Contact::Unknown, Contact::NewKey);
+            }
+            changes => changes,
+        };
+        match changes {
+            Ok(chain) if chain.has_retired(self.roster.cluster()) => Contact::NewKey(chain),
+            // Another task of this node has followed the change meanwhile.
+            Ok(chain) if chain.newest() == Some(self.roster.cluster()) => Contact::Coordinator,
+            Ok(_) | Err(KeyExchangeError::OldVersion | KeyExchangeError::Change(_)) => otherwise,
+            Err(_) => Contact::Unknown,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Answers at a spare's address, where only the roster is served.
+//! Answers at a spare's address, where only the roster and the changes of the key are served.
 //!
 //! Anybody may connect. A visitor gets one exchange, which costs at most one frame in each direction and the check of one
 //! signature. It is dropped after five seconds, or sooner if its place is needed, and causes no line in the log above `debug`.
@@ -6,10 +6,15 @@
 use std::collections::VecDeque;
 
 use tokio::{task::JoinSet, time::timeout};
-use wire::{limits::FRAME_BYTES_MAX, message::Introduction};
+use wire::{key_request::KeyRequest, limits::FRAME_BYTES_MAX, message::Introduction};
 
 use super::exchange::{EXCHANGE_TIMEOUT, answer, compare};
-use crate::{CloseCode, Connection, Listener, ListenerConfig, Opening, known_roster::KnownRoster, task};
+use crate::{
+    CloseCode, Connection, Listener, ListenerConfig, Opening,
+    key_exchange::{list_changes, respond},
+    known_roster::KnownRoster,
+    task,
+};
 
 /// The maximum number of connections that a spare serves at once. The oldest one makes room for a new one, so idle
 /// connections lock nobody out.
@@ -58,6 +63,9 @@ async fn visit(connection: Connection, roster: KnownRoster) {
         match hello.introduction {
             Introduction::Gossip => answer(&connection, stream, &roster).await,
             Introduction::LeaderWatch => compare(&connection, &roster).await.ok()?,
+            Introduction::Keys(KeyRequest::Changes) => {
+                respond(&connection, stream, list_changes(&roster.key_chain())).await;
+            }
             _ => return None,
         }
         Some(())
