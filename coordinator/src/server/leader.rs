@@ -36,6 +36,7 @@ impl Leader {
         getrandom::fill(&mut seed).map_err(|error| ServeError::Random(error.to_string()))?;
         let (shared, events) = ServerContext::new(location, options, log.as_ref(), peers.cloned(), stop)?;
         let mut core = Core::take_over(options, seed, log, &shared, events)?;
+        core.record_missed_key_changes(&shared.ledger.keys()?.chain);
         core.import_revoked(revoked);
         Ok(Self { core, shared: Arc::new(shared), remove_after: options.remove_after })
     }

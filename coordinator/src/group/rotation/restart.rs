@@ -62,14 +62,13 @@ fn start_on(
     stop: &CancellationToken,
 ) -> Result<RunningCoordinator, ServeError> {
     let state_dir = &config.state_dir;
-    let mut chain = key_chain_file::load(state_dir).map_err(ServeError::state(state_dir))?;
+    let chain = disk.reader().keys()?.chain;
     // A member that has joined after a change finds it only in the ledger that it has copied.
-    if let Ok(recorded) = disk.reader().with_applied(|applied| applied.state.members().keys.clone())
-        && recorded.changes().len() > chain.changes().len()
-        && recorded.newest() == Some(config.key.node_id())
-    {
-        key_chain_file::store(state_dir, &recorded).map_err(ServeError::state(state_dir))?;
-        chain = recorded;
+    if chain.newest() == Some(config.key.node_id()) {
+        let stored = key_chain_file::load(state_dir).unwrap_or_default();
+        if stored.changes().len() < chain.changes().len() {
+            key_chain_file::store(state_dir, &chain).map_err(ServeError::state(state_dir))?;
+        }
     }
     config.roster.hold_key(config.key.node_id(), chain);
     lifecycle::start(config.clone(), disk, listener, &stop.child_token())

@@ -7,7 +7,11 @@ use record::ledger::{KeyChanged, Record};
 use tokio::sync::oneshot;
 use tracing::info;
 use transport::{CloseCode, Connection};
-use wire::{identity::NodeId, key_change::KeyChangeFault, status::ClientStatus};
+use wire::{
+    identity::NodeId,
+    key_change::{KeyChain, KeyChangeFault},
+    status::ClientStatus,
+};
 
 use super::{Core, DeferredAction};
 use crate::server::{queries, refusal::RequestRefusal};
@@ -77,6 +81,15 @@ impl Core {
             self.record(Record::KeyChanged(changed));
         }
         Ok(())
+    }
+
+    /// Records the changes of a survivor that took a new key, and was recovered before their entries had reached it. It has
+    /// missed revocations too, so it keeps no peer admitted.
+    pub(crate) fn record_missed_key_changes(&mut self, chain: &KeyChain) {
+        let recorded = self.state().members().keys.changes().len();
+        for change in chain.changes().iter().skip(recorded).cloned() {
+            self.record(Record::KeyChanged(Box::new(KeyChanged { change, peers: [].into() })));
+        }
     }
 
     /// Removes workers from the list. If any of them is connected, removes none.
