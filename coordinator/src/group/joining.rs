@@ -22,7 +22,7 @@ use wire::{
     token::{Credential, Token},
 };
 
-use super::{membership::Membership, peers};
+use super::{hints, membership::Membership, peers};
 use crate::{
     client::{Client, Target},
     exit::CommandError,
@@ -221,32 +221,25 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
 }
 
 /// Asks the leader to admit this coordinator, and retries until it does.
-///
-/// A member that has moved asks too. If it `is_peer` and was removed meanwhile, it gives up, because only the leader chooses
-/// among peers.
 pub(super) async fn request_admission(
     target: Target,
     membership: Membership,
     state_dir: PathBuf,
     disk: LocalLedger,
     files: FileKeeper,
-    is_peer: bool,
 ) {
-    // A new address is not stored before the leader knows it.
-    let is_admitted = |stored: Membership| stored.join_addresses.is_none();
-    let is_moved_peer = is_peer && Membership::read(&state_dir).ok().flatten().is_some_and(is_admitted);
     let Target { key, coordinator, address, .. } = &target;
     let config = target.connection();
     let mut leader_watch = LeaderWatch::new(key, *coordinator, address, &config);
     let mut last_reason = String::new();
     let mut backoff = Backoff::between_ms(50, 400);
     loop {
-        let leader = address_list::without_tcp(&leader_watch.leader().await.address);
-        if is_moved_peer
-            && was_removed(&state_dir, &Target { address: leader.clone(), ..target.clone() }).await
-        {
-            return;
-        }
+        let Ok(leader) = leader_watch.leader_within(RESPONSE_TIMEOUT).await else {
+            let known = format!("{address},{}", hints::stored(&state_dir).join(","));
+            leader_watch = LeaderWatch::new(key, *coordinator, &known, &config);
+            continue;
+        };
+        let leader = address_list::without_tcp(&leader.address);
         match request_once(&target, &membership, &disk, &files, &leader, &config).await {
             Ok(GroupResponse::Done) => break,
             Ok(GroupResponse::Refused(reason)) if last_reason != reason => {
@@ -285,6 +278,7 @@ async fn request_once(
         return Err(CommandError::Broken("the leader stopped sending files".to_owned()));
     }
     let Membership { member, address, votes, .. } = membership.clone();
+    let address = connection.announced_address(&address);
     let request = GroupRequest::Admit { member, address, ledger: disk.head().head.tree, votes };
     let answer = peers::call(&connection, request).await?;
     connection.close(CloseCode::Finished, "done");

@@ -1,5 +1,4 @@
-//! Measures the coordinator's [`Health`], and logs each warning when it appears and when it is resolved. The
-//! probes also carry this member's address, so that the group notices when the address changes.
+//! Measures the coordinator's [`Health`], and logs each warning when it appears and when it is resolved.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,7 +22,7 @@ use wire::{
 };
 
 use super::{
-    peer_service::{PeerService, record_move},
+    peer_service::PeerService,
     peers::{call, other_members},
 };
 use crate::server::core::{CoreEvent, CoreRequest};
@@ -55,7 +54,7 @@ async fn probe_members(peers: &PeerService) {
             .into_iter()
             .map(|member| {
                 let group = group.clone();
-                let own_address = peers.address.clone();
+                let own_address = peers.address();
                 async move { (probe(&group, &member, own_address).await, member) }
             })
             .collect();
@@ -95,13 +94,14 @@ enum ProbeResult {
 
 async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
     let Some(connection) = group.connection(member) else { return ProbeResult::Unreachable };
+    let address = connection.announced_address(&address);
     let sent = Instant::now();
     match timeout(PROBE_TIMEOUT, call(&connection, GroupRequest::Probe { member: group.member(), address }))
         .await
     {
         Ok(Ok(GroupResponse::Probed { now_ms, moved_to, reads_units, tcp })) => {
             if let Some(address) = moved_to {
-                record_move(group, group.member(), address);
+                group.note_reached_at(member.number, address);
             }
             // The response is stale if this process was suspended in the meantime.
             let is_fresh = sent.elapsed() <= PROBE_TIMEOUT;

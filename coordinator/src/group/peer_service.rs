@@ -11,14 +11,14 @@ use std::{
 };
 
 use bytes::Bytes;
-use group::{Group, GroupError, Member};
+use group::{Group, GroupCaller, GroupError, Member};
 use ledger::unix_now_ms;
 use tokio::{
     sync::{mpsc, watch},
     task::JoinSet,
     time::{Instant, timeout},
 };
-use tracing::{debug, info, warn};
+use tracing::{debug, info};
 use transport::{
     Backoff, Connection, FrameError, Opening, Stream, address_list, blob, known_roster::KnownRoster, task,
 };
@@ -37,7 +37,7 @@ use wire::{
 
 use super::{
     cosigning,
-    peers::{call, is_unspecified, other_members, resolve_wildcard},
+    peers::{call, other_members},
     steward::LinkServer,
     tcp_entries::TcpEntries,
 };
@@ -82,8 +82,6 @@ struct MemberHandle {
 pub(super) struct PeerService {
     /// Admits peers that have the group's key or a coordinator token.
     admission: Admission,
-    /// The address that this coordinator advertises.
-    pub(super) address: String,
     pub(super) tcp: TcpEntries,
     pub(super) disk: LocalLedger,
     pub(super) files: FileKeeper,
@@ -103,7 +101,6 @@ pub(super) struct PeerService {
 impl PeerService {
     pub(super) fn new(
         key: &SecretKey,
-        address: &str,
         tcp: TcpEntries,
         disk: &LocalLedger,
         join_requests: mpsc::Sender<()>,
@@ -112,11 +109,9 @@ impl PeerService {
     ) -> Arc<Self> {
         let files = FileKeeper::new(disk.reader().clone());
         let admission = Admission::new(key.clone());
-        let address = address.to_owned();
         let disk = disk.clone();
         Arc::new(Self {
             admission,
-            address,
             tcp,
             disk,
             files,
@@ -128,6 +123,11 @@ impl PeerService {
             roster,
             links: watch::Sender::new(None),
         })
+    }
+
+    /// Returns the address that this coordinator advertises.
+    pub(super) fn address(&self) -> String {
+        address_list::udp_of(&self.tcp.own().borrow()).to_owned()
     }
 
     pub(super) fn set_group(&self, group: Group, key: Option<SecretKey>) {
@@ -158,11 +158,12 @@ impl PeerService {
         if control.writer.send(&welcome).await.is_err() {
             return;
         }
+        let caller = Arc::new(GroupCaller::new(connection.clone()));
         while let Ok(stream) = connection.accept_stream().await {
             let this = Arc::clone(&self);
-            let connection = connection.clone();
+            let caller = Arc::clone(&caller);
             task::spawn(async move {
-                if let Err(error) = this.handle_request(stream, &connection).await {
+                if let Err(error) = this.handle_request(stream, &caller).await {
                     debug!(%error, "a request from a peer was not answered");
                 }
             });
@@ -173,8 +174,9 @@ impl PeerService {
     async fn handle_request(
         &self,
         mut stream: Stream,
-        connection: &Connection,
+        caller: &GroupCaller,
     ) -> Result<(), ClientRequestError> {
+        let connection = caller.connection();
         let is_member = self.admission.is_owner(connection.peer());
         let request = match stream.opening().await? {
             Opening::Group(request) => request,
@@ -216,7 +218,7 @@ impl PeerService {
                 let message = group::read_message(&mut stream.reader, length_bytes).await?;
                 match self.group() {
                     Some(group) => group
-                        .handle_message(&message)
+                        .handle_message(caller, &message)
                         .await
                         .map_or_else(|error| refused(&error), GroupResponse::Log),
                     None => GroupResponse::Refused("this coordinator belongs to no group".to_owned()),
@@ -224,27 +226,18 @@ impl PeerService {
             }
             GroupRequest::Admit { member, address, ledger, votes } => {
                 if self.has_prefix(ledger).await {
-                    self.admit(member, &resolve_wildcard(&address, connection), votes).await
+                    self.admit(member, &connection.understood_address(&address), votes).await
                 } else {
                     GroupResponse::Refused(NO_PREFIX.to_owned())
                 }
             }
             GroupRequest::Keep { file, from } => self.fetch_from_member(file, from).await,
-            GroupRequest::Probe { member, address } => {
-                let moved_to = self.group().and_then(|group| {
-                    let moved_to = group.observe_address(member, &resolve_wildcard(&address, connection))?;
-                    record_move(&group, member, moved_to.clone());
-                    Some(moved_to)
-                });
-                GroupResponse::Probed {
-                    now_ms: unix_now_ms(),
-                    moved_to,
-                    reads_units: true,
-                    tcp: self.tcp.own.clone(),
-                }
+            GroupRequest::Greet(greeting) => {
+                self.group().map_or(GroupResponse::Wait, |group| group.answer_greeting(caller, &greeting))
             }
+            GroupRequest::Probe { member, address } => self.answer_probe(caller, member, &address),
             GroupRequest::Campaign { term } => {
-                if let Some(group) = self.group() {
+                if let Some(group) = self.group().filter(|group| group.is_leader(caller)) {
                     group.campaign(term).await;
                 }
                 GroupResponse::Done
@@ -262,6 +255,19 @@ impl PeerService {
         Ok(stream.writer.finish().await?)
     }
 
+    fn answer_probe(&self, caller: &GroupCaller, member: u64, address: &str) -> GroupResponse {
+        let moved = self.group().and_then(|group| {
+            group.note_probe(caller, member, address);
+            group.moved_members().into_iter().find(|moved| moved.number == member)
+        });
+        GroupResponse::Probed {
+            now_ms: unix_now_ms(),
+            moved_to: moved.map(|moved| moved.address),
+            reads_units: true,
+            tcp: self.tcp.own_tcp(),
+        }
+    }
+
     /// Returns whether a joining member's ledger is a prefix of the local one. It is not if that member has run
     /// standalone since copying it.
     async fn has_prefix(&self, ledger: TreeRoot) -> bool {
@@ -271,11 +277,11 @@ impl PeerService {
     /// Adds a member that already has a copy of the ledger.
     async fn admit(&self, member: u64, address: &str, votes: bool) -> GroupResponse {
         let Some(group) = self.group() else {
-            if is_unspecified(&self.address) {
+            if address_list::is_unspecified(&self.address()) {
                 let reason = format!(
                     "that coordinator advertises the address {}, which other machines cannot use; \
                      start it with --advertise HOST:PORT",
-                    self.address
+                    self.address()
                 );
                 return GroupResponse::Refused(reason);
             }
@@ -289,7 +295,14 @@ impl PeerService {
             let reason = format!("there are {GROUP_MEMBERS_MAX} coordinators already, which is the limit");
             return GroupResponse::Refused(reason);
         }
-        match group.admit(member, address, votes).await {
+        let admitted = async {
+            group.admit(member, address, votes).await?;
+            for replaced in self.replaced_by(&group, member, address) {
+                group.remove(replaced).await?;
+            }
+            Ok(())
+        };
+        match admitted.await {
             Ok(()) => {
                 info!(%address, "another coordinator shares the ledger");
                 GroupResponse::Done
@@ -297,6 +310,28 @@ impl PeerService {
             Err(GroupError::NotLeader | GroupError::NoQuorum | GroupError::Busy) => GroupResponse::Wait,
             Err(error) => refused(&error),
         }
+    }
+
+    /// Returns the absent members that were started with `serve` at the address of the new `member`, which is how such a
+    /// member returns after the loss of its disk. The steward replaces absent peers, by their keys.
+    fn replaced_by(&self, group: &Group, member: u64, address: &str) -> Vec<u64> {
+        let recorded = group.views().recorded();
+        let was_there = |number: u64| recorded.get(&number).is_some_and(|recorded| recorded == address);
+        let newest = self.roster.newest();
+        let is_peer = |number: u64| {
+            let mut entries = newest.iter().flat_map(|newest| &newest.roster.entries);
+            entries.any(|entry| entry.member == Some(number) && entry.key.is_some())
+        };
+        let moved = group.moved_members();
+        let has_moved = |number: u64| moved.iter().any(|moved| moved.number == number);
+        // A member of an earlier version also asks for admission after it has moved.
+        if !was_there(member) {
+            return Vec::new();
+        }
+        let others = other_members(group).into_iter().map(|other| other.number);
+        others
+            .filter(|&other| other != member && was_there(other) && !is_peer(other) && !has_moved(other))
+            .collect()
     }
 
     /// Fetches a file from member `from` and stores it.
@@ -369,19 +404,6 @@ impl PeerService {
 
 fn refused(error: &GroupError) -> GroupResponse {
     GroupResponse::Refused(error.to_string())
-}
-
-/// Records a member's new address if this coordinator leads. If that fails, the next probe tries again.
-pub(super) fn record_move(group: &Group, member: u64, address: String) {
-    let view = group.views().now();
-    if view.leads && view.members.iter().any(|known| known.number == member && known.address != address) {
-        let group = group.clone();
-        task::spawn(async move {
-            if group.relocate(member, address.clone()).await.is_ok() {
-                warn!(%address, "a member has a new address");
-            }
-        });
-    }
 }
 
 fn is_member(group: &Group, member: &Member) -> bool {

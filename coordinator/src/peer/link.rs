@@ -6,7 +6,7 @@ use std::{convert::Infallible, path::PathBuf, time::Duration};
 
 use tokio::{
     sync::{mpsc, watch},
-    time::{Instant, timeout},
+    time::{Instant, sleep, timeout},
 };
 use tracing::{debug, info, warn};
 use transport::{
@@ -23,7 +23,10 @@ use wire::{
 };
 
 use super::lending::lend_files;
-use crate::group::{Membership, free_bytes};
+use crate::{
+    client::exit::FIND_ADVICE,
+    group::{Membership, free_bytes, hints},
+};
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// The timeout for finding a leader, for connecting, and for the response to the hello.
@@ -79,6 +82,7 @@ impl LeaderLink {
         let remembered = format!("{given},{remembered}");
         let mut endpoints = ClientEndpoints::default();
         let mut backoff = Backoff::between_ms(25, 2000);
+        let mut hinted = String::new();
         let mut last_logged = String::new();
         let mut log_once = |reason: String| {
             if last_logged != reason {
@@ -89,10 +93,21 @@ impl LeaderLink {
         let mut leaders =
             LeaderWatch::with_roster(&self.key, &given, &remembered, &self.roster, &self.config);
         loop {
-            let leader = match leaders.leader_within(RESPONSE_TIMEOUT).await {
+            let found = tokio::select! {
+                found = leaders.leader_within(RESPONSE_TIMEOUT) => found,
+                stored = self.other_hints(&hinted) => {
+                    hinted = stored;
+                    let remembered = format!("{hinted},{remembered}");
+                    leaders = LeaderWatch::with_roster(&self.key, &given, &remembered, &self.roster, &self.config);
+                    continue;
+                }
+            };
+            let leader = match found {
                 Ok(leader) => leader,
                 Err(error) => {
-                    let silent = || format!("no leader answers at {}", address_list::without_tcp(&given));
+                    let silent = || {
+                        format!("no leader answers at {}; {FIND_ADVICE}", address_list::without_tcp(&given))
+                    };
                     log_once(error.map_or_else(silent, |error| error.to_string()));
                     continue;
                 }
@@ -122,6 +137,7 @@ impl LeaderLink {
             // The watch calls the given addresses for as long as it lives, so those of former members must go.
             if let Some(members) = members.filter(|members| !is_sublist(&given, members)) {
                 given = members;
+                hinted.clear();
                 leaders =
                     LeaderWatch::with_roster(&self.key, &given, &remembered, &self.roster, &self.config);
             }
@@ -129,6 +145,19 @@ impl LeaderLink {
                 backoff.reset();
             }
             backoff.wait().await;
+        }
+    }
+
+    /// Waits until the state directory knows an address that `known` lacks, and returns all that it knows.
+    async fn other_hints(&self, known: &str) -> String {
+        loop {
+            sleep(REPORT_INTERVAL).await;
+            let state_dir = self.state_dir.clone();
+            let stored =
+                task::spawn_blocking(move || hints::stored(&state_dir).join(",")).await.unwrap_or_default();
+            if !is_sublist(&stored, known) {
+                return stored;
+            }
         }
     }
 
@@ -161,6 +190,7 @@ impl LeaderLink {
     /// Sends the hello, and returns the control stream with the members that the welcome names.
     async fn greet(&self, connection: &Connection) -> Result<(Stream, Vec<String>), LinkFailure> {
         let Announcement { address, credential, .. } = self.announcement.borrow().clone();
+        let address = connection.announced_address(&address);
         let report = self.report().await;
         let introduction =
             PeerIntroduction { name: self.name.clone(), address, zone: self.zone.clone(), report };

@@ -19,12 +19,21 @@
 //! | `failover.rs` | selects one candidate after the leader fails |
 //! | `handover.rs` | transfers the leadership |
 //! | [`history`] | reads what earlier versions stored |
-//! | `links.rs` | maintains a connection to each peer |
+//! | `seat.rs` | decides which process counts as a member |
+//! | `address_book.rs` | chooses the addresses to call and to list |
+//! | `links.rs` | shares them among the tasks |
+//! | `search.rs` | finds each member, and keeps a connection to it |
+//! | `callers.rs` | checks who sends a message |
+//! | `copies.rs` | stops a clone of a member |
+//! | `moves.rs` | takes hints, and reports who has moved |
 //! | `network.rs` | sends and serves Raft's messages |
 //! | `view.rs` | reports the members and the leader |
 #![forbid(unsafe_code)]
 
+mod address_book;
+mod callers;
 mod commit_throttle;
+mod copies;
 mod failover;
 mod handover;
 pub mod history;
@@ -32,7 +41,10 @@ mod learner_pace;
 mod links;
 mod machine;
 mod mark;
+mod moves;
 mod network;
+mod search;
+mod seat;
 mod shared_rounds;
 mod split_votes;
 mod storage;
@@ -62,13 +74,14 @@ use transport::{
 };
 use wire::identity::SecretKey;
 
+pub use callers::GroupCaller;
 pub use commit_throttle::CommitThrottle;
 pub use network::{is_contiguous, read_message};
 pub use split_votes::break_split_votes;
 pub use unsynced::{LogWrite, Unsynced};
 pub use view::{Member, View, ViewWatch};
 
-use links::PeerConnections;
+use links::{MemberIdentity, PeerConnections, PeerTable};
 use machine::RaftMachine;
 use network::RaftClientFactory;
 use storage::RaftLogStore;
@@ -173,6 +186,8 @@ pub struct MemberConfig {
     pub address: String,
     /// The key that all members share.
     pub key: SecretKey,
+    /// The key that only this member has. Members from the earliest versions have none.
+    pub own_key: Option<SecretKey>,
     pub connection: ConnectionConfig,
     /// The number of log entries retained for lagging members. A member that lags further installs a
     /// snapshot.
@@ -191,6 +206,8 @@ pub enum GroupError {
     /// A membership change is in progress.
     #[error("the members of the group are being changed; try again")]
     Busy,
+    #[error("the sender is no member, is not the member that it names, or cannot be called")]
+    WrongSender,
 }
 
 /// The local member's handle to its group.
@@ -221,8 +238,11 @@ impl Group {
         state: Box<dyn ReplicatedState>,
     ) -> BoxFuture<'static, Result<Self, GroupError>> {
         Box::pin(async move {
-            let MemberConfig { journal, dir, member, address, key, connection, entries_retained } =
+            let MemberConfig { journal, dir, member, address, key, own_key, connection, entries_retained } =
                 member_config;
+            if let Some(reason) = copies::refusal(&dir) {
+                return Err(GroupError::Stopped(reason));
+            }
             let unsynced = Unsynced::of(member);
             let storage = RaftLogStore::open(journal, member, &dir, unsynced.clone()).map_err(|error| {
                 GroupError::Stopped(format!(
@@ -235,7 +255,8 @@ impl Group {
                     "the journal has lost changes that others rely on; {REJOIN_ADVICE}"
                 )));
             }
-            let links = PeerConnections::new(key, connection);
+            let links =
+                PeerTable::new(MemberIdentity::new(member, key, own_key), address.clone(), connection);
             let upgrade_wait = UpgradeWait::default();
             let machine = RaftMachine::new(state, storage.clone(), upgrade_wait.clone()).await;
             let machine = machine.map_err(|error| GroupError::Stopped(error.to_string()))?;
@@ -266,8 +287,23 @@ impl Group {
             pace.set_views(group.views());
             task::spawn(group.upgrade_wait.clone().watch(group.raft.clone(), group.views()));
             task::spawn(group.clone().watch_leader());
+            group.start_search(dir).await?;
             Ok(group)
         })
+    }
+
+    async fn start_search(&self, dir: PathBuf) -> Result<(), GroupError> {
+        // Raft publishes its stored membership before it answers.
+        self.raft.with_raft_state(|_| ()).await.map_err(|error| GroupError::Stopped(error.to_string()))?;
+        let mut recorded = self.views().recorded();
+        if recorded.values().any(|address| transport::address_list::is_loopback(address)) {
+            let earlier = moves::earlier_addresses(self.storage.clone()).await;
+            self.links.book().earlier = earlier;
+        }
+        let search = search::MemberSearch { links: self.links.clone(), views: self.views() };
+        search.update_book();
+        task::spawn(copies::guard(search, recorded.remove(&self.member), self.raft.clone(), dir));
+        Ok(())
     }
 
     /// Founds a new group with this member as its only voter. Does nothing if the member already belongs to a
@@ -309,6 +345,7 @@ impl Group {
     /// Fails if this member is not the leader, cannot reach a majority, or has stopped.
     pub fn confirm_leadership(&self) -> BoxFuture<'_, Result<(), GroupError>> {
         Box::pin(async move {
+            self.wait_until_original().await?;
             match self.raft.ensure_linearizable().await {
                 Ok(_) => Ok(()),
                 Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
@@ -340,8 +377,7 @@ impl Group {
         })
     }
 
-    /// Adds a member as a learner and, if `votes` is set, promotes it once it has caught up. Removes any
-    /// other member with the same address.
+    /// Adds a member as a learner and, if `votes` is set, promotes it once it has caught up.
     ///
     /// # Errors
     /// Fails if this member is not the leader, or if another membership change is in progress.
@@ -354,9 +390,6 @@ impl Group {
         Box::pin(async move {
             let members = self.views().now().members;
             let known = members.iter().find(|known| known.number == member);
-            if known.is_some_and(|known| known.address != address) {
-                self.relocate(member, address.to_owned()).await?;
-            }
             if known.is_none() {
                 self.raft
                     .add_learner(member, MemberAddress(address.to_owned()), false)
@@ -367,8 +400,7 @@ impl Group {
                 self.wait_caught_up(member).await?;
                 self.promote(member).await?;
             }
-            let replaced = members.iter().filter(|known| known.address == address && known.number != member);
-            self.dismiss_all(replaced).await
+            Ok(())
         })
     }
 
@@ -377,20 +409,14 @@ impl Group {
     /// # Errors
     /// Fails if this member is not the leader, or if another membership change is in progress.
     pub fn relocate(&self, member: u64, address: String) -> BoxFuture<'_, Result<(), GroupError>> {
-        Box::pin(
-            self.change_membership(ChangeMembers::SetNodes(BTreeMap::from([(
-                member,
-                MemberAddress(address),
-            )]))),
-        )
-    }
-
-    /// Records that a message from `member` came from the address `seen`. If the recorded address is
-    /// unreachable, this member dials `seen` too, because the group may need that member to elect the leader
-    /// that records the move. Returns the new address once it is connected.
-    #[must_use]
-    pub fn observe_address(&self, member: u64, seen: &str) -> Option<String> {
-        self.links.observe_address(member, seen)
+        Box::pin(async move {
+            // Setting the address of a member that was just removed would add it again.
+            if !self.views().recorded().contains_key(&member) {
+                return Err(GroupError::Busy);
+            }
+            let nodes = BTreeMap::from([(member, MemberAddress(address))]);
+            self.change_membership(ChangeMembers::SetNodes(nodes)).await
+        })
     }
 
     /// Makes a member a voter. The member must be reachable and caught up, because it counts towards the
@@ -501,27 +527,31 @@ impl Group {
     /// Subscribes to changes of the membership and the leader.
     #[must_use]
     pub fn views(&self) -> ViewWatch {
-        ViewWatch::new(self.member, self.raft.server_metrics(), self.raft.metrics())
+        ViewWatch::new(
+            self.member,
+            self.raft.server_metrics(),
+            self.raft.metrics(),
+            self.links.whereabouts.subscribe(),
+            self.links.originality.subscribe(),
+        )
     }
 
     /// Handles an encoded Raft message from a peer and returns the encoded response.
     ///
     /// # Errors
-    /// Fails if the message is invalid or addressed to another member, or if this member has stopped.
-    pub fn handle_message<'a>(&'a self, message: &'a [u8]) -> BoxFuture<'a, Result<Vec<u8>, GroupError>> {
-        Box::pin(async move { network::handle_message(self, message).await })
+    /// Fails if the message is invalid, is not from and to the members that it names, or if this member has stopped.
+    pub fn handle_message<'a>(
+        &'a self,
+        caller: &'a GroupCaller,
+        message: &'a [u8],
+    ) -> BoxFuture<'a, Result<Vec<u8>, GroupError>> {
+        Box::pin(async move { network::handle_message(self, caller, message).await })
     }
 
     /// Returns the connection to a peer, if it is connected.
     #[must_use]
     pub fn connection(&self, member: &Member) -> Option<Connection> {
-        self.links.watch(member.number, &member.address).borrow().clone()
-    }
-
-    /// Drops the connections to nodes that are not members.
-    pub fn prune_connections(&self) {
-        let members = self.views().now().members;
-        self.links.retain(|number| members.iter().any(|member| member.number == number));
+        self.links.book().seats.get(&member.number)?.connection.borrow().clone()
     }
 
     /// Returns this member's number.

@@ -1,136 +1,168 @@
-//! Maintains a connection to each peer and reconnects in the background, so that senders do not wait for a
-//! handshake.
+//! Shares the local member's identity and its address book among the tasks that call, answer and send.
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use tokio::{sync::watch, task::AbortHandle};
-use tracing::debug;
-use transport::{Backoff, ClientEndpoints, Connection, ConnectionConfig, Opening, connect_from};
+use openraft::{AsyncRuntime, TokioRuntime};
+use rand::Rng;
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
+use transport::{Connection, ConnectionConfig, address_list::is_loopback, member_proof::ProvingEnd};
 use wire::{
+    group::MemberGreeting,
     identity::SecretKey,
-    limits::PROTOCOL_VERSION,
-    message::{Hello, Introduction},
+    limits::{GROUP_MEMBERS_MAX, TOKEN_ADDRESS_BYTES_MAX},
 };
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+use crate::{
+    address_book::AddressBook,
+    seat::{CallBack, Seat},
+    view::{Originality, Whereabouts},
+};
+
+/// This bit is set in the runs of members that have their own key.
+const RUN_HAS_KEY: u64 = 1;
 
 /// A member's connections to its peers.
-#[derive(Clone)]
-pub(crate) struct PeerConnections(Arc<PeerTable>);
+pub(crate) type PeerConnections = Arc<PeerTable>;
 
-struct PeerTable {
-    key: SecretKey,
-    config: ConnectionConfig,
-    /// Keyed by member number.
-    links: Mutex<BTreeMap<u64, PeerConnection>>,
+/// Who the local member is.
+pub(crate) struct MemberIdentity {
+    pub(crate) member: u64,
+    pub(crate) run: u64,
+    pub(crate) shared_key: SecretKey,
+    pub(crate) own_key: Option<SecretKey>,
 }
 
-struct PeerConnection {
-    address: String,
-    /// A link to the address that the peer last sent from. It is used while the main link is disconnected.
-    fallback: Option<Box<PeerConnection>>,
-    connection: watch::Receiver<Option<Connection>>,
-    task: AbortHandle,
-}
-
-impl PeerConnection {
-    fn is_connected(&self) -> bool {
-        self.connection.borrow().is_some()
-    }
-
-    fn active_fallback(&self) -> Option<&Self> {
-        self.fallback.as_deref().filter(|fallback| fallback.is_connected() && !self.is_connected())
+impl MemberIdentity {
+    /// Draws a new run.
+    pub(crate) fn new(member: u64, shared_key: SecretKey, own_key: Option<SecretKey>) -> Self {
+        let random = TokioRuntime::thread_rng().gen_range(1..u64::MAX / 2) << 1;
+        let run = if own_key.is_some() { random | RUN_HAS_KEY } else { random };
+        Self { member, run, shared_key, own_key }
     }
 }
 
-impl Drop for PeerConnection {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
+pub(crate) struct PeerTable {
+    pub(crate) own: MemberIdentity,
+    pub(crate) config: ConnectionConfig,
+    book: Mutex<AddressBook>,
+    pub(crate) whereabouts: watch::Sender<Whereabouts>,
+    pub(crate) originality: watch::Sender<Originality>,
+    /// Wakes the search.
+    pub(crate) book_changed: Notify,
+    /// Makes every link greet at once, which shows whether its process still runs.
+    pub(crate) new_run: Notify,
 }
 
-impl PeerConnections {
-    pub(crate) fn new(key: SecretKey, config: ConnectionConfig) -> Self {
-        Self(Arc::new(PeerTable { key, config, links: Mutex::default() }))
+impl PeerTable {
+    pub(crate) fn new(own: MemberIdentity, announced: String, config: ConnectionConfig) -> PeerConnections {
+        Arc::new(Self {
+            own,
+            config,
+            book: Mutex::new(AddressBook { announced, ..AddressBook::default() }),
+            whereabouts: watch::Sender::default(),
+            originality: watch::Sender::new(Originality::Unchecked),
+            book_changed: Notify::new(),
+            new_run: Notify::new(),
+        })
     }
 
-    /// Returns a watch on the connection to a member, and starts dialling if necessary.
-    pub(crate) fn watch(&self, member: u64, address: &str) -> watch::Receiver<Option<Connection>> {
-        let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(link) = links.get(&member).filter(|link| link.address == address) {
-            return link.active_fallback().unwrap_or(link).connection.clone();
+    pub(crate) fn book(&self) -> MutexGuard<'_, AddressBook> {
+        self.book.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns a watch on the connection to a member. Raft may ask before the search has seen the new membership.
+    pub(crate) fn watch(&self, member: u64, recorded: &str) -> watch::Receiver<Option<Connection>> {
+        let mut book = self.book();
+        book.seats.entry(member).or_insert_with(|| Seat::new(recorded, Instant::now())).connection.subscribe()
+    }
+
+    /// Returns a greeting without a proof for the member `to`, which misses the members `sought`.
+    pub(crate) fn greeting(
+        &self,
+        connection: &Connection,
+        to: Option<u64>,
+        sought: &[u64],
+    ) -> MemberGreeting {
+        let book = self.book();
+        let address_of = |member: u64| {
+            let address = book.seats.get(&member)?.callable_at()?;
+            is_usable_across(connection, address).then(|| address.to_owned())
+        };
+        let found =
+            sought.iter().take(GROUP_MEMBERS_MAX).filter_map(|member| Some((*member, address_of(*member)?)));
+        MemberGreeting {
+            member: self.own.member,
+            run: self.own.run,
+            proof: None,
+            address: connection.announced_address(&book.announced),
+            calls_at: to.and_then(address_of),
+            sought: book.missing(),
+            found: found.collect::<BTreeMap<_, _>>(),
         }
-        let link = self.dial(address);
-        let connection = link.connection.clone();
-        links.insert(member, link);
-        connection
     }
 
-    fn dial(&self, address: &str) -> PeerConnection {
-        let (sender, connection) = watch::channel(None);
-        let dial = stay_connected(self.0.key.clone(), self.0.config.clone(), address.to_owned(), sender);
-        PeerConnection {
-            address: address.to_owned(),
-            connection,
-            task: tokio::spawn(dial).abort_handle(),
-            fallback: None,
+    /// Takes what another member's greeting says about the local member and about third ones.
+    pub(crate) fn learn(&self, connection: &Connection, greeting: &MemberGreeting) {
+        let mut book = self.book();
+        let seat = book.seats.get_mut(&greeting.member).filter(|seat| seat.holder == Some(greeting.run));
+        let Some(link) = seat.and_then(|seat| seat.link.as_mut()) else { return };
+        let address = greeting.calls_at.clone().filter(|address| is_usable_across(connection, address));
+        link.call_back = address.map_or(CallBack::Fails, CallBack::At);
+        for (member, address) in
+            greeting.found.iter().filter(|(_, address)| is_usable_across(connection, address))
+        {
+            if let Some(seat) = book.seats.get_mut(member) {
+                seat.hint(address.clone());
+            }
         }
     }
 
-    /// See [`Group::observe_address`](crate::Group::observe_address).
-    pub(crate) fn observe_address(&self, member: u64, seen: &str) -> Option<String> {
-        let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
-        let link = links.get_mut(&member)?;
-        if link.is_connected() || link.address == seen {
-            link.fallback = None;
-        } else if link.fallback.as_ref().is_none_or(|fallback| fallback.address != seen) {
-            link.fallback = Some(Box::new(self.dial(seen)));
+    /// Notes where a run of `member` has called from, and where it wants to be called.
+    pub(crate) fn note_caller(&self, member: u64, run: u64, announced: &str, connection: &Connection) {
+        let announced = connection.understood_address(announced);
+        let mut book = self.book();
+        let Some(seat) = book.seats.get_mut(&member).filter(|_| is_usable_across(connection, &announced))
+        else {
+            return;
+        };
+        if let Some(source) = connection.source_with_port_of(&announced) {
+            seat.hint(source);
         }
-        link.active_fallback().map(|fallback| fallback.address.clone())
-    }
-
-    /// Drops the connections to members for which `belongs` returns `false`.
-    pub(crate) fn retain(&self, belongs: impl Fn(u64) -> bool) {
-        self.0.links.lock().unwrap_or_else(PoisonError::into_inner).retain(|number, _| belongs(*number));
+        seat.hint(announced.clone());
+        let is_new = seat.caller.replace(run) != Some(run);
+        if seat.holder == Some(run) {
+            seat.announced = Some(announced);
+        } else if is_new {
+            // A first call is probably just being answered.
+            if seat.holder.is_some() || seat.has_long_been_missing(Instant::now()) {
+                book.redial.insert(announced);
+            }
+            self.new_run.notify_waiters();
+            self.book_changed.notify_one();
+        }
     }
 
     pub(crate) fn close(&self) {
-        self.0.links.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.book().seats.clear();
     }
 }
 
-/// Connects to `address`, reconnects whenever the connection is lost, and publishes the current connection.
-async fn stay_connected(
-    key: SecretKey,
-    config: ConnectionConfig,
-    address: String,
-    current: watch::Sender<Option<Connection>>,
-) {
-    // The delay is short because the leader must reach a restarted member before its election timeout.
-    let mut endpoints = ClientEndpoints::default();
-    let mut backoff = Backoff::between_ms(50, 100);
-    loop {
-        // All members have the same key.
-        match connect_from(&mut endpoints, &key, key.node_id(), &address, CONNECT_TIMEOUT, &config).await {
-            Ok(connection) => {
-                let hello = Hello {
-                    protocol_version: PROTOCOL_VERSION,
-                    credential: None,
-                    introduction: Introduction::Coordinator,
-                };
-                if let Ok(_control) = connection.open_stream(&Opening::Control(hello)).await {
-                    current.send_replace(Some(connection.clone()));
-                    let lost = connection.closed().await;
-                    debug!(%address, %lost, "the connection to another coordinator is gone");
-                    current.send_replace(None);
-                }
-            }
-            Err(error) => debug!(%address, %error, "another coordinator does not answer"),
-        }
-        backoff.wait().await;
+/// Returns whether `address` is short enough to keep, and means the same at both ends of `connection`.
+fn is_usable_across(connection: &Connection, address: &str) -> bool {
+    address.len() <= TOKEN_ADDRESS_BYTES_MAX && (connection.is_on_loopback() || !is_loopback(address))
+}
+
+/// Checks the first greeting from one `end` of a connection. A member without its own key sends no proof, but nobody
+/// can use that to pass for a run that has proven one.
+pub(crate) fn is_credible(end: ProvingEnd, connection: &Connection, greeting: &MemberGreeting) -> bool {
+    match &greeting.proof {
+        Some(proof) => end.has_proven(connection, greeting.member, proof),
+        None => greeting.run & RUN_HAS_KEY == 0,
     }
 }

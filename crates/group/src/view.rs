@@ -1,9 +1,11 @@
 //! Reports the group's members and its leader, as the local member sees them.
 
+use std::collections::BTreeMap;
+
 use openraft::{RaftMetrics, metrics::RaftServerMetrics};
 use tokio::sync::watch;
 
-use crate::MemberAddress;
+use crate::{MemberAddress, REJOIN_ADVICE};
 
 /// A member that lacks at most this many log entries counts as caught up.
 pub(crate) const CAUGHT_UP_LAG: u64 = 64;
@@ -17,10 +19,37 @@ pub(crate) fn lags_at_most(metrics: &RaftMetrics<u64, MemberAddress>, member: u6
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
     pub number: u64,
-    /// The member's address, as `host:port`.
+    /// Where the member was last found, as `host:port`. The log may still record another address.
     pub address: String,
     /// `false` for a learner.
     pub votes: bool,
+}
+
+/// Where the local member finds the members.
+#[derive(Debug, PartialEq, Eq, Default)]
+pub(crate) struct Whereabouts {
+    pub(crate) addresses: BTreeMap<u64, String>,
+    pub(crate) detours: Vec<String>,
+}
+
+/// Whether the local member runs on a copy of another machine's state directory.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Originality {
+    Unchecked,
+    /// Nothing shows it to be a copy.
+    Original,
+    /// Holds the original's address.
+    CopyOf(String),
+}
+
+impl Originality {
+    pub(crate) fn failure(&self) -> Option<String> {
+        let Self::CopyOf(original) = self else { return None };
+        Some(format!(
+            "its state directory is a copy of that of the member at {}, which has the same key; {REJOIN_ADVICE}",
+            original.escape_debug()
+        ))
+    }
 }
 
 /// The local member's view of the group at one moment.
@@ -34,6 +63,8 @@ pub struct View {
     pub leads: bool,
     /// All members, including the local one.
     pub members: Vec<Member>,
+    /// Further addresses that reach members whose listed ones do not.
+    pub detours: Vec<String>,
 }
 
 impl View {
@@ -55,6 +86,8 @@ pub struct ViewWatch {
     own_number: u64,
     server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
     all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
+    whereabouts: watch::Receiver<Whereabouts>,
+    originality: watch::Receiver<Originality>,
 }
 
 impl ViewWatch {
@@ -62,16 +95,19 @@ impl ViewWatch {
         own_number: u64,
         server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
         all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
+        whereabouts: watch::Receiver<Whereabouts>,
+        originality: watch::Receiver<Originality>,
     ) -> Self {
-        Self { own_number, server, all }
+        Self { own_number, server, all, whereabouts, originality }
     }
 
     #[must_use]
     pub fn now(&self) -> View {
         let server = self.server.borrow();
+        let whereabouts = self.whereabouts.borrow();
         let members = server.membership_config.nodes().map(|(number, address)| Member {
             number: *number,
-            address: address.0.clone(),
+            address: whereabouts.addresses.get(number).unwrap_or(&address.0).clone(),
             votes: server.membership_config.voter_ids().any(|voter| voter == *number),
         });
         View {
@@ -79,13 +115,30 @@ impl ViewWatch {
             leader: server.current_leader,
             leads: server.state.is_leader() && server.current_leader == Some(self.own_number),
             members: members.collect(),
+            detours: whereabouts.detours.clone(),
         }
+    }
+
+    /// Returns the addresses that the log records, by member number.
+    #[must_use]
+    pub fn recorded(&self) -> BTreeMap<u64, String> {
+        let server = self.server.borrow();
+        server.membership_config.nodes().map(|(number, address)| (*number, address.0.clone())).collect()
+    }
+
+    /// Returns the index of the last entry that `member` has acknowledged to the local member as its leader.
+    pub(crate) fn acknowledged(&self, member: u64) -> Option<u64> {
+        self.all.borrow().replication.as_ref()?.get(&member)?.map(|matched| matched.index)
     }
 
     /// Waits until the view has changed since the last call. Returns `false` if the member has stopped.
     /// Cancel-safe.
     pub async fn changed(&mut self) -> bool {
-        self.server.changed().await.is_ok()
+        tokio::select! {
+            biased;
+            changed = self.server.changed() => changed.is_ok(),
+            Ok(()) = self.whereabouts.changed() => true,
+        }
     }
 
     /// Returns each member's number and its lag behind the leader, in log entries. The list is empty unless
@@ -121,6 +174,7 @@ impl ViewWatch {
     /// Returns the fatal error that stopped the local member, if any.
     #[must_use]
     pub fn failed(&self) -> Option<String> {
-        self.all.borrow().running_state.as_ref().err().map(ToString::to_string)
+        let as_copy = self.originality.borrow().failure();
+        as_copy.or_else(|| self.all.borrow().running_state.as_ref().err().map(ToString::to_string))
     }
 }

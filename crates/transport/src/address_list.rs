@@ -7,6 +7,11 @@
 //! The closing slash makes a TCP entry an invalid address for a node that does not know TCP, which then skips it without
 //! a name look-up.
 
+use std::net::SocketAddr;
+
+const PLACEHOLDER_PREFIX: &str = "unknown-";
+/// No name in this domain resolves (RFC 6761).
+const PLACEHOLDER_SUFFIX: &str = ".invalid:1";
 const TCP_PREFIX: &str = "tcp://";
 const TCP_SUFFIX: &str = "/";
 
@@ -80,4 +85,36 @@ pub fn shortened(list: &str, bytes_max: usize) -> Option<String> {
         kept.push_str(address);
     }
     (!kept.is_empty()).then_some(kept)
+}
+
+/// Returns whether `HOST:PORT` has a wildcard such as `0.0.0.0`, which another machine cannot call.
+#[must_use]
+pub fn is_unspecified(place: &str) -> bool {
+    place.parse::<SocketAddr>().is_ok_and(|place| place.ip().is_unspecified())
+}
+
+/// Returns whether `HOST:PORT` names the machine that uses it.
+#[must_use]
+pub fn is_loopback(place: &str) -> bool {
+    host_of(place) == "localhost"
+        || place.parse::<SocketAddr>().is_ok_and(|place| place.ip().to_canonical().is_loopback())
+}
+
+/// Returns whether `HOST:PORT` has a host name, other than `localhost`, in place of an IP address.
+#[must_use]
+pub fn is_name(place: &str) -> bool {
+    place.parse::<SocketAddr>().is_err() && !is_loopback(place)
+}
+
+/// Returns the `HOST:PORT` under which an absent member is listed after another one was given its address.
+#[must_use]
+pub fn placeholder(member: u64) -> String {
+    let key = format!("{member:x}");
+    format!("{PLACEHOLDER_PREFIX}{key:.8}{PLACEHOLDER_SUFFIX}")
+}
+
+/// Returns whether `place` comes from [`placeholder`].
+#[must_use]
+pub fn is_placeholder(place: &str) -> bool {
+    place.starts_with(PLACEHOLDER_PREFIX) && place.ends_with(PLACEHOLDER_SUFFIX)
 }

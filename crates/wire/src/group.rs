@@ -1,9 +1,17 @@
 //! Defines the messages between the coordinators of a group, and the leader status that each coordinator
 //! reports to nodes that look for the leader.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use crate::{cosigned::Cosignature, digest::Digest, merkle::TreeRoot, message::BlobName};
+use crate::{
+    cosigned::Cosignature,
+    digest::Digest,
+    identity::{NodeId, Signature},
+    merkle::TreeRoot,
+    message::BlobName,
+};
 
 /// One coordinator's view of the leadership.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -14,6 +22,32 @@ pub struct LeaderStatus {
     pub term: u64,
     /// The addresses of the group's coordinators. Empty for a single coordinator.
     pub coordinators: Vec<String>,
+}
+
+/// A member's signature on a secret of the TLS session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MemberProof {
+    /// The member's own key, which begins with its number.
+    pub key: NodeId,
+    pub signature: Signature,
+}
+
+/// Says who is at one end of a connection between members, and what it knows of addresses.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct MemberGreeting {
+    pub member: u64,
+    /// A random number for each start, which tells a member from a copy of it.
+    pub run: u64,
+    /// Only in the first greeting on a connection, and only if the member has its own key.
+    pub proof: Option<MemberProof>,
+    /// Where the sender wants to be called. A wildcard IP stands for the source of the connection.
+    pub address: String,
+    /// Where the sender's own calls reach the receiver, if they do.
+    pub calls_at: Option<String>,
+    /// The members that the sender does not reach.
+    pub sought: Vec<u64>,
+    /// In a response: where the sender reaches the members that the request seeks.
+    pub found: BTreeMap<u64, String>,
 }
 
 /// The first frame of a stream between two coordinators.
@@ -44,6 +78,8 @@ pub enum GroupRequest {
     /// Requests a signature that the ledger had this tree at some point. The response is
     /// [`GroupResponse::Cosigned`].
     Cosign(TreeRoot),
+    /// Begins a connection between members, and is repeated on it. The response is [`GroupResponse::Greeted`].
+    Greet(Box<MemberGreeting>),
     /// Requests a [`GroupResponse::Probed`]. Names the sender and the address that it was started with.
     Probe { member: u64, address: String },
     /// Sent by the leader of `term` to transfer the leadership. The receiver starts an election.
@@ -81,6 +117,13 @@ pub enum GroupResponse {
     },
     /// A signature with the member's own key.
     Cosigned(Cosignature),
+    Greeted {
+        greeting: Box<MemberGreeting>,
+        /// The index of the last entry in the responder's log.
+        last_index: Option<u64>,
+        /// Set if the requester is a copy of a member: the address of its original.
+        original: Option<String>,
+    },
     /// The responder's clock, and the requester's actual address if it differs from the recorded one.
     Probed {
         now_ms: u64,

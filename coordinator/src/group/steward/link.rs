@@ -4,10 +4,10 @@ use std::{net::SocketAddr, time::Duration};
 
 use tokio::{
     sync::{mpsc, oneshot, watch},
-    time::{Instant, MissedTickBehavior, interval_at, sleep},
+    time::{Instant, MissedTickBehavior, interval_at, sleep, timeout},
 };
 use tracing::debug;
-use transport::{CloseCode, Connection, Stream, known_roster::KnownRoster};
+use transport::{CloseCode, Connection, Stream, address_list::udp_of, known_roster::KnownRoster};
 use wire::{
     identity::{NodeId, SecretKey},
     limits::PEERS_MAX,
@@ -17,13 +17,10 @@ use wire::{
 };
 
 use super::reach::Dialler;
-use crate::{
-    group::peers::resolve_wildcard,
-    server::{
-        acceptor::{HelloRejection, refuse},
-        admission::unix_now_s,
-        peer_group::AdmittedPeer,
-    },
+use crate::server::{
+    acceptor::{HelloRejection, refuse},
+    admission::unix_now_s,
+    peer_group::AdmittedPeer,
 };
 
 /// The interval between a peer's reports.
@@ -32,6 +29,10 @@ const REPORT_INTERVAL_MS: u64 = 1000;
 const ORDERS_QUEUED_MAX: usize = 8;
 /// How often a new link asks again whether the earlier link of its key is dead.
 const DUPLICATE_POLL: Duration = Duration::from_millis(200);
+/// How long a spare may take to answer at its listed address, when its key asks for a link from another one.
+const ORIGINAL_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a spare that has answered there may take to link to a new leader, before the other one gets the link.
+const ORIGINAL_HEAD_START: Duration = Duration::from_secs(5);
 /// How long the credential for a peer's worker lasts. The worker needs it only for its first connection.
 const WORKER_CREDENTIAL_S: u64 = 3600;
 /// How often `Admitted` is repeated. That renews the worker's credential, and the round trip: QUIC measures it only on
@@ -136,7 +137,7 @@ impl LinkServer {
             key: connection.peer(),
             name,
             zone,
-            address: resolve_wildcard(&address, &connection),
+            address: connection.understood_address(&address),
             answers_there: false,
             ends: LinkEnds { connection: connection.clone(), orders: order_sender, reports: report_receiver },
         };
@@ -157,7 +158,25 @@ impl LinkServer {
         connection.close(CloseCode::ShuttingDown, "the link to the leader has ended");
     }
 
+    /// Holds back what may be a clone of a spare, so that the original links first. It may also be the same process under
+    /// another address, so it is not refused here.
+    async fn wait_for_original(&self, arrival: &PeerArrival) {
+        let statuses = self.statuses().await.unwrap_or_default();
+        let Some(listed) = statuses.iter().find(|listed| listed.entry.key == Some(arrival.key)) else {
+            return;
+        };
+        let address = udp_of(&listed.entry.address);
+        if !listed.reached
+            && listed.entry.member.is_none()
+            && address != arrival.address
+            && timeout(ORIGINAL_TIMEOUT, self.dialler.dial(arrival.key, address)).await == Ok(Ok(()))
+        {
+            sleep(ORIGINAL_HEAD_START).await;
+        }
+    }
+
     async fn register(&self, mut arrival: PeerArrival) -> Result<String, LinkRefusal> {
+        self.wait_for_original(&arrival).await;
         loop {
             let (reply, answer) = oneshot::channel();
             let request = StewardRequest::Link(Box::new(arrival.clone()), reply);
@@ -197,9 +216,14 @@ impl LinkServer {
         reports: &watch::Sender<TimedReport>,
         admitted: &(dyn Fn() -> PeerOrder + Sync),
     ) {
+        let source = connection.remote_address().ip();
         let read = async {
             loop {
                 match stream.reader.require().await {
+                    // The connection has followed the peer to a new address, which its next hello makes known.
+                    Ok(_) if connection.remote_address().ip() != source => {
+                        connection.close(CloseCode::Finished, "this peer has a new address");
+                    }
                     Ok(report) => drop(reports.send_replace(TimedReport { report, at: Instant::now() })),
                     Err(error) => break error,
                 }

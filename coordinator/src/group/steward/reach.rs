@@ -1,11 +1,13 @@
 //! Finds out whether a spare can be reached at its address, as the members must reach it.
 
-use std::{net::SocketAddr, time::Duration};
+use std::time::Duration;
 
-use transport::{CloseCode, ConnectError, ConnectionConfig, connect_with};
+use transport::{
+    CloseCode, ConnectError, ConnectionConfig,
+    address_list::{is_loopback, is_unspecified},
+    connect_with,
+};
 use wire::identity::{NodeId, SecretKey};
-
-use crate::group::peers::is_unspecified;
 
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -58,11 +60,6 @@ pub(super) fn address_obstacle(address: &str, leader: &str) -> Option<RoleObstac
     }
     // The leader reaches such a spare on its own machine, but no other member would.
     (is_loopback(address) && !is_loopback(leader)).then_some(RoleObstacle::Loopback)
-}
-
-fn is_loopback(address: &str) -> bool {
-    address.starts_with("localhost:")
-        || address.parse::<SocketAddr>().is_ok_and(|address| address.ip().to_canonical().is_loopback())
 }
 
 #[cfg(test)]

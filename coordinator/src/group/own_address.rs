@@ -1,6 +1,14 @@
 //! Finds the address of a member that listens on a wildcard, from this machine's interfaces. Nothing is sent.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::{
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    path::Path,
+};
+
+use transport::address_list::{addresses, is_loopback, udp_of};
+
+use super::membership::Membership;
+use crate::server::state;
 
 /// An address of one of this machine's interfaces.
 struct LocalIp {
@@ -8,8 +16,8 @@ struct LocalIp {
     ip: IpAddr,
 }
 
-/// Returns the address to advertise for the wildcard `bound`. `earlier` is the address of the last start.
-pub(super) fn find(bound: SocketAddr, earlier: Option<&str>, is_in_group: bool) -> String {
+/// Returns the address to advertise for the wildcard `bound`. `earlier` is the address that the others know.
+pub(crate) fn find(bound: SocketAddr, earlier: Option<&str>, state_dir: &Path) -> String {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default().into_iter();
     let mut interfaces: Vec<_> = interfaces.filter(|interface| !interface.is_link_local()).collect();
     interfaces.sort_by_key(|interface| !interface.is_oper_up());
@@ -17,7 +25,9 @@ pub(super) fn find(bound: SocketAddr, earlier: Option<&str>, is_in_group: bool) 
         .into_iter()
         .map(|interface| LocalIp { ip: interface.ip(), interface: interface.name })
         .collect();
-    let host = earlier.and_then(|earlier| kept_host(earlier, is_in_group, &local));
+    let host = earlier.and_then(|earlier| {
+        kept_host(earlier, is_loopback(earlier) && is_group_on_loopback(state_dir), &local)
+    });
     if let Some(host) = host {
         return format!("{host}:{}", bound.port());
     }
@@ -26,12 +36,21 @@ pub(super) fn find(bound: SocketAddr, earlier: Option<&str>, is_in_group: bool) 
     SocketAddr::new(choose(&local, default_interface(&routes), bound.is_ipv6()), bound.port()).to_string()
 }
 
+/// Returns whether this member shares its machine with all the others. Their ports then differ.
+fn is_group_on_loopback(state_dir: &Path) -> bool {
+    let joined = Membership::read(state_dir).ok().flatten().and_then(|own| own.join_addresses);
+    let is_joining = joined.is_some();
+    let list = joined.or_else(|| state::read_address(state_dir)).unwrap_or_default();
+    let members: Vec<&str> = addresses(&list).map(udp_of).collect();
+    let has_others = is_joining || members.iter().any(|member| Some(member) != members.first());
+    has_others && members.into_iter().all(is_loopback)
+}
+
 /// Returns the host of `earlier` if it is still of use. Tokens and the other members know it.
-fn kept_host<'a>(earlier: &'a str, is_in_group: bool, local: &[LocalIp]) -> Option<&'a str> {
+fn kept_host<'a>(earlier: &'a str, keeps_loopback: bool, local: &[LocalIp]) -> Option<&'a str> {
     let (host, _) = earlier.rsplit_once(':')?;
     let is_kept = match earlier.parse::<SocketAddr>().map(|address| address.ip()) {
-        // The other members resolve a wildcard, and a group on loopback stays there.
-        Ok(ip) if ip.is_unspecified() || ip.is_loopback() => is_in_group,
+        Ok(ip) if ip.is_loopback() => keeps_loopback,
         Ok(ip) => local.iter().any(|own| own.ip == ip),
         Err(_) => true,
     };
@@ -82,7 +101,7 @@ mod tests {
 
     #[test]
     fn an_earlier_address_is_kept_while_it_can_be_used() {
-        for (earlier, is_in_group, kept) in [
+        for (earlier, keeps_loopback, kept) in [
             ("172.17.0.1:1", false, Some("172.17.0.1")),
             ("192.0.2.8:1", true, None),
             ("big.example.org:1", false, Some("big.example.org")),
@@ -90,7 +109,7 @@ mod tests {
             ("127.0.0.1:1", true, Some("127.0.0.1")),
             ("0.0.0.0:1", false, None),
         ] {
-            assert_eq!(kept_host(earlier, is_in_group, &machine()), kept, "{earlier}");
+            assert_eq!(kept_host(earlier, keeps_loopback, &machine()), kept, "{earlier}");
         }
     }
 }

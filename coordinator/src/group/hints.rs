@@ -1,0 +1,43 @@
+//! Reads the addresses that a state directory knows, and passes those of `coordinator members find` to the node that runs
+//! there. They are only hints: the node that answers must prove its key.
+
+use std::{
+    fs,
+    io::{self, Write},
+    path::{Path, PathBuf},
+};
+
+use transport::address_list::{addresses, udp_of};
+use wire::limits::GROUP_MEMBERS_MAX;
+
+use crate::server::state;
+
+const FILE: &str = "address-hints";
+
+/// Addresses that the operator has named. They are withdrawn on drop.
+pub(crate) struct NamedAddresses(PathBuf);
+
+impl NamedAddresses {
+    pub(crate) fn write(state_dir: &Path, list: &str) -> io::Result<Self> {
+        let path = state_dir.join(FILE);
+        let mut file = tempfile::Builder::new().make_in(state_dir, |path| fs::File::create_new(path))?;
+        file.write_all(list.as_bytes())?;
+        file.persist(&path).map_err(|error| error.error)?;
+        Ok(Self(path))
+    }
+}
+
+impl Drop for NamedAddresses {
+    fn drop(&mut self) {
+        // A hint that stays does no harm.
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+/// Returns the addresses that the operator has named, and then the members'.
+pub(crate) fn stored(state_dir: &Path) -> Vec<String> {
+    let named = fs::read_to_string(state_dir.join(FILE)).unwrap_or_default();
+    let members = state::read_address(state_dir).unwrap_or_default();
+    let both = addresses(&named).take(GROUP_MEMBERS_MAX).chain(addresses(&members).take(GROUP_MEMBERS_MAX));
+    both.map(|address| udp_of(address).to_owned()).collect()
+}
