@@ -438,6 +438,14 @@ pub enum MembersCommand {
         #[command(flatten)]
         reach: Reach,
     },
+    /// Tell the peer or member on this machine where another member is, after all addresses have changed
+    Find {
+        /// The new address of a running member, or of several
+        #[arg(value_name = "HOST:PORT", required = true, value_parser = parse_address)]
+        addresses: Vec<String>,
+        #[command(flatten)]
+        state: StateDir,
+    },
     /// Give a vote to a member that joined with --without-vote
     Promote {
         /// The member's address, or a peer's name, as `coordinator members` lists it

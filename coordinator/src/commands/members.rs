@@ -38,6 +38,9 @@ pub(super) async fn run(arguments: MembersArgs) -> Result<ExitCode, CommandError
         Some(MembersCommand::Remove { member, reach }) => {
             Box::pin(remove(session::client(&reach).await?, &member)).await?;
         }
+        Some(MembersCommand::Find { addresses, state }) => {
+            Box::pin(super::find_members::run(&addresses, state)).await?;
+        }
         Some(MembersCommand::Promote { member, reach }) => {
             promote(session::client(&reach).await?, &member).await?;
         }

@@ -7,6 +7,7 @@ mod backup;
 mod bench;
 mod check;
 mod example;
+mod find_members;
 mod first_start;
 mod forget;
 pub mod gateway;

@@ -86,6 +86,7 @@ impl CoordinatorSettings {
             options: self.options,
             tcp: self.tcp.advertised(tcp_bound, &address),
             address,
+            finds_address: false,
             certificates: self.certificates.clone(),
             roster: KnownRoster::new(key.node_id()),
             roles: self.roles,

@@ -54,7 +54,7 @@ impl LedgerCopier {
         self.disk.head().head.tree.size
     }
 
-    /// Copies entries until the copy has `until` of them. Tries the coordinators at `addresses` in rotation,
+    /// Copies entries until the copy has `until` of them. Tries the coordinators at `addresses` in turn,
     /// without a time limit.
     ///
     /// # Errors
@@ -62,12 +62,12 @@ impl LedgerCopier {
     pub async fn copy_until(
         self,
         target: &Target,
-        addresses: &[String],
+        addresses: Box<dyn Iterator<Item = String> + Send + '_>,
         until: u64,
     ) -> Result<(), CommandError> {
         let mut backoff = Backoff::new();
         let mut has_synced = false;
-        for address in addresses.iter().cycle() {
+        for address in addresses {
             // Contact a source at least once if outcomes are missing, because they can arrive without an
             // entry.
             if self.size() >= until
@@ -79,7 +79,10 @@ impl LedgerCopier {
             let target = Target { address: address.clone(), ..target.clone() };
             match self.copy_from(&target, until).await {
                 Err(CommandError::Broken(reason)) => debug!(%reason, "retrying to fetch the ledger"),
-                Err(CommandError::Connect(error)) if error.is_temporary() => {
+                // A spare may have been given a member's address.
+                Err(CommandError::Connect(error))
+                    if error.is_temporary() || matches!(error, transport::ConnectError::WrongKey { .. }) =>
+                {
                     debug!(%error, "retrying to fetch the ledger");
                 }
                 // That coordinator may have fewer entries than this copy.

@@ -24,7 +24,7 @@ use super::{
     monitor,
     peer_service::PeerService,
     proposer::Proposer,
-    roster_file,
+    relocation, roster_file,
     shared_ledger::SharedLedger,
     steward::{Steward, StewardContext},
     tcp_entries::TcpEntries,
@@ -67,6 +67,8 @@ pub struct CoordinatorConfig {
     pub options: ServerOptions,
     /// The address at which other nodes reach this coordinator, as `host:port`.
     pub address: String,
+    /// Whether `address` was found among this machine's interfaces, and follows their changes.
+    pub finds_address: bool,
     /// The `host:port` at which other nodes also reach it over TCP.
     pub tcp: Option<String>,
     /// The TLS certificates to present, if the cluster uses a CA.
@@ -104,16 +106,10 @@ pub fn start(
     let disk = LocalLedger::open(config.location())?;
     let (join_sender, join_requests) = mpsc::channel(1);
     let (role, published) = watch::channel(CoordinatorRole::default());
-    let tcp = TcpEntries::new(config.tcp.clone(), &state::read_address(&state_dir).unwrap_or_default());
-    let peers = PeerService::new(
-        &config.key,
-        &config.address,
-        tcp,
-        &disk,
-        join_sender,
-        published.clone(),
-        config.roster.clone(),
-    );
+    let tcp =
+        TcpEntries::new(config.address_with_tcp(), &state::read_address(&state_dir).unwrap_or_default());
+    let peers =
+        PeerService::new(&config.key, tcp, &disk, join_sender, published.clone(), config.roster.clone());
     let follower = follower::start(config.location(), config.options, &disk, peers.clone(), stop)?;
     let services = Services { disk, peers: Arc::clone(&peers), join_requests, role, stop: stop.clone() };
     let tasks = TaskTracker::new();
@@ -123,6 +119,7 @@ pub fn start(
         let keeping = stop.clone().run_until_cancelled_owned(keeping);
         tasks.spawn(task::boxed(async move { keeping.await.unwrap_or_default() }));
     }
+    let wildcard = config.finds_address.then_some(address);
     let (failure, failed) = oneshot::channel();
     match membership {
         // Start the leader synchronously, so that errors in the state surface before the coordinator reports
@@ -139,11 +136,6 @@ pub fn start(
             )));
         }
         Some(mut membership) => {
-            if membership.join_addresses.is_none() && membership.address != config.address {
-                // Request admission again, so that the group learns the new address.
-                let others = address_list::without_tcp(&state::read_address(&state_dir).unwrap_or_default());
-                membership.join_addresses = Some(format!("{},{others}", config.address));
-            }
             membership.address.clone_from(&config.address);
             tasks.spawn(task::boxed(stop_on_failure(
                 config.run_as_member(membership, services),
@@ -153,8 +145,9 @@ pub fn start(
         }
     }
     let monitored = Arc::clone(&peers);
-    let monitor =
-        stop.clone().run_until_cancelled_owned(async move { monitor::run(&monitored, &state_dir).await });
+    let monitor = stop.clone().run_until_cancelled_owned(async move {
+        tokio::join!(monitor::run(&monitored, &state_dir), relocation::run(&monitored, &state_dir, wildcard));
+    });
     tasks.spawn(task::boxed(async move { monitor.await.unwrap_or_default() }));
     let acceptor = Acceptor {
         role: published,
@@ -208,7 +201,7 @@ impl CoordinatorConfig {
             files: services.peers.files.clone(),
             group: services.peers.group(),
             role: services.role.subscribe(),
-            address: self.address_with_tcp(),
+            address: services.peers.tcp.own(),
             connection: self.target(&self.address).connection(),
             roster: self.roster.clone(),
             settings: self.roles,
@@ -258,13 +251,13 @@ impl CoordinatorConfig {
             role.context = None;
             // Connections that arrive in the meantime are told to retry at this address.
             role.leader_status.coordinators =
-                address_list::entries(&self.address_with_tcp()).map(str::to_owned).collect();
+                address_list::entries(&services.peers.tcp.own().borrow()).map(str::to_owned).collect();
         });
         term_stop.cancel();
         flatten_join(leader_task.await)?;
         // The leader's last entries must be durable before the group is founded.
         services.disk.sync().await?;
-        let membership = Membership::new(&self.state_dir, self.address.clone());
+        let membership = Membership::new(&self.state_dir, services.peers.address());
         let membership = membership.map(|membership| Membership { is_founder: true, ..membership });
         let written =
             membership.and_then(|membership| membership.write(&self.state_dir).map(|()| membership));
@@ -288,12 +281,14 @@ impl CoordinatorConfig {
         let target = self.target(&membership.address);
         let disk = services.disk.clone();
         let state_dir = self.state_dir.clone();
+        let own_key = membership.key(&self.state_dir);
         let member_config = MemberConfig {
             journal: disk.journal().clone(),
             dir: Membership::dir(&self.state_dir),
             member: membership.member,
             address: membership.address.clone(),
             key: self.key.clone(),
+            own_key: own_key.clone(),
             connection: target.connection(),
             entries_retained: LOG_ENTRIES_RETAINED,
         };
@@ -310,7 +305,7 @@ impl CoordinatorConfig {
             // Opening can take long if the member is installing a snapshot.
             () = services.stop.cancelled() => return self.shut_down(services, Ok(())).await,
         };
-        services.peers.set_group(group.clone(), membership.key(&self.state_dir));
+        services.peers.set_group(group.clone(), own_key);
         let joining = membership.join_addresses.clone().map(|addresses| {
             let target = Target { address: addresses, ..target };
             let disk = services.disk.clone();
@@ -321,7 +316,6 @@ impl CoordinatorConfig {
                 self.state_dir.clone(),
                 disk,
                 files,
-                self.own_peer.is_some(),
             ))
         });
         let files_stop = CancellationToken::new();
@@ -352,7 +346,6 @@ impl CoordinatorConfig {
             let view = views.now();
             let mut tcp_entries = services.peers.tcp.subscribe();
             self.publish_view(&view, group, services, &mut published);
-            group.prune_connections();
             if let Some(reason) = views.failed() {
                 return Err(out_of_service(&reason).into());
             }
@@ -419,7 +412,9 @@ impl CoordinatorConfig {
         match confirmed {
             Ok(()) => {}
             Err(GroupError::Stopped(reason)) => return Err(out_of_service(&reason)),
-            Err(GroupError::NotLeader | GroupError::NoQuorum | GroupError::Busy) => {
+            Err(
+                GroupError::NotLeader | GroupError::NoQuorum | GroupError::Busy | GroupError::WrongSender,
+            ) => {
                 // Wait briefly for the peers to respond or for another leader to appear.
                 let _ = timeout(CONFIRM_RETRY_DELAY, views.changed()).await;
                 return Ok(());

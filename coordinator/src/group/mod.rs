@@ -14,6 +14,9 @@
 //! | `shared_ledger.rs` | applies committed proposals to the ledger |
 //! | `peer_service.rs` | serves and sends requests between coordinators |
 //! | `monitor.rs` | probes the other members and warns the operator |
+//! | `relocation.rs` | follows changes of addresses, and makes a leader resign that nobody can call |
+//! | `own_address.rs` | finds an address at which other machines reach this one |
+//! | `hints.rs` | reads the addresses that the state directory knows |
 //! | `cosigning.rs` | collects the members' signatures on a ledger root |
 //! | `ledger_copier.rs` | copies missing entries from a running coordinator |
 //! | `standalone.rs` | makes a member standalone after its group is lost |
@@ -22,15 +25,18 @@
 //! | `roster_file.rs` | stores the roster of a member that is no peer |
 
 mod cosigning;
+pub(crate) mod hints;
 pub mod joining;
 pub mod launch;
 pub mod ledger_copier;
 mod lifecycle;
 mod membership;
 mod monitor;
+pub(crate) mod own_address;
 mod peer_service;
 mod peers;
 mod proposer;
+mod relocation;
 mod roster_file;
 mod shared_ledger;
 mod standalone;

@@ -14,7 +14,7 @@ use wire::{
     merkle::TreeRoot,
 };
 
-use super::ledger_copier::LedgerCopier;
+use super::{hints, ledger_copier::LedgerCopier};
 use crate::{client::Target, server::local_ledger::LocalLedger};
 
 #[derive(Debug, thiserror::Error)]
@@ -77,11 +77,20 @@ impl group::ReplicatedState for SharedLedger {
         Box::pin(async move {
             let until: TreeRoot = codec::decode("position", &position, position.len())?;
             let local = self.disk.wait_written(self.last_batch).await?.head.tree;
-            let peers: Vec<String> =
-                coordinators.into_iter().filter(|address| *address != self.target.address).collect();
+            // The members may have moved since the snapshot was taken, and may move during the copy.
+            let state_dir = &self.state_dir;
+            let own = &self.target.address;
+            let rounds = std::iter::repeat_with(|| {
+                let mut round = hints::stored(state_dir);
+                round.extend(coordinators.iter().cloned());
+                round.retain(|address| address != own);
+                round
+            });
+            let peers: Box<dyn Iterator<Item = String> + Send> =
+                Box::new(rounds.take_while(|round| !round.is_empty()).flatten());
             info!(from = local.size, to = until.size, "fetching the missing entries of the ledger");
             let copier = LedgerCopier::new(&self.state_dir, self.disk.clone());
-            copier.copy_until(&self.target, &peers, until.size).await?;
+            copier.copy_until(&self.target, peers, until.size).await?;
             let root = self.disk.reader().root(until.size)?;
             if root == until { Ok(()) } else { Err(DivergedLedger.into()) }
         })

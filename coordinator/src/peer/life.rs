@@ -39,7 +39,6 @@ use super::{
     children::{self, WorkerControl, WorkerLaunch},
     directory::{OpenedPeer, PeerDirectory, PeerStart},
     link::{Announcement, LeaderLink, LeaderLinkEvent},
-    own_address,
     post::{self, Post},
     supersession::{Supersession, find_supersession},
 };
@@ -49,6 +48,7 @@ use crate::{
     group::{
         self, CoordinatorConfig, joining,
         launch::{self, CoordinatorSettings},
+        own_address,
     },
     server::{
         ServeError, ServerFailure,
@@ -210,11 +210,10 @@ impl RunningPeer {
         let finds_address =
             cluster_key.is_some() && coordinator.advertise.is_none() && bound.ip().is_unspecified();
         let membership = directory.membership();
-        let is_in_group = membership.is_some() && !is_alone;
         let address = if finds_address {
             let earlier = membership.map(|own| own.address).or_else(|| state::read_address(state_dir));
             let earlier = earlier.filter(|earlier| !address_list::names_several(earlier));
-            own_address::find(bound, earlier.as_deref().map(address_list::udp_of), is_in_group)
+            own_address::find(bound, earlier.as_deref().map(address_list::udp_of), state_dir)
         } else {
             coordinator.address(bound.port())
         };
@@ -223,7 +222,8 @@ impl RunningPeer {
             // Any peer sends a damaged roster again.
             let _ = roster.offer(stored);
         }
-        let announcement = Announcement { address: address.clone(), credential: None, is_leaving: false };
+        let announcement =
+            Announcement { address: coordinator.address(bound.port()), credential: None, is_leaving: false };
         let mut peer = Self {
             settings,
             directory,
@@ -261,7 +261,8 @@ impl RunningPeer {
         let address = &self.address;
         if has_found_address && address.parse::<SocketAddr>().is_ok_and(|own| own.ip().is_loopback()) {
             eprintln!(
-                "tokens will name {address}, which other machines cannot reach; start with --advertise HOST:PORT"
+                "tokens will name {address}, which other machines cannot reach, until this machine has a network; \
+                 --advertise HOST:PORT names another address"
             );
         } else if has_found_address {
             println!("other machines will call it at {address}; --advertise HOST:PORT names another address");
@@ -526,7 +527,7 @@ impl RunningPeer {
         let listener =
             post::bind_again(&key, self.bound, self.tcp_bound, &config).await.map_err(ServeError::from)?;
         self.post = block_in_place(|| Post::member(listener, self.coordinator_config(&key)))?;
-        self.announcement.send_modify(|announcement| announcement.address.clone_from(&self.address));
+        self.announcement.send_modify(|_| ());
         Ok(())
     }
 
@@ -567,6 +568,7 @@ impl RunningPeer {
             self.settings.coordinator.config(key, &self.directory.path, self.address.clone(), self.tcp_bound);
         CoordinatorConfig {
             roster: self.roster.clone(),
+            finds_address: self.settings.coordinator.advertise.is_none() && self.bound.ip().is_unspecified(),
             own_peer: Some(self.directory.own_key.node_id()),
             ..config
         }

@@ -12,7 +12,6 @@
 //! | `link.rs` | keeps the connection to the leader |
 //! | `lending.rs` | sends the leader the files that it lacks |
 //! | `post.rs` | listens as a spare or as a member |
-//! | `own_address.rs` | finds an address at which other machines reach this one |
 //! | `children.rs` | runs the worker, and ends child processes |
 
 mod children;
@@ -20,7 +19,6 @@ mod directory;
 mod lending;
 mod life;
 mod link;
-mod own_address;
 mod post;
 mod supersession;
 

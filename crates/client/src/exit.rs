@@ -6,6 +6,10 @@ pub use cli::exit::{DONE, FALSE, FILES, INCOMPLETE, INTERRUPTED, NEITHER, REFUSE
 use cli::{IncompleteTlsArgs, secret::SecretError};
 use transport::{ConnectError, FrameError, StreamError, identity::IdentityError};
 
+/// The advice for a cluster whose machines may not find each other.
+pub const FIND_ADVICE: &str =
+    "if all have new addresses, run `coordinator members find HOST:PORT` on one, with the address of another";
+
 /// Why a command failed, in one sentence for its user.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
@@ -34,7 +38,7 @@ pub enum CommandError {
     /// The group at these addresses has no leader.
     #[error(
         "none of the coordinators at {0} leads: more than half of them must be running and \
-         able to reach each other"
+         able to reach each other; {FIND_ADVICE}"
     )]
     Leaderless(String),
     /// A file operation failed.

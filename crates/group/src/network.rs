@@ -20,7 +20,10 @@ use wire::{
 
 use crate::{
     CommitThrottle, Group, GroupError, Member, MemberAddress, Position, Types, Unsynced,
-    learner_pace::LearnerPace, links::PeerConnections, machine::record_pending_snapshot,
+    callers::{GroupCaller, SenderRole},
+    learner_pace::LearnerPace,
+    links::PeerConnections,
+    machine::record_pending_snapshot,
 };
 
 /// The size limit of a message, which holds several proposals or a single large one.
@@ -201,7 +204,15 @@ impl PeerRoute {
         let connection: Option<Connection> = connection.ok().and_then(|connection| connection.clone());
         let connection =
             connection.ok_or_else(|| RaftCallError::Refused("the connection was dropped".to_owned()))?;
-        let message = codec::encode(&RaftEnvelope { to: self.to, request: payload });
+        Self::call_on(&connection, self.to, payload).await
+    }
+
+    async fn call_on(
+        connection: &Connection,
+        to: u64,
+        payload: RaftRequest,
+    ) -> Result<RaftResponse, RaftCallError> {
+        let message = codec::encode(&RaftEnvelope { to, request: payload });
         let opening = Opening::Group(GroupRequest::Log { length_bytes: message.len() as u64 });
         let mut stream = connection.send_request(&opening, vec![Bytes::from(message)]).await?;
         match stream.reader.require::<GroupResponse>().await? {
@@ -225,6 +236,14 @@ pub(crate) async fn pre_vote(links: PeerConnections, member: Member) -> Option<C
         Err(RaftCallError::Stream(_) | RaftCallError::Frame(_)) => None,
         // A member that refuses the request supports no candidate.
         _ => Some(Candidacy::HasLeader),
+    }
+}
+
+/// Asks a coordinator that knows no greeting whether it is `member`. Returns `None` if it does not know the question either.
+pub(crate) async fn is_addressee(connection: &Connection, member: u64) -> Option<bool> {
+    match PeerRoute::call_on(connection, member, RaftRequest::PreVote).await {
+        Err(RaftCallError::Refused(reason)) if reason.contains("PreVote") => None,
+        answer => Some(answer.is_ok()),
     }
 }
 
@@ -305,7 +324,11 @@ impl RaftNetwork<Types> for RaftClient {
 }
 
 /// Handles an encoded request from a peer and returns the encoded response.
-pub(crate) async fn handle_message(group: &Group, message: &[u8]) -> Result<Vec<u8>, GroupError> {
+pub(crate) async fn handle_message(
+    group: &Group,
+    caller: &GroupCaller,
+    message: &[u8],
+) -> Result<Vec<u8>, GroupError> {
     let raft = &group.raft;
     let storage = &group.storage;
     let own = group.member;
@@ -315,6 +338,15 @@ pub(crate) async fn handle_message(group: &Group, message: &[u8]) -> Result<Vec<
     if to != own {
         let reason = format!("the message is for member {to}, but this is member {own}");
         return Err(GroupError::Stopped(reason));
+    }
+    let sender = match &payload {
+        RaftRequest::Append(AppendEntriesRequest { vote, .. })
+        | RaftRequest::InstallSnapshot { vote, .. } => Some((vote, SenderRole::Leader)),
+        RaftRequest::Vote(request) => Some((&request.vote, SenderRole::Candidate)),
+        RaftRequest::PreVote => None,
+    };
+    if let Some((vote, role)) = sender {
+        group.check_sender(caller, vote.leader_id().voted_for(), role).await?;
     }
     let response = match payload {
         RaftRequest::Append(request) => {

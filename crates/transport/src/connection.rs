@@ -107,6 +107,12 @@ impl Connection {
         self.shared.peer
     }
 
+    /// Returns a secret that only the two ends of this TLS session know (RFC 5705).
+    pub(crate) fn session_secret(&self, label: &[u8], context: &[u8]) -> Option<[u8; 32]> {
+        let mut secret = [0; 32];
+        self.shared.quic.export_keying_material(&mut secret, label, context).ok().map(|()| secret)
+    }
+
     /// Returns the peer's current address, which can change during a connection.
     #[must_use]
     pub fn remote_address(&self) -> SocketAddr {

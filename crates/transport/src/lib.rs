@@ -12,6 +12,7 @@
 #![forbid(unsafe_code)]
 
 pub mod address_list;
+mod announcing;
 pub mod backoff;
 pub mod blob;
 pub mod close;
@@ -27,6 +28,7 @@ mod key_proof;
 pub mod known_roster;
 pub mod leader_watch;
 pub mod listener;
+pub mod member_proof;
 mod organisation;
 mod proxy_variables;
 mod resolve;

@@ -37,6 +37,9 @@ pub(crate) fn is_plain_address(address: &str) -> bool {
 /// Returns at least one address.
 pub(crate) async fn resolve(address: &str) -> Result<Vec<SocketAddr>, ResolveError> {
     host_and_port(address).ok_or(ResolveError::Malformed)?;
+    if crate::address_list::is_placeholder(address) {
+        return Err(ResolveError::NoAddress);
+    }
     let found = tokio::net::lookup_host(address).await?;
     let targets: Vec<SocketAddr> = found.take(ADDRESSES_MAX).map(loopback_if_unspecified).collect();
     if targets.is_empty() { Err(ResolveError::NoAddress) } else { Ok(targets) }

@@ -5,6 +5,7 @@
 //! connects to the leader and follows leadership changes.
 
 mod known_coordinator;
+mod own_peer;
 
 use std::{sync::Arc, time::Duration};
 
@@ -71,6 +72,7 @@ pub async fn run(
     let group = LeaderTracker::new(&config, &key, ways_in.clone());
     tokio::select! {
         () = stay_connected(config.clone(), group, key, store, events, stop) => {}
+        never = own_peer::follow_roster(&config.state_dir, ways_in.roster()) => match never {},
         never = known_coordinator::record_rosters(&config, ways_in.roster()) => match never {},
     }
 }
@@ -272,6 +274,9 @@ async fn run_session(
     events: &mpsc::Sender<LinkEvent>,
     stop: &CancellationToken,
 ) -> SessionEnd {
+    if group.watch.is_none() && group.ways_in.are_several(&config.coordinator.address) {
+        group.start_watch(config, key);
+    }
     let LeaderAddress { address, term } = match group.leader(config).await {
         Ok(found) => found,
         Err(failed) => return failed,

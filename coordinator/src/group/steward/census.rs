@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use tokio::time::Instant;
 use tracing::info;
-use transport::CloseCode;
+use transport::{CloseCode, address_list::is_unspecified};
 use wire::{
     identity::NodeId,
     limits::PEERS_MAX,
@@ -18,7 +18,6 @@ use super::{
     link::{LinkRefusal, PeerArrival},
     records::{KnownPeer, LinkedPeer, PRESENT_WITHIN, SeenMember},
 };
-use crate::group::peers::is_unspecified;
 
 /// The rate at which a slow disk makes a copy durable.
 const SLOW_DISK_BYTES_PER_S: u64 = 10_000_000;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use roles::{Candidate, PeerObservation};
 use tokio::time::Instant;
+use transport::address_list::is_unspecified;
 use wire::{
     identity::NodeId,
     limits::{PEERS_MAX, TOKEN_ADDRESS_BYTES_MAX},
@@ -16,7 +17,6 @@ use super::{
     records::{KnownPeer, SeenMember, SpareReach, cut},
     room::has_room,
 };
-use crate::group::peers::is_unspecified;
 
 impl Census {
     fn has_room(&self, peer: &KnownPeer) -> bool {

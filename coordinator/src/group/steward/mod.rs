@@ -75,7 +75,7 @@ pub(super) struct StewardContext {
     pub(super) group: Option<Group>,
     pub(super) role: watch::Receiver<CoordinatorRole>,
     /// The address that this coordinator advertises, with its TCP entry.
-    pub(super) address: String,
+    pub(super) address: watch::Receiver<String>,
     pub(super) connection: ConnectionConfig,
     pub(super) roster: KnownRoster,
     pub(super) settings: RoleSettings,
@@ -249,8 +249,8 @@ impl Steward {
     fn observe_members(&mut self, now: Instant) {
         let own = self.census.leader;
         let views = self.context.group.as_ref().map(Group::views);
-        let address = address_list::udp_of(&self.context.address);
-        let alone = || vec![Member { number: own, address: address.to_owned(), votes: true }];
+        let address = address_list::udp_of(&self.context.address.borrow()).to_owned();
+        let alone = || vec![Member { number: own, address, votes: true }];
         let members = views.as_ref().map_or_else(alone, |views| views.now().members);
         let mut known = std::mem::take(&mut self.census.members);
         let observe = |member: Member| {

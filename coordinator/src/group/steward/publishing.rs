@@ -65,8 +65,9 @@ impl Steward {
     /// Returns the roster without its version. A member's address has its TCP entry, if it fits.
     fn draft(&self, now: Instant) -> Roster {
         let published = self.context.role.borrow().leader_status.coordinators.join(",");
+        let own = self.context.address.borrow().clone();
         let complete = |address: &str| {
-            let mut addresses = address_list::addresses(&published).chain([self.context.address.as_str()]);
+            let mut addresses = address_list::addresses(&published).chain([own.as_str()]);
             let found = addresses.find(|listed| address_list::udp_of(listed) == address);
             found.filter(|found| found.len() <= TOKEN_ADDRESS_BYTES_MAX).unwrap_or(address).to_owned()
         };
