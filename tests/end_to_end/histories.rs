@@ -1,5 +1,5 @@
-//! Lets clients read, write, compare-and-set and delete agreed values while coordinators are killed, paused and cut off,
-//! and checks that the history of each key is linearizable.
+//! Lets clients read, write, compare-and-set and delete agreed values while coordinators are killed, paused, cut off and
+//! moved, and checks that the history of each key is linearizable.
 //!
 //! Three gateways with two clients each reach three coordinators over slow wires. An operation counts as having no effect
 //! if its error does not say that it may have been agreed, so the checker also finds an error that hides a write.
@@ -16,7 +16,8 @@ use std::{
 use quorate_tests::{
     group::CoordinatorGroup,
     linearizability::{self, ValueAnswer, ValueCall, ValueOperation},
-    process::{Process, TIMEOUT, command},
+    process::{Process, TIMEOUT, command, until},
+    slow_wire::SlowWire,
 };
 use serde_json::Value;
 use vote::rng::ScheduleRng;
@@ -27,6 +28,7 @@ const KEYS: u64 = 3;
 /// A run must have this many operations of each kind for each of its mishaps.
 const OPERATIONS_PER_MISHAP_MIN: usize = 2;
 
+/// A further mishap needs a variant, an arm in [`inflict`], and a place in [`Mishap::ALL`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Mishap {
     KillLeader,
@@ -41,6 +43,30 @@ enum Mishap {
     CutLeaderWithReaders,
     /// A follower and one gateway reach only each other.
     CutFollower,
+    /// The leader is killed, and starts at an address that no other member has.
+    MoveLeader,
+    MoveFollower,
+    /// The leader and a follower swap their addresses while they run.
+    SwapAddresses,
+    /// All are killed and start without a network, which returns with two addresses swapped.
+    StartBeforeNetwork,
+}
+
+impl Mishap {
+    const ALL: &[Self] = &[
+        Self::KillLeader,
+        Self::KillFollower,
+        Self::KillAll,
+        Self::PauseLeader,
+        Self::PauseFollower,
+        Self::CutLeader,
+        Self::CutLeaderWithReaders,
+        Self::CutFollower,
+        Self::MoveLeader,
+        Self::MoveFollower,
+        Self::SwapAddresses,
+        Self::StartBeforeNetwork,
+    ];
 }
 
 /// The address and the key of a gateway.
@@ -222,11 +248,30 @@ impl HistoryRecorder {
     }
 }
 
+fn swap_with_next(group: &mut CoordinatorGroup, member: usize) {
+    let own = group.rewire(member, group.new_wire());
+    let other = group.rewire((member + 1) % 3, own);
+    group.rewire(member, other);
+}
+
+/// Returns the members' numbers, once the leader reaches a member at each address.
+fn numbers_by_address(group: &CoordinatorGroup) -> [Option<u64>; 3] {
+    let look = || {
+        let members = group.members();
+        [0, 1, 2].map(|index| {
+            let member = members.iter().find(|member| member["address"] == group.address(index))?;
+            member["number"].as_u64().filter(|_| member["reached"] == true)
+        })
+    };
+    until(look, |numbers| numbers.iter().all(Option::is_some))
+}
+
 /// Causes a mishap, keeps it up until the clients that can have written again, and repairs it. A partition also cuts
-/// off `gateway`, whose process has the id `gateway_id`.
+/// off `gateway`, whose process has the id `gateway_id`. A member that moves takes the `vacant` wire and leaves its own.
 fn inflict(
     mishap: Mishap,
     group: &mut CoordinatorGroup,
+    vacant: &mut Option<SlowWire>,
     gateway: usize,
     gateway_id: u32,
     recorder: &HistoryRecorder,
@@ -235,7 +280,10 @@ fn inflict(
         recorder.hold_writes();
     }
     let leader = group.leader();
-    let spares_leader = matches!(mishap, Mishap::KillFollower | Mishap::PauseFollower | Mishap::CutFollower);
+    let spares_leader = matches!(
+        mishap,
+        Mishap::KillFollower | Mishap::PauseFollower | Mishap::CutFollower | Mishap::MoveFollower
+    );
     let victim = if spares_leader { (leader + 1) % 3 } else { leader };
     let go_on_without_victim = |group: &CoordinatorGroup, absent| {
         recorder.wait_for_writes(absent);
@@ -250,6 +298,21 @@ fn inflict(
         Mishap::KillAll => {
             (0..3).for_each(|member| group.kill(member));
             (0..3).for_each(|member| group.serve(member, &[]));
+        }
+        Mishap::MoveLeader | Mishap::MoveFollower => {
+            group.kill(victim);
+            let wire = vacant.take().unwrap_or_else(|| group.new_wire());
+            *vacant = Some(group.rewire(victim, wire));
+            group.serve(victim, &[]);
+        }
+        Mishap::SwapAddresses => swap_with_next(group, victim),
+        Mishap::StartBeforeNetwork => {
+            (0..3).for_each(|member| group.kill(member));
+            swap_with_next(group, victim);
+            (0..3).for_each(|member| group.set_connected(member, false));
+            (0..3).for_each(|member| group.serve(member, &[]));
+            group.process(victim).wait_for("majority lost");
+            (0..3).for_each(|member| group.set_connected(member, true));
         }
         Mishap::PauseLeader | Mishap::PauseFollower => {
             group.process(victim).suspend();
@@ -270,6 +333,8 @@ fn inflict(
 
 fn record_history(seed: u8, mishaps: &[Mishap]) -> Vec<ClientOperation> {
     let mut group = CoordinatorGroup::start_over_slow_wires(3);
+    let numbers = numbers_by_address(&group);
+    let mut vacant = None;
     let (processes, gateways): (Vec<_>, Vec<_>) =
         (0..GATEWAYS).map(|number| GatewayAccess::start(&group, number)).unzip();
     let recorder =
@@ -286,8 +351,9 @@ fn record_history(seed: u8, mishaps: &[Mishap]) -> Vec<ClientOperation> {
         recorder.wait_for_writes(None);
         for (mishap, gateway) in mishaps.iter().zip((0..GATEWAYS).cycle()) {
             eprintln!("{:?}: {mishap:?}", recorder.started.elapsed());
-            inflict(*mishap, &mut group, gateway, processes[gateway].id(), &recorder);
+            inflict(*mishap, &mut group, &mut vacant, gateway, processes[gateway].id(), &recorder);
             recorder.wait_for_writes(None);
+            until(|| numbers_by_address(&group), |found| *found == numbers);
         }
     });
     std::mem::take(&mut recorder.workload().operations)
@@ -331,24 +397,15 @@ fn a_history_under_kills_pauses_and_partitions_is_linearizable() {
 }
 
 #[test]
-#[ignore = "long: eight minutes"]
+fn a_history_under_changing_addresses_is_linearizable() {
+    assert_linearizable(5, &[Mishap::SwapAddresses, Mishap::MoveLeader, Mishap::StartBeforeNetwork]);
+}
+
+#[test]
+#[ignore = "long: twelve minutes"]
 fn histories_under_many_mishaps_are_linearizable() {
-    use Mishap::{
-        CutFollower, CutLeader, CutLeaderWithReaders, KillAll, KillFollower, KillLeader, PauseFollower,
-        PauseLeader,
-    };
-    let each = [
-        KillLeader,
-        KillFollower,
-        KillAll,
-        PauseLeader,
-        PauseFollower,
-        CutLeader,
-        CutLeaderWithReaders,
-        CutFollower,
-    ];
     for seed in 1..=4 {
-        let mut mishaps = each.repeat(2);
+        let mut mishaps = Mishap::ALL.repeat(2);
         ScheduleRng::new([seed; 32]).shuffle(&mut mishaps);
         assert_linearizable(seed, &mishaps);
     }

@@ -207,10 +207,15 @@ impl NamespaceNetwork {
         }
     }
 
+    /// Leaves a host with only its loopback address.
+    pub fn remove_address(&self, host: &str) {
+        ip(&["-n", &self.namespace(host), "address", "flush", "dev", "eth0"]).expect("it is our own link");
+    }
+
     /// Replaces the IP address of a host.
     pub fn set_address(&self, host: &str, address: &str) {
         let name = self.namespace(host);
-        ip(&["-n", &name, "address", "flush", "dev", "eth0"]).expect("it is our own link");
+        self.remove_address(host);
         ip(&["-n", &name, "address", "add", &format!("{address}/24"), "dev", "eth0"])
             .expect("it is our own link");
     }

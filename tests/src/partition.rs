@@ -1,5 +1,6 @@
 //! Cuts some of a test's processes off from all others, without privileges. The proxies in front of the coordinators
-//! ask it about each datagram, and it finds the owners of the two ports in `/proc`.
+//! ask it about each datagram, and it finds the owners of the two ports in `/proc`. It can also lead an address to
+//! another coordinator, or to none.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,7 +14,11 @@ use std::{
 const PORTS_VALID_FOR: Duration = Duration::from_millis(200);
 
 #[derive(Default)]
-pub struct Partition(Mutex<Option<ActiveCut>>);
+pub struct Partition {
+    cut: Mutex<Option<ActiveCut>>,
+    /// The proxies that lead elsewhere than to their own targets, by their addresses.
+    routes: Mutex<BTreeMap<SocketAddr, Option<SocketAddr>>>,
+}
 
 struct ActiveCut {
     processes: Vec<u32>,
@@ -40,6 +45,17 @@ impl Partition {
         self.cut().take().map_or(0, |cut| cut.dropped_datagrams)
     }
 
+    /// From now on, the proxy at `address` leads to the listener `to`, or nowhere.
+    pub(crate) fn route(&self, address: &str, to: Option<&str>) {
+        let parse = |address: &str| address.parse().expect("a loopback address");
+        self.routes.lock().unwrap_or_else(PoisonError::into_inner).insert(parse(address), to.map(parse));
+    }
+
+    /// Returns where the proxy at `address`, which has this `target`, sends a datagram.
+    pub(crate) fn destination(&self, address: SocketAddr, target: Option<SocketAddr>) -> Option<SocketAddr> {
+        self.routes.lock().unwrap_or_else(PoisonError::into_inner).get(&address).copied().unwrap_or(target)
+    }
+
     /// Returns whether a datagram between two sockets of this machine is dropped.
     pub(crate) fn drops(&self, one: SocketAddr, other: SocketAddr) -> bool {
         self.cut().as_mut().is_some_and(|cut| {
@@ -50,7 +66,7 @@ impl Partition {
     }
 
     fn cut(&self) -> MutexGuard<'_, Option<ActiveCut>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cut.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
