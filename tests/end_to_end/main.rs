@@ -1,5 +1,6 @@
 //! Tests the executables as users run them, with real processes, real QUIC on loopback, and real files.
 
+mod addresses;
 mod advice;
 mod agreed;
 mod audits;

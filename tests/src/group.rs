@@ -178,6 +178,30 @@ impl CoordinatorGroup {
         &self.partition
     }
 
+    /// Connects a coordinator to its slow wire, or disconnects it.
+    pub fn set_connected(&self, number: usize, is_connected: bool) {
+        let member = &self.members[number];
+        self.partition.route(&member.address, is_connected.then_some(&member.listen));
+    }
+
+    /// Gives a coordinator the address of `wire`, and returns its old wire, which then leads nowhere. A running coordinator
+    /// is not told.
+    ///
+    /// # Panics
+    /// If the group has no slow wires.
+    pub fn rewire(&mut self, number: usize, wire: SlowWire) -> SlowWire {
+        self.set_connected(number, false);
+        self.members[number].address = wire.address();
+        self.set_connected(number, true);
+        self.members[number].wire.replace(wire).expect("it has a wire")
+    }
+
+    /// Returns a slow wire that leads nowhere.
+    #[must_use]
+    pub fn new_wire(&self) -> SlowWire {
+        SlowWire::new(Arc::clone(&self.partition))
+    }
+
     /// Kills a coordinator with SIGKILL.
     ///
     /// # Panics

@@ -54,13 +54,13 @@ impl SlowWire {
         let wire = Self { address, target: Arc::clone(&target), has_ended: Arc::clone(&has_ended) };
         thread::spawn(move || {
             // Use one socket per peer, so that the coordinator can tell the peers apart.
-            let mut backs: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
+            let mut backs: HashMap<[SocketAddr; 2], Arc<UdpSocket>> = HashMap::new();
             receive_loop(&front, &has_ended, |bytes, peer| {
-                let Some(to) = target.get().copied() else { return };
+                let Some(to) = partition.destination(address, target.get().copied()) else { return };
                 if partition.drops(peer, to) {
                     return;
                 }
-                let outgoing = backs.entry(peer).or_insert_with(|| {
+                let outgoing = backs.entry([peer, to]).or_insert_with(|| {
                     let back = Arc::new(socket());
                     let back_reader = Arc::clone(&back);
                     let front = Arc::clone(&front);
@@ -69,7 +69,9 @@ impl SlowWire {
                     let partition = Arc::clone(&partition);
                     thread::spawn(move || {
                         receive_loop(&back_reader, &ended, |bytes, _| {
-                            if !partition.drops(to, peer) {
+                            if !partition.drops(to, peer)
+                                && partition.destination(address, Some(to)) == Some(to)
+                            {
                                 enqueue(&sender, &front, peer, bytes);
                             }
                         });

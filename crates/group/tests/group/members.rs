@@ -15,7 +15,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use group::{Group, GroupError, MemberConfig, ReplicatedState, StateApplyError, StateFailure};
+use group::{Group, GroupCaller, GroupError, MemberConfig, ReplicatedState, StateApplyError, StateFailure};
 use journal::{DirectFile, Journal, Recovered};
 use tempfile::TempDir;
 use tokio::{
@@ -121,6 +121,7 @@ async fn open(
         member: HIGH + number,
         address: address.to_owned(),
         key: SecretKey::from_seed(&KEY),
+        own_key: None,
         connection: ConnectionConfig::default(),
         entries_retained: RETAINED,
     };
@@ -156,20 +157,25 @@ impl LoopbackMember {
             while let Some(connection) = listener.accept().await {
                 let local = local.clone();
                 connections.spawn(async move {
+                    let caller = Arc::new(GroupCaller::new(connection.clone()));
                     let mut streams = JoinSet::new();
                     while let Ok(mut stream) = connection.accept_stream().await {
                         let local = local.clone();
+                        let caller = Arc::clone(&caller);
                         streams.spawn(async move {
-                            let Ok(Opening::Group(GroupRequest::Log { length_bytes })) =
-                                stream.opening().await
-                            else {
+                            let length_bytes = match stream.opening().await {
+                                Ok(Opening::Group(GroupRequest::Log { length_bytes })) => length_bytes,
+                                Ok(Opening::Group(GroupRequest::Greet(greeting))) => {
+                                    let response = local.answer_greeting(&caller, &greeting);
+                                    return drop(stream.writer.send(&response).await);
+                                }
                                 // This is the control stream, which must stay open.
-                                return std::future::pending().await;
+                                _ => return std::future::pending().await,
                             };
                             let message = group::read_message(&mut stream.reader, length_bytes)
                                 .await
                                 .expect("a message");
-                            let response = match local.handle_message(&message).await {
+                            let response = match local.handle_message(&caller, &message).await {
                                 Ok(response) => GroupResponse::Log(response),
                                 Err(error) => GroupResponse::Refused(error.to_string()),
                             };
@@ -417,5 +423,58 @@ async fn a_leader_finishes_a_removal_that_stopped_after_its_first_step_unless_it
         for member in members.into_iter().flatten() {
             member.stop().await;
         }
+    }
+}
+
+/// Greets the member at `address` under a number, with a proof of `key`, and asks it to vote for `candidate`.
+async fn greet_and_campaign(
+    address: &str,
+    to: u64,
+    member: u64,
+    key: &SecretKey,
+    candidate: u64,
+) -> [GroupResponse; 2] {
+    #[derive(serde::Serialize)]
+    enum SentRequest {
+        Vote(openraft::raft::VoteRequest<u64>),
+    }
+    let shared = SecretKey::from_seed(&KEY);
+    let connection =
+        transport::connect(&shared, shared.node_id(), address, TIMEOUT).await.expect("it listens");
+    let call = async |request, parts| {
+        let mut stream = connection.send_request(&Opening::Group(request), parts).await.expect("it is open");
+        stream.reader.require::<GroupResponse>().await.expect("a response")
+    };
+    let proof = transport::member_proof::ProvingEnd::Caller.prove(&connection, key);
+    let greeting = wire::group::MemberGreeting { member, run: 3, proof, ..Default::default() };
+    let greeted = call(GroupRequest::Greet(Box::new(greeting)), Vec::new()).await;
+    let vote = openraft::raft::VoteRequest::new(openraft::Vote::new(1000, candidate), None);
+    let message = wire::codec::encode(&(to, SentRequest::Vote(vote)));
+    [greeted, call(GroupRequest::Log { length_bytes: message.len() as u64 }, vec![message.into()]).await]
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_shared_key_alone_lets_nobody_campaign() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (members, applied) = group_of(3, &dir).await;
+    let key = SecretKey::from_seed(&[9; 32]);
+    let outsider = key.node_id().number();
+    for (greets_as_member, names_member) in [(false, false), (false, true), (true, true)] {
+        let leader = propose(&members, &applied[0], 1).await;
+        let address = &members[leader].as_ref().expect("the member is running").address;
+        let number = |is_member| if is_member { HIGH + (leader as u64 + 1) % 3 } else { outsider };
+        let [greeted, voted] = greet_and_campaign(
+            address,
+            HIGH + leader as u64,
+            number(greets_as_member),
+            &key,
+            number(names_member),
+        )
+        .await;
+        assert_eq!(matches!(greeted, GroupResponse::Refused(_)), greets_as_member, "{greeted:?}");
+        assert_eq!(voted, GroupResponse::Refused(GroupError::WrongSender.to_string()));
+    }
+    for member in members.into_iter().flatten() {
+        member.stop().await;
     }
 }
