@@ -6,7 +6,7 @@ use std::{
     net::{SocketAddr, UdpSocket},
     sync::{
         Arc, OnceLock,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
         mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel},
     },
     thread,
@@ -15,8 +15,8 @@ use std::{
 
 use crate::partition::Partition;
 
-/// The one-way delay.
-const DELAY: Duration = Duration::from_millis(10);
+/// The one-way delay at the start.
+const DELAY_MS: u64 = 10;
 /// One in this many datagrams is dropped in each direction.
 const DROP_ONE_IN: usize = 50;
 /// The capacity of the channel to the delivery thread.
@@ -28,11 +28,12 @@ pub struct SlowWire {
     address: SocketAddr,
     target: Arc<OnceLock<SocketAddr>>,
     has_ended: Arc<AtomicBool>,
+    delay_ms: Arc<AtomicU64>,
 }
 
 /// A datagram in flight.
 struct DelayedDatagram {
-    due: Instant,
+    sent_at: Instant,
     socket: Arc<UdpSocket>,
     to: SocketAddr,
     bytes: Vec<u8>,
@@ -50,8 +51,14 @@ impl SlowWire {
         let target = Arc::<OnceLock<SocketAddr>>::default();
         let has_ended = Arc::<AtomicBool>::default();
         let (sender, sent) = sync_channel(IN_FLIGHT_MAX);
-        thread::spawn(move || deliver(&sent));
-        let wire = Self { address, target: Arc::clone(&target), has_ended: Arc::clone(&has_ended) };
+        let delay_ms = Arc::new(AtomicU64::new(DELAY_MS));
+        let wire = Self {
+            address,
+            target: Arc::clone(&target),
+            has_ended: Arc::clone(&has_ended),
+            delay_ms: Arc::clone(&delay_ms),
+        };
+        thread::spawn(move || deliver(&sent, &delay_ms));
         thread::spawn(move || {
             // Use one socket per peer, so that the coordinator can tell the peers apart.
             let mut backs: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
@@ -86,6 +93,10 @@ impl SlowWire {
     #[must_use]
     pub fn address(&self) -> String {
         self.address.to_string()
+    }
+
+    pub fn set_round_trip_ms(&self, round_trip_ms: u64) {
+        self.delay_ms.store(round_trip_ms / 2, Ordering::Relaxed);
     }
 
     /// Sets the coordinator's address as the target.
@@ -124,21 +135,18 @@ fn receive_loop(socket: &UdpSocket, has_ended: &AtomicBool, mut forward: impl Fn
 }
 
 fn enqueue(sender: &SyncSender<DelayedDatagram>, outgoing: &Arc<UdpSocket>, to: SocketAddr, bytes: &[u8]) {
-    let sent = DelayedDatagram {
-        due: Instant::now() + DELAY,
-        socket: Arc::clone(outgoing),
-        to,
-        bytes: bytes.to_vec(),
-    };
+    let sent =
+        DelayedDatagram { sent_at: Instant::now(), socket: Arc::clone(outgoing), to, bytes: bytes.to_vec() };
     // The receiver is gone once the proxy has ended.
     let _ = sender.send(sent);
 }
 
 /// Sends each datagram when it is due. All have the same delay, so their order is preserved.
-fn deliver(sent: &Receiver<DelayedDatagram>) {
+fn deliver(sent: &Receiver<DelayedDatagram>, delay_ms: &AtomicU64) {
     let mut in_flight: VecDeque<DelayedDatagram> = VecDeque::new();
     loop {
-        let left = in_flight.front().map(|first| first.due.saturating_duration_since(Instant::now()));
+        let delay = Duration::from_millis(delay_ms.load(Ordering::Relaxed));
+        let left = in_flight.front().map(|first| delay.saturating_sub(first.sent_at.elapsed()));
         match sent.recv_timeout(left.unwrap_or(POLL_INTERVAL)) {
             Ok(next) => in_flight.push_back(next),
             Err(RecvTimeoutError::Timeout) => {

@@ -18,7 +18,7 @@ use crate::Unsynced;
 const COMMIT_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The instant type of Raft's runtime.
-type RaftInstant<C> = <<C as RaftTypeConfig>::AsyncRuntime as AsyncRuntime>::Instant;
+pub(crate) type RaftInstant<C> = <<C as RaftTypeConfig>::AsyncRuntime as AsyncRuntime>::Instant;
 
 /// Throttles the commit index on the connection to one follower.
 #[derive(Debug)]

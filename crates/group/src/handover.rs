@@ -10,12 +10,11 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use transport::task::BoxFuture;
 
-use crate::{ELECTION_MS, Group};
+use crate::{ELECTION_MS, Electorate, Group};
 
 /// How long proposals are held back if the successor does not take over.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
-/// Followers refuse to vote for `ELECTION_MS.end` after the leader's last message, and start their own
-/// elections at least `ELECTION_MS.start` after that. This delay lies between the two.
+/// Followers refuse to vote for `ELECTION_MS.end` after the leader's last message, which not all get at the same time.
 const LEASE_EXPIRY_DELAY: Duration = Duration::from_millis(ELECTION_MS.end + 100);
 
 impl Group {
@@ -30,7 +29,7 @@ impl Group {
                 ask_to_campaign.await;
                 self.raft.metrics().wait_for(|metrics| !metrics.state.is_leader()).await.ok().map(drop)
             };
-            let _ = timeout(HANDOVER_TIMEOUT, handover).await;
+            let _ = timeout(self.handover_timeout(), handover).await;
         })
     }
 
@@ -40,7 +39,7 @@ impl Group {
             // With three voters, the old leader's vote is enough. A larger group also needs the votes of
             // followers, who refuse until their lease expires.
             let voters = self.views().now().members.iter().filter(|member| member.votes).count();
-            if voters > 3 && timeout(HANDOVER_TIMEOUT, self.wait_lease_expired()).await.is_err() {
+            if voters > 3 && timeout(self.handover_timeout(), self.wait_lease_expired()).await.is_err() {
                 return;
             }
             if self.views().now().term == term && self.upgrade_wait.is_applying() {
@@ -49,8 +48,14 @@ impl Group {
         })
     }
 
+    /// The successor first catches up and is then elected. Each of these steps takes some round trips.
+    fn handover_timeout(&self) -> Duration {
+        2 * self.extend_timeout(HANDOVER_TIMEOUT / 2)
+    }
+
     async fn wait_lease_expired(&self) {
-        let left = || LEASE_EXPIRY_DELAY.checked_sub(self.leader_contact.borrow().elapsed());
+        let delay = LEASE_EXPIRY_DELAY + self.round_trip();
+        let left = || delay.checked_sub(self.leader_contact.borrow().elapsed());
         while let Some(left) = left() {
             sleep(left).await;
         }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::view::{CAUGHT_UP_LAG, ViewWatch};
 
-/// The time from one small append to the next. It is far below the heartbeat interval, which is Raft's timeout for an append.
+/// The time from one small append to the next. It is far below the heartbeat interval.
 const APPEND_INTERVAL: Duration = Duration::from_millis(40);
 /// An append of this many entries is followed by no pause. So a member catches up at full speed, and then counts as caught up.
 const LARGE_APPEND_ENTRIES: u64 = CAUGHT_UP_LAG / 2;

@@ -11,7 +11,10 @@ use openraft::{
     raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
 };
 use serde::{Deserialize, Serialize};
-use tokio::{task::JoinHandle, time::Instant};
+use tokio::{
+    task::JoinHandle,
+    time::{Instant, timeout},
+};
 use transport::{Connection, FrameError, Opening, StreamError};
 use wire::{
     codec,
@@ -19,13 +22,14 @@ use wire::{
 };
 
 use crate::{
-    CommitThrottle, Group, GroupError, Member, MemberAddress, Position, Types, Unsynced,
-    learner_pace::LearnerPace, links::PeerConnections, machine::record_pending_snapshot,
+    CandidateRank, CommitThrottle, Group, GroupError, Member, MemberAddress, Position, RecentStalls, Types,
+    Unsynced, VoterStance, learner_pace::LearnerPace, links::PeerConnections,
+    machine::record_pending_snapshot,
 };
 
 /// The size limit of a message, which holds several proposals or a single large one.
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024 * 1024;
-/// An append of up to this size is expected to arrive within one heartbeat.
+/// An append of up to this size is expected to arrive within its timeout.
 const SMALL_APPEND_BYTES: usize = 64 * 1024;
 /// How long the transfer of a message may stall.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -52,7 +56,9 @@ enum RaftRequest {
         meta: SnapshotMeta<u64, MemberAddress>,
         position: Position,
     },
+    /// The poll of versions up to `fec40a2`.
     PreVote,
+    Poll,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -62,15 +68,15 @@ enum RaftResponse {
     #[serde(rename = "CatchUp")]
     InstallSnapshot(SnapshotResponse<u64>),
     PreVote(Candidacy),
+    Poll(VoterStance),
 }
 
-/// A member's response to a pre-vote. Among the members that have lost the leader, the one with the greatest
-/// value starts the election.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Candidacy {
+/// The response to `PreVote`.
+#[derive(Serialize, Deserialize)]
+enum Candidacy {
     /// The term and index of the member's last entry, and its member number.
     Ready { last: Option<(u64, u64)>, member: u64 },
-    /// Greater than every `Ready`, so it prevents an early election.
+    /// The member leads, follows, or is in an election.
     #[serde(rename = "HearsLeader")]
     HasLeader,
 }
@@ -87,6 +93,8 @@ enum RaftCallError {
     Mismatched,
     #[error("the entries that the member lacks were purged")]
     Purged,
+    #[error("the member did not respond in time")]
+    TimedOut,
 }
 
 /// Creates the Raft clients for peers.
@@ -94,11 +102,17 @@ pub(crate) struct RaftClientFactory {
     links: PeerConnections,
     unsynced: Unsynced,
     pace: LearnerPace,
+    stalls: RecentStalls,
 }
 
 impl RaftClientFactory {
-    pub(crate) fn new(links: PeerConnections, unsynced: Unsynced, pace: LearnerPace) -> Self {
-        Self { links, unsynced, pace }
+    pub(crate) fn new(
+        links: PeerConnections,
+        unsynced: Unsynced,
+        pace: LearnerPace,
+        stalls: RecentStalls,
+    ) -> Self {
+        Self { links, unsynced, pace, stalls }
     }
 }
 
@@ -111,6 +125,7 @@ impl RaftNetworkFactory<Types> for RaftClientFactory {
             throttle: CommitThrottle::of(self.unsynced.clone()),
             sender: AppendSender { route, in_flight: None },
             pace: self.pace.clone(),
+            stalls: self.stalls.clone(),
         }
     }
 }
@@ -120,6 +135,7 @@ pub(crate) struct RaftClient {
     throttle: CommitThrottle<Types>,
     sender: AppendSender,
     pace: LearnerPace,
+    stalls: RecentStalls,
 }
 
 /// Sends appends to one peer.
@@ -136,7 +152,7 @@ struct PeerRoute {
     address: MemberAddress,
 }
 
-/// An append that may outlast Raft's RPC timeout. The transfer continues while Raft retries the request.
+/// An append that may outlast its timeout. The transfer continues while Raft retries the request.
 struct LongAppend {
     /// Identifies the request by its vote, its previous log id and its last log id.
     key: (Vote<u64>, [Option<LogId<u64>>; 2]),
@@ -194,6 +210,11 @@ impl AppendSender {
 }
 
 impl PeerRoute {
+    /// Returns `None` while the peer is not connected.
+    fn round_trip(&self) -> Option<Duration> {
+        self.links.watch(self.to, &self.address.0).borrow().as_ref().map(Connection::round_trip_time)
+    }
+
     /// Waits for a connection and sends the request. The caller must apply a timeout.
     async fn call(&self, payload: RaftRequest) -> Result<RaftResponse, RaftCallError> {
         let mut connection = self.links.watch(self.to, &self.address.0);
@@ -215,16 +236,20 @@ impl PeerRoute {
     }
 }
 
-/// Requests a member's candidacy. Returns `None` if the member is unreachable.
-pub(crate) async fn pre_vote(links: PeerConnections, member: Member) -> Option<Candidacy> {
-    match (PeerRoute { links, to: member.number, address: MemberAddress(member.address) })
-        .call(RaftRequest::PreVote)
-        .await
-    {
-        Ok(RaftResponse::PreVote(candidacy)) => Some(candidacy),
+/// Requests a member's stance. Returns `None` if the member is unreachable.
+pub(crate) async fn poll(links: PeerConnections, member: Member) -> Option<VoterStance> {
+    let route = PeerRoute { links, to: member.number, address: MemberAddress(member.address) };
+    let response = match route.call(RaftRequest::Poll).await {
+        Err(RaftCallError::Refused(_)) => route.call(RaftRequest::PreVote).await,
+        response => response,
+    };
+    match response {
+        Ok(RaftResponse::Poll(stance)) => Some(stance),
+        Ok(RaftResponse::PreVote(Candidacy::Ready { last, member })) => {
+            Some(VoterStance::Ready(CandidateRank { may_lead: true, last, member }))
+        }
         Err(RaftCallError::Stream(_) | RaftCallError::Frame(_)) => None,
-        // A member that refuses the request supports no candidate.
-        _ => Some(Candidacy::HasLeader),
+        _ => Some(VoterStance::Abstains),
     }
 }
 
@@ -237,7 +262,7 @@ pub fn is_contiguous<C: RaftTypeConfig>(request: &AppendEntriesRequest<C>) -> bo
     request.entries.first().is_none_or(|first| first.get_log_id().index == next)
 }
 
-/// Returns whether an append may take longer than one heartbeat to transfer.
+/// Returns whether an append may take longer than its timeout to transfer.
 fn is_long(request: &AppendEntriesRequest<Types>) -> bool {
     let length = |entry: &Entry<Types>| match &entry.payload {
         EntryPayload::Normal(proposal) => proposal.0.len(),
@@ -257,10 +282,17 @@ impl RaftNetwork<Types> for RaftClient {
         if !is_contiguous(&request) {
             return Err(NetworkError::new(&RaftCallError::Purged).into());
         }
-        let Self { throttle, sender, pace } = self;
+        let Self { throttle, sender, pace, stalls } = self;
         let sent_at = Instant::now();
         let entries = request.entries.len() as u64;
-        let response = throttle.append(request, async |request| sender.append(request).await).await?;
+        let round_trip = sender.route.round_trip();
+        let limit = stalls.with_round_trip(round_trip.unwrap_or_default()).append_timeout();
+        let response =
+            timeout(limit, throttle.append(request, async |request| sender.append(request).await)).await;
+        let response = response.map_err(|_| NetworkError::new(&RaftCallError::TimedOut))??;
+        if let Some(round_trip) = round_trip {
+            stalls.record(sent_at.elapsed().saturating_sub(round_trip));
+        }
         if response.is_success() {
             pace.pause(sender.route.to, entries, sent_at).await;
         }
@@ -321,7 +353,11 @@ pub(crate) async fn handle_message(group: &Group, message: &[u8]) -> Result<Vec<
             group.leader_contact.send_replace(Instant::now());
             RaftResponse::Append(raft.append_entries(request).await.map_err(|error| stopped(&error))?)
         }
-        RaftRequest::PreVote => RaftResponse::PreVote(group.candidacy()),
+        RaftRequest::PreVote => RaftResponse::PreVote(match group.stance().await? {
+            VoterStance::Ready(CandidateRank { last, member, .. }) => Candidacy::Ready { last, member },
+            VoterStance::Follows | VoterStance::Abstains => Candidacy::HasLeader,
+        }),
+        RaftRequest::Poll => RaftResponse::Poll(group.stance().await?),
         RaftRequest::Vote(request) => {
             RaftResponse::Vote(raft.vote(request).await.map_err(|error| stopped(&error))?)
         }

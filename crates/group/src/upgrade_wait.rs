@@ -6,11 +6,10 @@
 
 use std::sync::Arc;
 
-use openraft::Raft;
 use tokio::sync::watch;
 use tracing::warn;
 
-use crate::{Types, ViewWatch};
+use crate::ViewWatch;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 enum ApplyStatus {
@@ -55,16 +54,14 @@ impl UpgradeWait {
         self.0.send_replace(ApplyStatus::Stopped(reason));
     }
 
-    /// Disables elections once the member is paused. If the member wins an election anyway, stops it so that
-    /// another one is elected.
-    pub(crate) async fn watch(self, raft: Raft<Types>, mut views: ViewWatch) {
+    /// Stops a paused member that has won an election, so that another one is elected.
+    pub(crate) async fn watch(self, mut views: ViewWatch) {
         let mut status = self.0.subscribe();
         let Ok(ApplyStatus::Paused(reason)) =
             status.wait_for(|status| *status != ApplyStatus::Applying).await.as_deref().cloned()
         else {
             return;
         };
-        raft.runtime_config().elect(false);
         while !views.now().leads {
             if !views.changed().await {
                 return;

@@ -3,6 +3,7 @@
 //! partitions and heals. Every acknowledged proposal must survive, and all members must converge.
 
 mod disk;
+mod elections;
 mod network;
 mod runtime;
 
@@ -19,7 +20,7 @@ use openraft::{
 use serde::{Deserialize, Serialize};
 
 use disk::{NumberList, SimRaftDisk};
-use network::{SimClientFactory, SimRaftNetwork};
+use network::{SimClientFactory, SimEndpoint, SimRaftNetwork};
 use runtime::{SeededRuntime, random_in, run, with_probability};
 
 openraft::declare_raft_types!(
@@ -73,6 +74,7 @@ fn config() -> Arc<Config> {
         heartbeat_interval: group::HEARTBEAT_MS,
         election_timeout_min: group::ELECTION_MS.start,
         election_timeout_max: group::ELECTION_MS.end,
+        enable_elect: false,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(40),
         max_in_snapshot_log_to_keep: 20,
         replication_lag_threshold: 60,
@@ -109,10 +111,12 @@ impl SimGroup {
             self.links.clone(),
             disk.unsynced(),
         );
-        let raft = Raft::new(number, config(), clients, disk.clone(), state.clone()).await;
+        let raft = Raft::new(number, config(), clients.clone(), disk.clone(), state.clone()).await;
         let raft = raft.expect("a good disk");
-        SeededRuntime::spawn(group::break_split_votes(raft.clone(), || true));
-        self.links.register(number, (raft.clone(), disk.clone()));
+        let timer = group::ElectionTimer::new(raft.clone(), group::RecentStalls::default());
+        self.links
+            .register(number, SimEndpoint { raft: raft.clone(), disk: disk.clone(), timer: timer.clone() });
+        SeededRuntime::spawn(async move { timer.run(&clients).await });
         self.with(|members| members.insert(number, SimMember { raft, disk, state }));
     }
 
@@ -341,23 +345,6 @@ fn worlds(seeds: std::ops::Range<u64>) {
         reported > 50 * count,
         "{reported} numbers in {count} worlds: too few were acknowledged to test anything"
     );
-}
-
-/// Kills the leader of two followers that started at the same moment, and checks that they elect a new one.
-async fn split_vote() {
-    let group = SimGroup::begin(3).await;
-    group.kill(1);
-    let mut metrics = group.raft(2).expect("the member is running").metrics();
-    let elected = async {
-        metrics.wait_for(|metrics| metrics.current_leader.is_some_and(|leader| leader != 1)).await.is_ok()
-    };
-    let elected = SeededRuntime::timeout(Duration::from_secs(10), elected).await;
-    assert!(matches!(elected, Ok(true)), "{:#?}", group.describe());
-}
-
-#[test]
-fn split_votes_do_not_repeat_forever() {
-    (0..50).for_each(|seed| run(seed, split_vote()));
 }
 
 #[test]

@@ -9,13 +9,14 @@ use std::{
     time::Duration,
 };
 
-use group::{CommitThrottle, Unsynced};
+use group::{CommitThrottle, ElectionTimer, Electorate, Unsynced, VoterStance};
 use openraft::{
     AsyncRuntime, EmptyNode, Raft, RaftNetwork, RaftNetworkFactory, Snapshot, Vote,
     error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable},
     network::RPCOption,
     raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
 };
+use transport::task::BoxFuture;
 
 use super::{
     Types,
@@ -28,7 +29,12 @@ const DELAY_US_MAX: u64 = 15_000;
 const LOST_PERCENT: u64 = 2;
 
 /// The receiving side of a member.
-type SimEndpoint = (Raft<Types>, SimRaftDisk);
+#[derive(Clone)]
+pub(crate) struct SimEndpoint {
+    pub(crate) raft: Raft<Types>,
+    pub(crate) disk: SimRaftDisk,
+    pub(crate) timer: ElectionTimer<Types>,
+}
 
 #[derive(Default)]
 struct SimNetworkState {
@@ -71,7 +77,11 @@ impl SimRaftNetwork {
 
     /// Splits the members into two random partitions for `time`.
     pub(crate) fn partition(&self, members: &BTreeSet<u64>, time: Duration) {
-        let part: BTreeSet<u64> = members.iter().copied().filter(|_| with_probability(50)).collect();
+        self.cut_off(members.iter().copied().filter(|_| with_probability(50)).collect(), time);
+    }
+
+    /// Separates `part` from the other members for `time`.
+    pub(crate) fn cut_off(&self, part: BTreeSet<u64>, time: Duration) {
         let id = {
             let mut state = self.state();
             state.partition = part;
@@ -120,6 +130,23 @@ impl RaftNetworkFactory<Types> for SimClientFactory {
             route: SimRoute { source: self.clone(), to },
             throttle: CommitThrottle::of(self.unsynced.clone()),
         }
+    }
+}
+
+impl Electorate for SimClientFactory {
+    fn poll(&self, to: u64) -> BoxFuture<'static, Option<VoterStance>> {
+        let route = SimRoute { source: self.clone(), to };
+        Box::pin(async move {
+            route.call(|peer| async move { peer.timer.stance(true).await.ok_or(()) }).await.ok()
+        })
+    }
+
+    fn round_trip(&self) -> Duration {
+        Duration::from_micros(DELAY_US_MAX)
+    }
+
+    fn may_lead(&self) -> bool {
+        true
     }
 }
 
@@ -183,7 +210,9 @@ impl RaftNetwork<Types> for SimRaftClient {
         }
         let Self { route, throttle } = self;
         let send = async |request| {
-            Ok(route.call(|(raft, _)| async move { raft.append_entries(request).await }).await?)
+            Ok(route
+                .call(|SimEndpoint { raft, .. }| async move { raft.append_entries(request).await })
+                .await?)
         };
         throttle.append(request, send).await
     }
@@ -193,7 +222,7 @@ impl RaftNetwork<Types> for SimRaftClient {
         request: VoteRequest<u64>,
         _: RPCOption,
     ) -> Result<VoteResponse<u64>, SimRpcError> {
-        Ok(self.route.call(|(raft, _)| async move { raft.vote(request).await }).await?)
+        Ok(self.route.call(|SimEndpoint { raft, .. }| async move { raft.vote(request).await }).await?)
     }
 
     async fn full_snapshot(
@@ -203,7 +232,7 @@ impl RaftNetwork<Types> for SimRaftClient {
         _: impl Future<Output = ReplicationClosed> + Send + 'static,
         _: RPCOption,
     ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
-        let installed = self.route.call(|(raft, disk)| async move {
+        let installed = self.route.call(|SimEndpoint { raft, disk, .. }| async move {
             disk.record_pending_snapshot(&snapshot).await;
             raft.install_full_snapshot(vote, snapshot).await
         });
