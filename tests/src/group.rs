@@ -178,6 +178,13 @@ impl CoordinatorGroup {
         &self.partition
     }
 
+    /// Changes the round trip of the slow wires that exist.
+    pub fn set_round_trip_ms(&self, round_trip_ms: u64) {
+        for wire in self.members.iter().filter_map(|member| member.wire.as_ref()) {
+            wire.set_round_trip_ms(round_trip_ms);
+        }
+    }
+
     /// Kills a coordinator with SIGKILL.
     ///
     /// # Panics

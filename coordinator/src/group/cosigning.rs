@@ -44,7 +44,7 @@ pub(super) async fn sign(
     // Entries that were just committed may not be applied here yet.
     let mut progress = disk.progress();
     let applied = progress.wait_for(|progress| progress.head.head.tree.size >= tree.size);
-    if timeout(SIGN_TIMEOUT, applied).await.is_err() {
+    if timeout(group.extend_timeout(SIGN_TIMEOUT), applied).await.is_err() {
         return refused("the ledger here does not have that many entries");
     }
     // Sync before signing. Otherwise a power failure could lose the signed entries, and others could replace
@@ -75,11 +75,12 @@ pub(super) async fn collect_signatures(
     let own = key.map(|key| Cosignature::new(&key, ledger, tree, &members));
     // Confirming the leadership sends a heartbeat, which gives the followers the current commit index.
     let _ = group.confirm_leadership().await;
+    let limit = group.extend_timeout(SIGN_TIMEOUT);
     let mut requests = JoinSet::new();
     for member in other_members(group) {
         if let Some(connection) = group.connection(&member) {
             requests.spawn(async move {
-                match timeout(SIGN_TIMEOUT, call(&connection, GroupRequest::Cosign(tree))).await {
+                match timeout(limit, call(&connection, GroupRequest::Cosign(tree))).await {
                     Ok(Ok(GroupResponse::Cosigned(signed))) => Some(signed),
                     answer => {
                         debug!(?answer, address = %member.address, "a head was not cosigned");

@@ -426,7 +426,7 @@ impl CoordinatorConfig {
             }
         }
         let has_all_files = tokio::select! {
-            has_all_files = services.peers.restore_open_jobs(FILE_SOURCE_TIMEOUT) => has_all_files,
+            has_all_files = services.peers.restore_open_jobs(group.extend_timeout(FILE_SOURCE_TIMEOUT)) => has_all_files,
             () = services.stop.cancelled() => return Ok(()),
             // Another member may be elected in the meantime.
             _ = views.changed() => return Ok(()),
@@ -476,7 +476,7 @@ impl CoordinatorConfig {
         });
         // Give the vote's last proposals a bounded time to commit.
         proposing.close();
-        let _ = timeout(DRAIN_TIMEOUT, proposing.wait()).await;
+        let _ = timeout(group.extend_timeout(DRAIN_TIMEOUT), proposing.wait()).await;
         match result {
             Err(error) if matches!(*error, LedgerError::Deposed { .. }) => {
                 info!(%error, "another coordinator takes over");
@@ -502,7 +502,7 @@ async fn resign(group: &Group, services: &Services, views: &mut ViewWatch) {
     let mut others = members.iter().filter(|member| member.number != group.member());
     if others.any(|member| services.peers.hand_over(&member.address).is_ok()) {
         let deposed = async { while views.now().leads && views.changed().await {} };
-        let _ = timeout(RESIGN_TIMEOUT, deposed).await;
+        let _ = timeout(group.extend_timeout(RESIGN_TIMEOUT), deposed).await;
     }
 }
 

@@ -96,9 +96,8 @@ enum ProbeResult {
 async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
     let Some(connection) = group.connection(member) else { return ProbeResult::Unreachable };
     let sent = Instant::now();
-    match timeout(PROBE_TIMEOUT, call(&connection, GroupRequest::Probe { member: group.member(), address }))
-        .await
-    {
+    let limit = PROBE_TIMEOUT + 2 * connection.round_trip_time();
+    match timeout(limit, call(&connection, GroupRequest::Probe { member: group.member(), address })).await {
         Ok(Ok(GroupResponse::Probed { now_ms, moved_to, reads_units, tcp })) => {
             if let Some(address) = moved_to {
                 record_move(group, group.member(), address);

@@ -467,6 +467,7 @@ impl PeerGroup for PeerService {
     fn confirm_leadership(&self) -> PeerFuture<bool> {
         let Some(group) = self.group() else { return Box::pin(std::future::ready(true)) };
         let role = self.role.clone();
+        let limit = group.extend_timeout(LEADERSHIP_TIMEOUT);
         let leads = async move {
             let mut backoff = Backoff::between_ms(10, 50);
             loop {
@@ -479,7 +480,7 @@ impl PeerGroup for PeerService {
                 }
             }
         };
-        Box::pin(async move { timeout(LEADERSHIP_TIMEOUT, leads).await.unwrap_or(false) })
+        Box::pin(async move { timeout(limit, leads).await.unwrap_or(false) })
     }
 
     fn replicate_file(&self, file: BlobName) -> PeerFuture<()> {

@@ -15,8 +15,10 @@
 //! | `commit_throttle.rs` | limits how often followers receive the commit index |
 //! | `learner_pace.rs` | sends larger appends to members without a vote |
 //! | `shared_rounds.rs` | lets concurrent reads share the confirmation of the leader |
-//! | `split_votes.rs` | breaks split votes |
-//! | `failover.rs` | selects one candidate after the leader fails |
+//! | `timeouts.rs` | derives the timeouts from round trips and stalls |
+//! | `runtime.rs` | lifts openraft's fixed timeouts |
+//! | `election_timer.rs` | selects one candidate after the leader fails |
+//! | `failover.rs` | connects that timer to the member |
 //! | `handover.rs` | transfers the leadership |
 //! | [`history`] | reads what earlier versions stored |
 //! | `links.rs` | maintains a connection to each peer |
@@ -25,6 +27,7 @@
 #![forbid(unsafe_code)]
 
 mod commit_throttle;
+mod election_timer;
 mod failover;
 mod handover;
 pub mod history;
@@ -33,9 +36,10 @@ mod links;
 mod machine;
 mod mark;
 mod network;
+mod runtime;
 mod shared_rounds;
-mod split_votes;
 mod storage;
+mod timeouts;
 mod unsynced;
 mod upgrade_wait;
 mod view;
@@ -63,8 +67,9 @@ use transport::{
 use wire::identity::SecretKey;
 
 pub use commit_throttle::CommitThrottle;
+pub use election_timer::{CandidateRank, ElectionTimer, Electorate, VoterStance};
 pub use network::{is_contiguous, read_message};
-pub use split_votes::break_split_votes;
+pub use timeouts::{ELECTION_MS, HEARTBEAT_MS, RecentStalls};
 pub use unsynced::{LogWrite, Unsynced};
 pub use view::{Member, View, ViewWatch};
 
@@ -75,11 +80,6 @@ use storage::RaftLogStore;
 use upgrade_wait::UpgradeWait;
 use view::{CAUGHT_UP_LAG, lags_at_most};
 
-/// The leader's heartbeat interval. Followers must also sync appended entries within this time.
-pub const HEARTBEAT_MS: u64 = 150;
-/// The election timeout. After the leader's last message, a follower refuses to vote for `ELECTION_MS.end`.
-/// It then waits a random time in this range before it starts an election.
-pub const ELECTION_MS: std::ops::Range<u64> = 250..350;
 /// The advice for a member whose log is lost.
 const REJOIN_ADVICE: &str = "start it with an empty --state-dir and --join TOKEN";
 /// The timeout for installing a snapshot.
@@ -93,6 +93,7 @@ openraft::declare_raft_types!(
         NodeId = u64,
         Node = MemberAddress,
         SnapshotData = Position,
+        AsyncRuntime = runtime::PatientRuntime,
 );
 
 /// A proposal, encoded by the `ReplicatedState`.
@@ -199,6 +200,7 @@ pub enum GroupError {
 #[derive(Clone)]
 pub struct Group {
     raft: Raft<Types>,
+    timer: ElectionTimer<Types>,
     storage: RaftLogStore,
     links: PeerConnections,
     upgrade_wait: UpgradeWait,
@@ -240,7 +242,8 @@ impl Group {
             let machine = RaftMachine::new(state, storage.clone(), upgrade_wait.clone()).await;
             let machine = machine.map_err(|error| GroupError::Stopped(error.to_string()))?;
             let pace = learner_pace::LearnerPace::default();
-            let network = RaftClientFactory::new(links.clone(), unsynced, pace.clone());
+            let stalls = RecentStalls::default();
+            let network = RaftClientFactory::new(links.clone(), unsynced, pace.clone(), stalls.clone());
             let raft =
                 Raft::new(member, Arc::new(config(entries_retained)), network, storage.clone(), machine)
                     .await;
@@ -250,9 +253,8 @@ impl Group {
                 let elected = raft.trigger().elect().await;
                 elected.map_err(|error| GroupError::Stopped(error.to_string()))?;
             }
-            let applying = upgrade_wait.clone();
-            task::spawn(break_split_votes(raft.clone(), move || applying.is_applying()));
             let group = Self {
+                timer: ElectionTimer::new(raft.clone(), stalls),
                 raft,
                 storage,
                 links,
@@ -264,7 +266,7 @@ impl Group {
                 address,
             };
             pace.set_views(group.views());
-            task::spawn(group.upgrade_wait.clone().watch(group.raft.clone(), group.views()));
+            task::spawn(group.upgrade_wait.clone().watch(group.views()));
             task::spawn(group.clone().watch_leader());
             Ok(group)
         })
@@ -501,7 +503,7 @@ impl Group {
     /// Subscribes to changes of the membership and the leader.
     #[must_use]
     pub fn views(&self) -> ViewWatch {
-        ViewWatch::new(self.member, self.raft.server_metrics(), self.raft.metrics())
+        ViewWatch::new(self.member, self.raft.server_metrics(), self.raft.metrics(), self.timer.lost_term())
     }
 
     /// Handles an encoded Raft message from a peer and returns the encoded response.
@@ -558,6 +560,7 @@ fn config(entries_retained: u64) -> Config {
         heartbeat_interval: HEARTBEAT_MS,
         election_timeout_min: ELECTION_MS.start,
         election_timeout_max: ELECTION_MS.end,
+        enable_elect: false,
         install_snapshot_timeout: SNAPSHOT_TIMEOUT_MS,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(entries_retained),
         max_in_snapshot_log_to_keep: entries_retained,

@@ -55,6 +55,8 @@ pub struct ViewWatch {
     own_number: u64,
     server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
     all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
+    /// The term whose leader has fallen silent.
+    lost_term: watch::Receiver<Option<u64>>,
 }
 
 impl ViewWatch {
@@ -62,8 +64,9 @@ impl ViewWatch {
         own_number: u64,
         server: watch::Receiver<RaftServerMetrics<u64, MemberAddress>>,
         all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
+        lost_term: watch::Receiver<Option<u64>>,
     ) -> Self {
-        Self { own_number, server, all }
+        Self { own_number, server, all, lost_term }
     }
 
     #[must_use]
@@ -74,9 +77,10 @@ impl ViewWatch {
             address: address.0.clone(),
             votes: server.membership_config.voter_ids().any(|voter| voter == *number),
         });
+        let is_lost = *self.lost_term.borrow() == Some(server.vote.leader_id().term);
         View {
             term: server.vote.leader_id().term,
-            leader: server.current_leader,
+            leader: server.current_leader.filter(|_| !is_lost),
             leads: server.state.is_leader() && server.current_leader == Some(self.own_number),
             members: members.collect(),
         }
@@ -85,7 +89,10 @@ impl ViewWatch {
     /// Waits until the view has changed since the last call. Returns `false` if the member has stopped.
     /// Cancel-safe.
     pub async fn changed(&mut self) -> bool {
-        self.server.changed().await.is_ok()
+        tokio::select! {
+            changed = self.server.changed() => changed.is_ok(),
+            Ok(()) = self.lost_term.changed() => true,
+        }
     }
 
     /// Returns each member's number and its lag behind the leader, in log entries. The list is empty unless

@@ -147,10 +147,11 @@ impl Steward {
             RoleAction::Remove => Some(remove(self.context.group.clone()?, number)),
             RoleAction::Lead => {
                 let begun = self.context.members.hand_over(&address);
+                let limit = self.context.group.as_ref()?.extend_timeout(SUCCESSION_TIMEOUT);
                 Some(Box::pin(async move {
                     begun?;
                     // Success ends the term, and this errand with it.
-                    sleep(SUCCESSION_TIMEOUT).await;
+                    sleep(limit).await;
                     Err(ChangeFailure::TimedOut)
                 }))
             }
