@@ -117,7 +117,7 @@ pub(super) async fn one(
     let progress = &status.progress;
     // A coordinator may list a finished job without its conclusion.
     if status.conclusion.is_none() && progress.state.is_over() && progress.tasks <= CONCLUDED_TASKS_MAX {
-        let client = shared.cluster.client().await?;
+        let client = shared.cluster.reader().await?;
         let fetched = tokio::time::timeout(CONCLUSION_TIMEOUT, shared.results.of(&client, status.job)).await;
         status.conclusion = fetched.ok().and_then(Result::ok).map(|result| result.conclusion);
     }
@@ -146,7 +146,7 @@ async fn next_event(mut followed: JobEventStream) -> Option<(Result<Event, axum:
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         // Send nothing while no coordinator responds.
-        let Ok(view) = followed.cluster.view().await else { continue };
+        let Ok(view) = followed.cluster.current_view().await else { continue };
         let now = view.jobs.iter().find(|status| status.job == followed.status.job);
         if let Some(now) = now.filter(|now| now.progress != followed.status.progress) {
             followed.status = now.clone();
@@ -180,7 +180,7 @@ pub(super) async fn file(
 ) -> ApiResult<Response> {
     if file == JOB_FILE {
         let job = shared.cluster.job_id(&job).await?;
-        return Ok(shared.cluster.client().await?.job_text(job).await?.into_response());
+        return Ok(shared.cluster.reader().await?.job_text(job).await?.into_response());
     }
     if !FILES.contains(&&*file) {
         let error = format!("there is no file `{file}`; there are {}, {JOB_FILE}", FILES.join(", "));

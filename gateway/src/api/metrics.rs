@@ -1,16 +1,17 @@
 //! Renders the cluster's status as Prometheus metrics.
 
-use std::{fmt::Write as _, time::Duration};
+use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
 use wire::{
     health::Health,
     identity::NodeId,
-    status::{JobState, Liveness, ResultsUsage},
+    status::{JobState, Liveness, MemberStatus, ResultsUsage},
     unit::{UnitStatus, UnitVerdict},
 };
 
 use crate::cluster::{
     ClusterView,
+    outage::ClusterOutage,
     units::{FleetUnits, UnitsOfWorker},
 };
 
@@ -107,9 +108,6 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
         "Bytes received from the worker.",
         per_worker(|worker| worker.received_bytes),
     );
-    let per_member = |value: fn(&wire::status::MemberStatus) -> u64| {
-        members.iter().map(|member| (address_label(&member.address), value(member))).collect::<Vec<_>>()
-    };
     let unlabelled =
         |value: Option<u64>| value.map(|value| (String::new(), value)).into_iter().collect::<Vec<_>>();
     metric("ledger_entries", "counter", "Entries of the ledger.", unlabelled(extra.entries));
@@ -133,25 +131,60 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
         "How long the coordinator took to answer.",
         unlabelled(response_us),
     );
-    metric("member_leads", "gauge", "Whether a coordinator leads.", per_member(|member| member.leads.into()));
-    metric(
-        "member_reached",
-        "gauge",
-        "Whether the leader reaches a coordinator.",
-        per_member(|member| member.reached.into()),
-    );
     metric(
         "member_behind",
         "gauge",
         "Log entries that a coordinator lacks.",
-        per_member(|member| member.behind),
+        per_member(members, |member| member.behind),
     );
-    metric(
-        "member_term",
+    text + &members_text(members)
+}
+
+fn per_member(members: &[MemberStatus], value: fn(&MemberStatus) -> u64) -> Vec<(String, u64)> {
+    members.iter().map(|member| (address_label(&member.address), value(member))).collect()
+}
+
+/// Renders what any coordinator knows of the members.
+fn members_text(members: &[MemberStatus]) -> String {
+    let mut text = String::new();
+    let mut gauge = |name: &str, help: &str, value: fn(&MemberStatus) -> u64| {
+        write_metric(&mut text, name, "gauge", help, &per_member(members, value));
+    };
+    gauge("member_leads", "Whether a coordinator leads.", |member| member.leads.into());
+    gauge("member_reached", "Whether the leader or a survivor reaches a coordinator.", |member| {
+        member.reached.into()
+    });
+    gauge("member_term", "The latest term that a coordinator knows.", |member| member.term);
+    text
+}
+
+/// Renders what a survivor measures. Jobs and workers are left out, because a scraper would store them as current.
+pub(crate) fn outage_text(outage: &ClusterOutage) -> String {
+    let mut text = warnings_text(&outage.warnings(), true);
+    let age_s = outage.report.age_ms.map(|age_ms| (String::new(), age_ms / 1000));
+    write_metric(
+        &mut text,
+        "state_age_seconds",
         "gauge",
-        "The latest term that a coordinator knows.",
-        per_member(|member| member.term),
+        "Age of the survivor's newest entry.",
+        age_s.as_slice(),
     );
+    text + &members_text(&outage.view.members) + &health_text(&outage.view.health)
+}
+
+/// Renders every warning, whether or not it has a metric of its own.
+pub(crate) fn warnings_text(warnings: &BTreeMap<String, String>, is_stale: bool) -> String {
+    let mut text = String::new();
+    write_metric(
+        &mut text,
+        "stale",
+        "gauge",
+        "Whether no leader answers.",
+        &[(String::new(), is_stale.into())],
+    );
+    let titles: Vec<_> =
+        warnings.keys().map(|title| (format!("{{title=\"{}\"}}", escaped(title)), 1)).collect();
+    write_metric(&mut text, "warning", "gauge", "Always 1. The label has the title of a warning.", &titles);
     text
 }
 

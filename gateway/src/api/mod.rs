@@ -13,6 +13,7 @@ mod report_parts;
 mod request_bodies;
 pub(crate) mod routes;
 mod runs;
+mod staleness;
 pub(crate) mod state;
 mod status;
 mod units;

@@ -16,7 +16,7 @@ use super::{
         self, ApiOperation,
         ResponseBody::{self, File, Refusal, Text, Typed},
     },
-    report_parts, request_bodies, runs,
+    report_parts, request_bodies, runs, staleness,
     state::{ApiResult, ApiState},
     status, units, values,
 };
@@ -36,6 +36,7 @@ pub(crate) fn router(shared: ApiState) -> Router {
     let with_key = operations()
         .into_iter()
         .fold(Router::new(), |router, operation| router.route(operation.path, operation.handler))
+        .route_layer(from_fn_with_state(shared.clone(), staleness::mark_stale))
         .layer(from_fn_with_state(auth.clone(), require_key));
     Router::new()
         .merge(page::routes())
@@ -155,8 +156,11 @@ fn operations() -> Vec<ApiOperation> {
             .named("listPeers", "The peers with their roles; none in a cluster without peers")
             .answers("The peers, the members first"),
         ApiOperation::new(Method::GET, "/api/v1/warnings", status::warnings)
-            .named("listWarnings", "What the leading coordinator warns of, such as a full disk or a member that is away")
+            .named("listWarnings", "What the leader or a survivor warns of, such as a full disk or a member that is away")
             .answers("The warnings"),
+        ApiOperation::new(Method::GET, "/api/v1/outage", status::outage)
+            .named("getOutage", "Whether a leader answers; if none does, other answers have the header Quorate-Stale")
+            .answers("The missing machines and the age of the state"),
         ApiOperation::new(Method::GET, "/api/v1/openapi.json", document)
             .named("getOpenApi", "This document")
             .answers("The document"),

@@ -1,9 +1,6 @@
 //! Serves the cluster's status: its readiness, metrics, nodes, warnings, recent activity and ledger.
 
-use std::{
-    pin::pin,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use axum::{
     Json,
@@ -13,7 +10,6 @@ use axum::{
 };
 use client::peer_table::PeerRow;
 use data_encoding::HEXLOWER;
-use futures_util::future::{Either, select};
 use record::ledger::Entry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -30,7 +26,12 @@ use super::{
     state::{ApiResult, ApiState},
 };
 use crate::{
-    cluster::{counts::ActivitySample, votes::RecentVote},
+    cluster::{
+        counts::ActivitySample,
+        outage::OutageReport,
+        outage_watch::{ClusterReading, unavailable},
+        votes::RecentVote,
+    },
     http::error::ApiError,
 };
 
@@ -38,26 +39,30 @@ use crate::{
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn ready(State(shared): State<ApiState>) -> ApiResult<&'static str> {
-    let view = tokio::time::timeout(READY_TIMEOUT, shared.cluster.view()).await;
+    let view = tokio::time::timeout(READY_TIMEOUT, shared.cluster.read()).await;
     let timed_out = |_| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "the coordinator does not answer");
-    view.map_err(timed_out)??;
-    Ok("ready\n")
+    match view.map_err(timed_out)?? {
+        ClusterReading::Current(_) => Ok("ready\n"),
+        // This route needs no key, so it names no machines.
+        ClusterReading::Outage(_) => Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "no leader answers")),
+    }
 }
 
 pub(super) async fn metrics(State(shared): State<ApiState>) -> ApiResult<Response> {
-    let mut all = pin!(all_metrics(&shared));
-    let mut minority_health = pin!(shared.cluster.health_without_majority());
-    let text = match select(&mut all, &mut minority_health).await {
-        Either::Left((Ok(text), _)) => text,
-        Either::Left((Err(fault), _)) => metrics::health_text(&minority_health.await.ok_or(fault)?),
-        Either::Right((Some(health), _)) => metrics::health_text(&health),
-        Either::Right((None, _)) => all.await?,
+    let current = tokio::select! {
+        biased;
+        outage = shared.cluster.until_outage(|_| true) => Err(unavailable(&outage)),
+        current = current_metrics(&shared) => current,
+    };
+    let text = match shared.cluster.outage().filter(|outage| outage.report.survivor.is_some()) {
+        Some(outage) => metrics::outage_text(&outage) + &peer_metrics::text(&outage.view.peers),
+        None => current?,
     };
     Ok(([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text).into_response())
 }
 
-async fn all_metrics(shared: &ApiState) -> ApiResult<String> {
-    let view = shared.cluster.view().await?;
+async fn current_metrics(shared: &ApiState) -> ApiResult<String> {
+    let view = shared.cluster.current_view().await?;
     let client = shared.cluster.client().await?;
     let began = Instant::now();
     let entries = client.ledger_entry(None).await.ok().map(|(_, proven)| proven.path.position + 1);
@@ -69,6 +74,7 @@ async fn all_metrics(shared: &ApiState) -> ApiResult<String> {
     let health = client.health().await.map(|health| metrics::health_text(&health));
     let fleet = shared.fleet.recent(&shared.cluster).await.ok();
     Ok(metrics::text(&view, &rest)
+        + &metrics::warnings_text(&view.health.warnings(), false)
         + &peer_metrics::text(&view.peers)
         + &metrics::units_text(fleet.as_deref())
         + &health.unwrap_or_default())
@@ -105,7 +111,7 @@ pub(super) async fn ledger_entry(
             Some(number.parse().map_err(unknown)?)
         }
     };
-    let (entry, proven) = shared.cluster.client().await?.ledger_entry(position).await?;
+    let (entry, proven) = shared.cluster.reader().await?.ledger_entry(position).await?;
     let ProvenEntry { head, path, entry: bytes } = proven;
     Ok(Json(EntryAnswer {
         position: path.position,
@@ -131,8 +137,8 @@ pub(super) async fn counts(
 }
 
 pub(super) async fn votes(State(shared): State<ApiState>) -> ApiResult<Json<Vec<RecentVote>>> {
-    let client = shared.cluster.client().await?;
     let view = shared.cluster.view().await?;
+    let client = shared.cluster.reader().await?;
     Ok(Json(shared.votes.latest(&client, &view).await?))
 }
 
@@ -145,7 +151,24 @@ pub(super) async fn members(State(shared): State<ApiState>) -> ApiResult<Json<Ve
 }
 
 pub(super) async fn peers(State(shared): State<ApiState>) -> ApiResult<Json<Vec<PeerRow>>> {
-    Ok(Json(shared.cluster.view().await?.peers.clone()))
+    Ok(Json(match shared.cluster.read().await? {
+        ClusterReading::Outage(outage) if !outage.view.peers.is_empty() => outage.view.peers.clone(),
+        _ => shared.cluster.view().await?.peers.clone(),
+    }))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct OutageAnswer {
+    /// None while a leader answers.
+    outage: Option<OutageReport>,
+}
+
+pub(super) async fn outage(State(shared): State<ApiState>) -> ApiResult<Json<OutageAnswer>> {
+    let outage = match shared.cluster.read().await? {
+        ClusterReading::Current(_) => None,
+        ClusterReading::Outage(outage) => Some(outage.report.clone()),
+    };
+    Ok(Json(OutageAnswer { outage }))
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -156,6 +179,9 @@ pub(super) struct HealthWarning {
 }
 
 pub(super) async fn warnings(State(shared): State<ApiState>) -> ApiResult<Json<Vec<HealthWarning>>> {
-    let warnings = shared.cluster.view().await?.health.warnings().into_iter();
-    Ok(Json(warnings.map(|(title, details)| HealthWarning { title, details }).collect()))
+    let warnings = match shared.cluster.read().await? {
+        ClusterReading::Current(view) => view.health.warnings(),
+        ClusterReading::Outage(outage) => outage.warnings(),
+    };
+    Ok(Json(warnings.into_iter().map(|(title, details)| HealthWarning { title, details }).collect()))
 }

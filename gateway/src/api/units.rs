@@ -39,7 +39,7 @@ pub(super) async fn worker(
     State(shared): State<ApiState>,
     Path(text): Path<String>,
 ) -> ApiResult<Json<WorkerAnswer>> {
-    let client = shared.cluster.client().await?;
+    let client = shared.cluster.reader().await?;
     let view = shared.cluster.view().await?;
     let worker = match find_worker(&view.workers, &text) {
         Ok(worker) => worker.clone(),

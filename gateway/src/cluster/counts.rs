@@ -51,7 +51,7 @@ impl ActivityHistory {
     /// Takes samples forever.
     pub(crate) async fn run(&self, cluster: &Arc<ClusterHandle>) {
         loop {
-            if let Ok(view) = cluster.view().await {
+            if let Ok(view) = cluster.current_view().await {
                 let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
                 if counts.len() == SAMPLES_MAX {
                     counts.pop_front();

@@ -1,7 +1,10 @@
 //! Holds the connections to the coordinator, and caches the most recent view of the cluster.
 
 pub(crate) mod counts;
+pub(crate) mod outage;
+pub(crate) mod outage_watch;
 pub(crate) mod units;
+mod view;
 pub(crate) mod votes;
 
 use std::{
@@ -10,19 +13,13 @@ use std::{
 };
 
 use axum::http::StatusCode;
-use client::{
-    Client, LiveTarget,
-    exit::CommandError,
-    peer_table::{PeerRow, peer_rows},
-};
-use tokio::sync::Mutex;
+use client::{Client, LiveTarget, exit::CommandError};
+use tokio::sync::{Mutex, watch};
 use transport::{CloseCode, task};
-use wire::{
-    health::Health,
-    ids::JobId,
-    status::{JobStatus, MemberStatus, WorkerStatus},
-};
+use wire::{ids::JobId, status::JobStatus};
 
+use self::outage::ClusterOutage;
+pub(crate) use self::view::ClusterView;
 use crate::http::error::ApiError;
 
 /// A cached view is fresh for this long, so any number of viewers cause one request to the coordinator.
@@ -32,16 +29,6 @@ const FRESH_FOR: Duration = Duration::from_millis(400);
 const STALE_AGE_MAX: Duration = Duration::from_millis(1500);
 /// How often a gateway on a peer's machine looks whether the peer has gained or lost the cluster's key.
 const ROLE_POLL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The cluster's status at one moment.
-#[derive(Debug, Default)]
-pub(crate) struct ClusterView {
-    pub(crate) jobs: Vec<JobStatus>,
-    pub(crate) workers: Vec<WorkerStatus>,
-    pub(crate) members: Vec<MemberStatus>,
-    pub(crate) peers: Vec<PeerRow>,
-    pub(crate) health: Health,
-}
 
 /// A handle to the cluster that connects on demand.
 pub(crate) struct ClusterHandle {
@@ -53,6 +40,9 @@ pub(crate) struct ClusterHandle {
     cache: RwLock<ViewCache>,
     /// Allows only one refresh at a time.
     refresh_lock: Mutex<()>,
+    outage: watch::Sender<Option<Arc<ClusterOutage>>>,
+    /// As the leader last listed them.
+    member_addresses: watch::Sender<Vec<String>>,
 }
 
 /// The cached view, and the time of the last invalidation. A refresh that began before that time is not
@@ -80,7 +70,10 @@ impl ClusterHandle {
             runs: Mutex::default(),
             cache: RwLock::default(),
             refresh_lock: Mutex::default(),
+            outage: watch::Sender::default(),
+            member_addresses: watch::Sender::default(),
         });
+        task::spawn(Self::watch_for_outages(Arc::downgrade(&handle)));
         if handle.target.holds_cluster_key().is_some() {
             task::spawn(Self::follow_role(Arc::downgrade(&handle)));
         }
@@ -106,9 +99,9 @@ impl ClusterHandle {
         }
     }
 
-    /// Returns the current connection, or a new one if it has broken.
-    pub(crate) async fn client(&self) -> Result<Arc<Client>, CommandError> {
-        self.connected(&self.client).await
+    /// Returns the connection to the leader, or a new one if it has broken.
+    pub(crate) async fn client(&self) -> Result<Arc<Client>, ApiError> {
+        self.unless_leaderless(Box::pin(self.connected(&self.client))).await
     }
 
     async fn connected(&self, slot: &Mutex<Option<Arc<Client>>>) -> Result<Arc<Client>, CommandError> {
@@ -116,39 +109,29 @@ impl ClusterHandle {
         if let Some(client) = slot.as_ref().filter(|client| !client.has_broken()) {
             return Ok(Arc::clone(client));
         }
-        let client = Arc::new(Client::connect(&self.target.current()?).await?);
+        let client = Arc::new(Client::connect(&self.target_with_members()?).await?);
         *slot = Some(Arc::clone(&client));
         Ok(client)
     }
 
     /// Returns the connection for questions. It is separate because questions may wait a long time, and must
     /// not use up the streams that other requests need.
-    pub(crate) async fn client_for_questions(&self) -> Result<Arc<Client>, CommandError> {
-        self.connected(&self.questions).await
+    pub(crate) async fn client_for_questions(&self) -> Result<Arc<Client>, ApiError> {
+        self.unless_leaderless(Box::pin(self.connected(&self.questions))).await
     }
 
     /// Returns the connection for streams of agreed values, which stay open.
-    pub(crate) async fn client_for_changes(&self) -> Result<Arc<Client>, CommandError> {
-        self.connected(&self.changes).await
+    pub(crate) async fn client_for_changes(&self) -> Result<Arc<Client>, ApiError> {
+        self.unless_leaderless(Box::pin(self.connected(&self.changes))).await
     }
 
     /// Returns the connection for requests that wait for runs.
-    pub(crate) async fn client_for_runs(&self) -> Result<Arc<Client>, CommandError> {
-        self.connected(&self.runs).await
+    pub(crate) async fn client_for_runs(&self) -> Result<Arc<Client>, ApiError> {
+        self.unless_leaderless(Box::pin(self.connected(&self.runs))).await
     }
 
-    /// Returns a coordinator's health if its group has lost the majority, and `None` otherwise. Waits one
-    /// second before asking any coordinator, to give the leader time to respond.
-    pub(crate) async fn health_without_majority(&self) -> Option<Health> {
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        let client = Client::connect_to_any(&self.target.current().ok()?).await?;
-        let health = client.health().await.ok();
-        client.close().await;
-        health.filter(|health| health.majority_lost)
-    }
-
-    /// Returns a recent view of the cluster.
-    pub(crate) async fn view(self: &Arc<Self>) -> Result<Arc<ClusterView>, ApiError> {
+    /// Returns a recent view from the leader.
+    pub(crate) async fn current_view(self: &Arc<Self>) -> Result<Arc<ClusterView>, ApiError> {
         match self.cached(STALE_AGE_MAX) {
             Some(cached) if cached.view.is_ok() => {
                 if cached.at.elapsed() >= FRESH_FOR {
@@ -187,7 +170,7 @@ impl ClusterHandle {
             return cached.view;
         }
         let began = Instant::now();
-        let view = Box::pin(self.fetch_view()).await.map(Arc::new).map_err(ApiError::from);
+        let view = Box::pin(self.fetch_view()).await.map(Arc::new);
         let mut cache = self.cache.write().unwrap_or_else(PoisonError::into_inner);
         if cache.invalidated.is_none_or(|changed| changed < began) {
             cache.cached = Some(CachedView { at: Instant::now(), view: view.clone() });
@@ -195,13 +178,8 @@ impl ClusterHandle {
         view
     }
 
-    async fn fetch_view(&self) -> Result<ClusterView, CommandError> {
-        let client = self.client().await?;
-        let members = async { Ok(client.members().await.unwrap_or_default()) };
-        let health = async { Ok(client.health().await.unwrap_or_default()) };
-        let (jobs, workers, members, peers, health) =
-            tokio::try_join!(client.jobs(), client.workers(), members, peer_rows(&client), health)?;
-        Ok(ClusterView { jobs, workers, members, peers, health })
+    async fn fetch_view(&self) -> Result<ClusterView, ApiError> {
+        Ok(ClusterView::fetch(&*self.client().await?).await?)
     }
 
     /// Finds a job by its name, its id or a prefix of its id. Of several jobs with the same name, returns the
@@ -211,7 +189,7 @@ impl ClusterHandle {
             return Ok(finished);
         }
         // Otherwise bypass the cache, which may lack a job that was just submitted.
-        let jobs = self.client().await?.jobs().await?;
+        let jobs = self.reader().await?.jobs().await?;
         let named = jobs.iter().filter(|job| job.name == text).min_by_key(|job| job.age_ms);
         match named {
             Some(job) => Ok(job.clone()),

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use client::exit::CommandError;
+use client::{Client, exit::CommandError};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::Mutex;
@@ -106,19 +106,23 @@ struct CachedFleet {
 
 impl FleetCache {
     pub(crate) async fn recent(&self, cluster: &ClusterHandle) -> Result<Arc<FleetUnits>, ApiError> {
+        let client = cluster.reader().await?;
+        // A survivor's list must not outlast the outage.
+        if client.follower_address().is_some() {
+            return Ok(Arc::new(fetch(&client).await?));
+        }
         // Concurrent callers wait here and then share the result.
         let mut cached = self.0.lock().await;
         if let Some(fresh) = cached.as_ref().filter(|cached| cached.at.elapsed() < FRESH_FOR) {
             return fresh.fleet.clone();
         }
-        let fleet = fetch(cluster).await.map(Arc::new).map_err(ApiError::from);
+        let fleet = fetch(&client).await.map(Arc::new).map_err(ApiError::from);
         *cached = Some(CachedFleet { at: Instant::now(), fleet: fleet.clone() });
         fleet
     }
 }
 
-async fn fetch(cluster: &ClusterHandle) -> Result<FleetUnits, CommandError> {
-    let client = cluster.client().await?;
+async fn fetch(client: &Client) -> Result<FleetUnits, CommandError> {
     match client.units(None).await {
         // The workers are listed afterwards, so that one that has just joined has its name.
         Ok(units) => Ok(FleetUnits::of(&client.workers().await?, units)),

@@ -75,7 +75,7 @@ pub(crate) async fn report_events(cluster: &Arc<ClusterHandle>, EventSinks { com
         });
     }
     loop {
-        if let Ok(view) = cluster.view().await {
+        if let Ok(view) = cluster.current_view().await {
             let events = new_events(&mut reported, &view, began.elapsed());
             // The view may have listed the workers before a screening ended, and the jobs after that.
             let workers = if events.is_empty() { None } else { current_workers(cluster).await };

@@ -2,6 +2,7 @@
 
 import { isBadNews } from "./conclusion.js";
 import { element, jobLink, patch, say, withCode, withCommas, workerLink } from "./elements.js";
+import { isStale } from "./outage.js";
 import { isPeerMissing } from "./peers.js";
 import { conditionOf, faultWords, isHeld } from "./units.js";
 import { counted, isDisputed, isOver } from "./words.js";
@@ -12,7 +13,7 @@ const LINES_MAX = 3;
 const RECENT_MS = 24 * 3_600_000;
 
 export const quarantineOf = (worker) => worker.standing.find(({ quarantine }) => quarantine)?.quarantine;
-export const isMissing = (worker) => !worker.connected || worker.liveness !== "alive";
+export const isMissing = (worker) => !isStale() && (!worker.connected || worker.liveness !== "alive");
 export const isWaiting = ({ progress }) => !isOver(progress) && Boolean(progress.waiting);
 // An abandoned job is left out, because somebody has stopped it on purpose.
 export const endedBadly = ({ progress, conclusion }) => progress.state === "incomplete" || progress.state !== "abandoned" && isBadNews(conclusion);
@@ -31,6 +32,7 @@ export const wasWrong = (worker) => faultsOf(worker).length > 0;
 export const isSound = (worker) => !isMissing(worker) && !quarantineOf(worker) && !wasWrong(worker) && !worker.faulty_units.length;
 
 function workerState(worker) {
+  if (isStale()) return quarantineOf(worker) ? "in quarantine" : "unknown";
   if (!worker.connected) return "gone";
   if (quarantineOf(worker)) return "in quarantine";
   return worker.draining ? "draining" : worker.liveness;
@@ -79,8 +81,9 @@ function troubles(cluster) {
   const hindered = peers.filter((peer) => peer.obstacle !== null && !isPeerMissing(peer));
   return [
     ...lines(faultyUnits.filter(isUrgent), unitFault, "/?workers-show=faulty+units", "faulty units"),
-    ...warnings.map(({ title, details }) => [`Coordinator: ${title}: ${details}`]),
-    ...workers.every(isMissing) ? [["No worker is here, so nothing can be computed"]] : [],
+    // The banner above the view has the warning about an outage.
+    ...warnings.filter(({ title }) => !isStale() || title !== "state not current").map(({ title, details }) => [`Coordinator: ${title}: ${details}`]),
+    ...!isStale() && workers.every(isMissing) ? [["No worker is here, so nothing can be computed"]] : [],
     ...lines(recent.filter(endedBadly), ending, "/?jobs-show=ended+badly", "ended badly"),
     ...lines(recent.filter(isDisputed), dispute, "/?jobs-show=disputed", "disputed"),
     ...lines(recent.filter(isWaiting), (job) => about(job, `is waiting: ${job.progress.waiting}`), "/?jobs-show=waiting", "waiting"),
@@ -116,7 +119,7 @@ export function openAttention(at) {
   }
   return (cluster) => {
     const found = cluster.error ? [[`The cluster cannot be read: ${cluster.error.message}`]] : troubles(cluster);
-    patch(at("attention"), found.length ? found.map((line) => element("li", {}, ...line)) : [calm(at)]);
-    at("first-worker").hidden = !cluster.workers?.every(isMissing);
+    patch(at("attention"), found.length || isStale() ? found.map((line) => element("li", {}, ...line)) : [calm(at)]);
+    at("first-worker").hidden = isStale() || !cluster.workers?.every(isMissing);
   };
 }

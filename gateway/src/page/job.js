@@ -5,6 +5,7 @@ import { drawCircle } from "./circle.js";
 import { explanation, jobHeadline } from "./conclusion.js";
 import { coloured, element, mount, patch, say, withCommas, workerLink } from "./elements.js";
 import { addPagedList } from "./list.js";
+import { isStale } from "./outage.js";
 import { showScreening } from "./screening.js";
 import { showDifferences, showValue } from "./value.js";
 import { followVotes, showEndedVotes } from "./vote.js";
@@ -172,6 +173,6 @@ export function openJob(nameOrId, closed) {
   return () => {
     if (!status || isOver(status.progress)) return;
     const age_ms = Date.now() - status.submitted_ms;
-    say(at("job-times"), `Submitted ${duration(age_ms)} ago; ${pace(status.progress, age_ms)}`);
+    say(at("job-times"), `Submitted ${duration(age_ms)} ago; ${isStale() ? "its progress is not known" : pace(status.progress, age_ms)}`);
   };
 }

@@ -34,6 +34,7 @@ const PAGE_FILES: &[(&str, &str, &str)] = &[
     ("/page/job.js", SCRIPT, include_str!("job.js")),
     ("/page/list.js", SCRIPT, include_str!("list.js")),
     ("/page/map.js", SCRIPT, include_str!("map.js")),
+    ("/page/outage.js", SCRIPT, include_str!("outage.js")),
     ("/page/overview.js", SCRIPT, include_str!("overview.js")),
     ("/page/page.js", SCRIPT, include_str!("page.js")),
     ("/page/peers.js", SCRIPT, include_str!("peers.js")),

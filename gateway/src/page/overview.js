@@ -7,6 +7,7 @@ import { drawRemarks, jobHeadline, reasonOf } from "./conclusion.js";
 import { coloured, element, jobLink, mount, withCode, workerLink } from "./elements.js";
 import { openFleet } from "./fleet.js";
 import { addList, isNarrowed } from "./list.js";
+import { isStale } from "./outage.js";
 import { PEERS } from "./peers.js";
 import { showRates } from "./rates.js";
 import { countWords, isHeld } from "./units.js";
@@ -21,7 +22,7 @@ const ALL_JOBS_IDLE_INTERVAL_MS = 60_000;
 function result(job) {
   const { progress, conclusion, age_ms } = job;
   const { text, colour } = jobHeadline(job);
-  const detail = conclusion ? reasonOf(conclusion) : isOver(progress) ? "" : pace(progress, age_ms);
+  const detail = conclusion ? reasonOf(conclusion) : isOver(progress) ? "" : isStale() ? "when last known" : pace(progress, age_ms);
   const remarks = conclusion ? drawRemarks(conclusion) : [];
   return element("div", {}, element("b", { class: colour }, text), element("small", {}, ...withCode(detail)), ...remarks);
 }
@@ -61,14 +62,14 @@ const WORKERS = {
   columns: {
     name: { value: ({ name }) => name, show: ({ worker, name }) => workerLink(worker, name) },
     operator: { value: ({ operator }) => operator },
-    is: { value: workerWords, show: (worker) => coloured(workerWords(worker), isSound(worker) ? "good" : "bad") },
+    is: { value: workerWords, show: (worker) => coloured(workerWords(worker), !isSound(worker) ? "bad" : isStale() ? "quiet" : "good") },
     "computes on": { value: ({ engines }) => engines.join(", ") },
     units: { value: ({ unitCounts }) => countWords(unitCounts) || "–" },
     ballots: { value: ({ ballots }) => ballots, show: ({ ballots }) => ballots.toLocaleString() },
     against: { value: ({ dissents }) => dissents, show: ({ dissents }) => coloured(dissents.toLocaleString(), dissents ? "bad" : "") },
   },
   filters: {
-    here: (worker) => !isMissing(worker),
+    here: (worker) => !isStale() && !isMissing(worker),
     missing: isMissing,
     quarantined: (worker) => quarantineOf(worker) || worker.faulty_units.some(isHeld),
     outvoted: wasWrong,
@@ -97,6 +98,7 @@ const VOTES = {
 function memberState({ leads, reached, votes, behind }) {
   if (leads) return "leads";
   if (!reached) return "away";
+  if (isStale()) return "waits";
   if (votes) return "follows";
   return behind ? "catches up" : "stands by";
 }
@@ -106,7 +108,7 @@ const MEMBERS = {
   columns: {
     address: { value: ({ address }) => address },
     is: { value: memberState, show: (member) => coloured(memberState(member), member.reached ? "" : "bad") },
-    behind: { value: ({ behind }) => behind },
+    behind: { value: ({ behind }) => isStale() ? "–" : behind },
     term: { value: ({ term }) => term },
   },
 };
@@ -180,6 +182,10 @@ export function openOverview(closed) {
 
   loadReadyMade();
   return (cluster) => {
+    at("rates").hidden = isStale();
+    for (const list of ["jobs", "workers", "votes", "members", "peers"]) {
+      if (isStale() && cluster.error) at(`${list}-section`).hidden = true;
+    }
     if (cluster.error) {
       latest = null;
       showAttention(cluster);
@@ -192,6 +198,8 @@ export function openOverview(closed) {
     setMembers(cluster.members);
     setPeers(cluster.peers);
     showJobs();
+    at("jobs-section").hidden = false;
+    at("workers-section").hidden = false;
     at("votes-section").hidden = cluster.votes.length === 0;
     at("members-section").hidden = cluster.members.length === 0;
     at("peers-section").hidden = cluster.peers.length === 0;

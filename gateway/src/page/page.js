@@ -4,6 +4,7 @@ import { json } from "./api.js";
 import { say } from "./elements.js";
 import { watchForFiles } from "./files.js";
 import { openJob } from "./job.js";
+import { showOutage } from "./outage.js";
 import { openOverview } from "./overview.js";
 import { go, route } from "./router.js";
 import { useKeyInAddress } from "./session.js";
@@ -26,9 +27,12 @@ const readCounts = async () => ({ counts: await json("counts?limit=1") });
 // Passes what `read` returns to `update`, if there is one, until the signal `closed` fires.
 async function poll(read, update, closed) {
   if (closed.aborted) return;
-  const cluster = await read().catch((error) => ({ error }));
+  const [cluster, { outage }] = await Promise.all([read().catch((error) => ({ error })), json("outage").catch(() => ({}))]);
   if (closed.aborted) return;
-  if (cluster.error) {
+  showOutage(outage);
+  if (outage) {
+    say(summary, "not current", "bad");
+  } else if (cluster.error) {
     say(summary, cluster.error.message, "bad");
   } else {
     const { running, alive, workers } = cluster.counts.at(-1);

@@ -55,6 +55,13 @@ impl CachedResult {
     }
 }
 
+/// Names cached results. A survivor's certificate lacks the signatures of the missing members, so it is kept apart.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct ResultKey {
+    job: JobId,
+    is_from_survivor: bool,
+}
+
 /// An LRU cache of result files.
 pub(crate) struct ResultCache {
     folder: TempDir,
@@ -66,7 +73,7 @@ pub(crate) struct ResultCache {
 struct ResultCacheIndex {
     requests: u64,
     /// Each entry holds the number of the job's most recent request.
-    jobs: BTreeMap<JobId, (u64, SharedFetch)>,
+    jobs: BTreeMap<ResultKey, (u64, SharedFetch)>,
 }
 
 impl ResultCache {
@@ -87,16 +94,17 @@ impl ResultCache {
         if !status.progress.state.is_over() {
             return Err(ApiError::new(StatusCode::CONFLICT, format!("the job `{text}` is not finished")));
         }
-        self.of(&cluster.client().await?, status.job).await
+        self.of(&cluster.reader().await?, status.job).await
     }
 
     /// Returns a finished job's results, fetching them if they are not cached.
     pub(crate) async fn of(&self, client: &Arc<Client>, job: JobId) -> Result<CachedResult, ApiError> {
+        let key = ResultKey { job, is_from_survivor: client.follower_address().is_some() };
         let fetched = {
             let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
             index.requests += 1;
             let now = index.requests;
-            let entry = index.jobs.entry(job).or_insert_with(|| (now, self.fetch(client, job)));
+            let entry = index.jobs.entry(key).or_insert_with(|| (now, self.fetch(client, key)));
             entry.0 = now;
             entry.1.clone()
         };
@@ -107,17 +115,22 @@ impl ResultCache {
             if result.folder.exists() { Ok(result) } else { Err(gone()) }
         });
         if found.is_err() {
-            self.index.lock().unwrap_or_else(PoisonError::into_inner).jobs.remove(&job);
+            self.index.lock().unwrap_or_else(PoisonError::into_inner).jobs.remove(&key);
         }
         self.evict();
         found
     }
 
-    fn fetch(&self, client: &Arc<Client>, job: JobId) -> SharedFetch {
+    fn folder_of(&self, key: ResultKey) -> PathBuf {
+        let suffix = if key.is_from_survivor { "-survivor" } else { "" };
+        self.folder.path().join(format!("{}{suffix}", key.job))
+    }
+
+    fn fetch(&self, client: &Arc<Client>, key: ResultKey) -> SharedFetch {
         let client = Arc::clone(client);
-        let folder = self.folder.path().join(job.to_string());
+        let folder = self.folder_of(key);
         let fetching = tokio::spawn(async move {
-            let written = client.results_into(job, &folder).await?;
+            let written = client.results_into(key.job, &folder).await?;
             let screening = written.assessment.as_deref().and_then(ScreeningSummary::of).map(Arc::new);
             Ok(CachedResult {
                 folder,
@@ -138,19 +151,19 @@ impl ResultCache {
     fn evict(&self) {
         let mut index = self.index.lock().unwrap_or_else(PoisonError::into_inner);
         let is_complete = |(_, fetched): &(u64, SharedFetch)| fetched.peek().is_some();
-        let mut by_age: Vec<(u64, JobId)> = index
+        let mut by_age: Vec<(u64, ResultKey)> = index
             .jobs
             .iter()
             .filter(|(_, entry)| is_complete(entry))
-            .map(|(job, entry)| (entry.0, *job))
+            .map(|(key, entry)| (entry.0, *key))
             .collect();
         by_age.sort_unstable_by(|one, other| other.cmp(one));
         let mut bytes = 0;
-        for (rank, (_, job)) in by_age.into_iter().enumerate() {
-            let folder = self.folder.path().join(job.to_string());
+        for (rank, (_, key)) in by_age.into_iter().enumerate() {
+            let folder = self.folder_of(key);
             bytes += length_bytes(&folder);
             if rank > 0 && (rank >= JOBS_MAX || bytes > BYTES_MAX) {
-                index.jobs.remove(&job);
+                index.jobs.remove(&key);
                 // A download in progress has its file open, and is not affected.
                 let _ = std::fs::remove_dir_all(folder);
             }

@@ -13,7 +13,10 @@ use self::{
     screen::JobCursor,
     terminal::{KeyPress, Terminal},
 };
-use crate::{cluster::ClusterHandle, http::error::ApiError};
+use crate::{
+    cluster::{ClusterHandle, outage_watch::ClusterReading},
+    http::error::ApiError,
+};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of rows that Page Up and Page Down scroll.
@@ -34,7 +37,7 @@ pub(crate) fn run(cluster: Arc<ClusterHandle>) -> Result<(), CommandError> {
         watch::channel(Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "asking the coordinator")));
     tokio::spawn(async move {
         loop {
-            drop(sender.send_replace(cluster.view().await));
+            drop(sender.send_replace(cluster.read().await));
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     });
@@ -42,7 +45,11 @@ pub(crate) fn run(cluster: Arc<ClusterHandle>) -> Result<(), CommandError> {
     while !signal.is_finished() {
         let view = latest.borrow().clone();
         terminal
-            .paint(|size| screen::lines(view.as_deref(), &mut cursor, size))
+            .paint(|size| match &view {
+                Ok(ClusterReading::Current(view)) => screen::lines(Ok(view), &mut cursor, size),
+                Ok(ClusterReading::Outage(outage)) => screen::outage_lines(outage, &mut cursor, size),
+                Err(error) => screen::lines(Err(error), &mut cursor, size),
+            })
             .map_err(CommandError::Runtime)?;
         for key in terminal.keys().map_err(CommandError::Runtime)? {
             cursor.move_by(match key {

@@ -14,7 +14,10 @@ use wire::{
 };
 
 use super::terminal::ScreenSize;
-use crate::{cluster::ClusterView, http::error::ApiError};
+use crate::{
+    cluster::{ClusterView, outage::ClusterOutage},
+    http::error::ApiError,
+};
 
 /// The lines of a table beside its rows: the title, the names of the columns, and a blank line after it.
 const FRAME_LINES: usize = 3;
@@ -134,15 +137,48 @@ pub(super) fn lines(
     cursor: &mut JobCursor,
     size: ScreenSize,
 ) -> Vec<String> {
-    let mut lines = match view {
-        Ok(view) => cluster_lines(view, cursor, size),
+    let lines = match view {
+        Ok(view) => cluster_lines(view, false, cursor, size),
         Err(error) => vec![ScreenLine::new(error.to_string(), LineStyle::Red)],
     };
+    rendered(lines, size)
+}
+
+/// Like [`lines`], with the missing machines and the age of the state on top.
+pub(super) fn outage_lines(outage: &ClusterOutage, cursor: &mut JobCursor, size: ScreenSize) -> Vec<String> {
+    let sentences = [outage.report.cause.clone(), format!("not current: {}", outage.report.source)];
+    let texts = sentences.iter().flat_map(|sentence| wrapped(sentence, size.columns));
+    let mut lines: Vec<_> = texts.map(|text| ScreenLine::new(text, LineStyle::Red)).collect();
+    if outage.report.survivor.is_some() {
+        let rest = ScreenSize { rows: size.rows.saturating_sub(lines.len()), ..size };
+        lines.extend(cluster_lines(&outage.view, true, cursor, rest));
+    }
+    rendered(lines, size)
+}
+
+/// Breaks a sentence between its words.
+fn wrapped(sentence: &str, columns: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in sentence.split_inclusive(' ') {
+        match lines.last_mut() {
+            Some(line) if line.width() + word.width() <= columns => line.push_str(word),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
+fn rendered(mut lines: Vec<ScreenLine>, size: ScreenSize) -> Vec<String> {
     lines.resize_with(size.rows, ScreenLine::blank);
     lines.iter().map(|line| line.render(size.columns)).collect()
 }
 
-fn cluster_lines(view: &ClusterView, cursor: &mut JobCursor, size: ScreenSize) -> Vec<ScreenLine> {
+fn cluster_lines(
+    view: &ClusterView,
+    is_stale: bool,
+    cursor: &mut JobCursor,
+    size: ScreenSize,
+) -> Vec<ScreenLine> {
     let ClusterView { jobs, workers, members, peers, .. } = view;
     let tables_height = size.rows.saturating_sub(1);
     let spare = tables_height.saturating_sub(FRAME_LINES + JOB_ROWS_MIN);
@@ -168,7 +204,7 @@ fn cluster_lines(view: &ClusterView, cursor: &mut JobCursor, size: ScreenSize) -
         row.is_selected = true;
     }
     jobs.into_lines(cursor.first, jobs_height)
-        .chain(workers_table(workers, size.columns).into_lines(0, workers_height))
+        .chain(workers_table(workers, is_stale, size.columns).into_lines(0, workers_height))
         .chain(members.into_lines(0, members_height))
         .chain([ScreenLine::new("q quits, arrows scroll", LineStyle::Dim)])
         .collect()
@@ -214,8 +250,9 @@ fn jobs_table(jobs: &[JobStatus], screen_width: usize) -> ScreenTable {
     table
 }
 
-fn workers_table(workers: &[WorkerStatus], screen_width: usize) -> ScreenTable {
+fn workers_table(workers: &[WorkerStatus], is_stale: bool, screen_width: usize) -> ScreenTable {
     let alive = workers.iter().filter(|worker| worker.liveness == Liveness::Alive).count();
+    let alive = if is_stale { "only a leader knows which".to_owned() } else { alive.to_string() };
     // The screen may have room for only a few rows, so the workers with faulty units come first.
     let mut workers: Vec<_> = workers.iter().collect();
     workers.sort_by_key(|worker| (!has_quarantined_unit(worker), worker.faulty_units.is_empty()));
@@ -238,7 +275,7 @@ fn workers_table(workers: &[WorkerStatus], screen_width: usize) -> ScreenTable {
         let cells = [
             worker.name.clone(),
             worker.operator.clone(),
-            worker.state().to_owned(),
+            if is_stale { "unknown" } else { worker.state() }.to_owned(),
             worker.leases.to_string(),
             worker.ballots.to_string(),
             worker.dissents.to_string(),
