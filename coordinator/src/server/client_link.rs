@@ -711,6 +711,7 @@ fn is_read_only(request: &Request) -> bool {
         | Request::Peers
         | Request::Agreed(_)
         | Request::Entry(_)
+        | Request::Submission(_)
         | Request::FindJob(_)
         | Request::List(_)
         | Request::Ledger

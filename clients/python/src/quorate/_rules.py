@@ -176,6 +176,8 @@ class Gateway:
         if self.local is not None:
             self.local.check()
         headers = {"Authorization": f"Bearer {self._key}", "Content-Type": "application/json", "Quorate-User": self._user}
+        # Without this header, a gateway that finds no leader answers from a survivor's state.
+        headers["Quorate-Current"] = "required"
         headers.update(more_headers or {})
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         return _Exchange(self._connection.open(Request(self._address + path, data, headers, method=method)))
