@@ -40,6 +40,10 @@ class Outage(unittest.TestCase):
             browser.size(*screen)
             self.assertEqual(browser.overflowing(), [], screen)
         self.assertEqual(browser.barriers(), [])
+        browser.click("#workers a")
+        browser.reload()
+        browser.wait(says("#worker-state", "unknown"))
+        browser.click("#home")
 
         cluster.start()
         browser.wait("document.querySelector('#outage').hidden")

@@ -31,7 +31,7 @@ const TICK: Duration = Duration::from_millis(100);
 const POLL_PAUSE: Duration = Duration::from_millis(30);
 
 /// What the timer needs from its member.
-pub trait Electorate: Send + Sync {
+pub trait VoterLinks: Send + Sync {
     /// Asks `member` for its [`ElectionTimer::stance`]. Returns `None` if the request fails.
     fn poll(&self, member: u64) -> BoxFuture<'static, Option<VoterStance>>;
 
@@ -103,8 +103,8 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
         self.lost_term.subscribe()
     }
 
-    pub(crate) fn delays(&self, electorate: &impl Electorate) -> MeasuredDelays {
-        self.stalls.with_round_trip(electorate.round_trip())
+    pub(crate) fn delays(&self, links: &impl VoterLinks) -> MeasuredDelays {
+        self.stalls.with_round_trip(links.round_trip())
     }
 
     /// Answers a poll. Returns `None` if Raft has stopped.
@@ -118,14 +118,14 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
     }
 
     /// Runs until Raft stops.
-    pub async fn run(&self, electorate: &impl Electorate) {
+    pub async fn run(&self, links: &impl VoterLinks) {
         let Some(at_start) = self.renewal().await else { return };
         let mut last = at_start;
         let mut waited = WaitedTimes::default();
         let mut pause = TICK;
         loop {
             let Some(renewal) = self.sleep(pause).await else { return };
-            let delays = self.delays(electorate);
+            let delays = self.delays(links);
             waited.add(pause);
             if renewal != last || self.leads() {
                 let age = renewal.at.map_or(pause, |at| at.elapsed().min(pause));
@@ -154,8 +154,7 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
                     C::AsyncRuntime::thread_rng().gen_range(Duration::ZERO..2 * delays.poll_timeout());
                 C::AsyncRuntime::sleep(jitter).await;
             }
-            if self.wins_poll(electorate, renewal, is_overdue).await && self.renewal().await == Some(renewal)
-            {
+            if self.wins_poll(links, renewal, is_overdue).await && self.renewal().await == Some(renewal) {
                 info!(silence = ?waited.since_leader, ?delays, "this coordinator starts an election");
                 // The next turn notices if Raft has stopped.
                 let _ = self.raft.trigger().elect().await;
@@ -178,16 +177,15 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
 
     async fn wins_poll(
         &self,
-        electorate: &impl Electorate,
+        links: &impl VoterLinks,
         expired: VoteRenewal<RaftInstant<C>>,
         is_overdue: bool,
     ) -> bool {
-        let own = self.rank(electorate.may_lead());
+        let own = self.rank(links.may_lead());
         let voters = self.voters();
         let leader = expired.vote.leader_id.voted_for().filter(|_| expired.vote.committed);
         let others = || voters.iter().copied().filter(|voter| *voter != own.member);
-        let mut stances =
-            self.poll(electorate, others().filter(|voter| Some(*voter) == leader).collect()).await;
+        let mut stances = self.poll(links, others().filter(|voter| Some(*voter) == leader).collect()).await;
         let leader_answers = stances.contains(&VoterStance::Abstains);
         if (leader_answers && !is_overdue) || self.renewal().await != Some(expired) {
             return false;
@@ -199,8 +197,7 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
         if !own.may_lead {
             return false;
         }
-        stances
-            .extend(self.poll(electorate, others().filter(|voter| Some(*voter) != leader).collect()).await);
+        stances.extend(self.poll(links, others().filter(|voter| Some(*voter) != leader).collect()).await);
         let has_precedence = |stance: &VoterStance| match stance {
             VoterStance::Follows => false,
             VoterStance::Ready(other) => *other > own,
@@ -216,12 +213,12 @@ impl<C: RaftTypeConfig<NodeId = u64>> ElectionTimer<C> {
     }
 
     /// Returns the stances of the `members` that answer in time.
-    async fn poll(&self, electorate: &impl Electorate, members: Vec<u64>) -> Vec<VoterStance> {
+    async fn poll(&self, links: &impl VoterLinks, members: Vec<u64>) -> Vec<VoterStance> {
         // The runtime extends the limit of `timeout`, but not that of `timeout_at`.
-        let deadline = RaftInstant::<C>::now() + self.delays(electorate).poll_timeout();
+        let deadline = RaftInstant::<C>::now() + self.delays(links).poll_timeout();
         let mut requests = Vec::new();
         for member in members {
-            let request = electorate.poll(member);
+            let request = links.poll(member);
             requests.push(C::AsyncRuntime::spawn(async move {
                 C::AsyncRuntime::timeout_at(deadline, request).await.ok().flatten()
             }));

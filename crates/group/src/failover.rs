@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use transport::task::BoxFuture;
 
-use crate::{Electorate, Group, GroupError, VoterStance, network::poll};
+use crate::{Group, GroupError, VoterLinks, VoterStance, network::poll};
 
-impl Electorate for Group {
+impl VoterLinks for Group {
     fn poll(&self, member: u64) -> BoxFuture<'static, Option<VoterStance>> {
         let member = self.views().now().members.into_iter().find(|known| known.number == member);
         let links = self.links.clone();

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use transport::task::BoxFuture;
 
-use crate::{ELECTION_MS, Electorate, Group};
+use crate::{ELECTION_MS, Group, VoterLinks};
 
 /// How long proposals are held back if the successor does not take over.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);

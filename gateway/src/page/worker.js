@@ -64,14 +64,18 @@ function facts({ worker, operator, engines, build, ballots, dissents }) {
   return Object.entries(all).filter(([, value]) => value).flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)]);
 }
 
-// Opens the view. The signal `closed` ends its requests.
+// Opens the view, and returns the function that shows each poll of the cluster. The signal `closed` ends its requests.
 export function openWorker(nameOrKey, closed) {
   const at = mount("worker-view");
   const setMap = addMap(at("worker-map"), { isLinked: false }, closed);
   const setUnits = addList(at("worker-units"), UNITS);
   const setHours = addList(at("dissenting-hours"), HOURS);
   const setJobs = addList(at("worker-jobs"), JOBS);
+  let shown = null;
   say(at("worker-title"), nameOrKey);
+
+  // The words also depend on whether a leader answers, which a poll may tell later.
+  const showState = () => shown && say(at("worker-state"), workerWords(shown), isSound(shown) ? "" : "bad");
 
   function showRefusal({ status, message }) {
     say(at("worker-state"), message, "bad");
@@ -85,7 +89,7 @@ export function openWorker(nameOrKey, closed) {
       .map((record) => ({ unit: record.unit, condition: conditionOf(record) }));
     document.title = `${worker.name} · Quorate`;
     say(at("worker-title"), worker.name);
-    say(at("worker-state"), workerWords(worker), isSound(worker) ? "" : "bad");
+    showState();
     patch(at("trouble"), troubles(worker, sorted).map((sentence) => element("li", {}, sentence)));
     patch(at("facts"), facts(worker));
     say(at("readmit").querySelector("code"), `coordinator readmit ${worker.worker.slice(0, 8)}`);
@@ -104,7 +108,9 @@ export function openWorker(nameOrKey, closed) {
 
   watch(`workers/${encodeURIComponent(nameOrKey)}`, closed, (answer) => {
     for (const part of ["worker-record", "worker-summary"]) at(part).hidden = Boolean(answer.error);
+    shown = answer.worker;
     if (answer.error) showRefusal(answer.error);
     else show(answer);
   });
+  return showState;
 }

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use group::{CommitThrottle, ElectionTimer, Electorate, Unsynced, VoterStance};
+use group::{CommitThrottle, ElectionTimer, Unsynced, VoterLinks, VoterStance};
 use openraft::{
     AsyncRuntime, EmptyNode, Raft, RaftNetwork, RaftNetworkFactory, Snapshot, Vote,
     error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable},
@@ -133,7 +133,7 @@ impl RaftNetworkFactory<Types> for SimClientFactory {
     }
 }
 
-impl Electorate for SimClientFactory {
+impl VoterLinks for SimClientFactory {
     fn poll(&self, to: u64) -> BoxFuture<'static, Option<VoterStance>> {
         let route = SimRoute { source: self.clone(), to };
         Box::pin(async move {
