@@ -67,7 +67,7 @@ use transport::{
 use wire::identity::SecretKey;
 
 pub use commit_throttle::CommitThrottle;
-pub use election_timer::{CandidateRank, ElectionTimer, Electorate, VoterStance};
+pub use election_timer::{CandidateRank, ElectionTimer, VoterLinks, VoterStance};
 pub use network::{is_contiguous, read_message};
 pub use timeouts::{ELECTION_MS, HEARTBEAT_MS, RecentStalls};
 pub use unsynced::{LogWrite, Unsynced};
