@@ -88,6 +88,8 @@ pub struct ViewWatch {
     all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
     whereabouts: watch::Receiver<Whereabouts>,
     originality: watch::Receiver<Originality>,
+    /// The term whose leader has fallen silent.
+    lost_term: watch::Receiver<Option<u64>>,
 }
 
 impl ViewWatch {
@@ -97,8 +99,9 @@ impl ViewWatch {
         all: watch::Receiver<RaftMetrics<u64, MemberAddress>>,
         whereabouts: watch::Receiver<Whereabouts>,
         originality: watch::Receiver<Originality>,
+        lost_term: watch::Receiver<Option<u64>>,
     ) -> Self {
-        Self { own_number, server, all, whereabouts, originality }
+        Self { own_number, server, all, whereabouts, originality, lost_term }
     }
 
     #[must_use]
@@ -110,9 +113,10 @@ impl ViewWatch {
             address: whereabouts.addresses.get(number).unwrap_or(&address.0).clone(),
             votes: server.membership_config.voter_ids().any(|voter| voter == *number),
         });
+        let is_lost = *self.lost_term.borrow() == Some(server.vote.leader_id().term);
         View {
             term: server.vote.leader_id().term,
-            leader: server.current_leader,
+            leader: server.current_leader.filter(|_| !is_lost),
             leads: server.state.is_leader() && server.current_leader == Some(self.own_number),
             members: members.collect(),
             detours: whereabouts.detours.clone(),
@@ -138,6 +142,7 @@ impl ViewWatch {
             biased;
             changed = self.server.changed() => changed.is_ok(),
             Ok(()) = self.whereabouts.changed() => true,
+            Ok(()) = self.lost_term.changed() => true,
         }
     }
 
