@@ -79,6 +79,7 @@ struct ChosenMember {
     address: String,
     /// Its own key, if it is a peer.
     peer: Option<NodeId>,
+    pinned_role: Option<PeerRole>,
     /// What messages call it.
     title: String,
 }
@@ -133,23 +134,43 @@ impl ChosenMember {
     }
 
     fn at(address: &str) -> Self {
-        Self { address: address.to_owned(), peer: None, title: format!("the coordinator at {address}") }
+        Self {
+            address: address.to_owned(),
+            peer: None,
+            pinned_role: None,
+            title: format!("the coordinator at {address}"),
+        }
     }
 
     fn of_peer(peer: &RosterEntry) -> Self {
         let title = printable(&format!("the peer {} at {}", peer.name, peer.address));
-        Self { address: peer.address.clone(), peer: peer.key, title }
+        Self { address: peer.address.clone(), peer: peer.key, pinned_role: peer.pinned_role, title }
+    }
+
+    /// Refuses a vote or the lead, which the leader would take back at once.
+    fn check_may_vote(&self) -> Result<(), CommandError> {
+        match self.pinned_role {
+            None | Some(PeerRole::Voter) => Ok(()),
+            Some(role) => Err(CommandError::Refused(format!(
+                "{} has --role {}; start it with --role voter or --role auto first",
+                self.title,
+                role.name()
+            ))),
+        }
     }
 }
 
 async fn promote(client: Client, name: &MemberName) -> Result<(), CommandError> {
     let (client, member) = ChosenMember::ask(client, name).await?;
-    let ChosenMember { address, peer, title } = member;
+    member.check_may_vote()?;
+    let ChosenMember { address, peer, title, .. } = member;
     client.request(Request::Promote(address)).await?;
     client.close().await;
     println!("{title} votes");
     if peer.is_some() {
-        println!("if there are now more voters than --voters says, the leader removes one, perhaps this one");
+        println!(
+            "if there are now more voters than --voters says, the leader takes a vote back, perhaps this one"
+        );
     }
     Ok(())
 }
@@ -158,7 +179,7 @@ async fn promote(client: Client, name: &MemberName) -> Result<(), CommandError> 
 /// removal was committed.
 async fn remove(client: Client, name: &MemberName) -> Result<(), CommandError> {
     let (mut client, member) = ChosenMember::ask(client, name).await?;
-    let ChosenMember { address, peer, title } = member;
+    let ChosenMember { address, peer, title, .. } = member;
     let mut backoff = Backoff::new();
     let mut removed = client.request(Request::Dismiss(address.clone())).await.map(drop);
     while let Err(error) = removed {
@@ -189,6 +210,7 @@ async fn remove(client: Client, name: &MemberName) -> Result<(), CommandError> {
 async fn lead(target: &Target, name: &MemberName) -> Result<(), CommandError> {
     let mut backoff = Backoff::new();
     let (mut client, member) = ChosenMember::ask(Client::connect(target).await?, name).await?;
+    member.check_may_vote()?;
     let ChosenMember { address, title, .. } = member;
     loop {
         let leads = async {

@@ -41,6 +41,9 @@ pub struct PeerRow {
     /// `voter`, `reserve` (holds the ledger without a vote) or `spare`.
     #[cfg_attr(feature = "schemars", schemars(with = "String"))]
     pub role: PeerRole,
+    /// The role that its `--role` sets; none if the leader chooses.
+    #[cfg_attr(feature = "schemars", schemars(with = "Option<String>"))]
+    pub pinned_role: Option<PeerRole>,
     /// Its `number` among the members; none for a spare, and before the group is founded.
     pub member: Option<u64>,
     pub leads: bool,
@@ -57,6 +60,8 @@ pub struct PeerRow {
     pub role_reason: Option<String>,
     /// What keeps it from becoming a coordinator.
     pub obstacle: Option<String>,
+    /// Why it does not have a vacant vote, or its pinned role, yet; none if it has an obstacle.
+    pub delay: Option<String>,
     pub words: PeerWords,
 }
 
@@ -80,7 +85,7 @@ impl PeerRow {
     #[must_use]
     pub fn new(status: PeerStatus, from_leader: bool, now_ms: u64) -> Self {
         let words = PeerWords::new(&status, from_leader, now_ms);
-        let PeerStatus { entry, leads, reached, round_trip_us, sent_bytes, received_bytes, obstacle } =
+        let PeerStatus { entry, leads, reached, round_trip_us, sent_bytes, received_bytes, obstacle, delay } =
             status;
         Self {
             key: entry.key,
@@ -88,6 +93,7 @@ impl PeerRow {
             address: entry.address,
             zone: entry.zone,
             role: entry.role,
+            pinned_role: entry.pinned_role,
             member: entry.member,
             leads: leads && from_leader,
             reached: from_leader.then_some(reached),
@@ -97,6 +103,7 @@ impl PeerRow {
             role_changed_ms: entry.last_change.as_ref().map(|change| change.at_ms),
             role_reason: entry.last_change.map(|change| change.reason),
             obstacle,
+            delay,
             words,
         }
     }
@@ -112,8 +119,24 @@ impl PeerRow {
     pub fn cells(&self) -> [String; 9] {
         let PeerWords { name, state, round_trip, sent, received, role_change, .. } = &self.words;
         let zone = self.zone.as_deref().unwrap_or(NO_VALUE);
-        [name, &*self.address, zone, self.role.name(), state, round_trip, sent, received, role_change]
-            .map(printable)
+        let mark = if self.pinned_role == Some(self.role) { " (pinned)" } else { "" };
+        let role = format!("{}{mark}", self.role.name());
+        [name, &*self.address, zone, &role, state, round_trip, sent, received, role_change].map(printable)
+    }
+
+    /// Returns why the peer lacks the role that it should have.
+    fn note(&self) -> Option<String> {
+        let obstacle = self.obstacle.as_ref().map(|_| &self.words.obstacle);
+        let Some(pinned) = self.pinned_role.filter(|pinned| *pinned != self.role) else {
+            return obstacle.cloned().or_else(|| Some(format!("has no vote yet: {}", self.delay.as_ref()?)));
+        };
+        let reason = self.obstacle.as_ref().or(self.delay.as_ref()).map(|reason| format!(": {reason}"));
+        Some(format!(
+            "has --role {}, but is still a {}{}",
+            pinned.name(),
+            self.role.name(),
+            reason.unwrap_or_default()
+        ))
     }
 }
 
@@ -172,7 +195,7 @@ pub fn peers_title(peers: &[PeerRow]) -> String {
     format!("peers: {}{missing}", roles.join(", "))
 }
 
-/// Formats the peers as a table below its title. An obstacle gets a line of its own.
+/// Formats the peers as a table below its title. An obstacle or a delay gets a line of its own.
 #[must_use]
 pub fn peers_text(peers: &[PeerRow]) -> String {
     let rows: Vec<_> = peers.iter().map(PeerRow::cells).collect();
@@ -188,8 +211,8 @@ pub fn peers_text(peers: &[PeerRow]) -> String {
     for (peer, cells) in iter::zip(peers, rows) {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{}", line(cells));
-        if peer.obstacle.is_some() {
-            let _ = writeln!(text, "  {}", printable(&peer.words.obstacle));
+        if let Some(note) = peer.note() {
+            let _ = writeln!(text, "  {}", printable(&note));
         }
     }
     text
@@ -227,6 +250,8 @@ mod tests {
                 role,
                 member: None,
                 last_change: None,
+                pinned_role: None,
+                is_stopped: false,
             },
             leads: false,
             reached: false,
@@ -234,6 +259,7 @@ mod tests {
             sent_bytes: None,
             received_bytes: None,
             obstacle: None,
+            delay: None,
         }
     }
 

@@ -4,7 +4,7 @@
 //! absent, and shrinks at half that rate while it is present. So it reaches `replace_after_ms` after one absence of that
 //! length, or after several if the peer is away for more than a third of the time. *Strikes* say whether a peer is
 //! chosen: it gets one when it returns, when its change fails, and when it leaves the group. Each strike doubles the time
-//! for which it is passed over.
+//! for which it is passed over. A return after an announced stop counts against the peer in neither measure.
 
 use wire::peer::PeerRole;
 
@@ -26,7 +26,10 @@ pub(crate) struct PeerAttendance {
     sighting: PeerSighting,
     role: PeerRole,
     strikes: u32,
+    /// When it got its role, or returned to it after a stop.
     pub(crate) role_since_ms: u64,
+    /// When this leader learnt that it stops.
+    pub(crate) leaving_since_ms: Option<u64>,
     pub(crate) away_ms: u64,
     /// Until this time the peer is neither recruited nor promoted.
     pub(crate) passed_over_until_ms: u64,
@@ -43,6 +46,7 @@ impl PeerAttendance {
             role,
             strikes: 0,
             role_since_ms: now_ms,
+            leaving_since_ms: None,
             away_ms: 0,
             passed_over_until_ms: 0,
             retry_at_ms: 0,
@@ -71,11 +75,23 @@ impl PeerAttendance {
             (PeerSighting::Never, true) => self.sighting = PeerSighting::Present,
             (PeerSighting::Absent, true) => {
                 self.sighting = PeerSighting::Present;
-                self.strike(settings, now_ms);
+                if self.leaving_since_ms.is_none() {
+                    self.strike(settings, now_ms);
+                }
             }
             (PeerSighting::Never | PeerSighting::Absent, false) => {
                 self.away_ms = self.away_ms.saturating_add(elapsed_ms).min(settings.replace_after_ms);
             }
+        }
+    }
+
+    /// Records the beginning and the end of an announced stop. Call it after [`PeerAttendance::note_presence`].
+    pub(crate) fn note_leaving(&mut self, now_ms: u64, is_leaving: bool) {
+        if is_leaving {
+            self.leaving_since_ms.get_or_insert(now_ms);
+        } else if self.sighting == PeerSighting::Present && self.leaving_since_ms.take().is_some() {
+            self.away_ms = 0;
+            self.role_since_ms = now_ms;
         }
     }
 

@@ -1,6 +1,6 @@
 //! Defines a change of one peer's role.
 
-use wire::limits::ROLE_REASON_BYTES_MAX;
+use wire::{limits::ROLE_REASON_BYTES_MAX, peer::PeerRole};
 
 use crate::observation::Candidate;
 
@@ -17,6 +17,8 @@ pub enum RoleAction {
     Recruit,
     /// A reserve gets a vote.
     Promote,
+    /// A voter becomes a reserve, and keeps its ledger. It is never the leader.
+    Demote,
     /// A voter or a reserve leaves the group. It is never the leader.
     Remove,
     /// A voter becomes the leader.
@@ -35,6 +37,8 @@ pub enum RoleReason {
     Leaving(Candidate),
     /// This peer, or the one that it replaces, is short of disk space.
     NoRoom(Candidate),
+    /// This peer, or the one that it replaces, is pinned to this role.
+    Pinned(Candidate, PeerRole),
     /// The change spreads the voters over more zones.
     Zones,
 }
@@ -48,13 +52,16 @@ impl RoleChange {
             RoleReason::TooFewVoters => return "the group had too few voters".to_owned(),
             RoleReason::TooFewReserves => return "the group had too few reserves".to_owned(),
             RoleReason::TooMany => return "the group had a member too many".to_owned(),
-            RoleReason::Zones if self.action == RoleAction::Remove => {
+            RoleReason::Zones if matches!(self.action, RoleAction::Demote | RoleAction::Remove) => {
                 return "its zone had too many voters".to_owned();
             }
             RoleReason::Zones => return "spreads the voters over more zones".to_owned(),
             RoleReason::Away(subject) => (subject, "stayed away"),
             RoleReason::Leaving(subject) => (subject, "was stopped"),
             RoleReason::NoRoom(subject) => (subject, "ran short of disk space"),
+            RoleReason::Pinned(subject, PeerRole::Voter) => (subject, "has --role voter"),
+            RoleReason::Pinned(subject, PeerRole::Reserve) => (subject, "has --role reserve"),
+            RoleReason::Pinned(subject, PeerRole::Spare) => (subject, "has --role spare"),
         };
         if subject == self.peer {
             return fact.to_owned();

@@ -7,6 +7,7 @@ use wire::peer::PeerRole;
 use crate::{
     attendance::PeerAttendance,
     change::{RoleAction, RoleChange},
+    delay::RoleDelay,
     observation::{Candidate, PeerObservation},
     settings::RoleSettings,
     situation::{JudgedPeer, Situation, has_majority},
@@ -87,6 +88,12 @@ impl RoleKeeper {
         !is_needed && !self.situation(peers).can_relieve(peer)
     }
 
+    /// Returns the reason for each peer that could fill a vacant vote, or lacks its pinned role.
+    #[must_use]
+    pub fn delays(&self, peers: &[PeerObservation]) -> BTreeMap<Candidate, RoleDelay> {
+        self.situation(peers).delays(self.awaited_change(peers))
+    }
+
     fn awaited_change(&self, peers: &[PeerObservation]) -> Option<&RoleChange> {
         match &self.progress {
             ChangeProgress::Idle => None,
@@ -115,6 +122,7 @@ impl RoleKeeper {
                 let known_ms = elapsed_ms.min(now_ms - attendance.listed_at_ms);
                 attendance.note_presence(settings, now_ms, known_ms, seen.is_present);
             }
+            attendance.note_leaving(now_ms, seen.is_leaving);
             attendance.note_role(settings, now_ms, seen.role);
         }
         self.attendance.retain(|_, attendance| {
@@ -147,6 +155,7 @@ fn shows(change: &RoleChange, peers: &[PeerObservation]) -> bool {
     peers.iter().find(|seen| seen.id == change.peer).is_none_or(|seen| match change.action {
         RoleAction::Recruit => seen.role != PeerRole::Spare,
         RoleAction::Promote => seen.role == PeerRole::Voter,
+        RoleAction::Demote => seen.role != PeerRole::Voter,
         RoleAction::Remove => seen.role == PeerRole::Spare,
         RoleAction::Lead => seen.leads,
     })

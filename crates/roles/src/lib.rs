@@ -6,6 +6,7 @@
 
 mod attendance;
 mod change;
+mod delay;
 mod keeper;
 mod observation;
 mod policy;
@@ -13,6 +14,7 @@ mod settings;
 mod situation;
 
 pub use change::{RoleAction, RoleChange, RoleReason};
+pub use delay::RoleDelay;
 pub use keeper::RoleKeeper;
 pub use observation::{Candidate, PeerObservation};
 pub use settings::RoleSettings;

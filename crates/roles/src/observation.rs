@@ -17,6 +17,8 @@ pub struct PeerObservation {
     pub id: Candidate,
     /// By the group's membership, whatever the peer reports.
     pub role: PeerRole,
+    /// The role that its owner has set. It is known also while the peer is absent.
+    pub pinned_role: Option<PeerRole>,
     pub leads: bool,
     pub zone: Option<String>,
     /// Whether the leader has heard from it in the last two seconds. For a member: from its coordinator.
@@ -26,6 +28,7 @@ pub struct PeerObservation {
     pub is_ready: bool,
     /// Whether its disk can take the ledger and the results.
     pub has_room: bool,
+    /// Whether it is stopping, or is absent since it said so.
     pub is_leaving: bool,
     pub round_trip_us: Option<u64>,
 }

@@ -2,6 +2,8 @@
 
 /// The number of strikes at which a peer's wait stops doubling.
 pub(crate) const STRIKES_MAX: u32 = 6;
+/// A stopping voter waits this long for a reserve, which may be restarting, before a spare fetches the ledger.
+pub(crate) const RESTART_MS: u64 = 5000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RoleSettings {
@@ -37,6 +39,11 @@ impl RoleSettings {
     /// A vacancy waits this long for a new reserve to catch up, before another spare is recruited as well.
     pub(crate) fn catch_up_ms(self) -> u64 {
         self.replace_after_ms.saturating_mul(2)
+    }
+
+    /// How long a reserve that was stopped keeps its place. The default is enough for a reboot.
+    pub(crate) fn stop_grace_ms(self) -> u64 {
+        self.replace_after_ms.saturating_mul(20)
     }
 
     /// How long the keeper remembers a peer that the observations no longer list.

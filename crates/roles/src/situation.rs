@@ -6,7 +6,7 @@ use crate::{
     attendance::PeerAttendance,
     change::RoleReason,
     observation::{Candidate, PeerObservation},
-    settings::RoleSettings,
+    settings::{RESTART_MS, RoleSettings},
 };
 
 /// What speaks against a member, from the least to the most.
@@ -21,6 +21,8 @@ pub(crate) enum Concern {
     Leaving,
     /// It has stayed away.
     Lost,
+    /// It is pinned to a lower role.
+    Unwilling,
 }
 
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
@@ -29,12 +31,15 @@ pub(crate) struct JudgedPeer<'a> {
     pub(crate) seen: &'a PeerObservation,
     pub(crate) concern: Concern,
     pub(crate) role_since_ms: u64,
-    pub(crate) is_passed_over: bool,
+    /// For how much longer it is passed over.
+    pub(crate) passed_over_ms: u64,
+    /// Whether it began to stop less than [`RESTART_MS`] ago.
+    pub(crate) is_newly_leaving: bool,
     /// Whether it is still not ready long after it got its role.
     pub(crate) is_slow: bool,
     /// Whether its last change has just failed.
     pub(crate) has_failed: bool,
-    /// Whether it has not reached the leader in this term.
+    /// Whether it has not reached the leader in this term, and is not known to be stopped.
     pub(crate) is_unseen: bool,
 }
 
@@ -45,12 +50,21 @@ impl<'a> JudgedPeer<'a> {
         seen: &'a PeerObservation,
         attendance: &PeerAttendance,
     ) -> Self {
-        let concern = if !seen.is_present && attendance.away_ms >= settings.replace_after_ms {
+        let leaving_ms = attendance.leaving_since_ms.map_or(0, |since_ms| now_ms - since_ms);
+        let is_overdue = if seen.is_leaving && seen.role == PeerRole::Reserve {
+            leaving_ms >= settings.stop_grace_ms()
+        } else {
+            attendance.away_ms >= settings.replace_after_ms
+        };
+        // The roles are ordered from the voter to the spare.
+        let concern = if seen.pinned_role.is_some_and(|pinned| pinned > seen.role) {
+            Concern::Unwilling
+        } else if !seen.is_present && is_overdue {
             Concern::Lost
-        } else if seen.is_leaving {
-            Concern::Leaving
         } else if !seen.is_present {
             Concern::Absent
+        } else if seen.is_leaving {
+            Concern::Leaving
         } else if !seen.has_room {
             Concern::NoRoom
         } else if attendance.away_ms > settings.replace_after_ms / 2 && !seen.leads {
@@ -62,24 +76,46 @@ impl<'a> JudgedPeer<'a> {
             seen,
             concern,
             role_since_ms: attendance.role_since_ms,
-            is_passed_over: now_ms < attendance.passed_over_until_ms,
+            passed_over_ms: attendance.passed_over_until_ms.saturating_sub(now_ms),
+            is_newly_leaving: seen.is_leaving && leaving_ms < RESTART_MS,
             is_slow: !seen.is_ready && now_ms - attendance.role_since_ms >= settings.catch_up_ms(),
             has_failed: now_ms < attendance.retry_at_ms,
-            is_unseen: !seen.is_present && !attendance.was_seen(),
+            is_unseen: !seen.is_present && !seen.is_leaving && !attendance.was_seen(),
         }
     }
 
+    pub(crate) fn is_peer(&self) -> bool {
+        matches!(self.seen.id, Candidate::Peer(_))
+    }
+
+    /// Returns whether the policy may not lower its role.
     pub(crate) fn is_fixed(&self) -> bool {
-        matches!(self.seen.id, Candidate::Fixed(_))
+        !self.is_peer() || (self.seen.pinned_role.is_some() && self.concern != Concern::Unwilling)
+    }
+
+    pub(crate) fn is_passed_over(&self) -> bool {
+        self.passed_over_ms > 0
+    }
+
+    /// Returns whether the policy may give it a vote.
+    pub(crate) fn may_vote(&self) -> bool {
+        self.is_peer() && matches!(self.seen.pinned_role, None | Some(PeerRole::Voter))
+    }
+
+    /// Returns the reason for a change towards its pinned role, unless it has that role.
+    pub(crate) fn unmet_pin(&self) -> Option<RoleReason> {
+        let pinned = self.seen.pinned_role.filter(|pinned| *pinned != self.seen.role)?;
+        Some(RoleReason::Pinned(self.seen.id, pinned))
     }
 
     /// Returns why this member is replaced as soon as another peer can take its place.
     pub(crate) fn unfitness(&self) -> Option<RoleReason> {
         match self.concern {
+            Concern::Unwilling => self.unmet_pin(),
             Concern::Lost => Some(RoleReason::Away(self.seen.id)),
-            Concern::Leaving => Some(RoleReason::Leaving(self.seen.id)),
+            Concern::Leaving if self.seen.role == PeerRole::Voter => Some(RoleReason::Leaving(self.seen.id)),
             Concern::NoRoom => Some(RoleReason::NoRoom(self.seen.id)),
-            Concern::None | Concern::Unsteady | Concern::Absent => None,
+            Concern::None | Concern::Unsteady | Concern::Absent | Concern::Leaving => None,
         }
     }
 
@@ -90,7 +126,7 @@ impl<'a> JudgedPeer<'a> {
             PeerRole::Reserve => true,
             PeerRole::Spare => self.seen.is_ready,
         };
-        can_rise && self.concern <= Concern::Unsteady && !self.is_fixed()
+        can_rise && self.concern <= Concern::Unsteady && self.may_vote()
     }
 
     /// A peer without a measurement is the farthest.
@@ -114,13 +150,13 @@ impl<'a> Situation<'a> {
         self.peers.iter().filter(move |peer| peer.seen.role == role)
     }
 
-    /// Returns the members in `role` whose role the policy may change.
+    /// Returns the members in `role` whose role the policy may lower.
     pub(crate) fn movable(&self, role: PeerRole) -> impl Iterator<Item = &JudgedPeer<'a>> {
         self.in_role(role).filter(|peer| !peer.is_fixed())
     }
 
     pub(crate) fn eligible(&self) -> impl Iterator<Item = &JudgedPeer<'a>> {
-        self.peers.iter().filter(|peer| peer.is_capable() && !peer.is_passed_over)
+        self.peers.iter().filter(|peer| peer.is_capable() && !peer.is_passed_over())
     }
 
     pub(crate) fn leader(&self) -> Option<&JudgedPeer<'a>> {

@@ -56,7 +56,8 @@ pub struct PeerReport {
     pub member: Option<u64>,
     /// Whether its state directory holds the cluster's key.
     pub holds_key: bool,
-    /// `None` if the file system does not say.
+    /// `None` if the file system does not say. A peer that is pinned as a spare reports 0, so that a leader that does not
+    /// know `pinned_role` passes it over too.
     pub free_disk_bytes: Option<u64>,
     /// Whether it was told to stop, and waits for [`PeerOrder::Released`].
     pub is_leaving: bool,
@@ -64,6 +65,19 @@ pub struct PeerReport {
     pub sent_bytes: u64,
     /// All bytes that its process has received from other nodes.
     pub received_bytes: u64,
+    /// The role that its owner has set with `--role`. `None` lets the leader choose.
+    #[serde(default)]
+    pub pinned_role: Option<PeerRole>,
+}
+
+impl PeerReport {
+    /// Returns this report for a peer with `pinned_role`.
+    #[must_use]
+    pub fn pinned(self, pinned_role: Option<PeerRole>) -> Self {
+        let free_disk_bytes =
+            if pinned_role == Some(PeerRole::Spare) { Some(0) } else { self.free_disk_bytes };
+        Self { free_disk_bytes, pinned_role, ..self }
+    }
 }
 
 /// A message from the leader to a peer.
@@ -114,6 +128,12 @@ pub struct RosterEntry {
     /// `None` for a spare, and for a founder that has no group yet.
     pub member: Option<u64>,
     pub last_change: Option<RoleChangeNote>,
+    /// As in the peer's last report.
+    #[serde(default)]
+    pub pinned_role: Option<PeerRole>,
+    /// Whether the peer's last report said that it stops.
+    #[serde(default)]
+    pub is_stopped: bool,
 }
 
 /// When and why a peer got its role.
@@ -186,4 +206,7 @@ pub struct PeerStatus {
     pub received_bytes: Option<u64>,
     /// Why it cannot become a coordinator now, such as a full disk or an address that does not answer.
     pub obstacle: Option<String>,
+    /// Why it does not have a vacant vote, or its pinned role, yet.
+    #[serde(default)]
+    pub delay: Option<String>,
 }

@@ -55,10 +55,17 @@ impl Census {
         self.members.get(&self.leader).map_or("", |leader| &leader.member.address)
     }
 
-    /// Adds the peers of another leader's roster that are not known yet.
+    /// Adds the peers of another leader's roster that are not known yet, and updates what unlinked peers last reported.
     pub(super) fn inherit(&mut self, roster: &Roster, now: Instant) {
         for entry in &roster.entries {
-            let Some(key) = entry.key.filter(|key| !self.peers.contains_key(key)) else { continue };
+            let Some(key) = entry.key else { continue };
+            if let Some(known) = self.peers.get_mut(&key) {
+                if known.link.is_none() {
+                    known.pinned_role = entry.pinned_role;
+                    known.is_stopped = entry.is_stopped;
+                }
+                continue;
+            }
             let is_taken = entry.member.is_some_and(|number| self.owner_of(number).is_some());
             if !is_taken && self.peers.len() < PEERS_MAX {
                 self.peers.insert(key, KnownPeer::from_entry(entry, now));
@@ -92,7 +99,8 @@ impl Census {
             if heard_at > hello.at {
                 return Err(LinkRefusal::DuplicateKey(earlier.ends.connection.remote_address()));
             }
-            if now - heard_at < PRESENT_WITHIN {
+            // A peer that was released may have restarted already.
+            if now - heard_at < PRESENT_WITHIN && !earlier.is_released {
                 return Err(LinkRefusal::RecentLink);
             }
         }
@@ -165,8 +173,17 @@ impl Census {
             info!(%name, %address, "a new peer is there");
             let name = String::new();
             let address = String::new();
-            let entry =
-                RosterEntry { key: None, name, address, zone: None, role, member: None, last_change: None };
+            let entry = RosterEntry {
+                key: None,
+                name,
+                address,
+                zone: None,
+                role,
+                member: None,
+                last_change: None,
+                pinned_role: None,
+                is_stopped: false,
+            };
             KnownPeer::from_entry(&entry, now)
         });
         self.sessions += 1;
@@ -187,6 +204,8 @@ impl Census {
         for peer in self.peers.values_mut() {
             if let Some(link) = &mut peer.link {
                 link.read_report(now);
+                peer.pinned_role = link.report.pinned_role;
+                peer.is_stopped = link.report.is_leaving;
                 peer.heard_at = peer.heard_at.max(link.ends.last_report().at);
             }
             peer.link.take_if(|link| !link.ends.is_open());

@@ -36,6 +36,8 @@ const RECRUIT_SILENCE_MAX: Duration = Duration::from_secs(5);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a successor may take to become the leader.
 const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(4);
+/// A timeout grows by this many round trips to the farthest member or peer.
+const TIMEOUT_ROUND_TRIPS: u32 = 12;
 /// The pause after a failed repair.
 const REPAIR_PAUSE: Duration = Duration::from_secs(2);
 
@@ -51,9 +53,9 @@ pub(super) enum RunningChange {
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ChangeFailure {
-    #[error("the peer is away")]
+    #[error("the peer does not answer")]
     Away,
-    #[error("the peer was interrupted while it joined")]
+    #[error("the peer has not completed its join; see its log")]
     Interrupted,
     #[error("the peer has stopped copying the ledger")]
     Stalled,
@@ -89,7 +91,7 @@ impl Steward {
             return false;
         };
         // A change that the operator has begun in this term takes its second step by itself.
-        let is_recent = self.settled_at.is_some_and(|at| now - at < CHANGE_TIMEOUT);
+        let is_recent = self.settled_at.is_some_and(|at| now - at < self.stretched(CHANGE_TIMEOUT));
         if !is_recent && self.running.is_none() && now >= self.repair_at {
             let finish = to_completion(async move { group.finish_change().await });
             self.run_change(RunningChange::Repair(None), finish);
@@ -144,31 +146,44 @@ impl Steward {
                 let promotion = self.context.members.promote(address);
                 Some(Box::pin(async move { Ok(promotion.await?) }))
             }
+            RoleAction::Demote => {
+                let group = self.context.group.clone()?;
+                Some(to_completion(async move { group.demote(number).await }))
+            }
             RoleAction::Remove => Some(remove(self.context.group.clone()?, number)),
             RoleAction::Lead => {
                 let begun = self.context.members.hand_over(&address);
+                let patience = self.stretched(SUCCESSION_TIMEOUT);
                 Some(Box::pin(async move {
                     begun?;
                     // Success ends the term, and this errand with it.
-                    sleep(SUCCESSION_TIMEOUT).await;
+                    sleep(patience).await;
                     Err(ChangeFailure::TimedOut)
                 }))
             }
         }
     }
 
+    pub(super) fn stretched(&self, timeout: Duration) -> Duration {
+        let members = self.census.members.values().filter_map(|seen| seen.round_trip);
+        let links = self.census.peers.values().filter_map(|peer| peer.link.as_ref());
+        let farthest = members.chain(links.map(|link| link.ends.connection.round_trip_time())).max();
+        timeout + farthest.unwrap_or_default() * TIMEOUT_ROUND_TRIPS
+    }
+
     fn run_change(&mut self, running: RunningChange, work: ChangeFuture) {
         self.running = Some(running);
+        let patience = self.stretched(CHANGE_TIMEOUT);
         self.errands.spawn(task::boxed(async move {
-            Errand::Changed(timeout(CHANGE_TIMEOUT, work).await.unwrap_or(Err(ChangeFailure::TimedOut)))
+            Errand::Changed(timeout(patience, work).await.unwrap_or(Err(ChangeFailure::TimedOut)))
         }));
     }
 
-    /// Words the reason for a change. The policy takes a revoked peer for one that stops.
+    /// Words the reason for a change. The policy takes a revoked peer for one that is pinned as a spare.
     fn describe(&self, change: &RoleChange) -> String {
         let name = |candidate| self.census.name_of(candidate).to_owned();
         match change.reason {
-            RoleReason::Leaving(subject) | RoleReason::Away(subject)
+            RoleReason::Pinned(subject, _)
                 if self.known_peer(subject).is_some_and(|peer| peer.is_revoked) =>
             {
                 if subject == change.peer {
@@ -189,7 +204,7 @@ impl Steward {
     /// Logs a change, and keeps its reason for the roster.
     fn announce(&mut self, candidate: Candidate, action: RoleAction, reason: String) {
         let becomes = match action {
-            RoleAction::Recruit => "a reserve",
+            RoleAction::Recruit | RoleAction::Demote => "a reserve",
             RoleAction::Promote => "a voter",
             RoleAction::Remove => "a spare",
             RoleAction::Lead => "the leader",
@@ -226,7 +241,7 @@ impl Steward {
 
     /// Returns how long a recruit may go without progress.
     pub(super) fn join_patience(&self) -> Duration {
-        JOIN_STALL_TIMEOUT + self.census.storing_time()
+        self.stretched(JOIN_STALL_TIMEOUT) + self.census.storing_time()
     }
 
     /// Ends the wait for a recruit once it has joined, or cannot be waited for any longer.
@@ -273,9 +288,10 @@ impl Steward {
         // These may still succeed, and then for the reason that was given.
         let goes_on = matches!(error, ChangeFailure::Postponed | ChangeFailure::TimedOut);
         if let Candidate::Peer(key) = subject
-            && !goes_on
+            && let Some(peer) = self.census.peers.get_mut(&key)
         {
-            self.census.peers.entry(key).and_modify(|peer| peer.next_reason = None);
+            peer.next_reason.take_if(|_| !goes_on);
+            peer.last_failure = Some(error.to_string());
         }
     }
 }

@@ -45,7 +45,8 @@ impl Steward {
         let is_stale = if link.was_invited {
             idle >= self.join_patience()
         } else {
-            let patience = self.replace_after().max(UNKNOWN_NUMBER_TIMEOUT) + self.census.storing_time();
+            let patience =
+                self.replace_after().max(self.stretched(UNKNOWN_NUMBER_TIMEOUT)) + self.census.storing_time();
             peer.former_member == Some(number) || idle >= patience
         };
         is_stale.then_some(number)
@@ -106,7 +107,9 @@ impl Steward {
         }
         let was_removed = link.report.member.is_some() && link.report.member == peer.former_member;
         let awaits_leave = was_removed && !matches!(link.leave, Some(LeaveStep::Ordered(_)));
+        // The roster tells the peer at its next start whom it waits for, and tells the next leader of this stop.
         if link.report.is_leaving
+            && !self.publication.is_imminent()
             && !link.is_released
             && !awaits_leave
             && self.keeper.may_stop(Candidate::Peer(key), observations)

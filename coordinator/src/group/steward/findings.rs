@@ -1,13 +1,14 @@
 //! Derives from the census what the policy observes, and what users and the roster are told.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
-use roles::{Candidate, PeerObservation};
+use roles::{Candidate, PeerObservation, RoleDelay};
 use tokio::time::Instant;
+use transport::awaited::machine_title;
 use wire::{
     identity::NodeId,
     limits::{PEERS_MAX, TOKEN_ADDRESS_BYTES_MAX},
-    peer::{PeerStatus, RosterEntry},
+    peer::{PeerRole, PeerStatus, RosterEntry},
 };
 
 use super::{
@@ -36,6 +37,9 @@ impl Census {
         if peer.is_revoked {
             return Some(RoleObstacle::Revoked);
         }
+        if peer.pinned_role == Some(PeerRole::Spare) {
+            return link.keeps_its_copy(now).then_some(RoleObstacle::OtherLedger);
+        }
         if !self.has_room(peer) {
             return Some(RoleObstacle::NoRoom);
         }
@@ -55,6 +59,7 @@ impl Census {
         PeerObservation {
             id: Candidate::Fixed(seen.member.number),
             role: seen.role(),
+            pinned_role: None,
             leads: seen.member.number == self.leader,
             zone: None,
             is_present: seen.is_present(now),
@@ -74,13 +79,14 @@ impl Census {
         let spare = PeerObservation {
             id: Candidate::Peer(key),
             role: peer.role,
+            // A revoked peer hands over as one that must be a spare.
+            pinned_role: if peer.is_revoked { Some(PeerRole::Spare) } else { peer.pinned_role },
             leads: false,
             zone: peer.zone.clone(),
             is_present: peer.is_linked(now),
             is_ready: can_join && self.address_obstacle(peer).is_none() && !peer.is_revoked,
             has_room: self.has_room(peer),
-            // A revoked peer hands over as one that stops.
-            is_leaving: peer.is_revoked || link.is_some_and(|link| link.report.is_leaving),
+            is_leaving: peer.is_stopped,
             round_trip_us: link
                 .filter(|_| peer.is_linked(now))
                 .map(|link| microseconds(link.ends.connection.round_trip_time())),
@@ -89,9 +95,13 @@ impl Census {
         let member = self.observe_member(seen, now);
         // A reserve gets a vote only while its peer stands by it.
         let is_upheld = peer.claim() == peer.member && link.is_some_and(|link| link.leave.is_none());
+        let has_ended = peer.is_stopped && !member.leads && seen.round_trip.is_none();
+        let is_present = member.is_present && !has_ended;
         PeerObservation {
             leads: member.leads,
-            is_present: member.is_present,
+            is_present,
+            // A member that answers has started again, unless its link says otherwise.
+            is_leaving: peer.is_stopped && (link.is_some() || !is_present),
             is_ready: member.is_ready && (seen.member.votes || is_upheld),
             round_trip_us: member.round_trip_us,
             ..spare
@@ -104,7 +114,7 @@ impl Census {
     }
 
     /// Returns the lines of the roster with their measurements, voters first. There are none without a peer.
-    pub(super) fn statuses(&self, now: Instant) -> Vec<PeerStatus> {
+    pub(super) fn statuses(&self, delays: &BTreeMap<Candidate, RoleDelay>, now: Instant) -> Vec<PeerStatus> {
         if self.peers.is_empty() {
             return Vec::new();
         }
@@ -126,7 +136,11 @@ impl Census {
                 role: observation.role,
                 member: number.filter(|_| self.has_group),
                 last_change: peer.and_then(|peer| peer.last_change.clone()),
+                pinned_role: peer.and_then(|peer| peer.pinned_role),
+                is_stopped: peer.is_some_and(|peer| peer.is_stopped),
             };
+            let obstacle = peer.and_then(|peer| self.obstacle(peer, now));
+            let delay = delays.get(&observation.id).filter(|_| obstacle.is_none());
             Some(PeerStatus {
                 entry,
                 leads: observation.leads,
@@ -134,13 +148,37 @@ impl Census {
                 round_trip_us: observation.round_trip_us,
                 sent_bytes: report.map(|report| report.sent_bytes),
                 received_bytes: report.map(|report| report.received_bytes),
-                obstacle: peer.and_then(|peer| self.obstacle(peer, now)).map(|obstacle| obstacle.to_string()),
+                obstacle: obstacle.map(|obstacle| obstacle.to_string()),
+                delay: peer.zip(delay).map(|(peer, delay)| self.describe_delay(peer, *delay)),
             })
         };
         let mut statuses: Vec<PeerStatus> = self.observations(now).into_iter().filter_map(status).collect();
         statuses.sort_by(|a, b| (a.entry.role, &a.entry.name).cmp(&(b.entry.role, &b.entry.name)));
         statuses.truncate(PEERS_MAX);
         statuses
+    }
+
+    /// Words the policy's reason, with the details that only the steward knows.
+    fn describe_delay(&self, peer: &KnownPeer, delay: RoleDelay) -> String {
+        let reason = match delay {
+            RoleDelay::Unproven if peer.claim().is_some() => {
+                "it holds a ledger as no member, and first has to finish joining or delete it".to_owned()
+            }
+            RoleDelay::CatchingUp if peer.link.is_none() => {
+                "its coordinator answers, but the peer has no link to the leader".to_owned()
+            }
+            _ => delay.describe(|other| self.title_of(other)),
+        };
+        match &peer.last_failure {
+            Some(failure) => format!("{reason}; the last attempt failed: {failure}"),
+            None => reason,
+        }
+    }
+
+    /// Returns the name and the address.
+    fn title_of(&self, candidate: Candidate) -> String {
+        let Candidate::Peer(key) = candidate else { return self.name_of(candidate).to_owned() };
+        self.peers.get(&key).map_or_else(|| key.short(), |peer| machine_title(&peer.name, &peer.address))
     }
 
     /// Returns the name of a peer, or the address of a member that is none.

@@ -184,7 +184,10 @@ impl Steward {
         // The requester may have disconnected.
         match request {
             StewardRequest::Link(arrival, reply) => drop(reply.send(self.census.link(*arrival, now))),
-            StewardRequest::Statuses(reply) => drop(reply.send(self.census.statuses(now))),
+            StewardRequest::Statuses(reply) => {
+                let delays = self.keeper.delays(&self.census.observations(now));
+                drop(reply.send(self.census.statuses(&delays, now)));
+            }
         }
     }
 
@@ -221,8 +224,8 @@ impl Steward {
         self.watch_recruit(now);
         let observations = self.census.observations(now);
         self.choose_change(&observations, now);
-        self.send_away(&observations, now);
         self.publish(now);
+        self.send_away(&observations, now);
     }
 
     fn replace_after(&self) -> Duration {

@@ -3,7 +3,7 @@
 //! A deposed leader has the cluster's key too, and its clock would outbid its successor. So a roster is signed only after a
 //! majority has confirmed the leader.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use ledger::unix_now_ms;
 use tokio::time::{Instant, timeout};
@@ -26,6 +26,8 @@ pub(super) struct Publication {
     /// The highest version that this steward has signed or taken into its census.
     known_version: u64,
     is_confirming: bool,
+    /// Whether the last draft found no majority.
+    has_failed: bool,
     /// Whether the newest roster lists a peer. If the last one is forgotten, one more roster says so.
     lists_peers: bool,
 }
@@ -33,6 +35,11 @@ pub(super) struct Publication {
 impl Publication {
     pub(super) fn is_open(&self) -> bool {
         self.lists_peers
+    }
+
+    /// Returns whether a new roster is about to be signed.
+    pub(super) fn is_imminent(&self) -> bool {
+        self.is_confirming && !self.has_failed
     }
 }
 
@@ -70,7 +77,7 @@ impl Steward {
             let found = addresses.find(|listed| address_list::udp_of(listed) == address);
             found.filter(|found| found.len() <= TOKEN_ADDRESS_BYTES_MAX).unwrap_or(address).to_owned()
         };
-        let statuses = self.census.statuses(now).into_iter();
+        let statuses = self.census.statuses(&BTreeMap::new(), now).into_iter();
         let entries =
             statuses.map(|status| RosterEntry { address: complete(&status.entry.address), ..status.entry });
         Roster { version: 0, leader: complete(self.census.leader_address()), entries: entries.collect() }
@@ -78,6 +85,7 @@ impl Steward {
 
     pub(super) fn on_roster_checked(&mut self, roster: Option<Roster>) {
         self.publication.is_confirming = false;
+        self.publication.has_failed = roster.is_none();
         let Some(roster) = roster else { return };
         let version = unix_now_ms().max(self.publication.known_version.saturating_add(1));
         let signed = Roster { version, ..roster }.sign(self.context.leader.admission.key());
@@ -149,6 +157,8 @@ mod tests {
             role: PeerRole::Reserve,
             member: Some(u64::MAX),
             last_change: Some(RoleChangeNote { at_ms: u64::MAX, reason: "r".repeat(ROLE_REASON_BYTES_MAX) }),
+            pinned_role: Some(PeerRole::Reserve),
+            is_stopped: true,
         };
         let roster = Roster { version: u64::MAX, leader: address, entries: vec![entry; PEERS_MAX] };
         let key = SecretKey::from_seed(&[1; 32]);

@@ -15,6 +15,8 @@ use super::{link::LinkEnds, reach::RoleObstacle};
 
 /// A peer or a member is present if the leader has heard from it within this time.
 pub(super) const PRESENT_WITHIN: Duration = Duration::from_secs(2);
+/// Heartbeats are rarer on a slow link, so a member gets this many round trips more.
+const PRESENT_WITHIN_ROUND_TRIPS: u32 = 3;
 /// A peer that receives this much between two looks is copying the ledger. Its link alone carries far less.
 const PROGRESS_BYTES_MIN: u64 = 256 * 1024;
 /// How long a peer may take to delete its copy. It keeps one that the leader's ledger does not continue.
@@ -28,6 +30,7 @@ pub(super) struct SeenMember {
     /// When this steward first saw it as a member.
     pub(super) since: Instant,
     pub(super) received_bytes: Option<u64>,
+    /// `None` while the leader has no connection to it.
     pub(super) round_trip: Option<Duration>,
     pub(super) is_caught_up: bool,
     /// The version of the last roster that was sent to it, if it has no link.
@@ -52,7 +55,8 @@ impl SeenMember {
     }
 
     pub(super) fn is_present(&self, now: Instant) -> bool {
-        self.heard_at.is_some_and(|at| now - at < PRESENT_WITHIN)
+        let within = PRESENT_WITHIN + self.round_trip.unwrap_or_default() * PRESENT_WITHIN_ROUND_TRIPS;
+        self.heard_at.is_some_and(|at| now - at < within)
     }
 
     pub(super) fn absence(&self, now: Instant) -> Duration {
@@ -147,6 +151,10 @@ pub(super) struct KnownPeer {
     pub(super) address: String,
     pub(super) zone: Option<String>,
     pub(super) role: PeerRole,
+    /// As in its last report, to this leader or an earlier one.
+    pub(super) pinned_role: Option<PeerRole>,
+    /// Whether that report said that it stops.
+    pub(super) is_stopped: bool,
     /// Its number in the census.
     pub(super) member: Option<u64>,
     /// The number that it had until that was removed.
@@ -154,6 +162,8 @@ pub(super) struct KnownPeer {
     pub(super) last_change: Option<RoleChangeNote>,
     /// The reason for the change that this leader has begun.
     pub(super) next_reason: Option<String>,
+    /// Why the last attempt to change its current role failed.
+    pub(super) last_failure: Option<String>,
     pub(super) link: Option<LinkedPeer>,
     /// When its last report arrived, or when this leader learnt of it.
     pub(super) heard_at: Instant,
@@ -167,10 +177,13 @@ impl KnownPeer {
             address: udp_of(&entry.address).to_owned(),
             zone: entry.zone.clone(),
             role: entry.role,
+            pinned_role: entry.pinned_role,
+            is_stopped: entry.is_stopped,
             member: entry.member,
             former_member: None,
             last_change: entry.last_change.clone(),
             next_reason: None,
+            last_failure: None,
             link: None,
             heard_at: now,
             is_revoked: false,
@@ -192,12 +205,14 @@ impl KnownPeer {
         }
         let unexplained = match role {
             PeerRole::Voter => "the operator or an earlier leader gave it a vote",
+            PeerRole::Reserve if self.role == PeerRole::Voter => "an earlier leader took its vote",
             PeerRole::Reserve => "the group had too few members",
             PeerRole::Spare => "the operator or an earlier leader removed it",
         };
         let reason = self.next_reason.take().unwrap_or_else(|| unexplained.to_owned());
         let reason = cut(&reason, ROLE_REASON_BYTES_MAX);
         self.last_change = Some(RoleChangeNote { at_ms: unix_now_ms(), reason });
+        self.last_failure = None;
         self.role = role;
     }
 }

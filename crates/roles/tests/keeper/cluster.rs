@@ -27,6 +27,7 @@ impl KeptCluster {
                 'r' | 'R' => PeerRole::Reserve,
                 _ => PeerRole::Spare,
             },
+            pinned_role: None,
             leads: index == 0,
             zone: None,
             is_present: true,
@@ -43,6 +44,15 @@ impl KeptCluster {
     pub(crate) fn in_zones(mut self, zones: &str) -> Self {
         for (seen, zone) in self.peers.iter_mut().zip(zones.chars()) {
             seen.zone = Some(zone.to_string());
+        }
+        self
+    }
+
+    /// `roles` has a letter for each pinned peer, and `-` for the others.
+    pub(crate) fn pinned(mut self, roles: &str) -> Self {
+        for (seen, letter) in self.peers.iter_mut().zip(roles.chars()) {
+            let all = [PeerRole::Voter, PeerRole::Reserve, PeerRole::Spare];
+            seen.pinned_role = all.into_iter().find(|role| role.name().starts_with(letter));
         }
         self
     }
@@ -65,7 +75,7 @@ impl KeptCluster {
             changes.push(format!("{:?} {index}", change.action));
             self.keeper.finished(self.now_ms, true);
             match change.action {
-                RoleAction::Recruit => self.peers[index].role = PeerRole::Reserve,
+                RoleAction::Recruit | RoleAction::Demote => self.peers[index].role = PeerRole::Reserve,
                 RoleAction::Promote => self.peers[index].role = PeerRole::Voter,
                 RoleAction::Remove => self.peers[index].role = PeerRole::Spare,
                 RoleAction::Lead => {

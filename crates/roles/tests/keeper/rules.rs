@@ -70,8 +70,8 @@ fn a_successor_of_four_voters_removes_the_absent_one() {
 
 #[test]
 fn an_even_number_shrinks_if_it_cannot_grow() {
-    assert_eq!(KeptCluster::new(3, "vv").run(60), "Remove 1, Recruit 1");
-    assert_eq!(KeptCluster::new(5, "vvvv").run(60), "Remove 3, Recruit 3");
+    assert_eq!(KeptCluster::new(3, "vv").run(60), "Demote 1");
+    assert_eq!(KeptCluster::new(5, "vvvv").run(60), "Demote 3");
     assert_eq!(KeptCluster::new(5, "vvvvs").run(60), "Recruit 4, Promote 4");
 }
 
@@ -80,7 +80,7 @@ fn a_lower_setting_takes_no_vote_that_the_majority_needs() {
     let mut cluster = KeptCluster::new(3, "vvvVV");
     cluster.peers[3].is_present = false;
     assert_eq!(cluster.run_without(4, 300), "");
-    assert!(cluster.run(5).starts_with("Remove 2, Remove 1"));
+    assert!(cluster.run(5).starts_with("Demote 2, Demote 1"));
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn a_leader_without_room_is_replaced() {
 #[test]
 fn a_leaving_leader_hands_over_the_lead_and_then_its_vote() {
     for (roles, changes) in
-        [("vvvr", "Lead 1, Promote 3, Remove 0"), ("vr", "Promote 1, Lead 1, Remove 0"), ("vVv", "Lead 2")]
+        [("vvvr", "Lead 1, Promote 3, Demote 0"), ("vr", "Promote 1, Lead 1, Demote 0"), ("vVv", "Lead 2")]
     {
         let mut cluster = KeptCluster::new(3, roles);
         cluster.peers[0].is_leaving = true;
@@ -186,7 +186,7 @@ fn a_voter_that_the_majority_needs_waits_for_a_reserve_that_is_passed_over() {
     cluster.peers[0].is_leaving = true;
     assert_eq!(cluster.run(1), "");
     assert!(!cluster.may_stop(0));
-    assert_eq!(cluster.run(5), "Promote 1, Lead 1, Remove 0");
+    assert_eq!(cluster.run(5), "Promote 1, Lead 1, Demote 0");
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn the_changes_of_an_operator_stand() {
     let mut cluster = KeptCluster::new(3, "vvvrr");
     cluster.run(5);
     cluster.peers[4].role = PeerRole::Voter;
-    assert_eq!(cluster.run(1), "Remove 2");
+    assert_eq!(cluster.run(1), "Demote 2");
 
     let mut cluster = KeptCluster::new(3, "vvvrrs");
     cluster.run(5);
@@ -241,7 +241,7 @@ fn extreme_settings_and_times_cause_no_panic() {
 }
 
 #[test]
-fn two_voters_wait_for_a_third_before_one_gives_up_its_copy() {
+fn two_voters_wait_for_a_third_before_one_gives_up_its_vote() {
     let mut cluster = KeptCluster::new(3, "vvv");
     cluster.run(60);
     cluster.peers[2].role = PeerRole::Spare;

@@ -20,6 +20,7 @@ pub enum PeerEvent {
     FullDisk,
     ReturnAfterWeek,
     OperatorCommand,
+    Pin,
     Election,
     InheritedJoint,
     InheritedEven,
@@ -28,6 +29,7 @@ pub enum PeerEvent {
     StaleChange,
     Recruitment,
     Promotion,
+    Demotion,
     Removal,
     Handover,
     ZoneSwap,
@@ -36,7 +38,7 @@ pub enum PeerEvent {
 
 impl PeerEvent {
     /// Each event with its key in JSON and its label in the table.
-    pub const ALL: [(Self, &'static str, &'static str); 27] = [
+    pub const ALL: [(Self, &'static str, &'static str); 29] = [
         (Self::ZonedWorld, "worlds_with_zones", "worlds with zones"),
         (Self::MixedWorld, "worlds_with_fixed_members", "worlds with members that are no peers"),
         (Self::Flapping, "flapping", "machines that flapped"),
@@ -52,6 +54,7 @@ impl PeerEvent {
         (Self::FullDisk, "full_disks", "full disks"),
         (Self::ReturnAfterWeek, "returns_after_week", "peers that returned after a week"),
         (Self::OperatorCommand, "operator_commands", "commands of the operator"),
+        (Self::Pin, "pins", "restarts with another --role"),
         (Self::Election, "elections", "elections"),
         (Self::InheritedJoint, "inherited_joint", "leaders that inherited half a change"),
         (Self::InheritedEven, "inherited_even", "leaders that inherited an even number"),
@@ -60,6 +63,7 @@ impl PeerEvent {
         (Self::StaleChange, "stale_changes", "changes begun on stale observations"),
         (Self::Recruitment, "recruitments", "recruitments begun"),
         (Self::Promotion, "promotions", "promotions begun"),
+        (Self::Demotion, "demotions", "demotions begun"),
         (Self::Removal, "removals", "removals begun"),
         (Self::Handover, "handovers", "handovers of the lead begun"),
         (Self::ZoneSwap, "zone_swaps", "promotions for zones"),

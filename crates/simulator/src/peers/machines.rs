@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use roles::Candidate;
-use wire::identity::NodeId;
+use wire::{identity::NodeId, peer::PeerRole};
 
 use super::scenario::MachinePlan;
 
@@ -44,6 +44,17 @@ pub(super) struct SimMachine {
     /// It reaches only machines on its side of the partition.
     pub(super) is_on_far_side: bool,
     pub(super) full_until_ms: u64,
+    pub(super) pinned_role: Option<PeerRole>,
+    /// The pinned role from its next start on.
+    pub(super) next_pinned_role: Option<PeerRole>,
+    pub(super) listed: SimRosterEntry,
+}
+
+/// What a new leader inherits of a peer's last report.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct SimRosterEntry {
+    pub(super) pinned_role: Option<PeerRole>,
+    pub(super) is_stopped: bool,
 }
 
 impl SimMachine {
@@ -86,6 +97,9 @@ impl SimSite {
             flap: None,
             is_on_far_side: false,
             full_until_ms: 0,
+            pinned_role: None,
+            next_pinned_role: None,
+            listed: SimRosterEntry::default(),
         });
         Self { now_ms: 0, machines: machines.collect(), partitioned_until_ms: 0 }
     }

@@ -24,6 +24,8 @@ struct SimSeat {
     number: u32,
     votes_in_old: bool,
     votes_in_new: bool,
+    /// The number of the leader that is taking its vote, and keeps it as a reserve. Any other leader completes that change as a removal.
+    demoted_by: Option<u32>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -41,6 +43,10 @@ impl SimConfiguration {
 
     pub(super) fn in_role(&self, role: PeerRole) -> impl Iterator<Item = usize> {
         (0..MACHINES_MAX).filter(move |machine| self.role(*machine) == role)
+    }
+
+    fn number(&self, machine: usize) -> Option<u32> {
+        self.0[machine].map(|seat| seat.number)
     }
 
     pub(super) fn is_joint(&self) -> bool {
@@ -69,7 +75,17 @@ impl SimConfiguration {
     /// Returns the first step of removing a member, which for a reserve is the only one.
     pub(super) fn removing(mut self, machine: usize) -> Self {
         let voter = self.0[machine].filter(|seat| seat.votes_in_old);
-        self.0[machine] = voter.map(|seat| SimSeat { votes_in_new: false, ..seat });
+        self.0[machine] = voter.map(|seat| SimSeat { votes_in_new: false, demoted_by: None, ..seat });
+        self
+    }
+
+    /// Returns the first step of making a voter a reserve.
+    pub(super) fn demoting(mut self, machine: usize, leader: usize) -> Self {
+        self.0[machine] = self.0[machine].map(|seat| SimSeat {
+            votes_in_new: false,
+            demoted_by: self.number(leader),
+            ..seat
+        });
         self
     }
 
@@ -82,7 +98,9 @@ impl SimConfiguration {
             );
         }
         Self(self.0.map(|seat| {
-            let kept = seat.filter(|seat| seat.votes_in_new || !seat.votes_in_old);
+            let kept = seat.filter(|seat| {
+                seat.votes_in_new || !seat.votes_in_old || seat.demoted_by == self.number(leader)
+            });
             kept.map(|seat| SimSeat { votes_in_old: seat.votes_in_new, ..seat })
         }))
     }
@@ -145,7 +163,8 @@ impl SimRaft {
                 MachineKind::Joiner | MachineKind::Firewalled => continue,
             };
             let number = raft.create_replica(machine, Some(0), 0);
-            configuration.0[machine] = Some(SimSeat { number, votes_in_old: votes, votes_in_new: votes });
+            configuration.0[machine] =
+                Some(SimSeat { number, votes_in_old: votes, votes_in_new: votes, demoted_by: None });
         }
         raft.entries.push(SimLogEntry { parent: None, term: 0, configuration });
         raft
@@ -238,7 +257,8 @@ impl SimRaft {
     pub(super) fn admit(&mut self, leader: usize, spare: usize, copies_until_ms: u64) {
         let number = self.create_replica(spare, None, copies_until_ms);
         let mut configuration = self.configuration(leader);
-        configuration.0[spare] = Some(SimSeat { number, votes_in_old: false, votes_in_new: false });
+        configuration.0[spare] =
+            Some(SimSeat { number, votes_in_old: false, votes_in_new: false, demoted_by: None });
         self.append(leader, configuration);
     }
 

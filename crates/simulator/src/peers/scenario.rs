@@ -1,6 +1,7 @@
 //! Draws the machines and the faults of a world of peers from a seed.
 
 use roles::RoleSettings;
+use wire::peer::PeerRole;
 
 use crate::rng::{RngStream, SimRng};
 
@@ -63,6 +64,7 @@ pub enum FaultTarget {
     Leader,
     Voter,
     Anybody,
+    Machine(usize),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,6 +82,8 @@ pub enum PeerFaultKind {
     Stop,
     StopForGood,
     StopOfAll,
+    /// A stop after which the peer starts with this pinned role.
+    Pin(Option<PeerRole>),
     /// Cuts off the target with a random set of others.
     Partition,
     FullDisk,
@@ -101,8 +105,11 @@ impl PeerScenario {
         let period_ms = settings.replace_after_ms.max(4000);
         let calm_at_ms = FAULTY_PERIODS * period_ms;
         let machines = draw_machines(rng, calm_at_ms);
-        let faults = (0..rng.in_range(0..=14)).map(|_| draw_fault(rng, period_ms)).collect();
+        let mut faults: Vec<_> = (0..rng.in_range(0..=14)).map(|_| draw_fault(rng, period_ms)).collect();
         let failures_per_million = rng.pick(&[0, 0, 50_000, 300_000]).unwrap_or(0);
+        if rng.happens(400_000) {
+            faults.extend((0..rng.in_range(1..=6)).map(|_| draw_pin(rng, period_ms)));
+        }
         Self { seed, settings, machines, faults, failures_per_million, calm_at_ms }
     }
 }
@@ -137,6 +144,11 @@ fn draw_machines(rng: &mut SimRng, calm_at_ms: u64) -> Vec<MachinePlan> {
         }
     };
     kinds.into_iter().map(plan).collect()
+}
+
+fn draw_pin(rng: &mut SimRng, period_ms: u64) -> PeerFault {
+    let roles = [None, Some(PeerRole::Voter), Some(PeerRole::Reserve), Some(PeerRole::Spare)];
+    PeerFault { kind: PeerFaultKind::Pin(rng.pick(&roles).flatten()), ..draw_fault(rng, period_ms) }
 }
 
 fn draw_fault(rng: &mut SimRng, period_ms: u64) -> PeerFault {

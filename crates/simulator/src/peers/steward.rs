@@ -7,7 +7,7 @@ use super::{
     events::{PeerChronicle, PeerEvent},
     invariants::DecisionChecker,
     keeper::SimKeeper,
-    machines::SimSite,
+    machines::{Comeback, MachinePower, SimRosterEntry, SimSite},
     raft::SimRaft,
     scenario::MachineKind,
 };
@@ -18,7 +18,7 @@ const PRESENCE_MS: u64 = 2000;
 const REPORT_INTERVAL_MS: u64 = 1000;
 /// A peer finds a new leader within this time.
 const LINK_DELAY_MS_MAX: u64 = 2000;
-/// Every change but a removal begins with an exchange of up to this length.
+/// Every change but a removal or a demotion begins with an exchange of up to this length.
 const PREPARATION_MS_MAX: u64 = 1000;
 /// A new reserve has the ledger within this time.
 const COPY_MS_MAX: u64 = 5000;
@@ -33,7 +33,7 @@ pub(super) struct SimCluster {
     pub(super) rng: SimRng,
     pub(super) chronicle: PeerChronicle,
     pub(super) failures_per_million: u32,
-    /// The number of changes that keepers have begun.
+    /// The number of changes that keepers have begun, unless a busy leader refused them at once.
     pub(super) changes: u64,
     /// The voter that a leader has asked to start an election.
     pub(super) heir: Option<usize>,
@@ -79,12 +79,13 @@ impl SimSteward {
         let observations = site.machines.iter().enumerate().map(|(index, other)| PeerObservation {
             id: other.id,
             role: PeerRole::Spare,
+            pinned_role: other.listed.pinned_role,
             leads: index == machine,
             zone: other.plan.zone.map(|zone| zone.to_string()),
             is_present: false,
             is_ready: false,
             has_room: true,
-            is_leaving: false,
+            is_leaving: other.listed.is_stopped,
             round_trip_us: None,
         });
         Self {
@@ -144,6 +145,7 @@ impl SimSteward {
                 link.next_report_ms = site.now_ms + REPORT_INTERVAL_MS;
                 seen.has_room = site.has_room(index);
                 seen.is_leaving = machine.is_leaving();
+                seen.pinned_role = machine.pinned_role;
                 seen.round_trip_us =
                     Some(own_place_us.abs_diff(machine.plan.place_us) + rng.in_range(0..=500));
                 raft.expel_if_removed(site, self.machine, index);
@@ -158,6 +160,14 @@ impl SimSteward {
                 };
             }
             seen.is_present = link.heard_ms.is_some_and(|heard_ms| site.now_ms - heard_ms <= PRESENCE_MS);
+            // A member that answers has started again, even before it reports.
+            seen.is_leaving &= machine.is_leaving() || link.heard_ms != Some(site.now_ms);
+            if reports {
+                site.machines[index].listed =
+                    SimRosterEntry { pinned_role: seen.pinned_role, is_stopped: seen.is_leaving };
+            } else {
+                seen.pinned_role = machine.listed.pinned_role;
+            }
         }
     }
 
@@ -166,6 +176,7 @@ impl SimSteward {
         let (event, verb) = match change.action {
             RoleAction::Recruit => (PeerEvent::Recruitment, "recruits"),
             RoleAction::Promote => (PeerEvent::Promotion, "promotes"),
+            RoleAction::Demote => (PeerEvent::Demotion, "demotes"),
             RoleAction::Remove => (PeerEvent::Removal, "removes"),
             RoleAction::Lead => (PeerEvent::Handover, "hands over to"),
         };
@@ -186,7 +197,8 @@ impl SimSteward {
     fn start_change(&mut self, cluster: &mut SimCluster, change: &RoleChange) {
         let Some(machine) = cluster.site.index_of(change.peer) else { return };
         let now_ms = cluster.site.now_ms;
-        let preparation_ms_max = if change.action == RoleAction::Remove { 0 } else { PREPARATION_MS_MAX };
+        let is_lowering = matches!(change.action, RoleAction::Demote | RoleAction::Remove);
+        let preparation_ms_max = if is_lowering { 0 } else { PREPARATION_MS_MAX };
         let begins_at_ms = Some(now_ms + cluster.rng.in_range(0..=preparation_ms_max));
         self.change = Some(SimChange {
             action: change.action,
@@ -194,8 +206,21 @@ impl SimSteward {
             begins_at_ms,
             until_ms: now_ms + CHANGE_TIMEOUT_MS,
         });
-        cluster.changes += 1;
+        cluster.changes += u64::from(!is_lowering || cluster.raft.is_idle(self.machine));
         self.advance_change(cluster);
+        if is_lowering && self.observations[machine].pinned_role.is_some() {
+            self.bring_back_unnoticed_losses(cluster);
+        }
+    }
+
+    /// An owner who pins one of three voters to a lower role gives up the tolerance of a loss. That includes a loss which the
+    /// leader has not noticed yet, so the world takes it back.
+    fn bring_back_unnoticed_losses(&self, cluster: &mut SimCluster) {
+        for (machine, seen) in cluster.site.machines.iter_mut().zip(&self.observations) {
+            if machine.is_gone() && seen.is_present {
+                machine.power = MachinePower::Down(Comeback::At(cluster.site.now_ms));
+            }
+        }
     }
 
     fn advance_change(&mut self, cluster: &mut SimCluster) {
@@ -242,6 +267,9 @@ impl SimCluster {
             }
             (RoleAction::Promote, PeerRole::Reserve) if is_ready => {
                 raft.append(leader, configuration.promoting(machine));
+            }
+            (RoleAction::Demote, PeerRole::Voter) if machine != leader => {
+                raft.append(leader, configuration.demoting(machine, leader));
             }
             (RoleAction::Remove, PeerRole::Voter | PeerRole::Reserve) if machine != leader => {
                 raft.append(leader, configuration.removing(machine));

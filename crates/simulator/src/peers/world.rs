@@ -178,7 +178,9 @@ impl PeerWorld<'_> {
         for machine in self.cluster.site.all() {
             match self.cluster.site.machines[machine].power {
                 MachinePower::Down(Comeback::At(at_ms)) if now_ms >= at_ms => {
-                    self.cluster.site.machines[machine].power = MachinePower::Running;
+                    let starting = &mut self.cluster.site.machines[machine];
+                    starting.power = MachinePower::Running;
+                    starting.pinned_role = starting.next_pinned_role;
                     self.cluster.chronicle.tell(now_ms, format_args!("m{machine} starts"));
                 }
                 MachinePower::Leaving { until_ms, .. } if now_ms >= until_ms => {
@@ -271,6 +273,8 @@ impl PeerWorld<'_> {
         let configuration = leader.map(|leader| raft.configuration(leader)).unwrap_or_default();
         let is_target = |machine: &usize| match (fault.kind, fault.target) {
             _ if site.machines[*machine].power != MachinePower::Running => false,
+            (PeerFaultKind::Pin(_), _) if !site.machines[*machine].plan.kind.is_peer() => false,
+            (_, FaultTarget::Machine(target)) => *machine == target,
             (PeerFaultKind::OperatorPromotes, _) => configuration.role(*machine) == PeerRole::Reserve,
             (PeerFaultKind::OperatorHandsOver, _) | (_, FaultTarget::Voter) => {
                 configuration.role(*machine) == PeerRole::Voter
@@ -309,6 +313,11 @@ impl PeerWorld<'_> {
             }
             PeerFaultKind::Stop => self.stop(machine, Comeback::At(until_ms)),
             PeerFaultKind::StopForGood => self.stop(machine, Comeback::Never),
+            PeerFaultKind::Pin(role) => {
+                site.machines[machine].next_pinned_role = role;
+                chronicle.note(PeerEvent::Pin);
+                self.stop(machine, Comeback::At(until_ms));
+            }
             PeerFaultKind::StopOfAll => {
                 chronicle.note(PeerEvent::StopOfAll);
                 for machine in site.all() {

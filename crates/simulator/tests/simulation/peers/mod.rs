@@ -90,3 +90,50 @@ fn the_only_voter_of_two_peers_hands_the_cluster_over_when_it_stops() {
         assert_eq!(report.chronicle.count(PeerEvent::Loss), 1, "{:#?}", report.chronicle.lines());
     }
 }
+
+#[test]
+fn a_rolling_restart_recruits_nobody() {
+    const FORMED_MS: u64 = 60_000;
+    for seed in 0..48_u8 {
+        let peers = 2 + seed % 6;
+        let zones = [1, 3][usize::from(seed / 6 % 2)];
+        // A restart of the process, or a reboot that takes longer than `replace_after_ms`.
+        let lasts_ms = [1000, 60_000][usize::from(seed / 12 % 2)];
+        let voters = [3, 5][usize::from(seed / 24)];
+        let turn_ms = |index: u8| FORMED_MS + u64::from(index) * (lasts_ms + 10_000);
+        let plan = |index: u8| MachinePlan {
+            kind: if index == 0 { MachineKind::Founder } else { MachineKind::Joiner },
+            zone: Some(index % zones),
+            place_us: 0,
+            starts_at_ms: 0,
+        };
+        let restart = |index: u8| PeerFault {
+            at_ms: turn_ms(index),
+            awaits_change: false,
+            kind: PeerFaultKind::Stop,
+            target: FaultTarget::Machine(index.into()),
+            lasts_ms,
+        };
+        let run = |restarts: u8| {
+            let scenario = PeerScenario {
+                seed: seed.into(),
+                settings: RoleSettings { voters, ..RoleSettings::default() },
+                machines: (0..peers).map(plan).collect(),
+                faults: (0..restarts).map(restart).collect(),
+                failures_per_million: 0,
+                calm_at_ms: turn_ms(restarts),
+            };
+            let report = run_peer_world(&scenario, &|settings| Box::new(RoleKeeper::new(settings)), true);
+            assert_eq!(report.violation, None, "{:#?}", report.chronicle.lines());
+            report.chronicle
+        };
+        let rolled = run(peers);
+        assert_eq!(rolled.count(PeerEvent::Release), u64::from(peers), "{:#?}", rolled.lines());
+        assert_eq!(
+            rolled.count(PeerEvent::Recruitment),
+            run(0).count(PeerEvent::Recruitment),
+            "{:#?}",
+            rolled.lines()
+        );
+    }
+}

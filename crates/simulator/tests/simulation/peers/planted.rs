@@ -23,6 +23,8 @@ enum PolicyBug {
     RestsAtEvenNumber,
     IgnoresZones,
     RotatesReserves,
+    IgnoresPin(PeerRole),
+    RemovesStoppingVoters,
 }
 
 struct PlantedKeeper {
@@ -45,12 +47,15 @@ impl PlantedKeeper {
             let is_voter = seen.role == PeerRole::Voter;
             match self.bug {
                 PolicyBug::ActsWithoutMajority if is_voter => seen.is_present = true,
-                PolicyBug::ReplacesAtFirstAbsence if is_voter && !seen.is_present => seen.is_leaving = true,
+                PolicyBug::ReplacesAtFirstAbsence if is_voter && !seen.is_present => {
+                    seen.pinned_role = Some(PeerRole::Spare);
+                }
                 PolicyBug::ForgetsAbsences if seen.role == PeerRole::Spare && !seen.is_present => {
                     seen.is_present = true;
                     seen.is_ready = false;
                 }
                 PolicyBug::ChoosesLeavingPeers if !is_voter => seen.is_leaving = false,
+                PolicyBug::IgnoresPin(role) if seen.pinned_role == Some(role) => seen.pinned_role = None,
                 PolicyBug::IgnoresZones => seen.zone = None,
                 _ => {}
             }
@@ -98,7 +103,8 @@ impl SimKeeper for PlantedKeeper {
                 change.action = RoleAction::Remove;
             }
             (PolicyBug::OverlapsChanges, ..) => self.keeper.finished(now_ms, true),
-            (PolicyBug::RestsAtEvenNumber, RoleAction::Remove, _) if is_voter => {
+            (PolicyBug::RemovesStoppingVoters, RoleAction::Demote, _) => change.action = RoleAction::Remove,
+            (PolicyBug::RestsAtEvenNumber, RoleAction::Demote | RoleAction::Remove, _) if is_voter => {
                 self.keeper.finished(now_ms, true);
                 return None;
             }
@@ -200,4 +206,17 @@ fn a_policy_that_ignores_zones_is_found() {
 #[test]
 fn an_endless_rotation_of_reserves_is_found() {
     assert_found(PolicyBug::RotatesReserves, "bounded churn", "without a fault");
+}
+
+#[test]
+fn a_policy_that_ignores_a_pinned_role_is_found() {
+    for role in [PeerRole::Voter, PeerRole::Reserve, PeerRole::Spare] {
+        assert_found(PolicyBug::IgnoresPin(role), "a pinned role is kept", role.name());
+    }
+    assert_found(PolicyBug::IgnoresPin(PeerRole::Spare), "the roles converge", "lacks its pinned role");
+}
+
+#[test]
+fn the_removal_of_a_stopping_voter_is_found() {
+    assert_found(PolicyBug::RemovesStoppingVoters, "a restart fetches no ledger", "after its stop");
 }
