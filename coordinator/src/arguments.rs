@@ -227,6 +227,9 @@ pub struct PeerArgs {
     /// The name of a group of machines that may fail together, such as a rack; the voters are spread over the zones
     #[arg(long, env = "QUORATE_ZONE", value_name = "NAME", value_parser = parse_name)]
     pub zone: Option<String>,
+    /// The role that this peer takes, and keeps also while it is away
+    #[arg(long, env = "QUORATE_ROLE", value_enum, default_value = "auto")]
+    pub role: RoleChoice,
     #[command(flatten)]
     pub server: ServerArgs,
     /// Continue with this peer's ledger, after more than half of the voters are permanently lost; the other peers
@@ -242,6 +245,18 @@ pub struct PeerArgs {
     pub worker: WorkerArgs,
     #[command(flatten)]
     pub state: StateDir,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum RoleChoice {
+    /// The leader chooses
+    Auto,
+    /// It always holds the ledger and a vote
+    Voter,
+    /// It always holds the ledger, and never votes
+    Reserve,
+    /// It never coordinates, and never receives the cluster's key
+    Spare,
 }
 
 // The flags of `serve` that `peer` refuses with a reason.

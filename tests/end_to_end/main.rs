@@ -41,6 +41,7 @@ mod organisation;
 mod packaged_scripts;
 mod partitions;
 mod peer_links;
+mod peer_plans;
 mod peer_roles;
 mod peer_views;
 mod peers;

@@ -90,6 +90,7 @@ fn the_precedence_is_flag_then_variable_then_file_then_default() {
         row("voters", "3", "default"),
         row("replace_after", "15s", "default"),
         row("zone", "(none)", "default"),
+        row("role", "auto", "default"),
         row("log_format", "json", &format!("file {file}:6")),
         row("log", "error", &format!("file {file}:5")),
     ];

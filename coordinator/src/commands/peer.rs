@@ -2,21 +2,30 @@
 
 use std::process::ExitCode;
 
-use cli::secret;
-use wire::token::{Role, Token, TokenError};
+use cli::{peer_state::PeerState, secret};
+use transport::identity::KEY_FILE;
+use wire::{
+    peer::PeerRole,
+    token::{Role, Token, TokenError},
+};
 
 use super::{gateway, serve};
 use crate::{
-    arguments::{PeerArgs, UnfitPeerArgs},
+    arguments::{PeerArgs, RoleChoice, UnfitPeerArgs},
     exit::CommandError,
     peer::{self, GatewayLauncher, PeerSettings, PeerStart, WorkerLaunch},
     server::state,
 };
 
 pub(super) async fn run(arguments: PeerArgs) -> Result<ExitCode, CommandError> {
-    let PeerArgs { join, zone, server, alone, unfit, worker_flags, worker, state } = arguments;
+    let PeerArgs { join, zone, role, server, alone, unfit, worker_flags, worker, state } = arguments;
     refuse_unfit(&unfit)?;
     let state_dir = state::coordinator_dir(state.state_dir.as_deref());
+    let founds = join.is_none() && !PeerState::dir(&state_dir).exists() && !state_dir.join(KEY_FILE).exists();
+    if founds && role == RoleChoice::Spare {
+        let reason = "a peer with --role spare never coordinates, so it cannot found a cluster; start it with --join TOKEN";
+        return Err(CommandError::Input(reason.to_owned()));
+    }
     let mut flags = worker_flags.0;
     flags.extend(gateway::certificates(&state).map(ToOwned::to_owned));
     let launch = WorkerLaunch::new(flags, worker.drain_for)?;
@@ -30,6 +39,12 @@ pub(super) async fn run(arguments: PeerArgs) -> Result<ExitCode, CommandError> {
         coordinator: serve::settings(&server, &state)?,
         name: worker.name.unwrap_or_else(cli::host_name),
         zone,
+        pinned_role: match role {
+            RoleChoice::Auto => None,
+            RoleChoice::Voter => Some(PeerRole::Voter),
+            RoleChoice::Reserve => Some(PeerRole::Reserve),
+            RoleChoice::Spare => Some(PeerRole::Spare),
+        },
         gateway,
         is_attached: server.attached,
         state_dir_flag: state
@@ -55,8 +70,7 @@ fn read_token(given: &str) -> Result<Token, CommandError> {
 fn refuse_unfit(unfit: &UnfitPeerArgs) -> Result<(), CommandError> {
     let UnfitPeerArgs { without_vote, standby_of, join_file, found_with } = unfit;
     let reason = if *without_vote {
-        "--without-vote: the leader chooses which peers vote; `coordinator serve --join TOKEN --without-vote` starts a \
-         member that keeps its role"
+        "--without-vote: the leader chooses which peers vote, unless --role reserve keeps this one without a vote"
     } else if standby_of.is_some() {
         "--standby-of: reserves already hold the ledger; `coordinator serve --standby-of` starts a standby"
     } else if join_file.is_some() || found_with.is_some() {

@@ -7,7 +7,7 @@
 use std::{process::ExitCode, time::Duration};
 
 use tokio::time::timeout;
-use transport::{CloseCode, Opening, connect_with};
+use transport::{CloseCode, Opening, awaited::NoLeader, connect_with};
 use wire::{
     group::LeaderStatus,
     limits::PROTOCOL_VERSION,
@@ -40,7 +40,7 @@ pub(super) async fn run(arguments: Probe) -> Result<ExitCode, CommandError> {
         let address = [vec![target.address.clone()], status.coordinators].concat().join(",");
         let group = Target { address, ..target };
         let checked = timeout(STEP_TIMEOUT, check_member(&group, own.member)).await;
-        checked.map_err(|_| CommandError::Leaderless(group.address))??;
+        checked.map_err(|_| CommandError::Leaderless(NoLeader::at(&group.address)))??;
     }
     println!("ready");
     Ok(ExitCode::from(DONE))

@@ -66,6 +66,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     if arguments.alone {
         group::force_standalone(coordinator_config.location()).await?;
     }
+    let roster = coordinator_config.roster.clone();
     let mut server = group::start(coordinator_config, listener, &stop)?;
     server::log_start(server.address, &key);
     println!(
@@ -100,6 +101,11 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     let failed = tokio::select! {
         () = interrupted() => {
             eprintln!("stopping");
+            let stopping = async {
+                stop.cancel();
+                server.tasks.wait().await;
+            };
+            group::stop_and_warn(&state_dir, &roster, settings.certificates.clone(), stopping).await;
             None
         }
         () = cli::detached(arguments.server.attached) => None,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ledger::time;
-use transport::address_list;
+use transport::{address_list, awaited::NoLeader};
 
 use crate::{
     arguments::Reach,
@@ -66,7 +66,7 @@ impl Destination {
                 Ok(Self::Cluster(Box::new((target, Some(client)))))
             }
             Ok(Err(error)) if is_group => Err(error),
-            Err(_) if is_group => Err(CommandError::Leaderless(address)),
+            Err(_) if is_group => Err(CommandError::Leaderless(NoLeader::at(&address))),
             Ok(Err(error)) => {
                 Ok(Self::Embedded(Some(format!("the coordinator at {address} is unavailable ({error})"))))
             }
@@ -91,7 +91,7 @@ pub(super) async fn read_only_client(reach: &Reach) -> Result<Client, CommandErr
     Client::connect_read_only(&target(reach)?).await
 }
 
-/// If a follower answered, prints its address and the time of its newest entry.
+/// If a follower answered, prints its address, the time of its newest entry, and the missing voters.
 pub(super) async fn note_if_stale(client: &Client) {
     if let Some(address) = client.follower_address() {
         let age =
@@ -100,6 +100,9 @@ pub(super) async fn note_if_stale(client: &Client) {
             "no leader was found: showing the state of the follower at {address}{}",
             age.unwrap_or_default()
         );
+    }
+    if let Some(no_leader) = client.no_leader() {
+        eprintln!("{}", no_leader.awaited());
     }
 }
 

@@ -14,6 +14,8 @@
 //! | `shared_ledger.rs` | applies committed proposals to the ledger |
 //! | `peer_service.rs` | serves and sends requests between coordinators |
 //! | `monitor.rs` | probes the other members and warns the operator |
+//! | `absentees.rs` | names the members that do not answer, for those warnings |
+//! | `stop_warning.rs` | warns if a stop leaves the group without a majority |
 //! | `cosigning.rs` | collects the members' signatures on a ledger root |
 //! | `ledger_copier.rs` | copies missing entries from a running coordinator |
 //! | `standalone.rs` | makes a member standalone after its group is lost |
@@ -21,6 +23,7 @@
 //! | `steward/` | keeps the roles of peers while this coordinator leads |
 //! | `roster_file.rs` | stores the roster of a member that is no peer |
 
+mod absentees;
 mod cosigning;
 pub mod joining;
 pub mod launch;
@@ -35,9 +38,11 @@ mod roster_file;
 mod shared_ledger;
 mod standalone;
 mod steward;
+mod stop_warning;
 mod tcp_entries;
 
 pub use lifecycle::{CoordinatorConfig, start};
 pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
 pub(crate) use monitor::free_bytes;
 pub use standalone::{force_standalone, overlay_log};
+pub(crate) use stop_warning::stop_and_warn;

@@ -23,10 +23,14 @@ use wire::{
 };
 
 use super::{
+    absentees,
     peer_service::{PeerService, record_move},
     peers::{call, other_members},
 };
-use crate::server::core::{CoreEvent, CoreRequest};
+use crate::server::{
+    core::{CoreEvent, CoreRequest},
+    peer_group::PeerGroup,
+};
 
 const PERIOD: Duration = Duration::from_millis(500);
 const ARCHIVE_PERIOD: Duration = Duration::from_secs(2);
@@ -82,7 +86,7 @@ async fn probe_members(peers: &PeerService) {
         let majority_lost = 2 * voters(&away) >= voters(&group.views().now().members).max(1);
         peers.health.send_modify(|health| {
             health.majority_lost = majority_lost;
-            health.away = away.into_iter().map(|member| member.address).collect();
+            absentees::record(health, away, peers.roster());
             health.clock_offsets_ms = clock_offsets_ms;
         });
     }

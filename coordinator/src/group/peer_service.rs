@@ -349,6 +349,7 @@ impl PeerService {
                 sent_bytes: None,
                 received_bytes: None,
                 obstacle: None,
+                delay: None,
             }
         };
         newest.roster.entries.iter().map(status).collect()
@@ -537,7 +538,9 @@ impl PeerGroup for PeerService {
         let health = self.health();
         let status = |member: Member| MemberStatus {
             number: member.number,
-            leads: view.leader == Some(member.number) && !(view.leads && health.majority_lost),
+            leads: view.leader == Some(member.number)
+                && !(view.leads && health.majority_lost)
+                && !health.away.contains(&member.address),
             votes: member.votes,
             term: view.term,
             behind: behind.iter().find(|(number, _)| *number == member.number).map_or(0, |(_, count)| *count),

@@ -75,6 +75,7 @@ pub(crate) struct PeerSettings {
     pub(crate) coordinator: CoordinatorSettings,
     pub(crate) name: String,
     pub(crate) zone: Option<String>,
+    pub(crate) pinned_role: Option<PeerRole>,
     pub(crate) gateway: Option<GatewayLauncher>,
     pub(crate) is_attached: bool,
     /// The flag that names this state directory in a command, or nothing for the default one.
@@ -168,7 +169,8 @@ pub(crate) async fn run(
     if let Some(gateway) = &mut peer.gateway {
         children::end(gateway).await;
     }
-    peer.post.vacate().await;
+    let certificates = peer.settings.coordinator.certificates.clone();
+    group::stop_and_warn(&peer.directory.path, &peer.roster, certificates, peer.post.vacate()).await;
     lived?;
     let code = supervised.map_err(CommandError::coordinator)??;
     if code.is_some() {
@@ -328,6 +330,7 @@ impl RunningPeer {
             key: own_key.clone(),
             name: self.settings.name.clone(),
             zone: self.settings.zone.clone(),
+            pinned_role: self.settings.pinned_role,
             state_dir: path.clone(),
             roster: self.roster.clone(),
             config: config.clone(),
@@ -442,6 +445,8 @@ impl RunningPeer {
                 }
                 self.give_worker(worker);
             }
+            LeaderLinkEvent::Order(PeerOrder::Join(_))
+                if self.settings.pinned_role == Some(PeerRole::Spare) => {}
             LeaderLinkEvent::Order(PeerOrder::Join(token)) => self.begin_join(token),
             LeaderLinkEvent::Order(PeerOrder::Leave { member }) => self.begin_leave(member).await?,
             LeaderLinkEvent::Order(PeerOrder::Released) => self.is_released = true,

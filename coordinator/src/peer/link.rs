@@ -18,7 +18,7 @@ use wire::{
     identity::SecretKey,
     limits::PROTOCOL_VERSION,
     message::{Hello, Introduction, Welcome},
-    peer::{PeerIntroduction, PeerOrder, PeerReport},
+    peer::{PeerIntroduction, PeerOrder, PeerReport, PeerRole},
     token::Credential,
 };
 
@@ -57,6 +57,7 @@ pub(super) struct LeaderLink {
     pub(super) key: SecretKey,
     pub(super) name: String,
     pub(super) zone: Option<String>,
+    pub(super) pinned_role: Option<PeerRole>,
     pub(super) state_dir: PathBuf,
     pub(super) roster: KnownRoster,
     pub(super) config: ConnectionConfig,
@@ -92,7 +93,7 @@ impl LeaderLink {
             let leader = match leaders.leader_within(RESPONSE_TIMEOUT).await {
                 Ok(leader) => leader,
                 Err(error) => {
-                    let silent = || format!("no leader answers at {}", address_list::without_tcp(&given));
+                    let silent = || leaders.no_leader(&self.roster).to_string();
                     log_once(error.map_or_else(silent, |error| error.to_string()));
                     continue;
                 }
@@ -225,7 +226,7 @@ impl LeaderLink {
             is_leaving: self.announcement.borrow().is_leaving,
             sent_bytes: traffic.sent_bytes,
             received_bytes: traffic.received_bytes,
-            ..on_disk
+            ..on_disk.pinned(self.pinned_role)
         }
     }
 

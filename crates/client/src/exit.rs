@@ -4,7 +4,7 @@ use std::{error::Error, path::PathBuf, process::ExitCode};
 
 pub use cli::exit::{DONE, FALSE, FILES, INCOMPLETE, INTERRUPTED, NEITHER, REFUSED, UNREACHABLE};
 use cli::{IncompleteTlsArgs, secret::SecretError};
-use transport::{ConnectError, FrameError, StreamError, identity::IdentityError};
+use transport::{ConnectError, FrameError, StreamError, awaited::NoLeader, identity::IdentityError};
 
 /// Why a command failed, in one sentence for its user.
 #[derive(Debug, thiserror::Error)]
@@ -31,12 +31,8 @@ pub enum CommandError {
          key before you repeat it"
     )]
     ProposalUnanswered { key: String, reason: String },
-    /// The group at these addresses has no leader.
-    #[error(
-        "none of the coordinators at {0} leads: more than half of them must be running and \
-         able to reach each other"
-    )]
-    Leaderless(String),
+    #[error("{0}")]
+    Leaderless(NoLeader),
     /// A file operation failed.
     #[error("cannot {action} {}: {source}", path.display())]
     File {

@@ -48,7 +48,9 @@ use bytes::Bytes;
 use cli::{TlsArgs, known_coordinators::KnownCoordinators, paths, secret};
 use record::ledger::{Entry, Submitted};
 use tokio::sync::Mutex;
-use transport::{Backoff, CertificateFiles, Connection, ConnectionConfig, Stream, WaysIn, identity};
+use transport::{
+    Backoff, CertificateFiles, Connection, ConnectionConfig, Stream, WaysIn, awaited::NoLeader, identity,
+};
 use wire::{
     head::ProvenEntry,
     health::Health,
@@ -288,8 +290,12 @@ impl Client {
     /// failures.
     ///
     /// # Errors
-    /// Returns `broken` if all attempts fail, or the first error that a retry cannot fix.
-    pub async fn reconnect(self, backoff: &mut Backoff, broken: CommandError) -> Result<Self, CommandError> {
+    /// Returns `broken` or the lack of a leader if all attempts fail, or the first error that a retry cannot fix.
+    pub async fn reconnect(
+        self,
+        backoff: &mut Backoff,
+        mut broken: CommandError,
+    ) -> Result<Self, CommandError> {
         let mut target = self.target();
         if let Some(coordinators) = self.link().coordinators().await {
             target.address = coordinators;
@@ -298,6 +304,12 @@ impl Client {
             backoff.wait().await;
             match Self::connect_for(&target, self.is_read_only).await {
                 Err(CommandError::Connect(error)) if error.is_temporary() => {}
+                Err(leaderless @ CommandError::Leaderless(_)) => {
+                    if leaderless.to_string() != broken.to_string() {
+                        tracing::warn!("{leaderless}");
+                    }
+                    broken = leaderless;
+                }
                 Err(error) if error.is_broken() => {}
                 connected => return connected,
             }
@@ -365,7 +377,7 @@ impl Client {
                 }
             }
         }
-        Err(CommandError::Leaderless(self.target().address))
+        Err(CommandError::Leaderless(NoLeader::at(&self.target().address)))
     }
 
     async fn open(&self, request: Request) -> Result<Stream, CommandError> {
@@ -839,6 +851,11 @@ impl Client {
     #[must_use]
     pub fn follower_address(&self) -> Option<String> {
         self.link().follower_address().map(str::to_owned)
+    }
+
+    /// Returns why a follower answers in place of the leader.
+    pub fn no_leader(&self) -> Option<NoLeader> {
+        self.link().no_leader.clone()
     }
 
     /// Closes the connection. A client with a token first records the coordinator, which takes a round trip,

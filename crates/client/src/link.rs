@@ -10,12 +10,14 @@ use tokio::{
 };
 use transport::{
     CloseCode, ConnectError, Connection, ConnectionLost, LeaderWatch, Opening, Stream, address_list,
+    awaited::NoLeader,
     connect_with,
     leader_watch::{CoordinatorAddresses, HEAD_START, KnownLeader},
 };
 use wire::{
     limits::PROTOCOL_VERSION,
     message::{Hello, Introduction, Request, Welcome},
+    peer::PeerRole,
 };
 
 use super::{RESPONSE_TIMEOUT, Target};
@@ -35,6 +37,8 @@ pub(super) struct CoordinatorLink {
     is_member: bool,
     /// The coordinator's address, if the link was opened to any member instead of the leader.
     follower_address: Option<String>,
+    /// Why the link was opened to any member.
+    pub(super) no_leader: Option<NoLeader>,
     /// The stream that carried the hello. It stays open for the life of the connection.
     control: Mutex<HelloStream>,
     /// `None` for a client that records nothing.
@@ -86,9 +90,11 @@ impl CoordinatorLink {
     pub(super) async fn open(target: &Target, is_read_only: bool) -> Result<Self, CommandError> {
         let timeout = if is_read_only { READ_ONLY_LEADER_TIMEOUT } else { LEADER_TIMEOUT };
         match Self::open_to_leader(target, timeout).await {
-            Err(leaderless @ CommandError::Leaderless(_)) if is_read_only => {
-                Self::open_to_any(target).await.ok_or(leaderless)
-            }
+            Err(CommandError::Leaderless(no_leader)) if is_read_only => match Self::open_to_any(target).await
+            {
+                Some(link) => Ok(Self { no_leader: Some(no_leader), ..link }),
+                None => Err(CommandError::Leaderless(no_leader)),
+            },
             opened => opened,
         }
     }
@@ -99,6 +105,10 @@ impl CoordinatorLink {
         for address in target.ways_in.members(&target.address) {
             let target = target.clone();
             tries.spawn(async move {
+                // A voter's state is newer than that of a member which lost its vote when it stopped.
+                if target.ways_in.roster().role_at(&address).is_some_and(|role| role != PeerRole::Voter) {
+                    tokio::time::sleep(HEAD_START).await;
+                }
                 let Target { key, coordinator, .. } = &target;
                 let config = target.connection();
                 let connection =
@@ -136,7 +146,7 @@ impl CoordinatorLink {
         let record =
             |known| RosterRecorder::start(known, target.ways_in.roster().clone(), connection.clone());
         let rosters = target.known.clone().map(record);
-        Ok(Self { connection, is_member, follower_address: None, control, rosters })
+        Ok(Self { connection, is_member, follower_address: None, no_leader: None, control, rosters })
     }
 
     /// Sends a request followed by its payload `parts`, and waits until the client is admitted. The call that
@@ -250,8 +260,7 @@ async fn connect_to_leader(
         Ok(connection) = direct, if is_direct_pending => return Ok((connection, None)),
         found = leader_watch.leader_within(timeout) => found,
     };
-    let leaderless =
-        || CommandError::Leaderless(address_list::without_tcp(&ways_in.members(address).join(",")));
+    let leaderless = || CommandError::Leaderless(leader_watch.no_leader(ways_in.roster()));
     let KnownLeader { term, address } =
         found.map_err(|error| error.map_or_else(leaderless, CommandError::from))?;
     let connection = connect_with(key, *coordinator, &address, CONNECT_TIMEOUT, &config).await?;

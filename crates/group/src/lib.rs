@@ -404,6 +404,17 @@ impl Group {
         )
     }
 
+    /// Makes a voter a learner. The future must be awaited to completion.
+    ///
+    /// # Errors
+    /// Fails if this member is not the leader, or if another membership change is in progress.
+    pub fn demote(&self, member: u64) -> BoxFuture<'_, Result<(), GroupError>> {
+        let change = ChangeMembers::RemoveVoters(BTreeSet::from([member]));
+        Box::pin(
+            async move { self.raft.change_membership(change, true).await.map_err(write_error).map(drop) },
+        )
+    }
+
     /// Waits until a member has nearly the whole log. A lagging voter would delay commits.
     ///
     /// # Errors

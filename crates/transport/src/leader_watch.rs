@@ -27,6 +27,7 @@ pub use crate::address_list::addresses;
 use crate::{
     Backoff, ClientEndpoints, ConnectError, ConnectionConfig, Opening,
     address_list::udp_of,
+    awaited::{NoLeader, RollCall},
     connect_from,
     gossip::{Contact, RosterIntake, Seeker},
     known_roster::KnownRoster,
@@ -203,6 +204,14 @@ impl LeaderWatch {
     /// After the timeout, the most informative error from a server that responded, if there is one.
     pub async fn leader_within(&mut self, limit: Duration) -> Result<KnownLeader, Option<ConnectError>> {
         timeout(limit, self.leader()).await.map_err(|_| self.view.borrow().reason())
+    }
+
+    /// Names the machines that the watch waits for, after [`LeaderWatch::leader_within`] has found no leader.
+    #[must_use]
+    pub fn no_leader(&self, roster: &KnownRoster) -> NoLeader {
+        let statuses = &self.view.borrow().statuses;
+        let (answering, silent) = statuses.keys().cloned().partition(|address| statuses[address].is_some());
+        NoLeader::new(&RollCall { answering, silent }, roster)
     }
 
     /// Waits for a leader with a term above `term`, or above the current leader's if `term` is `None`.

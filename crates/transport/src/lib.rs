@@ -12,6 +12,7 @@
 #![forbid(unsafe_code)]
 
 pub mod address_list;
+pub mod awaited;
 pub mod backoff;
 pub mod blob;
 pub mod close;

@@ -21,6 +21,10 @@ pub struct Health {
     pub majority_lost: bool,
     /// The members that do not respond to probes.
     pub away: BTreeSet<String>,
+    /// The names of the peers among them.
+    pub away_names: BTreeMap<String, String>,
+    /// The voters among them, as messages name them.
+    pub awaited_voters: Vec<String>,
     /// How far each member's clock is ahead of the local clock.
     pub clock_offsets_ms: BTreeMap<String, i64>,
     /// How far the newest entry's timestamp is ahead of the local clock.
@@ -42,15 +46,20 @@ impl Health {
     pub fn warnings(&self) -> BTreeMap<String, String> {
         let mut warnings = BTreeMap::new();
         if self.majority_lost {
+            let awaited = match self.awaited_voters.as_slice() {
+                [] => String::new(),
+                voters => format!("; waiting for {}", voters.join(", ")),
+            };
             warnings.insert(
                 "majority lost".to_owned(),
-                "nothing is decided until more than half of the coordinators are back".to_owned(),
+                format!("nothing is decided until more than half of the coordinators are back{awaited}"),
             );
         }
         for address in &self.away {
+            let name = self.away_names.get(address).map_or("it", String::as_str);
             warnings.insert(
                 format!("member away at {address}"),
-                "check that it runs, and that --advertise names an address that reaches it".to_owned(),
+                format!("check that {name} runs, and that --advertise names an address that reaches it"),
             );
         }
         for (address, offset_ms) in &self.clock_offsets_ms {

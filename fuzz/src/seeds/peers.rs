@@ -19,6 +19,7 @@ pub fn reports() -> Vec<PeerReport> {
         is_leaving: true,
         sent_bytes: 1000,
         received_bytes: 2000,
+        pinned_role: Some(PeerRole::Reserve),
     };
     vec![member, PeerReport::default()]
 }
@@ -48,6 +49,8 @@ pub fn roster() -> Roster {
         role: PeerRole::Voter,
         member: Some(7),
         last_change: Some(RoleChangeNote { at_ms: 5, reason: "replaces bea, which stayed away".to_owned() }),
+        pinned_role: Some(PeerRole::Voter),
+        is_stopped: true,
     };
     let fixed = RosterEntry {
         key: None,
@@ -57,6 +60,8 @@ pub fn roster() -> Roster {
         role: PeerRole::Reserve,
         member: Some(8),
         last_change: None,
+        pinned_role: None,
+        is_stopped: false,
     };
     let spare =
         RosterEntry { key: Some(worker(2).node_id()), role: PeerRole::Spare, member: None, ..fixed.clone() };
@@ -96,6 +101,7 @@ pub fn statuses() -> Vec<PeerStatus> {
         sent_bytes: Some(1000),
         received_bytes: None,
         obstacle: Some("its disk is too full".to_owned()),
+        delay: Some("it was stopped".to_owned()),
     };
     roster().entries.into_iter().map(status).collect()
 }

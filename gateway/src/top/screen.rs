@@ -453,6 +453,8 @@ mod tests {
             role: if number < 3 { PeerRole::Voter } else { PeerRole::Spare },
             member: None,
             last_change: Some(RoleChangeNote { at_ms: 0, reason: "it joined".to_owned() }),
+            pinned_role: None,
+            is_stopped: false,
         };
         let status = PeerStatus {
             entry,
@@ -462,6 +464,7 @@ mod tests {
             sent_bytes: Some(1_000),
             received_bytes: Some(2_000),
             obstacle: None,
+            delay: None,
         };
         PeerRow::new(status, true, 5_000)
     }

@@ -232,7 +232,7 @@ impl LeaderTracker {
                 Err(SessionEnd::Failed { reason: error.to_string(), kind: JoinFailure::of(&error) })
             }
             Err(None) => {
-                let reason = "the coordinators have no leader: more than half of them must be up".to_owned();
+                let reason = watch.no_leader(self.ways_in.roster()).to_string();
                 Err(SessionEnd::Failed { reason, kind: JoinFailure::Transient })
             }
         }

@@ -115,6 +115,8 @@ fn entry(number: u8, address: &str, role: PeerRole) -> RosterEntry {
         role,
         member: None,
         last_change: None,
+        pinned_role: None,
+        is_stopped: false,
     }
 }
 
