@@ -185,7 +185,7 @@ fn a_worker_and_a_client_return_with_old_tokens_after_all_coordinators_have_chan
     for member in members {
         cluster.stop(member);
     }
-    cluster.wait_for_roles(3, 0, 0);
+    cluster.wait_for_roster(spare, |cluster, roster| cluster.with_role(roster, PeerRole::Voter).len() == 3);
     succeeds(&outsider.status());
     drop(outsider.join());
 
