@@ -44,6 +44,7 @@ mod outages;
 mod packaged_scripts;
 mod partitions;
 mod peer_links;
+mod peer_plans;
 mod peer_roles;
 mod peer_views;
 mod peers;

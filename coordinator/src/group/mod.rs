@@ -14,6 +14,8 @@
 //! | `shared_ledger.rs` | applies committed proposals to the ledger |
 //! | `peer_service.rs` | serves and sends requests between coordinators |
 //! | `monitor.rs` | probes the other members and warns the operator |
+//! | `absentees.rs` | names the members that do not answer, for those warnings |
+//! | `stop_warning.rs` | warns if a stop leaves the group without a majority |
 //! | `relocation.rs` | follows changes of addresses, and makes a leader resign that nobody can call |
 //! | `own_address.rs` | finds an address at which other machines reach this one |
 //! | `hints.rs` | reads the addresses that the state directory knows |
@@ -25,6 +27,7 @@
 //! | `steward/` | keeps the roles of peers while this coordinator leads |
 //! | `roster_file.rs` | stores the roster of a member that is no peer |
 
+mod absentees;
 mod cosigning;
 pub(crate) mod hints;
 pub mod joining;
@@ -43,6 +46,7 @@ pub(crate) mod rotation;
 mod shared_ledger;
 mod standalone;
 mod steward;
+mod stop_warning;
 mod tcp_entries;
 
 pub use lifecycle::CoordinatorConfig;
@@ -50,3 +54,4 @@ pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
 pub(crate) use monitor::free_bytes;
 pub use rotation::start;
 pub use standalone::{force_standalone, overlay_log};
+pub(crate) use stop_warning::stop_and_warn;

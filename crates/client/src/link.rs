@@ -10,12 +10,14 @@ use tokio::{
 };
 use transport::{
     Backoff, CloseCode, ConnectError, Connection, ConnectionLost, LeaderWatch, Opening, Stream, address_list,
+    awaited::NoLeader,
     connect_with,
     leader_watch::{CoordinatorAddresses, HEAD_START},
 };
 use wire::{
     limits::PROTOCOL_VERSION,
     message::{Hello, Introduction, Request, Welcome},
+    peer::PeerRole,
 };
 
 use super::{RESPONSE_TIMEOUT, Target};
@@ -38,6 +40,8 @@ pub(super) struct CoordinatorLink {
     is_member: bool,
     /// The coordinator's address, if the link was opened to any member instead of the leader.
     follower_address: Option<String>,
+    /// Why the link was opened to any member.
+    pub(super) no_leader: Option<NoLeader>,
     /// The stream that carried the hello. It stays open for the life of the connection.
     control: Mutex<HelloStream>,
     /// `None` for a client that records nothing.
@@ -89,9 +93,11 @@ impl CoordinatorLink {
     pub(super) async fn open(target: &Target, is_read_only: bool) -> Result<Self, CommandError> {
         let timeout = if is_read_only { READ_ONLY_LEADER_TIMEOUT } else { LEADER_TIMEOUT };
         match Self::open_to_leader(target, timeout).await {
-            Err(leaderless @ CommandError::Leaderless(_)) if is_read_only => {
-                Self::open_to_any(target).await.ok_or(leaderless)
-            }
+            Err(CommandError::Leaderless(no_leader)) if is_read_only => match Self::open_to_any(target).await
+            {
+                Some(link) => Ok(Self { no_leader: Some(no_leader), ..link }),
+                None => Err(CommandError::Leaderless(no_leader)),
+            },
             opened => opened,
         }
     }
@@ -102,6 +108,10 @@ impl CoordinatorLink {
         for address in target.ways_in.members(&target.address) {
             let target = target.clone();
             tries.spawn(async move {
+                // A voter's state is newer than that of a member which lost its vote when it stopped.
+                if target.ways_in.roster().role_at(&address).is_some_and(|role| role != PeerRole::Voter) {
+                    tokio::time::sleep(HEAD_START).await;
+                }
                 let connection = connect(&target, &address).await.ok()?;
                 let link = Self::send_hello(connection, &target, Introduction::Reader, None).await.ok()?;
                 link.await_welcome(&target).await.ok()?;
@@ -137,7 +147,7 @@ impl CoordinatorLink {
         let record =
             |known| RosterRecorder::start(known, target.ways_in.roster().clone(), connection.clone());
         let rosters = target.known.clone().map(record);
-        Ok(Self { connection, is_member, follower_address: None, control, rosters })
+        Ok(Self { connection, is_member, follower_address: None, no_leader: None, control, rosters })
     }
 
     /// Sends a request followed by its payload `parts`, and waits until the client is admitted. The call that
@@ -252,9 +262,9 @@ async fn connect_to_leader(
         Ok(connection) = direct, if is_direct_pending => return Ok((connection, None)),
         found = leader_watch.leader_within(timeout) => found,
     };
-    let leaderless =
-        || CommandError::Leaderless(address_list::without_tcp(&ways_in.members(address).join(",")));
-    let mut leader = found.map_err(|error| error.map_or_else(leaderless, CommandError::from))?;
+    let leaderless = |watch: &LeaderWatch| CommandError::Leaderless(watch.no_leader());
+    let mut leader =
+        found.map_err(|error| error.map_or_else(|| leaderless(&leader_watch), CommandError::from))?;
     let mut backoff = Backoff::between_ms(25, 200);
     let connection = loop {
         match connect(target, &leader.address).await {
@@ -263,7 +273,7 @@ async fn connect_to_leader(
                 if backoff.failures() < HANDSHAKE_RETRIES_MAX =>
             {
                 backoff.wait().await;
-                leader = leader_watch.leader_within(timeout).await.map_err(|_| leaderless())?;
+                leader = leader_watch.leader_within(timeout).await.map_err(|_| leaderless(&leader_watch))?;
             }
             connected => break connected?,
         }

@@ -13,6 +13,7 @@
 
 pub mod address_list;
 mod announcing;
+pub mod awaited;
 pub mod backoff;
 pub mod blob;
 pub mod close;
