@@ -16,13 +16,16 @@ use super::ledger_view;
 use crate::{
     arguments::Backup,
     exit::{CommandError, DONE},
-    group::{GROUP_DIR, LEFT_DIR},
+    group::{
+        GROUP_DIR, LEFT_DIR,
+        recovery::{GENERATIONS_FILE, LAST_START_FILE, returning::KEPT_DIR},
+    },
     server::state,
 };
 
 /// Files that are not copied directly: the backup holds their content in another form, or they belong to the
-/// running process or to this machine.
-const EXCLUDED: [&str; 9] = [
+/// running process or to this machine. Without the member key and the generations, a restored backup can stop no cluster.
+const EXCLUDED: [&str; 12] = [
     ledger::ARCHIVE_DIR,
     DATABASE_FILE,
     HEAD_FILE,
@@ -30,6 +33,9 @@ const EXCLUDED: [&str; 9] = [
     LOCK_FILE,
     GROUP_DIR,
     LEFT_DIR,
+    GENERATIONS_FILE,
+    LAST_START_FILE,
+    KEPT_DIR,
     PEER_DIR,
     PEER_WORKER_DIR,
 ];

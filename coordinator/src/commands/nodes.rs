@@ -1,5 +1,5 @@
 //! Implements the commands that list and manage workers and clients: `workers`, `clients`, `share`, `remove`,
-//! `drain`, `readmit` and `revoke`.
+//! `drain` and `readmit`.
 
 use std::{
     process::ExitCode,
@@ -10,17 +10,19 @@ use cli::byte_size::ByteSize;
 use record::setting::{ClusterSetting, ON, account_name};
 use serde::Serialize;
 use wire::{
+    generation::KeyHolder,
     identity::NodeId,
     message::Request,
-    peer::{PeerStatus, RosterEntry},
+    peer::RosterEntry,
     status::{ClientStatus, WorkerStatus},
 };
 
 use super::{session, unit_table};
 use crate::{
-    arguments::{OneWorker, Query, Readmit, Remove, Revoke, Share, WorkersArgs},
+    arguments::{OneWorker, Query, Readmit, Remove, Share, WorkersArgs},
     client::Client,
     exit::{CommandError, DONE},
+    group::recovery::member_identity,
     server::admission::OWNER,
 };
 
@@ -213,29 +215,9 @@ pub(super) async fn readmit(arguments: Readmit) -> Result<ExitCode, CommandError
     Ok(ExitCode::from(DONE))
 }
 
-pub(super) async fn revoke(arguments: Revoke) -> Result<ExitCode, CommandError> {
-    let client = session::client(&arguments.reach).await?;
-    // A full key is accepted even if unknown, so that a node can be revoked before it joins.
-    let key = if let Some(key) = NodeId::from_hex(&arguments.key) {
-        key
-    } else {
-        let workers = client.workers().await?;
-        // If the coordinator lists no clients, a worker can still be found.
-        let clients = client.clients().await.unwrap_or_default();
-        // A peer shares its key with its worker, which may be off the list.
-        let peers = client.peers().await?.into_iter().filter_map(NamedNode::of_peer);
-        let listed = workers.iter().map(NamedNode::from).chain(clients.iter().map(NamedNode::from));
-        find(&arguments.key, listed.chain(peers))?
-    };
-    client.request(Request::Revoke(key)).await?;
-    client.close().await;
-    println!("the key {key} is revoked");
-    Ok(ExitCode::from(DONE))
-}
-
-/// A worker, client or peer that the user can select by name or key prefix.
+/// A worker, client, peer or member that the user can select by name or key prefix.
 #[derive(Debug)]
-struct NamedNode {
+pub(super) struct NamedNode {
     key: NodeId,
     /// For a client, the name of its operator.
     name: String,
@@ -245,9 +227,20 @@ struct NamedNode {
 
 impl NamedNode {
     /// Returns `None` for a member that is no peer.
-    fn of_peer(peer: PeerStatus) -> Option<Self> {
-        let RosterEntry { key, name, address, .. } = peer.entry;
-        Some(Self { key: key?, description: format!("peer {name} at {address}"), name })
+    pub(super) fn of_peer(peer: &RosterEntry) -> Option<Self> {
+        let RosterEntry { key, name, address, .. } = peer;
+        Some(Self { key: (*key)?, description: format!("peer {name} at {address}"), name: name.clone() })
+    }
+
+    pub(super) fn matches(&self, text: &str) -> bool {
+        !text.is_empty() && (self.name == text || self.key.to_string().starts_with(text))
+    }
+}
+
+impl From<&KeyHolder> for NamedNode {
+    fn from(holder: &KeyHolder) -> Self {
+        let description = format!("the member at {}", holder.address);
+        Self { key: member_identity(holder.member), name: String::new(), description }
     }
 }
 
@@ -266,11 +259,8 @@ impl From<&ClientStatus> for NamedNode {
 }
 
 /// Returns the key of the only node that has this name or key prefix.
-fn find(text: &str, members: impl Iterator<Item = NamedNode>) -> Result<NodeId, CommandError> {
-    let is_match = |member: &NamedNode| {
-        !text.is_empty() && (member.name == text || member.key.to_string().starts_with(text))
-    };
-    let mut matches: Vec<NamedNode> = members.filter(is_match).collect();
+pub(super) fn find(text: &str, members: impl Iterator<Item = NamedNode>) -> Result<NodeId, CommandError> {
+    let mut matches: Vec<NamedNode> = members.filter(|member| member.matches(text)).collect();
     // The same key may belong to both a worker and a client.
     matches.sort_by_key(|member| member.key);
     matches.dedup_by_key(|member| member.key);

@@ -3,19 +3,23 @@
 
 use std::{net::SocketAddr, path::Path, time::Duration};
 
-use cli::Address;
+use cli::{Address, peer_state::PeerState};
 use ledger::DATABASE_FILE;
 use roles::RoleSettings;
 use transport::{
-    CertificateFiles, ConnectionConfig, LeaderWatch, ListenerConfig,
+    CertificateFiles, LeaderWatch, ListenerConfig,
     address_list::{names_several, without_tcp},
     known_roster::KnownRoster,
-    leader_watch,
 };
 use wire::identity::SecretKey;
 
-use super::{lifecycle::CoordinatorConfig, membership::Membership};
+use super::{
+    lifecycle::CoordinatorConfig,
+    membership::Membership,
+    recovery::{AloneFlag, Survivor},
+};
 use crate::{
+    client::Target,
     exit::CommandError,
     server::{ServeError, ServerOptions, state},
     tcp_args::TcpArgs,
@@ -102,36 +106,59 @@ pub fn interrupted_join() -> CommandError {
     CommandError::Input(reason.to_owned())
 }
 
-/// Prevents a member of a group from continuing alone by mistake, which would fork the ledger.
+/// Returns the address of the leader that the survivor's group still has.
+pub(crate) async fn find_leader(survivor: &Survivor<'_>, owner: &Target) -> Option<String> {
+    let others = survivor.others.iter().cloned().reduce(|list, address| format!("{list},{address}"))?;
+    let mut leader_watch = LeaderWatch::new(&owner.key, owner.coordinator, &others, &owner.connection());
+    Some(without_tcp(&leader_watch.leader_within(PEERS_TIMEOUT).await.ok()?.address))
+}
+
+/// Begins a generation if `--alone` was added at this start, and prevents a member from continuing alone by mistake, which
+/// would fork the ledger.
 ///
 /// # Errors
 /// Fails with the way to start this coordinator.
-pub async fn check_alone(
+pub async fn settle_alone(
     state_dir: &Path,
     alone: bool,
     key: &SecretKey,
     certificates: Option<&CertificateFiles>,
 ) -> Result<(), CommandError> {
+    let flag = AloneFlag::read(state_dir, alone).map_err(ServeError::state(state_dir))?;
+    if alone && let Some(survivor) = Survivor::read(state_dir, key)? {
+        let membership = Membership::read(state_dir).map_err(ServeError::state(state_dir))?;
+        let membership = membership.filter(|own| !own.is_leaving);
+        let owner = Target::of_owner(String::new(), key, certificates.cloned());
+        if flag == AloneFlag::Repeated && membership.is_some() {
+            eprintln!(
+                "--alone is ignored, because the last start had it too; `coordinator recover` recovers again"
+            );
+        } else if let Some(leader) = find_leader(&survivor, &owner).await {
+            // After an unrecorded start with the flag, `serve` has founded this group, and a peer may have any role in it.
+            let may_be_left_over =
+                membership.is_some_and(|own| own.is_founder || PeerState::dir(state_dir).exists());
+            if flag != AloneFlag::Unrecorded || !may_be_left_over {
+                return Err(CommandError::Input(format!(
+                    "another coordinator of the group leads, at {leader}: start this one without --alone, or a copy with --join TOKEN"
+                )));
+            }
+            eprintln!("--alone is ignored, because another coordinator of the group leads, at {leader}");
+        } else {
+            let generation = Box::pin(survivor.begin_generation()).await?;
+            eprintln!(
+                "generation {generation} has begun from this ledger, which may lack the last decisions; --alone acts again \
+                 only after a start without it"
+            );
+        }
+    }
+    check_membership(state_dir)?;
+    Ok(AloneFlag::record(state_dir, alone).map_err(ServeError::state(state_dir))?)
+}
+
+fn check_membership(state_dir: &Path) -> Result<(), CommandError> {
     let failed = |source| CommandError::File { action: "use", path: state_dir.to_owned(), source };
     let addresses = without_tcp(&state::read_address(state_dir).unwrap_or_default());
     let membership = Membership::read(state_dir).map_err(failed)?;
-    if alone {
-        let is_in_group = membership.is_some() || names_several(&addresses);
-        let own = membership.map(|membership| membership.address);
-        let peers = leader_watch::addresses(&addresses).filter(|address| own.as_deref() != Some(*address));
-        let peers = peers.collect::<Vec<_>>().join(",");
-        if is_in_group && !peers.is_empty() {
-            let config = ConnectionConfig::with_certificates(certificates.cloned());
-            let mut leader_watch = LeaderWatch::new(key, key.node_id(), &peers, &config);
-            if let Ok(leader) = leader_watch.leader_within(PEERS_TIMEOUT).await {
-                return Err(CommandError::Input(format!(
-                    "another coordinator of the group leads, at {}: start this one without --alone, or a copy with --join TOKEN",
-                    leader.address
-                )));
-            }
-        }
-        return Ok(());
-    }
     match membership {
         Some(membership)
             if membership.join_addresses.is_some() && !state_dir.join(DATABASE_FILE).exists() =>

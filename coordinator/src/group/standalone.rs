@@ -1,4 +1,4 @@
-//! Turns a member into a standalone coordinator after its group is lost.
+//! Reads and applies the whole log of a member whose group is lost.
 //!
 //! Every entry that was reported to a client is in the logs of a majority. This member may hold such an entry
 //! without knowing that it was committed, so it applies its whole log. No other member remains to contradict
@@ -15,6 +15,7 @@ use ledger::{
 };
 use tracing::warn;
 use transport::identity;
+use wire::merkle::TreeRoot;
 
 use super::{membership::Membership, shared_ledger::apply_proposals};
 use crate::server::{
@@ -22,19 +23,20 @@ use crate::server::{
     local_ledger::{LocalLedger, StateLocation},
 };
 
-/// Applies the member's whole Raft log to the ledger and leaves the group permanently. An interrupted call
-/// must be repeated: the member cannot return to the group, which may commit different entries.
-///
-/// # Errors
-/// Fails if the state cannot be used. The directory then still belongs to the group.
-pub async fn force_standalone(location: StateLocation<'_>) -> Result<(), ServeError> {
+/// Applies the member's whole Raft log to the ledger, and returns the ledger's tree. The member cannot return to the group
+/// afterwards, which may commit different entries. A backup has no membership and no log.
+pub(super) async fn apply_whole_log(
+    location: StateLocation<'_>,
+    membership: Option<&Membership>,
+) -> Result<TreeRoot, ServeError> {
     let failed = || ServeError::state(location.state_dir);
-    let Some(membership) = Membership::read(location.state_dir).map_err(failed())? else { return Ok(()) };
     let disk = LocalLedger::open(location)?;
-    let log_proposals =
-        proposals(&disk.journal().with_contents(JournalContents::clone), &membership, location.state_dir)
-            .map_err(failed())?;
-    (Membership { is_leaving: true, ..membership }).write(location.state_dir).map_err(failed())?;
+    let mut log_proposals = Vec::new();
+    if let Some(membership) = membership {
+        let journal = disk.journal().with_contents(JournalContents::clone);
+        log_proposals = proposals(&journal, membership, location.state_dir).map_err(failed())?;
+        (Membership { is_leaving: true, ..membership.clone() }).write(location.state_dir).map_err(failed())?;
+    }
     let mut last = 0;
     for proposal in log_proposals {
         match apply_proposals(&disk, &mut last, vec![proposal]).await {
@@ -50,12 +52,28 @@ pub async fn force_standalone(location: StateLocation<'_>) -> Result<(), ServeEr
         }
     }
     let synced = disk.sync().await;
-    synced.map_err(|error| failed()(io::Error::other(error.to_string())))?;
+    let head = synced.map_err(|error| failed()(io::Error::other(error.to_string())))?;
     disk.close();
-    Membership::delete(location.state_dir).map_err(failed())
+    Ok(head.head.tree)
 }
 
-/// Applies in memory the entries that [`force_standalone`] would add to the ledger of a stopped member.
+/// Returns the tree after each proposal that the log holds beyond the ledger. Blocks on the disk.
+pub(super) fn trees_in_log(disk: &LocalLedger) -> Vec<TreeRoot> {
+    let mut tree = disk.head().head.tree;
+    let mut trees = Vec::new();
+    for proposal in disk.journal().with_contents(JournalContents::clone).changes() {
+        match decode_next(disk.reader(), proposal, &mut tree) {
+            Ok(batch) => trees.extend(batch.map(|_| tree)),
+            Err(error) => {
+                warn!(%error, "the end of this member's log is not compared with the leader's ledger");
+                break;
+            }
+        }
+    }
+    trees
+}
+
+/// Applies in memory the entries that a recovery would add to the ledger of a stopped member.
 /// Returns the number of added entries.
 ///
 /// # Errors

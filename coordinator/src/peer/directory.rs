@@ -24,7 +24,10 @@ use wire::{identity::SecretKey, token::Token};
 
 use crate::{
     exit::CommandError,
-    group::{Membership, launch},
+    group::{
+        Membership, launch,
+        recovery::{AloneFlag, GENERATIONS_FILE, returning::set_aside_kept_entries},
+    },
     server::{ServeError, state, witnesses::WITNESSES_DIR},
 };
 
@@ -103,11 +106,17 @@ impl PeerStart {
         let was_joining = !has_ledger && membership.as_ref().is_some_and(|own| own.join_addresses.is_some());
         let is_stored = stored.is_some();
         let has_state = is_stored || membership.is_some();
+        // A spare may have recovered the cluster once, and still have the flag.
+        let asks_to_recover = match AloneFlag::read(&path, is_alone).map_err(ServeError::state(&path))? {
+            AloneFlag::Absent => false,
+            AloneFlag::Added => true,
+            AloneFlag::Repeated | AloneFlag::Unrecorded => !was_admitted,
+        };
         let cluster_key = match key {
             None if has_ledger => {
                 return refused("holds a ledger without its key; restore node.key from a copy");
             }
-            _ if is_alone && !has_ledger => {
+            _ if asks_to_recover && !has_ledger => {
                 return refused(
                     "holds no ledger; give --alone to the member whose ledger has the most entries",
                 );
@@ -132,7 +141,7 @@ impl PeerStart {
                     "belongs to a peer that was never admitted; start it again with --join TOKEN",
                 );
             }
-            None => Some(identity::load_or_create(&path)?),
+            None => Some(found_cluster(&path)?),
         };
         let state = match (stored, &token, &cluster_key) {
             (Some(stored), _, _) if is_bound => stored,
@@ -152,9 +161,19 @@ impl PeerStart {
                 directory.delete_copy()?;
             }
             directory.update(|_| ())?;
+            AloneFlag::record(&directory.path, is_alone).map_err(ServeError::state(&directory.path))?;
         }
         Ok(OpenedPeer { directory, cluster_key, token })
     }
+}
+
+fn found_cluster(state_dir: &Path) -> Result<SecretKey, CommandError> {
+    let key = identity::load_or_create(state_dir)?;
+    println!(
+        "founding a new cluster, because {} holds none; to join an existing one, start with --join TOKEN and an empty --state-dir",
+        state_dir.display()
+    );
+    Ok(key)
 }
 
 impl PeerDirectory {
@@ -188,6 +207,9 @@ impl PeerDirectory {
     /// # Errors
     /// Fails on a disk error. The next start then completes the deletion.
     pub(super) fn delete_copy(&mut self) -> Result<(), CommandError> {
+        if !self.state.has_partial_copy {
+            set_aside_kept_entries(&self.path).map_err(ServeError::state(&self.path))?;
+        }
         self.update(|state| state.has_partial_copy = true)?;
         delete_coordinator_files(&self.path).map_err(|source| CommandError::File {
             action: "delete the ledger in",
@@ -204,7 +226,7 @@ impl PeerDirectory {
 
 /// Deletes only files with the names that a coordinator gives, because the user may keep others in the directory.
 fn delete_coordinator_files(state_dir: &Path) -> io::Result<()> {
-    let names = [KEY_FILE, DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, state::ADDRESS_FILE];
+    let names = [KEY_FILE, DATABASE_FILE, HEAD_FILE, JOURNAL_FILE, GENERATIONS_FILE, state::ADDRESS_FILE];
     let unfinished_key = format!(".{KEY_FILE}.");
     delete_files(state_dir, &|name| {
         names.contains(&name)

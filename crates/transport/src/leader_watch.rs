@@ -64,6 +64,8 @@ struct GroupView {
     statuses: BTreeMap<String, Option<LeaderStatus>>,
     /// The most informative connection error so far.
     best_error: Option<ConnectError>,
+    /// The addresses that the node was given. No coordinator can add to them.
+    given: BTreeSet<String>,
 }
 
 impl GroupView {
@@ -91,9 +93,23 @@ impl GroupView {
 
     /// Returns the coordinator that claims the leadership with the highest term. The terms of non-leaders are
     /// ignored, because a partitioned member raises its term in elections that reach no peer.
+    ///
+    /// The terms of two groups say nothing about each other. If a recovery has left two, the group that answers at more of
+    /// the given addresses wins. A superseded member counts for its successor, whose addresses it reports.
     fn leader(&self) -> Option<(&String, &LeaderStatus)> {
-        let reports = self.statuses.iter().filter_map(|(address, status)| Some((address, status.as_ref()?)));
-        reports.filter(|(_, status)| status.leads).max_by_key(|(_, status)| status.term)
+        let leaders = || self.reports().filter(|(_, status)| status.leads);
+        let support = |leader| {
+            self.reports()
+                .filter(|other| self.given.contains(other.0) && share_a_group(leader, *other))
+                .count()
+        };
+        let is_outnumbered =
+            |leader| leaders().any(|rival| !share_a_group(leader, rival) && support(rival) > support(leader));
+        leaders().filter(|leader| !is_outnumbered(*leader)).max_by_key(|(_, status)| status.term)
+    }
+
+    fn reports(&self) -> impl Iterator<Item = (&String, &LeaderStatus)> {
+        self.statuses.iter().filter_map(|(address, status)| Some((address, status.as_ref()?)))
     }
 
     /// Returns the coordinators' addresses as the leader reports them or, without a leader, all addresses
@@ -125,14 +141,26 @@ impl GroupView {
         self.leader().is_none().then_some(if self.any_responds() { SEEK_AFTER_ELECTION } else { SEEK_AFTER })
     }
 
-    /// Returns whether a majority of the watched addresses responds, or a majority of the leader's members. The watched
-    /// addresses may include former members.
+    /// Returns whether the leader's group responds at a majority of the watched addresses, or at a majority of its own. The
+    /// watched addresses may include former members. The leader of a second group may still be about to respond.
     fn majority_responds(&self) -> bool {
         let members = self.reported_addresses();
         let responds = |address: &&String| self.statuses.get(*address).is_some_and(Option::is_some);
-        2 * self.statuses.values().flatten().count() > self.statuses.len()
-            || 2 * members.iter().filter(responds).count() > members.len()
+        let fellows = self
+            .leader()
+            .map_or(0, |leader| self.reports().filter(|other| share_a_group(leader, *other)).count());
+        2 * fellows > self.statuses.len()
+            || fellows == self.reports().count()
+                && 2 * members.iter().filter(responds).count() > members.len()
     }
+}
+
+/// Returns whether two coordinators, each given by its address and status, name a common address.
+fn share_a_group(one: (&String, &LeaderStatus), other: (&String, &LeaderStatus)) -> bool {
+    let is_named = |address: &str| {
+        address == udp_of(other.0) || other.1.coordinators.iter().any(|named| named == address)
+    };
+    is_named(udp_of(one.0)) || one.1.coordinators.iter().any(|address| is_named(address))
 }
 
 /// Stays connected to all coordinators of a group to learn of leader changes.
@@ -166,7 +194,6 @@ impl LeaderWatch {
         roster: &KnownRoster,
         config: &ConnectionConfig,
     ) -> Self {
-        let (reports, view) = watch::channel(GroupView::default());
         let seeker = Seeker { key: key.clone(), roster: roster.clone(), config: config.clone() };
         let watcher = GroupWatcher { seeker, intake: RosterIntake::new(roster.clone()) };
         let known = KnownAddresses {
@@ -175,6 +202,8 @@ impl LeaderWatch {
             spares: BTreeSet::new(),
             is_in_head_start: true,
         };
+        let (reports, view) =
+            watch::channel(GroupView { given: known.given.clone(), ..GroupView::default() });
         Self { view, task: task::spawn(watcher.run(known, reports)).abort_handle() }
     }
 
@@ -428,7 +457,7 @@ mod tests {
     fn view_of(reports: &[(&str, Option<(bool, u64)>)]) -> GroupView {
         let status = |(leads, term)| LeaderStatus { leads, term, coordinators: Vec::new() };
         let statuses = reports.iter().map(|(address, reports)| ((*address).to_owned(), reports.map(status)));
-        GroupView { statuses: statuses.collect(), best_error: None }
+        GroupView { statuses: statuses.collect(), ..GroupView::default() }
     }
 
     #[test]
@@ -456,6 +485,21 @@ mod tests {
         assert_eq!(Vec::from_iter(view.reported_addresses()), ["follows", "gone", "leads"]);
         view.statuses.insert("leads".to_owned(), status(true, &["follows", "leads"]));
         assert_eq!(Vec::from_iter(view.reported_addresses()), ["follows", "leads"]);
+    }
+
+    #[test]
+    fn a_former_member_with_a_group_of_its_own_draws_nobody_away() {
+        let status = |leads, term, members: [&str; 2]| {
+            Some(LeaderStatus { leads, term, coordinators: members.map(str::to_owned).into() })
+        };
+        let mut view = GroupView { given: ["a", "b", "c"].map(str::to_owned).into(), ..GroupView::default() };
+        view.statuses.insert("a".to_owned(), None);
+        view.statuses.insert("b".to_owned(), status(false, 2, ["a", "b"]));
+        view.statuses.insert("c".to_owned(), status(true, 9, ["c", "d"]));
+        view.statuses.insert("d".to_owned(), status(false, 9, ["c", "d"]));
+        assert!(!view.majority_responds());
+        view.statuses.insert("a".to_owned(), status(true, 2, ["a", "b"]));
+        assert_eq!(view.leader().map(|(address, _)| address.as_str()), Some("a"));
     }
 
     #[test]

@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::status::format_estimate;
+use crate::{
+    generation::{ForkNotice, KeptEntries},
+    status::format_estimate,
+};
 
 /// The largest clock offset that raises no warning. A smaller offset may be only the round-trip time of the
 /// probe that measured it.
@@ -33,6 +36,12 @@ pub struct Health {
     pub missing_archives: u64,
     /// The recorded path of the first of them.
     pub first_missing_archive: Option<String>,
+    /// The number of recoveries that have led to this coordinator's generation.
+    pub generation: u64,
+    /// Why this coordinator decides nothing, if another generation has replaced its own.
+    pub superseded: Option<String>,
+    /// The forks that nobody has acknowledged.
+    pub forks: Vec<ForkNotice>,
 }
 
 impl Health {
@@ -94,7 +103,41 @@ impl Health {
                 ),
             );
         }
+        if let Some(reason) = &self.superseded {
+            warnings.insert(
+                "superseded".to_owned(),
+                format!("{reason}. This coordinator decides nothing; a peer returns by itself, and `serve` with --join TOKEN"),
+            );
+        }
+        warnings.extend(self.forks.iter().map(|fork| (fork.title(), fork.details())));
         warnings
+    }
+
+    /// Returns the most entries that one superseded member keeps. Several members usually keep the same ones.
+    #[must_use]
+    pub fn kept_entries(&self) -> u64 {
+        self.forks.iter().filter_map(|fork| fork.kept).map(|kept| kept.count).max().unwrap_or(0)
+    }
+}
+
+impl ForkNotice {
+    #[must_use]
+    pub fn title(&self) -> String {
+        let subject = if self.kept.is_some() { "entries kept" } else { "second cluster" };
+        format!("{subject} at {}", self.address)
+    }
+
+    fn details(&self) -> String {
+        let finding = match self.kept {
+            Some(KeptEntries { from, count }) => format!(
+                "after a recovery the cluster lacks {count} of the entries there, which clients may have been told; read them \
+                 on that machine with `coordinator ledger show --from {from}`"
+            ),
+            None => "a coordinator there has led with this cluster's key and a ledger of its own; stop one of the two \
+                     clusters, or change the key"
+                .to_owned(),
+        };
+        format!("{finding}, then run `coordinator recover --acknowledge`")
     }
 }
 
