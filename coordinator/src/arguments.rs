@@ -97,6 +97,8 @@ pub enum CoordinatorCommand {
     Probe(Probe),
     /// Copy a coordinator's state to a new directory, even while it runs
     Backup(Backup),
+    /// Restart a cluster that has lost its majority for good, from the stopped member on this machine
+    Recover(Recover),
     /// Verify, show or export a coordinator's ledger
     Ledger(LedgerArgs),
     /// List the workers of a coordinator
@@ -109,7 +111,7 @@ pub enum CoordinatorCommand {
     Readmit(Readmit),
     /// Remove disconnected workers from the list; a worker that reconnects is listed again
     Remove(Remove),
-    /// Permanently ban the key of a worker, client or peer
+    /// Permanently ban a worker, client, peer or member
     Revoke(Revoke),
     /// Set a client's share of the workers' time
     Share(Share),
@@ -186,7 +188,7 @@ pub struct Serve {
     #[arg(long, requires = "join")]
     pub without_vote: bool,
     /// Continue without the other coordinators of the group, after more than half of the group is permanently
-    /// lost
+    /// lost. Like `recover --yes`; acts again only after a start without it
     #[arg(long, conflicts_with = "join")]
     pub alone: bool,
     /// Run as a standby for the coordinator at this address: keep a copy made by `coordinator backup` up to
@@ -230,7 +232,7 @@ pub struct PeerArgs {
     #[command(flatten)]
     pub server: ServerArgs,
     /// Continue with this peer's ledger, after more than half of the voters are permanently lost; the other peers
-    /// return to it by themselves
+    /// return to it by themselves. Like `recover --yes`; acts again only after a start without it
     #[arg(long)]
     pub alone: bool,
     #[command(flatten)]
@@ -700,11 +702,30 @@ pub struct Readmit {
 
 #[derive(Debug, Args)]
 pub struct Revoke {
-    /// A key or key prefix as `workers` and `clients` list it, a worker's or peer's name, or a client's operator
+    /// A key or key prefix as `workers`, `clients` and `members` list it, a worker's or peer's name, a client's
+    /// operator, or the HOST:PORT of a peer or member
     #[arg(value_name = "KEY|NAME")]
     pub key: String,
+    /// Print JSON
+    #[arg(long)]
+    pub json: bool,
     #[command(flatten)]
     pub reach: Reach,
+}
+
+#[derive(Debug, Args)]
+pub struct Recover {
+    /// Do not ask
+    #[arg(long)]
+    pub yes: bool,
+    /// Recover nothing, but end the warnings about kept entries and second clusters; the cluster keeps running
+    #[arg(long)]
+    pub acknowledge: bool,
+    /// Print JSON
+    #[arg(long)]
+    pub json: bool,
+    #[command(flatten)]
+    pub state: StateDir,
 }
 
 #[derive(Debug, Args)]

@@ -54,6 +54,7 @@ mod programs;
 mod questions;
 mod ranges;
 mod reconnects;
+mod recovery;
 mod resources;
 mod retention;
 mod retired;

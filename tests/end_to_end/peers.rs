@@ -412,13 +412,17 @@ fn a_lost_voter_with_further_entries_keeps_them_and_only_computes() {
     cluster.launch(1, &["--alone"]);
     output_of(&cluster, 1, &["propose", "later", "told"]);
     cluster.restart(0);
-    cluster.process(0).wait_until_printed("lacks entries of the ledger");
+    cluster.process(0).wait_until_printed("entries kept at");
     cluster.process(0).wait_until_printed(JOINED);
     // A job needs both workers.
     write_checks(cluster.folder(), "checks", 3);
     output_of(&cluster, 1, &["submit", "checks.toml"]);
     assert_eq!(output_of(&cluster, 0, &["get", "later"]), "told");
     assert_eq!(coordinator_files(&cluster.state_dir(0)), COORDINATOR_FILES);
+    cluster.process(1).wait_until_printed("entries kept at");
+    output_of(&cluster, 0, &["recover", "--acknowledge"]);
+    cluster.process(0).wait_until_printed("the ledger with the kept entries is now in");
+    cluster.process(0).wait_until_printed(DELETED);
 }
 
 #[test]

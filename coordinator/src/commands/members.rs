@@ -181,6 +181,7 @@ async fn remove(client: Client, name: &MemberName) -> Result<(), CommandError> {
         ),
         None => println!("{title} was removed and will stop by itself"),
     }
+    eprintln!("note: {}", super::revoke::KEY_ADVICE);
     Ok(())
 }
 

@@ -21,6 +21,8 @@ mod peer;
 mod policies;
 mod probe;
 pub mod query;
+mod recover;
+mod revoke;
 mod screen;
 mod serve;
 mod session;
@@ -95,6 +97,7 @@ fn runtime(command: &CoordinatorCommand) -> io::Result<Runtime> {
         | CoordinatorCommand::Revoke(_)
         | CoordinatorCommand::Token(_)
         | CoordinatorCommand::Ledger(_)
+        | CoordinatorCommand::Recover(_)
         | CoordinatorCommand::Backup(_)
         | CoordinatorCommand::Simulate(_)
         | CoordinatorCommand::Example(_)
@@ -144,7 +147,8 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Forget(arguments) => forget::run(arguments).await,
         CoordinatorCommand::Token(arguments) => token::issue(arguments),
         CoordinatorCommand::Readmit(arguments) => nodes::readmit(arguments).await,
-        CoordinatorCommand::Revoke(arguments) => nodes::revoke(arguments).await,
+        CoordinatorCommand::Revoke(arguments) => Box::pin(revoke::run(arguments)).await,
+        CoordinatorCommand::Recover(arguments) => Box::pin(recover::run(arguments)).await,
         CoordinatorCommand::Ledger(arguments) => ledger::run(arguments.command).await,
         CoordinatorCommand::Backup(arguments) => backup::run(arguments).await,
         CoordinatorCommand::Bench(arguments) => match arguments.command {

@@ -16,6 +16,7 @@ use crate::{
     group::{
         self, Membership, joining,
         launch::{self, CoordinatorSettings},
+        recovery::returning,
     },
     server::{self, ServeError, ServerOptions, state},
 };
@@ -45,8 +46,10 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         }
         let address = settings.address(settings.listen.port());
         let certificates = settings.certificates.clone();
-        joining::join_with_retries(&state_dir, &token, address, !arguments.without_vote, certificates)
-            .await?;
+        if Box::pin(returning::prepare_join(&state_dir, &token, certificates.clone())).await? {
+            joining::join_with_retries(&state_dir, &token, address, !arguments.without_vote, certificates)
+                .await?;
+        }
     }
     // A new key would not be the group's, and would make the next join fail.
     if identity::load(&state_dir)?.is_none()
@@ -55,7 +58,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         return Err(launch::interrupted_join());
     }
     let key = identity::load_or_create(&state_dir)?;
-    launch::check_alone(&state_dir, arguments.alone, &key, settings.certificates.as_ref()).await?;
+    launch::settle_alone(&state_dir, arguments.alone, &key, settings.certificates.as_ref()).await?;
     let stop = CancellationToken::new();
     let config = settings.member_listener_config(&state_dir)?;
     let listener = Listener::bind(&key, settings.listen, config).map_err(ServeError::from)?;
@@ -63,9 +66,6 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     let tcp_bound = listener.tcp_address();
     let coordinator_config = settings.config(&key, &state_dir, advertised.clone(), tcp_bound);
     let tcp = coordinator_config.tcp.clone();
-    if arguments.alone {
-        group::force_standalone(coordinator_config.location()).await?;
-    }
     let mut server = group::start(coordinator_config, listener, &stop)?;
     server::log_start(server.address, &key);
     println!(

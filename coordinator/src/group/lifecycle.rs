@@ -24,6 +24,7 @@ use super::{
     monitor,
     peer_service::PeerService,
     proposer::Proposer,
+    recovery::{GenerationKeeper, KeeperContext},
     roster_file,
     shared_ledger::SharedLedger,
     steward::{Steward, StewardContext},
@@ -86,6 +87,8 @@ struct Services {
     /// Signals that a peer wants to join this standalone coordinator.
     join_requests: mpsc::Receiver<()>,
     role: watch::Sender<CoordinatorRole>,
+    generations: Arc<GenerationKeeper>,
+    /// Cancelled when the coordinator stops or is superseded.
     stop: CancellationToken,
 }
 
@@ -115,7 +118,25 @@ pub fn start(
         config.roster.clone(),
     );
     let follower = follower::start(config.location(), config.options, &disk, peers.clone(), stop)?;
-    let services = Services { disk, peers: Arc::clone(&peers), join_requests, role, stop: stop.clone() };
+    let generations = GenerationKeeper::open(KeeperContext {
+        owner: config.target(&config.address),
+        state_dir: state_dir.clone(),
+        disk: disk.clone(),
+        roster: config.roster.clone(),
+        role: published.clone(),
+        health: peers.health.clone(),
+        stop: stop.clone(),
+    });
+    let generations = generations.map_err(ServeError::state(&state_dir))?;
+    let comparing = Arc::clone(peers.generations.get_or_init(|| Arc::clone(&generations))).run();
+    let services = Services {
+        disk,
+        peers: Arc::clone(&peers),
+        join_requests,
+        role,
+        stop: generations.deciding(),
+        generations,
+    };
     let tasks = TaskTracker::new();
     if config.own_peer.is_none() {
         roster_file::load(&state_dir, &config.roster);
@@ -152,6 +173,7 @@ pub fn start(
             )));
         }
     }
+    tasks.spawn(task::boxed(comparing));
     let monitored = Arc::clone(&peers);
     let monitor =
         stop.clone().run_until_cancelled_owned(async move { monitor::run(&monitored, &state_dir).await });
@@ -233,6 +255,10 @@ impl CoordinatorConfig {
 
     /// Leads as a standalone coordinator until a peer asks to join, and then founds a group.
     async fn run_standalone(self, term_leader: Leader, mut services: Services) -> RunResult {
+        if !services.generations.may_lead().await {
+            drop(term_leader);
+            return self.shut_down(services, Ok(())).await;
+        }
         let term_stop = term_leader.shared.stop.clone();
         let shared = Arc::clone(&term_leader.shared);
         let leading = self.with_steward(term_leader, &services);
@@ -274,9 +300,25 @@ impl CoordinatorConfig {
         }
     }
 
-    /// Closes the ledger cleanly and passes `result` through.
-    async fn shut_down(&self, services: Services, result: RunResult) -> RunResult {
+    /// Returns to the group after its supposed successor has turned out to be void.
+    fn resume(self, membership: Membership, services: Services) -> task::BoxFuture<'static, RunResult> {
+        let stop = services.generations.deciding();
+        task::boxed(self.run_as_member(membership, Services { stop, ..services }))
+    }
+
+    /// Closes the ledger cleanly and passes `result` through. A superseded coordinator first answers reads until it stops.
+    async fn shut_down(&self, services: Services, mut result: RunResult) -> RunResult {
         services.role.send_modify(|role| role.context = None);
+        if result.is_ok() {
+            if services.peers.health.borrow().superseded.is_some() {
+                services.peers.clear_group();
+            }
+            match services.generations.rest(&services.role).await {
+                Ok(Some(membership)) => return self.clone().resume(membership, services).await,
+                Ok(None) => {}
+                Err(error) => result = Err(out_of_service(&error).into()),
+            }
+        }
         let disk = services.disk.clone();
         // If closing fails, the journal still has the entries.
         let _ = task::spawn_blocking(move || disk.close()).await;
@@ -285,6 +327,9 @@ impl CoordinatorConfig {
 
     /// Runs as a group member until the coordinator stops.
     async fn run_as_member(self, membership: Membership, services: Services) -> RunResult {
+        if services.stop.is_cancelled() {
+            return self.shut_down(services, Ok(())).await;
+        }
         let target = self.target(&membership.address);
         let disk = services.disk.clone();
         let state_dir = self.state_dir.clone();
@@ -310,6 +355,7 @@ impl CoordinatorConfig {
             // Opening can take long if the member is installing a snapshot.
             () = services.stop.cancelled() => return self.shut_down(services, Ok(())).await,
         };
+        services.generations.set_group(group.clone());
         services.peers.set_group(group.clone(), membership.key(&self.state_dir));
         let joining = membership.join_addresses.clone().map(|addresses| {
             let target = Target { address: addresses, ..target };
@@ -373,6 +419,7 @@ impl CoordinatorConfig {
                 was_removed = async {
                     backoff.wait().await;
                     joining::was_removed(&self.state_dir, &self.target(&view.addresses().join(","))).await
+                        && !services.generations.sees_other_generation().await
                 } => {
                     if was_removed {
                         return Err(ServerFailure::Removed);
@@ -411,6 +458,9 @@ impl CoordinatorConfig {
         views: &mut ViewWatch,
         published: &mut String,
     ) -> TermResult {
+        if !services.generations.may_lead().await {
+            return Ok(());
+        }
         let term = views.now().term;
         let confirmed = tokio::select! {
             confirmed = group.confirm_leadership() => confirmed,

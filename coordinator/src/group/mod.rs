@@ -16,7 +16,8 @@
 //! | `monitor.rs` | probes the other members and warns the operator |
 //! | `cosigning.rs` | collects the members' signatures on a ledger root |
 //! | `ledger_copier.rs` | copies missing entries from a running coordinator |
-//! | `standalone.rs` | makes a member standalone after its group is lost |
+//! | `standalone.rs` | applies the whole log of a member whose group is lost |
+//! | `recovery/` | begins a new generation, and stops the members of older ones |
 //! | `joining.rs` | fetches the key and the ledger for a new member |
 //! | `steward/` | keeps the roles of peers while this coordinator leads |
 //! | `roster_file.rs` | stores the roster of a member that is no peer |
@@ -31,6 +32,7 @@ mod monitor;
 mod peer_service;
 mod peers;
 mod proposer;
+pub(crate) mod recovery;
 mod roster_file;
 mod shared_ledger;
 mod standalone;
@@ -40,4 +42,4 @@ mod tcp_entries;
 pub use lifecycle::{CoordinatorConfig, start};
 pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
 pub(crate) use monitor::free_bytes;
-pub use standalone::{force_standalone, overlay_log};
+pub use standalone::overlay_log;

@@ -4,7 +4,7 @@
 use std::{
     collections::BTreeSet,
     sync::{
-        Arc, PoisonError, RwLock,
+        Arc, OnceLock, PoisonError, RwLock,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -38,6 +38,7 @@ use wire::{
 use super::{
     cosigning,
     peers::{call, is_unspecified, other_members, resolve_wildcard},
+    recovery::GenerationKeeper,
     steward::LinkServer,
     tcp_entries::TcpEntries,
 };
@@ -87,6 +88,8 @@ pub(super) struct PeerService {
     pub(super) tcp: TcpEntries,
     pub(super) disk: LocalLedger,
     pub(super) files: FileKeeper,
+    /// Set before the first connection is accepted.
+    pub(super) generations: OnceLock<Arc<GenerationKeeper>>,
     /// `None` while this coordinator is standalone.
     membership: RwLock<Option<MemberHandle>>,
     /// Signals that a peer wants to join this standalone coordinator.
@@ -120,6 +123,7 @@ impl PeerService {
             tcp,
             disk,
             files,
+            generations: OnceLock::new(),
             membership: RwLock::default(),
             join_requests,
             role,
@@ -132,6 +136,10 @@ impl PeerService {
 
     pub(super) fn set_group(&self, group: Group, key: Option<SecretKey>) {
         *self.membership.write().unwrap_or_else(PoisonError::into_inner) = Some(MemberHandle { group, key });
+    }
+
+    pub(super) fn clear_group(&self) {
+        *self.membership.write().unwrap_or_else(PoisonError::into_inner) = None;
     }
 
     fn membership(&self) -> Option<MemberHandle> {
@@ -249,6 +257,10 @@ impl PeerService {
                 }
                 GroupResponse::Done
             }
+            GroupRequest::Generation(request) => match self.generations.get() {
+                Some(generations) => generations.answer(request, connection).await,
+                None => GroupResponse::Wait,
+            },
             GroupRequest::Files => return self.send_file_list(stream).await,
             GroupRequest::Memory(_) => history::snapshot_response(),
             GroupRequest::Cosign(tree) => match self.membership() {
@@ -270,6 +282,11 @@ impl PeerService {
 
     /// Adds a member that already has a copy of the ledger.
     async fn admit(&self, member: u64, address: &str, votes: bool) -> GroupResponse {
+        if let Some(generations) = self.generations.get()
+            && generations.is_revoked(member).await
+        {
+            return GroupResponse::Refused("this coordinator is revoked".to_owned());
+        }
         let Some(group) = self.group() else {
             if is_unspecified(&self.address) {
                 let reason = format!(
@@ -465,7 +482,9 @@ impl PeerGroup for PeerService {
     }
 
     fn confirm_leadership(&self) -> PeerFuture<bool> {
-        let Some(group) = self.group() else { return Box::pin(std::future::ready(true)) };
+        let Some(group) = self.group() else {
+            return Box::pin(std::future::ready(self.health.borrow().superseded.is_none()));
+        };
         let role = self.role.clone();
         let leads = async move {
             let mut backoff = Backoff::between_ms(10, 50);

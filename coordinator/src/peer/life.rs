@@ -41,14 +41,14 @@ use super::{
     link::{Announcement, LeaderLink, LeaderLinkEvent},
     own_address,
     post::{self, Post},
-    supersession::{Supersession, find_supersession},
 };
 use crate::{
     client::Target,
     exit::{CommandError, DONE, REFUSED},
     group::{
-        self, CoordinatorConfig, joining,
+        CoordinatorConfig, joining,
         launch::{self, CoordinatorSettings},
+        recovery::returning,
     },
     server::{
         ServeError, ServerFailure,
@@ -117,7 +117,6 @@ struct RunningPeer {
     is_released: bool,
     /// Why the leader has refused this peer for good.
     refusal: Option<String>,
-    supersession: Option<Supersession>,
     /// The role that was last printed.
     role: Option<PeerRole>,
 }
@@ -178,26 +177,18 @@ pub(crate) async fn run(
 }
 
 impl RunningPeer {
-    /// Begins to listen, as a member if there is the cluster's key and no other group has taken the place of its own.
+    /// Begins to listen, as a member if there is the cluster's key.
     async fn start(
         settings: PeerSettings,
         directory: PeerDirectory,
-        mut cluster_key: Option<SecretKey>,
+        cluster_key: Option<SecretKey>,
         is_alone: bool,
     ) -> Result<Self, CommandError> {
         let coordinator = &settings.coordinator;
         let state_dir = &directory.path;
-        let mut supersession = None;
         if let Some(key) = &cluster_key {
             let certificates = coordinator.certificates.as_ref();
-            launch::check_alone(state_dir, is_alone, key, certificates).await?;
-            if !is_alone {
-                supersession = task::boxed(find_supersession(&directory, key, certificates)).await?;
-            }
-        }
-        if supersession.is_some() {
-            info!("the cluster has gone on without this member's group, so it runs no coordinator");
-            cluster_key = None;
+            task::boxed(launch::settle_alone(state_dir, is_alone, key, certificates)).await?;
         }
         let config = match &cluster_key {
             Some(_) => coordinator.member_listener_config(state_dir)?,
@@ -210,7 +201,7 @@ impl RunningPeer {
         let finds_address =
             cluster_key.is_some() && coordinator.advertise.is_none() && bound.ip().is_unspecified();
         let membership = directory.membership();
-        let is_in_group = membership.is_some() && !is_alone;
+        let is_in_group = membership.is_some();
         let address = if finds_address {
             let earlier = membership.map(|own| own.address).or_else(|| state::read_address(state_dir));
             let earlier = earlier.filter(|earlier| !address_list::names_several(earlier));
@@ -241,18 +232,17 @@ impl RunningPeer {
             unlinked_since: Some(Instant::now()),
             is_released: false,
             refusal: None,
-            supersession,
             role: None,
         };
-        if let Err(error) = peer.take_first_post(listener, cluster_key.as_ref(), is_alone).await {
+        if let Err(error) = peer.take_first_post(listener, cluster_key.as_ref()) {
             peer.post.vacate().await;
             return Err(error);
         }
-        peer.print_start(finds_address, is_alone);
+        peer.print_start(finds_address);
         Ok(peer)
     }
 
-    fn print_start(&self, has_found_address: bool, is_alone: bool) {
+    fn print_start(&self, has_found_address: bool) {
         let short_key = self.directory.own_key.node_id().short();
         println!("peer {short_key} listening on {} (state in {})", self.bound, self.directory.path.display());
         if let Some(tcp) = self.tcp_bound {
@@ -266,13 +256,6 @@ impl RunningPeer {
         } else if has_found_address {
             println!("other machines will call it at {address}; --advertise HOST:PORT names another address");
         }
-        if is_alone {
-            println!(
-                "this peer now leads alone; leave out --alone at its next start. The other peers return by themselves, and \
-                 delete their ledgers unless these have entries that this one lacks. Start them only while they can reach \
-                 this one, or they may form a second cluster"
-            );
-        }
         if self.post.is_member() && self.directory.membership().is_none() {
             let flag = &self.settings.state_dir_flag;
             println!("to add a machine, run here:   coordinator token --peer{flag} > token");
@@ -280,18 +263,14 @@ impl RunningPeer {
         }
     }
 
-    async fn take_first_post(
+    fn take_first_post(
         &mut self,
         listener: Listener,
         cluster_key: Option<&SecretKey>,
-        is_alone: bool,
     ) -> Result<(), CommandError> {
         let mut pass = self.directory.state.pass.clone();
         if let Some(key) = cluster_key {
             let config = self.coordinator_config(key);
-            if is_alone {
-                group::force_standalone(config.location()).await?;
-            }
             self.post = Post::member(listener, config)?;
             let own_key = self.directory.own_key.node_id();
             let pass = pass.get_or_insert_with(|| Credential::issue_pass(key, own_key, OWNER.to_owned()));
@@ -483,8 +462,7 @@ impl RunningPeer {
     }
 
     async fn begin_leave(&mut self, member: u64) -> Result<(), CommandError> {
-        let keeps_copy = self.supersession == Some(Supersession::LacksEntries);
-        if keeps_copy || self.directory.membership().is_none_or(|own| own.member != member) {
+        if self.directory.membership().is_none_or(|own| own.member != member) {
             return Ok(());
         }
         if self.directory.state.has_partial_copy {
@@ -631,7 +609,7 @@ async fn next_step(step: &mut Option<BoxFuture<'static, CopyStep>>) -> CopyStep 
 /// Waits until the leader at `target` shows that the copy of `member` in `state_dir` is not needed.
 async fn wait_until_dispensable(state_dir: PathBuf, member: u64, target: Target) -> CopyStep {
     let mut backoff = Backoff::new();
-    while let Err(error) = joining::check_dispensable(&state_dir, member, &target).await {
+    while let Err(error) = returning::check_leave(&state_dir, member, &target).await {
         if backoff.failures() == FAILED_CHECKS_TOLERATED {
             warn!(
                 %error,

@@ -8,7 +8,6 @@
 //! |---|---|
 //! | `life.rs` | carries out the leader's orders, and hands over before the peer stops |
 //! | `directory.rs` | decides from the state directory what the peer is, and deletes a member's copy |
-//! | `supersession.rs` | keeps a member from starting after another peer has gone on alone |
 //! | `link.rs` | keeps the connection to the leader |
 //! | `lending.rs` | sends the leader the files that it lacks |
 //! | `post.rs` | listens as a spare or as a member |
@@ -22,7 +21,6 @@ mod life;
 mod link;
 mod own_address;
 mod post;
-mod supersession;
 
 pub(crate) use children::WorkerLaunch;
 pub(crate) use directory::PeerStart;

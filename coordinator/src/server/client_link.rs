@@ -282,7 +282,7 @@ async fn handle_request(
             return send_list(stream, others.peers().await, Response::Peers).await;
         }
         Request::Health => {
-            Response::Health(shared.peers.as_ref().map(|others| others.health()).unwrap_or_default())
+            Response::Health(shared.peers.as_ref().map(|others| others.health().into()).unwrap_or_default())
         }
         Request::HandOver(address) => {
             membership_response(peers(shared).and_then(|peers| peers.hand_over(&address)))

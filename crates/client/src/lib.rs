@@ -425,7 +425,7 @@ impl Client {
     /// As [`Client::request`].
     pub async fn health(&self) -> Result<Health, CommandError> {
         match self.request(Request::Health).await? {
-            Response::Health(health) => Ok(health),
+            Response::Health(health) => Ok(*health),
             other => Err(unexpected(&other)),
         }
     }

@@ -8,6 +8,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | `storage.rs` | stores votes and log entries |
+//! | `stored_members.rs` | reads the members from the log of a stopped member |
 //! | `mark.rs` | detects a log that has lost acknowledged entries |
 //! | `unsynced.rs` | replicates entries while the leader's disk is still writing them |
 //! | `machine.rs` | applies committed proposals to the [`ReplicatedState`] and installs snapshots |
@@ -36,6 +37,7 @@ mod network;
 mod shared_rounds;
 mod split_votes;
 mod storage;
+mod stored_members;
 mod unsynced;
 mod upgrade_wait;
 mod view;
@@ -65,6 +67,7 @@ use wire::identity::SecretKey;
 pub use commit_throttle::CommitThrottle;
 pub use network::{is_contiguous, read_message};
 pub use split_votes::break_split_votes;
+pub use stored_members::stored_members;
 pub use unsynced::{LogWrite, Unsynced};
 pub use view::{Member, View, ViewWatch};
 

@@ -206,7 +206,7 @@ impl RaftLogStore {
     }
 }
 
-fn read_snapshot(contents: &JournalContents) -> io::Result<SnapshotRecord> {
+pub(crate) fn read_snapshot(contents: &JournalContents) -> io::Result<SnapshotRecord> {
     match &contents.snapshot {
         Some(bytes) => codec::decode("position", bytes, bytes.len()).map_err(io::Error::other),
         None => Ok(SnapshotRecord::default()),

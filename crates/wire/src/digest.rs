@@ -54,6 +54,8 @@ pub enum Domain {
     Randomness,
     /// The list of peers, which the leader signs.
     Roster,
+    /// A generation of a cluster, which the member that begins it signs.
+    Generation,
 }
 
 /// The BLAKE3 key of each context. They are cached because deriving the key is half the work of hashing a
@@ -63,7 +65,7 @@ static CONTEXT_KEYS: LazyLock<[ContextKey; Domain::ALL.len()]> =
 
 impl Domain {
     /// All domains, in declaration order.
-    const ALL: [Self; 19] = [
+    const ALL: [Self; 20] = [
         Self::Task,
         Self::Outcome,
         Self::Ballot,
@@ -83,6 +85,7 @@ impl Domain {
         Self::SharedLedger,
         Self::Randomness,
         Self::Roster,
+        Self::Generation,
     ];
 
     /// The BLAKE3 key of this domain, for a caller that hashes the subtrees of a long input on several threads.
@@ -112,6 +115,7 @@ impl Domain {
             Self::SharedLedger => "quorate 2026 shared ledger",
             Self::Randomness => "quorate 2026 randomness",
             Self::Roster => "quorate 2026 roster",
+            Self::Generation => "quorate 2026 generation",
         }
     }
 }

@@ -34,6 +34,8 @@ pub enum GroupRequest {
         #[serde(default = "votes")]
         votes: bool,
     },
+    /// The response is [`GroupResponse::Generation`].
+    Generation(crate::generation::GenerationRequest),
     /// Asks the receiver to fetch `file` from member `from` and store it.
     Keep { file: BlobName, from: u64 },
     /// Requests the list of long outcomes and attached files. The response is [`GroupResponse::Files`].
@@ -81,6 +83,7 @@ pub enum GroupResponse {
     },
     /// A signature with the member's own key.
     Cosigned(Cosignature),
+    Generation(crate::generation::GenerationResponse),
     /// The responder's clock, and the requester's actual address if it differs from the recorded one.
     Probed {
         now_ms: u64,

@@ -17,6 +17,7 @@ pub mod cosigned;
 pub mod digest;
 pub mod domain;
 pub mod formula;
+pub mod generation;
 pub mod group;
 pub mod head;
 pub mod health;

@@ -317,6 +317,12 @@ pub const CLIENTS_MAX: usize = 256;
 pub const GROUP_MEMBERS_MAX: usize = 32;
 /// The maximum number of entries in a roster. Further machines join as workers.
 pub const PEERS_MAX: usize = 128;
+/// The number of generations that a coordinator remembers.
+pub const LINEAGE_MAX: usize = 8;
+/// The number of notices about forks that a coordinator remembers, and of generations that copies have begun.
+pub const FORKS_MAX: usize = 64;
+/// The number of present and former members that a coordinator remembers.
+pub const KEY_HOLDERS_MAX: usize = 256;
 /// The size limit for an encoded roster, which must fit one frame.
 pub const ROSTER_BYTES_MAX: usize = 92 * 1024;
 /// The maximum length of the reason for a change of role.

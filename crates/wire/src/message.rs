@@ -556,7 +556,7 @@ pub enum Response {
     /// The coordinators of the group. Empty for a single coordinator.
     Members(Vec<MemberStatus>),
     Entry(Box<ProvenEntry>),
-    Health(Health),
+    Health(Box<Health>),
     Match(JobMatch),
     Archived(Archived),
     /// The job's encoded submission follows, and then its file if requested.

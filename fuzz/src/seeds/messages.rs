@@ -356,7 +356,9 @@ pub fn responses() -> Vec<Response> {
         Response::Agreed { value: agreed.clone(), proof: None },
         Response::Agreed { value: agreed, proof: Some(Box::new(proof)) },
         Response::Done,
-        Response::Health(Health { clock_offsets_ms: [("a:1".to_owned(), -1)].into(), ..Health::default() }),
+        Response::Health(
+            Health { clock_offsets_ms: [("a:1".to_owned(), -1)].into(), ..Health::default() }.into(),
+        ),
         Response::Match(JobMatch::Name { count: 2, newest: JobId([1; 16]) }),
         Response::Peers(peers::statuses()),
         Response::Members(vec![MemberStatus {

@@ -175,6 +175,14 @@ pub(crate) fn health_text(health: &Health) -> String {
             "Archive files that the coordinator does not find.",
             Some(health.missing_archives),
         ),
+        ("generation", "Recoveries that the cluster has gone through.", Some(health.generation)),
+        (
+            "superseded",
+            "Whether another generation has taken over.",
+            Some(health.superseded.is_some().into()),
+        ),
+        ("forks", "Forks of the ledger that nobody has acknowledged.", Some(health.forks.len() as u64)),
+        ("entries_kept", "Entries of such a fork that the cluster lacks.", Some(health.kept_entries())),
         ("disk_free_bytes", "Free space in the coordinator's state directory.", health.free_disk_bytes),
         (
             "oldest_question_seconds",
