@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ledger::unix_now_ms;
 use tokio::{task::JoinSet, time::timeout};
-use tracing::{info, warn};
+use tracing::{debug, warn};
 use transport::{Connection, task};
 use wire::{
     codec,
@@ -141,7 +141,7 @@ impl GenerationKeeper {
             records.objection(&claim.lineage)
         };
         if let Some(reason) = objection {
-            info!("the generation at {} counts for nothing: {reason}", claim.addresses.join(", "));
+            debug!("the generation at {} counts for nothing: {reason}", claim.addresses.join(", "));
         }
         // The original may be away when the copy calls again.
         if objection == Some(VoidReason::Copy) {

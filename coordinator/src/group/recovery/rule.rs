@@ -66,7 +66,8 @@ impl OwnRecords {
         let was_member = if let Some(own) = self.sibling_of(signed).map(|own| &own.generation) {
             own.lists(founder) || theirs.lists(own.founder.number()) && theirs.base.size > own.base.size
         } else {
-            let is_behind = self.lacks_majority && theirs.base.size > self.entries;
+            // A new member knows no members until the leader's log arrives.
+            let is_behind = self.members.is_empty() || self.lacks_majority && theirs.base.size > self.entries;
             self.claim.members.contains(&founder)
                 || is_behind && self.member.is_some_and(|own| theirs.lists(own))
         };
