@@ -22,6 +22,8 @@ mod peer;
 mod policies;
 mod probe;
 pub mod query;
+mod recover;
+mod revoke;
 mod rotate_key;
 mod screen;
 mod serve;
@@ -98,6 +100,7 @@ fn runtime(command: &CoordinatorCommand) -> io::Result<Runtime> {
         | CoordinatorCommand::RotateKey(_)
         | CoordinatorCommand::Token(_)
         | CoordinatorCommand::Ledger(_)
+        | CoordinatorCommand::Recover(_)
         | CoordinatorCommand::Backup(_)
         | CoordinatorCommand::Simulate(_)
         | CoordinatorCommand::Example(_)
@@ -147,7 +150,8 @@ async fn run(command: CoordinatorCommand) -> Result<ExitCode, CommandError> {
         CoordinatorCommand::Forget(arguments) => forget::run(arguments).await,
         CoordinatorCommand::Token(arguments) => token::issue(arguments),
         CoordinatorCommand::Readmit(arguments) => nodes::readmit(arguments).await,
-        CoordinatorCommand::Revoke(arguments) => nodes::revoke(arguments).await,
+        CoordinatorCommand::Revoke(arguments) => Box::pin(revoke::run(arguments)).await,
+        CoordinatorCommand::Recover(arguments) => Box::pin(recover::run(arguments)).await,
         CoordinatorCommand::RotateKey(arguments) => rotate_key::run(arguments).await,
         CoordinatorCommand::Ledger(arguments) => ledger::run(arguments.command).await,
         CoordinatorCommand::Backup(arguments) => backup::run(arguments).await,

@@ -21,7 +21,8 @@
 //! | `hints.rs` | reads the addresses that the state directory knows |
 //! | `cosigning.rs` | collects the members' signatures on a ledger root |
 //! | `ledger_copier.rs` | copies missing entries from a running coordinator |
-//! | `standalone.rs` | makes a member standalone after its group is lost |
+//! | `standalone.rs` | applies the whole log of a member whose group is lost |
+//! | `recovery/` | begins a new generation, and stops the members of older ones |
 //! | `joining.rs` | fetches the key and the ledger for a new member |
 //! | `rotation/` | changes the cluster's key |
 //! | `steward/` | keeps the roles of peers while this coordinator leads |
@@ -40,6 +41,7 @@ pub(crate) mod own_address;
 mod peer_service;
 mod peers;
 mod proposer;
+pub(crate) mod recovery;
 mod relocation;
 mod roster_file;
 pub(crate) mod rotation;
@@ -53,5 +55,5 @@ pub use lifecycle::CoordinatorConfig;
 pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
 pub(crate) use monitor::free_bytes;
 pub use rotation::start;
-pub use standalone::{force_standalone, overlay_log};
+pub use standalone::overlay_log;
 pub(crate) use stop_warning::stop_and_warn;

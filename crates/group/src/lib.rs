@@ -8,6 +8,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | `storage.rs` | stores votes and log entries |
+//! | `stored_members.rs` | reads the members from the log of a stopped member |
 //! | `mark.rs` | detects a log that has lost acknowledged entries |
 //! | `unsynced.rs` | replicates entries while the leader's disk is still writing them |
 //! | `machine.rs` | applies committed proposals to the [`ReplicatedState`] and installs snapshots |
@@ -51,6 +52,7 @@ mod search;
 mod seat;
 mod shared_rounds;
 mod storage;
+mod stored_members;
 mod timeouts;
 mod unsynced;
 mod upgrade_wait;
@@ -82,6 +84,7 @@ pub use callers::GroupCaller;
 pub use commit_throttle::CommitThrottle;
 pub use election_timer::{CandidateRank, ElectionTimer, VoterLinks, VoterStance};
 pub use network::{is_contiguous, read_message};
+pub use stored_members::stored_members;
 pub use timeouts::{ELECTION_MS, HEARTBEAT_MS, RecentStalls};
 pub use unsynced::{LogWrite, Unsynced};
 pub use view::{Member, View, ViewWatch};

@@ -56,6 +56,8 @@ pub enum Domain {
     Roster,
     /// A change of the cluster's key, which both keys and the voters sign.
     KeyChange,
+    /// A generation of a cluster, which the member that begins it signs.
+    Generation,
 }
 
 /// The BLAKE3 key of each context. They are cached because deriving the key is half the work of hashing a
@@ -65,7 +67,7 @@ static CONTEXT_KEYS: LazyLock<[ContextKey; Domain::ALL.len()]> =
 
 impl Domain {
     /// All domains, in declaration order.
-    const ALL: [Self; 20] = [
+    const ALL: [Self; 21] = [
         Self::Task,
         Self::Outcome,
         Self::Ballot,
@@ -86,6 +88,7 @@ impl Domain {
         Self::Randomness,
         Self::Roster,
         Self::KeyChange,
+        Self::Generation,
     ];
 
     /// The BLAKE3 key of this domain, for a caller that hashes the subtrees of a long input on several threads.
@@ -116,6 +119,7 @@ impl Domain {
             Self::Randomness => "quorate 2026 randomness",
             Self::Roster => "quorate 2026 roster",
             Self::KeyChange => "quorate 2026 key change",
+            Self::Generation => "quorate 2026 generation",
         }
     }
 }
