@@ -96,7 +96,7 @@ spec:
               case $POD_IPS in *:*) export QUORATE_LISTEN='[::]:7676' ;; *) export QUORATE_LISTEN=0.0.0.0:7676 ;; esac
               start='--join-file /coordinators/token'
               if [ "$POD" = coordinator-0 ]; then start="$start --found-with $OTHERS"; fi
-              if rm ~/alone 2>/dev/null; then start=--alone; fi
+              if rm ~/alone 2>/dev/null; then coordinator recover --yes; fi
               exec coordinator serve --remove-after 1m $start
           env:
             - name: POD

@@ -1,5 +1,5 @@
 //! Lets clients read, write, compare-and-set and delete agreed values while coordinators are killed, paused, cut off and
-//! moved, and checks that the history of each key is linearizable.
+//! moved, and change the cluster's key. It checks that the history of each key is linearizable.
 //!
 //! Three gateways with two clients each reach three coordinators over slow wires. An operation counts as having no effect
 //! if its error does not say that it may have been agreed, so the checker also finds an error that hides a write.
@@ -21,6 +21,8 @@ use quorate_tests::{
 };
 use serde_json::Value;
 use vote::rng::ScheduleRng;
+
+use crate::key_changes::{STEPS, TAKEN, key_in};
 
 const GATEWAYS: usize = 3;
 const CLIENTS: usize = 2 * GATEWAYS;
@@ -50,6 +52,11 @@ enum Mishap {
     SwapAddresses,
     /// All are killed and start without a network, which returns with two addresses swapped.
     StartBeforeNetwork,
+    /// The cluster's key is changed, and the leader is killed when it logs this one of the [`STEPS`].
+    KillLeaderInRotation(usize),
+    KillFollowerInRotation(usize),
+    /// All are killed when the leader logs the step.
+    KillAllInRotation(usize),
 }
 
 impl Mishap {
@@ -66,6 +73,16 @@ impl Mishap {
         Self::MoveFollower,
         Self::SwapAddresses,
         Self::StartBeforeNetwork,
+        Self::KillLeaderInRotation(0),
+        Self::KillLeaderInRotation(1),
+        Self::KillLeaderInRotation(2),
+        Self::KillLeaderInRotation(3),
+        Self::KillFollowerInRotation(0),
+        Self::KillFollowerInRotation(2),
+        Self::KillFollowerInRotation(3),
+        Self::KillAllInRotation(1),
+        Self::KillAllInRotation(2),
+        Self::KillAllInRotation(3),
     ];
 }
 
@@ -266,6 +283,26 @@ fn numbers_by_address(group: &CoordinatorGroup) -> [Option<u64>; 3] {
     until(look, |numbers| numbers.iter().all(Option::is_some))
 }
 
+/// Changes the cluster's key, and kills and restarts the `victims` when the member `watched` logs `step`.
+fn rotate_with_kills(group: &mut CoordinatorGroup, watched: usize, step: &str, victims: &[usize]) {
+    let old_key = key_in(&group.state_dir(0));
+    group.process(watched).skip_output();
+    let rotation = Process::start(&mut group.client(&["rotate-key"]));
+    // After an election in between, the member may log only the last step.
+    group.process(watched).wait_for_any(&[step, TAKEN]);
+    for victim in victims {
+        group.kill(*victim);
+    }
+    for victim in victims {
+        group.serve(*victim, &[]);
+    }
+    if rotation.wait().0 != Some(0) {
+        until(|| group.run_client(&["rotate-key"]), |output| output.status.success());
+    }
+    let keys = || [0, 1, 2].map(|member| key_in(&group.state_dir(member)));
+    until(keys, |keys| keys[0] != old_key && *keys == [keys[0]; 3]);
+}
+
 /// Causes a mishap, keeps it up until the clients that can have written again, and repairs it. A partition also cuts
 /// off `gateway`, whose process has the id `gateway_id`. A member that moves takes the `vacant` wire and leaves its own.
 fn inflict(
@@ -282,7 +319,11 @@ fn inflict(
     let leader = group.leader();
     let spares_leader = matches!(
         mishap,
-        Mishap::KillFollower | Mishap::PauseFollower | Mishap::CutFollower | Mishap::MoveFollower
+        Mishap::KillFollower
+            | Mishap::PauseFollower
+            | Mishap::CutFollower
+            | Mishap::MoveFollower
+            | Mishap::KillFollowerInRotation(_)
     );
     let victim = if spares_leader { (leader + 1) % 3 } else { leader };
     let go_on_without_victim = |group: &CoordinatorGroup, absent| {
@@ -305,6 +346,10 @@ fn inflict(
             *vacant = Some(group.rewire(victim, wire));
             group.serve(victim, &[]);
         }
+        Mishap::KillLeaderInRotation(step) | Mishap::KillFollowerInRotation(step) => {
+            rotate_with_kills(group, victim, STEPS[step], &[victim]);
+        }
+        Mishap::KillAllInRotation(step) => rotate_with_kills(group, victim, STEPS[step], &[0, 1, 2]),
         Mishap::SwapAddresses => swap_with_next(group, victim),
         Mishap::StartBeforeNetwork => {
             (0..3).for_each(|member| group.kill(member));
@@ -399,6 +444,12 @@ fn a_history_under_kills_pauses_and_partitions_is_linearizable() {
 #[test]
 fn a_history_under_changing_addresses_is_linearizable() {
     assert_linearizable(5, &[Mishap::SwapAddresses, Mishap::MoveLeader, Mishap::StartBeforeNetwork]);
+}
+
+#[test]
+fn a_history_with_a_kill_at_each_step_of_a_key_change_is_linearizable() {
+    let mishaps: Vec<Mishap> = (0..STEPS.len()).map(Mishap::KillLeaderInRotation).collect();
+    assert_linearizable(6, &mishaps);
 }
 
 #[test]

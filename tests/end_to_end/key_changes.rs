@@ -28,9 +28,9 @@ pub(crate) const STEPS: [&str; 4] = [
     "the change of the key is committed",
     "has taken the cluster's new key",
 ];
-const TAKEN: &str = STEPS[3];
+pub(crate) const TAKEN: &str = STEPS[3];
 
-fn key_in(state_dir: &Path) -> NodeId {
+pub(crate) fn key_in(state_dir: &Path) -> NodeId {
     identity::load(state_dir).expect("a sound key file").expect("a key").node_id()
 }
 
@@ -227,4 +227,48 @@ fn a_spare_and_a_replaced_member_that_were_away_return() {
         cluster.process(peer).wait_until_printed("joined");
         until(|| cluster.run_on(peer, &["propose", "back", "yes"]), |output| output.status.success());
     }
+}
+
+#[test]
+fn an_old_generation_stops_although_the_new_one_has_changed_its_key() {
+    let mut cluster = PeerCluster::start(3, &["--replace-after", "1h"]);
+    cluster.wait_for_roles(3, 0, 0);
+    cluster.wait_for_roster(2, |cluster, roster| cluster.with_role(roster, PeerRole::Voter).len() == 3);
+    cluster.kill(2);
+    until(|| cluster.run_on(0, &["propose", "lock", "alice"]), |output| output.status.success());
+    cluster.kill(0);
+    cluster.kill(1);
+    cluster.launch(2, &["--alone"]);
+    rotate(|arguments| cluster.run_on(2, arguments));
+    cluster.restart(0);
+    cluster.restart(1);
+    until(
+        || printed(&cluster.run_on(2, &["status"])),
+        |status| status.matches("entries kept at").count() == 2,
+    );
+    succeeds(&cluster.run_on(2, &["recover", "--acknowledge"]));
+    for peer in [0, 1] {
+        cluster.process(peer).wait_until_printed("the ledger with the kept entries is now in");
+        until(|| cluster.run_on(peer, &["propose", "back", "yes"]), |output| output.status.success());
+    }
+}
+
+#[test]
+fn a_change_on_a_revoked_copy_draws_nobody_away() {
+    let mut cluster = PeerCluster::start(3, &[]);
+    cluster.wait_for_roles(3, 0, 0);
+    cluster.kill(2);
+    until(|| cluster.run_on(0, &["revoke", "peer-2"]), |output| output.status.success());
+    let key = key_in(&cluster.state_dir(0));
+    cluster.kill(0);
+    cluster.kill(1);
+    cluster.launch(2, &["--alone"]);
+    rotate(|arguments| cluster.run_on(2, arguments));
+    cluster.restart(0);
+    cluster.restart(1);
+    until(|| cluster.run_on(0, &["propose", "lock", "owner"]), |output| output.status.success());
+    let leader = cluster.leader();
+    assert_eq!(rotate(|arguments| cluster.run_on(leader, arguments))["old_key"], key.to_string());
+    write_checks(cluster.folder(), "later", 2);
+    succeeds(&cluster.run_on(leader, &["submit", "later.toml"]));
 }

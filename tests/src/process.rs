@@ -158,6 +158,11 @@ impl Process {
         }
     }
 
+    /// Consumes the lines that have arrived, so that the next wait finds only a later one.
+    pub fn skip_output(&mut self) {
+        self.seen.extend(self.lines.try_iter());
+    }
+
     /// Returns the last 40 lines of output, for a failure message. Consumes all unread lines.
     #[must_use]
     pub fn recent_output(&self) -> String {

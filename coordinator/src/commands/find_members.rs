@@ -49,7 +49,9 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
             backoff.wait().await;
         }
     };
-    let away = timeout(LEADER_TIMEOUT, found).await.map_err(|_| CommandError::Leaderless(list))?;
+    let away = timeout(LEADER_TIMEOUT, found)
+        .await
+        .map_err(|_| CommandError::Leaderless(transport::awaited::NoLeader::at(&list)))?;
     println!("this machine has found its cluster, which has a leader");
     if !away.is_empty() {
         println!(

@@ -18,6 +18,7 @@ use wire::{
     group::{GroupRequest, GroupResponse},
     identity::SecretKey,
     limits::PROTOCOL_VERSION,
+    merkle::TreeRoot,
     message::{Hello, Introduction, Welcome},
     token::{Credential, Token},
 };
@@ -57,17 +58,23 @@ pub async fn join_with_retries(
     }
 }
 
+/// Returns the tree of the last head that is stored in `state_dir`.
+pub(super) fn acknowledged_tree(state_dir: &Path) -> Result<TreeRoot, CommandError> {
+    let head = acknowledged_head(state_dir).map_err(CommandError::coordinator)?;
+    let head = head.ok_or_else(|| CommandError::Unchecked(format!("{HEAD_FILE} is missing or damaged")))?;
+    Ok(head.head.tree)
+}
+
 /// Checks that the copy in `state_dir` is not needed: the leader at `target` does not list `member`, and its ledger
 /// continues the copy up to the last stored head.
 ///
 /// # Errors
 /// Fails if the copy is needed, or if that cannot be found out.
 pub async fn check_dispensable(state_dir: &Path, member: u64, target: &Target) -> Result<(), CommandError> {
-    let head = acknowledged_head(state_dir).map_err(CommandError::coordinator)?;
-    let head = head.ok_or_else(|| CommandError::Unchecked(format!("{HEAD_FILE} is missing or damaged")))?;
+    let tree = acknowledged_tree(state_dir)?;
     let asked = async {
         let client = Client::connect(target).await?;
-        client.follow_ledger(head.head.tree, &[]).await?.next().await?;
+        client.follow_ledger(tree, &[]).await?.next().await?;
         let is_listed = client.members().await?.iter().any(|listed| listed.number == member);
         client.close().await;
         if is_listed {

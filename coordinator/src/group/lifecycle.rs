@@ -122,7 +122,8 @@ pub(super) fn start(
     let peers = PeerService::new(rotation, tcp, &disk, join_sender, published.clone(), config.roster.clone());
     let follower = follower::start(config.location(), config.options, &disk, peers.clone(), stop)?;
     let generations = GenerationKeeper::open(KeeperContext {
-        owner: config.target(&config.address),
+        owner: config.target(""),
+        address: peers.tcp.own(),
         state_dir: state_dir.clone(),
         disk: disk.clone(),
         roster: config.roster.clone(),

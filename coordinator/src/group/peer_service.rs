@@ -162,6 +162,14 @@ impl PeerService {
     }
 
     async fn serve(self: Arc<Self>, connection: Connection, mut control: Stream, hello: Hello) {
+        if !self.admission.is_owner(connection.peer())
+            && self.roster.key_chain().has_retired(connection.peer())
+            && let Some(generations) = self.generations.get()
+        {
+            // The caller asks again.
+            let _ = generations.serve_retired(&connection).await;
+            return;
+        }
         if let Err(error) = self.admission.check(connection.peer(), &hello) {
             return refuse(&connection, control, HelloRejection::of(&error)).await;
         }

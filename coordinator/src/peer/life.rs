@@ -25,12 +25,11 @@ use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use tracing::{info, warn};
 use transport::{
     Backoff, ConnectionConfig, Listener, address_list, gossip, identity, key_chain_file,
-    key_exchange::KeyCaller,
     known_roster::KnownRoster,
     task::{self, BoxFuture},
 };
 use wire::{
-    identity::{NodeId, SecretKey},
+    identity::SecretKey,
     limits::TOKEN_ADDRESS_BYTES_MAX,
     peer::{PeerOrder, PeerRole},
     token::{Credential, Grant, Role, Token},
@@ -50,7 +49,7 @@ use crate::{
         launch::{self, CoordinatorSettings},
         own_address,
         recovery::returning,
-        rotation,
+        stop_and_warn,
     },
     server::{
         ServeError, ServerFailure,
@@ -172,7 +171,7 @@ pub(crate) async fn run(
         children::end(gateway).await;
     }
     let certificates = peer.settings.coordinator.certificates.clone();
-    group::stop_and_warn(&peer.directory.path, &peer.roster, certificates, peer.post.vacate()).await;
+    stop_and_warn(&peer.directory.path, &peer.roster, certificates, peer.post.vacate()).await;
     lived?;
     let code = supervised.map_err(CommandError::coordinator)??;
     if code.is_some() {
@@ -487,12 +486,8 @@ impl RunningPeer {
         {
             let target =
                 Target::of_owner(self.leader.clone(), &key, self.settings.coordinator.certificates.clone());
-            self.step = Some(task::boxed(wait_until_dispensable(
-                self.directory.path.clone(),
-                member,
-                target,
-                self.roster.cluster(),
-            )));
+            self.step =
+                Some(task::boxed(wait_until_dispensable(self.directory.path.clone(), member, target)));
         }
         Ok(())
     }
@@ -641,22 +636,9 @@ async fn next_step(step: &mut Option<BoxFuture<'static, CopyStep>>) -> CopyStep 
 }
 
 /// Waits until the leader at `target` shows that the copy of `member` in `state_dir` is not needed.
-async fn wait_until_dispensable(
-    state_dir: PathBuf,
-    member: u64,
-    target: Target,
-    cluster: NodeId,
-) -> CopyStep {
-    let caller = KeyCaller { key: target.key.clone(), config: target.connection() };
-    let check = || async {
-        if target.coordinator == cluster {
-            returning::check_leave(&state_dir, member, &target).await
-        } else {
-            rotation::check_continued(&state_dir, &caller, cluster, &target.address).await
-        }
-    };
+async fn wait_until_dispensable(state_dir: PathBuf, member: u64, target: Target) -> CopyStep {
     let mut backoff = Backoff::new();
-    while let Err(error) = check().await {
+    while let Err(error) = returning::check_leave(&state_dir, member, &target).await {
         if backoff.failures() == FAILED_CHECKS_TOLERATED {
             warn!(
                 %error,

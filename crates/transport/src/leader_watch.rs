@@ -377,6 +377,7 @@ impl GroupWatcher {
                     view.statuses.entry(address.clone()).or_default();
                 }
             });
+            let is_key_in_use = reports.borrow().any_responds();
             let seek_after = roster.newest().and_then(|_| reports.borrow().seek_after());
             if seek_after != seeking.as_ref().map(|(delay, _)| *delay) {
                 seeking = seek_after.map(|delay| (delay, self.seek(delay, finder.clone())));
@@ -397,7 +398,7 @@ impl GroupWatcher {
                     wanted.insert(address);
                 },
                 _ = roster_changes.changed() => {}
-                chain = news.believed() => roster.follow(chain),
+                chain = news.believed(roster, is_key_in_use) => roster.follow(chain),
                 () = roster.key_differs_from(cluster) => {}
                 () = sleep_until(head_start_end), if known.is_in_head_start => known.is_in_head_start = false,
             }

@@ -1,7 +1,7 @@
 //! Defines the generations of a cluster, and what coordinators tell each other about them.
 //!
-//! A recovery begins a generation. These messages travel only on connections on which both sides have proven the cluster's
-//! current key. A generation does not name that key, so it stays valid when the key changes.
+//! A recovery begins a generation. A coordinator believes these messages only from the holder of its own cluster key, or of a
+//! successor. A generation does not name that key, so it stays valid when the key changes.
 
 use serde::{Deserialize, Serialize};
 

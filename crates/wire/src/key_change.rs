@@ -150,6 +150,12 @@ impl KeyChain {
         self.0.iter().any(|change| change.succession.old == key)
     }
 
+    /// Returns the numbers of the voters that have signed the change which retires `key`.
+    pub fn voters_retiring(&self, key: NodeId) -> impl Iterator<Item = u64> {
+        let retiring = self.0.iter().filter(move |change| change.succession.old == key);
+        retiring.flat_map(|change| &change.approvals).map(|approval| approval.signer.number())
+    }
+
     /// Returns the newest key if the chain has retired `key`, and otherwise `key`.
     #[must_use]
     pub fn follow(&self, key: NodeId) -> NodeId {

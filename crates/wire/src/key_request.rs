@@ -7,7 +7,6 @@ use crate::{
     cosigned::Cosignature,
     identity::NodeId,
     key_change::{KeyChange, KeySuccession},
-    merkle::TreeRoot,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,8 +17,6 @@ pub enum KeyRequest {
     Approve(KeySuccession),
     /// A member asks for the [`KeyResponse::Secret`] of this key.
     Secret(NodeId),
-    /// A former member, whose key is retired, asks whether the ledger continues its copy. [`KeyResponse::Done`] says yes.
-    Continues(TreeRoot),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -151,6 +151,7 @@ fn unreached_peer(entry: &RosterEntry) -> PeerRow {
         sent_bytes: None,
         received_bytes: None,
         obstacle: None,
+        delay: None,
     };
     let mut peer = PeerRow::new(status, false, now_ms());
     if peer.role != PeerRole::Spare {

@@ -17,14 +17,14 @@ export const PEERS = {
   columns: {
     name: { value: ({ words, address }) => `${words.name} ${address}`, show: ({ words, address }) => withDetail(words.name, address, "quiet") },
     zone: { value: ({ zone }) => zone ?? "-" },
-    role: { value: ({ role }) => role },
+    role: { value: ({ role }) => role, show: ({ role, pinned_role }) => role === pinned_role ? `${role} (pinned)` : role },
     is: { value: ({ words }) => words.state, show: (peer) => coloured(peer.words.state, isPeerMissing(peer) ? "bad" : "") },
     "round trip": measured("round_trip_us", "round_trip"),
     sent: measured("sent_bytes", "sent"),
     received: measured("received_bytes", "received"),
     "role changed": {
       value: ({ role_changed_ms }) => -(role_changed_ms ?? 0),
-      show: ({ words }) => withDetail(words.role_change || "-", words.obstacle, "unsure"),
+      show: ({ words, delay }) => withDetail(words.role_change || "-", words.obstacle || delay, "unsure"),
     },
   },
   filters: {

@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use tokio::{task::JoinSet, time::timeout};
-use transport::{CloseCode, ConnectError, Connection, Opening, Stream, connect_with, task};
+use transport::{
+    CloseCode, ConnectError, Connection, Opening, Stream, connect_with, key_exchange::KeyCaller, task,
+};
 use wire::{
     generation::{GenerationReport, GenerationRequest, GenerationResponse, SignedGeneration, VoidReason},
     group::{GroupRequest, GroupResponse, LeaderStatus},
+    identity::NodeId,
     limits::PROTOCOL_VERSION,
     message::{Hello, Introduction},
 };
@@ -24,14 +27,14 @@ pub(crate) enum AskFailure {
     #[error("it does not answer")]
     Silent,
     #[error("it does not have the cluster's key")]
-    OtherKey,
+    OtherKey(NodeId),
     #[error("it runs a version that knows no generations")]
     Unsupported,
     #[error("it cannot read its ledger")]
     Refused,
 }
 
-/// A connection on which both sides have proven the cluster's key.
+/// A connection on which the other side has proven this node's cluster key, or a successor of it.
 pub(crate) struct AskedCoordinator {
     connection: Connection,
     control: Stream,
@@ -46,7 +49,19 @@ impl Drop for AskedCoordinator {
 impl AskedCoordinator {
     /// Connects to `address` with the key and the certificates of `owner`.
     pub(crate) async fn dial(owner: &Target, address: &str) -> Result<Self, AskFailure> {
-        Self::dial_as(owner, address, Introduction::Coordinator).await
+        let dialled = Self::dial_as(owner, address, Introduction::Coordinator).await;
+        if let Err(AskFailure::OtherKey(shown)) = dialled {
+            let caller = KeyCaller { key: owner.key.clone(), config: owner.connection() };
+            if caller
+                .changes(shown, address)
+                .await
+                .is_ok_and(|chain| chain.follow(owner.coordinator) == shown)
+            {
+                let successor = Target { coordinator: shown, ..owner.clone() };
+                return Self::dial_as(&successor, address, Introduction::Coordinator).await;
+            }
+        }
+        dialled
     }
 
     async fn dial_as(owner: &Target, address: &str, introduction: Introduction) -> Result<Self, AskFailure> {
@@ -54,7 +69,7 @@ impl AskedCoordinator {
         let connected =
             task::boxed(connect_with(&owner.key, owner.coordinator, address, DIAL_TIMEOUT, &config));
         let connection = connected.await.map_err(|error| match error {
-            ConnectError::WrongKey { .. } => AskFailure::OtherKey,
+            ConnectError::WrongKey { shown, .. } => AskFailure::OtherKey(shown),
             _ => AskFailure::Silent,
         })?;
         let hello = Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction };

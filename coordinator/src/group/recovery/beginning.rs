@@ -10,6 +10,7 @@ use cli::peer_state::PeerState;
 use ledger::{Durability, stopped_journal, unix_now_ms};
 use transport::{
     address_list::{addresses, names_several, udp_of},
+    identity,
     known_roster::KnownRoster,
 };
 use wire::{
@@ -83,7 +84,9 @@ impl<'s> Survivor<'s> {
         let state_dir = location.state_dir;
         let failed = || ServeError::state(state_dir);
         let base = apply_whole_log(location, membership.as_ref()).await?;
-        let key = member_key.map_or_else(random_key, Ok)?;
+        let key = member_key
+            .map_or_else(identity::generate, Ok)
+            .map_err(|error| ServeError::Random(error.to_string()))?;
         let founder = key.node_id();
         if stored.lineage.last().is_none_or(|last| last.generation.founder != founder) {
             let number = number_of(&stored.lineage).saturating_add(1);
@@ -107,12 +110,6 @@ impl<'s> Survivor<'s> {
         finish().map_err(failed())?;
         Ok(number_of(&stored.lineage))
     }
-}
-
-fn random_key() -> Result<SecretKey, ServeError> {
-    let mut seed = [0; 32];
-    getrandom::fill(&mut seed).map_err(|error| ServeError::Random(error.to_string()))?;
-    Ok(SecretKey::from_seed(&seed))
 }
 
 /// Adds to each member's number and address the peer that the roster names.

@@ -25,6 +25,7 @@ use super::{
     hearing::complete_addresses,
     keeper::GenerationKeeper,
 };
+use crate::client::Target;
 
 const TICK: Duration = Duration::from_millis(250);
 /// The pause between calls to an address at which something is open.
@@ -141,8 +142,12 @@ impl GenerationKeeper {
     async fn call(&self, address: &str) -> CallFinding {
         match self.compare_with(address).await {
             Ok(result) => result,
-            Err(AskFailure::OtherKey) => CallFinding::Settled,
-            Err(AskFailure::Unsupported) => self.look_at_earlier_version(address).await,
+            Err(AskFailure::OtherKey(shown)) if self.context.roster.key_chain().has_retired(shown) => {
+                self.look_for_rival(&Target { coordinator: shown, ..self.context.owner.clone() }, address)
+                    .await
+            }
+            Err(AskFailure::OtherKey(_)) => CallFinding::Settled,
+            Err(AskFailure::Unsupported) => self.look_for_rival(&self.context.owner, address).await,
             Err(AskFailure::Silent | AskFailure::Refused) => CallFinding::Open,
         }
     }
@@ -169,9 +174,9 @@ impl GenerationKeeper {
         })
     }
 
-    /// A version that knows no generations cannot be stopped, but the operator can be told that it leads.
-    async fn look_at_earlier_version(&self, address: &str) -> CallFinding {
-        if leader_status(&self.context.owner, address).await.is_none() {
+    /// A call cannot stop an earlier version or the holder of a retired key, but the operator can be told that it leads.
+    async fn look_for_rival(&self, target: &Target, address: &str) -> CallFinding {
+        if leader_status(target, address).await.is_none() {
             let (_, members) = self.membership();
             let is_member = members.iter().any(|member| member.address == address);
             return if is_member { CallFinding::Settled } else { CallFinding::Open };

@@ -124,6 +124,16 @@ impl GenerationKeeper {
         Some(is_fellow)
     }
 
+    /// Takes only the warnings about kept entries from a former member whose cluster key is retired.
+    pub(super) async fn hear_retired(&self, theirs: &GenerationReport) {
+        let Some((records, member)) = self.records().await.zip(theirs.member) else { return };
+        if theirs.successor.is_some() && !records.claim.lineage.is_empty() && !records.is_revoked(member) {
+            let notices =
+                theirs.notices.iter().filter(|notice| notice.kept.is_some() && !notice.is_acknowledged);
+            self.update(|stored| notices.for_each(|notice| stored.add_notice(notice))).await;
+        }
+    }
+
     /// Obeys `claim` if it replaces the own generation, and no member objects.
     async fn consider(&self, claim: &GenerationClaim) -> Option<()> {
         let _consulting = self.consulting.lock().await;

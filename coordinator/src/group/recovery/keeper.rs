@@ -16,7 +16,11 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
-use transport::{known_roster::KnownRoster, task};
+use transport::{
+    address_list::{is_unspecified, udp_of},
+    known_roster::KnownRoster,
+    task,
+};
 use wire::{
     generation::{GenerationClaim, GenerationReport, KeyHolder},
     health::Health,
@@ -40,8 +44,10 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parts of a coordinator that its keeper works with.
 pub(in crate::group) struct KeeperContext {
-    /// Holds the cluster's key and this coordinator's address.
+    /// Holds the cluster's key.
     pub(in crate::group) owner: Target,
+    /// This coordinator's current address.
+    pub(in crate::group) address: watch::Receiver<String>,
     pub(in crate::group) state_dir: PathBuf,
     pub(in crate::group) disk: LocalLedger,
     pub(in crate::group) roster: KnownRoster,
@@ -123,15 +129,15 @@ impl GenerationKeeper {
         &self,
         role: &watch::Sender<CoordinatorRole>,
     ) -> io::Result<Option<Membership>> {
-        let KeeperContext { owner, state_dir, disk, stop, .. } = &self.context;
+        let KeeperContext { state_dir, disk, stop, .. } = &self.context;
         if stop.is_cancelled() || !self.deciding().is_cancelled() {
             return Ok(None);
         }
         disk.sync().await.map_err(io::Error::other)?;
         // A standalone coordinator becomes a member without a group, which no version starts as a leader.
         let membership = Membership::read(state_dir)?;
-        let membership = membership.map_or_else(|| Membership::new(state_dir, owner.address.clone()), Ok)?;
-        let membership = Membership { address: owner.address.clone(), ..membership };
+        let membership = membership.map_or_else(|| Membership::new(state_dir, self.own_address()), Ok)?;
+        let membership = Membership { address: self.own_address(), ..membership };
         membership.write(state_dir)?;
         self.phase.send_replace(KeeperPhase::AtRest);
         let mut changes = self.stored.subscribe();
@@ -211,11 +217,11 @@ impl GenerationKeeper {
     }
 
     pub(super) fn own_address(&self) -> String {
-        let configured = &self.context.owner.address;
+        let configured = udp_of(&self.context.address.borrow()).to_owned();
         let (own, members) = self.membership();
-        let is_wildcard = crate::group::peers::is_unspecified(configured);
+        let is_wildcard = is_unspecified(&configured);
         let listed = members.into_iter().find(|listed| Some(listed.member) == own && is_wildcard);
-        listed.map_or_else(|| configured.clone(), |listed| listed.address)
+        listed.map_or(configured, |listed| listed.address)
     }
 
     fn claim(&self, members: &[KeyHolder]) -> GenerationClaim {
@@ -271,6 +277,11 @@ impl GenerationKeeper {
             revoked: revoked.ok()?,
             copies,
         })
+    }
+
+    /// Returns whether this coordinator is superseded, and nobody needs to look at its ledger any more.
+    pub(in crate::group) fn may_give_up_ledger(&self) -> bool {
+        self.stored.borrow().may_give_up_ledger()
     }
 
     pub(in crate::group) async fn is_revoked(&self, member: u64) -> bool {

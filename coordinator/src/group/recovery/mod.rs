@@ -12,6 +12,7 @@
 //! | `asking.rs` | sends the requests about generations |
 //! | `keeper.rs` | holds that knowledge while the coordinator runs, and stops it from deciding |
 //! | `hearing.rs` | answers the requests, and acts on another coordinator's report |
+//! | `retired_callers.rs` | answers a coordinator whose cluster key is retired |
 //! | `contacts.rs` | chooses whom to ask, and when |
 //! | `returning.rs` | lets a superseded member give up its ledger |
 
@@ -21,6 +22,7 @@ mod beginning;
 mod contacts;
 mod hearing;
 mod keeper;
+mod retired_callers;
 pub(crate) mod returning;
 mod rule;
 mod stored;

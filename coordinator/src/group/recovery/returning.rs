@@ -45,18 +45,28 @@ const CLOSE_POLL: Duration = Duration::from_millis(20);
 /// Checks that a peer may obey the order of the leader at `target` to delete its copy.
 pub(crate) async fn check_leave(state_dir: &Path, member: u64, target: &Target) -> Result<(), CommandError> {
     let stored = StoredGenerations::read(state_dir).map_err(ServeError::state(state_dir))?;
-    let asked = async { AskedCoordinator::dial(target, &target.address).await?.report(None).await };
-    let lineage = match asked.await {
+    let broken = |error: AskFailure| CommandError::Broken(error.to_string());
+    let leader = AskedCoordinator::dial(target, &target.address).await.map_err(broken)?;
+    let lineage = match leader.report(None).await {
         Ok(report) => report.own.lineage,
         Err(AskFailure::Unsupported) => stored.lineage.clone(),
-        Err(error) => return Err(CommandError::Broken(error.to_string())),
+        Err(error) => return Err(broken(error)),
     };
     let refused = |reason: &str| Err(CommandError::Refused(reason.to_owned()));
     let is_joining =
         Membership::read(state_dir).ok().flatten().is_some_and(|own| own.join_addresses.is_some());
     match stored.successor() {
         None if lineage == stored.lineage || is_joining => {
-            joining::check_dispensable(state_dir, member, target).await
+            if leader.connection().peer() == target.coordinator {
+                return joining::check_dispensable(state_dir, member, target).await;
+            }
+            // This peer's cluster key is retired, so it cannot ask as the owner.
+            let continues = GenerationRequest::Continues(joining::acknowledged_tree(state_dir)?);
+            if leader.holds(continues).await.map_err(broken)? {
+                Ok(())
+            } else {
+                refused("the leader's ledger does not continue this copy")
+            }
         }
         Some(successor) if successor.lineage == lineage && stored.may_give_up_ledger() => Ok(()),
         Some(_) => refused("it waits for `coordinator recover --acknowledge`"),
@@ -115,6 +125,9 @@ pub(crate) async fn prepare_join(
     }
     if is_own && stored.superseded.is_none() {
         return Ok(true);
+    }
+    if asked.connection().peer() != owner.coordinator {
+        return ignored("the cluster has changed its key; join with a new token and an empty --state-dir");
     }
     let tree = whole_ledger(state_dir).and_then(|ledger| ledger.head().map_err(io::Error::other));
     let tree = tree.map_err(failed())?.head.tree;

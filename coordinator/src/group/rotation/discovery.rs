@@ -16,8 +16,8 @@ use super::{
     service::{committed_members, secret_in},
 };
 use crate::{
-    group::{membership::Membership, peer_service::PeerService},
-    server::{peer_group::PeerGroup as _, state},
+    group::{hints, membership::Membership, peer_service::PeerService},
+    server::peer_group::PeerGroup as _,
 };
 
 /// The pause between two looks at a growing ledger, while a change is prepared.
@@ -88,7 +88,7 @@ async fn ask_others(service: &Arc<PeerService>) -> KeyDiscovery {
                     Some(KeyRumour::Confirmed(found)) => return found,
                     Some(KeyRumour::Unbacked) if !std::mem::replace(&mut has_warned, true) => warn!(
                         "the node at {address} says that the cluster has changed its key, but no member that this one knows \
-                         has signed that; if it is true, let this machine join with a new token and an empty --state-dir"
+                         has signed that; if it is true and this member goes on waiting, let it join with a new token and an empty --state-dir"
                     ),
                     _ => {}
                 }
@@ -134,7 +134,7 @@ fn known_addresses(service: &PeerService) -> BTreeSet<String> {
     let state_dir = &service.rotation.state_dir;
     let mut lists = service.roster().member_addresses();
     lists.extend(service.roster().spare_addresses());
-    lists.extend(state::read_address(state_dir));
+    lists.extend(hints::stored(state_dir));
     lists.extend(Membership::read(state_dir).ok().flatten().and_then(|own| own.join_addresses));
     address_list::addresses(&lists.join(","))
         .map(|address| address_list::udp_of(address).to_owned())
@@ -148,6 +148,11 @@ async fn ask(service: &PeerService, address: &str) -> Option<KeyRumour> {
     let chain = with_cluster_key.changes_after(current, address).await?;
     if let Some(found) = prepared(service, &chain) {
         return Some(KeyRumour::Confirmed(found));
+    }
+    if service.health().superseded.is_some() {
+        // It goes on warning of its kept entries until somebody has looked.
+        let is_done = service.generations.get()?.may_give_up_ledger();
+        return is_done.then_some(KeyRumour::Confirmed(KeyDiscovery::ShutOut));
     }
     if !is_backed(service, &chain) {
         return Some(KeyRumour::Unbacked);
@@ -170,7 +175,5 @@ fn is_backed(service: &PeerService, chain: &KeyChain) -> bool {
         return own.is_some_and(|own| own.join_addresses.is_some());
     }
     let current = service.rotation.key.node_id();
-    let retiring = chain.changes().iter().filter(|change| change.succession.old == current);
-    let mut signers = retiring.flat_map(|change| &change.approvals).map(|approval| approval.signer.number());
-    signers.any(|signer| members.iter().any(|member| member.number == signer))
+    chain.voters_retiring(current).any(|signer| members.iter().any(|member| member.number == signer))
 }

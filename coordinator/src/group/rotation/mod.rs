@@ -19,5 +19,5 @@ pub(super) use self::{
     approval::prepare,
     service::{RotationState, answer},
 };
-pub(crate) use self::{key_files::delete_next_keys, service::check_continued, tokens::is_of_cluster};
+pub(crate) use self::{key_files::delete_next_keys, tokens::is_of_cluster};
 pub use restart::start;

@@ -6,7 +6,6 @@ use std::{
     sync::Arc,
 };
 
-use ledger::{HEAD_FILE, acknowledged_head};
 use record::state::Members;
 use tokio::sync::{Mutex, watch};
 use tracing::info;
@@ -23,7 +22,6 @@ use wire::{
 
 use super::key_files;
 use crate::{
-    exit::CommandError,
     group::{cosigning, membership::Membership, peer_service::PeerService},
     server::peer_group::PeerGroup as _,
 };
@@ -87,12 +85,6 @@ pub(in crate::group) async fn answer(
         KeyRequest::Changes => return list_changes(&service.roster().key_chain()),
         KeyRequest::Approve(succession) => approve(&service, sender, &succession).await,
         KeyRequest::Secret(key) => reveal(&service, sender, key).await,
-        KeyRequest::Continues(tree)
-            if cosigning::root(service.disk.reader(), tree.size).await == Some(tree) =>
-        {
-            KeyResponse::Done
-        }
-        KeyRequest::Continues(_) => refused("its ledger does not continue this copy"),
     };
     vec![response]
 }
@@ -135,7 +127,7 @@ async fn reveal(service: &PeerService, sender: NodeId, wanted: NodeId) -> KeyRes
     let rotation = &service.rotation;
     let Some(members) = committed_members(service).await else { return refused("its ledger cannot be read") };
     let is_listed = service.members().iter().any(|member| member.number == sender.number());
-    if !is_listed || members.revoked.contains(&sender) {
+    if !is_listed || members.revoked.iter().any(|key| key.number() == sender.number()) {
         let leads = service.role.borrow().context.is_some();
         return if leads { KeyResponse::NoMember } else { refused("it does not know this member") };
     }
@@ -150,23 +142,4 @@ async fn reveal(service: &PeerService, sender: NodeId, wanted: NodeId) -> KeyRes
         return KeyResponse::Secret(rotation.key.seed());
     }
     refused("it cannot give that key now")
-}
-
-/// Checks, without the cluster's key, that the ledger of the leader at `address` continues the copy in `state_dir`.
-///
-/// # Errors
-/// Fails if it does not, or if that cannot be found out.
-pub(crate) async fn check_continued(
-    state_dir: &Path,
-    caller: &KeyCaller,
-    cluster: NodeId,
-    address: &str,
-) -> Result<(), CommandError> {
-    let head = acknowledged_head(state_dir).map_err(CommandError::coordinator)?;
-    let head = head.ok_or_else(|| CommandError::Unchecked(format!("{HEAD_FILE} is missing or damaged")))?;
-    match caller.call(cluster, address, KeyRequest::Continues(head.head.tree)).await {
-        Ok(KeyResponse::Done) => Ok(()),
-        Ok(_) => Err(CommandError::Refused("the leader's ledger does not continue this copy".to_owned())),
-        Err(error) => Err(CommandError::Broken(error.to_string())),
-    }
 }
