@@ -12,6 +12,7 @@ use crate::{
     arguments::Query,
     client::Client,
     exit::{CommandError, DONE},
+    group::is_listed_as_revoked,
 };
 
 /// How long the leader may take to restart after the commit, before it is asked again.
@@ -82,8 +83,10 @@ impl RotationReport {
             let name = peer.map(|peer| peer.entry.name.clone());
             KeptMachine { name, address: member.address.clone(), reached: member.reached }
         };
-        let spares =
-            peers.iter().filter(|peer| peer.entry.member.is_none() && !peer.leads).map(|peer| KeptMachine {
+        let spares = peers
+            .iter()
+            .filter(|peer| peer.entry.member.is_none() && !peer.leads && !is_listed_as_revoked(peer))
+            .map(|peer| KeptMachine {
                 name: Some(peer.entry.name.clone()),
                 address: peer.entry.address.clone(),
                 reached: peer.reached,

@@ -56,4 +56,5 @@ pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
 pub(crate) use monitor::free_bytes;
 pub use rotation::start;
 pub use standalone::overlay_log;
+pub(crate) use steward::reach::is_listed_as_revoked;
 pub(crate) use stop_warning::stop_and_warn;

@@ -190,19 +190,20 @@ fn check_peer(peer: &PeerIntroduction) -> Result<(), &'static str> {
     if ![&peer.name].into_iter().chain(&peer.zone).all(|name| is_printable_name(name)) {
         return Err("a peer's name or zone has more than 64 bytes, or a control character");
     }
-    // A comma would add an entry to every list of addresses.
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:[]%".contains(&byte);
-    let has_host_and_port = peer
-        .address
-        .rsplit_once(':')
-        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<NonZeroU16>().is_ok());
-    if peer.address.len() > TOKEN_ADDRESS_BYTES_MAX
-        || !peer.address.bytes().all(is_plain)
-        || !has_host_and_port
-    {
+    if !is_host_and_port(&peer.address) {
         return Err("a peer's address must be HOST:PORT, of at most 255 bytes");
     }
     Ok(())
+}
+
+/// Returns whether an address from another node is safe to store and to print.
+pub(crate) fn is_host_and_port(address: &str) -> bool {
+    // A comma would add an entry to every list of addresses.
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:[]%".contains(&byte);
+    let has_both = address
+        .rsplit_once(':')
+        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<NonZeroU16>().is_ok());
+    address.len() <= TOKEN_ADDRESS_BYTES_MAX && address.bytes().all(is_plain) && has_both
 }
 
 /// Checks the units of a hello, and returns what is wrong with them.

@@ -9,6 +9,7 @@ use wire::{
     digest::Digest,
     domain::Engine,
     formula::Formula,
+    generation::{GenerationRequest, GenerationResponse},
     group::{GroupRequest, GroupResponse, LeaderStatus},
     head::{Head, ProvenEntry},
     health::Health,
@@ -31,7 +32,7 @@ use wire::{
     unit::{Unit, VotedJob, VotingHour, WorkerActivity},
 };
 
-use super::{coordinator, peers, records, screenings, worker};
+use super::{coordinator, generations, peers, records, screenings, worker};
 
 #[must_use]
 pub fn token(role: Role) -> Token {
@@ -240,6 +241,7 @@ pub fn group_requests() -> Vec<GroupRequest> {
         GroupRequest::Admit { member: 1, address: "a:1".to_owned(), ledger, votes: false },
         GroupRequest::Keep { file, from: 2 },
         GroupRequest::Files,
+        GroupRequest::Generation(GenerationRequest::Report(Some(generations::report()))),
         GroupRequest::Greet(Box::default()),
         GroupRequest::Cosign(ledger),
         GroupRequest::Probe { member: 1, address: "a:1".to_owned() },
@@ -258,6 +260,7 @@ pub fn group_responses() -> Vec<GroupResponse> {
         GroupResponse::Key([4; 32]),
         GroupResponse::Done,
         GroupResponse::Wait,
+        GroupResponse::Generation(GenerationResponse::Report(generations::report())),
         GroupResponse::Greeted { greeting: Box::default(), last_index: Some(1), original: None },
         GroupResponse::Refused("why".to_owned()),
         GroupResponse::Files { length_bytes: 9, is_complete: true },

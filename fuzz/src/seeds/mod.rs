@@ -1,6 +1,7 @@
 //! Builds valid inputs with the project's encoders, as starting points for mutation.
 
 pub mod digit_files;
+mod generations;
 pub mod messages;
 pub mod peers;
 pub mod programs;

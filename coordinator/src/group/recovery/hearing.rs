@@ -23,7 +23,10 @@ use super::{
     rule::{OwnRecords, first_foreign, number_of},
     stored::{StoredGenerations, Supersession},
 };
-use crate::group::{cosigning, standalone::trees_in_log};
+use crate::{
+    group::{cosigning, standalone::trees_in_log},
+    server::admission::is_host_and_port,
+};
 
 /// How long a member may take to object to a successor.
 const OBJECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -128,8 +131,9 @@ impl GenerationKeeper {
     pub(super) async fn hear_retired(&self, theirs: &GenerationReport) {
         let Some((records, member)) = self.records().await.zip(theirs.member) else { return };
         if theirs.successor.is_some() && !records.claim.lineage.is_empty() && !records.is_revoked(member) {
-            let notices =
-                theirs.notices.iter().filter(|notice| notice.kept.is_some() && !notice.is_acknowledged);
+            let notices = theirs.notices.iter().filter(|notice| {
+                notice.kept.is_some() && !notice.is_acknowledged && is_host_and_port(&notice.address)
+            });
             self.update(|stored| notices.for_each(|notice| stored.add_notice(notice))).await;
         }
     }

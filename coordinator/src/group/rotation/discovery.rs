@@ -154,6 +154,8 @@ async fn ask(service: &PeerService, address: &str) -> Option<KeyRumour> {
         let is_done = service.generations.get()?.may_give_up_ledger();
         return is_done.then_some(KeyRumour::Confirmed(KeyDiscovery::ShutOut));
     }
+    // Nobody else changes the key of a standalone coordinator.
+    Membership::read(&rotation.state_dir).ok()??;
     if !is_backed(service, &chain) {
         return Some(KeyRumour::Unbacked);
     }
@@ -166,14 +168,10 @@ async fn ask(service: &PeerService, address: &str) -> Option<KeyRumour> {
     Some(KeyRumour::Confirmed(found))
 }
 
-/// Returns whether a known member has signed the change that retires the current key. A member that is joining knows none,
-/// and has nothing to lose.
+/// Returns whether a known member has signed the change that retires the current key. A member whose log is still empty knows
+/// none, and has nothing to lose.
 fn is_backed(service: &PeerService, chain: &KeyChain) -> bool {
-    let members = service.members();
-    if members.is_empty() {
-        let own = Membership::read(&service.rotation.state_dir).ok().flatten();
-        return own.is_some_and(|own| own.join_addresses.is_some());
-    }
-    let current = service.rotation.key.node_id();
-    chain.voters_retiring(current).any(|signer| members.iter().any(|member| member.number == signer))
+    let Ok(members) = service.disk.journal().with_contents(group::stored_members) else { return false };
+    let mut signers = chain.voters_retiring(service.rotation.key.node_id());
+    members.is_empty() || signers.any(|signer| members.contains_key(&signer))
 }

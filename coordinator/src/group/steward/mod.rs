@@ -22,7 +22,7 @@ mod departures;
 mod findings;
 mod link;
 mod publishing;
-mod reach;
+pub(super) mod reach;
 mod records;
 mod room;
 

@@ -76,3 +76,8 @@ mod tests {
         assert_eq!(address_obstacle("192.0.2.2:2", "0.0.0.0:1"), Some(RoleObstacle::LeaderWildcard));
     }
 }
+
+/// Returns whether the leader lists a peer as revoked, as it does until the peer's link has ended.
+pub(crate) fn is_listed_as_revoked(peer: &wire::peer::PeerStatus) -> bool {
+    peer.obstacle == Some(RoleObstacle::Revoked.to_string())
+}
