@@ -272,3 +272,21 @@ fn a_change_on_a_revoked_copy_draws_nobody_away() {
     write_checks(cluster.folder(), "later", 2);
     succeeds(&cluster.run_on(leader, &["submit", "later.toml"]));
 }
+
+#[test]
+fn a_spare_that_has_left_the_list_returns_with_a_new_token() {
+    let mut cluster = PeerCluster::start(1, &[]);
+    let spare = cluster.add(&["--role", "spare"]);
+    cluster.process(spare).wait_until_printed("this peer is a spare");
+    cluster.wait_for_roles(1, 0, 1);
+    cluster.kill(spare);
+    // The leader forgets a spare only after minutes, or with its stored list.
+    cluster.kill(0);
+    fs::remove_file(cluster.state_dir(0).join("peer/roster")).expect("a stored list");
+    cluster.restart(0);
+    rotate(|arguments| cluster.run_on(0, arguments));
+    cluster.restart(spare);
+    assert_refused(&cluster.wait_for_exit(spare), "changed its key");
+    cluster.launch(spare, &["--join", &succeeds(&cluster.run_on(0, &["token", "--peer"]))]);
+    cluster.process(spare).wait_until_printed("this peer is linked to the leader");
+}

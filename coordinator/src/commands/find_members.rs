@@ -3,7 +3,9 @@
 use std::{path::Path, time::Duration};
 
 use tokio::time::{Instant, timeout};
-use transport::{Backoff, CloseCode, ConnectError, connect_with, state_lock};
+use transport::{
+    Backoff, CloseCode, ConnectError, awaited::NoLeader, connect_with, key_exchange::KeyCaller, state_lock,
+};
 
 use crate::{
     arguments::StateDir,
@@ -49,9 +51,8 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
             backoff.wait().await;
         }
     };
-    let away = timeout(LEADER_TIMEOUT, found)
-        .await
-        .map_err(|_| CommandError::Leaderless(transport::awaited::NoLeader::at(&list)))?;
+    let away =
+        timeout(LEADER_TIMEOUT, found).await.map_err(|_| CommandError::Leaderless(NoLeader::at(&list)))?;
     println!("this machine has found its cluster, which has a leader");
     if !away.is_empty() {
         println!(
@@ -75,10 +76,17 @@ fn check_running(state_dir: &Path) -> Result<(), CommandError> {
 }
 
 async fn check_member(target: &Target, address: &str) -> Result<(), CommandError> {
+    let caller = KeyCaller { key: target.key.clone(), config: target.connection() };
     match connect_with(&target.key, target.coordinator, address, CONNECT_TIMEOUT, &target.connection()).await
     {
         Ok(connection) => {
             connection.close(CloseCode::Finished, "");
+            Ok(())
+        }
+        // This machine may also have missed a change of the key.
+        Err(ConnectError::WrongKey { .. })
+            if caller.changes_after(target.coordinator, address).await.is_some() =>
+        {
             Ok(())
         }
         Err(ConnectError::WrongKey { .. }) => Err(CommandError::Input(format!(

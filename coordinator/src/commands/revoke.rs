@@ -225,8 +225,12 @@ async fn next_step(client: &Client, target: &Target, member: u64) -> Result<Remo
     };
     let keeps_majority = voters.len() > away_voters.len();
     let leaves_even = (voters.len() + away_voters.len()).is_multiple_of(2);
+    let may_vote = |status: &MemberStatus| {
+        let peer = peers.iter().find(|peer| peer.member == Some(status.number));
+        is_peer(status) && peer.and_then(|peer| peer.pinned_role).is_none_or(|role| role == PeerRole::Voter)
+    };
     if let Some(reserve) =
-        learners.iter().find(|learner| is_peer(learner) && (leaves_even || !keeps_majority))
+        learners.iter().find(|learner| may_vote(learner) && (leaves_even || !keeps_majority))
     {
         return Ok(RemovalStep::Ask(Request::Promote(reserve.address.clone())));
     }

@@ -304,9 +304,14 @@ impl RunningPeer {
     /// Starts the link and the gossip, which run until their handles are dropped.
     fn connect(&self, token: Option<Token>) -> (mpsc::Receiver<LeaderLinkEvent>, [AbortOnDropHandle<()>; 2]) {
         let PeerDirectory { path, own_key, state, .. } = &self.directory;
-        // A token from after a change of the key that this peer has missed is worth more than its pass.
-        let is_newer =
-            |token: &Token| self.roster.key_chain().follow(token.coordinator) != self.roster.cluster();
+        // The pass may come from a retired key, so a valid token from after a change is worth more.
+        let chain = self.roster.key_chain();
+        let is_newer = |token: &Token| {
+            let follows_change = chain.newest().is_some() || token.coordinator != self.roster.cluster();
+            follows_change
+                && !chain.has_retired(token.coordinator)
+                && token.grant.expires_unix_s > unix_now_s()
+        };
         let pass = state.pass.clone().filter(|_| !token.as_ref().is_some_and(is_newer));
         let credential = pass.or(token.as_ref().map(Credential::from));
         self.announcement.send_modify(|announcement| announcement.credential = credential);

@@ -62,6 +62,11 @@ pub(super) fn address_obstacle(address: &str, leader: &str) -> Option<RoleObstac
     (is_loopback(address) && !is_loopback(leader)).then_some(RoleObstacle::Loopback)
 }
 
+/// Returns whether the leader lists a peer as revoked, as it does until the peer's link has ended.
+pub(crate) fn is_listed_as_revoked(peer: &wire::peer::PeerStatus) -> bool {
+    peer.obstacle == Some(RoleObstacle::Revoked.to_string())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -75,9 +80,4 @@ mod tests {
         assert_eq!(address_obstacle("192.0.2.2:2", "a.example:1"), None);
         assert_eq!(address_obstacle("192.0.2.2:2", "0.0.0.0:1"), Some(RoleObstacle::LeaderWildcard));
     }
-}
-
-/// Returns whether the leader lists a peer as revoked, as it does until the peer's link has ended.
-pub(crate) fn is_listed_as_revoked(peer: &wire::peer::PeerStatus) -> bool {
-    peer.obstacle == Some(RoleObstacle::Revoked.to_string())
 }
