@@ -25,6 +25,7 @@
 //! | `recovery/` | begins a new generation, and stops the members of older ones |
 //! | `joining.rs` | fetches the key and the ledger for a new member |
 //! | `rotation/` | changes the cluster's key |
+//! | `restart.rs` | starts the coordinator, and again with each new key |
 //! | `steward/` | keeps the roles of peers while this coordinator leads |
 //! | `roster_file.rs` | stores the roster of a member that is no peer |
 
@@ -43,6 +44,7 @@ mod peers;
 mod proposer;
 pub(crate) mod recovery;
 mod relocation;
+mod restart;
 mod roster_file;
 pub(crate) mod rotation;
 mod shared_ledger;
@@ -54,7 +56,7 @@ mod tcp_entries;
 pub use lifecycle::CoordinatorConfig;
 pub use membership::{GROUP_DIR, LEFT_DIR, Membership};
 pub(crate) use monitor::free_bytes;
-pub use rotation::start;
+pub use restart::start;
 pub use standalone::overlay_log;
 pub(crate) use steward::reach::is_listed_as_revoked;
 pub(crate) use stop_warning::stop_and_warn;

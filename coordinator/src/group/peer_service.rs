@@ -41,7 +41,7 @@ use super::{
     cosigning,
     peers::{call, other_members},
     recovery::GenerationKeeper,
-    rotation::{self, RotationState},
+    rotation::{self, RotationHost, RotationState},
     steward::LinkServer,
     tcp_entries::TcpEntries,
 };
@@ -86,7 +86,7 @@ struct MemberHandle {
 pub(super) struct PeerService {
     /// Admits peers that have the group's key or a coordinator token.
     admission: Admission,
-    pub(super) rotation: RotationState,
+    rotation: RotationState,
     pub(super) tcp: TcpEntries,
     pub(super) disk: LocalLedger,
     pub(super) files: FileKeeper,
@@ -485,6 +485,28 @@ async fn replicate_to_member(group: Group, member: Member, file: BlobName) -> (M
         backoff.wait().await;
     }
     (member, false)
+}
+
+impl RotationHost for PeerService {
+    fn rotation(&self) -> &RotationState {
+        &self.rotation
+    }
+
+    fn disk(&self) -> &LocalLedger {
+        &self.disk
+    }
+
+    fn group(&self) -> Option<Group> {
+        Self::group(self)
+    }
+
+    fn leads(&self) -> bool {
+        self.role.borrow().context.is_some()
+    }
+
+    fn may_give_up_ledger(&self) -> bool {
+        self.generations.get().is_some_and(|generations| generations.may_give_up_ledger())
+    }
 }
 
 impl PeerGroup for PeerService {

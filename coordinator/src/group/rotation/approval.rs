@@ -14,17 +14,17 @@ use wire::{
     peer::RosterEntry,
 };
 
-use super::service::committed_members;
+use super::service::{RotationHost, committed_members};
 use crate::{
-    group::{cosigning::voters, peer_service::PeerService, peers::other_members},
-    server::peer_group::{PeerGroup as _, RotationError},
+    group::{cosigning::voters, peers::other_members},
+    server::peer_group::RotationError,
 };
 
 /// Returns the entry that changes the key, once a majority of the voters has stored the new one.
-pub(in crate::group) async fn prepare(service: Arc<PeerService>) -> Result<KeyChanged, RotationError> {
-    let rotation = &service.rotation;
+pub(in crate::group) async fn prepare(service: Arc<dyn RotationHost>) -> Result<KeyChanged, RotationError> {
+    let rotation = service.rotation();
     let _turn = rotation.turn.lock().await;
-    let members = committed_members(&service).await.ok_or(RotationError::Unsettled)?;
+    let members = committed_members(&*service).await.ok_or(RotationError::Unsettled)?;
     let entries = service.roster().newest().map(|newest| newest.roster.entries.clone()).unwrap_or_default();
     let group = service.group();
     if let Some(group) = &group {
@@ -36,7 +36,7 @@ pub(in crate::group) async fn prepare(service: Arc<PeerService>) -> Result<KeyCh
     let mut change = KeyChange::new(&rotation.key, &key, group.as_ref().map(voters).unwrap_or_default());
     if let Some(group) = &group {
         rotation.offered.send_replace(Some(key));
-        let collected = collect_approvals(&service, group, &entries, &mut change).await;
+        let collected = collect_approvals(&*service, group, &entries, &mut change).await;
         rotation.offered.send_replace(None);
         collected?;
         if voters(group) != change.succession.voters || group.views().is_between_steps() {
@@ -64,12 +64,12 @@ fn check_members(
 }
 
 async fn collect_approvals(
-    service: &PeerService,
+    service: &dyn RotationHost,
     group: &Group,
     entries: &[RosterEntry],
     change: &mut KeyChange,
 ) -> Result<(), RotationError> {
-    let caller = service.rotation.member_caller().ok_or(RotationError::NoOwnKey)?;
+    let caller = service.rotation().member_caller().ok_or(RotationError::NoOwnKey)?;
     let succession = change.succession.clone();
     change.approvals.insert(succession.approve(&caller.key));
     let statuses = service.members();

@@ -13,12 +13,9 @@ use wire::{
 
 use super::{
     key_files,
-    service::{committed_members, secret_in},
+    service::{RotationHost, committed_members, secret_in},
 };
-use crate::{
-    group::{hints, membership::Membership, peer_service::PeerService},
-    server::peer_group::PeerGroup as _,
-};
+use crate::group::{hints, membership::Membership};
 
 /// The pause between two looks at a growing ledger, while a change is prepared.
 const LEDGER_PAUSE: Duration = Duration::from_millis(10);
@@ -27,7 +24,7 @@ const CONTACT_PAUSE: Duration = Duration::from_millis(250);
 /// The longest pause between two rounds of questions, while it has none.
 const ROUND_PAUSE_MS_MAX: u64 = 2000;
 
-pub(super) enum KeyDiscovery {
+pub(in crate::group) enum KeyDiscovery {
     /// The chain ends at this key.
     Changed(KeyChain, Box<SecretKey>),
     /// The cluster has changed its key, and this coordinator is no longer a member.
@@ -42,17 +39,17 @@ enum KeyRumour {
 }
 
 /// Waits for the next change.
-pub(super) async fn next_change(service: Arc<PeerService>) -> KeyDiscovery {
+pub(in crate::group) async fn next_change(service: Arc<dyn RotationHost>) -> KeyDiscovery {
     tokio::select! {
-        found = watch_ledger(&service) => found,
+        found = watch_ledger(&*service) => found,
         found = ask_others(&service) => found,
     }
 }
 
 /// Waits until the ledger names a key that this coordinator has stored.
-async fn watch_ledger(service: &PeerService) -> KeyDiscovery {
-    let mut progress = service.disk.progress();
-    let mut has_next = service.rotation.has_next.subscribe();
+async fn watch_ledger(service: &dyn RotationHost) -> KeyDiscovery {
+    let mut progress = service.disk().progress();
+    let mut has_next = service.rotation().has_next.subscribe();
     while has_next.wait_for(|has_next| *has_next).await.is_ok() {
         progress.mark_unchanged();
         if let Some(found) =
@@ -68,15 +65,15 @@ async fn watch_ledger(service: &PeerService) -> KeyDiscovery {
     pending().await
 }
 
-fn prepared(service: &PeerService, chain: &KeyChain) -> Option<KeyDiscovery> {
-    let rotation = &service.rotation;
+fn prepared(service: &dyn RotationHost, chain: &KeyChain) -> Option<KeyDiscovery> {
+    let rotation = service.rotation();
     let newest = chain.newest().filter(|_| chain.has_retired(rotation.key.node_id()))?;
     let key = key_files::load_next(&rotation.state_dir, newest)?;
     Some(KeyDiscovery::Changed(chain.clone(), Box::new(key)))
 }
 
 /// Asks at every known address, for as long as this member reaches no leader or no majority.
-async fn ask_others(service: &Arc<PeerService>) -> KeyDiscovery {
+async fn ask_others(service: &Arc<dyn RotationHost>) -> KeyDiscovery {
     let mut questions = JoinSet::new();
     let mut asking = BTreeSet::new();
     let mut pause = Backoff::between_ms(100, ROUND_PAUSE_MS_MAX);
@@ -98,7 +95,7 @@ async fn ask_others(service: &Arc<PeerService>) -> KeyDiscovery {
         };
         let next_round = async {
             pause.wait().await;
-            while is_in_contact(service) {
+            while is_in_contact(&**service) {
                 pause.reset();
                 sleep(CONTACT_PAUSE).await;
             }
@@ -107,11 +104,11 @@ async fn ask_others(service: &Arc<PeerService>) -> KeyDiscovery {
             found = answers => return found,
             () = next_round => {}
         }
-        for address in known_addresses(service) {
+        for address in known_addresses(&**service) {
             if asking.insert(address.clone()) {
                 let service = Arc::clone(service);
                 questions.spawn(task::boxed(async move {
-                    let rumour = ask(&service, &address).await;
+                    let rumour = ask(&*service, &address).await;
                     (address, rumour)
                 }));
             }
@@ -119,19 +116,19 @@ async fn ask_others(service: &Arc<PeerService>) -> KeyDiscovery {
     }
 }
 
-fn is_in_contact(service: &PeerService) -> bool {
+fn is_in_contact(service: &dyn RotationHost) -> bool {
     let members = service.members();
     if members.is_empty() {
         // A coordinator without a group leads, and a member that is joining does not.
-        return service.role.borrow().context.is_some();
+        return service.leads();
     }
     let voters = || members.iter().filter(|member| member.votes);
     let has_majority = 2 * voters().filter(|voter| voter.reached).count() > voters().count();
     has_majority && members.iter().any(|member| member.leads && member.reached)
 }
 
-fn known_addresses(service: &PeerService) -> BTreeSet<String> {
-    let state_dir = &service.rotation.state_dir;
+fn known_addresses(service: &dyn RotationHost) -> BTreeSet<String> {
+    let state_dir = &service.rotation().state_dir;
     let mut lists = service.roster().member_addresses();
     lists.extend(service.roster().spare_addresses());
     lists.extend(hints::stored(state_dir));
@@ -141,8 +138,8 @@ fn known_addresses(service: &PeerService) -> BTreeSet<String> {
         .collect()
 }
 
-async fn ask(service: &PeerService, address: &str) -> Option<KeyRumour> {
-    let rotation = &service.rotation;
+async fn ask(service: &dyn RotationHost, address: &str) -> Option<KeyRumour> {
+    let rotation = service.rotation();
     let current = rotation.key.node_id();
     let with_cluster_key = KeyCaller { key: rotation.key.clone(), config: rotation.connection.clone() };
     let chain = with_cluster_key.changes_after(current, address).await?;
@@ -151,7 +148,7 @@ async fn ask(service: &PeerService, address: &str) -> Option<KeyRumour> {
     }
     if service.health().superseded.is_some() {
         // It goes on warning of its kept entries until somebody has looked.
-        let is_done = service.generations.get()?.may_give_up_ledger();
+        let is_done = service.may_give_up_ledger();
         return is_done.then_some(KeyRumour::Confirmed(KeyDiscovery::ShutOut));
     }
     // Nobody else changes the key of a standalone coordinator.
@@ -170,8 +167,8 @@ async fn ask(service: &PeerService, address: &str) -> Option<KeyRumour> {
 
 /// Returns whether a known member has signed the change that retires the current key. A member whose log is still empty knows
 /// none, and has nothing to lose.
-fn is_backed(service: &PeerService, chain: &KeyChain) -> bool {
-    let Ok(members) = service.disk.journal().with_contents(group::stored_members) else { return false };
-    let mut signers = chain.voters_retiring(service.rotation.key.node_id());
+fn is_backed(service: &dyn RotationHost, chain: &KeyChain) -> bool {
+    let Ok(members) = service.disk().journal().with_contents(group::stored_members) else { return false };
+    let mut signers = chain.voters_retiring(service.rotation().key.node_id());
     members.is_empty() || signers.any(|signer| members.contains_key(&signer))
 }

@@ -40,7 +40,7 @@ pub(super) fn load_next(state_dir: &Path, key: NodeId) -> Option<SecretKey> {
 }
 
 /// Makes `key`, at which `chain` ends, the key of the state directory.
-pub(super) fn switch(state_dir: &Path, chain: &KeyChain, key: &SecretKey) -> io::Result<()> {
+pub(in crate::group) fn switch_key(state_dir: &Path, chain: &KeyChain, key: &SecretKey) -> io::Result<()> {
     store_next(state_dir, key)?;
     // Without the chain, a ledger that has not reached the change would refuse the key.
     key_chain_file::store(state_dir, chain)?;

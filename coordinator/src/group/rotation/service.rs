@@ -6,6 +6,7 @@ use std::{
     sync::Arc,
 };
 
+use group::Group;
 use record::state::Members;
 use tokio::sync::{Mutex, watch};
 use tracing::info;
@@ -22,9 +23,24 @@ use wire::{
 
 use super::key_files;
 use crate::{
-    group::{cosigning, membership::Membership, peer_service::PeerService},
-    server::peer_group::PeerGroup as _,
+    group::{cosigning, membership::Membership},
+    server::{local_ledger::LocalLedger, peer_group::PeerGroup},
 };
+
+/// The running coordinator, as a change of the key sees it.
+pub(in crate::group) trait RotationHost: PeerGroup {
+    fn rotation(&self) -> &RotationState;
+
+    fn disk(&self) -> &LocalLedger;
+
+    /// Returns `None` while the coordinator is standalone, starting or superseded.
+    fn group(&self) -> Option<Group>;
+
+    fn leads(&self) -> bool;
+
+    /// Returns whether the coordinator is superseded, and nobody needs to look at its ledger any more.
+    fn may_give_up_ledger(&self) -> bool;
+}
 
 /// What a coordinator needs to take part in a change of the key.
 pub(in crate::group) struct RotationState {
@@ -69,22 +85,22 @@ impl RotationState {
 }
 
 /// Returns the keys that the committed entries name, or `None` if the ledger cannot be read.
-pub(super) async fn committed_members(service: &PeerService) -> Option<Arc<Members>> {
-    let ledger = service.disk.reader().clone();
+pub(super) async fn committed_members(service: &dyn RotationHost) -> Option<Arc<Members>> {
+    let ledger = service.disk().reader().clone();
     let read = move || ledger.with_applied(|applied| Arc::clone(applied.state.members()));
     task::spawn_blocking(read).await.ok()?.ok()
 }
 
 /// Returns the responses to a request from the holder of the key `sender`.
 pub(in crate::group) async fn answer(
-    service: Arc<PeerService>,
+    service: Arc<dyn RotationHost>,
     sender: NodeId,
     request: KeyRequest,
 ) -> Vec<KeyResponse> {
     let response = match request {
         KeyRequest::Changes => return list_changes(&service.roster().key_chain()),
-        KeyRequest::Approve(succession) => approve(&service, sender, &succession).await,
-        KeyRequest::Secret(key) => reveal(&service, sender, key).await,
+        KeyRequest::Approve(succession) => approve(&*service, sender, &succession).await,
+        KeyRequest::Secret(key) => reveal(&*service, sender, key).await,
     };
     vec![response]
 }
@@ -94,8 +110,8 @@ fn refused(reason: impl Into<String>) -> KeyResponse {
 }
 
 /// Fetches the new key from the leader, stores it, and only then signs.
-async fn approve(service: &PeerService, sender: NodeId, succession: &KeySuccession) -> KeyResponse {
-    let rotation = &service.rotation;
+async fn approve(service: &dyn RotationHost, sender: NodeId, succession: &KeySuccession) -> KeyResponse {
+    let rotation = service.rotation();
     let Some(group) = service.group() else { return refused("it belongs to no group") };
     let view = group.views().now();
     let Some(leader) = view.leader_address().filter(|_| view.leader == Some(sender.number())) else {
@@ -123,12 +139,12 @@ pub(super) fn secret_in(response: &KeyResponse, expected: NodeId) -> Option<Secr
 }
 
 /// Gives a member the current key, or the one that this leader offers.
-async fn reveal(service: &PeerService, sender: NodeId, wanted: NodeId) -> KeyResponse {
-    let rotation = &service.rotation;
+async fn reveal(service: &dyn RotationHost, sender: NodeId, wanted: NodeId) -> KeyResponse {
+    let rotation = service.rotation();
     let Some(members) = committed_members(service).await else { return refused("its ledger cannot be read") };
     let is_listed = service.members().iter().any(|member| member.number == sender.number());
     if !is_listed || members.revoked.iter().any(|key| key.number() == sender.number()) {
-        let leads = service.role.borrow().context.is_some();
+        let leads = service.leads();
         return if leads { KeyResponse::NoMember } else { refused("it does not know this member") };
     }
     if let Some(offered) = rotation.offered.borrow().as_ref().filter(|key| key.node_id() == wanted) {

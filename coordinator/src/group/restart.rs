@@ -1,6 +1,6 @@
 //! Runs a coordinator under one key after another. The listener stays, so nodes that call during a restart only wait.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use ledger::LedgerError;
 use tokio::{
@@ -13,12 +13,11 @@ use tracing::{info, warn};
 use transport::{Backoff, Listener, key_chain_file, task};
 
 use super::{
-    discovery::{KeyDiscovery, next_change},
-    key_files,
+    lifecycle::{self, CoordinatorConfig, RunningCoordinator},
+    rotation::{KeyDiscovery, next_change, switch_key},
 };
-use crate::{
-    group::lifecycle::{self, CoordinatorConfig, RunningCoordinator},
-    server::{ServeError, Server, ServerFailure, local_ledger::LocalLedger, peer_group::PeerGroup as _},
+use crate::server::{
+    ServeError, Server, ServerFailure, local_ledger::LocalLedger, peer_group::PeerGroup as _,
 };
 
 /// How long the leader waits for the heartbeat that tells its followers of the commit.
@@ -83,7 +82,7 @@ async fn run(
         let RunningCoordinator { mut server, service, listener, stop: stop_run } = running;
         let found = tokio::select! {
             failed = &mut server.failed => Err(failed.ok()),
-            found = task::boxed(next_change(Arc::clone(&service))) => Ok(found),
+            found = task::boxed(next_change(service.clone())) => Ok(found),
         };
         if let Ok(KeyDiscovery::Changed(..)) = found {
             info!("the change of the key is committed");
@@ -98,8 +97,7 @@ async fn run(
             Err(failure) => return failure.map_or(Ok(()), Err),
         };
         let state_dir = &config.state_dir;
-        block_in_place(|| key_files::switch(state_dir, &chain, &key))
-            .map_err(ServeError::state(state_dir))?;
+        block_in_place(|| switch_key(state_dir, &chain, &key)).map_err(ServeError::state(state_dir))?;
         warn!(key = %key.node_id(), "this coordinator has taken the cluster's new key");
         config.key = *key;
         // The listener is lost only in a panic, which has been logged.
