@@ -78,8 +78,10 @@ fn read_page() -> Reference {
             let cells: Vec<&str> = row.split('|').collect();
             for usage in cells[0].split('`').skip(1).step_by(2) {
                 // Arguments are written in capitals.
-                let names =
-                    usage.split(' ').filter(|word| word.bytes().all(|byte| byte.is_ascii_lowercase()));
+                let names = usage.split(' ').filter(|word| {
+                    !word.starts_with('-')
+                        && word.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
+                });
                 let mut typed: Vec<&str> = std::iter::once(executable).chain(names).collect();
                 typed.dedup();
                 let listing = ListedCommand { group: group.to_owned(), flags: flags_in(cells[2]).collect() };

@@ -51,8 +51,9 @@ struct AnsweredCall {
 
 /// Why a call has found no member.
 enum NoMember {
-    /// Nothing answers, or a coordinator that is starting.
     Silence,
+    /// A coordinator answers that is starting, standalone or superseded.
+    WithoutGroup,
     Stranger,
 }
 
@@ -73,7 +74,7 @@ impl MemberSearch {
                 match self.call(&mut endpoints, address, &[own.member]).await {
                     Ok(answer) => return answer.member == own.member && answer.run != own.run,
                     Err(NoMember::Stranger) => return false,
-                    Err(NoMember::Silence) => backoff.wait().await,
+                    Err(NoMember::Silence | NoMember::WithoutGroup) => backoff.wait().await,
                 }
             }
         };
@@ -135,6 +136,7 @@ impl MemberSearch {
         let mut endpoints = ClientEndpoints::default();
         // The delay is short because the leader must reach a restarted member before its election timeout.
         let mut retry = Backoff::between_ms(50, 100);
+        let mut starting = Backoff::between_ms(25, 1000);
         let mut pause = Backoff::between_ms(100, WRONG_ADDRESS_PAUSE_MS_MAX);
         loop {
             let missing = self.links.book().missing();
@@ -150,6 +152,7 @@ impl MemberSearch {
                     if waits_for_seat { sleep(TICK).await } else { pause.wait().await }
                 }
                 Err(NoMember::Silence) if !missing.is_empty() => retry.wait().await,
+                Err(NoMember::WithoutGroup) if !missing.is_empty() => starting.wait().await,
                 Err(_) => pause.wait().await,
             }
         }
@@ -232,7 +235,8 @@ impl MemberSearch {
                 }
                 Err(NoMember::Stranger)
             }
-            _ => Err(NoMember::Silence),
+            Some(_) => Err(NoMember::WithoutGroup),
+            None => Err(NoMember::Silence),
         }
     }
 

@@ -8,6 +8,7 @@
 //!
 //! Only peers send the hello `Gossip`, and only to peers. Every other node sends the hello of a leader watch, which all
 //! versions know, and waits for the other side to open a stream. A cluster without a roster therefore sends nothing.
+//! A node that shows an unknown key is also asked whether the cluster has changed its own ([`crate::key_exchange`]).
 //!
 //! Nobody shows a credential here, and anybody may read the roster. A node keeps a roster only if the cluster has signed it,
 //! and takes only addresses from it: a coordinator must still prove the cluster's key, and say itself that it leads.

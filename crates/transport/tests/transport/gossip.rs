@@ -12,6 +12,7 @@ use transport::{
 use wire::{
     group::LeaderStatus,
     identity::SecretKey,
+    key_request::KeyRequest,
     limits::PROTOCOL_VERSION,
     message::{Hello, Introduction},
     peer::{GossipMessage, PeerRole, Roster, RosterEntry, SignedRoster},
@@ -305,7 +306,7 @@ async fn a_roster_does_not_make_a_follower_the_leader() {
 }
 
 #[tokio::test]
-async fn another_cluster_is_a_wrong_key_and_sees_only_a_watch_without_a_credential() {
+async fn another_cluster_is_a_wrong_key_and_sees_no_credential() {
     let mut servers = Servers::default();
     let leader = servers.leader(10);
     let (coordinator, mut hellos) = servers.coordinator(OTHER_CLUSTER, 11, true);
@@ -333,7 +334,8 @@ async fn another_cluster_is_a_wrong_key_and_sees_only_a_watch_without_a_credenti
         assert!(matches!(reported.await, ConnectError::WrongKey { .. }));
     }
     assert_eq!(hellos.try_recv(), Ok(hello(Introduction::LeaderWatch)));
+    let anonymous = [Introduction::LeaderWatch, Introduction::Keys(KeyRequest::Changes)].map(hello);
     while let Ok(received) = hellos.try_recv() {
-        assert_eq!(received, hello(Introduction::LeaderWatch));
+        assert!(anonymous.contains(&received), "{received:?}");
     }
 }
