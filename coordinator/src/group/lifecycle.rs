@@ -1,7 +1,11 @@
 //! Runs a coordinator from start to shutdown and switches between its roles. A standalone coordinator always
 //! leads. A group member follows until it is elected, and leads until it is deposed.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    path::PathBuf,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use group::{Group, GroupError, MemberConfig, View, ViewWatch};
 use ledger::{Committer, Durability, LedgerError};
@@ -532,9 +536,11 @@ impl CoordinatorConfig {
             role.context = None;
             role.leader_status.leads = false;
         });
-        // Give the vote's last proposals a bounded time to commit.
+        // Give the vote's last proposals a bounded time to commit, unless the followers are restarting too.
         proposing.close();
-        let _ = timeout(group.extend_timeout(DRAIN_TIMEOUT), proposing.wait()).await;
+        if !services.peers.is_changing_key.load(Ordering::Relaxed) {
+            let _ = timeout(group.extend_timeout(DRAIN_TIMEOUT), proposing.wait()).await;
+        }
         match result {
             Err(error) if matches!(*error, LedgerError::Deposed { .. }) => {
                 info!(%error, "another coordinator takes over");

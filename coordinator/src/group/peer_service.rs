@@ -87,6 +87,8 @@ pub(super) struct PeerService {
     /// Admits peers that have the group's key or a coordinator token.
     admission: Admission,
     rotation: RotationState,
+    /// Set when the coordinator stops to take a new key.
+    pub(super) is_changing_key: AtomicBool,
     pub(super) tcp: TcpEntries,
     pub(super) disk: LocalLedger,
     pub(super) files: FileKeeper,
@@ -120,6 +122,7 @@ impl PeerService {
         Arc::new(Self {
             admission,
             rotation,
+            is_changing_key: AtomicBool::new(false),
             tcp,
             disk,
             files,

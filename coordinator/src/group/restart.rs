@@ -1,6 +1,6 @@
 //! Runs a coordinator under one key after another. The listener stays, so nodes that call during a restart only wait.
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering, time::Duration};
 
 use ledger::LedgerError;
 use tokio::{
@@ -86,6 +86,7 @@ async fn run(
         };
         if let Ok(KeyDiscovery::Changed(..)) = found {
             info!("the change of the key is committed");
+            service.is_changing_key.store(true, Ordering::Relaxed);
             let _ = timeout(FAREWELL_TIMEOUT, service.confirm_leadership()).await;
         }
         drop(service);
