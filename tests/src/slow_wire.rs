@@ -3,9 +3,10 @@
 
 use std::{
     collections::{HashMap, VecDeque},
+    io::ErrorKind,
     net::{SocketAddr, UdpSocket},
     sync::{
-        Arc, OnceLock,
+        Arc, OnceLock, Weak,
         atomic::{AtomicBool, AtomicU64, Ordering},
         mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel},
     },
@@ -23,6 +24,8 @@ const DROP_ONE_IN: usize = 50;
 const IN_FLIGHT_MAX: usize = 4096;
 /// How often the proxy's threads check whether the test has ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// A peer's socket and thread end after this silence. Each call has a new port, so a long test has thousands of peers.
+const PEER_SILENCE_MAX: Duration = Duration::from_secs(30);
 
 pub struct SlowWire {
     address: SocketAddr,
@@ -46,7 +49,7 @@ impl SlowWire {
     /// If a socket cannot be bound.
     #[must_use]
     pub fn new(partition: Arc<Partition>) -> Self {
-        let front = Arc::new(socket());
+        let front = Arc::new(socket(POLL_INTERVAL));
         let address = front.local_addr().expect("it is bound");
         let target = Arc::<OnceLock<SocketAddr>>::default();
         let has_ended = Arc::<AtomicBool>::default();
@@ -61,21 +64,23 @@ impl SlowWire {
         thread::spawn(move || deliver(&sent, &delay_ms));
         thread::spawn(move || {
             // Use one socket per peer, so that the coordinator can tell the peers apart.
-            let mut backs: HashMap<[SocketAddr; 2], Arc<UdpSocket>> = HashMap::new();
-            receive_loop(&front, &has_ended, |bytes, peer| {
+            let mut backs: HashMap<[SocketAddr; 2], Weak<UdpSocket>> = HashMap::new();
+            receive_loop(&front, &has_ended, OnSilence::GoOn, |bytes, peer| {
                 let Some(to) = partition.destination(address, target.get().copied()) else { return };
                 if partition.drops(peer, to) {
                     return;
                 }
-                let outgoing = backs.entry([peer, to]).or_insert_with(|| {
-                    let back = Arc::new(socket());
+                let known = backs.entry([peer, to]).or_default();
+                let outgoing = known.upgrade().unwrap_or_else(|| {
+                    let back = Arc::new(socket(PEER_SILENCE_MAX));
+                    *known = Arc::downgrade(&back);
                     let back_reader = Arc::clone(&back);
                     let front = Arc::clone(&front);
                     let ended = Arc::clone(&has_ended);
                     let sender = sender.clone();
                     let partition = Arc::clone(&partition);
                     thread::spawn(move || {
-                        receive_loop(&back_reader, &ended, |bytes, _| {
+                        receive_loop(&back_reader, &ended, OnSilence::End, |bytes, _| {
                             if !partition.drops(to, peer)
                                 && partition.destination(address, Some(to)) == Some(to)
                             {
@@ -85,7 +90,7 @@ impl SlowWire {
                     });
                     back
                 });
-                enqueue(&sender, outgoing, to, bytes);
+                enqueue(&sender, &outgoing, to, bytes);
             });
         });
         wire
@@ -117,18 +122,34 @@ impl Drop for SlowWire {
     }
 }
 
-fn socket() -> UdpSocket {
+fn socket(read_timeout: Duration) -> UdpSocket {
     let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
-    socket.set_read_timeout(Some(POLL_INTERVAL)).expect("a positive time");
+    socket.set_read_timeout(Some(read_timeout)).expect("a positive time");
     socket
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OnSilence {
+    GoOn,
+    End,
+}
+
 /// Passes received datagrams to `forward`, except for the dropped ones.
-fn receive_loop(socket: &UdpSocket, has_ended: &AtomicBool, mut forward: impl FnMut(&[u8], SocketAddr)) {
+fn receive_loop(
+    socket: &UdpSocket,
+    has_ended: &AtomicBool,
+    on_silence: OnSilence,
+    mut forward: impl FnMut(&[u8], SocketAddr),
+) {
     let mut buffer = vec![0; 65_536];
     let mut count = 0;
-    while !has_ended.load(Ordering::Relaxed) {
-        let Ok((length, from)) = socket.recv_from(&mut buffer) else { continue };
+    loop {
+        let received = socket.recv_from(&mut buffer);
+        let is_silent = received.as_ref().is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
+        if has_ended.load(Ordering::Relaxed) || (is_silent && on_silence == OnSilence::End) {
+            return;
+        }
+        let Ok((length, from)) = received else { continue };
         count += 1;
         if count % DROP_ONE_IN > 0 {
             forward(&buffer[..length], from);
