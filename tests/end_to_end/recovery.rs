@@ -237,3 +237,19 @@ fn a_revoked_peer_leaves_the_group_at_once_without_a_replacement() {
     let again = cluster.run_on(0, &["revoke", said["key"].as_str().expect("a key")]);
     assert!(printed(&again).contains("rotate-key"), "{again:?}");
 }
+
+#[test]
+fn former_members_get_their_votes_back_from_a_survivor_that_has_restarted() {
+    let mut cluster = PeerCluster::start(3, &["--replace-after", "1h"]);
+    cluster.wait_for_roles(3, 0, 0);
+    let survivor = cluster.leader();
+    (0..3).for_each(|peer| cluster.kill(peer));
+    recover_all(&[&cluster.state_dir(survivor)]);
+    cluster.restart(survivor);
+    cluster.wait_for_roster(survivor, |_, roster| {
+        roster.entries.iter().filter_map(|entry| entry.member).count() <= 1
+    });
+    cluster.kill(survivor);
+    (0..3).for_each(|peer| cluster.restart((survivor + peer) % 3));
+    until(|| printed(&cluster.run_on(survivor, &["members"])), |members| members.contains("3 voters"));
+}

@@ -241,11 +241,15 @@ impl LeaderLink {
     /// Reads the role from the disk, so that the report cannot disagree with what a restart would find.
     async fn report(&self) -> PeerReport {
         let state_dir = self.state_dir.clone();
-        let on_disk = task::spawn_blocking(move || PeerReport {
-            member: Membership::read(&state_dir).ok().flatten().map(|membership| membership.member),
-            holds_key: state_dir.join(KEY_FILE).exists(),
-            free_disk_bytes: free_bytes(&state_dir),
-            ..PeerReport::default()
+        let on_disk = task::spawn_blocking(move || {
+            let membership = Membership::read(&state_dir).ok().flatten();
+            PeerReport {
+                member: membership.as_ref().map(|own| own.member),
+                was_admitted: membership.is_some_and(|own| own.join_addresses.is_none()),
+                holds_key: state_dir.join(KEY_FILE).exists(),
+                free_disk_bytes: free_bytes(&state_dir),
+                ..PeerReport::default()
+            }
         });
         // The work fails only when the runtime shuts down, and nothing is reported then.
         let Ok(on_disk) = on_disk.await else { return std::future::pending().await };

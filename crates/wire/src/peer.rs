@@ -54,6 +54,9 @@ pub struct PeerReport {
     /// The member number under which it runs a coordinator or is joining. `None` for a spare, and for a founder that has
     /// no group yet.
     pub member: Option<u64>,
+    /// Whether the group has admitted it under that number. Released versions do not say.
+    #[serde(default)]
+    pub was_admitted: bool,
     /// Whether its state directory holds the cluster's key.
     pub holds_key: bool,
     /// `None` if the file system does not say. A peer that is pinned as a spare reports 0, so that a leader that does not

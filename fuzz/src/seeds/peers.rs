@@ -16,6 +16,7 @@ use super::{coordinator, worker};
 pub fn reports() -> Vec<PeerReport> {
     let member = PeerReport {
         member: Some(7),
+        was_admitted: true,
         holds_key: true,
         free_disk_bytes: Some(1 << 40),
         is_leaving: true,

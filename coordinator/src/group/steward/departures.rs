@@ -45,8 +45,10 @@ impl Steward {
         let is_stale = if link.was_invited {
             idle >= self.join_patience()
         } else {
-            let patience =
-                self.replace_after().max(self.stretched(UNKNOWN_NUMBER_TIMEOUT)) + self.census.storing_time();
+            let mut patience = self.stretched(UNKNOWN_NUMBER_TIMEOUT);
+            if !link.report.was_admitted {
+                patience = patience.max(self.replace_after()) + self.census.storing_time();
+            }
             peer.former_member == Some(number) || idle >= patience
         };
         is_stale.then_some(number)

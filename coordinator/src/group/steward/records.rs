@@ -138,7 +138,10 @@ impl LinkedPeer {
             self.reach = SpareReach::Unproven { due: now, failure: None };
             self.failed_dials = 0;
         }
-        if is_new_number || report.received_bytes.saturating_sub(self.progress_bytes) >= PROGRESS_BYTES_MIN {
+        // A former member receives much too, because it keeps calling for its group.
+        let is_copying = !self.report.was_admitted
+            && report.received_bytes.saturating_sub(self.progress_bytes) >= PROGRESS_BYTES_MIN;
+        if is_new_number || is_copying {
             self.progress_at = now;
             self.progress_bytes = report.received_bytes;
         }
