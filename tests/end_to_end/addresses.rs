@@ -283,3 +283,39 @@ fn a_new_peer_at_an_absent_voters_address_does_not_take_its_seat() {
     cluster.start(2, "");
     cluster.wait_for_voters(&[1, 2, 33]);
 }
+
+#[test]
+fn a_clone_of_the_only_voter_ends_when_its_network_comes() {
+    let Some(mut cluster) = MovingCluster::new(PEER) else { return };
+    cluster.start(0, "");
+    cluster.join(1);
+    cluster.wait_for_members(0, |members| members.len() == 2);
+    cluster.kill(1);
+    cluster.clone_disk(0);
+    cluster.network.remove_address(HOSTS[3]);
+    let mut clone = cluster.spawn(3, "");
+    clone.wait_for("leads now");
+    cluster.move_to(3, 4);
+    clone.wait_for(COPY);
+    cluster.write_on(0, "the clone has ended");
+}
+
+#[test]
+fn one_command_brings_two_generations_at_new_addresses_together() {
+    let Some(mut cluster) = MovingCluster::of_three(SERVE) else { return };
+    (0..3).for_each(|host| cluster.kill(host));
+    cluster.ask(2, "recover --yes");
+    for host in 0..3 {
+        cluster.move_to(host, 11 + host);
+        cluster.start(host, "");
+    }
+    cluster.ask(2, "propose lock new");
+    cluster.ask(0, &format!("members find {}", address(12)));
+    cluster.ask(0, "propose lock old");
+    succeeds(&run(&mut cluster.shell(0, &format!("members find {}", address(13)))));
+    assert!(cluster.ask(0, "get lock").contains("new"));
+    // The survivor has never had `--advertise`.
+    let token = cluster.ask(2, "token --coordinator");
+    cluster.start(3, &format!("--join {token}"));
+    cluster.wait_for_members(2, |members| members.len() == 2);
+}

@@ -234,6 +234,15 @@ fn an_old_generation_stops_although_the_new_one_has_changed_its_key() {
     let mut cluster = PeerCluster::start(3, &[]);
     cluster.wait_for_roles(3, 0, 0);
     cluster.wait_for_roster(2, |cluster, roster| cluster.with_role(roster, PeerRole::Voter).len() == 3);
+    let token = succeeds(&cluster.run_on(0, &["token", "--client", "--operator", "ada"]));
+    let home = cluster.folder().join("client");
+    let read_lock = || {
+        run(command("coordinator")
+            .args(["get", "lock", "--coordinator", &token])
+            .env("XDG_STATE_HOME", &home))
+    };
+    succeeds(&cluster.run_on(0, &["propose", "lock", "free"]));
+    succeeds(&read_lock());
     cluster.kill(2);
     until(|| cluster.run_on(0, &["propose", "lock", "alice"]), |output| output.status.success());
     cluster.kill(0);
@@ -246,6 +255,8 @@ fn an_old_generation_stops_although_the_new_one_has_changed_its_key() {
         || printed(&cluster.run_on(2, &["status"])),
         |status| status.matches("entries kept at").count() == 2,
     );
+    succeeds(&cluster.run_on(2, &["propose", "lock", "bob"]));
+    assert!(succeeds(&read_lock()).contains("bob"));
     succeeds(&cluster.run_on(2, &["recover", "--acknowledge"]));
     for peer in [0, 1] {
         cluster.process(peer).wait_until_printed("the ledger with the kept entries is now in");

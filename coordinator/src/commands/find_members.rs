@@ -4,8 +4,10 @@ use std::{path::Path, time::Duration};
 
 use tokio::time::{Instant, timeout};
 use transport::{
-    Backoff, CloseCode, ConnectError, awaited::NoLeader, connect_with, key_exchange::KeyCaller, state_lock,
+    Backoff, CloseCode, ConnectError, address_list, awaited::NoLeader, connect_with, key_exchange::KeyCaller,
+    state_lock,
 };
+use wire::generation::SignedGeneration;
 
 use crate::{
     arguments::StateDir,
@@ -14,7 +16,7 @@ use crate::{
         reach::{self, Reach},
     },
     exit::CommandError,
-    group::{Membership, hints::NamedAddresses},
+    group::{Membership, hints::NamedAddresses, recovery::asking::AskedCoordinator},
     server::state,
 };
 
@@ -38,21 +40,35 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
         path: state_dir.clone(),
         source,
     })?;
+    let mut rival = None;
     let found = async {
         let mut backoff = Backoff::between_ms(100, 500);
         let mut led_since = None;
         loop {
             // Only the node's own files show that it has found the others, so they are read anew each time.
-            if let Ok(Ok(away)) = timeout(CONNECT_TIMEOUT, Box::pin(absent_members(&local))).await
-                && (away.is_empty() || led_since.get_or_insert_with(Instant::now).elapsed() >= SEARCH_TIME)
+            if let Ok(Ok(LeaderView { leader, away })) =
+                timeout(CONNECT_TIMEOUT, Box::pin(ask_leader(&local))).await
             {
-                return away;
+                rival = Box::pin(find_rival(&target, &leader, addresses)).await;
+                let has_searched = led_since.get_or_insert_with(Instant::now).elapsed() >= SEARCH_TIME;
+                if rival.is_none() && (away.is_empty() || has_searched) {
+                    return away;
+                }
             }
             backoff.wait().await;
         }
     };
-    let away =
-        timeout(LEADER_TIMEOUT, found).await.map_err(|_| CommandError::Leaderless(NoLeader::at(&list)))?;
+    let Ok(away) = timeout(LEADER_TIMEOUT, found).await else {
+        if let Some(address) = rival {
+            return Err(CommandError::Refused(format!(
+                "the node at {address} belongs to another generation, and neither side has stopped; see `coordinator status`"
+            )));
+        }
+        eprintln!(
+            "the named members and this machine are no majority; name the new addresses of more voters"
+        );
+        return Err(CommandError::Leaderless(NoLeader::at(&list)));
+    };
     println!("this machine has found its cluster, which has a leader");
     if !away.is_empty() {
         println!(
@@ -96,10 +112,37 @@ async fn check_member(target: &Target, address: &str) -> Result<(), CommandError
     }
 }
 
-/// Asks the leader for the addresses of the members that it does not reach.
-async fn absent_members(local: &Reach) -> Result<Vec<String>, CommandError> {
-    let client = Client::connect(&reach::target(local)?).await?;
+/// Returns one of `addresses` whose node follows another generation than the leader.
+async fn find_rival<'a>(target: &Target, leader: &str, addresses: &'a [String]) -> Option<&'a String> {
+    let own = followed_lineage(target, leader).await?;
+    for address in addresses {
+        if followed_lineage(target, address).await.is_some_and(|theirs| theirs != own) {
+            return Some(address);
+        }
+    }
+    None
+}
+
+/// Returns `None` for a node that does not say, such as one of a version without generations.
+async fn followed_lineage(target: &Target, address: &str) -> Option<Vec<SignedGeneration>> {
+    let report = AskedCoordinator::dial(target, address).await.ok()?.report(None).await.ok()?;
+    Some(report.successor.unwrap_or(report.own).lineage)
+}
+
+struct LeaderView {
+    leader: String,
+    /// The addresses of the members that the leader does not reach.
+    away: Vec<String>,
+}
+
+async fn ask_leader(local: &Reach) -> Result<LeaderView, CommandError> {
+    let target = reach::target(local)?;
+    let client = Client::connect(&target).await?;
     let members = client.members().await?;
     client.close().await;
-    Ok(members.into_iter().filter(|member| !member.reached).map(|member| member.address).collect())
+    // A leader without a group lists no members.
+    let listed = members.iter().find(|member| member.leads).map_or(&target.address, |member| &member.address);
+    let leader = address_list::udp_of(listed).to_owned();
+    let away = members.into_iter().filter(|member| !member.reached).map(|member| member.address).collect();
+    Ok(LeaderView { leader, away })
 }

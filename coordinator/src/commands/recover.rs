@@ -61,7 +61,7 @@ pub(super) async fn run(arguments: Recover) -> Result<ExitCode, CommandError> {
     let owner = Target::of_owner(String::new(), &key, certificates);
     let refuse_beside_leader = async || match launch::find_leader(&survivor, &owner).await {
         Some(leader) => Err(CommandError::Input(format!(
-            "another coordinator of the group leads, at {leader}, so there is nothing to recover; start this one as usual"
+            "another coordinator of the group leads, at {leader}, so there is nothing to recover; start a member as usual, or a backup with --join TOKEN"
         ))),
         None => Ok(()),
     };

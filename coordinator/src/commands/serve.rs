@@ -1,6 +1,6 @@
 //! Implements `coordinator serve`, which runs a coordinator until Ctrl-C.
 
-use std::process::ExitCode;
+use std::{net::SocketAddr, path::Path, process::ExitCode};
 
 use cli::{interrupted, secret};
 use roles::RoleSettings;
@@ -16,7 +16,8 @@ use crate::{
     group::{
         self, Membership, joining,
         launch::{self, CoordinatorSettings},
-        recovery::returning,
+        own_address,
+        recovery::{address_before_recovery, returning},
     },
     server::{self, ServeError, ServerOptions, state},
 };
@@ -62,7 +63,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     let stop = CancellationToken::new();
     let config = settings.member_listener_config(&state_dir)?;
     let listener = Listener::bind(&key, settings.listen, config).map_err(ServeError::from)?;
-    let advertised = settings.address(listener.local_address().port());
+    let advertised = address_to_advertise(&settings, listener.local_address(), &state_dir);
     let tcp_bound = listener.tcp_address();
     let coordinator_config = settings.config(&key, &state_dir, advertised.clone(), tcp_bound);
     let tcp = coordinator_config.tcp.clone();
@@ -117,6 +118,17 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         Some(error) => Err(CommandError::coordinator(error)),
         None => Ok(ExitCode::from(DONE)),
     }
+}
+
+/// A member needs no `--advertise`, because its group sees where it calls from. It must stay reachable after a recovery.
+fn address_to_advertise(settings: &CoordinatorSettings, bound: SocketAddr, state_dir: &Path) -> String {
+    if settings.advertise.is_none()
+        && bound.ip().is_unspecified()
+        && let Some(earlier) = address_before_recovery(state_dir)
+    {
+        return own_address::find(bound, Some(&earlier), state_dir);
+    }
+    settings.address(bound.port())
 }
 
 /// Converts the flags that `serve` and `peer` share.

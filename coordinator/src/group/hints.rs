@@ -34,10 +34,17 @@ impl Drop for NamedAddresses {
     }
 }
 
-/// Returns the addresses that the operator has named, and then the members'.
+/// Returns the addresses that the operator has named.
+pub(crate) fn named(state_dir: &Path) -> Vec<String> {
+    udp_addresses(&fs::read_to_string(state_dir.join(FILE)).unwrap_or_default())
+}
+
+/// Returns those, and then the members'.
 pub(crate) fn stored(state_dir: &Path) -> Vec<String> {
-    let named = fs::read_to_string(state_dir.join(FILE)).unwrap_or_default();
     let members = state::read_address(state_dir).unwrap_or_default();
-    let both = addresses(&named).take(GROUP_MEMBERS_MAX).chain(addresses(&members).take(GROUP_MEMBERS_MAX));
-    both.map(|address| udp_of(address).to_owned()).collect()
+    [named(state_dir), udp_addresses(&members)].concat()
+}
+
+fn udp_addresses(list: &str) -> Vec<String> {
+    addresses(list).take(GROUP_MEMBERS_MAX).map(|address| udp_of(address).to_owned()).collect()
 }

@@ -452,7 +452,12 @@ impl CoordinatorConfig {
             *published = addresses;
         }
         services.role.send_if_modified(|role| {
-            let leader_status = LeaderStatus { leads: role.context.is_some(), term: view.term, coordinators };
+            let leader_status = LeaderStatus {
+                leads: role.context.is_some(),
+                term: view.term,
+                coordinators,
+                is_superseded: false,
+            };
             let has_changed = role.leader_status != leader_status || role.leader != leader;
             role.leader_status = leader_status;
             role.leader = leader;

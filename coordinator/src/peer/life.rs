@@ -171,7 +171,12 @@ pub(crate) async fn run(
         children::end(gateway).await;
     }
     let certificates = peer.settings.coordinator.certificates.clone();
-    stop_and_warn(&peer.directory.path, &peer.roster, certificates, peer.post.vacate()).await;
+    if lived.is_ok() {
+        stop_and_warn(&peer.directory.path, &peer.roster, certificates, peer.post.vacate()).await;
+    } else {
+        // A clone or a revoked peer takes no vote with it.
+        peer.post.vacate().await;
+    }
     lived?;
     let code = supervised.map_err(CommandError::coordinator)??;
     if code.is_some() {

@@ -29,9 +29,16 @@ pub(crate) async fn guard(search: MemberSearch, recorded: Option<String>, raft: 
     let links = search.links.clone();
     let original = match recorded {
         Some(address) if search.finds_original(&address).await => Some(address),
-        _ => {
+        recorded => {
             links.originality.send_replace(Originality::Original);
-            search.run().await
+            let found_later = async {
+                let address = recorded?;
+                search.finds_original_later(&address).await.then_some(address)
+            };
+            tokio::select! {
+                original = search.clone().run() => original,
+                Some(address) = found_later => Some(address),
+            }
         }
     };
     let Some(original) = original else { return links.close() };

@@ -34,6 +34,7 @@ pub(crate) type PeerConnections = Arc<PeerTable>;
 pub(crate) struct MemberIdentity {
     pub(crate) member: u64,
     pub(crate) run: u64,
+    started_at: Instant,
     pub(crate) shared_key: SecretKey,
     pub(crate) own_key: Option<SecretKey>,
 }
@@ -43,7 +44,11 @@ impl MemberIdentity {
     pub(crate) fn new(member: u64, shared_key: SecretKey, own_key: Option<SecretKey>) -> Self {
         let random = TokioRuntime::thread_rng().gen_range(1..u64::MAX / 2) << 1;
         let run = if own_key.is_some() { random | RUN_HAS_KEY } else { random };
-        Self { member, run, shared_key, own_key }
+        Self { member, run, started_at: Instant::now(), shared_key, own_key }
+    }
+
+    pub(crate) fn run_age_ms(&self) -> u64 {
+        u64::try_from(self.started_at.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 }
 
@@ -99,6 +104,7 @@ impl PeerTable {
         MemberGreeting {
             member: self.own.member,
             run: self.own.run,
+            run_age_ms: self.own.run_age_ms(),
             proof: None,
             address: connection.announced_address(&book.announced),
             calls_at: to.and_then(address_of),

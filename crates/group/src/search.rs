@@ -22,7 +22,7 @@ use wire::{
 };
 
 use crate::{
-    links::{PeerConnections, is_credible},
+    links::{MemberIdentity, PeerConnections, is_credible},
     network::is_addressee,
     seat::{SeatLink, UNKNOWN_RUN},
     view::ViewWatch,
@@ -32,6 +32,8 @@ use crate::{
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a starting member waits for an answer at its own recorded address.
 const ORIGINAL_TIMEOUT: Duration = Duration::from_millis(1500);
+/// The longest pause between later calls to that address.
+const LATE_ORIGINAL_PAUSE_MS_MAX: u64 = 1000;
 /// How often the search looks for silent connections.
 const TICK: Duration = Duration::from_millis(200);
 const GREETING_PERIOD: Duration = Duration::from_millis(500);
@@ -46,7 +48,14 @@ struct AnsweredCall {
     _control: Stream,
     member: u64,
     run: u64,
+    run_age_ms: u64,
     last_index: Option<u64>,
+}
+
+impl AnsweredCall {
+    fn is_other_run_of(&self, own: &MemberIdentity) -> bool {
+        self.member == own.member && self.run != own.run
+    }
 }
 
 /// Why a call has found no member.
@@ -72,13 +81,32 @@ impl MemberSearch {
             let mut backoff = Backoff::between_ms(5, 100);
             loop {
                 match self.call(&mut endpoints, address, &[own.member]).await {
-                    Ok(answer) => return answer.member == own.member && answer.run != own.run,
+                    Ok(answer) => return answer.is_other_run_of(own),
                     Err(NoMember::Stranger) => return false,
                     Err(NoMember::Silence | NoMember::WithoutGroup) => backoff.wait().await,
                 }
             }
         };
         timeout(ORIGINAL_TIMEOUT, asked).await.unwrap_or(false)
+    }
+
+    /// Goes on calling that address while no other member can tell a copy from its original, since the network may come late.
+    /// Returns whether an older run answers there. A younger one is itself the copy, at an address that this member has left.
+    pub(crate) async fn finds_original_later(&self, address: &str) -> bool {
+        let own = &self.links.own;
+        let mut endpoints = ClientEndpoints::default();
+        let mut pause = Backoff::between_ms(100, LATE_ORIGINAL_PAUSE_MS_MAX);
+        loop {
+            pause.wait().await;
+            if self.links.book().seats.values().any(|seat| seat.live_link().is_some()) {
+                return false;
+            }
+            match self.call(&mut endpoints, address, &[own.member]).await {
+                Ok(answer) => return answer.is_other_run_of(own) && answer.run_age_ms > own.run_age_ms(),
+                Err(NoMember::Stranger) => return false,
+                Err(NoMember::Silence | NoMember::WithoutGroup) => {}
+            }
+        }
     }
 
     /// Runs until Raft stops, or until another member says that the local one is a copy. Returns the original's address then.
@@ -210,11 +238,11 @@ impl MemberSearch {
         let greeting = MemberGreeting { proof, ..self.links.greeting(&connection, None, &[]) };
         match greet(&connection, greeting).await {
             Some(GroupResponse::Greeted { greeting, last_index, .. }) => {
-                let MemberGreeting { member, run, .. } = *greeting;
+                let MemberGreeting { member, run, run_age_ms, .. } = *greeting;
                 if !is_credible(ProvingEnd::Called, &connection, &greeting) {
                     return Err(NoMember::Stranger);
                 }
-                Ok(AnsweredCall { connection, _control: control, member, run, last_index })
+                Ok(AnsweredCall { connection, _control: control, member, run, run_age_ms, last_index })
             }
             None if connection.close_reason().is_none() => {
                 for &member in expected {
@@ -229,6 +257,7 @@ impl MemberSearch {
                             _control: control,
                             member,
                             run,
+                            run_age_ms: 0,
                             last_index: None,
                         });
                     }
@@ -289,7 +318,9 @@ impl MemberSearch {
             let began = Instant::now();
             let connected = task::boxed(self.connect(&mut endpoints, &address)).await;
             has_failed = matches!(connected, Err(ConnectError::NoAnswer { .. }));
-            self.with_link(call, |link| link.refuses_calls = has_failed && link.alive_at > Some(began));
+            self.with_link(call, |link| {
+                link.refuses_calls = has_failed && (link.refuses_calls || link.heard_at > began);
+            });
         }
     }
 

@@ -31,7 +31,8 @@ pub(crate) struct SeatLink {
     /// Whether a new connection has failed while this one works, as behind a firewall that was switched on later.
     pub(crate) refuses_calls: bool,
     pub(crate) call_back: CallBack,
-    heard_at: Instant,
+    /// When the last packet was noticed.
+    pub(crate) heard_at: Instant,
     received_bytes: u64,
 }
 

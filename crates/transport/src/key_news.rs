@@ -2,7 +2,8 @@
 //!
 //! A stolen machine can sign a change too, and may still answer at an address that the node remembers. So only a member of the
 //! last leader's group is believed at once. Any other node is believed while nobody leads under the known key. While a
-//! coordinator still answers under that key, a member of the known roster must also have signed.
+//! coordinator still answers under that key, a member of the known roster must also have signed. A superseded
+//! coordinator does not count, because a recovery leaves no member of the roster who could sign.
 
 use std::{collections::BTreeSet, future::pending, time::Duration};
 

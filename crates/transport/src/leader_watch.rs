@@ -128,6 +128,10 @@ impl GroupView {
         }
     }
 
+    fn any_may_lead(&self) -> bool {
+        self.statuses.values().flatten().any(|status| !status.is_superseded)
+    }
+
     fn any_responds(&self) -> bool {
         self.statuses.values().any(Option::is_some)
     }
@@ -377,7 +381,7 @@ impl GroupWatcher {
                     view.statuses.entry(address.clone()).or_default();
                 }
             });
-            let is_key_in_use = reports.borrow().any_responds();
+            let is_key_in_use = reports.borrow().any_may_lead();
             let seek_after = roster.newest().and_then(|_| reports.borrow().seek_after());
             if seek_after != seeking.as_ref().map(|(delay, _)| *delay) {
                 seeking = seek_after.map(|delay| (delay, self.seek(delay, finder.clone())));
@@ -501,7 +505,8 @@ mod tests {
     use super::*;
 
     fn view_of(reports: &[(&str, Option<(bool, u64)>)]) -> GroupView {
-        let status = |(leads, term)| LeaderStatus { leads, term, coordinators: Vec::new() };
+        let status =
+            |(leads, term)| LeaderStatus { leads, term, coordinators: Vec::new(), is_superseded: false };
         let statuses = reports.iter().map(|(address, reports)| ((*address).to_owned(), reports.map(status)));
         GroupView { statuses: statuses.collect(), ..GroupView::default() }
     }
@@ -523,7 +528,7 @@ mod tests {
     fn addresses_from_followers_are_used_until_the_leader_responds() {
         let status = |leads, coordinators: &[&str]| {
             let coordinators = coordinators.iter().map(|address| (*address).to_owned()).collect();
-            Some(LeaderStatus { leads, term: 1, coordinators })
+            Some(LeaderStatus { leads, term: 1, coordinators, is_superseded: false })
         };
         let mut view = GroupView::default();
         view.statuses.insert("gone".to_owned(), None);
@@ -536,7 +541,12 @@ mod tests {
     #[test]
     fn a_former_member_with_a_group_of_its_own_draws_nobody_away() {
         let status = |leads, term, members: [&str; 2]| {
-            Some(LeaderStatus { leads, term, coordinators: members.map(str::to_owned).into() })
+            Some(LeaderStatus {
+                leads,
+                term,
+                coordinators: members.map(str::to_owned).into(),
+                is_superseded: false,
+            })
         };
         let mut view = GroupView { given: ["a", "b", "c"].map(str::to_owned).into(), ..GroupView::default() };
         view.statuses.insert("a".to_owned(), None);

@@ -22,6 +22,9 @@ pub struct LeaderStatus {
     pub term: u64,
     /// The addresses of the group's coordinators. Empty for a single coordinator.
     pub coordinators: Vec<String>,
+    /// Whether a later generation has replaced this coordinator's group, which therefore elects no leader.
+    #[serde(default)]
+    pub is_superseded: bool,
 }
 
 /// A member's signature on a secret of the TLS session.
@@ -38,6 +41,9 @@ pub struct MemberGreeting {
     pub member: u64,
     /// A random number for each start, which tells a member from a copy of it.
     pub run: u64,
+    /// How long ago that start was.
+    #[serde(default)]
+    pub run_age_ms: u64,
     /// Only in the first greeting on a connection, and only if the member has its own key.
     pub proof: Option<MemberProof>,
     /// Where the sender wants to be called. A wildcard IP stands for the source of the connection.

@@ -228,7 +228,7 @@ pub fn requests() -> Vec<Request> {
 #[must_use]
 pub fn leader_statuses() -> Vec<LeaderStatus> {
     let coordinators = vec!["a:1".to_owned(), "b:2".to_owned()];
-    vec![LeaderStatus::default(), LeaderStatus { leads: true, term: 3, coordinators }]
+    vec![LeaderStatus::default(), LeaderStatus { leads: true, term: 3, coordinators, is_superseded: false }]
 }
 
 #[must_use]

@@ -112,6 +112,14 @@ impl<'s> Survivor<'s> {
     }
 }
 
+/// Returns the address that a standalone survivor had as a member.
+pub(crate) fn address_before_recovery(state_dir: &Path) -> Option<String> {
+    let is_standalone = Membership::read(state_dir).ok()?.is_none();
+    let newest = StoredGenerations::read(state_dir).ok()?.lineage.pop().filter(|_| is_standalone)?;
+    let Generation { founder, members, .. } = newest.generation;
+    Some(members.into_iter().find(|member| member.member == founder.number())?.address)
+}
+
 /// Adds to each member's number and address the peer that the roster names.
 pub(super) fn with_peers(members: BTreeMap<u64, String>, roster: &KnownRoster) -> Vec<KeyHolder> {
     let newest = roster.newest();

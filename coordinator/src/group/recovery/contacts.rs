@@ -1,7 +1,8 @@
 //! Chooses with whom a coordinator compares generations, and when.
 //!
-//! It calls the members of its group, the members of the groups that its generation has replaced, and its successor. A member
-//! of the same group is called again only when something changes, so a healthy cluster sends almost nothing.
+//! It calls the members of its group, the members of the groups that its generation has replaced, its successor, and the
+//! addresses of `members find`. A member of the same group is called again only when something changes, so a healthy cluster
+//! sends almost nothing.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,7 +26,7 @@ use super::{
     hearing::complete_addresses,
     keeper::GenerationKeeper,
 };
-use crate::client::Target;
+use crate::{client::Target, group::hints};
 
 const TICK: Duration = Duration::from_millis(250);
 /// The pause between calls to an address at which something is open.
@@ -133,6 +134,7 @@ impl GenerationKeeper {
         addresses.extend(members.iter().chain(former).map(|member| member.address.clone()));
         addresses.extend(stored.successor().into_iter().flat_map(|successor| successor.addresses.clone()));
         addresses.extend(stored.former_addresses);
+        addresses.extend(hints::named(&self.context.state_dir));
         // Gossip may bring the roster of another generation, at an address that this one has never had.
         addresses.extend(self.context.roster.newest().map(|newest| udp_of(&newest.roster.leader).to_owned()));
         addresses.remove(&self.own_address());

@@ -149,6 +149,7 @@ impl GenerationKeeper {
             role.send_modify(|role| {
                 role.leader = successor.addresses.first().cloned();
                 role.leader_status.leads = false;
+                role.leader_status.is_superseded = true;
                 role.leader_status.coordinators = coordinators;
             });
             if stop.run_until_cancelled(changes.changed()).await.is_none() {

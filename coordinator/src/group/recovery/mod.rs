@@ -28,7 +28,7 @@ mod rule;
 mod stored;
 
 pub(crate) use alone_flag::{AloneFlag, LAST_START_FILE};
-pub(crate) use beginning::Survivor;
+pub(crate) use beginning::{Survivor, address_before_recovery};
 pub(super) use keeper::{GenerationKeeper, KeeperContext};
 pub(crate) use rule::member_identity;
 pub(crate) use stored::GENERATIONS_FILE;

@@ -72,7 +72,12 @@ impl Servers {
         leads: bool,
     ) -> (ListeningPeer, mpsc::Receiver<Hello>) {
         let (mut listener, server) = self.bind(number, PeerRole::Voter, cluster);
-        let status = LeaderStatus { leads, term: 1, coordinators: vec![server.entry.address.clone()] };
+        let status = LeaderStatus {
+            leads,
+            term: 1,
+            coordinators: vec![server.entry.address.clone()],
+            is_superseded: false,
+        };
         let roster = server.roster.clone();
         let (hellos, received) = mpsc::channel(64);
         self.tasks.spawn(async move {
