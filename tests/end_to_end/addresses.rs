@@ -319,3 +319,30 @@ fn one_command_brings_two_generations_at_new_addresses_together() {
     cluster.start(3, &format!("--join {token}"));
     cluster.wait_for_members(2, |members| members.len() == 2);
 }
+
+#[test]
+fn a_member_that_missed_a_change_of_the_key_is_found_by_one_that_has_moved() {
+    let Some(mut cluster) = MovingCluster::of_three(SERVE) else { return };
+    cluster.kill(2);
+    cluster.ask(0, "rotate-key");
+    cluster.kill(0);
+    cluster.kill(1);
+    cluster.move_to(1, 12);
+    cluster.start(1, "");
+    cluster.start(2, "");
+    cluster.write_on(2, "the return with the old key");
+}
+
+#[test]
+#[ignore = "long: half a minute"]
+fn a_member_that_has_moved_joins_a_new_generation_at_its_new_address() {
+    let Some(mut cluster) = MovingCluster::of_three(PEER) else { return };
+    cluster.kill(2);
+    cluster.network.set_cut(HOSTS[2], true);
+    cluster.ask(2, "recover --yes");
+    cluster.move_to(0, 11);
+    cluster.wait_for_voters(&[11, 2]);
+    cluster.network.set_cut(HOSTS[2], false);
+    cluster.start(2, "");
+    cluster.wait_for_voters(&[11, 2, 3]);
+}

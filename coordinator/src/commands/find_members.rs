@@ -4,8 +4,8 @@ use std::{path::Path, time::Duration};
 
 use tokio::time::{Instant, timeout};
 use transport::{
-    Backoff, CloseCode, ConnectError, address_list, awaited::NoLeader, connect_with, key_exchange::KeyCaller,
-    state_lock,
+    Backoff, CloseCode, ConnectError, address_list, awaited::NoLeader, connect_with, key_chain_file,
+    key_exchange::KeyCaller, state_lock,
 };
 use wire::generation::SignedGeneration;
 
@@ -32,7 +32,7 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
     let local = Reach { coordinator: None, state };
     let target = reach::target(&local)?;
     for address in addresses {
-        check_member(&target, address).await?;
+        check_member(&target, &state_dir, address).await?;
     }
     let list = addresses.join(",");
     let _named = NamedAddresses::write(&state_dir, &list).map_err(|source| CommandError::File {
@@ -91,7 +91,7 @@ fn check_running(state_dir: &Path) -> Result<(), CommandError> {
     )))
 }
 
-async fn check_member(target: &Target, address: &str) -> Result<(), CommandError> {
+async fn check_member(target: &Target, state_dir: &Path, address: &str) -> Result<(), CommandError> {
     let caller = KeyCaller { key: target.key.clone(), config: target.connection() };
     match connect_with(&target.key, target.coordinator, address, CONNECT_TIMEOUT, &target.connection()).await
     {
@@ -99,7 +99,12 @@ async fn check_member(target: &Target, address: &str) -> Result<(), CommandError
             connection.close(CloseCode::Finished, "");
             Ok(())
         }
-        // This machine may also have missed a change of the key.
+        // Either machine may have missed a change of the key.
+        Err(ConnectError::WrongKey { shown, .. })
+            if key_chain_file::load(state_dir).unwrap_or_default().has_retired(shown) =>
+        {
+            Ok(())
+        }
         Err(ConnectError::WrongKey { .. })
             if caller.changes_after(target.coordinator, address).await.is_some() =>
         {

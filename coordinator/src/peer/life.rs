@@ -436,9 +436,7 @@ impl RunningPeer {
             LeaderLinkEvent::Order(PeerOrder::Admitted { pass, worker, address }) => {
                 self.announcement.send_modify(|announcement| announcement.credential = Some(pass.clone()));
                 block_in_place(|| self.directory.update(|state| state.pass = Some(pass)))?;
-                if !self.post.is_member() && self.step.is_none() {
-                    self.address = address;
-                }
+                self.address = address;
                 self.give_worker(worker);
             }
             LeaderLinkEvent::Order(PeerOrder::Join(_))

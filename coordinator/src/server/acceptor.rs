@@ -15,6 +15,7 @@ use tracing::{debug, warn};
 use transport::{CloseCode, Connection, Listener, Opening, Stream, gossip, key_exchange, task};
 use wire::{
     group::LeaderStatus,
+    key_request::KeyRequest,
     message::{Hello, Introduction, Welcome},
 };
 
@@ -110,8 +111,11 @@ impl Acceptor {
                 Some(peers) => task::boxed(gossip::answer(connection, stream, peers.roster())).await,
                 None => connection.close(CloseCode::Refused, NO_PEERS),
             },
-            Introduction::Keys(request) => match self.peers.clone() {
+            Introduction::Keys(mut request) => match self.peers.clone() {
                 Some(peers) => {
+                    if let KeyRequest::AskAt(address) = &mut request {
+                        *address = connection.understood_address(address);
+                    }
                     key_exchange::respond(connection, stream, peers.answer_about_key(peer, request).await)
                         .await;
                 }

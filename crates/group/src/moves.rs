@@ -37,6 +37,13 @@ impl Group {
         self.links.book().suggested = addresses;
     }
 
+    /// Adds an address at which `member` is called while it is missing.
+    pub fn suggest_for(&self, member: u64, address: &str) {
+        if let Some(seat) = self.links.book().seats.get_mut(&member) {
+            seat.hint(address.to_owned());
+        }
+    }
+
     /// Returns the members, the local one included, that answer at another address than the log records.
     #[must_use]
     pub fn moved_members(&self) -> Vec<Member> {

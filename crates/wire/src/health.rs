@@ -143,7 +143,7 @@ impl ForkNotice {
                  on that machine with `coordinator ledger show --from {from}`"
             ),
             None => "a coordinator there has led with this cluster's key and a ledger of its own; stop one of the two \
-                     clusters, or change the key"
+                     clusters, or change the key if they still share it"
                 .to_owned(),
         };
         format!("{finding}, then run `coordinator recover --acknowledge`")

@@ -17,6 +17,9 @@ pub enum KeyRequest {
     Approve(KeySuccession),
     /// A member asks for the [`KeyResponse::Secret`] of this key.
     Secret(NodeId),
+    /// A member tells its own address to one that has missed a change. A wildcard IP stands for the source of the connection.
+    /// The response is [`KeyResponse::Done`].
+    AskAt(String),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -14,19 +14,24 @@ use tokio::{
     task::JoinSet,
     time::{Instant, sleep, timeout},
 };
-use transport::{address_list::udp_of, task};
+use transport::{address_list::udp_of, key_exchange::KeyCaller, task};
 use wire::{
     codec,
     digest::{Digest, Domain},
     generation::ForkNotice,
+    identity::NodeId,
+    key_request::KeyRequest,
 };
 
 use super::{
     asking::{AskFailure, AskedCoordinator, ReportSurvey, leader_status},
     hearing::complete_addresses,
-    keeper::GenerationKeeper,
+    keeper::{GenerationKeeper, KeeperContext},
 };
-use crate::{client::Target, group::hints};
+use crate::{
+    client::Target,
+    group::{hints, membership::Membership},
+};
 
 const TICK: Duration = Duration::from_millis(250);
 /// The pause between calls to an address at which something is open.
@@ -145,6 +150,7 @@ impl GenerationKeeper {
         match self.compare_with(address).await {
             Ok(result) => result,
             Err(AskFailure::OtherKey(shown)) if self.context.roster.key_chain().has_retired(shown) => {
+                self.tell_own_address(shown, address).await;
                 self.look_for_rival(&Target { coordinator: shown, ..self.context.owner.clone() }, address)
                     .await
             }
@@ -174,6 +180,16 @@ impl GenerationKeeper {
         } else {
             CallFinding::Open
         })
+    }
+
+    /// A member that has missed a change of the key takes no greeting, and may not know where to ask for the new one.
+    async fn tell_own_address(&self, retired: NodeId, address: &str) {
+        let KeeperContext { state_dir, owner, address: own, .. } = &self.context;
+        let membership = Membership::read(state_dir).ok().flatten();
+        let Some(key) = membership.and_then(|own| own.key(state_dir)) else { return };
+        let request = KeyRequest::AskAt(udp_of(&own.borrow()).to_owned());
+        // The next call repeats it.
+        let _ = KeyCaller { key, config: owner.connection() }.call(retired, address, request).await;
     }
 
     /// A call cannot stop an earlier version or the holder of a retired key, but the operator can be told that it leads.

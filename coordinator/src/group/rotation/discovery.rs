@@ -131,6 +131,7 @@ fn known_addresses(service: &dyn RotationHost) -> BTreeSet<String> {
     let state_dir = &service.rotation().state_dir;
     let mut lists = service.roster().member_addresses();
     lists.extend(service.roster().spare_addresses());
+    lists.extend(service.rotation().announced.borrow().values().cloned());
     lists.extend(hints::stored(state_dir));
     lists.extend(Membership::read(state_dir).ok().flatten().and_then(|own| own.join_addresses));
     address_list::addresses(&lists.join(","))

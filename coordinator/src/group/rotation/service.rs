@@ -1,6 +1,7 @@
 //! Answers [`KeyRequest`]s. The cluster's key gives no right here: a request counts by the sender's own key.
 
 use std::{
+    collections::BTreeMap,
     io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -24,7 +25,7 @@ use wire::{
 use super::key_files;
 use crate::{
     group::{cosigning, membership::Membership},
-    server::{local_ledger::LocalLedger, peer_group::PeerGroup},
+    server::{admission::is_host_and_port, local_ledger::LocalLedger, peer_group::PeerGroup},
 };
 
 /// The running coordinator, as a change of the key sees it.
@@ -52,6 +53,8 @@ pub(in crate::group) struct RotationState {
     pub(super) has_next: watch::Sender<bool>,
     /// The key for which this leader is collecting signatures.
     pub(super) offered: watch::Sender<Option<SecretKey>>,
+    /// Where members with a newer key have said that they are, by their numbers.
+    pub(super) announced: watch::Sender<BTreeMap<u64, String>>,
     /// Lets the leader prepare one change at a time.
     pub(super) turn: Mutex<()>,
 }
@@ -64,6 +67,7 @@ impl RotationState {
             connection,
             has_next: watch::Sender::new(key_files::has_next_keys(state_dir)),
             offered: watch::Sender::new(None),
+            announced: watch::Sender::default(),
             turn: Mutex::new(()),
         }
     }
@@ -101,12 +105,22 @@ pub(in crate::group) async fn answer(
         KeyRequest::Changes => return list_changes(&service.roster().key_chain()),
         KeyRequest::Approve(succession) => approve(&*service, sender, &succession).await,
         KeyRequest::Secret(key) => reveal(&*service, sender, key).await,
+        KeyRequest::AskAt(address) => note_address(&*service, sender, address),
     };
     vec![response]
 }
 
 fn refused(reason: impl Into<String>) -> KeyResponse {
     KeyResponse::Refused(reason.into())
+}
+
+fn note_address(service: &dyn RotationHost, sender: NodeId, address: String) -> KeyResponse {
+    let is_member = service.members().iter().any(|member| member.number == sender.number());
+    if !is_member || !is_host_and_port(&address) {
+        return refused("only a member can name its address");
+    }
+    service.rotation().announced.send_modify(|announced| drop(announced.insert(sender.number(), address)));
+    KeyResponse::Done
 }
 
 /// Fetches the new key from the leader, stores it, and only then signs.

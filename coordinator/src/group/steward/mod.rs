@@ -275,6 +275,17 @@ impl Steward {
             (number, seen)
         };
         self.census.members = members.into_iter().map(observe).collect::<BTreeMap<_, _>>();
+        self.suggest_linked_addresses(now);
+    }
+
+    /// A peer that has moved while it joined has an empty log, and so knows no member whom it could tell.
+    fn suggest_linked_addresses(&self, now: Instant) {
+        let Some(group) = &self.context.group else { return };
+        for peer in self.census.peers.values().filter(|peer| peer.is_linked(now)) {
+            if let Some(member) = peer.member {
+                group.suggest_for(member, &peer.address);
+            }
+        }
     }
 
     fn measure(&mut self, now: Instant) {
