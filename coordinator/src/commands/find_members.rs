@@ -7,7 +7,7 @@ use transport::{
     Backoff, CloseCode, ConnectError, address_list, awaited::NoLeader, connect_with, key_chain_file,
     key_exchange::KeyCaller, state_lock,
 };
-use wire::generation::SignedGeneration;
+use wire::{generation::SignedGeneration, key_change::KeyChain};
 
 use crate::{
     arguments::StateDir,
@@ -16,7 +16,11 @@ use crate::{
         reach::{self, Reach},
     },
     exit::CommandError,
-    group::{Membership, hints::NamedAddresses, recovery::asking::AskedCoordinator},
+    group::{
+        Membership,
+        hints::NamedAddresses,
+        recovery::asking::{AskFailure, AskedCoordinator},
+    },
     server::state,
 };
 
@@ -31,8 +35,9 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
     check_running(&state_dir)?;
     let local = Reach { coordinator: None, state };
     let target = reach::target(&local)?;
+    let keys = key_chain_file::load(&state_dir).unwrap_or_default();
     for address in addresses {
-        check_member(&target, &state_dir, address).await?;
+        check_member(&target, &keys, address).await?;
     }
     let list = addresses.join(",");
     let _named = NamedAddresses::write(&state_dir, &list).map_err(|source| CommandError::File {
@@ -49,7 +54,7 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
             if let Ok(Ok(LeaderView { leader, away })) =
                 timeout(CONNECT_TIMEOUT, Box::pin(ask_leader(&local))).await
             {
-                rival = Box::pin(find_rival(&target, &leader, addresses)).await;
+                rival = Box::pin(find_rival(&target, &keys, &leader, addresses)).await;
                 let has_searched = led_since.get_or_insert_with(Instant::now).elapsed() >= SEARCH_TIME;
                 if rival.is_none() && (away.is_empty() || has_searched) {
                     return away;
@@ -61,7 +66,7 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
     let Ok(away) = timeout(LEADER_TIMEOUT, found).await else {
         if let Some(address) = rival {
             return Err(CommandError::Refused(format!(
-                "the node at {address} belongs to another generation, and neither side has stopped; see `coordinator status`"
+                "the node at {address} keeps another generation or a retired key; see `coordinator status`"
             )));
         }
         eprintln!(
@@ -91,7 +96,7 @@ fn check_running(state_dir: &Path) -> Result<(), CommandError> {
     )))
 }
 
-async fn check_member(target: &Target, state_dir: &Path, address: &str) -> Result<(), CommandError> {
+async fn check_member(target: &Target, keys: &KeyChain, address: &str) -> Result<(), CommandError> {
     let caller = KeyCaller { key: target.key.clone(), config: target.connection() };
     match connect_with(&target.key, target.coordinator, address, CONNECT_TIMEOUT, &target.connection()).await
     {
@@ -100,11 +105,7 @@ async fn check_member(target: &Target, state_dir: &Path, address: &str) -> Resul
             Ok(())
         }
         // Either machine may have missed a change of the key.
-        Err(ConnectError::WrongKey { shown, .. })
-            if key_chain_file::load(state_dir).unwrap_or_default().has_retired(shown) =>
-        {
-            Ok(())
-        }
+        Err(ConnectError::WrongKey { shown, .. }) if keys.has_retired(shown) => Ok(()),
         Err(ConnectError::WrongKey { .. })
             if caller.changes_after(target.coordinator, address).await.is_some() =>
         {
@@ -117,21 +118,29 @@ async fn check_member(target: &Target, state_dir: &Path, address: &str) -> Resul
     }
 }
 
-/// Returns one of `addresses` whose node follows another generation than the leader.
-async fn find_rival<'a>(target: &Target, leader: &str, addresses: &'a [String]) -> Option<&'a String> {
-    let own = followed_lineage(target, leader).await?;
+/// Returns one of `addresses` whose node follows another generation than the leader, or has a retired key.
+async fn find_rival<'a>(
+    target: &Target,
+    keys: &KeyChain,
+    leader: &str,
+    addresses: &'a [String],
+) -> Option<&'a String> {
+    let own = followed_lineage(target, leader).await.ok()?;
     for address in addresses {
-        if followed_lineage(target, address).await.is_some_and(|theirs| theirs != own) {
+        let is_rival = match followed_lineage(target, address).await {
+            Ok(theirs) => theirs != own,
+            Err(failure) => matches!(failure, AskFailure::OtherKey(shown) if keys.has_retired(shown)),
+        };
+        if is_rival {
             return Some(address);
         }
     }
     None
 }
 
-/// Returns `None` for a node that does not say, such as one of a version without generations.
-async fn followed_lineage(target: &Target, address: &str) -> Option<Vec<SignedGeneration>> {
-    let report = AskedCoordinator::dial(target, address).await.ok()?.report(None).await.ok()?;
-    Some(report.successor.unwrap_or(report.own).lineage)
+async fn followed_lineage(target: &Target, address: &str) -> Result<Vec<SignedGeneration>, AskFailure> {
+    let report = AskedCoordinator::dial(target, address).await?.report(None).await?;
+    Ok(report.successor.unwrap_or(report.own).lineage)
 }
 
 struct LeaderView {

@@ -85,6 +85,10 @@ impl LedgerCopier {
                 {
                     debug!(%error, "retrying to fetch the ledger");
                 }
+                // This member takes the new key soon.
+                Err(error @ CommandError::RetiredKey { .. }) => {
+                    debug!(%error, "retrying to fetch the ledger");
+                }
                 // That coordinator may have fewer entries than this copy.
                 Err(CommandError::Refused(reason)) => {
                     warn!(%reason, %address, "the ledger cannot be fetched there; another coordinator is asked");

@@ -50,12 +50,7 @@ impl Target {
                 return Ok(HandshakeKeys { own: self.key.clone(), cluster });
             }
             let Some(state_dir) = self.keys_dir.as_ref().filter(|_| began.elapsed() < SWITCH_TIMEOUT) else {
-                return Err(CommandError::Refused(format!(
-                    "the key {} on this machine is retired and gives no rights, because the cluster has changed its key to {}; \
-                     use a member that runs",
-                    self.coordinator.short(),
-                    cluster.short()
-                )));
+                return Err(CommandError::RetiredKey { retired: self.coordinator, current: cluster });
             };
             if let Some(own) = identity::load(state_dir)?.filter(|key| key.node_id() == cluster) {
                 return Ok(HandshakeKeys { own, cluster });

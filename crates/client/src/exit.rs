@@ -5,6 +5,7 @@ use std::{error::Error, path::PathBuf, process::ExitCode};
 pub use cli::exit::{DONE, FALSE, FILES, INCOMPLETE, INTERRUPTED, NEITHER, REFUSED, UNREACHABLE};
 use cli::{IncompleteTlsArgs, secret::SecretError};
 use transport::{ConnectError, FrameError, StreamError, awaited::NoLeader, identity::IdentityError};
+use wire::identity::NodeId;
 
 /// The advice for a cluster whose machines may not find each other.
 pub const FIND_ADVICE: &str =
@@ -25,6 +26,14 @@ pub enum CommandError {
     /// The coordinator refused the request.
     #[error("{0}")]
     Refused(String),
+    /// It passes if the member on this machine returns and fetches the new key.
+    #[error(
+        "the key {} on this machine is retired and gives no rights, because the cluster has changed its key to {}; \
+         use a member that runs",
+        retired.short(),
+        current.short()
+    )]
+    RetiredKey { retired: NodeId, current: NodeId },
     #[error(transparent)]
     Connect(#[from] ConnectError),
     #[error("the connection to the coordinator broke: {0}; is it still running?")]
@@ -90,7 +99,7 @@ impl CommandError {
             Self::Connect(_) | Self::Broken(_) | Self::ProposalUnanswered { .. } | Self::Leaderless(_) => {
                 UNREACHABLE
             }
-            Self::Refused(_) => REFUSED,
+            Self::Refused(_) | Self::RetiredKey { .. } => REFUSED,
             Self::File { .. }
             | Self::Secret(SecretError::Unreadable { .. })
             | Self::Runtime(_)

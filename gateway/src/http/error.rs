@@ -45,6 +45,7 @@ impl From<CommandError> for ApiError {
             CommandError::Connect(_)
             | CommandError::Broken(_)
             | CommandError::ProposalUnanswered { .. }
+            | CommandError::RetiredKey { .. }
             | CommandError::Leaderless(_) => StatusCode::SERVICE_UNAVAILABLE,
             _ => StatusCode::INTERNAL_SERVER_ERROR,
         };
