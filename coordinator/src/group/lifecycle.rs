@@ -355,17 +355,9 @@ impl CoordinatorConfig {
             entries_retained: LOG_ENTRIES_RETAINED,
         };
         let ledger = SharedLedger { disk, last_batch: 0, target: target.clone(), state_dir };
-        let opened = async {
-            let group = Group::open(member_config, Box::new(ledger)).await?;
-            if membership.is_founder {
-                group.bootstrap().await?;
-            }
-            Ok::<_, GroupError>(group)
-        };
-        let group = tokio::select! {
-            group = opened => group.map_err(|error| out_of_service(&error))?,
-            // Opening can take long if the member is installing a snapshot.
-            () = services.stop.cancelled() => return self.shut_down(services, Ok(())).await,
+        let opened = open_group(member_config, ledger, membership.is_founder, &services.stop).await;
+        let Some(group) = opened.map_err(|error| out_of_service(&error))? else {
+            return self.shut_down(services, Ok(())).await;
         };
         services.generations.set_group(group.clone());
         services.peers.set_group(group.clone(), own_key);
@@ -563,6 +555,23 @@ impl CoordinatorConfig {
             result => result,
         }
     }
+}
+
+/// Starts Raft. Returns `None` if `stop` comes first, and then leaves nothing running that holds the ledger.
+async fn open_group(
+    config: MemberConfig,
+    ledger: SharedLedger,
+    is_founder: bool,
+    stop: &CancellationToken,
+) -> Result<Option<Group>, GroupError> {
+    // Opening can take long if the member is installing a snapshot.
+    let opened = stop.run_until_cancelled(Group::open(config, Box::new(ledger))).await;
+    let Some(group) = opened.transpose()? else { return Ok(None) };
+    if is_founder && stop.run_until_cancelled(group.bootstrap()).await.transpose()?.is_none() {
+        group.close().await;
+        return Ok(None);
+    }
+    Ok(Some(group))
 }
 
 /// Hands the leadership to another voter. If none takes it, this member starts again from the committed state.

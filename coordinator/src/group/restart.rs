@@ -24,6 +24,7 @@ use crate::server::{
 const FAREWELL_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long the last requests under the old key may keep the ledger open.
 const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
+const RELEASE_WARNING_AFTER: Duration = Duration::from_secs(5);
 
 /// Starts a coordinator that is a group member or can become one. It runs until `stop` is cancelled.
 ///
@@ -112,9 +113,15 @@ async fn run(
 async fn reopen(config: &CoordinatorConfig) -> Result<LocalLedger, ServeError> {
     let mut backoff = Backoff::between_ms(2, 50);
     let began = Instant::now();
+    let mut has_warned = false;
     loop {
         match block_in_place(|| LocalLedger::open(config.location())) {
             Err(ServeError::Ledger(LedgerError::InUse { .. })) if began.elapsed() < RELEASE_TIMEOUT => {
+                if began.elapsed() >= RELEASE_WARNING_AFTER && !std::mem::replace(&mut has_warned, true) {
+                    warn!(
+                        "this coordinator answers nobody until its work under the old key ends; a restart ends that work"
+                    );
+                }
                 backoff.wait().await;
             }
             opened => return opened,

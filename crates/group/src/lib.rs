@@ -152,7 +152,7 @@ pub trait ReplicatedState: Send + Sync + 'static {
     fn position(&mut self) -> BoxFuture<'_, Result<Vec<u8>, StateFailure>>;
 
     /// Fetches the state up to `position` from the addresses in `members`, without a time limit, and makes it
-    /// durable.
+    /// durable. The future is dropped if the member stops, and the next start calls this again.
     ///
     /// # Errors
     /// The member stops, and shows the error to the operator.
@@ -236,6 +236,8 @@ pub struct Group {
 impl Group {
     /// Starts the member from its stored log. Must be called within a tokio runtime.
     ///
+    /// Dropping the future releases the log and the state. Once it has returned, only [`Group::close`] does.
+    ///
     /// # Errors
     /// [`GroupError::Stopped`] if the log or the state cannot be used.
     pub fn open(
@@ -290,25 +292,26 @@ impl Group {
                 address,
             };
             pace.set_views(group.views());
+            let search = group.prepare_search().await?;
+            // Nothing is awaited from here on, because these tasks would outlive a start that is cancelled.
+            let recorded = group.views().recorded().remove(&member);
+            task::spawn(copies::guard(search, recorded, group.raft.clone(), dir));
             task::spawn(group.upgrade_wait.clone().watch(group.views()));
             task::spawn(group.clone().watch_leader());
-            group.start_search(dir).await?;
             Ok(group)
         })
     }
 
-    async fn start_search(&self, dir: PathBuf) -> Result<(), GroupError> {
+    async fn prepare_search(&self) -> Result<search::MemberSearch, GroupError> {
         // Raft publishes its stored membership before it answers.
         self.raft.with_raft_state(|_| ()).await.map_err(|error| GroupError::Stopped(error.to_string()))?;
-        let mut recorded = self.views().recorded();
-        if recorded.values().any(|address| transport::address_list::is_loopback(address)) {
+        if self.views().recorded().values().any(|address| transport::address_list::is_loopback(address)) {
             let earlier = moves::earlier_addresses(self.storage.clone()).await;
             self.links.book().earlier = earlier;
         }
         let search = search::MemberSearch { links: self.links.clone(), views: self.views() };
         search.update_book();
-        task::spawn(copies::guard(search, recorded.remove(&self.member), self.raft.clone(), dir));
-        Ok(())
+        Ok(search)
     }
 
     /// Founds a new group with this member as its only voter. Does nothing if the member already belongs to a

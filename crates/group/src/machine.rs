@@ -158,7 +158,11 @@ impl RaftStateMachine<Types> for RaftMachine {
         position: Box<Position>,
     ) -> Result<(), StorageError<u64>> {
         let members = addresses(&meta.last_membership);
-        self.state.install_snapshot(position.0.clone(), members).await.map_err(state_error)?;
+        // Raft's shutdown does not end this task, which holds the state and may wait for ever.
+        tokio::select! {
+            installed = self.state.install_snapshot(position.0.clone(), members) => installed.map_err(state_error)?,
+            reason = self.upgrade_wait.stopped() => return Err(state_error(reason)),
+        }
         self.applied = meta.last_log_id;
         self.membership = meta.last_membership.clone();
         let applied = self.applied;

@@ -16,7 +16,9 @@ pub fn stored_members(journal: &JournalContents) -> io::Result<BTreeMap<u64, Str
     let addresses = |membership: &Membership<u64, MemberAddress>| {
         membership.nodes().map(|(number, address)| (*number, address.0.clone())).collect()
     };
-    let snapshot = read_snapshot(journal)?;
+    let stored = read_snapshot(journal)?;
+    // Raft purges the log up to a snapshot before that is installed.
+    let snapshot = stored.pending.as_deref().unwrap_or(&stored);
     let first = snapshot.applied.map_or(0, |applied| applied.index + 1);
     for (_, payload) in journal.entries(first..u64::MAX).rev() {
         if let Payload::Control(bytes) = payload

@@ -29,7 +29,6 @@ impl UpgradeWait {
     /// Pauses the member and waits until it stops. Returns the reason for stopping.
     pub(crate) async fn pause(&self, reason: String) -> String {
         warn!(%reason, "this coordinator stores entries that it cannot read, and will not lead");
-        let mut status = self.0.subscribe();
         self.0.send_if_modified(|status| {
             let is_applying = *status == ApplyStatus::Applying;
             if is_applying {
@@ -37,6 +36,12 @@ impl UpgradeWait {
             }
             is_applying
         });
+        self.stopped().await
+    }
+
+    /// Waits until the member stops, and returns the reason.
+    pub(crate) async fn stopped(&self) -> String {
+        let mut status = self.0.subscribe();
         let ended = status.wait_for(|status| matches!(status, ApplyStatus::Stopped(_))).await;
         match ended.as_deref() {
             Ok(ApplyStatus::Stopped(reason)) => reason.clone(),

@@ -8,7 +8,7 @@ use std::{
     path::Path,
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     task::Poll,
     time::Duration,
@@ -39,16 +39,27 @@ const RETAINED: u64 = 50;
 
 /// The proposals that a member applied. The list survives a restart of the member.
 #[derive(Clone, Default)]
-struct AppliedProposals(Arc<Mutex<Vec<Bytes>>>, Arc<AtomicUsize>);
+struct AppliedProposals {
+    list: Arc<Mutex<Vec<Bytes>>>,
+    unreadable: Arc<AtomicUsize>,
+    /// Makes the next installation of a snapshot wait for ever. That installation resets it.
+    stalls_next_copy: Arc<AtomicBool>,
+    /// The number of the member's states that have not been dropped.
+    open_states: Arc<AtomicUsize>,
+}
 
 impl AppliedProposals {
     /// Makes the member treat proposal `number` as written by a newer version. 0 turns this off.
     fn cannot_read(&self, number: usize) {
-        self.1.store(number, Ordering::Relaxed);
+        self.unreadable.store(number, Ordering::Relaxed);
     }
 
     fn all(&self) -> Vec<Bytes> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.list.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    async fn until_released(&self) {
+        until("the state is dropped", || self.open_states.load(Ordering::Relaxed) == 0).await;
     }
 }
 
@@ -59,16 +70,22 @@ struct SequenceState {
     others: Vec<AppliedProposals>,
 }
 
+impl Drop for SequenceState {
+    fn drop(&mut self) {
+        self.applied.open_states.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
 impl ReplicatedState for SequenceState {
     fn apply(&mut self, proposals: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, StateApplyError>> {
         Box::pin(async move {
-            let unreadable = self.applied.1.load(Ordering::Relaxed);
+            let unreadable = self.applied.unreadable.load(Ordering::Relaxed);
             if unreadable > 0
                 && proposals.iter().any(|proposal| **proposal == *unreadable.to_string().as_bytes())
             {
                 return Err(StateApplyError::Newer("it is of a newer version".to_owned()));
             }
-            let mut applied = self.applied.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut applied = self.applied.list.lock().unwrap_or_else(PoisonError::into_inner);
             let take = |proposal: Bytes| {
                 let is_next = *proposal == *applied.len().to_string().as_bytes();
                 if is_next {
@@ -91,16 +108,25 @@ impl ReplicatedState for SequenceState {
     ) -> BoxFuture<'_, Result<(), StateFailure>> {
         Box::pin(async move {
             assert!(!members.is_empty());
+            if self.applied.stalls_next_copy.swap(false, Ordering::Relaxed) {
+                return std::future::pending().await;
+            }
             let length = String::from_utf8(position).ok().and_then(|length| length.parse().ok());
             let length: usize = length.ok_or("no position")?;
             let source =
                 self.others.iter().map(AppliedProposals::all).max_by_key(Vec::len).unwrap_or_default();
-            let mut applied = self.applied.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut applied = self.applied.list.lock().unwrap_or_else(PoisonError::into_inner);
             let local = applied.len();
             applied.extend(source.into_iter().take(length).skip(local));
             Ok(())
         })
     }
+}
+
+fn open_journal(dir: &Path, number: u64) -> Journal {
+    let file = DirectFile::open(&dir.join(format!("{number}.journal"))).expect("a file");
+    let recovered = Recovered::read(&file).expect("a valid journal");
+    Journal::resume(Box::new(file), recovered).expect("a good disk")
 }
 
 async fn open(
@@ -110,13 +136,12 @@ async fn open(
     applied: &[AppliedProposals],
 ) -> Result<Group, GroupError> {
     let own = usize::try_from(number).expect("small");
+    applied[own].open_states.fetch_add(1, Ordering::Relaxed);
     let state = SequenceState { applied: applied[own].clone(), others: applied.to_vec() };
-    let file = DirectFile::open(&dir.join(format!("{number}.journal"))).expect("a file");
-    let recovered = Recovered::read(&file).expect("a valid journal");
     let member_dir = dir.join(number.to_string());
     fs::create_dir_all(&member_dir).expect("writable");
     let config = MemberConfig {
-        journal: Journal::resume(Box::new(file), recovered).expect("a good disk"),
+        journal: open_journal(dir, number),
         dir: member_dir,
         member: HIGH + number,
         address: address.to_owned(),
@@ -238,13 +263,89 @@ async fn group_of(size: usize, dir: &TempDir) -> (Vec<Option<LoopbackMember>>, V
     (members, applied)
 }
 
-async fn until_converged(applied: &[AppliedProposals]) {
-    let converged = async {
-        while applied.iter().any(|other| other.all() != applied[0].all()) {
+async fn until(what: &str, holds: impl Fn() -> bool) {
+    let polled = async {
+        while !holds() {
             tokio::time::sleep(POLL_PAUSE).await;
         }
     };
-    timeout(TIMEOUT, converged).await.expect("all members converge");
+    timeout(TIMEOUT, polled).await.expect(what);
+}
+
+async fn until_converged(applied: &[AppliedProposals]) {
+    until("all members converge", || applied.iter().all(|other| other.all() == applied[0].all())).await;
+}
+
+/// On one thread, every request to Raft makes the start wait.
+#[tokio::test]
+async fn a_start_that_is_cancelled_at_any_wait_releases_the_state() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (mut members, applied) = group_of(1, &dir).await;
+    let stopped = members[0].take().expect("the member is running");
+    let address = stopped.address.clone();
+    stopped.stop().await;
+    for waits_max in 1.. {
+        applied[0].until_released().await;
+        let mut opening = Box::pin(open(dir.path(), 0, &address, &applied));
+        let mut waits = 0;
+        let opened = poll_fn(|context| {
+            waits += 1;
+            match opening.as_mut().poll(context) {
+                Poll::Pending if waits == waits_max => Poll::Ready(None),
+                polled => polled.map(Some),
+            }
+        });
+        if let Some(group) = opened.await {
+            assert!(waits_max > 1, "no start was cancelled");
+            return group.expect("a valid log").close().await;
+        }
+    }
+}
+
+/// Stops a follower while it installs a snapshot. Returns its number and its address.
+async fn stop_during_copy(
+    members: &mut [Option<LoopbackMember>],
+    applied: &[AppliedProposals],
+    dir: &Path,
+) -> (usize, String) {
+    until_converged(applied).await;
+    let leader = propose(members, &applied[0], 1).await;
+    let late = (leader + 1) % 3;
+    let stopped = members[late].take().expect("the member is running");
+    let address = stopped.address.clone();
+    stopped.stop().await;
+    propose(members, &applied[leader], 4 * usize::try_from(RETAINED).expect("small")).await;
+    applied[late].stalls_next_copy.store(true, Ordering::Relaxed);
+    let copying = LoopbackMember::start(dir, late as u64, &address, applied).await;
+    until("the copy begins", || !applied[late].stalls_next_copy.load(Ordering::Relaxed)).await;
+    copying.stop().await;
+    (late, address)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stop_ends_the_installation_of_a_snapshot_and_the_next_start_completes_it() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (mut members, applied) = group_of(3, &dir).await;
+    let (late, address) = stop_during_copy(&mut members, &applied, dir.path()).await;
+    applied[late].until_released().await;
+    members[late] = Some(LoopbackMember::start(dir.path(), late as u64, &address, &applied).await);
+    until_converged(&applied).await;
+    for member in members.into_iter().flatten() {
+        member.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_journal_names_all_members_while_a_snapshot_is_installed() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (mut members, applied) = group_of(3, &dir).await;
+    let (late, _) = stop_during_copy(&mut members, &applied, dir.path()).await;
+    let stored = open_journal(dir.path(), late as u64).with_contents(group::stored_members);
+    let numbers: Vec<_> = stored.expect("a valid log").into_keys().collect();
+    assert_eq!(numbers, [HIGH, HIGH + 1, HIGH + 2]);
+    for member in members.into_iter().flatten() {
+        member.stop().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
