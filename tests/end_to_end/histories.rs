@@ -16,7 +16,7 @@ use std::{
 use quorate_tests::{
     group::CoordinatorGroup,
     linearizability::{self, ValueAnswer, ValueCall, ValueOperation},
-    process::{Process, TIMEOUT, command, run, until},
+    process::{Process, TIMEOUT, command, until},
     slow_wire::SlowWire,
 };
 use serde_json::Value;
@@ -460,18 +460,4 @@ fn histories_under_many_mishaps_are_linearizable() {
         ScheduleRng::new([seed; 32]).shuffle(&mut mishaps);
         assert_linearizable(seed, &mishaps);
     }
-}
-
-#[test]
-fn a_gateway_is_unavailable_until_its_member_has_fetched_the_new_key() {
-    let mut group = CoordinatorGroup::start(3);
-    let (_process, gateway) = GatewayAccess::start(&group, 0);
-    group.kill(0);
-    let rotate = || run(command("coordinator").args(["rotate-key", "--state-dir"]).arg(group.state_dir(1)));
-    until(rotate, |output| output.status.success());
-    let read = || gateway.send(0, ValueCall::Read);
-    let (status, body) = until(read, |(_, body)| body.contains("is retired"));
-    assert_eq!(status, 503, "{body}");
-    group.serve(0, &[]);
-    until(read, |(status, _)| *status == 404);
 }

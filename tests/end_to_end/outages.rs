@@ -1,15 +1,20 @@
-//! Tests what a gateway answers while its group has no majority.
+//! Tests what a gateway answers while its group has no majority, or while its own key is retired.
 
 use quorate_tests::{
     group::{CoordinatorGroup, write_checks},
-    process::{Process, command, succeeds, until},
+    process::{Process, command, run, succeeds, until},
 };
 
 use crate::gateway::Gateway;
 
 fn gateway_beside(group: &CoordinatorGroup, member: usize) -> Gateway {
+    gateway_to(group.address(member), group, member)
+}
+
+/// Starts a gateway with the state directory of `member`.
+fn gateway_to(addresses: &str, group: &CoordinatorGroup, member: usize) -> Gateway {
     let mut gateway = command("quorate-gateway");
-    gateway.args(["--listen", "127.0.0.1:0", "--coordinator", group.address(member), "--state-dir"]);
+    gateway.args(["--listen", "127.0.0.1:0", "--coordinator", addresses, "--state-dir"]);
     gateway.arg(group.state_dir(member)).env("XDG_STATE_HOME", group.folder().join("gateway"));
     Gateway::of(Process::start(&mut gateway))
 }
@@ -76,4 +81,24 @@ fn a_survivor_answers_reads_as_stale_and_nothing_that_must_be_current() {
         || late.with_key("GET /api/v1/jobs", &[], "").headers,
         |headers| !headers.contains("quorate-stale"),
     );
+}
+
+#[test]
+fn a_gateway_is_unavailable_until_its_member_has_fetched_the_new_key() {
+    let mut group = CoordinatorGroup::start(3);
+    let gateway = gateway_to(&[0, 1, 2].map(|member| group.address(member)).join(","), &group, 0);
+    group.kill(0);
+    let rotate = || run(command("coordinator").args(["rotate-key", "--state-dir"]).arg(group.state_dir(1)));
+    until(rotate, |output| output.status.success());
+    let get = |path: &str| gateway.with_key(&format!("GET /api/v1/{path}"), &[], "");
+    // This answer may come before the gateway counts the trouble as an outage.
+    let first = until(|| get("values/colour"), |answer| answer.body.contains("is retired"));
+    assert_eq!(first.status, 503, "{first:?}");
+
+    let outage = until(|| get("outage"), |answer| answer.status == 200 && answer.body.contains("is retired"));
+    assert_eq!(outage.json()["outage"]["missing"], serde_json::json!([]));
+    let later = get("values/colour");
+    assert!(later.status == 503 && later.body.contains("is retired"), "{later:?}");
+    group.serve(0, &[]);
+    until(|| get("values/colour"), |answer| answer.status == 404);
 }

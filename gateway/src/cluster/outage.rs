@@ -6,7 +6,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use client::{Client, Target, job_table::format_duration, peer_table::PeerRow};
+use client::{Client, Target, exit::CommandError, job_table::format_duration, peer_table::PeerRow};
 use schemars::JsonSchema;
 use serde::Serialize;
 use transport::address_list::udp_of;
@@ -92,7 +92,11 @@ impl ClusterOutage {
         Some(Self { report, survivor: Some(survivor), view: Arc::new(view) })
     }
 
-    pub(super) fn without_survivor(target: &Target, rejection: Option<&String>) -> Self {
+    pub(super) fn without_survivor(target: &Target, rejection: Option<&CommandError>) -> Self {
+        // The coordinators do answer then, so none of them is known to be missing.
+        if let Some(retired @ CommandError::RetiredKey { .. }) = rejection {
+            return Self::without_state(retired.to_string(), Vec::new(), Vec::new());
+        }
         let reason = rejection.map(|reason| format!(" ({reason})")).unwrap_or_default();
         let roster = target.ways_in.roster().newest();
         let peers: Vec<_> =
@@ -101,11 +105,19 @@ impl ClusterOutage {
             |address| MissingMachine::new(address, peers.iter().find(|peer| peer.address == address));
         let addresses = target.ways_in.members(&target.address);
         let missing: Vec<_> = addresses.iter().map(|address| machine(udp_of(address))).collect();
+        Self::without_state(
+            with_missing(&format!("no coordinator answers{reason}"), &missing),
+            missing,
+            peers,
+        )
+    }
+
+    fn without_state(cause: String, missing: Vec<MissingMachine>, peers: Vec<PeerRow>) -> Self {
         let report = OutageReport {
             majority_lost: false,
             survivor: None,
             age_ms: None,
-            cause: with_missing(&format!("no coordinator answers{reason}"), &missing),
+            cause,
             source: "the state of jobs and workers is not known".to_owned(),
             missing,
         };

@@ -2,13 +2,16 @@
 
 use std::{
     convert::Infallible,
-    sync::{Arc, OnceLock, Weak},
+    sync::{Arc, Weak},
     time::{Duration, Instant},
 };
 
 use axum::http::StatusCode;
 use client::{Client, Target, exit::CommandError};
-use tokio::time::{sleep, timeout};
+use tokio::{
+    sync::watch,
+    time::{sleep, timeout},
+};
 use transport::{CloseCode, task};
 use wire::status::MemberStatus;
 
@@ -28,6 +31,9 @@ const OUTAGE_AFTER: Duration = Duration::from_secs(5);
 const SURVIVOR_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a request waits for the end of an outage. The machines may have returned a moment ago.
 const RETURN_GRACE: Duration = Duration::from_secs(2);
+
+/// Why a machine that does answer takes no connection, such as a wrong key.
+type LastRejection = watch::Sender<Option<CommandError>>;
 
 impl ClusterHandle {
     /// Returns `None` while a leader answers.
@@ -112,8 +118,7 @@ impl ClusterHandle {
 
     pub(super) async fn watch_for_outages(handle: Weak<Self>) {
         while let Some(handle) = handle.upgrade() {
-            // Why a machine that does answer takes no connection, such as a wrong key.
-            let rejection = OnceLock::new();
+            let rejection = LastRejection::default();
             let members = tokio::select! {
                 members = task::boxed(handle.until_leader_answers(&rejection)) => members,
                 never = task::boxed(handle.survey(&rejection)) => match never {},
@@ -127,16 +132,11 @@ impl ClusterHandle {
         }
     }
 
-    async fn until_leader_answers(&self, rejection: &OnceLock<String>) -> Vec<MemberStatus> {
+    async fn until_leader_answers(&self, rejection: &LastRejection) -> Vec<MemberStatus> {
         loop {
-            let connected = self.connected(&self.client).await;
-            if let Err(CommandError::Connect(error)) = &connected
-                && !error.is_temporary()
-            {
-                rejection.get_or_init(|| error.to_string());
-            }
-            if let Ok(client) = connected {
-                match client.members().await {
+            match self.connected(&self.client).await {
+                Err(error) => drop(rejection.send_replace(Some(error).filter(is_rejection))),
+                Ok(client) => match client.members().await {
                     // A refusal is no outage. Each request reports it.
                     Err(CommandError::Refused(_)) if !client.has_broken() => return Vec::new(),
                     Err(CommandError::Leaderless(_)) => {}
@@ -145,14 +145,14 @@ impl ClusterHandle {
                             return members;
                         }
                     }
-                }
+                },
             }
             sleep(WATCH_PAUSE).await;
         }
     }
 
     /// Publishes what a survivor knows, until it is dropped.
-    async fn survey(&self, rejection: &OnceLock<String>) -> Infallible {
+    async fn survey(&self, rejection: &LastRejection) -> Infallible {
         let began = Instant::now();
         let mut survivor = None;
         sleep(SURVEY_AFTER).await;
@@ -170,7 +170,7 @@ impl ClusterHandle {
     async fn find_outage(
         &self,
         survivor: Option<Arc<Client>>,
-        rejection: &OnceLock<String>,
+        rejection: &LastRejection,
     ) -> Option<ClusterOutage> {
         let target = self.target_with_members().ok()?;
         let survivor = match survivor {
@@ -183,7 +183,7 @@ impl ClusterHandle {
             }
             // For a single coordinator, the error of the connection says more.
             None => (target.is_group() || self.outage().is_some())
-                .then(|| ClusterOutage::without_survivor(&target, rejection.get())),
+                .then(|| ClusterOutage::without_survivor(&target, rejection.borrow().as_ref())),
         }
     }
 
@@ -199,6 +199,14 @@ impl ClusterHandle {
                 }
             }
         }
+    }
+}
+
+fn is_rejection(error: &CommandError) -> bool {
+    match error {
+        CommandError::Connect(error) => !error.is_temporary(),
+        CommandError::RetiredKey { .. } => true,
+        _ => false,
     }
 }
 
