@@ -144,6 +144,7 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
     if let Err(source) = fs::write(&path, &page) {
         return Err(CommandError::File { action: "write", path, source });
     }
+    let shutdown = shutdown_requested(attached).boxed().shared();
     println!("the cluster at {page}");
     // The exporter's HTTP client is blocking, and must not be created or dropped in an async context.
     let traces = tokio::task::block_in_place(Traces::from_environment)?.map(Arc::new);
@@ -167,7 +168,6 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
         inspector: Arc::new(Inspector::new(!no_trial_runs)),
         auth,
     });
-    let shutdown = shutdown_requested(attached).boxed().shared();
     tokio::select! {
         () = acceptor::serve(listener, certificates, routes, shutdown.clone()) => {}
         // Without this limit, a client that follows a job would delay the shutdown until the job ends.
@@ -179,10 +179,13 @@ async fn serve(arguments: GatewayArguments) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Waits for a signal or, if `attached`, for standard input to close.
-async fn shutdown_requested(attached: bool) {
-    tokio::select! {
-        () = interrupted() => {}
-        () = cli::detached(attached) => {}
+/// Waits for a signal or, if `attached`, for standard input to close. Signals count from this call on.
+fn shutdown_requested(attached: bool) -> impl Future<Output = ()> {
+    let signal = interrupted();
+    async move {
+        tokio::select! {
+            () = signal => {}
+            () = cli::detached(attached) => {}
+        }
     }
 }

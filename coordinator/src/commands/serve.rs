@@ -69,6 +69,8 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
     let tcp = coordinator_config.tcp.clone();
     let roster = coordinator_config.roster.clone();
     let mut server = group::start(coordinator_config, listener, &stop)?;
+    // A script may send its signal as soon as it has read the next line.
+    let signal = interrupted();
     server::log_start(server.address, &key);
     println!(
         "coordinator {} listening on {} (state in {})",
@@ -100,7 +102,7 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
         }
     };
     let failed = tokio::select! {
-        () = interrupted() => {
+        () = signal => {
             eprintln!("stopping");
             let stopping = async {
                 stop.cancel();
