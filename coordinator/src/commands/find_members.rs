@@ -45,7 +45,7 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
         path: state_dir.clone(),
         source,
     })?;
-    let mut rival = None;
+    let mut comparison = GenerationComparison::default();
     let found = async {
         let mut backoff = Backoff::between_ms(100, 500);
         let mut led_since = None;
@@ -54,9 +54,9 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
             if let Ok(Ok(LeaderView { leader, away })) =
                 timeout(CONNECT_TIMEOUT, Box::pin(ask_leader(&local))).await
             {
-                rival = Box::pin(find_rival(&target, &keys, &leader, addresses)).await;
+                comparison = Box::pin(compare_generations(&target, &keys, &leader, addresses)).await;
                 let has_searched = led_since.get_or_insert_with(Instant::now).elapsed() >= SEARCH_TIME;
-                if rival.is_none() && (away.is_empty() || has_searched) {
+                if comparison.rival.is_none() && (away.is_empty() || has_searched) {
                     return away;
                 }
             }
@@ -64,17 +64,23 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
         }
     };
     let Ok(away) = timeout(LEADER_TIMEOUT, found).await else {
-        if let Some(address) = rival {
+        if let Some(address) = comparison.rival {
             return Err(CommandError::Refused(format!(
                 "the node at {address} keeps another generation or a retired key; see `coordinator status`"
             )));
         }
         eprintln!(
-            "the named members and this machine are no majority; name the new addresses of more voters"
+            "if the named members and this machine are no majority, name the new addresses of more voters"
         );
         return Err(CommandError::Leaderless(NoLeader::at(&list)));
     };
     println!("this machine has found its cluster, which has a leader");
+    if !comparison.unchecked.is_empty() {
+        println!(
+            "not checked: whether {} and the leader follow the same generation",
+            comparison.unchecked.join(", ")
+        );
+    }
     if !away.is_empty() {
         println!(
             "the members that were at {} are still away; name their new addresses too, or run this command on their machines",
@@ -118,24 +124,36 @@ async fn check_member(target: &Target, keys: &KeyChain, address: &str) -> Result
     }
 }
 
-/// Returns one of `addresses` whose node follows another generation than the leader, or has a retired key.
-async fn find_rival<'a>(
+/// How the named nodes stand to the leader.
+#[derive(Default)]
+struct GenerationComparison {
+    /// A node that follows another generation, or has a retired key.
+    rival: Option<String>,
+    /// The nodes for which an answer is missing: their own, or the leader's.
+    unchecked: Vec<String>,
+}
+
+async fn compare_generations(
     target: &Target,
     keys: &KeyChain,
     leader: &str,
-    addresses: &'a [String],
-) -> Option<&'a String> {
-    let own = followed_lineage(target, leader).await.ok()?;
+    addresses: &[String],
+) -> GenerationComparison {
+    let Ok(own) = followed_lineage(target, leader).await else {
+        return GenerationComparison { rival: None, unchecked: addresses.to_vec() };
+    };
+    let mut comparison = GenerationComparison::default();
     for address in addresses {
-        let is_rival = match followed_lineage(target, address).await {
-            Ok(theirs) => theirs != own,
-            Err(failure) => matches!(failure, AskFailure::OtherKey(shown) if keys.has_retired(shown)),
-        };
-        if is_rival {
-            return Some(address);
+        match followed_lineage(target, address).await {
+            Ok(theirs) if theirs == own => {}
+            Ok(_) => comparison.rival = Some(address.clone()),
+            Err(AskFailure::OtherKey(shown)) if keys.has_retired(shown) => {
+                comparison.rival = Some(address.clone());
+            }
+            Err(_) => comparison.unchecked.push(address.clone()),
         }
     }
-    None
+    comparison
 }
 
 async fn followed_lineage(target: &Target, address: &str) -> Result<Vec<SignedGeneration>, AskFailure> {
