@@ -35,6 +35,8 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const OLD_LEADER_PAUSE: Duration = Duration::from_secs(30);
 /// A session that lasted this long resets the backoff.
 const STABLE_AFTER: Duration = Duration::from_secs(1);
+/// The term in which the founder of a group leads it first. A standalone coordinator reports term 0.
+const FOUNDING_TERM: u64 = 1;
 
 pub(super) enum LeaderLinkEvent {
     /// `members` lists the leader first.
@@ -113,9 +115,12 @@ impl LeaderLink {
             };
             let began = Instant::now();
             let mut members = None;
+            // A leader that founds a group admits the waiting peers before they hear of its first term. A peer that
+            // left it then would miss its order to join.
+            let term = leader.term.max(FOUNDING_TERM);
             let failure = tokio::select! {
                 Err(failure) = self.session(&mut endpoints, &leader.address, &mut members) => failure,
-                () = leaders.newer_than(Some(leader.term)) => LinkFailure::Routine("another member leads".to_owned()),
+                () = leaders.newer_than(Some(term)) => LinkFailure::Routine("another member leads".to_owned()),
             };
             if members.is_some() && self.events.send(LeaderLinkEvent::Down).await.is_err() {
                 return;
