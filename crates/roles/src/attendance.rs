@@ -12,9 +12,6 @@ use crate::settings::{RoleSettings, STRIKES_MAX};
 
 /// This much presence makes up for one unit of absence.
 const PRESENCE_PER_ABSENCE: u64 = 2;
-/// A spare may link to a leader before it hears of that leader's term, and then links again. So its return is no strike
-/// for this long after the leader has first listed it.
-const RELINK_MS: u64 = 5000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PeerSighting {
@@ -29,7 +26,6 @@ pub(crate) struct PeerAttendance {
     sighting: PeerSighting,
     role: PeerRole,
     strikes: u32,
-    first_listed_ms: u64,
     /// When it got its role, or returned to it after a stop.
     pub(crate) role_since_ms: u64,
     /// When this leader learnt that it stops.
@@ -49,7 +45,6 @@ impl PeerAttendance {
             sighting: PeerSighting::Never,
             role,
             strikes: 0,
-            first_listed_ms: now_ms,
             role_since_ms: now_ms,
             leaving_since_ms: None,
             away_ms: 0,
@@ -80,8 +75,7 @@ impl PeerAttendance {
             (PeerSighting::Never, true) => self.sighting = PeerSighting::Present,
             (PeerSighting::Absent, true) => {
                 self.sighting = PeerSighting::Present;
-                let has_relinked = self.role == PeerRole::Spare && now_ms - self.first_listed_ms < RELINK_MS;
-                if self.leaving_since_ms.is_none() && !has_relinked {
+                if self.leaving_since_ms.is_none() {
                     self.strike(settings, now_ms);
                 }
             }

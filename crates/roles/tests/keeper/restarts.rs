@@ -1,4 +1,4 @@
-//! Tests that a peer which announces its stop keeps its ledger, and that a new leader holds no reconnection against it.
+//! Tests that a peer which announces its stop keeps its ledger.
 
 use crate::cluster::KeptCluster;
 
@@ -51,16 +51,4 @@ fn a_new_leader_checks_the_spares_before_it_lets_a_voter_stop_with_its_vote() {
     assert!(!cluster.may_stop(1));
     cluster.run(4);
     assert!(cluster.may_stop(1));
-}
-
-#[test]
-fn a_spare_that_links_twice_to_a_new_leader_is_not_passed_over() {
-    for (linked_s, expected) in [(1, "Recruit 2, Promote 1, Promote 2"), (10, "")] {
-        let mut cluster = KeptCluster::new(3, "vrs");
-        cluster.peers[2].is_ready = false;
-        cluster.run(linked_s);
-        cluster.run_without(2, 1);
-        cluster.peers[2].is_ready = true;
-        assert_eq!(cluster.run(2), expected, "after {linked_s} s");
-    }
 }
