@@ -124,7 +124,7 @@ def run(batch: Batch) -> Result:
 def print_result(result: Result) -> None:
     for test, seconds in result.seconds.items():
         print(f"{'FAILED' if result.exit_code else 'ok':6} {seconds:6.1f} s  {result.batch.suite} {test}")
-    for notice in re.findall("SKIPPED: .*", result.output):
+    for notice in re.findall("(?:SKIPPED|NOTICE): .*", result.output):
         print(notice)
     sys.stdout.flush()
 

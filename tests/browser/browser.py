@@ -7,6 +7,7 @@ import json
 import os
 import shutil
 import tempfile
+import textwrap
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -19,6 +20,8 @@ MISSING = "SKIPPED: the page in a browser: Chromium or its driver is not install
 # Where a browser is asked for an element, it answers with a reference under this name.
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 AXE = TARGET / "node-tools" / "node_modules" / "axe-core" / "axe.min.js"
+# Chromium can exit as it starts, before it has seen a page. That says nothing about the page.
+START_ATTEMPTS = 3
 FLAGS = (
     "--headless",
     "--disable-gpu",
@@ -42,14 +45,35 @@ def says(selector: str, text: str) -> str:
     return f"document.querySelector({json.dumps(selector)})?.textContent.includes({json.dumps(text)})"
 
 
+class StartError(Exception):
+    """Chromium did not start. The message has what it and its driver printed."""
+
+
 class Browser:
     """A browser with a profile of its own. It waits in the page, which tells of each change."""
 
     def __init__(self) -> None:
+        for _ in range(START_ATTEMPTS - 1):
+            try:
+                self._start()
+            except StartError as error:
+                print(textwrap.indent(f"Chromium is started again: {error}", "NOTICE: "))
+            else:
+                return
+        self._start()
+
+    def _start(self) -> None:
         self._folder = tempfile.TemporaryDirectory(prefix="quorate-browser-", ignore_cleanup_errors=True)
         # Chromium leaves things in both, whatever profile it has.
         own = {"HOME": self._folder.name, "TMPDIR": self._folder.name}
-        self._driver = Process(["chromedriver", "--port=0"], {**os.environ, **own})
+        self._driver = Process(["chromedriver", "--port=0", "--enable-chrome-logs"], {**os.environ, **own})
+        try:
+            self._open_session()
+        except AssertionError as error:
+            self._end()
+            raise StartError(f"{error}\n{self._driver.unread_output()}") from None
+
+    def _open_session(self) -> None:
         port = self._driver.wait_for(r"successfully on port (\d+)")
         self._address = f"http://127.0.0.1:{port}/session"
         # The driver is on this machine, whatever proxy its user has.
@@ -66,6 +90,9 @@ class Browser:
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
         self._send("DELETE", "")
+        self._end()
+
+    def _end(self) -> None:
         self._driver.end()
         self._folder.cleanup()
 

@@ -63,6 +63,11 @@ class Process:
             if found := re.search(pattern, line):
                 return found.group(1)
 
+    def unread_output(self) -> str:
+        """Takes the lines that no `wait_for` has read."""
+        lines = [self._lines.get() for _ in range(self._lines.qsize())]
+        return "\n".join(line for line in lines if line is not None)
+
     def end(self) -> None:
         """Asks it to end, and waits until it has, with all that it started: these write to the same place."""
         atexit.unregister(self.end)
