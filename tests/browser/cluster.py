@@ -16,6 +16,7 @@ from typing import Self
 
 # How long anything is waited for before a test fails.
 PATIENCE_S = 120.0
+RESTART_PAUSE_S = 0.1
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("QUORATE_PROGRAMS") or ROOT / "target" / "debug").resolve()
 # `scripts/setup` installs the tools from PyPI and npm below it.
@@ -61,7 +62,7 @@ class Process:
                 raise AssertionError(f"no line has {pattern!r} among:\n" + "\n".join(self._seen))
             self._seen.append(line)
             if found := re.search(pattern, line):
-                return found.group(1)
+                return found.group(1) or ""
 
     def unread_output(self) -> str:
         """Takes the lines that no `wait_for` has read."""
@@ -111,8 +112,16 @@ class Cluster:
     def start(self) -> None:
         """Starts the coordinator, where it was before if it was stopped."""
         serve = ("serve", "--listen", self._listen, "--http", self._http, "--state-dir", self._state("coordinator"))
-        self._coordinator = Process(*self._command("coordinator", *serve))
-        self._listen = self._coordinator.wait_for(r"listening on (127\.0\.0\.1:\d+)")
+        # The system may have lent the port to another test's client.
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            self._coordinator = Process(*self._command("coordinator", *serve))
+            if address := self._coordinator.wait_for(r"listening on (127\.0\.0\.1:\d+)|Address already in use"):
+                break
+            self._coordinator.end()
+            assert time.monotonic() < deadline, f"{self._listen} stays taken"
+            time.sleep(RESTART_PAUSE_S)
+        self._listen = address
         #: The address of the page, with its key.
         self.page = self._coordinator.wait_for(r"the cluster at (http://\S+)")
         self._http = self.page.removeprefix("http://").split("/")[0]

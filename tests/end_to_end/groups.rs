@@ -9,7 +9,7 @@ use std::{
 use quorate_tests::{
     group::{CoordinatorGroup, write_checks},
     poll::Polling,
-    process::{Process, TIMEOUT, command, run, succeeds},
+    process::{Process, TIMEOUT, command, run, run_server, succeeds},
 };
 use serde_json::Value;
 
@@ -258,7 +258,7 @@ fn a_member_with_a_corrupt_disk_does_not_start_and_rejoins_with_an_empty_one() {
     }
     fs::write(&ledger, bytes).expect("writable");
     group.free_port(lost);
-    let refused = group.run_on_member(lost, &["serve", "--listen", group.address(lost)]);
+    let refused = run_server(|| group.run_on_member(lost, &["serve", "--listen", group.address(lost)]));
     let messages = String::from_utf8_lossy(&refused.stderr);
     assert!(!refused.status.success() && messages.contains("damaged"), "{messages}");
 
@@ -312,8 +312,8 @@ fn without_a_majority_there_is_no_leader_until_a_survivor_starts_alone() {
     // A copy of the survivor's state does not start without `--alone`.
     succeeds(&group.run_on_member(survivor, &["backup", "copy"]));
     let mut serve = command("coordinator");
-    let refused =
-        run(serve.args(["serve", "--listen", &address, "--state-dir", "copy"]).current_dir(group.folder()));
+    serve.args(["serve", "--listen", &address, "--state-dir", "copy"]).current_dir(group.folder());
+    let refused = run_server(|| run(&mut serve));
     let messages = String::from_utf8_lossy(&refused.stderr);
     assert!(refused.status.code() == Some(2) && messages.contains("--alone"), "{messages}");
 
@@ -324,7 +324,7 @@ fn without_a_majority_there_is_no_leader_until_a_survivor_starts_alone() {
         serde_json::from_slice(&fs::read(&member).expect("a membership")).expect("JSON");
     membership["leaves"] = true.into();
     fs::write(&member, membership.to_string()).expect("writable");
-    let refused = group.run_on_member(survivor, &["serve", "--listen", &address]);
+    let refused = run_server(|| group.run_on_member(survivor, &["serve", "--listen", &address]));
     let messages = String::from_utf8_lossy(&refused.stderr);
     assert!(
         refused.status.code() == Some(2) && messages.contains("start it again with --alone"),

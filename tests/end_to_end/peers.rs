@@ -262,7 +262,8 @@ fn a_directory_of_serve_runs_as_the_same_member_and_computes() {
     group.free_port(1);
     let mut peer = command("coordinator");
     peer.args(["peer", "--threads", "1", "--log", "info", "--listen", &address, "--state-dir"]);
-    let mut peer = Process::start(peer.arg(group.state_dir(1)));
+    peer.arg(group.state_dir(1));
+    let mut peer = Process::start_server(peer);
     peer.wait_until_printed("this peer is a voter");
     peer.wait_until_printed(JOINED);
     assert_eq!(until(|| number_of(&group.members(), &address), Option::is_some), number);

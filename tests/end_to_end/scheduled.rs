@@ -16,7 +16,8 @@ const STARTED: &str = "listening on";
 fn start(state_dir: &Path, listen: &str, more: &[&str]) -> Process {
     let mut serve = command("coordinator");
     serve.args(["serve", "--listen", listen, "--state-dir"]).arg(state_dir);
-    Process::start(serve.arg("--join-file").arg(state_dir.with_file_name("token")).args(more))
+    serve.arg("--join-file").arg(state_dir.with_file_name("token")).args(more);
+    Process::start_server(serve)
 }
 
 /// Asserts that `text` is printed before the coordinator starts.
@@ -46,8 +47,12 @@ fn a_cluster_is_founded_only_when_the_other_coordinator_has_answered() {
     waits_with(&mut first, &format!("founding no cluster: {other} has not answered"));
     assert!(!first_dir.join("node.key").exists());
 
-    drop(reserved);
     let mut second = start(&folder.path().join("second"), &other, &[]);
+    // It does not say that it waits while it cannot answer the founder.
+    let refusal = second.wait_for_any(&["cannot listen", "waiting for a token"]);
+    assert!(refusal.contains("cannot listen"), "{refusal}");
+    drop(reserved);
+    waits_with(&mut second, "waiting for a token");
     let started = first.wait_for(STARTED);
     let first_address = started.split(' ').find(|word| word.starts_with("127.0.0.1:")).expect("an address");
     // One token serves all coordinators, so it also names the one that joins.

@@ -263,12 +263,10 @@ impl Cluster {
 
 /// Starts a coordinator, and returns its process and address.
 fn serve(folder: &Path, state: &str, listen: &str, flags: &[&str]) -> (Process, String) {
-    let mut coordinator = Process::start(
-        command("coordinator")
-            .args(["serve", "--listen", listen, "--log", "info", "--state-dir"])
-            .arg(folder.join(state))
-            .args(flags),
-    );
+    let mut serve = command("coordinator");
+    serve.args(["serve", "--listen", listen, "--log", "info", "--state-dir"]);
+    serve.arg(folder.join(state)).args(flags);
+    let mut coordinator = Process::start_server(serve);
     let line = coordinator.wait_for("listening on 127.0.0.1:");
     let address = line
         .split_whitespace()

@@ -135,7 +135,8 @@ impl CoordinatorGroup {
             serve.env("LD_PRELOAD", self.folder.path().join(CLOCK)).env("CLOCK_AHEAD_S", ahead_s.to_string());
         }
         serve.args(["serve", "--log", "info", "--listen", &member.listen, "--state-dir"]);
-        let mut process = Process::start(serve.arg(self.state_dir(number)).args(more));
+        serve.arg(self.state_dir(number)).args(more);
+        let mut process = Process::start_server(serve);
         let line = process.wait_for("listening on 127.0.0.1:");
         let listen = line.split_whitespace().find(|word| word.starts_with("127.0.0.1:"));
         let member = &mut self.members[number];

@@ -99,7 +99,7 @@ impl PeerCluster {
         let mut peer = self.command_on(number, &["peer", "--log", "info", "--threads", "1"]);
         peer.args(["--name", &Self::name(number), "--listen", self.address(number)]);
         peer.env("QUORATE_REPLACE_AFTER", "1s").args(&self.flags).args(more);
-        let mut process = Process::start(&mut peer);
+        let mut process = Process::start_server(peer);
         let line = process.wait_for("listening on 127.0.0.1:");
         let address = line.split_whitespace().find(|word| word.starts_with("127.0.0.1:"));
         address.expect("the line names the address").clone_into(&mut self.peers[number].address);

@@ -18,6 +18,11 @@ const LINES_WAITING_MAX: usize = 64 * 1024;
 /// The timeout for everything that a test waits for.
 pub const TIMEOUT: Duration = Duration::from_mins(3);
 
+/// What a server prints once it has its ports.
+const LISTENING: &str = "listening on";
+/// The system's text for `EADDRINUSE`.
+const PORT_IS_TAKEN: &str = "Address already in use";
+
 /// Returns the path of one of the workspace's binaries, in the test's target directory.
 ///
 /// # Panics
@@ -50,6 +55,12 @@ pub fn command(name: &str) -> Command {
 /// If the command cannot be started.
 pub fn run(command: &mut Command) -> Output {
     command.output().expect("the executable starts")
+}
+
+/// Runs a server that is expected to refuse its start. It waits for a taken port, as [`Process::start_server`] does.
+#[must_use]
+pub fn run_server(run_once: impl FnMut() -> Output) -> Output {
+    until(run_once, |output| !printed(output).contains(PORT_IS_TAKEN))
 }
 
 /// Asserts that a command succeeded, and returns its trimmed standard output.
@@ -89,6 +100,8 @@ pub struct Process {
     child: Child,
     lines: Receiver<String>,
     seen: Vec<String>,
+    /// The command of a server that does not listen yet.
+    starting_server: Option<Command>,
 }
 
 impl Process {
@@ -110,7 +123,19 @@ impl Process {
         thread::spawn(move || {
             BufReader::new(errors).lines().map_while(Result::ok).try_for_each(|l| sender.send(l))
         });
-        Self { child, lines, seen: Vec::new() }
+        Self { child, lines, seen: Vec::new(), starting_server: None }
+    }
+
+    /// Starts a server on a port that the test has just released. The system may lend that port to another test's client
+    /// first. So until the server listens, a wait for its output starts it again whenever it finds the port taken.
+    ///
+    /// # Panics
+    /// If the command cannot be started.
+    #[must_use]
+    pub fn start_server(mut command: Command) -> Self {
+        let mut server = Self::start(&mut command);
+        server.starting_server = Some(command);
+        server
     }
 
     /// Waits for a line that contains `text`, and returns it.
@@ -136,11 +161,22 @@ impl Process {
     /// If no such line arrives in time.
     pub fn wait_for_any(&mut self, texts: &[&str]) -> String {
         let deadline = Instant::now() + TIMEOUT;
+        let mut restarts = Polling::within(TIMEOUT);
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             match self.lines.recv_timeout(left) {
                 Ok(line) => {
                     self.seen.push(line.clone());
+                    if line.contains(LISTENING) {
+                        self.starting_server = None;
+                    }
+                    if line.contains(PORT_IS_TAKEN)
+                        && let Some(command) = self.starting_server.take()
+                    {
+                        assert!(restarts.pause(), "the port stays taken: {line}");
+                        self.kill();
+                        *self = Self::start_server(command);
+                    }
                     if texts.iter().any(|text| line.contains(text)) {
                         return line;
                     }

@@ -72,16 +72,17 @@ impl FirstStart<'_> {
                 return Ok(());
             }
             if !self.has_token()? {
+                let socket = self.bind().await?;
                 println!("waiting for a token in {}", self.token_file.display());
                 let has_state = membership.is_some();
                 match &self.arguments.found_with {
                     Some(others) if !has_state => {
-                        if self.wait_to_found(others).await? {
+                        if self.wait_to_found(&socket, others).await? {
                             println!("no cluster exists: founding one");
                             return Ok(());
                         }
                     }
-                    _ => self.wait_for_token(has_state).await?,
+                    _ => self.wait_for_token(&socket, has_state).await?,
                 }
             }
             // `coordinator token >FILE` creates the file before it has the token.
@@ -110,11 +111,10 @@ impl FirstStart<'_> {
     }
 
     /// Waits for the token. A coordinator without state tells that to a founder who asks.
-    async fn wait_for_token(&self, has_state: bool) -> Result<(), CommandError> {
-        let socket = self.bind().await?;
+    async fn wait_for_token(&self, socket: &UdpSocket, has_state: bool) -> Result<(), CommandError> {
         while !self.has_token()? {
             let deadline = Instant::now() + ROUND;
-            while let Some((datagram, sender)) = receive(&socket, deadline).await {
+            while let Some((datagram, sender)) = receive(socket, deadline).await {
                 if !has_state && let Some(asked) = datagram.strip_prefix(QUESTION) {
                     // The founder asks again.
                     let _ = socket.send_to(&[ANSWER, asked].concat(), sender).await;
@@ -125,8 +125,7 @@ impl FirstStart<'_> {
     }
 
     /// Returns `true` when this coordinator may found a cluster, and `false` when there is a token.
-    async fn wait_to_found(&self, others: &[String]) -> Result<bool, CommandError> {
-        let socket = self.bind().await?;
+    async fn wait_to_found(&self, socket: &UdpSocket, others: &[String]) -> Result<bool, CommandError> {
         let nonce = getrandom::u64().map_err(|error| ServeError::Random(error.to_string()))?;
         let datagram_for =
             |prefix: &[u8], name: &str| [prefix, &nonce.to_be_bytes(), name.as_bytes()].concat();
@@ -135,13 +134,13 @@ impl FirstStart<'_> {
         let mut last_reason = String::new();
         loop {
             for name in others {
-                send(&socket, &datagram_for(QUESTION, name), name).await;
+                send(socket, &datagram_for(QUESTION, name), name).await;
             }
             let mut silent: BTreeSet<&str> = others.iter().map(String::as_str).collect();
             rounds = rounds.saturating_add(1);
             quiet_rounds = quiet_rounds.saturating_add(1);
             let deadline = Instant::now() + ROUND;
-            while let Some((datagram, _)) = receive(&socket, deadline).await {
+            while let Some((datagram, _)) = receive(socket, deadline).await {
                 match others.iter().find(|name| datagram == datagram_for(ANSWER, name)) {
                     Some(name) => silent.retain(|other| other != name),
                     None => quiet_rounds = 0,
