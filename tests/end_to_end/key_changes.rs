@@ -243,6 +243,8 @@ fn an_old_generation_stops_although_the_new_one_has_changed_its_key() {
     };
     succeeds(&cluster.run_on(0, &["propose", "lock", "free"]));
     succeeds(&read_lock());
+    // The recovery keeps the client's enrolment only if the survivor has it.
+    cluster.wait_for_equal_ledgers();
     cluster.kill(2);
     until(|| cluster.run_on(0, &["propose", "lock", "alice"]), |output| output.status.success());
     cluster.kill(0);

@@ -328,14 +328,6 @@ fn voter_and_reserve() -> PeerCluster {
     cluster
 }
 
-fn wait_until_reserve_is_current(cluster: &PeerCluster) {
-    let tree = |number| {
-        let head = cluster.run_on(number, &["ledger", "head"]).stdout;
-        serde_json::from_slice::<Value>(&head).unwrap_or_default()["head"]["tree"].clone()
-    };
-    until(|| [0, 1].map(tree), |trees| trees[0].is_object() && trees[0] == trees[1]);
-}
-
 #[test]
 fn a_member_gives_the_leader_the_files_that_it_lacks_before_it_deletes_them() {
     const FOLDERS: [&str; 2] = ["outcomes", "ledger.files"];
@@ -376,7 +368,7 @@ fn a_member_keeps_its_ledger_while_the_leader_lacks_an_archive() {
     // Entries of the current second stay.
     let archive = || output_of(&cluster, 0, &["ledger", "archive", "old", "--before", "0s"]);
     until(archive, |text| text.starts_with("archived "));
-    wait_until_reserve_is_current(&cluster);
+    cluster.wait_for_equal_ledgers();
     cluster.kill(1);
     cluster.kill(0);
     fs::remove_dir_all(cluster.folder().join("old")).expect("it exists");
@@ -393,7 +385,7 @@ fn a_lost_voter_that_returns_forms_no_second_cluster() {
     output_of(&cluster, 0, &["propose", "kept", "told"]);
     cluster.process(0).wait_until_printed(JOINED);
     cluster.process(1).wait_until_printed(JOINED);
-    wait_until_reserve_is_current(&cluster);
+    cluster.wait_for_equal_ledgers();
     cluster.kill(0);
     cluster.kill(1);
     cluster.launch(1, &["--alone"]);

@@ -11,10 +11,11 @@ use std::{
 };
 
 use cli::peer_state::PeerState;
+use serde_json::Value;
 use tempfile::TempDir;
 use wire::peer::{PeerRole, Roster, RosterEntry};
 
-use crate::process::{Process, command, run, succeeds};
+use crate::process::{Process, command, run, succeeds, until};
 
 /// What a peer logs after it has stored a roster.
 const NEW_ROSTER: &str = "stored a new roster";
@@ -253,6 +254,16 @@ impl PeerCluster {
                 && members.count() == voters + reserves
                 && cluster.leader_in(roster).is_some()
         })
+    }
+
+    /// Waits until all running peers have the same ledger. An answer to a client shows that only for a majority.
+    pub fn wait_for_equal_ledgers(&self) {
+        let tree = |number| {
+            let head = self.run_on(number, &["ledger", "head"]).stdout;
+            serde_json::from_slice::<Value>(&head).unwrap_or_default()["head"]["tree"].clone()
+        };
+        let trees = || self.running().into_iter().map(tree).collect::<Vec<_>>();
+        until(trees, |trees| trees.iter().all(|tree| tree.is_object() && *tree == trees[0]));
     }
 
     /// Waits until the roster names a running peer as the leader, and returns its number.

@@ -68,6 +68,7 @@ pub fn run_server(run_once: impl FnMut() -> Output) -> Output {
 /// # Panics
 /// If the command failed.
 #[expect(clippy::must_use_candidate, reason = "callers often need only the assertion")]
+#[track_caller]
 pub fn succeeds(output: &Output) -> String {
     assert!(output.status.success(), "{output:?}");
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
