@@ -303,3 +303,17 @@ fn a_spare_that_has_left_the_list_returns_with_a_new_token() {
     cluster.launch(spare, &["--join", &succeeds(&cluster.run_on(0, &["token", "--peer"]))]);
     cluster.process(spare).wait_until_printed("this peer is linked to the leader");
 }
+
+#[test]
+fn a_member_that_a_change_does_not_list_as_a_peer_is_admitted_with_the_new_key() {
+    let mut cluster = PeerCluster::start(1, &[]);
+    cluster.wait_for_roles(1, 0, 0);
+    cluster.kill(0);
+    fs::remove_file(cluster.state_dir(0).join("peer/roster")).expect("a stored list");
+    let mut serve = Process::start(&mut cluster.command_on(0, &["serve", "--listen", "127.0.0.1:0"]));
+    serve.wait_for("listening on");
+    rotate(|arguments| cluster.run_on(0, arguments));
+    serve.end();
+    cluster.restart(0);
+    cluster.process(0).wait_until_printed("this peer is linked to the leader");
+}

@@ -122,7 +122,8 @@ pub(super) fn start(
     let (role, published) = watch::channel(CoordinatorRole::default());
     let tcp =
         TcpEntries::new(config.address_with_tcp(), &state::read_address(&state_dir).unwrap_or_default());
-    let rotation = RotationState::new(&config.key, &state_dir, config.target("").connection());
+    let rotation =
+        RotationState::new(&config.key, &state_dir, config.target("").connection(), config.own_peer);
     let peers = PeerService::new(rotation, tcp, &disk, join_sender, published.clone(), config.roster.clone());
     let follower = follower::start(config.location(), config.options, &disk, peers.clone(), stop)?;
     let generations = GenerationKeeper::open(KeeperContext {

@@ -11,8 +11,10 @@ use tokio::{
 use tracing::{debug, info, warn};
 use transport::{
     Backoff, ClientEndpoints, CloseCode, Connection, ConnectionConfig, ConnectionLost, FrameError,
-    FrameReader, FrameWriter, LeaderWatch, Opening, Stream, address_list, connect_from, identity::KEY_FILE,
-    known_roster::KnownRoster, process_traffic, task,
+    FrameReader, FrameWriter, LeaderWatch, Opening, Stream, address_list, connect_from,
+    identity::{self, KEY_FILE},
+    known_roster::KnownRoster,
+    process_traffic, task,
 };
 use wire::{
     identity::SecretKey,
@@ -194,6 +196,7 @@ impl LeaderLink {
     /// Sends the hello, and returns the control stream with the members that the welcome names.
     async fn greet(&self, connection: &Connection) -> Result<(Stream, Vec<String>), LinkFailure> {
         let Announcement { address, credential, .. } = self.announcement.borrow().clone();
+        let credential = self.renewed_pass(credential.as_ref()).await.or(credential);
         let address = connection.announced_address(&address);
         let report = self.report().await;
         let introduction =
@@ -218,6 +221,16 @@ impl LeaderLink {
                 _ => LinkFailure::Routine(error.to_string()),
             }),
         }
+    }
+
+    /// Issues this peer's pass anew, if it holds the cluster's current key. A change of the key voids all passes, and keeps
+    /// only the peers that the leader had on its list.
+    async fn renewed_pass(&self, credential: Option<&Credential>) -> Option<Credential> {
+        let operator = credential?.grant.operator.clone();
+        let state_dir = self.state_dir.clone();
+        let stored = task::spawn_blocking(move || identity::load(&state_dir)).await.ok()?.ok()?;
+        let cluster_key = stored.filter(|key| key.node_id() == self.roster.cluster())?;
+        Some(Credential::issue_pass(&cluster_key, self.key.node_id(), operator))
     }
 
     async fn receive_orders(&self, reader: &mut FrameReader) -> Result<Infallible, FrameError> {

@@ -44,7 +44,9 @@ pub(in crate::group) async fn prepare(service: Arc<dyn RotationHost>) -> Result<
         }
     }
     info!(signatures = change.approvals.len(), "the change of the key is signed");
-    let peers = entries.iter().filter_map(|entry| entry.key).filter(|peer| !members.revoked.contains(peer));
+    // A peer that has just started may not be on its own list yet, and its worker not enrolled.
+    let known = entries.iter().filter_map(|entry| entry.key).chain(rotation.own_peer);
+    let peers = known.filter(|peer| !members.revoked.contains(peer));
     Ok(KeyChanged { change, peers: peers.collect() })
 }
 

@@ -49,6 +49,8 @@ pub(in crate::group) struct RotationState {
     pub(in crate::group) key: SecretKey,
     pub(super) state_dir: PathBuf,
     pub(super) connection: ConnectionConfig,
+    /// The peer in which this coordinator runs.
+    pub(super) own_peer: Option<NodeId>,
     /// Whether the state directory holds a key that may become the cluster's.
     pub(super) has_next: watch::Sender<bool>,
     /// The key for which this leader is collecting signatures.
@@ -60,11 +62,17 @@ pub(in crate::group) struct RotationState {
 }
 
 impl RotationState {
-    pub(in crate::group) fn new(key: &SecretKey, state_dir: &Path, connection: ConnectionConfig) -> Self {
+    pub(in crate::group) fn new(
+        key: &SecretKey,
+        state_dir: &Path,
+        connection: ConnectionConfig,
+        own_peer: Option<NodeId>,
+    ) -> Self {
         Self {
             key: key.clone(),
             state_dir: state_dir.to_owned(),
             connection,
+            own_peer,
             has_next: watch::Sender::new(key_files::has_next_keys(state_dir)),
             offered: watch::Sender::new(None),
             announced: watch::Sender::default(),
