@@ -14,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::partition::Partition;
+use crate::partition::{DatagramFate, Partition};
 
 /// The one-way delay at the start.
 const DELAY_MS: u64 = 10;
@@ -38,6 +38,8 @@ pub struct SlowWire {
 struct DelayedDatagram {
     sent_at: Instant,
     socket: Arc<UdpSocket>,
+    /// The sender, which the recipient does not see.
+    from: SocketAddr,
     to: SocketAddr,
     bytes: Vec<u8>,
 }
@@ -61,15 +63,13 @@ impl SlowWire {
             has_ended: Arc::clone(&has_ended),
             delay_ms: Arc::clone(&delay_ms),
         };
-        thread::spawn(move || deliver(&sent, &delay_ms));
+        let obeyed = Arc::clone(&partition);
+        thread::spawn(move || deliver(&sent, &delay_ms, &obeyed));
         thread::spawn(move || {
             // Use one socket per peer, so that the coordinator can tell the peers apart.
             let mut backs: HashMap<[SocketAddr; 2], Weak<UdpSocket>> = HashMap::new();
             receive_loop(&front, &has_ended, OnSilence::GoOn, |bytes, peer| {
                 let Some(to) = partition.destination(address, target.get().copied()) else { return };
-                if partition.drops(peer, to) {
-                    return;
-                }
                 let known = backs.entry([peer, to]).or_default();
                 let outgoing = known.upgrade().unwrap_or_else(|| {
                     let back = Arc::new(socket(PEER_SILENCE_MAX));
@@ -81,16 +81,14 @@ impl SlowWire {
                     let partition = Arc::clone(&partition);
                     thread::spawn(move || {
                         receive_loop(&back_reader, &ended, OnSilence::End, |bytes, _| {
-                            if !partition.drops(to, peer)
-                                && partition.destination(address, Some(to)) == Some(to)
-                            {
-                                enqueue(&sender, &front, peer, bytes);
+                            if partition.destination(address, Some(to)) == Some(to) {
+                                enqueue(&sender, &front, to, peer, bytes);
                             }
                         });
                     });
                     back
                 });
-                enqueue(&sender, &outgoing, to, bytes);
+                enqueue(&sender, &outgoing, peer, to, bytes);
             });
         });
         wire
@@ -157,15 +155,26 @@ fn receive_loop(
     }
 }
 
-fn enqueue(sender: &SyncSender<DelayedDatagram>, outgoing: &Arc<UdpSocket>, to: SocketAddr, bytes: &[u8]) {
-    let sent =
-        DelayedDatagram { sent_at: Instant::now(), socket: Arc::clone(outgoing), to, bytes: bytes.to_vec() };
+fn enqueue(
+    sender: &SyncSender<DelayedDatagram>,
+    outgoing: &Arc<UdpSocket>,
+    from: SocketAddr,
+    to: SocketAddr,
+    bytes: &[u8],
+) {
+    let sent = DelayedDatagram {
+        sent_at: Instant::now(),
+        socket: Arc::clone(outgoing),
+        from,
+        to,
+        bytes: bytes.to_vec(),
+    };
     // The receiver is gone once the proxy has ended.
     let _ = sender.send(sent);
 }
 
-/// Sends each datagram when it is due. All have the same delay, so their order is preserved.
-fn deliver(sent: &Receiver<DelayedDatagram>, delay_ms: &AtomicU64) {
+/// Sends each datagram when it is due. All have the same delay, so their order is preserved outside a partition.
+fn deliver(sent: &Receiver<DelayedDatagram>, delay_ms: &AtomicU64, partition: &Partition) {
     let mut in_flight: VecDeque<DelayedDatagram> = VecDeque::new();
     loop {
         let delay = Duration::from_millis(delay_ms.load(Ordering::Relaxed));
@@ -173,9 +182,14 @@ fn deliver(sent: &Receiver<DelayedDatagram>, delay_ms: &AtomicU64) {
         match sent.recv_timeout(left.unwrap_or(POLL_INTERVAL)) {
             Ok(next) => in_flight.push_back(next),
             Err(RecvTimeoutError::Timeout) => {
-                if let Some(DelayedDatagram { socket, to, bytes, .. }) = in_flight.pop_front() {
+                let Some(due) = in_flight.pop_front() else { continue };
+                match partition.fate([due.from, due.to]) {
                     // The recipient may be gone.
-                    let _ = socket.send_to(&bytes, to);
+                    DatagramFate::Passes => drop(due.socket.send_to(&due.bytes, due.to)),
+                    DatagramFate::Dropped => {}
+                    DatagramFate::Undecided => {
+                        in_flight.push_back(DelayedDatagram { sent_at: Instant::now(), ..due });
+                    }
                 }
             }
             Err(RecvTimeoutError::Disconnected) => return,
