@@ -6,7 +6,7 @@
 //! of `4d0b393`, beside which its `worker` must lie. Options: `--rounds N` (default 5), and `--items N`, the number of
 //! values of `n^5 % 30 == n % 30` (default 40 million), to which the other ranges are scaled.
 
-#[path = "../crates/record/tests/certificate"]
+#[path = "../crates/model/record/tests/certificate"]
 mod certificate {
     #[expect(dead_code, reason = "the tests use the rest")]
     mod scenario;

@@ -12,7 +12,7 @@ use std::{
 };
 
 const LOCK_FILE: &str = "../Cargo.lock";
-const LIMITS_FILE: &str = "../crates/wire/src/limits.rs";
+const LIMITS_FILE: &str = "../crates/model/wire/src/limits.rs";
 /// The beginnings of the names of the packages that parse, rewrite or compile WebAssembly.
 const LIBRARIES: [&str; 6] = ["cranelift", "regalloc", "wasm-encoder", "wasmparser", "wasmtime", "wast"];
 

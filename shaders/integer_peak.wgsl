@@ -1,6 +1,6 @@
 // Measures an adapter's peak rate of 32-bit multiply-adds, which is the baseline for the other kernels.
 // Enough chains run side by side to hide the latency of each. The CPU reference is `integer_peak` in
-// crates/gpu.
+// crates/engines/gpu.
 //!include shared/receipt.wgsl
 
 struct Work {

@@ -1,5 +1,5 @@
 // Runs every 64-bit word routine on operands from a buffer, to test that an adapter and its driver multiply
-// and carry correctly before the first lease. The CPU reference is `word_arithmetic` in crates/gpu.
+// and carry correctly before the first lease. The CPU reference is `word_arithmetic` in crates/engines/gpu.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/receipt.wgsl

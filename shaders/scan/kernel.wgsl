@@ -1,7 +1,7 @@
 // Evaluates a routine at the points of many pieces. A piece is a run of points, or a part of one. A team of 1 to 64
 // invocations takes one piece, so short pieces share a workgroup.
 //
-// The module `scan::generate` of crates/gpu adds the constants that this file lacks, and two functions:
+// The module `scan::generate` of crates/engines/gpu adds the constants that this file lacks, and two functions:
 //
 //     fn evaluate(first: array<u32, POINT_LIMBS>, offset: u32) -> PointTotals
 //     fn merged(left: PointTotals, right: PointTotals) -> PointTotals

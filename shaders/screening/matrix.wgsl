@@ -1,7 +1,7 @@
 // Adds the product of two matrices of 32 x 32 floats to a constant. Each invocation computes 4 x 4 elements.
 //
 // No operation rounds, so every workgroup and every repeat yields the same bits, although each starts its sums at
-// another term. The module `screening::matrix` of crates/gpu has the proof and the reference.
+// another term. The module `screening::matrix` of crates/engines/gpu has the proof and the reference.
 //!include screening/float.wgsl
 //!include screening/float_bits.wgsl
 //!include screening/work.wgsl

@@ -1,7 +1,7 @@
 // Sweeps one buffer of a card's memory: checks the pattern that an earlier dispatch wrote, writes a pattern, or does both.
 //
 // A word's pattern is a bijection of its index, so two words of a buffer that share a cell show as well. The module
-// `screening::memory` of crates/gpu orders the sweeps.
+// `screening::memory` of crates/engines/gpu orders the sweeps.
 //!include shared/receipt.wgsl
 
 const WORKGROUP: u32 = 64u;

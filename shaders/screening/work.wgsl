@@ -3,7 +3,7 @@
 // Every workgroup computes the same results. For each result the output records which bits were one in any copy, and
 // which were zero in any. So one wrong copy shows, and errors in several copies never cancel.
 //
-// The module `screening::card` of crates/gpu writes the input and reads the output.
+// The module `screening::card` of crates/engines/gpu writes the input and reads the output.
 
 const WORKGROUP: u32 = 64u;
 

@@ -1,7 +1,7 @@
 // Proves to the host that a dispatch ran, and that each invocation ran to its end. Every kernel calls
 // `sign_receipt` as its last step, in every invocation. A scan's kernel calls its two halves apart.
 //
-// The module `receipt` of crates/gpu writes the ticket and checks the receipt.
+// The module `receipt` of crates/engines/gpu writes the ticket and checks the receipt.
 
 // Workgroups share the counters in turn, so that few of them write to one at a time.
 const COUNTERS: u32 = 1023u;

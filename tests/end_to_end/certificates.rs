@@ -10,7 +10,7 @@ use quorate_tests::{
 
 fn vector(name: &str) -> PathBuf {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
-    root.join("crates").join("record").join("tests").join("vectors").join(name)
+    root.join("crates/model/record/tests/vectors").join(name)
 }
 
 /// Runs `coordinator verify`, and returns its exit code and all of its output.

@@ -74,7 +74,7 @@ fn a_file_in_another_encoding_and_one_over_the_limit_are_refused_by_both_executa
 fn a_value_in_another_layout_is_accepted_and_the_first_wrong_digit_is_named() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let certificate =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/record/tests/vectors/digits.quorate");
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/model/record/tests/vectors/digits.quorate");
     for (value, code, expected) in [
         ("2.7182818284", 0, "all 12 bytes of it"),
         ("2.7182818284\r\n", 0, "in another layout"),

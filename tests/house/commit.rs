@@ -1,4 +1,4 @@
-//! Builds a small workspace around `crates/commit`, and checks which commit its executable names.
+//! Builds a small workspace around `crates/user/commit`, and checks which commit its executable names.
 
 use std::{fs, path::Path, process::Command};
 
@@ -15,7 +15,7 @@ fn write_workspace(top: &Path) {
             "[workspace]\nresolver = '3'\nmembers = ['tool']\n[profile.dev]\ndebug = false".to_owned(),
         ),
         ("commit/Cargo.toml", package("commit") + "[lib]\nproc-macro = true"),
-        ("commit/src/lib.rs", repository::page("crates/commit/src/lib.rs")),
+        ("commit/src/lib.rs", repository::page("crates/user/commit/src/lib.rs")),
         ("tool/Cargo.toml", package("tool") + "[dependencies]\ncommit.path = '../commit'"),
         ("tool/src/lib.rs", String::new()),
         ("tool/src/main.rs", "fn main() { print!(\"{}\", commit::version!()) }".to_owned()),

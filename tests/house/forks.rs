@@ -25,8 +25,8 @@ fn unnoticed_forks(file: &str, text: &str) -> Vec<LintViolation> {
 
 #[test]
 fn every_fork_of_a_computation_is_noticed() {
-    let mut files = repository::files_under("crates/compute/src/", ".rs");
-    files.retain(|file| file != "crates/compute/src/parallel.rs");
+    let mut files = repository::files_under("crates/engines/compute/src/", ".rs");
+    files.retain(|file| file != "crates/engines/compute/src/parallel.rs");
     assert_no_violations(
         "forks",
         files.iter().flat_map(|file| unnoticed_forks(file, &repository::page(file))),

@@ -11,7 +11,7 @@ use crate::{
     violation::{LintViolation, assert_no_violations},
 };
 
-const KINDS_FOLDER: &str = "crates/job/src/kinds/";
+const KINDS_FOLDER: &str = "crates/model/job/src/kinds/";
 
 /// The enums of the registry that have a variant for each kind.
 const REGISTRY_ENUMS: [&str; 5] = ["Work", "Task", "Outcome", "Stage", "FileFormat"];
@@ -21,9 +21,9 @@ const DOWNCAST: &str = "task_list";
 
 /// The engines: code that exists to compute the tasks, or to read the files, of particular kinds.
 const ENGINES: [&str; 5] = [
-    "crates/compute/src/",
-    "crates/gpu/src/",
-    "crates/user_files/src/digit_file/",
+    "crates/engines/compute/src/",
+    "crates/engines/gpu/src/",
+    "crates/user/user_files/src/digit_file/",
     "sandbox/src/",
     "worker/src/programs/",
 ];
@@ -53,11 +53,11 @@ fn offence(file: &str, path: &str, kinds: &BTreeSet<&str>) -> Option<&'static st
         return None;
     }
     // The package `job` exports the kinds' modules from its root.
-    let root = if file.starts_with("crates/job/src/") { "crate" } else { "job" };
+    let root = if file.starts_with("crates/model/job/src/") { "crate" } else { "job" };
     if has_pair(&|owner, name| (owner == root || owner == "kinds") && kinds.contains(name)) {
         return Some("names the module of a kind");
     }
-    (path == DOWNCAST && !file.starts_with("crates/job/src/plan/"))
+    (path == DOWNCAST && !file.starts_with("crates/model/job/src/plan/"))
         .then_some("asks for the task list of a kind")
 }
 
@@ -115,12 +115,15 @@ fn a_kind_may_be_matched_only_in_its_folders_and_named_also_by_an_engine() {
     let naming = "use job::{claims::Claim, plan::Plan};";
     let downcasting = "fn f(plan: &Plan) { plan.task_list().map(g); }";
     for text in [matching, naming, downcasting, "use crate::kinds::claims;"] {
-        assert_eq!(count("crates/client/src/follow.rs", text), 1, "{text}");
-        assert_eq!(count("crates/client/src/kinds/claims.rs", text), 0, "{text}");
-        assert_eq!(count("crates/client/tests/follow.rs", text), 0, "{text}");
+        assert_eq!(count("crates/user/client/src/follow.rs", text), 1, "{text}");
+        assert_eq!(count("crates/user/client/src/kinds/claims.rs", text), 0, "{text}");
+        assert_eq!(count("crates/user/client/tests/follow.rs", text), 0, "{text}");
     }
-    assert_eq!(count("crates/job/src/plan/mod.rs", "use crate::claims::Claim;"), 1);
-    assert_eq!(count("crates/gpu/src/lib.rs", matching), 1);
-    assert_eq!(count("crates/gpu/src/lib.rs", naming), 0);
-    assert_eq!(count("crates/client/src/follow.rs", "fn f() { Outcome::from_bytes(Task::BYTES_MAX); }"), 0);
+    assert_eq!(count("crates/model/job/src/plan/mod.rs", "use crate::claims::Claim;"), 1);
+    assert_eq!(count("crates/engines/gpu/src/lib.rs", matching), 1);
+    assert_eq!(count("crates/engines/gpu/src/lib.rs", naming), 0);
+    assert_eq!(
+        count("crates/user/client/src/follow.rs", "fn f() { Outcome::from_bytes(Task::BYTES_MAX); }"),
+        0
+    );
 }

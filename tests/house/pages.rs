@@ -241,8 +241,8 @@ mod tests {
 
     #[test]
     fn a_package_missing_from_the_architecture_page_is_caught() {
-        let members = ["worker".to_owned(), "crates/wire".to_owned()];
+        let members = ["worker".to_owned(), "crates/model/wire".to_owned()];
         assert_eq!(unlisted_packages(&members, "- `worker/` computes\n").len(), 1);
-        assert_eq!(unlisted_packages(&members, "`worker/`, `crates/wire/`"), []);
+        assert_eq!(unlisted_packages(&members, "`worker/`, `crates/model/wire/`"), []);
     }
 }

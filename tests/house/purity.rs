@@ -14,14 +14,14 @@ use crate::{
 
 /// The pure crates, with their directories.
 const PURE: &[(&str, &str)] = &[
-    ("quorate-wire", "crates/wire/"),
-    ("quorate-expression", "crates/expression/"),
-    ("quorate-job", "crates/job/"),
-    ("quorate-record", "crates/record/"),
-    ("quorate-vote", "crates/vote/"),
-    ("quorate-driver", "crates/driver/"),
-    ("quorate-roles", "crates/roles/"),
-    ("quorate-simulator", "crates/simulator/"),
+    ("quorate-wire", "crates/model/wire/"),
+    ("quorate-expression", "crates/model/expression/"),
+    ("quorate-job", "crates/model/job/"),
+    ("quorate-record", "crates/model/record/"),
+    ("quorate-vote", "crates/cluster/vote/"),
+    ("quorate-driver", "crates/cluster/driver/"),
+    ("quorate-roles", "crates/cluster/roles/"),
+    ("quorate-simulator", "crates/cluster/simulator/"),
 ];
 
 /// Crates that read a clock, call the operating system, generate randomness, run threads or do big-number
@@ -85,8 +85,8 @@ const DENIED_MACROS: &[&str] = &["println", "print", "eprintln", "eprint", "thre
 
 /// The only places that may contain `unsafe`. A lint requires a `SAFETY` comment on each use.
 const UNSAFE_ALLOWED_IN: [&str; 5] = [
-    "crates/compute/",
-    "crates/gpu/",
+    "crates/engines/compute/",
+    "crates/engines/gpu/",
     "sandbox/src/compiler.rs",
     "sandbox/src/prepared_state.rs",
     "sandbox/src/data_files.rs",
@@ -94,7 +94,8 @@ const UNSAFE_ALLOWED_IN: [&str; 5] = [
 
 /// The only places that may skip the check of a ballot's signature. The simulator may do so because its
 /// network is in memory.
-const UNCHECKED_BALLOTS_ALLOWED_IN: [&str; 2] = ["crates/simulator/", "crates/vote/src/tally/entry.rs"];
+const UNCHECKED_BALLOTS_ALLOWED_IN: [&str; 2] =
+    ["crates/cluster/simulator/", "crates/cluster/vote/src/tally/entry.rs"];
 
 /// Reports the denied crates in `tree`, which is the output of `cargo tree --prefix none`: one package per
 /// line, name first.
@@ -214,7 +215,7 @@ mod tests {
     const NONE: [usize; 0] = [];
 
     fn caught(text: &str) -> Vec<usize> {
-        let source = RustSource::read("crates/vote/src/sample.rs", text).unwrap();
+        let source = RustSource::read("crates/cluster/vote/src/sample.rs", text).unwrap();
         impure_mentions(&source).into_iter().map(|violation| violation.line).collect()
     }
 
@@ -254,7 +255,7 @@ mod tests {
             |file: &str, text: &str| !misplaced_unsafe(&RustSource::read(file, text).unwrap()).is_empty();
         assert!(caught("worker/src/lib.rs", "fn f() { unsafe { g() } }"));
         assert!(caught("tests/src/lib.rs", "unsafe fn f() {}"));
-        assert!(!caught("crates/compute/src/lib.rs", "unsafe fn f() {}"));
+        assert!(!caught("crates/engines/compute/src/lib.rs", "unsafe fn f() {}"));
         assert!(!caught("worker/src/lib.rs", "#![forbid(unsafe_code)]\n// unsafe"));
     }
 
@@ -266,9 +267,12 @@ mod tests {
         };
         let call = "fn f(b: SignedBallot) {\n    AuthenticBallot::assume_authentic(b);\n}";
         assert_eq!(lines("coordinator/src/server/core/mod.rs", call), [2]);
-        assert_eq!(lines("crates/vote/tests/vote.rs", call), [2]);
-        assert_eq!(lines("crates/simulator/src/world.rs", call), NONE);
+        assert_eq!(lines("crates/cluster/vote/tests/vote.rs", call), [2]);
+        assert_eq!(lines("crates/cluster/simulator/src/world.rs", call), NONE);
         assert_eq!(lines("a.rs", "use A as B;\nconst F: fn(S) -> A = A::assume_authentic;"), [2]);
-        assert_eq!(lines("crates/wire/src/ballot.rs", "fn assume_authentic(s: S) -> A {\n    A(s)\n}"), NONE);
+        assert_eq!(
+            lines("crates/model/wire/src/ballot.rs", "fn assume_authentic(s: S) -> A {\n    A(s)\n}"),
+            NONE
+        );
     }
 }

@@ -19,7 +19,7 @@ fn unused(shader: &str, sources: &[String]) -> Vec<LintViolation> {
     vec![LintViolation::new(
         shader,
         0,
-        format!("nothing includes {name}; include it in crates/gpu, or remove it"),
+        format!("nothing includes {name}; include it in crates/engines/gpu, or remove it"),
     )]
 }
 

@@ -27,17 +27,17 @@ struct RegistryLine {
     line: &'static str,
 }
 
-const JOB_REGISTRY: &str = "crates/job/src/kinds/mod.rs";
-const COMPUTE_REGISTRY: &str = "crates/compute/src/kinds/mod.rs";
+const JOB_REGISTRY: &str = "crates/model/job/src/kinds/mod.rs";
+const COMPUTE_REGISTRY: &str = "crates/engines/compute/src/kinds/mod.rs";
 
 const MODULES: [ToyModule; 2] = [
     ToyModule {
         source: "tests/house/toy_kind/job_side.rs",
-        destination: "crates/job/src/kinds/squares/mod.rs",
+        destination: "crates/model/job/src/kinds/squares/mod.rs",
     },
     ToyModule {
         source: "tests/house/toy_kind/compute_side.rs",
-        destination: "crates/compute/src/kinds/squares/mod.rs",
+        destination: "crates/engines/compute/src/kinds/squares/mod.rs",
     },
 ];
 

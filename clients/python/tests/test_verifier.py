@@ -12,7 +12,7 @@ from quorate.verifier import Fault, NotCompared, verify
 from quorate.verifier.digests import derive, derive_joined
 from quorate.verifier.encoding import digits_header, encode
 
-VECTORS = cluster.ROOT / "crates" / "record" / "tests" / "vectors"
+VECTORS = cluster.ROOT / "crates" / "model" / "record" / "tests" / "vectors"
 # From the worked example of docs/certificate.md.
 COORDINATOR = "2bc2800b3316e009209ffd757dab19ccf0ae84bc7ae90654e1e81712d270f653"
 WORKERS = [

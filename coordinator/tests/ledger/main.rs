@@ -3,7 +3,7 @@
 mod commands;
 mod figures;
 #[expect(dead_code, reason = "the ledger's own tests use the rest")]
-#[path = "../../../crates/ledger/tests/storage/fixtures.rs"]
+#[path = "../../../crates/cluster/ledger/tests/storage/fixtures.rs"]
 mod fixtures;
 mod invalid_entry;
 mod results;

@@ -1,0 +1,86 @@
+//! Joins generated code with the templates in `shaders/`, and leaves out the functions that it does not call.
+
+use std::collections::BTreeMap;
+
+use super::{
+    steps::counting_code,
+    words::{EVALUATE, LOOP_KEYWORDS, identifiers},
+};
+use crate::shader::{Variant, expand_includes};
+
+const TEMPLATES: [&str; 6] = [
+    "//!include shared/word64.wgsl\n//!include shared/montgomery.wgsl\n//!include shared/montgomery32.wgsl\n\
+     //!include shared/receipt.wgsl\n",
+    include_str!("../../../../../../shaders/scan/division.wgsl"),
+    include_str!("../../../../../../shaders/scan/gcd.wgsl"),
+    include_str!("../../../../../../shaders/scan/primes.wgsl"),
+    include_str!("../../../../../../shaders/scan/mixed_checksum.wgsl"),
+    include_str!("../../../../../../shaders/scan/kernel.wgsl"),
+];
+const ENTRY_POINT: &str = "main";
+
+/// The size of a function once its calls are inlined, as drivers do.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct InlinedSize {
+    pub(super) lines: usize,
+    pub(super) loops: usize,
+}
+
+#[derive(Debug)]
+pub(super) struct LinkedShader {
+    pub(super) source: String,
+    /// The size of the function `evaluate`.
+    pub(super) size: InlinedSize,
+}
+
+/// A function begins with `fn` in the first column, and ends with a brace there.
+pub(super) fn link(generated: &str, variant: Variant) -> LinkedShader {
+    let text = expand_includes(&TEMPLATES.concat(), variant) + generated;
+    let mut functions: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    // Each line, with the function that it belongs to.
+    let mut lines = Vec::new();
+    let mut function = None;
+    for line in text.lines().filter(|line| !line.is_empty() && !line.trim_start().starts_with("//")) {
+        if let Some(signature) = line.strip_prefix("fn ") {
+            function = identifiers(signature).next();
+        } else if let Some(name) = function {
+            functions.entry(name).or_default().push(line);
+        }
+        lines.push((function, line));
+        function = function.filter(|_| line != "}");
+    }
+    let mut called = BTreeMap::new();
+    measure(ENTRY_POINT, &functions, &mut called);
+    let kept =
+        lines.into_iter().filter(|(function, _)| function.is_none_or(|name| called.contains_key(name)));
+    let counting = counting_code(&functions);
+    let mut source = format!("const POINT_STEPS: u32 = {}u;\n", counting.point_steps);
+    for (function, line) in kept {
+        match function.and_then(|name| counting.bodies.get(name)) {
+            Some(body) if line.starts_with("fn ") => source.extend([line, "\n", body]),
+            Some(_) => {}
+            None => source.extend([line, "\n"]),
+        }
+    }
+    LinkedShader { source, size: called.get(EVALUATE).copied().unwrap_or_default() }
+}
+
+/// Returns the size of `name`, which is zero unless it is a function. Records it and all that it calls in `called`.
+fn measure<'a>(
+    name: &'a str,
+    functions: &BTreeMap<&'a str, Vec<&'a str>>,
+    called: &mut BTreeMap<&'a str, InlinedSize>,
+) -> InlinedSize {
+    let Some(body) = functions.get(name) else { return InlinedSize::default() };
+    if let Some(size) = called.get(name) {
+        return *size;
+    }
+    let mut size = InlinedSize { lines: body.len() - 1, loops: 0 };
+    for word in body.iter().flat_map(|line| identifiers(line)) {
+        let inner = measure(word, functions, called);
+        size.lines += inner.lines;
+        size.loops += inner.loops + usize::from(LOOP_KEYWORDS.contains(&word));
+    }
+    called.insert(name, size);
+    size
+}

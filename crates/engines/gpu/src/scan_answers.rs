@@ -1,0 +1,102 @@
+//! Runs the known-answer tests of generated kernels. Together the statements call every function of `shaders/scan/`, and
+//! use both checksums. The expected sums come from exact arithmetic.
+
+use compute::{
+    control::Control,
+    routine::{PointRun, Routine},
+    scan::{self, CpuOnly, PointRunReport},
+};
+use job::{
+    answers::Version,
+    expressions::{RangeBody, RangeTask, ScanTask},
+};
+
+use super::{
+    GpuEngine, GpuError,
+    scan::{KERNEL_NAME, answer_range},
+};
+
+/// The first has arguments of 32 bits. The second has negative ones, and ones of 64 and of up to 256 bits.
+const SUMS: [&str; 2] = [
+    "sum(n in 1..=2^22: let a = n * 2654435761 % (2^32 - 1) + 1: \
+     gcd(a, n) + powmod(n, a, a) + if(is_prime(a), a // n, totient(n)) + steps(x = a, x > n, x // 3))",
+    "sum(n in -64..=2^22: let a = n * 11400714819323198485 % (2^64 - 1) + 1: \
+     gcd(a, 6469693230) + gcd(a * n, 10^25) + powmod(3, a, a) + jacobi(n^2, 2^64 - 59) \
+     + if(is_prime(a), 1, a^3 * n // (a // 5 + 1) % 1000003))",
+];
+const FIRSTS: [i128; 2] = [1, -64];
+const POINTS: u32 = 130;
+/// It is false near the end of its range.
+const RANGE_BODY: &str = "n^5 % 30 == n % 30 and n != 60";
+
+/// Returns the first points of a statement as a task.
+fn task(statement: &str) -> ScanTask {
+    let statement = statement.to_owned().into();
+    let last = (POINTS - 1).into();
+    ScanTask { agree_digits: 20, statement, first: 0, last, work: 1, hits: 1, answers: Version::Fourth }
+}
+
+fn widest_routine(task: &ScanTask) -> Option<Routine> {
+    scan::routines(task, task.first..=task.last).pop()
+}
+
+impl GpuEngine {
+    pub(super) fn check_scan_kernels(&self) -> Result<(), GpuError> {
+        SUMS.into_iter().zip(FIRSTS).try_for_each(|pair| self.check_sum(pair.0, pair.1))?;
+        let body = RangeBody::new("n", RANGE_BODY);
+        let range = RangeTask { agree_digits: 20, body, first: -64, last: 65, answers: Version::Third };
+        let expected = scan::answer_range(&range, &CpuOnly, &Control::default())?;
+        match answer_range(self, &range, &Control::default()) {
+            Ok(answer) if answer == expected => Ok(()),
+            Err(error) if error.ends_service() => Err(error),
+            found => {
+                Err(self.wrong_sum(format!("`{RANGE_BODY}` gave {found:?}, and should give {expected:?}")))
+            }
+        }
+    }
+
+    fn check_sum(&self, statement: &str, first: i128) -> Result<(), GpuError> {
+        let task = task(statement);
+        let expected = scan::scan_block_exactly(&task, task.first..=task.last, 0, &Control::default())?;
+        let routine =
+            widest_routine(&task).ok_or_else(|| self.wrong_sum(format!("`{statement}` has no routine")))?;
+        let reports = self.run_routine(&routine, &[PointRun { outer: Vec::new(), first, length: POINTS }])?;
+        if let [PointRunReport::Settled(totals)] = &reports[..]
+            && totals.checksum == u128::from(expected.checksum)
+            && totals.value.as_ref().map(|sum| (*sum < 0, sum.to_digits(rug::integer::Order::Lsf)))
+                == expected.value.clone().map(|sum| (sum.is_negative, sum.magnitude))
+        {
+            return Ok(());
+        }
+        Err(self.wrong_sum(format!("`{statement}` gave {reports:?}, and should give {expected:?}")))
+    }
+
+    fn wrong_sum(&self, difference: String) -> GpuError {
+        GpuError::WrongAnswer { device: self.device_name().to_owned(), kernel: KERNEL_NAME, difference }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{ScanShader, Variant};
+
+    #[test]
+    fn the_sums_call_every_function_of_the_templates() {
+        let source = |statement| {
+            let routine = widest_routine(&task(statement)).expect("a routine");
+            ScanShader::generate(&routine, Variant::Base).expect("a shader").source().to_owned()
+        };
+        let sources = SUMS.map(source).concat();
+        let templates = [
+            include_str!("../../../../shaders/scan/division.wgsl"),
+            include_str!("../../../../shaders/scan/gcd.wgsl"),
+            include_str!("../../../../shaders/scan/primes.wgsl"),
+        ];
+        for line in
+            templates.iter().flat_map(|template| template.lines()).filter(|line| line.starts_with("fn "))
+        {
+            assert!(sources.contains(line), "{line}");
+        }
+    }
+}
