@@ -8,9 +8,9 @@
 
 use std::{env, error::Error, process::ExitCode};
 
+use arithmetic::control::Control;
 use compute::{
     audit::{AuditFinding, CpuSeriesSums, Strength, audit_with},
-    control::Control,
     engine::{run_on_cpu, run_on_cpu_with_witness},
 };
 use job::{

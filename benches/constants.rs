@@ -21,7 +21,8 @@ use std::{
     time::Instant,
 };
 
-use compute::{constants::digits, control::Control};
+use arithmetic::control::Control;
+use digits::constants::digits;
 use job::digits::Constant;
 use quorate_benches::{
     contender::{CONTENDER_FLAG, Measurement, peak_bytes, run_in_child, run_peer},
@@ -130,7 +131,7 @@ fn run_quorate(
     let ConstantBenchArgs { constant, digits: decimals, .. } = *arguments;
     let formula = *constant.formulas().first().ok_or("no formula")?;
     if arguments.avx2 {
-        compute::product::avoid_avx512();
+        arithmetic::product::avoid_avx512();
     }
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build()?;
     Ok(pool.install(|| digits(constant, formula, u64::from(decimals), control))?)

@@ -19,10 +19,8 @@ use std::{
     time::Instant,
 };
 
-use compute::{
-    control::Control,
-    digit_extraction::{HexSumPath, partial_sum, partial_sum_by},
-};
+use arithmetic::control::Control;
+use digits::digit_extraction::{HexSumPath, partial_sum, partial_sum_by};
 use job::hex_digits::{DigitSeries, Fraction, HexConstant, HexFormula, HexTerms, HexWindow};
 use quorate_benches::timing::Rounds;
 use serde::Serialize;

@@ -12,7 +12,7 @@ use std::{
     process::{Command, ExitCode},
 };
 
-use compute::scan;
+use evaluator::scan;
 use gpu::{
     KernelKey, ScanShader, Variant,
     estimates::{EstimateError, FAMILY_VARIABLE, KernelEstimate, RadvCompiler},

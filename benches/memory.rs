@@ -6,7 +6,8 @@
 
 use std::{env, error::Error, num::NonZeroUsize, process::ExitCode, time::Instant};
 
-use compute::{audit::witness_bytes_max, control::Control, engine};
+use arithmetic::control::Control;
+use compute::{audit::witness_bytes_max, engine};
 use job::{
     digits::{Constant, Digits},
     task::Task,

@@ -5,7 +5,7 @@
 // The term is negative if `alternates` is set and `i + parity` is odd. Each term adds
 // `floor(2^F * frac(2^e / m))` modulo 2^F, so the sum does not depend on the order of invocations.
 //
-// The module `digit_extraction` of crates/engines/compute has the CPU reference and the derivation.
+// The module `digit_extraction` of crates/engines/digits has the CPU reference and the derivation.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/montgomery32.wgsl

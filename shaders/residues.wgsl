@@ -1,7 +1,7 @@
 // Evaluates integer expressions modulo many odd numbers. Each invocation evaluates one postfix expression for one
 // modulus, in Montgomery form. Adjacent invocations evaluate the same expression.
 //
-// The CPU reference is `residues::residues` in crates/engines/compute.
+// The CPU reference is `residues::residues` in crates/engines/arithmetic.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/modulus.wgsl

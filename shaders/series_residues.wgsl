@@ -2,7 +2,7 @@
 // processes one segment for one modulus, term by term, in Montgomery form.
 //
 // The polynomials are evaluated by finite differences, which costs one addition per degree for each term. The
-// CPU reference is `residues::series_residues` in crates/engines/compute, whose module documents the recurrence.
+// CPU reference is `residues::series_residues` in crates/engines/arithmetic, whose module documents the recurrence.
 //!include shared/word64.wgsl
 //!include shared/montgomery.wgsl
 //!include shared/modulus.wgsl

@@ -2,7 +2,7 @@
 
 use std::{fmt, path::Path, process::Command};
 
-use compute::product::sample;
+use arithmetic::product::sample;
 use wire::unit::Unit;
 
 use crate::machine::CARDS;

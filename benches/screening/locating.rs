@@ -12,8 +12,8 @@ use std::{
 };
 
 use quorate_benches::timing::median;
+use screening::machine::cores::topology;
 use wire::unit::{Unit, UnitVerdict};
-use worker::machine::cores::topology;
 
 use crate::{
     faults::{BenchFault, FAULT_KINDS},

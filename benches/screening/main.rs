@@ -73,7 +73,7 @@ fn main() -> ExitCode {
 }
 
 fn measure(arguments: &ScreeningBenchArgs) -> Result<(), Box<dyn Error>> {
-    let cores = worker::machine::cores::allowed_cores();
+    let cores = screening::machine::cores::allowed_cores();
     if cores.len() < 2 {
         println!("SKIPPED: the screening's benchmark needs two cores to which threads can be pinned");
         return Ok(());

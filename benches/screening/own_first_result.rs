@@ -16,13 +16,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::screening::{CoreTester, RoundSeed, TestShape, UnitTester};
 use gpu::{
     GpuAdapter,
     screening::{CardScreeningOptions, CardTester},
 };
 use job::drill::Misbehaviour;
 use quorate_benches::executable::run;
+use screening::{CoreTester, RoundSeed, TestShape, UnitTester};
 use serde::{Deserialize, Serialize};
 use wire::unit::Unit;
 
@@ -70,7 +70,7 @@ impl OwnResultTrial {
         let drill = self.drill.as_deref().map(str::parse::<Misbehaviour>).transpose()?;
         let planted = drill.and_then(|drill| drill.behaviour.planted());
         if let Unit::Core(core) = self.unit {
-            worker::machine::cores::pin_to(core)?;
+            screening::machine::cores::pin_to(core)?;
             return Ok(Box::new(CoreTester::new(planted)));
         }
         let adapter = GpuAdapter::all().into_iter().find(|adapter| adapter.unit() == self.unit);

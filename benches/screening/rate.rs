@@ -5,8 +5,8 @@
 
 use std::{error::Error, process::Command, time::Duration};
 
-use compute::screening::{CoreTester, TestShape, UnitTester};
 use quorate_benches::{executable::run, timing::Rounds};
+use screening::{CoreTester, TestShape, UnitTester};
 use wire::unit::Unit;
 
 use crate::machine::{PrintedScreening, ScreenedMachine};

@@ -8,16 +8,18 @@ use std::{
     },
 };
 
-use compute::{
-    audit::{CpuSeriesSums, SeriesSums as _},
+use arithmetic::{
     card::LongCard,
     control::{Cancelled, Control},
-    engine::run_on_cpu,
     residues::{HypergeometricSeries, Modulus, RangeResidues},
-    screening::{UnitTester, UnitTrouble},
+};
+use compute::{
+    audit::{CpuSeriesSums, SeriesSums as _},
+    engine::run_on_cpu,
 };
 use job::{expressions::ScanTask, outcome::Outcome, task::Task};
 use quorate_tests::{cluster::Cluster, process::Process};
+use screening::{UnitTester, UnitTrouble};
 use serde_json::{Value, json};
 use tokio::{runtime::Runtime, sync::watch};
 use tokio_util::sync::CancellationToken;

@@ -3,7 +3,9 @@
 
 use std::{collections::HashMap, io, sync::Arc};
 
-use compute::{constants, control::Control, engine};
+use arithmetic::control::Control;
+use compute::engine;
+use digits::constants;
 use job::{
     Assessment as _, JobSpec,
     claims::{ClaimManifest, ClaimVerdict, NumberEnding, SkipReason, WantedDigits},

@@ -11,6 +11,7 @@ use quorate_tests::{
     process::{Process, TIMEOUT, command, printed, run, succeeds, until},
 };
 use record::certificate::CERTIFICATE_FILE;
+use screening::machine::cores::{allowed_cores, confine_to, separate_cores};
 use serde_json::Value;
 use transport::Opening;
 use wire::{
@@ -18,7 +19,6 @@ use wire::{
     merkle::Frontier,
     message::{Hello, Introduction, Request, Response, Welcome},
 };
-use worker::machine::cores::{allowed_cores, confine_to, separate_cores};
 
 use crate::{gateway::Gateway, gpu::no_adapter, machine_screening::preloaded};
 

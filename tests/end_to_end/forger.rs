@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, ops::Range, path::Path};
 
-use compute::{control::Control, engine::run_on_cpu};
+use arithmetic::control::Control;
+use compute::engine::run_on_cpu;
 use job::{JobSpec, answers::Version, expressions::ScannedBlock, outcome::Outcome, plan::Plan};
 use record::{
     certificate::{BuildError, CertificateBuilder},

@@ -8,8 +8,8 @@ use std::{
 };
 
 use quorate_tests::process::{Process, command, executable, printed, run, succeeds, until};
+use screening::machine::cores::separate_cores;
 use serde_json::Value;
-use worker::machine::cores::separate_cores;
 
 /// The shortest screening, which no load on the machine cuts off.
 const BRIEFLY: [&str; 4] = ["--for", "1ms", "--wait", "5m"];

@@ -5,7 +5,7 @@ use quorate_tests::{
     cluster::{Cluster, WorkerSpec, last_json},
     process::{Process, command, printed, run, succeeds},
 };
-use worker::machine::cores::allowed_cores;
+use screening::machine::cores::allowed_cores;
 
 /// Longer than any test waits, so a test fails if the command waits for it.
 const LONG: &str = "1h";

@@ -13,8 +13,8 @@ use quorate_tests::{
     group::write_checks,
     process::{Process, command, printed, run, succeeds, until},
 };
+use screening::machine::cores::{allowed_cores, confine_to, separate_cores};
 use serde_json::Value;
-use worker::machine::cores::{allowed_cores, confine_to, separate_cores};
 
 use crate::{gpu::no_adapter, programs};
 

@@ -7,9 +7,9 @@ use quorate_tests::{
     cluster::{Cluster, WorkerGpuUse, WorkerSpec},
     process::{command, printed, run, succeeds},
 };
+use screening::machine::cores::{allowed_cores, topology};
 use serde_json::Value;
 use wire::unit::Unit;
-use worker::machine::cores::{allowed_cores, topology};
 
 use crate::gpu::no_adapter;
 

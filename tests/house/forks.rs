@@ -1,10 +1,13 @@
-//! Checks that compute shares work among threads only in ways that `compute::parallel` notices. Otherwise a ballot could
+//! Checks that the engines share work among threads only in ways that `arithmetic::parallel` notices. Otherwise a ballot could
 //! name a core for another core's error.
 
 use crate::{
     repository,
     violation::{LintViolation, assert_no_violations},
 };
+
+const COMPUTING_FOLDERS: [&str; 5] =
+    ["arithmetic/src/", "digits/src/", "evaluator/src/", "compute/src/", "screening/src/core_tests/"];
 
 const MESSAGE: &str =
     "fork with `parallel::join`, or put `.inspect(note_helpers())` right after a parallel iterator";
@@ -25,8 +28,13 @@ fn unnoticed_forks(file: &str, text: &str) -> Vec<LintViolation> {
 
 #[test]
 fn every_fork_of_a_computation_is_noticed() {
-    let mut files = repository::files_under("crates/engines/compute/src/", ".rs");
-    files.retain(|file| file != "crates/engines/compute/src/parallel.rs");
+    let mut files = Vec::new();
+    for folder in COMPUTING_FOLDERS {
+        let found = repository::files_under(&format!("crates/engines/{folder}"), ".rs");
+        assert!(!found.is_empty(), "{folder} has moved");
+        files.extend(found);
+    }
+    files.retain(|file| file != "crates/engines/arithmetic/src/parallel.rs");
     assert_no_violations(
         "forks",
         files.iter().flat_map(|file| unnoticed_forks(file, &repository::page(file))),

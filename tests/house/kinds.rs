@@ -20,13 +20,8 @@ const REGISTRY_ENUMS: [&str; 5] = ["Work", "Task", "Outcome", "Stage", "FileForm
 const DOWNCAST: &str = "task_list";
 
 /// The engines: code that exists to compute the tasks, or to read the files, of particular kinds.
-const ENGINES: [&str; 5] = [
-    "crates/engines/compute/src/",
-    "crates/engines/gpu/src/",
-    "crates/user/user_files/src/digit_file/",
-    "sandbox/src/",
-    "worker/src/programs/",
-];
+const ENGINES: [&str; 4] =
+    ["crates/engines/", "crates/user/user_files/src/digit_file/", "sandbox/src/", "worker/src/programs/"];
 
 /// Tests and benchmarks that lie outside the folders `tests` and `benches`.
 const TEST_FOLDERS: [&str; 2] = ["fuzz/", "worker/src/command/bench/"];

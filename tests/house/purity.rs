@@ -84,9 +84,8 @@ const DENIED_PATHS: &[&str] = &[
 const DENIED_MACROS: &[&str] = &["println", "print", "eprintln", "eprint", "thread_local"];
 
 /// The only places that may contain `unsafe`. A lint requires a `SAFETY` comment on each use.
-const UNSAFE_ALLOWED_IN: [&str; 5] = [
-    "crates/engines/compute/",
-    "crates/engines/gpu/",
+const UNSAFE_ALLOWED_IN: [&str; 4] = [
+    "crates/engines/",
     "sandbox/src/compiler.rs",
     "sandbox/src/prepared_state.rs",
     "sandbox/src/data_files.rs",

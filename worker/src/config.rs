@@ -4,6 +4,7 @@ use std::{num::NonZeroUsize, path::PathBuf, sync::Arc, time::Duration};
 
 use cli::known_coordinators::KnownCoordinator;
 use job::drill::{DrillBehaviour, Misbehaviour};
+use screening::machine::cores;
 use tokio_util::sync::CancellationToken;
 use transport::ConnectionConfig;
 use wire::{
@@ -15,12 +16,7 @@ use wire::{
     unit::UnitIdentity,
 };
 
-use crate::{
-    machine::{cores, gpus::Gpus},
-    placement::Placer,
-    programs::Sandboxes,
-    turns::Turns,
-};
+use crate::{machine::gpus::Gpus, placement::Placer, programs::Sandboxes, turns::Turns};
 
 /// The coordinator that a worker joins.
 #[derive(Debug, Clone)]

@@ -34,7 +34,7 @@ pub mod machine;
 mod pieces;
 pub mod placement;
 pub mod programs;
-pub mod screening;
+mod screening;
 pub mod service;
 pub mod state;
 pub mod turns;

@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-use compute::control::{Cancelled, Control};
+use arithmetic::control::{Cancelled, Control};
 use tokio::{sync::watch, time::timeout};
 use wire::{formula::Formula, ids::TaskId};
 

@@ -8,7 +8,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::{control::Control, engine};
+use arithmetic::control::Control;
+use compute::engine;
 use job::{
     outcome::Outcome,
     plan::Plan,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use compute::parallel::Parallelism;
+use arithmetic::parallel::Parallelism;
 use serde_json::json;
 
 /// The report tells the gain on this many cores.

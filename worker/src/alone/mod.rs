@@ -21,9 +21,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+use arithmetic::{control::Control, parallel};
 use clap::Args;
 use cli::exit;
-use compute::{control::Control, engine, parallel};
+use compute::{engine, programs::attach_runner};
 use job::{
     Assessment, FailedItem, JobSpec,
     outcome::Outcome,
@@ -221,7 +222,7 @@ fn control_with(programs: Option<&Arc<LocalPrograms>>, pieces: &Arc<LocalPieces>
     control.set_pieces(Arc::<LocalPieces>::clone(pieces));
     if let Some(programs) = programs {
         let programs: Arc<LocalPrograms> = Arc::clone(programs);
-        control.set_program_runner(programs);
+        attach_runner(&control, programs);
     }
     control
 }

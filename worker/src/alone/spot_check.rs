@@ -15,10 +15,8 @@ use wire::formula::Formula;
 
 use crate::{config, machine::memory};
 
-pub use compute::{
-    audit::{AuditFault, RangeSpots, Spot, spots},
-    control::{Cancelled, Control},
-};
+pub use arithmetic::control::{Cancelled, Control};
+pub use compute::audit::{AuditFault, RangeSpots, Spot, spots};
 
 /// Returns how many of these tasks can run at once: one for each thread, as far as the memory allows.
 pub fn parallel_tasks_max(tasks: impl Iterator<Item = Task>) -> NonZeroUsize {

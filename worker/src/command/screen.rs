@@ -13,7 +13,6 @@ use cli::{
     exit::{INTERRUPTED, NEITHER},
     screening::{ERROR_EXIT_CODE, exit_code},
 };
-use compute::screening::{CoreTester, UnitTester, UnitTrouble};
 use gpu::{
     GpuAdapter, GpuChoice, GpuError,
     screening::{CardScreeningOptions, CardTester},
@@ -22,14 +21,15 @@ use job::{
     drill::MachineFault,
     screening::{MachineReport, ScreeningFindings, UntestedPart},
 };
+use screening::{
+    CoreTester, UnitTester, UnitTrouble,
+    machine::cores::{self, allowed_cores, confine_to},
+    run::{CardUnderTest, ScreeningRequest, ScreeningSignals, TestSelection},
+};
 use wire::{
     limits::CARDS_MAX,
     thousands::{counted, with_commas},
     unit::{Unit, UnitIdentity, UnitVerdict},
-};
-use worker::{
-    machine::cores::{self, allowed_cores, confine_to},
-    screening::{self, CardUnderTest, ScreeningRequest, ScreeningSignals, TestSelection},
 };
 
 use crate::arguments::WorkerScreenArguments;
@@ -253,7 +253,7 @@ fn run_until_interrupted(request: ScreeningRequest, signals: &ScreeningSignals) 
     let report = thread::scope(|scope| {
         thread::Builder::new().spawn_scoped(scope, || runtime.block_on(watch))?;
         let _running = running;
-        Ok(screening::run(request, signals))
+        Ok(screening::run::run(request, signals))
     });
     if has_terminal {
         show("");

@@ -4,12 +4,14 @@
 
 use std::{ops::Range, time::Instant};
 
+use arithmetic::{
+    control::Control,
+    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError},
+};
 use bytes::Bytes;
 use compute::{
     audit::{self, AuditFinding, CpuSeriesSums, SeriesSums},
-    control::Control,
     engine,
-    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError},
 };
 use job::task::Task;
 use tracing::{info, warn};

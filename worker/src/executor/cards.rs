@@ -4,7 +4,7 @@
 
 use std::{sync::Arc, time::Instant};
 
-use compute::control::Control;
+use arithmetic::control::Control;
 use job::{pieces::PieceSource, task::Task};
 use tokio::sync::oneshot;
 use transport::task;

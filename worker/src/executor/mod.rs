@@ -23,11 +23,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use arithmetic::control::{Control, FaultDrill, HardwareFault, Site};
 use bytes::Bytes;
 use compute::{
     audit::Witness,
-    control::{Control, FaultDrill, HardwareFault, Site},
     engine::{self, EngineError},
+    programs::attach_runner,
 };
 use job::{
     drill::{DrillBehaviour, MachineFault},
@@ -36,11 +37,14 @@ use job::{
     screening::ScreeningTask,
     task::{Task, Weight},
 };
+use light_queue::LightQueue;
+use pools::{ComputePool, ComputePools};
 use tokio::{
     runtime::Handle,
     sync::{Semaphore, mpsc, oneshot},
 };
 use transport::{Connection, blob, task};
+use units::{StayCheck, WorkerUnits};
 use wire::{
     audited::Audited,
     ballot::ReplicaId,
@@ -74,9 +78,6 @@ use crate::{
     },
     turns::{self, Turn, Turns},
 };
-use light_queue::LightQueue;
-use pools::{ComputePool, ComputePools};
-use units::{StayCheck, WorkerUnits};
 
 /// The number of light tasks that count as one heavy task. Coordinators use the same ratio when leasing.
 pub const LIGHT_PER_HEAVY: u32 = 64;
@@ -312,8 +313,8 @@ impl Executor {
     /// # Errors
     /// If some files cannot be deleted. All else is dropped nevertheless.
     pub(crate) fn drop_caches(&self) -> io::Result<()> {
-        compute::words::sieve_again();
-        compute::product::drop_tables();
+        evaluator::words::sieve_again();
+        arithmetic::product::drop_tables();
         self.pieces.distrust();
         let programs = self.programs.as_ref().map_or(Ok(()), |programs| programs.drop_caches());
         programs.and(self.checkpoints.clear()).and(self.gpus.drop_caches())
@@ -635,7 +636,7 @@ impl Executor {
             quorum: work.quorum,
             stderr: Mutex::default(),
         });
-        work.control.set_program_runner(Arc::<programs::JobPrograms>::clone(&job_programs));
+        attach_runner(&work.control, Arc::<programs::JobPrograms>::clone(&job_programs));
         Some(job_programs)
     }
 

@@ -12,14 +12,15 @@ use std::{
     },
 };
 
-use compute::parallel::HelpMark;
+use arithmetic::parallel::HelpMark;
 use job::drill::PlantedFault;
+use screening::machine::cores;
 use tracing::{info, warn};
 use wire::{identity::NodeId, unit::Unit};
 
 use crate::{
     config::WorkerConfig,
-    machine::{confinement::Confinement, core_stay::CoreStay, cores},
+    machine::{confinement::Confinement, core_stay::CoreStay},
     programs::Sandboxes,
 };
 

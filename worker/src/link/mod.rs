@@ -10,6 +10,7 @@ mod own_peer;
 use std::{sync::Arc, time::Duration};
 
 use job::{capability::SANDBOX, task::worker_capabilities};
+use screening::machine::cores;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -28,7 +29,7 @@ use wire::{
 
 use crate::{
     config::{WorkerConfig, threads_available},
-    machine::{cores, memory},
+    machine::memory,
     state::store::OutcomeStore,
 };
 

@@ -9,10 +9,9 @@ use std::{
 };
 
 use rayon::ThreadPoolBuilder;
+use screening::machine::cores;
 use tracing::warn;
 use wire::identity::NodeId;
-
-use super::cores;
 
 /// A set of threads and processes that avoid the same cores.
 #[derive(Debug, Default)]

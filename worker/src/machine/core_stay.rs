@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::cores;
+use screening::machine::cores;
 
 const TURNS_PATH: &str = "/proc/thread-self/schedstat";
 const MIGRATIONS_PATH: &str = "/proc/thread-self/sched";

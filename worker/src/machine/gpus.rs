@@ -3,13 +3,13 @@
 
 use std::{fmt, io, ops::Range};
 
-use compute::{
+use arithmetic::{
     card::LongCard,
     control::{Cancelled, Control},
     residues::{HypergeometricSeries, Modulus, RangeResidues},
-    screening::{UnitTester, UnitTrouble},
 };
 use job::{outcome::Outcome, task::Task};
+use screening::{UnitTester, UnitTrouble};
 use tokio::sync::watch;
 use wire::{
     domain::Engine,

@@ -2,7 +2,6 @@
 
 pub(crate) mod confinement;
 pub(crate) mod core_stay;
-pub mod cores;
 pub mod gpus;
 pub mod identity;
 pub mod memory;

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::control::Control;
+use arithmetic::control::Control;
 use job::task::{Task, TaskSample};
 use transport::task;
 use wire::{formula::Formula, unit::Unit};

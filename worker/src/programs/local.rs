@@ -7,10 +7,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+use arithmetic::control::Control;
 use compute::{
-    control::Control,
     engine,
-    programs::{NotRun, ProgramLaunch, ProgramRunner},
+    programs::{NotRun, ProgramLaunch, ProgramRunner, attach_runner},
 };
 use job::{
     outcome::Outcome,
@@ -84,7 +84,7 @@ impl LocalPrograms {
 
     fn reports(self: &Arc<Self>, numbers: Range<u64>) -> Result<Vec<RunReport>, LocalRunError> {
         let control = Control::default();
-        control.set_program_runner(Arc::<Self>::clone(self));
+        attach_runner(&control, Arc::<Self>::clone(self));
         let task =
             ProgramTask { index: numbers.start / u64::from(self.first.layout.batch), ..self.first.clone() };
         Ok(engine::run_reports(&task, numbers, &control)?)

@@ -15,12 +15,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::control::Control;
+use arithmetic::control::Control;
 use job::{
     UnreadableWorkload,
     drill::{DrillBehaviour, MachineFault, PlantedFault, PlantedSite, PlantedTrigger},
     pieces::PieceSource,
     screening::{MachineReport, ScreeningTask},
+};
+use screening::{
+    machine::cores,
+    run::{CardUnderTest, ScreeningRequest, ScreeningSignals, TestSelection},
 };
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
@@ -34,16 +38,8 @@ use wire::{
     unit::{Unit, UnitIdentity},
 };
 
-use super::{
-    request::{CardUnderTest, ScreeningRequest, ScreeningSignals, TestSelection},
-    supervisor,
-    workload::{self, WorkloadTools},
-};
-use crate::{
-    config::WorkerConfig,
-    machine::{cores, gpus::Gpus},
-    programs::Sandboxes,
-};
+use super::workload::{self, WorkloadTools};
+use crate::{config::WorkerConfig, machine::gpus::Gpus, programs::Sandboxes};
 
 /// How often a screening looks at its orders, and at the worker's other work.
 const STEERING_INTERVAL: Duration = Duration::from_millis(50);
@@ -305,7 +301,7 @@ fn screen(
     signals: &ScreeningSignals,
 ) -> Result<MachineReport, NotScreened> {
     match &task.workload {
-        None => Ok(supervisor::run(request, signals)),
+        None => Ok(screening::run::run(request, signals)),
         Some(job) => Ok(workload::run(job, tools, &request, signals)?),
     }
 }

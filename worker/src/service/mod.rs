@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use compute::control::{Control, HardwareFault};
+use arithmetic::control::{Control, HardwareFault};
 use job::drill::DrillBehaviour;
 use tokio::{sync::mpsc, time::MissedTickBehavior};
 use tokio_util::sync::CancellationToken;

@@ -13,8 +13,8 @@
 
 use std::{
     collections::BTreeMap,
-    fs, io,
-    io::{BufWriter, Read, Write},
+    fs,
+    io::{self, BufWriter, Read, Write},
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
@@ -23,7 +23,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use compute::{
+use arithmetic::{
     checkpoint::{CheckpointEvent, CheckpointStorage, Checkpoints},
     control::Control,
 };

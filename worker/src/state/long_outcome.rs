@@ -2,12 +2,12 @@
 
 use std::{fs::File, io, os::unix::fs::FileExt as _};
 
-use compute::hashing;
+use arithmetic::hashing;
 use job::outcome::EncodedOutcome;
 use rayon::prelude::*;
 use wire::digest::{Digest, Domain};
 
-pub use compute::hashing::SHARE_BYTES;
+pub use arithmetic::hashing::SHARE_BYTES;
 
 /// Returns the digest of an outcome. A thread shares any subtree of more than `share_bytes`.
 #[must_use]

@@ -18,18 +18,15 @@
 //!
 //! Every defect in an outcome or a witness is reported as [`AuditFinding::Failed`].
 
+use arithmetic::control::{Cancelled, Control};
 use job::{outcome::Outcome, task::Task};
 use wire::formula::Formula;
 
-use crate::{
-    control::{Cancelled, Control},
-    kinds::{self, AuditAbort, Challenge},
-};
+use crate::kinds::{self, AuditAbort, Challenge};
 
-pub use crate::{
-    constants::{Witness, WitnessPart},
-    kinds::{AuditFault, CpuSeriesSums, RangeSpots, SeriesSums, Spot, Strength},
-};
+pub use digits::constants::{Witness, WitnessPart};
+
+pub use crate::kinds::{AuditFault, CpuSeriesSums, RangeSpots, SeriesSums, Spot, Strength};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AuditFinding {

@@ -2,6 +2,7 @@
 
 use std::{fmt::Debug, sync::Arc};
 
+use arithmetic::control::Control;
 use job::{
     outcome::Outcome,
     pieces::PieceSource,
@@ -69,6 +70,15 @@ pub trait ProgramRunner: Debug + Send + Sync {
         runs: Vec<RunInput>,
         is_wanted: &dyn Fn() -> bool,
     ) -> Result<Vec<RunReport>, NotRun>;
+}
+
+/// Lets the task of `control` run programs. Only the first call has an effect.
+pub fn attach_runner(control: &Control, runner: Arc<dyn ProgramRunner>) {
+    control.set_extension(runner);
+}
+
+pub(crate) fn attached_runner(control: &Control) -> Option<&dyn ProgramRunner> {
+    control.extension::<Arc<dyn ProgramRunner>>().map(Arc::as_ref)
 }
 
 /// Why a program did not run.

@@ -6,10 +6,8 @@
 
 use std::{collections::VecDeque, ops::Range, time::Instant};
 
-use compute::{
-    control::Control,
-    digit_extraction::{partial_sum, reference_sum},
-};
+use arithmetic::control::Control;
+use digits::digit_extraction::{partial_sum, reference_sum};
 use job::hex_digits::{DigitSeries, Fraction, HexTerms, SeriesComponent};
 use wire::domain::Engine;
 

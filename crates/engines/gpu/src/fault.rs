@@ -1,6 +1,6 @@
 //! Defines the errors of the GPU engine. Their messages tell the user what to do.
 
-use compute::control::Cancelled;
+use arithmetic::control::Cancelled;
 
 use super::{diagnosis::GpuProblem, receipt::ReceiptFault, slurm::SlurmCardsError};
 

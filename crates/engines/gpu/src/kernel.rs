@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use compute::residues::{COEFFICIENTS_MAX, HypergeometricSeries};
+use arithmetic::residues::{COEFFICIENTS_MAX, HypergeometricSeries};
 
 use super::shader::Shader;
 

@@ -3,14 +3,14 @@
 //! The expected answers come from the simplest CPU code and never from another GPU, because adapters with the
 //! same driver share its bugs.
 
-use compute::{
+use arithmetic::{
     control::Control,
-    digit_extraction::reference_sum,
     residues::{
         COEFFICIENTS_MAX, DensePolynomial, HypergeometricSeries, Modulus, ResidueExpression, ResidueOp,
         reference_residue, reference_series_residues,
     },
 };
+use digits::digit_extraction::reference_sum;
 use job::hex_digits::{HexConstant, HexTerms};
 use rug::Integer;
 

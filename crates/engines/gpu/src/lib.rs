@@ -81,16 +81,15 @@ use std::{
     time::Duration,
 };
 
-use compute::control::Control;
-use job::{outcome::Outcome, task::Task};
-use wire::domain::Engine;
-
+use arithmetic::control::Control;
 use device::Device;
 use digit_extraction::ExtractionPacing;
+use job::{outcome::Outcome, task::Task};
 use long::LongState;
 use residues::ResiduePaces;
 use sample::Sampler;
 use scan::ScanKernels;
+use wire::domain::Engine;
 use word_arithmetic::{WordOperands, WordResults};
 
 pub use adapter::{GpuAdapter, GpuChoice};

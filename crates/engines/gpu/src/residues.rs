@@ -13,7 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::{
+use arithmetic::{
     control::Control,
     residues::{
         self, HypergeometricSeries, Modulus, RangeResidues, ResidueExpression, ResidueOp, check_term_range,

@@ -1,8 +1,8 @@
 //! Runs the known-answer tests of generated kernels. Together the statements call every function of `shaders/scan/`, and
 //! use both checksums. The expected sums come from exact arithmetic.
 
-use compute::{
-    control::Control,
+use arithmetic::control::Control;
+use evaluator::{
     routine::{PointRun, Routine},
     scan::{self, CpuOnly, PointRunReport},
 };

@@ -7,12 +7,16 @@ use std::io::IsTerminal;
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
 /// The valid log targets: the project's crates and the dependencies that log.
-const LOG_TARGETS: [&str; 24] = [
+const LOG_TARGETS: [&str; 28] = [
     "coordinator",
     "worker",
     "client",
     "gpu",
     "transport",
+    "arithmetic",
+    "digits",
+    "evaluator",
+    "screening",
     "compute",
     "wire",
     "expression",
@@ -189,5 +193,12 @@ mod tests {
             extended.split(',').any(|item| item == "ledger::disk::synced[open{path=a}]=debug"),
             "{extended}"
         );
+    }
+
+    #[test]
+    fn a_filter_for_the_worker_selects_its_screening() {
+        for filter in ["worker=debug", "worker::screening=debug", "screening=debug"] {
+            assert_eq!(selected!(filter, "screening::run::processor", "gpu"), [true, false], "{filter}");
+        }
     }
 }

@@ -5,17 +5,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::{
+use arithmetic::{
     control::Control,
-    engine::run_on_cpu,
-    lanes::LaneCode,
     product,
     residues::{
         self, HypergeometricSeries, Modulus, ResidueExpression, ResidueOp, SeriesResiduesError, random_primes,
     },
-    routine::PointRun,
-    scan,
 };
+use compute::engine::run_on_cpu;
+use evaluator::{lanes::LaneCode, routine::PointRun, scan};
 use gpu::{Variant, multiplications_per_long_product, multiplications_per_product, multiplications_per_term};
 use job::{
     answers::Version,

@@ -5,7 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::{control::Control, engine, residues::SeriesResiduesError};
+use arithmetic::{control::Control, residues::SeriesResiduesError};
+use compute::engine;
 use gpu::GpuError;
 use job::task::Task;
 use rayon::ThreadPool;

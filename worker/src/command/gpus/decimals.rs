@@ -6,7 +6,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::{constants, control::Control, product};
+use arithmetic::{control::Control, product};
+use digits::constants;
 use gpu::{EngineLoan, GpuAdapter, GpuCard, GpuEngine, GpuError};
 use worker::machine::gpus::attach_card;
 

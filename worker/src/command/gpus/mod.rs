@@ -14,17 +14,17 @@ use std::{
     thread,
 };
 
-use compute::{
+use arithmetic::{
     card::LongCard,
     control::{Cancelled, Control},
     residues::{HypergeometricSeries, Modulus, RangeResidues},
-    screening::{UnitTester, UnitTrouble},
 };
 use gpu::{
     GpuAdapter, GpuCard, GpuChoice, GpuEngine, GpuError,
     screening::{CardScreeningOptions, CardTester},
 };
 use job::{drill::MachineFault, outcome::Outcome, task::Task};
+use screening::{UnitTester, UnitTrouble};
 use tokio::sync::watch;
 use tracing::{info, warn};
 use transport::task;

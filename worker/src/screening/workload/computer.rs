@@ -2,17 +2,19 @@
 
 use std::{num::NonZeroUsize, sync::Arc};
 
+use arithmetic::control::Control;
 use compute::{
-    control::Control,
     engine::{self, EngineError},
+    programs::attach_runner,
 };
 use job::{
     drill::DrillBehaviour, outcome::Outcome, pieces::PieceSource, plan::Plan, screening::Workload, task::Task,
 };
+use screening::machine::cores;
 use wire::{domain::Engine, formula::Formula, unit::Unit};
 
 use crate::{
-    machine::{cores, gpus::Gpus, memory},
+    machine::{gpus::Gpus, memory},
     programs::{LocalPrograms, Sandboxes},
 };
 
@@ -70,7 +72,7 @@ impl UnitComputer {
 
     fn on_core(&self, task: &Task, control: &Control) -> Result<Outcome, Unanswered> {
         if let Some(programs) = &self.programs {
-            control.set_program_runner(Arc::<LocalPrograms>::clone(programs));
+            attach_runner(control, Arc::<LocalPrograms>::clone(programs));
         }
         let formula = task.formulas().first().copied().unwrap_or(Formula::Direct);
         let bytes = engine::memory_bytes(task, formula, false, NonZeroUsize::MIN);

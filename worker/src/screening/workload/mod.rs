@@ -13,7 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::control::Control;
+use arithmetic::control::Control;
 use job::{
     UnreadableWorkload,
     drill::DrillBehaviour,
@@ -28,17 +28,18 @@ use wire::{
 };
 
 pub(super) use self::computer::WorkloadTools;
+use screening::{
+    machine::cores,
+    run::{
+        LocalProcessor, ScreenedProcessor as _, ScreeningRequest, ScreeningSignals, milliseconds, whole_cpu,
+    },
+};
+
 use self::{
     account::AnswerBook,
     computer::{Unanswered, UnitComputer},
 };
-use super::{
-    account::milliseconds,
-    processor::{LocalProcessor, ScreenedProcessor as _},
-    request::{ScreeningRequest, ScreeningSignals},
-    whole_cpu,
-};
-use crate::{config::threads_available, machine::cores};
+use crate::config::threads_available;
 
 /// How often the signals are read, and a resting unit looks for work.
 const TICK: Duration = Duration::from_millis(50);

@@ -7,10 +7,11 @@ mod device;
 
 use std::num::NonZeroUsize;
 
+use arithmetic::control::Control;
 use job::{outcome::Outcome, task::Task};
 use wire::formula::Formula;
 
-use crate::{audit::Witness, control::Control, kinds};
+use crate::{audit::Witness, kinds};
 
 pub use crate::kinds::{EXPRESSION_BYTES, EngineError, run_reports, run_scan};
 pub use device::cpu_name;

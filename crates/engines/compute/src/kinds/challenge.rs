@@ -2,14 +2,14 @@
 
 use std::ops::Range;
 
+use arithmetic::{
+    control::{Cancelled, Control},
+    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError, series_residues},
+};
 use job::outcome::Outcome;
 use wire::formula::Formula;
 
 use super::AuditFault;
-use crate::{
-    control::{Cancelled, Control},
-    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError, series_residues},
-};
 
 /// An outcome to audit, with the inputs of the audit.
 pub(crate) struct Challenge<'a> {

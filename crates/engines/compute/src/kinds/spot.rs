@@ -2,8 +2,9 @@
 
 use std::{fmt, sync::Arc};
 
+use arithmetic::control::{Cancelled, Control};
+
 use super::AuditFault;
-use crate::control::{Cancelled, Control};
 
 /// What a [`Spot`] returns: `None` if the outcome is right there.
 pub(super) type SpotFinding = Result<Option<AuditFault>, Cancelled>;

@@ -2,6 +2,8 @@
 
 use std::{error::Error, num::NonZeroUsize};
 
+use arithmetic::control::{Cancelled, Control, HardwareFault};
+use digits::constants::Witness;
 use job::outcome::Outcome;
 use wire::formula::Formula;
 
@@ -9,10 +11,6 @@ use super::{
     challenge::{AuditAbort, Challenge, Strength},
     fault::AuditFault,
     spot::RangeSpots,
-};
-use crate::{
-    constants::Witness,
-    control::{Cancelled, Control, HardwareFault},
 };
 
 /// Why a task has no outcome on this machine.

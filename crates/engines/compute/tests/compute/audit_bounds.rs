@@ -1,9 +1,9 @@
 //! Checks that each audit honours what the other crates declare about it: which outcomes can be audited, the
 //! maximum size of a witness, and the probability that a wrong outcome passes.
 
+use arithmetic::control::Control;
 use compute::{
     audit::{AuditFinding, Strength, audit, is_auditable, witness_bytes_max},
-    control::Control,
     engine::run_on_cpu_with_witness,
 };
 use job::{

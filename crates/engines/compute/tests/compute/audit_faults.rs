@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use arithmetic::control::{Control, FaultDrill, Site};
 use compute::{
     audit::{AuditFinding, CpuSeriesSums, Witness, audit_with, is_auditable},
-    control::{Control, FaultDrill, Site},
     engine::{EngineError, run_on_cpu_with_witness},
 };
 use job::{

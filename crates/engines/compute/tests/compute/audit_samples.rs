@@ -1,9 +1,9 @@
 //! Tests the sampling audits of expressions and ranges: correct answers pass, and wrong answers fail when
 //! they are sampled.
 
+use arithmetic::control::Control;
 use compute::{
     audit::{AuditFault, AuditFinding, Strength, audit, is_auditable},
-    control::Control,
     engine::run_on_cpu,
 };
 use job::{

@@ -1,10 +1,10 @@
 //! Tests that correct digits pass their audit and that wrong digits or witnesses fail.
 
+use arithmetic::control::Control;
 use compute::{
     audit::{
         AuditFault, AuditFinding, CpuSeriesSums, Strength, audit, audit_with, is_auditable, witness_bytes_max,
     },
-    control::Control,
     engine::{run_on_cpu, run_on_cpu_with_witness},
 };
 use job::{

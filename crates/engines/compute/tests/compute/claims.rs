@@ -6,11 +6,9 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-use compute::{
-    constants,
-    control::{Control, FaultDrill, Site},
-    engine::{self, EngineError},
-};
+use arithmetic::control::{Control, FaultDrill, Site};
+use compute::engine::{self, EngineError};
+use digits::constants;
 use job::{
     Assessment as _, JobSpec, Priority, Stage, Work,
     answers::Version,
@@ -30,7 +28,7 @@ use proptest::prelude::*;
 use rug::{Integer, ops::Pow};
 use wire::{digest::Digest, formula::Formula};
 
-use crate::long_numbers::lowered;
+use crate::fixtures::lowered;
 
 static PI: LazyLock<String> = LazyLock::new(|| decimals_of(Constant::Pi, 60_000));
 

@@ -1,32 +1,16 @@
-//! Tests constants, expressions, residues, audits and checkpoints against known values and simple reference
-//! implementations.
+//! Tests whole tasks and their audits.
 
 mod audit_bounds;
 mod audit_faults;
 mod audit_samples;
 mod audits;
-mod cards;
-mod checkpoints;
+mod batches;
 mod claims;
-mod constants;
-mod digit_extraction;
-mod expression_answers;
-mod expression_bounds;
-mod expression_claims;
-mod expression_forms;
-mod expression_functions;
-mod expression_integers;
-mod expression_range;
-mod expression_residues;
-mod faults;
-mod lanes;
-mod long_numbers;
-mod products;
+mod digit_tasks;
+#[path = "../../../digits/tests/digits/fixtures/mod.rs"]
+#[expect(dead_code, reason = "the tests of `digits` use the rest")]
+mod fixtures;
+#[path = "../../../evaluator/tests/evaluator/random_statements.rs"]
+#[expect(dead_code, reason = "the tests of `evaluator` use the rest")]
 mod random_statements;
-mod reference_card;
-mod residues;
 mod scan_tasks;
-mod scans;
-mod screening;
-mod series;
-mod words;

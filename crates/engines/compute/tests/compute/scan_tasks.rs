@@ -2,10 +2,12 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use arithmetic::control::{Cancelled, Control};
 use compute::{
     audit::{AuditFault, AuditFinding, Strength, audit},
-    control::{Cancelled, Control},
     engine::{run_on_cpu, run_scan},
+};
+use evaluator::{
     routine::{PointRun, PointTotals, Routine},
     scan::{Accelerator, BatchShape, CpuOnly, PointRunReport},
 };
@@ -16,7 +18,7 @@ use job::{
 };
 use wire::{domain::Engine, formula::Formula};
 
-use crate::{checkpoints::InMemoryCheckpoints, random_statements::whole_task};
+use crate::{fixtures::checkpoints::InMemoryCheckpoints, random_statements::whole_task};
 
 const STATEMENTS: [&str; 8] = [
     "count(n in 1..=20000: is_prime(n))",

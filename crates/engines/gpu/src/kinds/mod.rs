@@ -1,6 +1,6 @@
 //! Hands a task to the kernel of its kind. A kind without a kernel has no line here.
 
-use compute::control::Control;
+use arithmetic::control::Control;
 use job::{outcome::Outcome, task::Task};
 
 use crate::{GpuEngine, GpuError, digit_extraction, scan};

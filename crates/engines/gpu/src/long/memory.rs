@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU64;
 
-use compute::card::CardRoom;
+use arithmetic::card::CardRoom;
 use wgpu::{BufferBindingType, BufferUsages};
 
 use super::{

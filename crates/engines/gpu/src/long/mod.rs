@@ -1,4 +1,4 @@
-//! Runs the operations of [`compute::card`] with the kernels `long_*`.
+//! Runs the operations of [`arithmetic::card`] with the kernels `long_*`.
 //!
 //! A computation has one buffer for its numbers and one for transforms (`memory.rs`), so all its dispatches share one
 //! bind group. `passes.rs` chooses the kernels for an operation, and `runner.rs` submits them.
@@ -14,7 +14,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use compute::card::{CardError, CardOperation, CardProgress, CardRoom, CardSpan, LongCard, ProductSum};
+use arithmetic::card::{CardError, CardOperation, CardProgress, CardRoom, CardSpan, LongCard, ProductSum};
 
 use self::{
     memory::{LongMemory, MemorySizes},

@@ -8,7 +8,7 @@
 //!
 //! One pass serves all factors, numbers and primes of an operation, as far as the scratch memory allows.
 
-use compute::card::{AddendShape, CardSpan, ProductSum, SummaryPlan};
+use arithmetic::card::{AddendShape, CardSpan, ProductSum, SummaryPlan};
 
 use super::primes::product_arguments;
 use crate::{

@@ -10,7 +10,7 @@ use std::{
     time::Instant,
 };
 
-use compute::{
+use arithmetic::{
     card::{CardOperation, CardProgress},
     control::Cancelled,
 };
@@ -75,7 +75,7 @@ impl LongKernels {
             .find_map(|sizes| LongMemory::allocate(device, self.layout(device), sizes))
     }
 
-    /// See [`compute::card::LongCard::run`].
+    /// See [`arithmetic::card::LongCard::run`].
     pub(super) fn run(
         &self,
         device: &Device,

@@ -8,8 +8,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use compute::{
-    control::{Cancelled, Control},
+use arithmetic::control::{Cancelled, Control};
+use evaluator::{
     routine::{PointRun, Routine},
     scan::{Accelerator, BatchShape, PointRunReport},
 };

@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use compute::routine::Routine;
+use evaluator::routine::Routine;
 
 use super::{generate::ScanShader, sizing::ScanSizing};
 use crate::{device::Device, fault::GpuError};

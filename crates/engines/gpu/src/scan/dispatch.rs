@@ -6,8 +6,8 @@
 
 use std::{collections::VecDeque, time::Instant};
 
-use compute::{
-    control::Control,
+use arithmetic::control::Control;
+use evaluator::{
     routine::{PointRun, PointTotals},
     scan::PointRunReport,
 };

@@ -1,6 +1,6 @@
 //! Defines how points and their totals lie in the buffers of `shaders/scan/kernel.wgsl`.
 
-use compute::routine::{ChecksumKind, Instruction, IntegerBounds, PointRun, RegisterWidth, Routine};
+use evaluator::routine::{ChecksumKind, Instruction, IntegerBounds, PointRun, RegisterWidth, Routine};
 use expression::Goal;
 use job::expressions::Coverage;
 use rug::{Integer, integer::Order};

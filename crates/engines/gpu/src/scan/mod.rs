@@ -1,6 +1,6 @@
-//! Runs scans and ranges on kernels that are generated from their [routines](compute::routine).
+//! Runs scans and ranges on kernels that are generated from their [routines](evaluator::routine).
 //!
-//! [`compute::scan`] enumerates the points, and gives them to a [`GpuAccelerator`] in batches of runs. The kernel reports
+//! [`evaluator::scan`] enumerates the points, and gives them to a [`GpuAccelerator`] in batches of runs. The kernel reports
 //! the totals of each run, or that it has a counterexample or a deferred point. The CPU repeats such a run, so the
 //! outcome is exact for every statement.
 //!
@@ -31,7 +31,9 @@ mod generate;
 mod layout;
 mod sizing;
 
-use compute::{control::Control, engine::run_scan, scan};
+use arithmetic::control::Control;
+use compute::engine::run_scan;
+use evaluator::scan;
 use job::expressions::{RangeAnswer, RangeTask, ScanTask, ScannedBlocks};
 use wire::domain::Engine;
 

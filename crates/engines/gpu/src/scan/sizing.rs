@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use compute::{routine::PointRun, scan::BatchShape};
+use evaluator::{routine::PointRun, scan::BatchShape};
 
 use super::{
     budget::{StepBudget, WORKGROUP_STEPS_MAX},

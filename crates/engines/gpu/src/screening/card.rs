@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use compute::screening::{RoundSeed, ScreeningTest};
 use job::drill::PlantedFault;
+use screening::{RoundSeed, ScreeningTest};
 
 use super::{
     drill::{CardDrill, CardStrike},

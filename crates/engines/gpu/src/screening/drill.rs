@@ -1,7 +1,7 @@
 //! Decides whether and where a planted fault strikes a round. It strikes at most one operation of a round.
 
-use compute::screening::{RoundSeed, TestShape};
 use job::drill::{PlantedFault, PlantedSite, PlantedTrigger};
+use screening::{RoundSeed, TestShape};
 
 use super::operands::OperandStream;
 

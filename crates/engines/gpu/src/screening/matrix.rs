@@ -9,8 +9,8 @@
 //! The last bit of a running sum is worth 1, so an error in it is never rounded away. The factors of a term share its
 //! bits at random, and are scaled by opposite powers of two, which gives the multiplier and its exponents work.
 
-use compute::screening::{RoundSeed, ScreeningTest, TestShape};
 use job::drill::PlantedSite;
+use screening::{RoundSeed, ScreeningTest, TestShape};
 
 use super::{
     card::{CardTest, CopiedWork, FoldedCopies, LANES, ScreenedCard},

@@ -10,8 +10,8 @@
 //! are the binary digits of the first wrong word's index, and then those of the number of wrong reads, with the wrong
 //! bits in place of a one. So the words differ from the reference in no other bits.
 
-use compute::screening::{RoundSeed, ScreeningTest, TestShape};
 use job::drill::PlantedSite;
+use screening::{RoundSeed, ScreeningTest, TestShape};
 
 use super::{
     card::{CardTest, ScreenedCard},

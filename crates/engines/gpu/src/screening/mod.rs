@@ -36,8 +36,8 @@ mod subgroups;
 
 use std::sync::Arc;
 
-use compute::screening::{RoundSeed, ScreeningTest, UnitTester, UnitTrouble};
 use job::screening::UntestedPart;
+use screening::{RoundSeed, ScreeningTest, UnitTester, UnitTrouble};
 
 pub use floats::FloatWidth;
 pub use kernels::ScreeningKernel;

@@ -1,6 +1,6 @@
 //! Derives the operands of a round from its test and seed, with the generator `SplitMix64`.
 
-use compute::screening::RoundSeed;
+use screening::RoundSeed;
 
 const INCREMENT: u64 = 0x9e37_79b9_7f4a_7c15;
 

@@ -5,8 +5,8 @@
 
 use std::fs;
 
-use compute::screening::{RoundSeed, ScreeningTest, TestShape};
 use job::drill::PlantedSite;
+use screening::{RoundSeed, ScreeningTest, TestShape};
 
 use super::{
     card::{CardTest, CopiedWork, LANES, ScreenedCard},

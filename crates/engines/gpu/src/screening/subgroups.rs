@@ -1,7 +1,7 @@
 //! Tests subgroup operations (`shaders/screening/subgroups.wgsl`), with words that are the same for every subgroup size.
 
-use compute::screening::{RoundSeed, ScreeningTest, TestShape};
 use job::drill::PlantedSite;
+use screening::{RoundSeed, ScreeningTest, TestShape};
 
 use super::{
     card::{CardTest, CopiedWork, FoldedCopies, LANES, ScreenedCard},

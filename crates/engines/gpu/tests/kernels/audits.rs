@@ -2,11 +2,13 @@
 
 use std::ops::Range;
 
+use arithmetic::{
+    control::Control,
+    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError},
+};
 use compute::{
     audit::{AuditFinding, SeriesSums, audit, audit_with},
-    control::Control,
     engine::run_on_cpu_with_witness,
-    residues::{HypergeometricSeries, Modulus, RangeResidues, SeriesResiduesError},
 };
 use gpu::GpuEngine;
 use job::{

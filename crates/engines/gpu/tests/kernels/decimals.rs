@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use compute::{constants::digits, control::Control};
+use arithmetic::control::Control;
+use digits::constants::digits;
 use gpu::{DeviceDrill, GpuEngine, GpuError, Variant};
 use job::digits::Constant;
 use wire::formula::Formula;

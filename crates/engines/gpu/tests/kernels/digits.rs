@@ -1,7 +1,8 @@
 //! Checks the digit extraction kernel against the CPU's long division, for every series, every width and
 //! unusual sizes.
 
-use compute::{control::Control, digit_extraction::reference_sum};
+use arithmetic::control::Control;
+use digits::digit_extraction::reference_sum;
 use gpu::{GpuEngine, GpuError, SENTINEL, WORKGROUP_INVOCATIONS, sum_in_one_dispatch};
 use job::{
     hex_digits::{DigitSeries, Fraction, HexConstant, HexTerms, HexWindow, SeriesComponent},

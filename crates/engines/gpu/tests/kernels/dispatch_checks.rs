@@ -1,7 +1,7 @@
 //! Checks that a driver's success is not believed: a dispatch that was skipped, cut short or computed wrongly
 //! yields no result, and puts the GPU out of service.
 
-use compute::{
+use arithmetic::{
     control::Control,
     residues::{HypergeometricSeries, ResidueExpression, ResidueOp, random_primes},
 };

@@ -2,7 +2,7 @@
 
 use std::{env, process::Command};
 
-use compute::scan;
+use evaluator::scan;
 use gpu::{
     KernelKey, ScanShader, Variant,
     estimates::{EstimateError, FAMILY_VARIABLE, RadvCompiler},

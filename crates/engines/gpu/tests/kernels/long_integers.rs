@@ -1,7 +1,7 @@
 //! Compares each operation on batches of long integers with rug: at the edges of every size, with long carries and with
 //! both signs.
 
-use compute::{
+use arithmetic::{
     card::{CardError, CardWorkspace, LongBatch, SumOfProducts},
     card_arithmetic::{self, NumberSummary, ScaledNumber, SubtreePlan},
     residues::{DensePolynomial, HypergeometricSeries, random_primes},
@@ -23,7 +23,7 @@ struct OperandDice(u64);
 impl OperandDice {
     fn below(&mut self, bound: u64) -> u64 {
         self.0 += 1;
-        compute::product::sample(1, self.0)[0] % bound
+        arithmetic::product::sample(1, self.0)[0] % bound
     }
 
     /// Returns a number of either sign that needs `words` words, from runs of zeros, of ones and of random words.

@@ -17,7 +17,7 @@ mod long_integers;
 mod operations;
 mod positions;
 mod products;
-#[path = "../../../compute/tests/compute/random_statements.rs"]
+#[path = "../../../evaluator/tests/evaluator/random_statements.rs"]
 mod random_statements;
 mod ranges;
 mod resets;

@@ -1,6 +1,6 @@
 //! Checks every operation of a generated kernel against GMP, in every width, on edge cases and random operands.
 
-use compute::{
+use evaluator::{
     routine::{
         ChecksumKind, Instruction, IntegerBounds, Operand, Operation, PointRun, Register, RegisterWidth,
         Routine,

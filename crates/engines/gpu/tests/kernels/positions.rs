@@ -1,10 +1,8 @@
 //! Compares complete digit windows and segments at large positions with the CPU, on every adapter and
 //! variant.
 
-use compute::{
-    control::Control,
-    digit_extraction::{HexSumPath, partial_sum, partial_sum_by},
-};
+use arithmetic::control::Control;
+use digits::digit_extraction::{HexSumPath, partial_sum, partial_sum_by};
 use gpu::GpuEngine;
 use job::{
     hex_digits::{Fraction, HexConstant, HexTerms, HexWindow},

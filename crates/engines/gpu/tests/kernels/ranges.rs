@@ -1,9 +1,9 @@
 //! Checks the kernels of ranges with one variable against exact arithmetic, in every width and at unusual sizes, and the
 //! engine's answers to the ranges of answer versions 1 to 3 against the CPU's.
 
-use compute::{
-    control::Control,
-    engine,
+use arithmetic::control::Control;
+use compute::engine;
+use evaluator::{
     lanes::LaneCode,
     routine::{PointRun, PointTotals},
     scan::{self, PointRunReport},

@@ -3,7 +3,8 @@
 
 use std::{env, ffi::c_int, fs, path::Path, process::Command};
 
-use compute::{control::Control, digit_extraction::reference_sum};
+use arithmetic::control::Control;
+use digits::digit_extraction::reference_sum;
 use gpu::{DeviceDrill, GpuAdapter, GpuEngine, GpuError, Variant};
 use job::{
     hex_digits::{HexConstant, HexTerms},

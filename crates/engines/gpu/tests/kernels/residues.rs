@@ -1,7 +1,7 @@
 //! Checks that the `residues` and `series_residues` kernels, their CPU references and GMP agree on edge cases
 //! and at unusual sizes.
 
-use compute::{
+use arithmetic::{
     control::Control,
     residues::{
         DensePolynomial, HypergeometricSeries, INDEX_END_MAX, Modulus, RangeResidues, ResidueExpression,

@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
-use compute::{
-    control::Control,
+use arithmetic::control::Control;
+use evaluator::{
     routine::PointRun,
     scan::{self, CpuOnly, PointRunReport, ScanProgress},
 };
@@ -119,7 +119,7 @@ fn a_point_is_deferred_before_its_loops_pass_a_bound() {
         routine.loop_units_max = u64::MAX;
         assert!(settles(&routine, 63_000) && !settles(&routine, 64_000) && !settles(&routine, 1_000_000));
         let turn_units = routine.code.iter().find_map(|instruction| match instruction {
-            compute::routine::Instruction::Loop { turn_units, .. } => Some(*turn_units),
+            evaluator::routine::Instruction::Loop { turn_units, .. } => Some(*turn_units),
             _ => None,
         });
         routine.loop_units_max = 500 * turn_units.expect("a loop");

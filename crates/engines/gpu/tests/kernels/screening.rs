@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, num::NonZeroU64};
 
-use compute::screening::{RoundSeed, UnitTester, UnitTrouble};
 use gpu::{
     DeviceDrill, GpuAdapter,
     screening::{CardScreeningOptions, CardSize, CardTester},
 };
 use job::drill::{PlantedFault, PlantedSite, PlantedTrigger};
+use screening::{RoundSeed, UnitTester, UnitTrouble};
 use wire::unit::Unit;
 
 use crate::adapters::adapters;

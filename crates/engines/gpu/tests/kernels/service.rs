@@ -1,7 +1,8 @@
 //! Checks that a failing GPU goes out of service, reports the cause and a remedy, and returns no further
 //! results.
 
-use compute::{control::Control, digit_extraction::reference_sum};
+use arithmetic::control::Control;
+use digits::digit_extraction::reference_sum;
 use gpu::{GpuAdapter, GpuEngine, GpuError};
 use job::{
     digits::{Constant, Digits},

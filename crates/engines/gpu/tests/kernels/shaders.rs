@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-use compute::scan;
+use evaluator::scan;
 use gpu::{
     ScanShader, Shader, Variant, WORKGROUP_INVOCATIONS, screening::ScreeningKernel,
     translation::SpecialisedKernel,
@@ -43,7 +43,7 @@ pub(crate) fn generated_sources(random: u64) -> Vec<NamedSource> {
     let tasks = statements.map(whole_task).into_iter().chain((0..random).map(|seed| random_task(seed, 40)));
     let widest = |task: job::expressions::ScanTask| scan::routines(&task, task.first..=task.last).pop();
     let mut routines: Vec<_> = tasks.filter_map(widest).collect();
-    routines[0].checksum = compute::routine::ChecksumKind::Mixed;
+    routines[0].checksum = evaluator::routine::ChecksumKind::Mixed;
     let mut sources = Vec::new();
     for (index, routine) in routines.iter().enumerate() {
         for variant in Variant::ALL {

@@ -1,6 +1,6 @@
 //! Checks the share of a task's work that is counted for the card.
 
-use compute::control::Control;
+use arithmetic::control::Control;
 use gpu::{DeviceDrill, GpuEngine};
 use job::{
     hex_digits::{HexConstant, HexTerms},

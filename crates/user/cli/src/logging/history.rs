@@ -14,6 +14,7 @@ const MOVED: &[(&str, &str)] = &[
     ("worker::checkpoints", "worker::state::checkpoints"),
     ("worker::known_coordinator", "worker::link::known_coordinator"),
     ("worker::peers", "worker::pieces::peers"),
+    ("worker::screening::processor", "screening::run::processor"),
 ];
 
 /// The modules that earlier versions had, and into which others have moved. A filter that names one does not select

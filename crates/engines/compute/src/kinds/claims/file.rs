@@ -2,13 +2,11 @@
 
 use std::{io, ops::Range};
 
+use arithmetic::{control::Control, parallel::map_if, product::limbs::shift};
+use digits::constants::from_decimals::DecimalWords;
 use job::{
     claims::{PackedDecimals, Radix},
     pieces::PieceSource,
-};
-
-use crate::{
-    constants::from_decimals::DecimalWords, control::Control, parallel::map_if, product::limbs::shift,
 };
 
 /// The most digits that a word holds in any radix.

@@ -5,6 +5,11 @@ mod file;
 
 use std::num::NonZeroUsize;
 
+use ::digits::constants::{
+    self, DigitsError, change_of_base,
+    from_decimals::{self, DecimalWords},
+};
+use arithmetic::control::Control;
 use job::{
     claims::{
         CommonPrefix, Conversion, ConvertedDecimals, ENDING_DECIMALS, Excerpts, FOLLOWING_DECIMALS,
@@ -19,16 +24,9 @@ use wire::{
 };
 
 use self::file::{ClaimTaskError, DecimalsReader};
-use crate::{
-    constants::{
-        self, DigitsError, change_of_base,
-        from_decimals::{self, DecimalWords},
-    },
-    control::Control,
-    kinds::{
-        digits,
-        traits::{ComputeKind, EngineError},
-    },
+use crate::kinds::{
+    digits,
+    traits::{ComputeKind, EngineError},
 };
 
 /// The bytes that a conversion needs for each decimal of a huge file. A worker keeps the pieces on its disk.

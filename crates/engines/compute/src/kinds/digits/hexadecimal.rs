@@ -12,14 +12,12 @@
 //! systematically wrong library shows in the first digits, and the relations catch later faults. The reported
 //! error probability does not include this check.
 
+use arithmetic::control::Control;
+use digits::digit_extraction::{HexSumError, partial_sum};
 use job::{digits::Constant, hex_digits::HexWindow};
 use rug::{Integer, integer::Order, ops::Pow};
 
-use crate::{
-    control::Control,
-    digit_extraction::{HexSumError, partial_sum},
-    kinds::{AuditAbort, AuditFault, rng::ChallengeRng},
-};
+use crate::kinds::{AuditAbort, AuditFault, rng::ChallengeRng};
 
 /// The number of hexadecimal digits in a window.
 const DIGITS: u32 = 16;
@@ -86,8 +84,9 @@ fn window_of(places: &str, after: u64) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use digits::constants;
+
     use super::*;
-    use crate::constants;
 
     fn decimals_of(constant: Constant, count: u64) -> String {
         let formula = constant.formulas()[0];

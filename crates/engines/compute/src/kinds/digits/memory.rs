@@ -6,9 +6,8 @@
 
 use std::num::NonZeroUsize;
 
+use arithmetic::thresholds::Thresholds;
 use wire::formula::Formula;
-
-use crate::thresholds::Thresholds;
 
 /// The fixed overhead.
 const BASE_BYTES: u64 = 8 * 1024 * 1024;

@@ -1,4 +1,4 @@
-//! Computes and audits tasks for the decimals of a constant. [`crate::constants`] computes the decimals, and
+//! Computes and audits tasks for the decimals of a constant. [`digits::constants`] computes the decimals, and
 //! `audit` checks the sums of series behind them. For some constants the audit also compares a window of
 //! hexadecimal digits.
 
@@ -8,16 +8,14 @@ mod memory;
 
 use std::num::NonZeroUsize;
 
+use arithmetic::control::Control;
+use digits::constants::{self, DigitsError, Witness};
 use job::{digits::Digits, outcome::Outcome};
 use wire::formula::Formula;
 
-use crate::{
-    constants::{self, DigitsError, Witness},
-    control::Control,
-    kinds::{
-        AuditAbort, AuditFault, Challenge, Strength,
-        traits::{ComputeKind, EngineError},
-    },
+use crate::kinds::{
+    AuditAbort, AuditFault, Challenge, Strength,
+    traits::{ComputeKind, EngineError},
 };
 
 pub(super) use audit::{audit, witness_bytes_max};

@@ -1,6 +1,11 @@
 //! Computes and audits a batch of expressions. The audit recomputes 8 random expressions, including their
 //! checksums, or all of them if the batch has at most 8.
 
+use arithmetic::{
+    control::{Cancelled, Control},
+    parallel::note_helpers,
+};
+use evaluator::expression::{self, AnswerRules, IntegerAnswers};
 use job::{
     expressions::{Answer, Batch},
     outcome::Outcome,
@@ -8,15 +13,10 @@ use job::{
 use rayon::prelude::*;
 use wire::formula::Formula;
 
-use crate::{
-    control::{Cancelled, Control},
-    expression::{self, AnswerRules, IntegerAnswers},
-    kinds::{
-        AuditAbort, AuditFault, Challenge, Strength,
-        rng::ChallengeRng,
-        traits::{ComputeKind, EngineError},
-    },
-    parallel::note_helpers,
+use crate::kinds::{
+    AuditAbort, AuditFault, Challenge, Strength,
+    rng::ChallengeRng,
+    traits::{ComputeKind, EngineError},
 };
 
 /// The number of expressions that an audit recomputes.

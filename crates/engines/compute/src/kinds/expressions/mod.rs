@@ -1,4 +1,4 @@
-//! Computes and audits tasks that evaluate expressions, in batches or over ranges. [`crate::expression`]
+//! Computes and audits tasks that evaluate expressions, in batches or over ranges. [`evaluator::expression`]
 //! evaluates them, and an audit recomputes a sample.
 
 mod batch;

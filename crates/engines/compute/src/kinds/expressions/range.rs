@@ -2,21 +2,19 @@
 //! value, the value that the answer names, and 32 random values. A range of at most 32 values is recomputed
 //! completely.
 
+use arithmetic::control::{Cancelled, Control};
+use evaluator::scan::{self, CpuOnly};
 use job::{
     expressions::{RangeAnswer, RangeTask},
     outcome::Outcome,
 };
 use wire::formula::Formula;
 
-use crate::{
-    control::{Cancelled, Control},
-    kinds::{
-        AuditAbort, AuditFault, Challenge, Strength,
-        rng::ChallengeRng,
-        spot::{RangeSpots, Spot},
-        traits::{ComputeKind, EngineError},
-    },
-    scan::{self, CpuOnly},
+use crate::kinds::{
+    AuditAbort, AuditFault, Challenge, Strength,
+    rng::ChallengeRng,
+    spot::{RangeSpots, Spot},
+    traits::{ComputeKind, EngineError},
 };
 
 /// The number of random values to recompute, in addition to the ends of the range and the value that the

@@ -5,6 +5,8 @@
 
 use std::sync::Arc;
 
+use arithmetic::control::Control;
+use evaluator::scan::{Accelerator, CpuOnly, ScanProgress, scan_task};
 use expression::{Goal, Scan};
 use job::{
     expressions::{BlockEnd, ScanTask, ScannedBlocks, ShapeFault},
@@ -16,15 +18,11 @@ use super::{
     scan_checkpoint::ScanCheckpoints,
     scan_claim::{ClaimedBlock, claimed_blocks},
 };
-use crate::{
-    control::Control,
-    kinds::{
-        AuditAbort, AuditFault, Challenge, Strength,
-        rng::ChallengeRng,
-        spot::{RangeSpots, Spot, SpotFinding},
-        traits::{ComputeKind, EngineError},
-    },
-    scan::{Accelerator, CpuOnly, ScanProgress, scan_task},
+use crate::kinds::{
+    AuditAbort, AuditFault, Challenge, Strength,
+    rng::ChallengeRng,
+    spot::{RangeSpots, Spot, SpotFinding},
+    traits::{ComputeKind, EngineError},
 };
 
 /// An audit recomputes a task of at most this many points completely.

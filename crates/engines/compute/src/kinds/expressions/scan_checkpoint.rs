@@ -5,16 +5,13 @@
 
 use std::time::Instant;
 
+use arithmetic::checkpoint::{CheckpointFault, CheckpointStage, Checkpoints, RawCheckpoint};
+use evaluator::scan::ScanProgress;
 use job::{
     expressions::{ScanTask, ScannedBlocks},
     task::Task,
 };
 use wire::{codec, domain::Engine};
-
-use crate::{
-    checkpoint::{CheckpointFault, CheckpointStage, Checkpoints, RawCheckpoint},
-    scan::ScanProgress,
-};
 
 const WORD_BYTES: usize = size_of::<u64>();
 /// The two leading words, and the padding of the last.

@@ -5,15 +5,13 @@
 
 use std::ops::RangeInclusive;
 
+use arithmetic::control::Control;
+use evaluator::scan::scan_block;
 use expression::Scan;
 use job::expressions::{BlockEnd, Point, ScanTask, ScannedBlock, ScannedBlocks, point_names};
 use wire::thousands::counted;
 
-use crate::{
-    control::Control,
-    kinds::{AuditFault, spot::SpotFinding},
-    scan::scan_block,
-};
+use crate::kinds::{AuditFault, spot::SpotFinding};
 
 /// One block of an outcome.
 pub(super) struct ClaimedBlock {

@@ -1,14 +1,12 @@
-//! Computes tasks that sum a range of series terms modulo 1, using [`crate::digit_extraction`]. These tasks
+//! Computes tasks that sum a range of series terms modulo 1, using [`digits::digit_extraction`]. These tasks
 //! cannot be audited, because the sum reveals nothing about its individual terms.
 
+use arithmetic::control::Control;
+use digits::digit_extraction::{HexSumError, partial_sum};
 use job::{hex_digits::HexTerms, outcome::Outcome};
 use wire::formula::Formula;
 
-use crate::{
-    control::Control,
-    digit_extraction::{HexSumError, partial_sum},
-    kinds::traits::{ComputeKind, EngineError},
-};
+use crate::kinds::traits::{ComputeKind, EngineError};
 
 impl ComputeKind for HexTerms {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {

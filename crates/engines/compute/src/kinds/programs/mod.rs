@@ -9,6 +9,7 @@ mod launch;
 
 use std::{cell::RefCell, num::NonZeroUsize, ops::Range, sync::Arc};
 
+use arithmetic::control::{Cancelled, Control};
 use job::{
     outcome::Outcome,
     pieces::{PieceList, PieceSource},
@@ -21,12 +22,11 @@ use wire::{digest::Digest, formula::Formula, limits::PROGRAM_INPUT_BYTES_MAX};
 
 use self::launch::{LaunchParts, ProgramRole};
 use crate::{
-    control::{Cancelled, Control},
     kinds::{
         AuditAbort, AuditFault, Challenge, Strength,
         traits::{ComputeKind, EngineError},
     },
-    programs::{NotRun, ProgramRunner},
+    programs::{NotRun, ProgramRunner, attached_runner},
 };
 
 /// The memory of the sandbox itself and of a compiled program, in addition to the memory of a run.
@@ -170,7 +170,7 @@ struct ProgramExecution<'d> {
 impl<'d> ProgramExecution<'d> {
     fn open(task: &'d ProgramTask, control: &'d Control) -> Result<Self, NotRun> {
         let failed = |reason: &str| NotRun::Failed(reason.to_owned());
-        let programs = control.programs().ok_or_else(|| {
+        let programs = attached_runner(control).ok_or_else(|| {
             failed("user programs are disabled; start the worker with --programs, next to quorate-sandbox")
         })?;
         if !(1..=SANDBOX_RULES).contains(&task.setup.sandbox.rules) {

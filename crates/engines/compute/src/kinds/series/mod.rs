@@ -3,19 +3,17 @@
 
 use std::num::NonZeroUsize;
 
+use ::digits::constants::{self, Witness};
+use arithmetic::control::Control;
 use job::{
     outcome::Outcome,
     series::{Convergence, SeriesDigits, SeriesFormula},
 };
 use wire::formula::Formula;
 
-use crate::{
-    constants::{self, Witness},
-    control::Control,
-    kinds::{
-        AuditAbort, AuditFault, Challenge, Strength, digits,
-        traits::{ComputeKind, EngineError},
-    },
+use crate::kinds::{
+    AuditAbort, AuditFault, Challenge, Strength, digits,
+    traits::{ComputeKind, EngineError},
 };
 
 impl ComputeKind for SeriesDigits {

@@ -1,6 +1,6 @@
 //! Writes divisions. A constant divisor becomes a shift or a multiplication.
 
-use compute::routine::IntegerBounds;
+use evaluator::routine::IntegerBounds;
 use rug::{Integer, ops::DivRounding};
 
 use super::{

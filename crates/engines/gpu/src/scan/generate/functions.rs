@@ -1,7 +1,7 @@
 //! Writes powers and the functions of the language. Each defers a point whose arguments are outside its domain or beyond
 //! the width of its routine in `shaders/scan/`.
 
-use compute::routine::{IntegerBounds, RegisterWidth};
+use evaluator::routine::{IntegerBounds, RegisterWidth};
 use expression::Function;
 use rug::Integer;
 

@@ -1,6 +1,6 @@
 //! Translates a routine to the functions `evaluate` and `merged` of `shaders/scan/kernel.wgsl`.
 
-use compute::routine::{
+use evaluator::routine::{
     ChecksumKind, FOLD_FACTORS, Instruction, IntegerBounds, Operand, Operation, Register, Routine,
     STATE_FACTOR, STATE_SHIFT, STATE_START,
 };

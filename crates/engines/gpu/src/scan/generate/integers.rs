@@ -4,7 +4,7 @@
 //! otherwise. Each operation derives bounds for its result that hold every possible value, so nothing overflows. A caller
 //! then narrows the result, and the limbs that it drops are never computed.
 
-use compute::routine::IntegerBounds;
+use evaluator::routine::IntegerBounds;
 use rug::Integer;
 
 use super::limbs::{LIMB_BITS, Limb, ShaderWriter};

@@ -19,7 +19,7 @@ mod limbs;
 mod steps;
 mod words;
 
-use compute::routine::Routine;
+use evaluator::routine::Routine;
 
 use super::layout::{CUT_SHORT, NO_STOP, ScanLayout, limb_count};
 use crate::{receipt::WORK_TURNS_MAX, shader::Variant};

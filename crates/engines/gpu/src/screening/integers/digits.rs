@@ -1,6 +1,6 @@
 //! Defines the rounds of digit extraction. Each workgroup has terms of its own, so the reference bounds a round.
 
-use compute::digit_extraction::reference_sum;
+use digits::digit_extraction::reference_sum;
 use job::hex_digits::{DigitSeries, HexTerms, SeriesComponent};
 
 use super::traits::{KernelRounds, KernelWork};

@@ -9,8 +9,8 @@ mod modular;
 mod scan;
 mod traits;
 
-use compute::screening::{RoundSeed, ScreeningTest, TestShape};
 use job::drill::PlantedSite;
+use screening::{RoundSeed, ScreeningTest, TestShape};
 
 use self::{
     digits::DigitRounds,

@@ -1,6 +1,6 @@
 //! Defines the rounds of the kernels in which each lane has a modulus of its own.
 
-use compute::residues::{
+use arithmetic::residues::{
     HypergeometricSeries, Modulus, RangeResidues, ResidueExpression, ResidueOp, reference_residue,
     reference_series_residues,
 };

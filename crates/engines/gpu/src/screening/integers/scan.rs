@@ -1,7 +1,7 @@
 //! Defines the rounds of a generated kernel, whose lanes branch apart.
 
-use compute::{
-    control::Control,
+use arithmetic::control::Control;
+use evaluator::{
     routine::{PointRun, Routine},
     scan::{self, PointRunReport},
 };

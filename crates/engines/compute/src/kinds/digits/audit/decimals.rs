@@ -28,15 +28,16 @@
 //! then `N <= x 10^D < N + 1`, so the digits are the truncated digits of x. An engine adds guard bits until
 //! its witness satisfies (9).
 
+use arithmetic::{
+    decimal_digits::{LOG2_10, digits_to_bits, margin_bits},
+    parallel::join,
+};
+
 use super::{
     AuditFault,
     claims::Claims,
     field::{PrimePair, ResiduePair},
     witness::WitnessInt,
-};
-use crate::{
-    decimal_digits::{LOG2_10, digits_to_bits, margin_bits},
-    parallel::join,
 };
 
 /// The error may grow by at most this many bits in one step of the conversion.

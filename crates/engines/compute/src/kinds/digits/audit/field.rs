@@ -1,13 +1,13 @@
 //! Implements arithmetic modulo the two random primes of a round. The audit represents each big integer by
 //! its two residues. A long integer or digit string is reduced in halves, on all threads.
 
-use rug::Integer;
-
-use super::{AuditFault, witness::WitnessInt};
-use crate::{
+use arithmetic::{
     parallel::join,
     residues::{Modulus, RangeResidues, WordReducer, forms, forms_of_decimals},
 };
+use rug::Integer;
+
+use super::{AuditFault, witness::WitnessInt};
 
 /// The number of primes per round.
 pub(super) const PRIMES: usize = 2;
@@ -172,11 +172,11 @@ fn inverse(reducer: &WordReducer, a: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use arithmetic::residues::random_primes;
     use proptest::prelude::*;
     use rug::integer::Order;
 
     use super::*;
-    use crate::residues::random_primes;
 
     fn field(seed: u64, part_length: usize) -> PrimePair {
         let primes = random_primes(&seed.to_le_bytes(), PRIMES);

@@ -122,7 +122,7 @@
 //! # The probability
 //!
 //! A round checks all relations modulo two primes. The auditor draws distinct primes for all rounds from the
-//! more than 2^54 primes between 2^60 and 2^61 ([`crate::residues`]).
+//! more than 2^54 primes between 2^60 and 2^61 ([`arithmetic::residues`]).
 //!
 //! After substituting all definitions and clearing all denominators, a false equation is an integer equation
 //! whose sides have a nonzero difference. If each side is below `2^L`, at most `(L + 1) / 60` primes of this
@@ -152,6 +152,10 @@ mod tail;
 mod total;
 mod witness;
 
+use arithmetic::{
+    control::Control,
+    residues::{HypergeometricSeries, SeriesResiduesError, random_primes},
+};
 use job::series::{Convergence, SeriesFormula};
 use rug::Integer;
 
@@ -163,11 +167,7 @@ use self::{
     total::QuotientSum,
     witness::WitnessInt,
 };
-use crate::{
-    control::Control,
-    kinds::{AuditAbort, AuditFault, Challenge, SeriesSums, Strength},
-    residues::{HypergeometricSeries, SeriesResiduesError, random_primes},
-};
+use crate::kinds::{AuditAbort, AuditFault, Challenge, SeriesSums, Strength};
 
 pub(crate) use bounds::witness_bytes_max;
 

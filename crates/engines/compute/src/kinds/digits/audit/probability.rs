@@ -83,6 +83,7 @@ impl RelationLengths {
 
 #[cfg(test)]
 mod tests {
+    use digits::constants::series_formula;
     use job::digits::Constant;
     use wire::{formula::Formula, limits::SERIES_TERMS_MAX};
 
@@ -90,7 +91,6 @@ mod tests {
         super::{bounds, tests::built_in_formulas},
         *,
     };
-    use crate::constants::series_formula;
 
     const SIZES: [u64; 7] = [0, 1_000, 1_000_000, 10_000_000, 1_000_000_000, 2_000_000_000, 10_000_000_000];
 

@@ -9,13 +9,12 @@
 
 use std::ops::Range;
 
-use job::series::{Convergence, Hypergeometric, Polynomial, PolynomialFactor};
-use rug::Integer;
-
-use crate::{
+use arithmetic::{
     control::{Cancelled, Control},
     parallel::join,
 };
+use job::series::{Convergence, Hypergeometric, Polynomial, PolynomialFactor};
+use rug::Integer;
 
 /// The number of leading bits of an integer that are kept. One more ulp still fits in 128 bits.
 const WIDE_BITS: u32 = 127;

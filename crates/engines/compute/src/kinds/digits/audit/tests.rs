@@ -6,15 +6,13 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
+use arithmetic::residues::{Modulus, RangeResidues};
+use digits::constants::{digits_with_witness, series_formula};
 use job::digits::Constant;
 use wire::formula::Formula;
 
 use super::*;
-use crate::{
-    constants::{digits_with_witness, series_formula},
-    kinds::CpuSeriesSums,
-    residues::{Modulus, RangeResidues},
-};
+use crate::kinds::CpuSeriesSums;
 
 /// Every built-in sum of series, with its constant and formula.
 fn built_in() -> impl Iterator<Item = (Constant, Formula, SeriesFormula)> {

@@ -3,10 +3,10 @@
 //! The sum is the only long number that an auditor creates. The auditor adds the limbs where they lie in the
 //! witness, so it copies no quotient, and no length that a witness claims can reach GMP's limit of 2^37 bits.
 
+use arithmetic::parallel::join;
 use job::series::SeriesRatio;
 
 use super::{AuditFault, witness::WitnessInt};
-use crate::parallel::join;
 
 /// An integer in the form of those in a witness, which owns its limbs.
 pub(super) struct QuotientSum {

@@ -1,0 +1,336 @@
+//! Connects a running computation to its caller. Through a [`Control`], the caller cancels the computation,
+//! reads its progress and phase timings, and learns of hardware faults.
+
+use std::{
+    any::Any,
+    sync::{
+        Arc, Mutex, OnceLock, PoisonError,
+        atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use job::pieces::PieceSource;
+use rug::Integer;
+use wire::domain::Engine;
+
+use crate::{
+    card::{CardError, CardWorkspace, LongCard, product_work},
+    checkpoint::Checkpoints,
+    thresholds::Thresholds,
+};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("the computation was cancelled")]
+pub struct Cancelled;
+
+/// The kind of operation whose result is checked modulo a prime.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Site {
+    /// A leaf of a binary splitting or of a product tree.
+    Leaf,
+    /// The merge of two adjacent subtrees.
+    Merge,
+    Division,
+    Root,
+    /// Any other big-integer product, sum or shift.
+    Arithmetic,
+    RadixConversion,
+}
+
+impl Site {
+    pub const ALL: [Self; 6] =
+        [Self::Leaf, Self::Merge, Self::Division, Self::Root, Self::Arithmetic, Self::RadixConversion];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Leaf => "leaf of a product tree",
+            Self::Merge => "merge of two subtrees",
+            Self::Division => "division",
+            Self::Root => "root",
+            Self::Arithmetic => "arithmetic",
+            Self::RadixConversion => "radix conversion",
+        }
+    }
+}
+
+/// A result failed its residue check twice, so this machine's CPU or memory is faulty, overclocked or
+/// overheated.
+///
+/// The caller must not give this machine any further work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "this machine computes wrongly: the result of a {} failed its check modulo the prime {prime}, and so did its \
+     retry; take the machine out of service and test its memory and CPU",
+    site.name()
+)]
+pub struct HardwareFault {
+    pub site: Site,
+    pub prime: u64,
+}
+
+/// Why a checked computation ended early.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Interrupted {
+    #[error(transparent)]
+    Cancelled(#[from] Cancelled),
+    #[error(transparent)]
+    Hardware(#[from] HardwareFault),
+    #[error("the card has failed, and the numbers on it are lost")]
+    CardLost,
+}
+
+/// The card of a computation.
+#[derive(Debug)]
+pub struct AttachedCard {
+    pub workspace: CardWorkspace,
+    /// Chooses the prime modulo which the card's results are checked.
+    pub seed: [u8; 32],
+}
+
+/// Injects a fault: flips one bit of a result before the result is checked, as faulty hardware would.
+///
+/// Tests and operators use a drill to confirm that each check in the engine detects a fault. If
+/// `checks_enabled` is false, the fault reaches the vote or an audit. A default [`Control`] has no drill.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FaultDrill {
+    pub site: Site,
+    /// The index, from 0, of the result to corrupt among those at `site`.
+    pub result_index: u64,
+    /// The index of the bit to flip, from the least significant bit and modulo the result's bit length.
+    pub bit: u64,
+    /// Whether the retry is corrupted too.
+    pub repeats: bool,
+    /// Whether the engine's own residue checks run.
+    pub checks_enabled: bool,
+}
+
+/// A handle shared by a computation and its caller. Clones refer to the same state.
+#[derive(Debug, Clone, Default)]
+pub struct Control(Arc<ControlState>);
+
+#[derive(Debug, Default)]
+struct ControlState {
+    cancelled: AtomicBool,
+    has_low_thresholds: AtomicBool,
+    permille: AtomicU16,
+    phases: Mutex<Vec<Phase>>,
+    drill: Option<FaultDrill>,
+    /// The number of results so far at the drill's site.
+    site_results: AtomicU64,
+    failed_checks: AtomicU64,
+    checkpoints: OnceLock<Checkpoints>,
+    card: OnceLock<AttachedCard>,
+    is_card_abandoned: AtomicBool,
+    card_work: AtomicU64,
+    host_work: AtomicU64,
+    extension: OnceLock<Box<dyn Any + Send + Sync>>,
+    pieces: OnceLock<Arc<dyn PieceSource>>,
+}
+
+/// A named part of a computation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Phase {
+    pub name: &'static str,
+    /// Wall-clock time.
+    pub elapsed: Duration,
+}
+
+impl Control {
+    pub fn with_drill(drill: FaultDrill) -> Self {
+        Self(Arc::new(ControlState { drill: Some(drill), ..ControlState::default() }))
+    }
+
+    /// Makes a computation that has not begun treat short numbers as it treats long ones, so that a test reaches
+    /// every path with some thousand digits. The outcome is the same.
+    pub fn lower_thresholds(&self) {
+        self.0.has_low_thresholds.store(true, Ordering::Relaxed);
+    }
+
+    #[inline]
+    pub fn thresholds(&self) -> &'static Thresholds {
+        if self.0.has_low_thresholds.load(Ordering::Relaxed) { &Thresholds::LOW } else { &Thresholds::TUNED }
+    }
+
+    /// Makes computations that support checkpoints write them and resume from them. Only the first call has
+    /// an effect.
+    pub fn set_checkpoints(&self, checkpoints: Checkpoints) {
+        let _ = self.0.checkpoints.set(checkpoints);
+    }
+
+    #[inline]
+    pub fn checkpoints(&self) -> Option<&Checkpoints> {
+        self.0.checkpoints.get()
+    }
+
+    /// Gives the long arithmetic to `card`. `seed` must be random. Only the first call has an effect.
+    pub fn set_card(&self, card: Box<dyn LongCard>, seed: [u8; 32]) {
+        let _ = self.0.card.set(AttachedCard { workspace: CardWorkspace::new(card), seed });
+    }
+
+    #[inline]
+    pub fn card(&self) -> Option<&AttachedCard> {
+        self.0.card.get().filter(|_| !self.0.is_card_abandoned.load(Ordering::Relaxed))
+    }
+
+    /// Runs `work`, which checks its result, and runs it again if that is wrong. Returns `None` if there is no card, if
+    /// the work does not fit, or if the card has stopped.
+    pub fn on_card<T>(&self, work: impl Fn(&CardWorkspace) -> Result<T, CardError>) -> Option<T> {
+        let workspace = &self.card()?.workspace;
+        while !workspace.has_stopped() {
+            let result = work(workspace);
+            let amount = workspace.take_work();
+            match result {
+                Ok(result) => {
+                    self.count_work(Engine::Gpu, amount.max(1));
+                    return Some(result);
+                }
+                Err(CardError::Wrong) => {
+                    self.count_failed_check();
+                    workspace.report_wrong_result();
+                }
+                Err(CardError::NoRoom | CardError::Stopped) => break,
+            }
+        }
+        None
+    }
+
+    pub fn card_work(&self) -> u64 {
+        self.0.card_work.load(Ordering::Relaxed)
+    }
+
+    /// Makes the CPU go on without the card and its checkpoints. The caller has discarded all that the card computed
+    /// since its work stood at `kept_work`.
+    pub fn abandon_card(&self, kept_work: u64) {
+        self.0.is_card_abandoned.store(true, Ordering::Relaxed);
+        self.0.card_work.store(kept_work, Ordering::Relaxed);
+    }
+
+    /// Counts a product of `limbs` limbs that the CPU has computed beside a card.
+    pub(crate) fn count_host_product(&self, limbs: usize) {
+        if self.0.card.get().is_some() {
+            self.count_work(Engine::Cpu, product_work(64 * limbs as u64));
+        }
+    }
+
+    /// Counts work that `engine` did for a task that has a card. Both engines count in one unit, which the task chooses.
+    pub fn count_work(&self, engine: Engine, amount: u64) {
+        let total = match engine {
+            Engine::Cpu => &self.0.host_work,
+            Engine::Gpu => &self.0.card_work,
+        };
+        total.fetch_add(amount, Ordering::Relaxed);
+    }
+
+    /// The card's share of the counted work in thousandths, rounded down. `None` if no work of a card was counted.
+    pub fn card_share_permille(&self) -> Option<u16> {
+        let card = u128::from(self.card_work());
+        let host = u128::from(self.0.host_work.load(Ordering::Relaxed));
+        (card > 0).then(|| u16::try_from(1000 * card / (card + host)).unwrap_or(1000))
+    }
+
+    /// Attaches a value that only one kind of task reads. Only the first call has an effect.
+    pub fn set_extension(&self, value: impl Any + Send + Sync) {
+        let _ = self.0.extension.set(Box::new(value));
+    }
+
+    /// Returns the attached value, if it has this type.
+    pub fn extension<T: Any>(&self) -> Option<&T> {
+        self.0.extension.get()?.downcast_ref()
+    }
+
+    /// Sets the source of the pieces that the task reads. Only the first call has an effect.
+    pub fn set_pieces(&self, pieces: Arc<dyn PieceSource>) {
+        let _ = self.0.pieces.set(pieces);
+    }
+
+    pub fn pieces(&self) -> Option<&dyn PieceSource> {
+        self.0.pieces.get().map(|pieces| &**pieces)
+    }
+
+    /// Asks the computation to stop at its next check.
+    pub fn cancel(&self) {
+        self.0.cancelled.store(true, Ordering::Relaxed);
+    }
+
+    /// A cancellation point. Computations call it at least every few hundred milliseconds.
+    ///
+    /// # Errors
+    /// [`Cancelled`] once [`Control::cancel`] has been called.
+    #[inline]
+    pub fn check(&self) -> Result<(), Cancelled> {
+        if self.0.cancelled.load(Ordering::Relaxed) { Err(Cancelled) } else { Ok(()) }
+    }
+
+    /// Reports progress in thousandths. Progress never decreases.
+    #[inline]
+    pub fn set_permille(&self, permille: u16) {
+        self.0.permille.fetch_max(permille.min(1000), Ordering::Relaxed);
+    }
+
+    /// The progress in thousandths.
+    pub fn permille(&self) -> u16 {
+        self.0.permille.load(Ordering::Relaxed)
+    }
+
+    /// Runs `work` as a named phase and records its duration. The phases of one computation run in sequence.
+    pub fn phase<T>(&self, name: &'static str, work: impl FnOnce() -> T) -> T {
+        let start = Instant::now();
+        let value = work();
+        let phase = Phase { name, elapsed: start.elapsed() };
+        self.0.phases.lock().unwrap_or_else(PoisonError::into_inner).push(phase);
+        value
+    }
+
+    /// The phases so far, in order.
+    pub fn phases(&self) -> Vec<Phase> {
+        self.0.phases.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The number of results that have failed their check, including results whose retry succeeded. If it is
+    /// not zero, the hardware should be inspected.
+    pub fn failed_checks(&self) -> u64 {
+        self.0.failed_checks.load(Ordering::Relaxed)
+    }
+
+    /// The number of results so far at the drill's site.
+    pub fn drilled_results(&self) -> u64 {
+        self.0.site_results.load(Ordering::Relaxed)
+    }
+
+    pub fn count_failed_check(&self) {
+        self.0.failed_checks.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Counts a result at `site`. Returns the bit to flip if the drill targets this result.
+    #[inline]
+    pub fn next_drill_bit(&self, site: Site) -> Option<u64> {
+        let drill = self.0.drill.as_ref().filter(|drill| drill.site == site)?;
+        let number = self.0.site_results.fetch_add(1, Ordering::Relaxed);
+        (number == drill.result_index).then_some(drill.bit)
+    }
+
+    /// Returns whether the drill disables all checks.
+    #[inline]
+    pub fn checks_disabled(&self) -> bool {
+        self.0.drill.as_ref().is_some_and(|drill| !drill.checks_enabled)
+    }
+
+    /// Flips a bit of `result` if the drill requires it. `bit` is the value that [`Control::next_drill_bit`]
+    /// returned for this result.
+    #[inline]
+    pub fn inject_fault(&self, bit: Option<u64>, is_retry: bool, result: &mut Integer) {
+        let (Some(bit), Some(drill)) = (bit, &self.0.drill) else { return };
+        if !is_retry || drill.repeats {
+            flip_bit(bit, result);
+        }
+    }
+}
+
+/// Flips the bit with index `bit` modulo the bit length of `number`, or modulo 2^32 if that is less.
+pub(crate) fn flip_bit(bit: u64, number: &mut Integer) {
+    let length = (number.significant_digits::<bool>() as u64).clamp(1, 1 << 32);
+    let bit_index = u32::try_from(bit % length).unwrap_or(0);
+    let is_set = number.get_bit(bit_index);
+    number.set_bit(bit_index, !is_set);
+}

@@ -1,0 +1,18 @@
+//! Multiplies, divides and checks long integers, and provides what every computation needs.
+//!
+//! [`product`] multiplies and divides. [`residues`] reduces large numbers modulo word-sized primes. If a computation has
+//! a [`card`], its long integers live there, and the CPU plans and checks ([`card_arithmetic`]).
+//!
+//! Every computation runs on the caller's rayon pool ([`parallel`]), reports its progress and can be cancelled between
+//! steps ([`control::Control`]). Long computations write checkpoints, so they can resume after a crash ([`checkpoint`]).
+
+pub mod card;
+pub mod card_arithmetic;
+pub mod checkpoint;
+pub mod control;
+pub mod decimal_digits;
+pub mod hashing;
+pub mod parallel;
+pub mod product;
+pub mod residues;
+pub mod thresholds;

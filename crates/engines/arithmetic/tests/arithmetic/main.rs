@@ -1,0 +1,4 @@
+//! Tests products and residues against GMP.
+
+mod products;
+mod residues;

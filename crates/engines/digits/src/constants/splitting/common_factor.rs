@@ -1,0 +1,196 @@
+//! Divides P, Q and T of a node by a factor that they share, which shortens all products above the node.
+//!
+//! The factor depends only on the number n of terms, so nothing is factorized. Let r be a prime, and let p and q
+//! each have at least d linear factors whose slope r does not divide. Of m consecutive values of such a factor,
+//! at least `floor(m / r^j)` are multiples of `r^j`, so r divides their product at least as often as it divides
+//! `m!`. P, Q and every summand of T are multiples of the product of the first m values of p and the other
+//! `n - m` values of q, for some m. So r divides them at least d times as often as it divides
+//! `m! (n - m)! = n! / binomial(n, m)`, and it divides the binomial at most `floor(log_r n)` times (Kummer).
+//!
+//! The factor has about `d (log2 n - 4)` bits for each term. The divisions cost as much as one level of merges,
+//! so they take place at one level only.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use arithmetic::{
+    control::{Interrupted, Site},
+    product::{ExactDivisor, MulBackend},
+};
+use job::series::{Hypergeometric, Polynomial};
+use rug::{Integer, ops::Pow};
+
+use super::SplitNode;
+use crate::constants::checked_int::{CheckedInt, ResidueChecks};
+
+/// The divided nodes have at most this share of the terms, so that many levels gain from them.
+const NODES_MIN: u64 = 256;
+/// Shorter nodes share too little.
+const NODE_TERMS_MIN: u64 = 1 << 10;
+/// Longer nodes would leave too many levels below them without the gain.
+const NODE_TERMS_MAX: u64 = 1 << 14;
+/// A node uses the factor for its number of terms, rounded down to this many leading bits.
+const LENGTH_BITS: u32 = 4;
+
+/// The common factors of the nodes of one tree.
+pub(super) struct CommonFactors<'s> {
+    series: &'s Hypergeometric,
+    /// The highest nodes with at most this many terms are divided.
+    pub(super) node_terms_max: u64,
+    /// By number of terms.
+    factors: Mutex<BTreeMap<u64, Arc<CommonFactor>>>,
+}
+
+struct CommonFactor {
+    factor: CheckedInt,
+    /// The factor, prepared for exact divisions.
+    divisor: ExactDivisor,
+}
+
+impl<'s> CommonFactors<'s> {
+    /// Returns `None` if a tree of `terms` terms gains nothing.
+    pub(super) fn new(series: &'s Hypergeometric, terms: u64) -> Option<Self> {
+        let node_terms_max = (terms / NODES_MIN).min(NODE_TERMS_MAX);
+        let has_slopes = [&series.p, &series.q].iter().all(|polynomial| slopes(polynomial).next().is_some());
+        (has_slopes && node_terms_max >= NODE_TERMS_MIN).then(|| Self {
+            series,
+            node_terms_max,
+            factors: Mutex::default(),
+        })
+    }
+
+    /// Divides a node of `terms` terms that has lost no factors yet, unless it is truncated.
+    pub(super) fn divide(
+        &self,
+        node: &mut SplitNode,
+        terms: u64,
+        has_p: bool,
+        checks: &ResidueChecks<'_>,
+    ) -> Result<(), Interrupted> {
+        let SplitNode { p, p_bits, qb, t, .. } = node;
+        if !(p.is_exact() && qb.is_exact() && t.is_exact()) {
+            return Ok(());
+        }
+        let bits = p.mantissa.bits().max(qb.mantissa.bits()).max(t.mantissa.bits());
+        let CommonFactor { factor, divisor } = &*self.factor(terms, bits, checks)?;
+        for number in [qb, t].into_iter().chain(has_p.then_some(p)) {
+            number.mantissa = checks.exact_quotient(Site::Merge, &number.mantissa, factor, divisor)?;
+        }
+        *p_bits = p_bits.saturating_sub(factor.bits().saturating_sub(1));
+        Ok(())
+    }
+
+    /// Frees the transforms that the divisions so far have kept.
+    pub(super) fn release(&self) {
+        self.factors
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .values()
+            .for_each(|known| known.divisor.release());
+    }
+
+    /// Returns a common factor of all nodes of `terms` terms, prepared for dividends of `bits` bits.
+    fn factor(
+        &self,
+        terms: u64,
+        bits: u64,
+        checks: &ResidueChecks<'_>,
+    ) -> Result<Arc<CommonFactor>, Interrupted> {
+        let cut = (terms.ilog2() + 1).saturating_sub(LENGTH_BITS);
+        let terms = terms >> cut << cut;
+        // The lock is not held during products, because a thread that waits for one may begin another node.
+        let factors = || self.factors.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = factors().get(&terms).cloned();
+        let factor = match known {
+            Some(known) if known.divisor.dividend_bits_max() >= bits => return Ok(known),
+            Some(known) => known.factor.clone(),
+            None => product_of_powers(&prime_powers(self.series, terms), checks)?,
+        };
+        // Leave room for the longer numbers of later terms.
+        let divisor = ExactDivisor::new(factor.value(), bits + bits / 4, MulBackend::Fast(checks.control()));
+        let known = Arc::new(CommonFactor { factor, divisor });
+        factors().insert(terms, Arc::clone(&known));
+        Ok(known)
+    }
+}
+
+/// The slope and the power of each linear factor.
+fn slopes(polynomial: &Polynomial) -> impl Iterator<Item = (i128, u64)> {
+    polynomial.factors.iter().filter_map(|factor| match factor.coefficients[..] {
+        [_, slope] => Some((slope, factor.power.into())),
+        _ => None,
+    })
+}
+
+/// The odd primes of the common factor of `terms` terms, each with its exponent.
+fn prime_powers(series: &Hypergeometric, terms: u64) -> Vec<(u64, u64)> {
+    let is_prime = |odd: &u64| (3..=odd.isqrt()).step_by(2).all(|divisor| !odd.is_multiple_of(divisor));
+    let exponent = |prime: u64| {
+        let count = |polynomial| -> u64 {
+            let coprime = slopes(polynomial).filter(|(slope, _)| slope % i128::from(prime) != 0);
+            coprime.map(|(_, power)| power).sum()
+        };
+        let of_each: u64 = (1..=terms.ilog(prime)).map(|power| terms / prime.pow(power) - 1).sum();
+        count(&series.p).min(count(&series.q)) * of_each
+    };
+    (3..=terms / 2).step_by(2).filter(is_prime).map(|prime| (prime, exponent(prime))).collect()
+}
+
+fn product_of_powers(powers: &[(u64, u64)], checks: &ResidueChecks<'_>) -> Result<CheckedInt, Interrupted> {
+    match *powers {
+        [] => Ok(checks.wrap(1)),
+        [(prime, exponent)] => {
+            let form = checks.prime().power(checks.prime().montgomery_form(prime), exponent);
+            let exponent = u32::try_from(exponent).unwrap_or(u32::MAX);
+            checks.compute_checked(Site::Merge, form, |_| Integer::from(prime).pow(exponent))
+        }
+        _ => {
+            let (low, high) = powers.split_at(powers.len() / 2);
+            checks.product(Site::Merge, &product_of_powers(low, checks)?, &product_of_powers(high, checks)?)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use arithmetic::control::Control;
+    use job::series::PolynomialFactor;
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::constants::terms::Terms;
+
+    fn polynomial() -> impl Strategy<Value = Polynomial> {
+        let factor = (prop::collection::vec(-30_i128..30, 1..4), 1_u8..4)
+            .prop_map(|(coefficients, power)| PolynomialFactor { coefficients, power });
+        (1_i128..50, prop::collection::vec(factor, 0..5))
+            .prop_map(|(constant, factors)| Polynomial { constant, factors })
+    }
+
+    fn factor(series: &Hypergeometric, terms: u64) -> Integer {
+        let control = Control::default();
+        product_of_powers(&prime_powers(series, terms), &ResidueChecks::new(&control)).unwrap().into_value()
+    }
+
+    #[test]
+    fn a_thousand_terms_of_pi_share_more_than_fifteen_bits_each() {
+        let [p, q, a, b] = ["-(6*k-5)*(2*k-1)*(6*k-1)", "10939058860032000*k^3", "1", "1"]
+            .map(|text| Polynomial::parse(text).unwrap());
+        assert!(factor(&Hypergeometric { first: 1, plus: 0, p, q, a, b }, 1_000).significant_bits() > 15_000);
+    }
+
+    proptest! {
+        #[test]
+        fn the_factor_divides_every_node_with_enough_terms(
+            [p, q, a, b] in [polynomial(), polynomial(), polynomial(), polynomial()],
+            (from, terms, more) in (0_u64..5_000, 1_u64..200, 0_u64..3),
+        ) {
+            let series = Hypergeometric { first: 0, plus: 0, p, q, a, b };
+            let factor = factor(&series, terms);
+            let leaf = Terms::new(&series).leaf(from, from + terms + more);
+            prop_assert!([leaf.p, leaf.qb, leaf.t].iter().all(|number| number.is_divisible(&factor)));
+        }
+    }
+}

@@ -1,0 +1,10 @@
+//! Tests digits against known values and simple references, also under faults and interruptions.
+
+mod cards;
+mod checkpoints;
+mod constants;
+mod digit_extraction;
+mod faults;
+mod fixtures;
+mod long_numbers;
+mod series;

@@ -1,0 +1,183 @@
+//! Evaluates expressions. An equality is proven only if both sides are exact. Otherwise the sides are either
+//! proven to differ or reported to agree to a number of digits.
+//!
+//! The input is parsed by [`expression`] and compiled to flat code (`code`), which `evaluator` runs. Rational terms are
+//! evaluated exactly, and other terms are compiled to code that computes enclosures (`term`, `enclosed`). Two sides are
+//! compared until they are proven to differ or agree to the requested number of digits (`relation`). Checksums depend
+//! on which values are *exact*, so this list is part of the language:
+//!
+//! - numbers as they are written, and `+ - * / // %` and unary minus of exact values;
+//! - `x ^ y` with an integer y, and with a fraction y where x is not negative and the root is rational; `0^0` is 1;
+//! - `sqrt` and `root` where they are rational; `log(x)` and `log(x, b)` where they are integers; `ln(1)`;
+//! - exp, cos, cosh at 0 (1), sin, tan, asin, atan, sinh, tanh at 0 and acos at 1 (0);
+//! - abs, floor, ceil, round, min, max, and every function of integers, of exact values;
+//! - gamma at positive integers, zeta at integers up to 0, erf and li at 0, and agm of equal values or of 0;
+//! - floor, ceil, round, `prime_pi` and `//` of any value, once an enclosure leaves only one integer;
+//! - min and max of an exact and an enclosed value, if 128 bits prove that the exact one is the result;
+//! - `count`, `steps`, and every other form whose terms, branch or last value are exact.
+//!
+//! Everything else is *enclosed* in an interval: constants, real functions, and any value computed from an enclosed
+//! value. Enclosures use MPFR with outward rounding. The precision starts at 128 bits and doubles up to
+//! `4096 + 4 * (10 * D / 3 + 1)` bits for D digits. Exact sides compare as true or false. Other sides are
+//! either proven to differ after k < D digits, or agree to D digits, which is never reported as "true". An
+//! operation is refused if the maximum precision cannot show that it is defined, for example that a divisor
+//! is nonzero.
+//!
+//! Two sides agree to k digits, where k is the floor of `-log10(|a - b| / max(|a|, |b|))` and at least 0. If
+//! cancellation hides these digits, a share of the budget goes into higher precisions. Where that fails too, the answer
+//! gives the digits that are proven or, if there is none, a power of ten that bounds both sides. So does the answer for
+//! sides of which neither can be told from zero.
+//!
+//! # Forms
+//!
+//! - `let` and a call of a user's function evaluate their values first, and refuse an undefined one even if it is unused.
+//! - The bounds of a range are exact integers. An empty range gives 0, 1, false or true, and `min` and `max` refuse it.
+//! - `exists` and `all` stop at the point that decides, and are unknown if only an unknown point could (`truth`).
+//! - Every other unknown condition is refused, except the filter of a `count` where the body is false.
+//! - A sum of thousands of enclosed terms and a long iteration of enclosed values keep only 28 digits more than are
+//!   compared (`sharing`).
+//!
+//! # Work
+//!
+//! A work budget refuses an expensive operation before it runs, with the same refusal on every machine (`work`). The
+//! refusal estimates which factor of work would do (`advice`). Steps on small integers have the flat costs of
+//! [`crate::words`]. In addition, a reducer costs a step each time that the bounds of a variable are evaluated, for each
+//! value of a variable other than the last, and for each term that it combines.
+//!
+//! # Evaluators
+//!
+//! Any two evaluators that produce an answer produce the same one:
+//!
+//! | evaluator | purpose |
+//! |---|---|
+//! | `exact` | only exact sides can be proven equal |
+//! | `enclosed` | irrational values can only be bounded by intervals |
+//! | `residue` | an integer equation too large for memory may still be disproven modulo primes |
+//! | [`crate::routine`] | a scan evaluates one body at billions of points, and leaves only the hard ones to `point` |
+//! | `integers` | most checks are short, and evaluating them while parsing is faster than building the parsed form |
+//!
+//! The module comment of `evidence` defines the checksum of the values behind an answer.
+
+mod accumulator;
+mod advice;
+mod batched_range;
+mod bernoulli;
+mod code;
+mod digits;
+mod enclosed;
+mod evaluator;
+mod evidence;
+mod exact;
+mod exact_function;
+pub(crate) mod history;
+mod integers;
+mod interval;
+mod interval_function;
+mod literal;
+mod loops;
+mod multiplicative;
+pub(crate) mod point;
+mod predicate;
+mod prime;
+mod prime_count;
+mod relation;
+mod residue;
+mod rules;
+mod sharing;
+mod special;
+mod term;
+mod truth;
+mod value;
+mod variables;
+mod wide;
+mod work;
+
+use arithmetic::control::{Cancelled, Control};
+use expression::{Expression, Statement, parse};
+use job::expressions::{Answer, RefusalKind, Words};
+use wire::limits::WORK_UNITS_MAX;
+
+use self::{
+    code::CodeBuilder,
+    evaluator::Evaluator,
+    evidence::{DigestEvidence, Evidence},
+    term::Arithmetic,
+    truth::Truth,
+    variables::Variables,
+    work::{WorkBudget, malformed},
+};
+
+pub use self::rules::AnswerRules;
+pub use self::{
+    evidence::{MixedEvidence, range_checksum},
+    integers::IntegerAnswers,
+    work::EvalStop,
+};
+
+/// Answers one expression.
+///
+/// A range statement is answered as one expression if it has at most [`wire::limits::TASK_RANGE_VALUES_MAX`] values.
+///
+/// # Errors
+/// Returns [`Cancelled`] if the task is cancelled. Any other failure, including a parse error, is an answer.
+pub fn answer(text: &str, rules: AnswerRules, control: &Control) -> Result<Answer, Cancelled> {
+    control.check()?;
+    if let Some(answer) = IntegerAnswers::default().answer(text) {
+        return Ok(answer);
+    }
+    answer_generally(text, rules, control)
+}
+
+/// Like [`answer`], but skips the integer fast path. The result must be the same.
+///
+/// # Errors
+/// If the computation is cancelled.
+pub fn answer_generally(text: &str, rules: AnswerRules, control: &Control) -> Result<Answer, Cancelled> {
+    let outcome = match history::parser(rules.answers).unwrap_or(parse)(text) {
+        Ok(Statement::Plain(expression)) => match answer_plain(&expression, rules, control) {
+            Err(EvalStop::Refused(first)) => {
+                residue::retry_modulo_primes(text, &expression, *first, rules, control)
+            }
+            other => other,
+        },
+        Ok(Statement::Range(statement)) => batched_range::answer(statement, rules, control),
+        // A plan makes scan tasks of these, so only a faulty coordinator puts one into a batch.
+        Ok(Statement::Scan(_)) => Err(work::refuse(RefusalKind::Type, Words::ScanInBatch)),
+        Err(error) => Ok(Answer::Refused(history::parse_refusal(rules.answers, &error))),
+    };
+    match outcome {
+        Ok(Answer::Refused(refusal)) => {
+            Ok(Answer::Refused(history::canonical_refusal(rules.answers, refusal)))
+        }
+        Ok(answer) => Ok(answer),
+        Err(EvalStop::Refused(refusal)) => {
+            Ok(Answer::Refused(history::canonical_refusal(rules.answers, *refusal)))
+        }
+        Err(EvalStop::Cancelled(cancelled)) => Err(cancelled),
+    }
+}
+
+fn answer_plain(expression: &Expression, rules: AnswerRules, control: &Control) -> Result<Answer, EvalStop> {
+    let headers = expression.headers();
+    let mut builder = CodeBuilder::new(rules.answers, &headers);
+    let start = builder.add(expression, 0);
+    let code = builder.finish();
+    let arithmetic = Arithmetic::new(rules, WorkBudget::new(rules.budget_units(WORK_UNITS_MAX), control));
+    let variables = Variables::new(&[], &[]);
+    if expression.is_value() {
+        let mut evaluator = Evaluator::new(&code, arithmetic, variables, Evidence::Ignored);
+        let value = evaluator.value_text(start)?;
+        let answer = Answer::Value { text: value.text, exact: value.is_exact };
+        return Ok(answer.with_notes(evaluator.coverage().notes(&headers)));
+    }
+    let evidence = Evidence::Digest(Box::new(DigestEvidence::new()));
+    let mut evaluator = Evaluator::new(&code, arithmetic, variables, evidence);
+    let truth = evaluator.truth(start)?;
+    let checksum = evaluator.evidence().checksum().ok_or_else(malformed)?;
+    let answer = match truth {
+        Truth::True => Answer::True { checksum },
+        Truth::False(equal_digits) => Answer::False { equal_digits, checksum },
+        Truth::Unknown(reason) => reason.answer(rules.digits(), checksum),
+    };
+    Ok(answer.with_notes(evaluator.coverage().notes(&headers)))
+}

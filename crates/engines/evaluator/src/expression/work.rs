@@ -1,0 +1,190 @@
+//! Defines the work budget that bounds the cost of an expression, and the ways an evaluation can stop.
+//!
+//! Every operation is charged *before* it runs, in units that are a pure function of its operand sizes. An
+//! expensive operation is therefore refused without running, and every machine refuses at the same step with
+//! the same message. Nothing here measures time. A unit is about a nanosecond on one core of a typical
+//! machine, but only the count matters.
+
+use arithmetic::control::{Cancelled, Control};
+use job::expressions::{Message, Refusal, RefusalKind, Words};
+use rug::{Integer, Rational};
+use wire::limits::EXACT_BITS_MAX;
+
+/// The reason that an evaluation ends without a value.
+#[derive(Debug)]
+pub enum EvalStop {
+    /// The expression is refused, identically on every machine.
+    Refused(Box<Refusal>),
+    Cancelled(Cancelled),
+}
+
+impl From<Cancelled> for EvalStop {
+    fn from(cancelled: Cancelled) -> Self {
+        Self::Cancelled(cancelled)
+    }
+}
+
+pub(super) fn refuse(kind: RefusalKind, message: impl Into<Message>) -> EvalStop {
+    EvalStop::Refused(Box::new(Refusal { kind, message: message.into() }))
+}
+
+/// Returns the refusal for something that the parser never emits, such as a step without its operands.
+#[cold]
+pub(super) fn malformed() -> EvalStop {
+    refuse(RefusalKind::Syntax, Words::Malformed)
+}
+
+/// A charge that a budget has refused.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct DeniedCharge {
+    pub(super) limit: u64,
+    pub(super) spent: u64,
+    /// The charge, and any further work that is known to follow it.
+    pub(super) denied: u64,
+}
+
+/// The remaining work budget of an evaluation.
+#[derive(Debug)]
+pub(super) struct WorkBudget<'c> {
+    control: &'c Control,
+    limit: u64,
+    remaining: u64,
+    denied: Option<u64>,
+}
+
+impl<'c> WorkBudget<'c> {
+    /// Creates a budget of `limit` units. Every charge also checks `control` for cancellation.
+    pub(super) fn new(limit: u64, control: &'c Control) -> Self {
+        Self { control, limit, remaining: limit, denied: None }
+    }
+
+    /// Charges for an operation that is about to run.
+    #[inline]
+    pub(super) fn charge(&mut self, units: u64) -> Result<(), EvalStop> {
+        self.control.check()?;
+        match self.remaining.checked_sub(units) {
+            Some(left) => {
+                self.remaining = left;
+                Ok(())
+            }
+            None => Err(self.deny(units)),
+        }
+    }
+
+    /// Returns the refusal for a charge of `units`.
+    #[cold]
+    pub(super) fn deny(&mut self, units: u64) -> EvalStop {
+        self.denied = Some(units);
+        refuse(RefusalKind::Work, Words::TooMuchWork.of([Message::shown(self.limit)]))
+    }
+
+    /// If a charge was refused, notes that the work since `spent_before` and that charge together are needed `times`
+    /// times.
+    pub(super) fn multiply_need(&mut self, spent_before: u64, times: u64) {
+        let done = self.spent() - spent_before;
+        if let Some(denied) = &mut self.denied {
+            *denied = denied.saturating_add(done).saturating_mul(times).saturating_sub(done);
+        }
+    }
+
+    pub(super) fn denied_charge(&self) -> Option<DeniedCharge> {
+        self.denied.map(|denied| DeniedCharge { limit: self.limit, spent: self.spent(), denied })
+    }
+
+    pub(super) fn spent(&self) -> u64 {
+        self.limit - self.remaining
+    }
+
+    pub(super) fn remaining(&self) -> u64 {
+        self.remaining
+    }
+
+    /// Runs an optional computation with `1 / shares` of the remaining budget. Returns `None` if the
+    /// computation exhausts that share or is refused for any other reason.
+    pub(super) fn attempt<T>(
+        &mut self,
+        shares: u64,
+        attempt: impl FnOnce(&mut Self) -> Result<T, EvalStop>,
+    ) -> Result<Option<T>, EvalStop> {
+        let allowance = self.remaining / shares;
+        let mut part = Self { remaining: allowance, ..*self };
+        let result = attempt(&mut part);
+        self.remaining -= allowance - part.remaining;
+        match result {
+            Ok(found) => Ok(Some(found)),
+            Err(EvalStop::Refused(_)) => Ok(None),
+            Err(cancelled) => Err(cancelled),
+        }
+    }
+}
+
+/// Refuses a value whose size bound exceeds `EXACT_BITS_MAX`. `describe` describes the operation and its
+/// operands.
+pub(super) fn check_bits(bits: u128, describe: impl FnOnce() -> Message) -> Result<(), EvalStop> {
+    if bits <= u128::from(EXACT_BITS_MAX) {
+        return Ok(());
+    }
+    let message = Words::TooManyBits.of([describe(), rounded(bits), Message::shown(EXACT_BITS_MAX)]);
+    Err(refuse(RefusalKind::Size, message))
+}
+
+/// Formats a bit count for a message. Size estimates saturate at `u64::MAX`.
+fn rounded(bits: u128) -> Message {
+    const SPELLED_OUT_END: u128 = 1_000_000_000_000;
+    if bits < SPELLED_OUT_END {
+        Message::shown(bits)
+    } else if bits < u128::from(u64::MAX) {
+        Words::About.of([Message::shown(bits.ilog2())])
+    } else {
+        Words::MoreThan.of([Message::shown(63)])
+    }
+}
+
+/// Returns the bit length of the magnitude.
+pub(super) fn integer_bits(value: &Integer) -> u64 {
+    u64::from(value.significant_bits())
+}
+
+/// Returns the combined bit length of the numerator and the denominator.
+pub(super) fn bits(value: &Rational) -> u64 {
+    integer_bits(value.numer()) + integer_bits(value.denom())
+}
+
+fn limbs(bits: u64) -> u64 {
+    bits / 64 + 1
+}
+
+/// Returns the cost of one or two passes over a number of this size.
+pub(super) fn linear_units(bits: u64) -> u64 {
+    10 + limbs(bits)
+}
+
+/// Returns the cost of multiplying or dividing numbers of this size.
+pub(super) fn product_units(bits: u64) -> u64 {
+    let limbs = limbs(bits);
+    20 + 10 * limbs * u64::from(limbs.ilog2())
+}
+
+/// Returns the cost of a gcd of numbers of this size.
+pub(super) fn gcd_units(bits: u64) -> u64 {
+    40 + product_units(bits).saturating_mul(u64::from(limbs(bits).ilog2() + 1))
+}
+
+/// Returns the cost of an elementary function or a constant at this precision.
+pub(super) fn elementary_units(bits: u64) -> u64 {
+    let limbs = limbs(bits);
+    2_000 + product_units(bits).saturating_mul(8 + 3 * u64::from(limbs.ilog2()))
+}
+
+/// Formats a number for a message. A long number is described by its size instead.
+pub(super) fn shown(value: &Rational) -> Message {
+    const BITS_WHOLE: u64 = 100;
+    if bits(value) <= BITS_WHOLE {
+        let is_plain = *value.denom() == 1 && *value >= 0;
+        if is_plain { Message::shown(value) } else { Message::Text(format!("({value})")) }
+    } else if *value.denom() == 1 {
+        Words::LongInteger.of([Message::shown(integer_bits(value.numer()))])
+    } else {
+        Words::LongFraction.of([Message::shown(bits(value))])
+    }
+}

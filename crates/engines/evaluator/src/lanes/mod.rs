@@ -1,0 +1,74 @@
+//! Runs a [`Routine`] on the CPU, one instruction at a time for a block of points.
+//!
+//! `compile` turns the routine into steps on columns of 64-bit words (`code`), and picks each step by the bounds of its
+//! operands. A step costs a dispatch for some hundreds of points, and then runs on vectors (`kernels`) with the fastest
+//! [`InstructionSet`] of the CPU. No machine code is generated.
+//!
+//! Both sides of a branch run under masks. Most functions, and operations on several limbs that divide or may overflow, run lane by lane, for the lanes
+//! that need them (`scalar`). A loop has lanes of its own, which it refills as points leave (`runner`).
+
+mod block;
+mod code;
+mod compile;
+mod divisor;
+mod instruction_set;
+mod kernels;
+mod memory;
+mod runner;
+mod scalar;
+mod vector;
+mod wide;
+
+use std::sync::{Mutex, PoisonError};
+
+pub use self::{block::LaneResult, instruction_set::InstructionSet};
+use arithmetic::control::{Cancelled, Control};
+
+use crate::routine::{PointRun, Routine};
+
+/// A routine that is prepared for the CPU. Threads share it.
+#[derive(Debug)]
+pub struct LaneCode {
+    /// `None` if the routine needs too much memory, so that all points are deferred.
+    code: Option<code::BlockCode>,
+    instructions: InstructionSet,
+    /// The memory of earlier runs. Clearing new memory would take as long as a thousand points.
+    idle_buffers: Mutex<Vec<memory::LaneBuffers>>,
+}
+
+impl LaneCode {
+    /// Takes microseconds, so a short range does not wait for it.
+    #[must_use]
+    pub fn new(routine: &Routine) -> Self {
+        Self::with_instructions(routine, InstructionSet::fastest())
+    }
+
+    #[must_use]
+    pub fn with_instructions(routine: &Routine, instructions: InstructionSet) -> Self {
+        Self { code: compile::compile(routine), instructions, idle_buffers: Mutex::default() }
+    }
+
+    /// Runs on the calling thread, and lists up to `hits_wanted` hits. The runs have at most 2^20 points together, all
+    /// within the bounds of the routine's variables.
+    ///
+    /// # Errors
+    /// Returns [`Cancelled`] if the task is cancelled.
+    pub fn run(
+        &self,
+        runs: &[PointRun],
+        hits_wanted: usize,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
+        let Some(code) = &self.code else {
+            let points = runs.iter().map(|run| run.length).sum();
+            return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
+        };
+        let idle_buffers = || self.idle_buffers.lock().unwrap_or_else(PoisonError::into_inner);
+        let reused = idle_buffers().pop();
+        let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
+        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, control);
+        let result = block::run_blocks(code, runner, runs, hits_wanted);
+        idle_buffers().push(buffers);
+        result
+    }
+}

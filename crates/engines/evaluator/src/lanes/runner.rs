@@ -1,0 +1,180 @@
+//! Runs the steps of a frame, and moves points into and out of its loops.
+//!
+//! The points of a loop leave it at different turns. Once half of its lanes are idle, the loop returns their results to
+//! its parent, moves the remaining points to the front, and fills the free lanes with points that have not entered yet.
+//!
+//! A point that exhausts its budget most likely ends the scan with a refusal. Once several have, all later points are
+//! deferred, so that the refusal does not wait until each of them has exhausted its budget too. Lanes keep the order of
+//! their points.
+
+use arithmetic::control::{Cancelled, Control};
+
+use super::{
+    code::{Column, GROUP_LANES, LaneCall, LaneFrame, LaneLoop, Mask, MaskTest},
+    instruction_set::InstructionSet,
+    kernels::StepCursor,
+    memory::LaneMemory,
+    scalar::{PackedLanes, ScalarLanes, two_limbs},
+};
+use crate::expression::MixedEvidence;
+
+/// A loop looks for a cancellation after this many turns.
+const REPEATS_MAX: u32 = 256;
+/// Later points are deferred once this many have exhausted their budgets.
+const EXHAUSTED_POINTS_MAX: usize = 16;
+
+pub(super) struct FrameRunner<'a> {
+    pub(super) memory: LaneMemory<'a>,
+    pub(super) instructions: InstructionSet,
+    pub(super) control: &'a Control,
+    /// The checksum of the kind `Mixed` for each lane, once it has absorbed a value.
+    pub(super) mixed: Vec<Option<MixedEvidence>>,
+    packed: PackedLanes,
+    exhausted_points: usize,
+}
+
+impl<'a> FrameRunner<'a> {
+    pub(super) fn new(memory: LaneMemory<'a>, instructions: InstructionSet, control: &'a Control) -> Self {
+        Self {
+            memory,
+            instructions,
+            control,
+            mixed: Vec::new(),
+            packed: PackedLanes::default(),
+            exhausted_points: 0,
+        }
+    }
+
+    /// Returns whether all further points are deferred.
+    pub(super) fn has_given_up(&self) -> bool {
+        self.exhausted_points >= EXHAUSTED_POINTS_MAX
+    }
+
+    /// Runs the steps once, for the first `lanes` lanes.
+    pub(super) fn run_once(&mut self, frame: &LaneFrame, lanes: usize) -> Result<(), Cancelled> {
+        self.run(frame, StepCursor { next: 0, lanes, looping: 0, looping_min: 0, repeats: 0 })
+    }
+
+    fn run(&mut self, frame: &LaneFrame, mut cursor: StepCursor) -> Result<(), Cancelled> {
+        let memory = self.memory;
+        memory.select_first(frame.active, cursor.lanes, cursor.lanes);
+        memory.select_first(frame.deferred, 0, cursor.lanes);
+        loop {
+            self.control.check()?;
+            let Some((call, mask)) = self.instructions.run(memory, &frame.steps, &mut cursor) else {
+                return Ok(());
+            };
+            let selected = ScalarLanes { memory, mask, deferred: frame.deferred, lanes: cursor.lanes };
+            match &frame.calls[call as usize] {
+                LaneCall::Scalar(step) => selected.run(step, &mut self.packed),
+                LaneCall::Mix(limbs) => self.mix(*limbs, selected),
+                LaneCall::Loop(inner) => self.run_loop(inner, selected)?,
+            }
+        }
+    }
+
+    fn mix(&mut self, limbs: [Column; 2], selected: ScalarLanes<'_>) {
+        let limbs = limbs.map(|limb| self.memory.column(limb));
+        selected.for_each(|lane| match &mut self.mixed[lane] {
+            Some(state) => state.integer(two_limbs(&limbs, lane)),
+            state => *state = Some(MixedEvidence::new(two_limbs(&limbs, lane))),
+        });
+    }
+
+    fn run_loop(&mut self, inner: &LaneLoop, parent: ScalarLanes<'_>) -> Result<(), Cancelled> {
+        let memory = self.memory;
+        let frame = &inner.frame;
+        memory.subtract(inner.entering, parent.mask, parent.deferred, parent.lanes);
+        let entering = memory.groups(inner.entering, parent.lanes.div_ceil(GROUP_LANES));
+        let mut entered = 0;
+        let mut lanes = 0;
+        loop {
+            while entered < entering.len() && lanes + GROUP_LANES <= frame.capacity {
+                let groups = entered..entering.len().min(entered + (frame.capacity - lanes) / GROUP_LANES);
+                entered = groups.end;
+                let first = lanes;
+                for column in &inner.inputs {
+                    lanes = self.instructions.compress(
+                        memory,
+                        column.inner,
+                        first,
+                        column.outer,
+                        inner.entering,
+                        groups.clone(),
+                    );
+                }
+            }
+            if lanes == 0 {
+                return Ok(());
+            }
+            let looping_min = if lanes > GROUP_LANES { lanes / 2 } else { 0 };
+            self.run(frame, StepCursor { next: 0, lanes, looping: 0, looping_min, repeats: REPEATS_MAX })?;
+            if let Some(last) = self.defer(inner, lanes, parent) {
+                lanes = last + 1;
+                entered = entering.len();
+            }
+            self.retire(inner, lanes, parent);
+            let groups = 0..lanes.div_ceil(GROUP_LANES);
+            for column in &inner.inputs {
+                lanes = self.instructions.compress(
+                    memory,
+                    column.inner,
+                    0,
+                    column.inner,
+                    frame.active,
+                    groups.clone(),
+                );
+            }
+        }
+    }
+
+    /// Tells the parent of the deferred points. If it gives up on all later points, it returns the last lane to keep.
+    fn defer(&mut self, inner: &LaneLoop, lanes: usize, parent: ScalarLanes<'_>) -> Option<usize> {
+        let memory = self.memory;
+        let origins = memory.words(inner.origin, lanes);
+        let units = memory.words(inner.units, lanes);
+        let mut last = None;
+        memory.for_each_lane(inner.frame.deferred, None, lanes, |lane| {
+            memory.insert(parent.deferred, lane_of(origins[lane].get()));
+            if units[lane].get() > inner.units_max {
+                self.exhausted_points += 1;
+                last = last.or(self.has_given_up().then_some(lane));
+            }
+        });
+        for later in lane_of(origins[last?].get())..parent.lanes {
+            memory.insert(parent.deferred, later);
+        }
+        last
+    }
+
+    /// Returns the points that have left the loop, or are deferred, to its parent. Only the others stay active.
+    fn retire(&self, inner: &LaneLoop, lanes: usize, parent: ScalarLanes<'_>) {
+        let memory = self.memory;
+        let frame = &inner.frame;
+        memory.select_first(inner.leaving, lanes, lanes);
+        let [active, occupied] =
+            [frame.active, inner.leaving].map(|mask| MaskTest { mask, is_inverted: false });
+        memory.intersect(frame.active, active, occupied, lanes);
+        memory.subtract(frame.active, frame.active, frame.deferred, lanes);
+        memory.subtract(inner.leaving, inner.leaving, frame.active, lanes);
+        let leave = |target: Column, source: Column| {
+            let groups = 0..lanes.div_ceil(GROUP_LANES);
+            memory.words(target, self.instructions.compress(memory, target, 0, source, inner.leaving, groups))
+        };
+        let origins = leave(inner.leaving_origins, inner.origin);
+        for column in &inner.outputs {
+            let targets = memory.words(column.outer, parent.lanes);
+            for (origin, value) in origins.iter().zip(leave(inner.leaving_values, column.inner)) {
+                targets[lane_of(origin.get())].set(value.get());
+            }
+        }
+    }
+
+    pub(super) fn count(&self, mask: Mask, lanes: usize) -> usize {
+        self.instructions.count(self.memory, mask, lanes)
+    }
+}
+
+fn lane_of(origin: i64) -> usize {
+    usize::try_from(origin).expect("an origin is the index of a lane")
+}

@@ -1,0 +1,11 @@
+//! Answers expressions, and scans statements over many points.
+//!
+//! [`mod@expression`] evaluates exactly or with enclosures, and defines every answer. [`scan`] evaluates a statement at
+//! many points. It compiles the integer part to a [`routine`], which runs in the CPU's vector [`lanes`] or on a card.
+//! [`words`] has the functions on small integers that all of them share.
+
+pub mod expression;
+pub mod lanes;
+pub mod routine;
+pub mod scan;
+pub mod words;

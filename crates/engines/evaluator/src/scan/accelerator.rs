@@ -1,0 +1,95 @@
+//! Defines what a GPU offers to a scan.
+
+use arithmetic::control::Cancelled;
+
+use crate::routine::{PointRun, PointTotals, Routine};
+
+/// A device that runs routines, and leaves the rest to the CPU.
+pub trait Accelerator {
+    type Error: From<Cancelled>;
+
+    /// Prepares `routine` for about `points` points. Returns `None` if the CPU should compute them.
+    ///
+    /// # Errors
+    /// Fails if the device does.
+    fn batch_shape(&self, routine: &Routine, points: u128) -> Result<Option<BatchShape>, Self::Error>;
+
+    /// Returns a report for each run. `on_cpu` returns the true report of a run, which is never `Deferred`.
+    ///
+    /// # Errors
+    /// Fails if the device does, or if the CPU contradicts it.
+    fn run(
+        &self,
+        routine: &Routine,
+        runs: &[PointRun],
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Self::Error>;
+
+    /// Like [`Accelerator::run`], for runs that it has just deferred, with a wider routine.
+    ///
+    /// # Errors
+    /// Fails as [`Accelerator::run`] does.
+    fn rerun(
+        &self,
+        routine: &Routine,
+        runs: &[PointRun],
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Self::Error> {
+        self.run(routine, runs, on_cpu)
+    }
+
+    /// Is called before the CPU computes points that have no routine.
+    ///
+    /// # Errors
+    /// Fails if the outcome must be the device's own.
+    fn allow_cpu(&self) -> Result<(), Self::Error> {
+        Ok(())
+    }
+
+    /// Is called once, when the outcome of a task is complete.
+    ///
+    /// # Errors
+    /// Fails if the outcome does not count as the device's own.
+    fn finish(&self) -> Result<(), Self::Error> {
+        Ok(())
+    }
+}
+
+/// The most that the next call of [`Accelerator::run`] takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BatchShape {
+    /// At most 2^20.
+    pub run_length: u32,
+    pub runs: usize,
+    pub points: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PointRunReport {
+    /// Every point is settled, and none ends the scan.
+    Settled(PointTotals),
+    /// The run has a counterexample, or from the CPU also a refused or unsettled point.
+    Ends,
+    Deferred,
+}
+
+/// Leaves everything to the CPU.
+#[derive(Debug, Clone, Copy)]
+pub struct CpuOnly;
+
+impl Accelerator for CpuOnly {
+    type Error = Cancelled;
+
+    fn batch_shape(&self, _routine: &Routine, _points: u128) -> Result<Option<BatchShape>, Cancelled> {
+        Ok(None)
+    }
+
+    fn run(
+        &self,
+        _routine: &Routine,
+        runs: &[PointRun],
+        on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
+    ) -> Result<Vec<PointRunReport>, Cancelled> {
+        runs.iter().map(on_cpu).collect()
+    }
+}

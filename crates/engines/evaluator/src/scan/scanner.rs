@@ -1,0 +1,422 @@
+//! Takes the points of a block in batches, and spreads each over the threads or hands it to an accelerator. Parts are
+//! merged in order, so neither the size of a batch nor the number of threads changes the result.
+
+use std::{
+    collections::VecDeque,
+    ops::RangeInclusive,
+    sync::atomic::{AtomicUsize, Ordering},
+    time::{Duration, Instant},
+};
+
+use arithmetic::{
+    control::{Cancelled, Control},
+    parallel::note_helpers,
+};
+use expression::{Goal, NamedHeader, Scan};
+use rayon::prelude::*;
+use rug::Integer;
+
+use super::{
+    accelerator::{Accelerator, BatchShape, PointRunReport},
+    chunk::{ChunkScanner, RoutineTiers, points_in},
+    part::ScanPart,
+    walk::{PointRow, PointWalk},
+};
+use crate::{
+    expression::{AnswerRules, EvalStop, point::PointEvaluator},
+    routine::{ChecksumKind, IntegerBounds, PointRun, Routine, RoutineSource},
+};
+
+/// A batch on the CPU has this many chunks for each thread, so that the threads end together.
+const CHUNKS_PER_THREAD: u32 = 4;
+/// The first chunks are short, so a statement that fails at once is answered at once.
+const FIRST_CHUNK_POINTS: u32 = 8;
+/// A routine takes about as long for this many points as for fewer.
+const LANE_CHUNK_POINTS_MIN: u32 = 128;
+/// A short batch is not split into smaller chunks than this, since a loop ends each chunk with mostly idle lanes.
+const SPLIT_POINTS_MIN: u32 = 1 << 12;
+const CHUNK_POINTS_MAX: u32 = 1 << 18;
+/// Bounds the memory of a batch whose rows are short.
+const CHUNK_RUNS_MAX: usize = 1 << 10;
+/// Chunks grow while a batch takes less than this.
+const BATCH_TIME: Duration = Duration::from_millis(100);
+/// An accelerator gets the wide routine once it defers more than one in this many runs.
+const DEFERRED_SHARE_MAX: usize = 8;
+
+/// Scans the blocks of one task.
+pub(super) struct BlockScanner<'s> {
+    scan: &'s Scan,
+    evaluator: PointEvaluator<'s>,
+    checksum: ChecksumKind,
+    /// The headers whose coverage is recorded.
+    headers: Vec<NamedHeader<'s>>,
+    point_units: u64,
+    positions: RangeInclusive<u128>,
+    control: &'s Control,
+}
+
+/// What a scanner has learned about its task. It affects only the speed.
+#[derive(Debug)]
+pub(super) struct ScanTuning {
+    uses_routines: bool,
+    /// The values of each variable for which `tiers` is valid. Empty before the first batch.
+    sides: Vec<RangeInclusive<i128>>,
+    tiers: RoutineTiers,
+    /// The index of the routine that the accelerator gets.
+    accelerated: usize,
+    chunk_points: u32,
+    /// The positions of the task's blocks after the current one.
+    pub(super) later_blocks: Vec<RangeInclusive<u128>>,
+    /// The next blocks, if an accelerator has run them together with an earlier one.
+    ahead: VecDeque<AcceleratedBatch>,
+}
+
+/// The runs that a walk gives for `shape`, and an accelerator's reports on them.
+#[derive(Debug)]
+struct AcceleratedBatch {
+    shape: BatchShape,
+    runs: Vec<PointRun>,
+    reports: Vec<PointRunReport>,
+}
+
+impl ScanTuning {
+    pub(super) fn new(uses_routines: bool) -> Self {
+        Self {
+            uses_routines,
+            sides: Vec::new(),
+            tiers: RoutineTiers::default(),
+            accelerated: 0,
+            chunk_points: FIRST_CHUNK_POINTS,
+            later_blocks: Vec::new(),
+            ahead: VecDeque::new(),
+        }
+    }
+
+    /// Sizes the chunks of the next batch by the time of the last.
+    fn pace(&mut self, elapsed: Duration, was_full: bool) {
+        let least = if self.tiers.routines.is_empty() { FIRST_CHUNK_POINTS } else { LANE_CHUNK_POINTS_MIN };
+        if was_full && (elapsed < BATCH_TIME || self.chunk_points < least) {
+            self.chunk_points = (self.chunk_points * 4).min(CHUNK_POINTS_MAX);
+        } else if elapsed > 4 * BATCH_TIME && self.chunk_points >= 2 * least {
+            self.chunk_points /= 2;
+        }
+    }
+}
+
+/// A share of a batch.
+enum BatchPiece<'r> {
+    Settled(ScanPart),
+    Open(&'r [PointRun]),
+}
+
+impl<'s> BlockScanner<'s> {
+    /// `positions` are those of the whole task.
+    pub(super) fn new(
+        scan: &'s Scan,
+        positions: RangeInclusive<u128>,
+        rules: AnswerRules,
+        point_units: u64,
+        control: &'s Control,
+    ) -> Result<Self, EvalStop> {
+        let evaluator = PointEvaluator::new(scan, rules, point_units, control)?;
+        let checksum = if rules.answers.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
+        let headers = if rules.answers.has_coverage() { scan.headers() } else { Vec::new() };
+        Ok(Self { scan, evaluator, checksum, headers, point_units, positions, control })
+    }
+
+    pub(super) fn walk(&self, positions: &RangeInclusive<u128>) -> PointWalk<'_> {
+        PointWalk::new(self.scan, &self.evaluator, positions, self.control)
+    }
+
+    /// Adds the remaining points of `walk` to `part`. Calls `after_batch` while points are left.
+    pub(super) fn scan<A: Accelerator>(
+        &self,
+        walk: &mut PointWalk<'_>,
+        part: &mut ScanPart,
+        listed_max: usize,
+        tuning: &mut ScanTuning,
+        accelerator: &A,
+        after_batch: &mut dyn FnMut(&PointWalk<'_>, &ScanPart),
+    ) -> Result<(), A::Error> {
+        part.totals.coverage |= self.evaluator.initial_coverage();
+        while part.end.is_none() {
+            let Some(row) = walk.row()? else {
+                part.end = walk.end.take();
+                break;
+            };
+            self.prepare(row, tuning);
+            let shape = match tuning.tiers.routines.get(tuning.accelerated) {
+                Some(routine) => accelerator.batch_shape(routine, self.estimated_points(&tuning.sides))?,
+                None => accelerator.allow_cpu().map(|()| None)?,
+            };
+            // A block that has been run ahead needs no new shape.
+            match shape.or(tuning.ahead.front().map(|batch| batch.shape)) {
+                Some(shape) => {
+                    let batch = self.next_accelerated(walk, shape, tuning, accelerator)?;
+                    self.add_reports(&batch.runs, batch.reports, part, listed_max, tuning)?;
+                }
+                None => self.batch_on_cpu(walk, part, listed_max, tuning)?,
+            }
+            if part.end.is_none()
+                && let Some(position) = walk.position()
+            {
+                self.report_progress(position);
+                after_batch(walk, part);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn report_progress(&self, position: u128) {
+        let done = Integer::from(position - self.positions.start());
+        let all = Integer::from(self.positions.end() - self.positions.start()) + 1_u32;
+        self.control.set_permille((done * 1000_u32 / all).to_u16().unwrap_or(1000));
+    }
+
+    /// Estimates the points of the task, as if every row were as long as the longest.
+    fn estimated_points(&self, sides: &[RangeInclusive<i128>]) -> u128 {
+        let positions = (self.positions.end() - self.positions.start()).saturating_add(1);
+        let lengths =
+            sides[self.scan.box_sides.len()..].iter().map(|side| side.end().abs_diff(*side.start()).max(1));
+        lengths.fold(positions, u128::saturating_mul)
+    }
+
+    /// Makes sure that the routines of `tuning` are valid for `row`.
+    fn prepare(&self, row: &PointRow, tuning: &mut ScanTuning) {
+        let sides = self.sides_with(row, &tuning.sides);
+        if sides != tuning.sides {
+            let routines = if tuning.uses_routines { self.routines(&sides) } else { Vec::new() };
+            tuning.accelerated = tuning.accelerated.min(routines.len().saturating_sub(1));
+            tuning.tiers = RoutineTiers::new(routines);
+            tuning.sides = sides;
+        }
+    }
+
+    /// Returns sides that hold `row`, the `earlier` sides, and the task's part of the box.
+    pub(super) fn sides_with(
+        &self,
+        row: &PointRow,
+        earlier: &[RangeInclusive<i128>],
+    ) -> Vec<RangeInclusive<i128>> {
+        let mut known = earlier.to_vec();
+        if known.is_empty() {
+            known.clone_from(&self.scan.box_sides);
+            if let Some(leading) = known.first_mut() {
+                *leading = self.scan.point_at(*self.positions.start())[0]
+                    ..=self.scan.point_at(*self.positions.end())[0];
+            }
+        }
+        let widened = row.sides().enumerate().map(|(index, side)| {
+            let other = known.get(index).unwrap_or(&side);
+            rounded_outwards(*side.start().min(other.start()), *side.end().max(other.end()))
+        });
+        widened.collect()
+    }
+
+    pub(super) fn routines(&self, sides: &[RangeInclusive<i128>]) -> Vec<Routine> {
+        let variables: Vec<IntegerBounds> =
+            sides.iter().map(|side| IntegerBounds::new(*side.start(), *side.end())).collect();
+        let source = RoutineSource {
+            scan: self.scan,
+            constants: &self.evaluator.integer_constants(),
+            variables: &variables,
+            checksum: self.checksum,
+            headers: &self.headers,
+            point_units: self.point_units,
+        };
+        source.routines()
+    }
+
+    fn chunk_scanner<'t>(&'t self, tuning: &'t ScanTuning, listed_max: usize) -> ChunkScanner<'t> {
+        ChunkScanner {
+            goal: self.scan.goal,
+            evaluator: &self.evaluator,
+            tiers: &tuning.tiers,
+            listed_max,
+            control: self.control,
+        }
+    }
+
+    fn batch_on_cpu(
+        &self,
+        walk: &mut PointWalk<'_>,
+        part: &mut ScanPart,
+        listed_max: usize,
+        tuning: &mut ScanTuning,
+    ) -> Result<(), Cancelled> {
+        let began = Instant::now();
+        let chunks = rayon::current_num_threads() * CHUNKS_PER_THREAD as usize;
+        let points = u64::from(tuning.chunk_points) * chunks as u64;
+        let shape = BatchShape { run_length: tuning.chunk_points, runs: CHUNK_RUNS_MAX * chunks, points };
+        let runs = walk.take(shape, &tuning.sides)?;
+        let taken = points_in(&runs);
+        if self.scan.goal == Goal::Product {
+            // Where a product grows too large depends on all earlier terms.
+            self.chunk_scanner(tuning, 0).scan_exactly(&runs, part)?;
+        } else {
+            let unsplit = tuning.chunk_points.min(SPLIT_POINTS_MIN);
+            let chunks = in_chunks(runs, taken.div_ceil(chunks as u64).max(unsplit.into()));
+            let pieces = chunks.iter().map(|runs| BatchPiece::Open(runs)).collect();
+            self.add_pieces(pieces, part, listed_max, tuning)?;
+        }
+        tuning.pace(began.elapsed(), taken > points / 2);
+        Ok(())
+    }
+
+    /// Takes the next batch of `walk`. A call of an accelerator has a fixed cost, so it also gets the later blocks of a
+    /// box that fit `shape`.
+    fn next_accelerated<A: Accelerator>(
+        &self,
+        walk: &mut PointWalk<'_>,
+        shape: BatchShape,
+        tuning: &mut ScanTuning,
+        accelerator: &A,
+    ) -> Result<AcceleratedBatch, A::Error> {
+        if let Some(batch) = tuning.ahead.pop_front() {
+            assert_eq!(
+                walk.take(batch.shape, &tuning.sides)?,
+                batch.runs,
+                "a block has the same runs in each walk"
+            );
+            return Ok(batch);
+        }
+        let mut runs = walk.take(shape, &tuning.sides)?;
+        let own_runs = runs.len();
+        let mut ahead = VecDeque::new();
+        let may_look_ahead = walk.position().is_none() && walk.is_box();
+        for positions in tuning.later_blocks.iter().filter(|_| may_look_ahead) {
+            let points = shape.points.saturating_sub(points_in(&runs));
+            let shape = BatchShape { points, runs: shape.runs.saturating_sub(runs.len()), ..shape };
+            if shape.runs == 0 || positions.end() - positions.start() >= u128::from(points) {
+                break;
+            }
+            let mut later = self.walk(positions);
+            let later_runs = later.take(shape, &tuning.sides)?;
+            if later.position().is_some() {
+                break;
+            }
+            runs.extend_from_slice(&later_runs);
+            ahead.push_back(AcceleratedBatch { shape, runs: later_runs, reports: Vec::new() });
+        }
+        let mut reports = self.accelerate(&runs, tuning, accelerator)?;
+        for batch in ahead.iter_mut().rev() {
+            batch.reports = reports.split_off(reports.len() - batch.runs.len());
+        }
+        tuning.ahead = ahead;
+        runs.truncate(own_runs);
+        Ok(AcceleratedBatch { shape, runs, reports })
+    }
+
+    /// Returns the accelerator's reports. If it defers many runs, it gets the wide routine for them and all later ones.
+    fn accelerate<A: Accelerator>(
+        &self,
+        runs: &[PointRun],
+        tuning: &mut ScanTuning,
+        accelerator: &A,
+    ) -> Result<Vec<PointRunReport>, A::Error> {
+        let chunks = self.chunk_scanner(tuning, 0);
+        let on_cpu = |run: &PointRun| report_on_cpu(chunks, run);
+        let routines = &tuning.tiers.routines;
+        let mut reports = accelerator.run(&routines[tuning.accelerated], runs, &on_cpu)?;
+        assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
+        let end = reports.iter().position(|report| *report == PointRunReport::Ends).unwrap_or(runs.len());
+        let deferred: Vec<usize> =
+            (0..end).filter(|index| reports[*index] == PointRunReport::Deferred).collect();
+        let widest = routines.len() - 1;
+        if tuning.accelerated < widest && deferred.len() * DEFERRED_SHARE_MAX > end {
+            let again: Vec<PointRun> = deferred.iter().map(|index| runs[*index].clone()).collect();
+            let wide_reports = accelerator.rerun(&routines[widest], &again, &on_cpu)?;
+            for (index, report) in deferred.into_iter().zip(wide_reports) {
+                reports[index] = report;
+            }
+            tuning.accelerated = widest;
+        }
+        Ok(reports)
+    }
+
+    /// Adds what an accelerator has settled. The CPU computes the other runs, and those whose hits must be listed.
+    fn add_reports(
+        &self,
+        runs: &[PointRun],
+        reports: Vec<PointRunReport>,
+        part: &mut ScanPart,
+        listed_max: usize,
+        tuning: &ScanTuning,
+    ) -> Result<(), Cancelled> {
+        let mut hits_wanted = listed_max.saturating_sub(part.listed.len()) as u64;
+        let pieces = runs.iter().zip(reports).map(|(run, report)| match report {
+            PointRunReport::Settled(totals) if totals.hits == 0 || hits_wanted == 0 => {
+                BatchPiece::Settled(ScanPart { totals, ..ScanPart::default() })
+            }
+            PointRunReport::Settled(totals) => {
+                hits_wanted = hits_wanted.saturating_sub(totals.hits);
+                BatchPiece::Open(std::slice::from_ref(run))
+            }
+            PointRunReport::Ends | PointRunReport::Deferred => BatchPiece::Open(std::slice::from_ref(run)),
+        });
+        self.add_pieces(pieces.collect(), part, listed_max, tuning)
+    }
+
+    fn add_pieces(
+        &self,
+        pieces: Vec<BatchPiece<'_>>,
+        part: &mut ScanPart,
+        listed_max: usize,
+        tuning: &ScanTuning,
+    ) -> Result<(), Cancelled> {
+        let chunks = self.chunk_scanner(tuning, listed_max.saturating_sub(part.listed.len()));
+        let first_end = AtomicUsize::new(usize::MAX);
+        let compute = |(index, piece)| match piece {
+            BatchPiece::Settled(settled) => Ok(settled),
+            // An earlier piece has ended the scan.
+            BatchPiece::Open(_) if index > first_end.load(Ordering::Relaxed) => Ok(ScanPart::default()),
+            BatchPiece::Open(runs) => chunks.scan(runs).inspect(|computed| {
+                if computed.end.is_some() {
+                    first_end.fetch_min(index, Ordering::Relaxed);
+                }
+            }),
+        };
+        let computed: Vec<Result<ScanPart, Cancelled>> =
+            pieces.into_par_iter().inspect(note_helpers()).enumerate().map(compute).collect();
+        for next in computed {
+            part.append(self.scan.goal, next?, listed_max);
+        }
+        Ok(())
+    }
+}
+
+fn report_on_cpu(chunks: ChunkScanner<'_>, run: &PointRun) -> Result<PointRunReport, Cancelled> {
+    let part = chunks.scan(std::slice::from_ref(run))?;
+    let is_settled = part.end.is_none() && part.unsettled.is_none();
+    Ok(if is_settled { PointRunReport::Settled(part.totals) } else { PointRunReport::Ends })
+}
+
+/// Regroups the points into chunks of `chunk_points`.
+fn in_chunks(runs: Vec<PointRun>, chunk_points: u64) -> Vec<Vec<PointRun>> {
+    let chunk_points = u32::try_from(chunk_points).unwrap_or(CHUNK_POINTS_MAX).max(1);
+    let mut chunks = Vec::new();
+    let mut chunk = Vec::new();
+    let mut room = chunk_points;
+    for mut run in runs {
+        while run.length > room {
+            if room > 0 {
+                chunk.push(PointRun { length: room, ..run.clone() });
+                run.first += i128::from(room);
+                run.length -= room;
+            }
+            chunks.push(std::mem::take(&mut chunk));
+            room = chunk_points;
+        }
+        room -= run.length;
+        chunk.push(run);
+    }
+    chunks.push(chunk);
+    chunks
+}
+
+/// Widens a range to powers of two, so that many tasks share a routine. A positive range stays positive.
+fn rounded_outwards(first: i128, last: i128) -> RangeInclusive<i128> {
+    let all_ones = |value: i128| if value > 0 { i128::MAX >> (value.leading_zeros() - 1) } else { 0 };
+    let first = if first < 0 { !all_ones(!first) } else { first.min(1) };
+    first..=all_ones(last)
+}

@@ -1,0 +1,14 @@
+//! Tests answers, routines and scans against known values and simple references.
+
+mod expression_answers;
+mod expression_bounds;
+mod expression_claims;
+mod expression_forms;
+mod expression_functions;
+mod expression_integers;
+mod expression_range;
+mod expression_residues;
+mod lanes;
+mod random_statements;
+mod scans;
+mod words;
