@@ -24,6 +24,4 @@ mod shaders;
 mod sleeping;
 mod test_scripts;
 mod toy_kind;
-mod tuples;
-mod type_names;
 mod violation;

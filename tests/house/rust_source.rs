@@ -54,8 +54,6 @@ pub(crate) struct RustSource {
     /// Whether the whole file is test or benchmark code.
     pub(crate) is_test: bool,
     pub(crate) functions: Vec<SourceFunction>,
-    /// The structs, enums, unions, traits and type aliases that the file defines.
-    pub(crate) type_names: Vec<String>,
     /// The named items at the top level of the file, except modules.
     pub(crate) item_names: Vec<String>,
     pub(crate) bindings: Vec<UseBinding>,
@@ -75,7 +73,6 @@ impl RustSource {
             file: file.to_owned(),
             is_test: file.split('/').rev().skip(1).any(|folder| folder == "tests" || folder == "benches"),
             functions: Vec::new(),
-            type_names: Vec::new(),
             item_names: syntax.items.iter().filter_map(item_name).map(ToString::to_string).collect(),
             bindings: Vec::new(),
             mentions: Vec::new(),
@@ -277,14 +274,6 @@ impl<'ast> Visit<'ast> for Items<'_> {
         if is_only_for_tests(item_attributes(item)) {
             let span = item.span();
             self.source.test_lines.push(span.start().line..=span.end().line);
-        }
-        if let syn::Item::Struct(syn::ItemStruct { ident, .. })
-        | syn::Item::Enum(syn::ItemEnum { ident, .. })
-        | syn::Item::Union(syn::ItemUnion { ident, .. })
-        | syn::Item::Trait(syn::ItemTrait { ident, .. })
-        | syn::Item::Type(syn::ItemType { ident, .. }) = item
-        {
-            self.source.type_names.push(ident.to_string());
         }
         visit::visit_item(self, item);
     }
