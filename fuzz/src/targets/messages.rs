@@ -9,68 +9,70 @@ use wire::{
     message::{BlobReply, CoordinatorMessage, Hello, Request, Response, Welcome, WorkerMessage},
 };
 
-use super::{FuzzResult, FuzzTarget, ROUND_TRIP, classify, encoded, message, refused, seeds};
+use super::{
+    FuzzResult, FuzzTarget, ROUND_TRIP, classify, encoded, encoded_both_ways, message, refused, seeds,
+};
 
 pub(super) const FRAMES: FuzzTarget =
     FuzzTarget { name: "frames", read: frames, seeds: frame_seeds, memory: ROUND_TRIP };
 pub(super) const OPENINGS: FuzzTarget = FuzzTarget {
     name: "openings",
     read: |bytes| classify(&message::<Opening>("opening", bytes)),
-    seeds: || encoded(&seeds::messages::openings()),
+    seeds: || encoded_both_ways(&seeds::messages::openings()),
     memory: ROUND_TRIP,
 };
 pub(super) const HELLOS: FuzzTarget = FuzzTarget {
     name: "hellos",
     read: |bytes| classify(&message::<Hello>("hello", bytes)),
-    seeds: || encoded(&seeds::messages::hellos()),
+    seeds: || encoded_both_ways(&seeds::messages::hellos()),
     memory: ROUND_TRIP,
 };
 pub(super) const WELCOMES: FuzzTarget = FuzzTarget {
     name: "welcomes",
     read: |bytes| classify(&message::<Welcome>("welcome", bytes)),
-    seeds: || encoded(&seeds::messages::welcomes()),
+    seeds: || encoded_both_ways(&seeds::messages::welcomes()),
     memory: ROUND_TRIP,
 };
 pub(super) const WORKER_MESSAGES: FuzzTarget = FuzzTarget {
     name: "worker_messages",
     read: worker_message,
-    seeds: || encoded(&seeds::messages::worker_messages()),
+    seeds: || encoded_both_ways(&seeds::messages::worker_messages()),
     memory: ROUND_TRIP,
 };
 pub(super) const COORDINATOR_MESSAGES: FuzzTarget = FuzzTarget {
     name: "coordinator_messages",
     read: |bytes| classify(&message::<CoordinatorMessage>("message of the coordinator", bytes)),
-    seeds: || encoded(&seeds::messages::coordinator_messages()),
+    seeds: || encoded_both_ways(&seeds::messages::coordinator_messages()),
     memory: ROUND_TRIP,
 };
 pub(super) const REQUESTS: FuzzTarget = FuzzTarget {
     name: "requests",
     read: |bytes| classify(&message::<Request>("request", bytes)),
-    seeds: || encoded(&seeds::messages::requests()),
+    seeds: || encoded_both_ways(&seeds::messages::requests()),
     memory: ROUND_TRIP,
 };
 pub(super) const RESPONSES: FuzzTarget = FuzzTarget {
     name: "responses",
     read: |bytes| classify(&message::<Response>("response", bytes)),
-    seeds: || encoded(&seeds::messages::responses()),
+    seeds: || encoded_both_ways(&seeds::messages::responses()),
     memory: ROUND_TRIP,
 };
 pub(super) const BLOB_REPLIES: FuzzTarget = FuzzTarget {
     name: "blob_replies",
     read: |bytes| classify(&message::<BlobReply>("blob reply", bytes)),
-    seeds: || encoded(&seeds::messages::blobs().1),
+    seeds: || encoded_both_ways(&seeds::messages::blobs().1),
     memory: ROUND_TRIP,
 };
 pub(super) const STANDINGS: FuzzTarget = FuzzTarget {
     name: "standings",
     read: |bytes| classify(&message::<LeaderStatus>("standing", bytes)),
-    seeds: || encoded(&seeds::messages::leader_statuses()),
+    seeds: || encoded_both_ways(&seeds::messages::leader_statuses()),
     memory: ROUND_TRIP,
 };
 pub(super) const GROUP_RESPONSES: FuzzTarget = FuzzTarget {
     name: "group_responses",
     read: |bytes| classify(&message::<GroupResponse>("answer of a coordinator", bytes)),
-    seeds: || encoded(&seeds::messages::group_responses()),
+    seeds: || encoded_both_ways(&seeds::messages::group_responses()),
     memory: ROUND_TRIP,
 };
 

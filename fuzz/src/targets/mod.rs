@@ -78,11 +78,24 @@ fn message<T>(label: &'static str, bytes: &[u8]) -> Result<T, DecodeError>
 where
     T: DeserializeOwned + Serialize + PartialEq + std::fmt::Debug,
 {
-    let value: T = codec::decode(label, bytes, crate::INPUT_BYTES_MAX)?;
+    let value: T = decode_side_by_side(label, bytes)?;
     let again = codec::encode(&value);
     let reread = codec::decode(label, &again, 2 * crate::INPUT_BYTES_MAX);
     assert_eq!(reread.as_ref(), Ok(&value), "a {label} changed in a round trip");
     Ok(value)
+}
+
+/// Decodes a value, and checks that rmp-serde's own reader accepts the same bytes and yields the same value.
+fn decode_side_by_side<T>(label: &'static str, bytes: &[u8]) -> Result<T, DecodeError>
+where
+    T: DeserializeOwned + PartialEq + std::fmt::Debug,
+{
+    let decoded = codec::decode(label, bytes, bytes.len());
+    let mut reference = rmp_serde::Deserializer::new(bytes);
+    reference.set_max_depth(wire::limits::DECODE_DEPTH_MAX);
+    let expected = T::deserialize(&mut reference).ok().filter(|_| reference.get_ref().is_empty());
+    assert_eq!(decoded.as_ref().ok(), expected.as_ref(), "the readers differ on a {label}");
+    decoded
 }
 
 fn classify<T, E: std::error::Error>(result: &Result<T, E>) -> FuzzResult {
@@ -90,6 +103,11 @@ fn classify<T, E: std::error::Error>(result: &Result<T, E>) -> FuzzResult {
         Ok(_) => FuzzResult::Valid,
         Err(error) => refused(error),
     }
+}
+
+/// Encodes messages with their fields by position, and by name.
+fn encoded_both_ways<T: Serialize>(values: &[T]) -> Vec<Vec<u8>> {
+    values.iter().flat_map(|value| [codec::encode(value), codec::encode_message(value)]).collect()
 }
 
 fn encoded<T: Serialize>(values: &[T]) -> Vec<Vec<u8>> {

@@ -18,7 +18,9 @@ use wire::{
     merkle::{AuditPath, ConsistencyPath, MerkleTree, TreeRoot},
 };
 
-use super::{FuzzResult, FuzzTarget, MemoryBound, ROUND_TRIP, classify, encoded, message, seeds};
+use super::{
+    FuzzResult, FuzzTarget, MemoryBound, ROUND_TRIP, classify, decode_side_by_side, encoded, message, seeds,
+};
 use crate::INPUT_BYTES_MAX;
 
 pub(super) const TASKS: FuzzTarget = FuzzTarget {
@@ -62,6 +64,7 @@ pub(super) const KEY_CHAINS: FuzzTarget = FuzzTarget {
 
 /// Decodes a task and calls the methods that a worker uses before computing it.
 fn task(bytes: &[u8]) -> FuzzResult {
+    drop(decode_side_by_side::<Task>("task", bytes));
     let result = Task::from_bytes(bytes);
     if let Ok(task) = &result {
         assert_eq!(task.to_bytes(), bytes, "a task has one encoding");
@@ -93,6 +96,7 @@ static SEEDS: LazyLock<Vec<Outcome>> = LazyLock::new(seeds::records::outcomes);
 /// Decodes an outcome and feeds it to every plan, because a majority may accept an outcome that does not fit
 /// its task.
 fn outcome(bytes: &[u8]) -> FuzzResult {
+    drop(decode_side_by_side::<Outcome>("outcome", bytes));
     let result = Outcome::from_bytes(bytes, INPUT_BYTES_MAX);
     if let Ok(outcome) = &result {
         assert_eq!(outcome.to_bytes(), bytes, "an outcome has one encoding");
@@ -159,6 +163,7 @@ fn tree_path(bytes: &[u8]) -> FuzzResult {
 }
 
 fn ledger_entry(bytes: &[u8]) -> FuzzResult {
+    drop(decode_side_by_side::<Entry>("ledger entry", bytes));
     let result = Entry::from_bytes(bytes);
     if let Ok(entry) = &result {
         assert_eq!(entry.to_bytes(), bytes, "an entry has one encoding");

@@ -4,25 +4,18 @@
 //! The generic functions are `#[inline(never)]` to shorten builds: a crate then reuses an instantiation from
 //! its dependencies instead of compiling its own.
 
+mod input;
+mod reader;
+
 use std::io;
 
-use rmp_serde::{
-    Deserializer,
-    decode::{Error, ReadRefReader},
-};
-use serde::{
-    Deserialize, Serialize,
-    de::{DeserializeOwned, IgnoredAny},
-};
+use serde::{Serialize, de::DeserializeOwned};
 
-use crate::limits::DECODE_DEPTH_MAX;
+use self::{input::ReadError, reader::Reader};
 
 /// The initial buffer capacity, which saves short values their first reallocations.
 const INITIAL_CAPACITY_BYTES: usize = 64;
 const ALWAYS_ENCODES: &str = "our own types always encode: no map with unknown length, no failing serializer";
-
-/// A deserializer that borrows from a byte slice.
-type SliceDeserializer<'b> = Deserializer<ReadRefReader<'b, [u8]>>;
 
 /// Why decoding failed. In each variant, `what` names the kind of value that was expected.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
@@ -77,33 +70,16 @@ pub fn decode<T: DeserializeOwned>(
     if bytes.len() > limit_bytes {
         return Err(DecodeError::TooLong { what, actual_bytes: bytes.len(), limit_bytes });
     }
-    let mut reader = SliceDeserializer::from_read_ref(bytes);
-    reader.set_max_depth(DECODE_DEPTH_MAX);
+    let mut reader = Reader::new(bytes);
     let value = T::deserialize(&mut reader).map_err(|error| malformed(what, &error))?;
-    if is_at_end(&mut reader) { Ok(value) } else { Err(trailing(what, bytes)) }
-}
-
-fn malformed(what: &'static str, error: &Error) -> DecodeError {
-    DecodeError::Malformed { what, reason: error.to_string() }
-}
-
-/// Returns the error for trailing bytes, with their count. [`SliceDeserializer`] does not report its
-/// position, so a second, copying reader skips the first value. Decoding that value as its real type would
-/// compile every decoder twice.
-fn trailing(what: &'static str, bytes: &[u8]) -> DecodeError {
-    let mut reader = Deserializer::new(bytes);
-    reader.set_max_depth(DECODE_DEPTH_MAX);
-    match IgnoredAny::deserialize(&mut reader) {
-        Ok(IgnoredAny) => DecodeError::Trailing { what, extra_bytes: reader.get_ref().len() },
-        Err(error) => malformed(what, &error),
+    match reader.unread_bytes() {
+        0 => Ok(value),
+        extra_bytes => Err(DecodeError::Trailing { what, extra_bytes }),
     }
 }
 
-/// Returns whether the input is exhausted. Decoding a `bool` reads one marker byte first, and reading that
-/// marker fails only at the end of the input.
-fn is_at_end(reader: &mut SliceDeserializer<'_>) -> bool {
-    let next = bool::deserialize(reader);
-    matches!(next, Err(Error::InvalidMarkerRead(error)) if error.kind() == io::ErrorKind::UnexpectedEof)
+fn malformed(what: &'static str, error: &ReadError) -> DecodeError {
+    DecodeError::Malformed { what, reason: error.to_string() }
 }
 
 /// Decodes a value whose bytes are hashed. The input must be exactly what [`encode`] returns for the value.
@@ -151,14 +127,19 @@ impl io::Write for ComparingWriter<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use proptest::prelude::*;
+    use rmp_serde::Deserializer;
+    use serde::Deserialize;
 
     use super::*;
+    use crate::limits::DECODE_DEPTH_MAX;
 
     /// Covers a list, a string, bytes, an option and an enum.
     type CodecSample = (Vec<u64>, String, serde_bytes::ByteBuf, Option<bool>, Result<u8, Option<String>>);
 
-    /// The reference decoder, which uses a copying reader. The error holds the number of trailing bytes, or
+    /// The reference decoder, which is rmp-serde alone. The error holds the number of trailing bytes, or
     /// `None` for malformed input.
     fn decode_reference<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Option<usize>> {
         let mut reader = Deserializer::new(bytes);
@@ -204,6 +185,89 @@ mod tests {
             assert_matches_reference::<Option<Vec<u8>>>(&bytes)?;
             assert_matches_reference::<String>(&bytes)?;
         }
+    }
+
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Fields {
+        a: i8,
+        #[serde(default)]
+        b: Option<Newtype>,
+    }
+
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Newtype(u8);
+
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Optional {
+        a: Option<u8>,
+    }
+
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Flattened {
+        #[serde(flatten)]
+        inner: Optional,
+    }
+
+    #[derive(Debug, PartialEq, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    enum Shapes {
+        A,
+        B { a: bool },
+        C(u8, u128),
+        D(Vec<Shapes>),
+    }
+
+    #[test]
+    fn every_short_sequence_of_tokens_is_read_as_rmp_serde_reads_it() {
+        const TOKENS: [&[u8]; 22] = [
+            b"\x00",
+            b"\x01",
+            b"\x02",
+            b"\xff",
+            b"\xd0\x01",
+            b"\xcd\x01\x00",
+            b"\xc0",
+            b"\xc3",
+            b"\xca\0\0\0\0",
+            b"\xa1a",
+            b"\xd9\x01b",
+            b"\xa1\xff",
+            b"\xc4\x01a",
+            b"\xc4\x03",
+            b"\xd4\x01\x01",
+            b"\xc1",
+            b"\x90",
+            b"\x91",
+            b"\xdc\x00\x02",
+            b"\x81",
+            b"\x82",
+            b"",
+        ];
+        let check = |bytes: &[u8]| {
+            assert_matches_reference::<Fields>(bytes)?;
+            assert_matches_reference::<Flattened>(bytes)?;
+            assert_matches_reference::<Option<Shapes>>(bytes)?;
+            assert_matches_reference::<(u8, u128)>(bytes)?;
+            assert_matches_reference::<Vec<Newtype>>(bytes)?;
+            assert_matches_reference::<BTreeMap<String, serde_bytes::ByteBuf>>(bytes)
+        };
+        for case in 0..TOKENS.len().pow(4) {
+            let bytes =
+                [0, 1, 2, 3].map(|place| TOKENS[case / TOKENS.len().pow(place) % TOKENS.len()]).concat();
+            check(&bytes).unwrap_or_else(|error| panic!("{bytes:02x?}: {error}"));
+        }
+    }
+
+    #[test]
+    fn nesting_ends_at_the_same_depth_as_in_rmp_serde() {
+        let nested = |depth: usize| [b"\x81\xa1d\x91".repeat(depth), b"\xa1a".to_vec()].concat();
+        for depth in 0..DECODE_DEPTH_MAX + 2 {
+            assert_matches_reference::<Shapes>(&nested(depth)).unwrap();
+            // An unknown field is skipped.
+            assert_matches_reference::<Optional>(&nested(depth)).unwrap();
+        }
+        assert!(decode::<Shapes>("sample", &nested(DECODE_DEPTH_MAX - 1), usize::MAX).is_ok());
+        assert!(decode::<Shapes>("sample", &nested(DECODE_DEPTH_MAX), usize::MAX).is_err());
     }
 
     #[test]
