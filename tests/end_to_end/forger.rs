@@ -75,7 +75,7 @@ impl Forgery {
             };
             let replica = ReplicaId { job: self.job(), index, task: task.id(), number: number.into() };
             let ballot = Ballot { replica, worker: key.node_id(), digest, domain, audit: None, trace: None };
-            (key.node_id(), CountedBallot { ballot: ballot.sign(&key), compute_us: 1500 })
+            (key.node_id(), CountedBallot { ballot: ballot.sign(&key).into(), compute_us: 1500 })
         };
         let by_worker: BTreeMap<_, _> = (1..=3).filter_map(|number| Some(cast(accepted?, number))).collect();
         Decided {

@@ -26,6 +26,7 @@ use super::{
     joining,
     membership::Membership,
     monitor,
+    own_proposal::OwnProposal,
     peer_service::PeerService,
     proposer::Proposer,
     recovery::{GenerationKeeper, KeeperContext},
@@ -90,6 +91,7 @@ pub struct CoordinatorConfig {
 /// The components that outlive a change of role.
 struct Services {
     disk: LocalLedger,
+    own_proposal: OwnProposal,
     peers: Arc<PeerService>,
     /// Signals that a peer wants to join this standalone coordinator.
     join_requests: mpsc::Receiver<()>,
@@ -140,6 +142,7 @@ pub(super) fn start(
     let comparing = Arc::clone(peers.generations.get_or_init(|| Arc::clone(&generations))).run();
     let services = Services {
         disk,
+        own_proposal: OwnProposal::default(),
         peers: Arc::clone(&peers),
         join_requests,
         role,
@@ -355,7 +358,13 @@ impl CoordinatorConfig {
             connection: target.connection(),
             entries_retained: LOG_ENTRIES_RETAINED,
         };
-        let ledger = SharedLedger { disk, last_batch: 0, target: target.clone(), state_dir };
+        let ledger = SharedLedger {
+            disk,
+            own: services.own_proposal.clone(),
+            last_batch: 0,
+            target: target.clone(),
+            state_dir,
+        };
         let opened = open_group(member_config, ledger, membership.is_founder, &services.stop).await;
         let Some(group) = opened.map_err(|error| out_of_service(&error))? else {
             return self.shut_down(services, Ok(())).await;
@@ -497,7 +506,12 @@ impl CoordinatorConfig {
         }
         let proposing = TaskTracker::new();
         let open = || {
-            let proposer = Proposer::start(group.clone(), services.disk.clone(), &proposing);
+            let proposer = Proposer::start(
+                group.clone(),
+                services.disk.clone(),
+                services.own_proposal.clone(),
+                &proposing,
+            );
             Ok(Box::new(proposer.map_err(RestoreError::Ledger)?) as Box<dyn Committer>)
         };
         let term_leader = tokio::task::block_in_place(|| self.begin_term(services, open))

@@ -39,6 +39,7 @@ mod lifecycle;
 mod membership;
 mod monitor;
 pub(crate) mod own_address;
+mod own_proposal;
 mod peer_service;
 mod peers;
 mod proposer;

@@ -14,6 +14,7 @@ use tokio_util::task::TaskTracker;
 use transport::task;
 use wire::limits::INPUT_QUEUE_MAX;
 
+use super::own_proposal::{OwnProposal, ProposedBatch};
 use crate::server::local_ledger::LocalLedger;
 
 /// Batches are merged into one proposal up to about this size. A proposal must reach the followers before the
@@ -39,14 +40,19 @@ impl Proposer {
     ///
     /// # Errors
     /// Fails if the ledger cannot be read.
-    pub(super) fn start(group: Group, disk: LocalLedger, tasks: &TaskTracker) -> Result<Self, LedgerError> {
+    pub(super) fn start(
+        group: Group,
+        disk: LocalLedger,
+        own: OwnProposal,
+        tasks: &TaskTracker,
+    ) -> Result<Self, LedgerError> {
         let pending = PendingTree::of(disk.reader())?;
         let (queue, batches) = mpsc::channel(INPUT_QUEUE_MAX);
         let (progress_sender, progress) =
             watch::channel(CommitProgress { batches: 0, head: disk.head(), failed: None });
         let reader = disk.reader().clone();
         tasks.spawn(task::boxed(
-            ProposalTask { group, disk, pending, progress: progress_sender }.run(batches),
+            ProposalTask { group, disk, pending, own, progress: progress_sender }.run(batches),
         ));
         Ok(Self { queue, submitted: 0, progress, reader })
     }
@@ -80,6 +86,7 @@ struct ProposalTask {
     disk: LocalLedger,
     /// The ledger's tree including all proposed entries.
     pending: PendingTree,
+    own: OwnProposal,
     progress: watch::Sender<CommitProgress>,
 }
 
@@ -119,7 +126,9 @@ impl ProposalTask {
     }
 
     async fn propose_piece(&mut self, mut batch: LedgerBatch) -> Result<(), Arc<LedgerError>> {
+        let base = self.pending.tree();
         let proposal = self.pending.add(&mut batch)?;
+        self.own.keep(ProposedBatch { change: proposal.clone(), base, batch });
         let reason = match self.group.propose(proposal).await {
             Ok(true) => return Ok(()),
             Ok(false) => "another coordinator has written to the ledger".to_owned(),
@@ -147,6 +156,9 @@ fn entry_bytes(entry: &Entry) -> usize {
 
 /// Splits a large batch into consecutive pieces. The first piece carries everything except the later entries.
 fn split_batch(batch: LedgerBatch) -> Vec<LedgerBatch> {
+    if length_bytes(&batch) <= PROPOSAL_BYTES_MAX {
+        return vec![batch];
+    }
     let mut pieces = vec![LedgerBatch { entries: Vec::new(), ..batch }];
     let mut free_bytes = PROPOSAL_BYTES_MAX;
     for entry in batch.entries {

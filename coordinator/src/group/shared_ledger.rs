@@ -9,12 +9,9 @@ use group::StateFailure;
 use ledger::change::{ChangeError, decode_next};
 use tracing::info;
 use transport::task::BoxFuture;
-use wire::{
-    codec::{self},
-    merkle::TreeRoot,
-};
+use wire::{codec, merkle::TreeRoot};
 
-use super::{hints, ledger_copier::LedgerCopier};
+use super::{hints, ledger_copier::LedgerCopier, own_proposal::OwnProposal};
 use crate::{client::Target, server::local_ledger::LocalLedger};
 
 #[derive(Debug, thiserror::Error)]
@@ -24,6 +21,7 @@ struct DivergedLedger;
 /// The ledger as the group's replicated state.
 pub(super) struct SharedLedger {
     pub(super) disk: LocalLedger,
+    pub(super) own: OwnProposal,
     /// The number of the last queued batch.
     pub(super) last_batch: u64,
     /// The client settings for connecting to peers. The address is this member's own.
@@ -35,6 +33,7 @@ pub(super) struct SharedLedger {
 /// the number of the last queued batch.
 pub(super) async fn apply_proposals(
     disk: &LocalLedger,
+    own: &OwnProposal,
     last: &mut u64,
     proposals: Vec<Bytes>,
 ) -> Result<Vec<bool>, ChangeError> {
@@ -42,9 +41,12 @@ pub(super) async fn apply_proposals(
     let mut tree = disk.wait_written(*last).await?.head.tree;
     let mut applied = Vec::with_capacity(proposals.len());
     for proposal in proposals {
-        let batch = decode_next(disk.reader(), &proposal, &mut tree)?;
+        let batch = match own.take(&proposal, &mut tree) {
+            Some(batch) => Some(batch),
+            None => decode_next(disk.reader(), &proposal, &mut tree)?.map(|(batch, _)| batch),
+        };
         applied.push(batch.is_some());
-        if let Some((batch, _)) = batch {
+        if let Some(batch) = batch {
             *last = disk.enqueue(batch).await?;
         }
     }
@@ -54,9 +56,11 @@ pub(super) async fn apply_proposals(
 impl group::ReplicatedState for SharedLedger {
     fn apply(&mut self, proposals: Vec<Bytes>) -> BoxFuture<'_, Result<Vec<bool>, group::StateApplyError>> {
         Box::pin(async move {
-            apply_proposals(&self.disk, &mut self.last_batch, proposals).await.map_err(|error| match error {
-                ChangeError::Newer(_) => group::StateApplyError::Newer(error.to_string()),
-                _ => group::StateApplyError::Failed(error.to_string()),
+            apply_proposals(&self.disk, &self.own, &mut self.last_batch, proposals).await.map_err(|error| {
+                match error {
+                    ChangeError::Newer(_) => group::StateApplyError::Newer(error.to_string()),
+                    _ => group::StateApplyError::Failed(error.to_string()),
+                }
             })
         })
     }

@@ -17,7 +17,7 @@ use tracing::warn;
 use transport::identity;
 use wire::merkle::TreeRoot;
 
-use super::{membership::Membership, shared_ledger::apply_proposals};
+use super::{membership::Membership, own_proposal::OwnProposal, shared_ledger::apply_proposals};
 use crate::server::{
     ServeError,
     local_ledger::{LocalLedger, StateLocation},
@@ -39,7 +39,7 @@ pub(super) async fn apply_whole_log(
     }
     let mut last = 0;
     for proposal in log_proposals {
-        match apply_proposals(&disk, &mut last, vec![proposal]).await {
+        match apply_proposals(&disk, &OwnProposal::default(), &mut last, vec![proposal]).await {
             Ok(_) => {}
             Err(ChangeError::Gap { follows, ends }) => {
                 warn!(

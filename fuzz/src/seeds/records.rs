@@ -315,7 +315,7 @@ pub fn undecided_job(undecided: u64) -> RecordedJob {
 }
 
 fn counted(ballot: SignedBallot) -> CountedBallot {
-    CountedBallot { ballot, compute_us: 1500 }
+    CountedBallot { ballot: ballot.into(), compute_us: 1500 }
 }
 
 /// Builds the verdict record for ballots on one task.

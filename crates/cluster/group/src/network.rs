@@ -34,6 +34,8 @@ use crate::{
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 /// An append of up to this size is expected to arrive within its timeout.
 const SMALL_APPEND_BYTES: usize = 64 * 1024;
+/// Room for the header of a request or of an entry, so that encoding an append copies it only once.
+const HEADER_BYTES: usize = 128;
 /// How long the transfer of a message may stall.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The delay before retrying an unreachable member.
@@ -233,7 +235,13 @@ impl PeerRoute {
         to: u64,
         payload: RaftRequest,
     ) -> Result<RaftResponse, RaftCallError> {
-        let message = codec::encode(&RaftEnvelope { to, request: payload });
+        let capacity_bytes = match &payload {
+            RaftRequest::Append(request) => {
+                proposal_bytes(request) + HEADER_BYTES * (1 + request.entries.len())
+            }
+            _ => HEADER_BYTES,
+        };
+        let message = codec::encode_with_capacity(&RaftEnvelope { to, request: payload }, capacity_bytes);
         let opening = Opening::Group(GroupRequest::Log { length_bytes: message.len() as u64 });
         let mut stream = connection.send_request(&opening, vec![Bytes::from(message)]).await?;
         match stream.reader.require::<GroupResponse>().await? {
@@ -283,11 +291,15 @@ pub fn is_contiguous<C: RaftTypeConfig>(request: &AppendEntriesRequest<C>) -> bo
 
 /// Returns whether an append may take longer than its timeout to transfer.
 fn is_long(request: &AppendEntriesRequest<Types>) -> bool {
+    proposal_bytes(request) > SMALL_APPEND_BYTES
+}
+
+fn proposal_bytes(request: &AppendEntriesRequest<Types>) -> usize {
     let length = |entry: &Entry<Types>| match &entry.payload {
         EntryPayload::Normal(proposal) => proposal.0.len(),
         _ => 0,
     };
-    request.entries.iter().map(length).sum::<usize>() > SMALL_APPEND_BYTES
+    request.entries.iter().map(length).sum()
 }
 
 type RaftRpcError = RPCError<u64, MemberAddress, RaftError<u64>>;

@@ -1,7 +1,5 @@
 //! Defines a batch of entries on its way into the ledger: as it is submitted, encoded, and committed.
 
-use std::borrow::Cow;
-
 use job::outcome::Outcome;
 use record::ledger::{Entry, Record, may_follow};
 use wire::{
@@ -19,8 +17,8 @@ use crate::error::LedgerError;
 #[derive(Debug, Clone, Default)]
 pub struct LedgerBatch {
     pub entries: Vec<Entry>,
-    /// The canonical bytes of a prefix of `entries`, if they were decoded from bytes.
-    pub encoded: Vec<Vec<u8>>,
+    /// The leaf digests and the canonical bytes of a prefix of `entries`, as far as they are known.
+    pub encoded: Vec<(Digest, Vec<u8>)>,
     /// Accepted outcomes that are needed after a restart.
     pub outcomes: Vec<ShortOutcome>,
     /// Jobs whose stored outcomes are to be deleted.
@@ -105,7 +103,7 @@ impl Prepared {
         if batch.entries.iter().any(|entry| matches!(entry.record, Record::Founded { .. })) {
             return Err(LedgerError::FoundedAgain);
         }
-        Self::encode(&batch.entries, std::mem::take(&mut batch.encoded), frontier, last_ms)
+        Self::encode(&mut batch.entries, std::mem::take(&mut batch.encoded), frontier, last_ms)
     }
 
     /// Like [`Prepared::new`], but also accepts the founding entry.
@@ -113,8 +111,8 @@ impl Prepared {
     /// # Errors
     /// If an entry is too long.
     pub(crate) fn encode(
-        entries: &[Entry],
-        encoded: Vec<Vec<u8>>,
+        entries: &mut [Entry],
+        encoded: Vec<(Digest, Vec<u8>)>,
         frontier: &Frontier,
         last_ms: u64,
     ) -> Result<Self, LedgerError> {
@@ -122,22 +120,19 @@ impl Prepared {
         let mut at_ms = last_ms;
         let first = frontier.size();
         let mut leaves = Vec::with_capacity(entries.len());
-        let mut complete = Vec::new();
+        let mut complete = Vec::with_capacity(entries.len());
         let mut encoded = encoded.into_iter();
         for entry in entries {
-            let mut entry = Cow::Borrowed(entry);
+            let mut known = encoded.next();
             if !may_follow(at_ms, entry.at_ms) {
-                entry.to_mut().at_ms = at_ms;
+                entry.at_ms = at_ms;
+                known = None;
             }
             at_ms = entry.at_ms;
-            let bytes = encoded
-                .next()
-                .filter(|_| matches!(entry, Cow::Borrowed(_)))
-                .unwrap_or_else(|| entry.to_bytes());
+            let (digest, bytes) = known.unwrap_or_else(|| leaf(entry.to_bytes()));
             if bytes.len() > LEDGER_ENTRY_BYTES_MAX {
                 return Err(too_long("an entry", bytes.len(), LEDGER_ENTRY_BYTES_MAX));
             }
-            let digest = leaf_digest(&bytes);
             frontier.push(digest, |number, digest| {
                 if number % 2 == 1 {
                     complete.push((number, digest));
@@ -175,6 +170,11 @@ impl std::fmt::Debug for Pending {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.debug_struct("Pending").field("first", &self.prepared.first).finish_non_exhaustive()
     }
+}
+
+/// Returns the bytes of an entry with their leaf digest.
+pub(crate) fn leaf(bytes: Vec<u8>) -> (Digest, Vec<u8>) {
+    (leaf_digest(&bytes), bytes)
 }
 
 fn too_long(what: &'static str, bytes: usize, limit_bytes: usize) -> LedgerError {

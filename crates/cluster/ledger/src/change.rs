@@ -10,7 +10,7 @@ use serde_bytes::{ByteBuf, Bytes};
 use wire::{codec, digest::Digest, head::SignedHead, ids::JobId, merkle::TreeRoot};
 
 use crate::{
-    batch::{LedgerBatch, Prepared, ShortOutcome},
+    batch::{LedgerBatch, Prepared, ShortOutcome, leaf},
     reader::LedgerReader,
 };
 
@@ -57,7 +57,9 @@ pub(crate) fn encode(
         .iter()
         .map(|outcome| (outcome.job, outcome.digest, Bytes::new(&outcome.bytes)))
         .collect();
-    let capacity_bytes = 1024 + entries.iter().map(|bytes| bytes.len() + 8).sum::<usize>();
+    let entry_bytes: usize = entries.iter().map(|bytes| bytes.len() + 8).sum();
+    let outcome_bytes: usize = batch.outcomes.iter().map(|outcome| outcome.bytes.len() + 80).sum();
+    let capacity_bytes = 1024 + entry_bytes + outcome_bytes;
     let expected_root = head.map_or_else(|| prepared.frontier.root(), |signed| signed.head.tree);
     codec::encode_with_capacity(
         &EncodedBatch { base, entries, outcomes, forget: batch.forget.clone(), expected_root, head },
@@ -88,10 +90,10 @@ pub fn decode_next(
         };
     }
     // Keep the leader's encoding, because the expected root covers exactly these bytes.
-    let encoded: Vec<Vec<u8>> = entries.into_iter().map(ByteBuf::into_vec).collect();
+    let encoded: Vec<_> = entries.into_iter().map(ByteBuf::into_vec).map(leaf).collect();
     let entries = encoded
         .iter()
-        .map(|bytes| codec::decode::<Entry>("ledger entry", bytes, bytes.len()))
+        .map(|(_, bytes)| codec::decode::<Entry>("ledger entry", bytes, bytes.len()))
         .collect::<Result<_, _>>()?;
     let outcomes = outcomes
         .into_iter()

@@ -299,8 +299,8 @@ impl From<TaskMethods> for RecordedMethods {
 impl Decided {
     /// Returns the ballots that prove the verdict, or `None` if no digest was accepted.
     pub fn certificate(&self) -> Option<TaskCertificate> {
-        let [ballots, audits] =
-            [&self.ballots, &self.audits].map(|list| list.iter().map(|counted| counted.ballot.clone()));
+        let [ballots, audits] = [&self.ballots, &self.audits]
+            .map(|list| list.iter().map(|counted| SignedBallot::clone(&counted.ballot)));
         Some(TaskCertificate::of(
             AcceptedTask {
                 job: self.job,
@@ -327,9 +327,9 @@ impl Entry {
     /// Returns the canonical encoding, which is the Merkle leaf.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        // A ballot with its path takes about 600 bytes.
+        // A ballot with its path takes up to about 700 bytes.
         let ballots = if let Record::Decided(decided) = &self.record { decided.ballots.len() } else { 1 };
-        codec::encode_with_capacity(self, 128 + 640 * ballots)
+        codec::encode_with_capacity(self, 192 + 704 * ballots)
     }
 
     /// # Errors
@@ -345,7 +345,7 @@ impl Record {
     pub fn ballots(&self) -> Vec<&SignedBallot> {
         match self {
             Self::Decided(decided) => {
-                let counted = decided.ballots.iter().chain(&decided.audits).map(|counted| &counted.ballot);
+                let counted = decided.ballots.iter().chain(&decided.audits).map(|counted| &*counted.ballot);
                 counted.chain(decided.equivocations.iter().flatten()).collect()
             }
             Self::Late(counted) => vec![&counted.ballot],

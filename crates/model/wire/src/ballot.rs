@@ -99,7 +99,7 @@ impl Ballot {
 
     #[must_use]
     pub fn signing_digest(&self) -> Digest {
-        const USUAL_BYTES_MAX: usize = 256;
+        const USUAL_BYTES_MAX: usize = 384;
         Digest::of(Domain::Ballot, &codec::encode_with_capacity(self, USUAL_BYTES_MAX))
     }
 
@@ -115,7 +115,7 @@ impl Ballot {
     #[must_use]
     pub fn sign_bundle(ballots: Vec<Self>, key: &SecretKey) -> Vec<SignedBallot> {
         let signature = sign_together(&ballots, key);
-        with_paths(ballots, signature).0
+        with_paths(ballots, signature).0.into_iter().map(Arc::unwrap_or_clone).collect()
     }
 }
 
@@ -126,7 +126,7 @@ pub(crate) fn sign_together<'a>(ballots: impl IntoIterator<Item = &'a Ballot>, k
         (Some(only), None) => key.sign(&only),
         (first, second) => {
             let all = first.into_iter().chain(second).chain(digests);
-            let tree = MerkleTree::new(all.map(|digest| digest.0.to_vec()));
+            let tree = MerkleTree::new(all.map(|digest| digest.0));
             key.sign(&bundle_digest(&tree.root()))
         }
     }
@@ -153,17 +153,18 @@ pub(crate) fn authenticate_together(
 
 /// Attaches the signature and an audit path to each ballot. Also returns the digest that the signature must
 /// cover, or `None` if there are no ballots or too many.
-fn with_paths(mut ballots: Vec<Ballot>, signature: Signature) -> (Vec<SignedBallot>, Option<Digest>) {
+fn with_paths(mut ballots: Vec<Ballot>, signature: Signature) -> (Vec<Arc<SignedBallot>>, Option<Digest>) {
     if ballots.len() < 2 {
         let Some(ballot) = ballots.pop() else { return (Vec::new(), None) };
         let digest = ballot.signing_digest();
-        return (vec![SignedBallot { ballot, bundle: None, signature }], Some(digest));
+        return (vec![Arc::new(SignedBallot { ballot, bundle: None, signature })], Some(digest));
     }
-    let tree = MerkleTree::new(ballots.iter().map(|ballot| ballot.signing_digest().0.to_vec()));
+    let tree = MerkleTree::new(ballots.iter().map(|ballot| ballot.signing_digest().0));
     let root = tree.root();
     let in_bundle = |(position, ballot): (u64, Ballot)| {
         let path = tree.path(position)?;
-        Some(SignedBallot { ballot, bundle: Some(Arc::new(BundleProof { root, path })), signature })
+        let bundle = Some(Arc::new(BundleProof { root, path }));
+        Some(Arc::new(SignedBallot { ballot, bundle, signature }))
     };
     let signed = (0..).zip(ballots).filter_map(in_bundle).collect();
     (signed, (root.size <= BUNDLE_BALLOTS_MAX).then(|| bundle_digest(&root)))
@@ -216,7 +217,7 @@ impl SignedBallot {
     /// [`ForgedBallot`] if the worker that the ballot names did not sign it.
     pub fn authenticate(self) -> Result<AuthenticBallot, ForgedBallot> {
         if self.is_authentic() {
-            Ok(AuthenticBallot(self))
+            Ok(AuthenticBallot(Arc::new(self)))
         } else {
             Err(ForgedBallot { worker: self.ballot.worker })
         }
@@ -226,14 +227,15 @@ impl SignedBallot {
 /// A ballot that a tally has counted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CountedBallot {
-    pub ballot: SignedBallot,
+    /// Shared with the tally, so that the leader copies no ballot.
+    pub ballot: Arc<SignedBallot>,
     /// The computing time that the worker reported.
     pub compute_us: u64,
 }
 
 /// A ballot with a verified signature. A tally accepts only this type.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AuthenticBallot(SignedBallot);
+pub struct AuthenticBallot(Arc<SignedBallot>);
 
 impl AuthenticBallot {
     /// Skips the signature check. There are two legitimate callers. Ledger replay reads ballots that were
@@ -241,8 +243,8 @@ impl AuthenticBallot {
     /// sender of every message and cannot afford a million signatures. A repository test checks that there
     /// are no other callers.
     #[must_use]
-    pub fn assume_authentic(signed: SignedBallot) -> Self {
-        Self(signed)
+    pub fn assume_authentic(signed: impl Into<Arc<SignedBallot>>) -> Self {
+        Self(signed.into())
     }
 
     #[must_use]
@@ -253,6 +255,11 @@ impl AuthenticBallot {
     #[must_use]
     pub fn signed(&self) -> &SignedBallot {
         &self.0
+    }
+
+    #[must_use]
+    pub fn counted(&self, compute_us: u64) -> CountedBallot {
+        CountedBallot { ballot: Arc::clone(&self.0), compute_us }
     }
 }
 

@@ -116,8 +116,9 @@ pub struct MerkleTree {
 impl MerkleTree {
     /// Builds the tree, hashing each node once.
     #[must_use]
-    pub fn new(leaves: impl IntoIterator<Item = Vec<u8>>) -> Self {
-        let mut levels: Vec<Vec<Digest>> = vec![leaves.into_iter().map(|leaf| leaf_digest(&leaf)).collect()];
+    pub fn new(leaves: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Self {
+        let mut levels: Vec<Vec<Digest>> =
+            vec![leaves.into_iter().map(|leaf| leaf_digest(leaf.as_ref())).collect()];
         while let Some(level) = levels.last().filter(|level| level.len() > 1) {
             let (pairs, unpaired) = level.as_chunks();
             let parents = pairs.iter().map(|[left, right]| node_digest(left, right));

@@ -34,8 +34,8 @@ pub(crate) fn replay(
     let recovered = read_journal(file, path)?;
     let keys = reader.keys()?;
     let mut tree = end.head.head.tree;
-    let mut append = |batch: LedgerBatch, head: Option<SignedHead>| {
-        let prepared = Prepared::encode(&batch.entries, Vec::new(), &end.frontier, end.head.head.at_ms)?;
+    let mut append = |mut batch: LedgerBatch, head: Option<SignedHead>| {
+        let prepared = Prepared::encode(&mut batch.entries, Vec::new(), &end.frontier, end.head.head.at_ms)?;
         let fits =
             |signed: &SignedHead| keys.has_signed(signed) && signed.head.tree == prepared.frontier.root();
         let head = head.filter(fits).ok_or_else(|| {

@@ -203,9 +203,9 @@ fn create_ledger_file(state_dir: &Path, path: &Path, key: &SecretKey) -> Result<
 fn write_founding(database: &OpenDatabase, path: &Path, key: &SecretKey) -> Result<(), LedgerError> {
     let coordinator = key.node_id();
     let record = Record::Founded { coordinator, version: LEDGER_VERSION };
-    let batch =
+    let mut batch =
         LedgerBatch { entries: vec![Entry { at_ms: unix_now_ms(), record }], ..LedgerBatch::default() };
-    let prepared = Prepared::encode(&batch.entries, Vec::new(), &Frontier::default(), 0)?;
+    let prepared = Prepared::encode(&mut batch.entries, Vec::new(), &Frontier::default(), 0)?;
     let head = prepared.head(key);
     commit::write(database, path, &[Pending { batch, prepared, head }])?;
     database.persist()

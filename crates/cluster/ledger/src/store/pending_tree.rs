@@ -31,7 +31,8 @@ impl PendingTree {
         self.frontier.root()
     }
 
-    /// Adds a batch and returns it encoded as a change for the journal.
+    /// Adds a batch and returns it encoded as a change for the journal. The batch becomes what decoding that change
+    /// yields.
     ///
     /// # Errors
     /// If the ledger would reject the batch. The tree is then unchanged.
@@ -40,6 +41,10 @@ impl PendingTree {
         let change = crate::change::encode(self.tree(), batch, &prepared, None);
         self.frontier = prepared.frontier;
         self.at_ms = prepared.at_ms;
+        batch.encoded = prepared.leaves;
+        batch.is_replay = true;
+        batch.needs_checkpoint = false;
+        batch.expected_root = Some(self.tree());
         Ok(change)
     }
 }

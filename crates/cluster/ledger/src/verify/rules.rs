@@ -112,7 +112,7 @@ impl JobRules {
             let replica = signed.ballot.replica;
             (replica.job, replica.index, replica.task) == (decided.job, decided.index, decided.task)
         };
-        let counted = decided.ballots.iter().chain(&decided.audits).map(|counted| &counted.ballot);
+        let counted = decided.ballots.iter().chain(&decided.audits).map(|counted| &*counted.ballot);
         if !counted.chain(decided.equivocations.iter().flatten()).all(is_for_task) {
             faults.push(format!("a ballot is not about task {}", decided.index));
         }

@@ -61,7 +61,7 @@ fn job() -> (JobId, Vec<Record>, Vec<u8>) {
             };
             let ballot =
                 Ballot { replica, worker: worker(by).node_id(), digest, domain, audit: None, trace: None };
-            CountedBallot { ballot: ballot.sign(&worker(by)), compute_us: 1 }
+            CountedBallot { ballot: ballot.sign(&worker(by)).into(), compute_us: 1 }
         };
         let mut ballots = vec![cast(1), cast(2)];
         ballots.sort_by_key(|counted| counted.ballot.ballot.worker);

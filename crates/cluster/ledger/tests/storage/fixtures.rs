@@ -93,7 +93,7 @@ pub(crate) fn decided(job: JobId, index: u64, agreeing: &[u8], against: &[u8]) -
         .iter()
         .map(|by| cast(*by, accepted))
         .chain(against.iter().map(|by| cast(*by, outcome(index + 500).0)))
-        .map(|ballot| CountedBallot { ballot, compute_us: 7 })
+        .map(|ballot| CountedBallot { ballot: ballot.into(), compute_us: 7 })
         .collect();
     ballots.sort_by_key(|counted| counted.ballot.ballot.worker);
     Decided {
@@ -124,7 +124,7 @@ pub(crate) fn whole_job(number: u8, tasks: u64) -> Vec<Entry> {
     records.push(Record::Decided(decided(job, 0, &[1, 2], &[3])));
     records.extend((1..tasks).map(|index| Record::Decided(decided(job, index, &[1, 2], &[]))));
     let ballot = ballot(job, 0, 4, outcome(0).0).sign(&worker(4));
-    records.push(Record::Late(CountedBallot { ballot, compute_us: 9 }));
+    records.push(Record::Late(CountedBallot { ballot: ballot.into(), compute_us: 9 }));
     let accepted = outcome(0).0;
     records.push(Record::Corrected { job, index: 0, worker: worker(3).node_id(), accepted });
     records.push(Record::Over { job, state: JobState::Reconciled });

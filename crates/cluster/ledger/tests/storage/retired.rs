@@ -61,7 +61,7 @@ fn old_ledger() -> Vec<Record> {
     };
     let mut answer = ballot(job, 0, 6, outcome(0).0);
     answer.replica.number = u32::MAX - 6;
-    let counted = CountedBallot { ballot: answer.sign(&worker(6)), compute_us: 5 };
+    let counted = CountedBallot { ballot: answer.sign(&worker(6)).into(), compute_us: 5 };
     vec![
         Record::Submitted(submitted),
         Record::SealBroken(Box::new(broken_seal(job))),

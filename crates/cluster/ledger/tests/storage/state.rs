@@ -216,7 +216,8 @@ fn an_old_task_leaves_the_state_unless_a_dissenter_is_uncorrected() {
     assert_eq!(recent.len(), RECENT_TASKS_MAX + 1);
     assert!(recent[&0].uncorrected().eq([worker(3).node_id()]) && !recent.contains_key(&1));
 
-    let late = CountedBallot { ballot: ballot(job, 1, 3, outcome(9).0).sign(&worker(3)), compute_us: 1 };
+    let late =
+        CountedBallot { ballot: ballot(job, 1, 3, outcome(9).0).sign(&worker(3)).into(), compute_us: 1 };
     apply(&mut state, Record::Late(late));
     for index in [0, 1] {
         apply(

@@ -1,5 +1,7 @@
 //! Tests what the state keeps about units and about each worker's activity.
 
+use std::sync::Arc;
+
 use ledger::describe;
 use record::{
     ledger::{Decided, Entry, Record, Submitted},
@@ -129,7 +131,7 @@ fn the_activity_of_the_workers_that_voted_least_recently_is_evicted() {
     let mut verdict = decided(job, 0, &[1], &[]);
     for number in 0..=REMEMBERED_WORKERS_MAX {
         let index = number as u64;
-        verdict.ballots[0].ballot.ballot.worker = node(REMEMBERED_WORKERS_MAX - number);
+        Arc::make_mut(&mut verdict.ballots[0].ballot).ballot.worker = node(REMEMBERED_WORKERS_MAX - number);
         apply(&mut state, index * HOUR_MS, Record::Decided(Decided { index, ..verdict.clone() }));
     }
     let is_known = |number| state.activities().get(&node(number)).is_some();

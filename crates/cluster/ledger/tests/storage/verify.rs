@@ -1,6 +1,6 @@
 //! Tests `ledger verify`: a valid ledger passes, and each kind of forgery is reported at its position.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
 use job::{JobSpec, plan::Plan};
 use ledger::{
@@ -106,7 +106,7 @@ fn a_bundle_is_checked_by_one_signature_and_each_ballot_by_its_path() {
         ballots: bundles
             .iter()
             .map(|bundle: &Vec<wire::ballot::SignedBallot>| CountedBallot {
-                ballot: bundle[index].clone(),
+                ballot: bundle[index].clone().into(),
                 compute_us: 1,
             })
             .collect(),
@@ -144,7 +144,9 @@ fn a_verdict_unsupported_by_its_ballots_is_reported() {
     only_fault(with_verdict(|decided| decided.ballots.swap(0, 1)), "the order of their workers' keys");
     only_fault(with_verdict(|decided| decided.task = task(9)), "a ballot is not about task 0");
     only_fault(
-        with_verdict(|decided| decided.ballots[0].ballot.ballot.domain.build = "other".into()),
+        with_verdict(|decided| {
+            Arc::make_mut(&mut decided.ballots[0].ballot).ballot.domain.build = "other".into()
+        }),
         "2: a ballot in it does not carry its worker's signature",
     );
     let twice = with_verdict(|_| {});
@@ -156,7 +158,7 @@ fn a_verdict_unsupported_by_its_ballots_is_reported() {
         let mut other = ballot(job, 0, 3, outcome(500).0);
         other.replica.number = 1;
         let counted = verdict.ballots.iter_mut().find(|c| c.ballot.ballot.worker == worker(3).node_id());
-        counted.expect("it voted").ballot = other.sign(&worker(3));
+        counted.expect("it voted").ballot = other.sign(&worker(3)).into();
     });
     only_fault(one_replica, "two ballots are for the same replica");
     let even = with_verdict(|even| even.ballots = decided(job, 0, &[1, 2], &[3, 4]).ballots);
@@ -232,7 +234,7 @@ fn records_out_of_order_or_for_the_wrong_worker_are_reported() {
     only_fault(and(corrected(3, outcome(9).0)), "did not dissent there");
     let late = |index| {
         let ballot = ballot(job, index, 7, outcome(index + 77).0).sign(&worker(7));
-        Record::Late(CountedBallot { ballot, compute_us: 1 })
+        Record::Late(CountedBallot { ballot: ballot.into(), compute_us: 1 })
     };
     only_fault(and(late(1)), "a ballot is late for task 1, which is not decided");
     let late_and_corrected = [and(late(0)), vec![entry(corrected(7, accepted))]].concat();
@@ -241,7 +243,7 @@ fn records_out_of_order_or_for_the_wrong_worker_are_reported() {
     only_fault(twice, "4: worker");
     let mut of_another = ballot(job, 0, 7, outcome(77).0);
     of_another.replica.task = task(1);
-    let of_another = CountedBallot { ballot: of_another.sign(&worker(7)), compute_us: 1 };
+    let of_another = CountedBallot { ballot: of_another.sign(&worker(7)).into(), compute_us: 1 };
     only_fault(and(Record::Late(of_another)), "3: a late ballot is not about task 0");
     only_fault(and(Record::Over { job, state: JobState::Running }), "a state that is not final");
     let over = entry(Record::Over { job, state: JobState::Reconciled });
@@ -263,8 +265,8 @@ fn a_ballot_that_matches_no_enrolment_is_reported() {
         with_verdict(|verdict| {
             let counted = &mut verdict.ballots[0].ballot;
             let by = (1..=3).map(worker).find(|key| key.node_id() == counted.ballot.worker);
-            change(&mut counted.ballot);
-            *counted = counted.ballot.clone().sign(&by.expect("one of the three"));
+            change(Arc::make_mut(&mut counted.ballot));
+            *counted = counted.ballot.clone().sign(&by.expect("one of the three")).into();
         })
     };
     let never = "it was never enrolled with those";
@@ -281,7 +283,7 @@ fn a_ballot_that_matches_no_enrolment_is_reported() {
     let late = || {
         let mut ballot = ballot(job, 0, 1, outcome(0).0);
         ballot.domain.operator = "another operator".into();
-        entry(Record::Late(CountedBallot { ballot: ballot.sign(&worker(1)), compute_us: 1 }))
+        entry(Record::Late(CountedBallot { ballot: ballot.sign(&worker(1)).into(), compute_us: 1 }))
     };
     only_fault([with_verdict(|_| {}), vec![late(), again()]].concat(), never);
 }

@@ -69,7 +69,7 @@ impl Machine {
         let was_open = tally.is_open();
         let was_disputed = tally.was_disputed();
         let weight = tally.terms().weight;
-        let late = (!was_open).then(|| CountedBallot { ballot: ballot.signed().clone(), compute_us });
+        let late = (!was_open).then(|| ballot.counted(compute_us));
         let effect = tally.cast(ballot, outcome_held, compute_us);
         let is_new_answer = effect == CastEffect::Counted && order.is_none();
         if let Some(unit) = unit.filter(|_| is_new_answer) {

@@ -19,10 +19,7 @@ impl Tally {
         policy: &Policy,
         verdict: Verdict,
     ) -> Decided {
-        let counted = |cast: &CastBallot| CountedBallot {
-            ballot: cast.ballot.signed().clone(),
-            compute_us: cast.compute_us,
-        };
+        let counted = |cast: &CastBallot| cast.ballot.counted(cast.compute_us);
         Decided {
             job,
             index,
@@ -57,7 +54,7 @@ impl Tally {
     ) -> Self {
         // The signatures were checked before the record was written, and the ledger's hashes protect it.
         let authentic = |counted: &CountedBallot| {
-            let ballot = Box::new(AuthenticBallot::assume_authentic(counted.ballot.clone()));
+            let ballot = AuthenticBallot::assume_authentic(counted.ballot.clone());
             let cast = CastBallot {
                 ballot,
                 compute_us: counted.compute_us,

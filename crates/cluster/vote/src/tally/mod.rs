@@ -106,8 +106,7 @@ pub struct Placement {
 /// A counted ballot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CastBallot {
-    /// Boxed, because a map node reserves space for many entries and most tasks have only three ballots.
-    pub ballot: Box<AuthenticBallot>,
+    pub ballot: AuthenticBallot,
     pub compute_us: u64,
     /// Whether the ballot arrived after the verdict.
     pub late: bool,
@@ -453,10 +452,7 @@ impl Tally {
         let late = !self.is_open();
         let contradicts = |cast: &CastBallot| cast.ballot.ballot().digest != digest;
         let is_disputed = self.is_open() && self.ballots.values().any(contradicts);
-        self.ballots.insert(
-            worker,
-            CastBallot { ballot: Box::new(ballot), compute_us, late, outcome_held, unit: None },
-        );
+        self.ballots.insert(worker, CastBallot { ballot, compute_us, late, outcome_held, unit: None });
         if is_disputed {
             self.disputed = true;
             self.state = TallyState::Disputed;

@@ -256,13 +256,7 @@ impl Tally {
             return CastEffect::Equivocated;
         }
         let late = !self.is_open();
-        self.cast_audit(CastBallot {
-            ballot: Box::new(ballot),
-            compute_us,
-            late,
-            outcome_held: false,
-            unit: None,
-        });
+        self.cast_audit(CastBallot { ballot, compute_us, late, outcome_held: false, unit: None });
         CastEffect::Counted
     }
 

@@ -1,5 +1,7 @@
 //! Tests the certificates of audited jobs, including audits that a dishonest coordinator might fabricate.
 
+use std::sync::Arc;
+
 use job::outcome::Outcome;
 use record::{
     certificate::CertificateFault as Fault,
@@ -171,7 +173,7 @@ fn an_audit_among_the_ballots_is_refused() {
 #[test]
 fn a_changed_challenge_breaks_the_signature() {
     let mut scenario = scenario_with(TEXT, &value(1), &[(1, 1)], &[(2, 1, 1, true)]);
-    let audit = &mut decided(&mut scenario).audits[0].ballot.ballot.audit;
+    let audit = &mut Arc::make_mut(&mut decided(&mut scenario).audits[0].ballot).ballot.audit;
     *audit = audit.map(|audited| Audited { seed: [77; 32], ..audited });
     let fault = check(&scenario.certificate()).expect_err("the seed differs from the signed one");
     assert!(matches!(fault, Fault::Forged { .. }), "{fault:?}");

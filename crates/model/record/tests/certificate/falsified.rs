@@ -1,6 +1,8 @@
 //! Tests certificates from a dishonest coordinator. Each has a valid inclusion proof and valid coordinator
 //! signatures, so only the checks of its content can detect the falsification.
 
+use std::sync::Arc;
+
 use job::outcome::Outcome;
 use record::{
     certificate::{CertificateBuilder, CertificateFault as Fault},
@@ -95,7 +97,7 @@ fn half_of_the_ballots_is_no_majority() {
         let wrong: Vec<_> =
             (4..=6).map(|number| scenario.ballot(0, number, &true_answer(9)).sign(&worker(number))).collect();
         let mut ballots: Vec<_> =
-            decided(scenario, 0).ballots.iter().map(|counted| counted.ballot.clone()).collect();
+            decided(scenario, 0).ballots.iter().map(|counted| (*counted.ballot).clone()).collect();
         ballots.extend(wrong);
         let decided = decided(scenario, 0);
         decided.disputed = true;
@@ -140,7 +142,7 @@ fn a_replica_has_one_ballot() {
         let mut ballot = scenario.ballot(0, 4, &true_answer(1));
         ballot.replica.number = 1;
         let mut ballots: Vec<_> =
-            decided(scenario, 0).ballots.iter().map(|counted| counted.ballot.clone()).collect();
+            decided(scenario, 0).ballots.iter().map(|counted| (*counted.ballot).clone()).collect();
         ballots.push(ballot.sign(&worker(4)));
         set_ballots(decided(scenario, 0), ballots);
     });
@@ -160,7 +162,7 @@ fn a_ballot_of_another_job_or_task_is_refused() {
             let mut ballots: Vec<_> = decided(scenario, 0)
                 .ballots
                 .iter()
-                .map(|counted| counted.ballot.clone())
+                .map(|counted| (*counted.ballot).clone())
                 .filter(|signed| signed.ballot.worker != node(1))
                 .collect();
             ballots.push(ballot.sign(&worker(1)));
@@ -173,17 +175,17 @@ fn a_ballot_of_another_job_or_task_is_refused() {
 #[test]
 fn a_ballot_that_its_worker_did_not_sign_is_refused() {
     let fault = falsify(expressions(), |scenario| {
-        decided(scenario, 0).ballots[1].ballot.ballot.domain.operator = "nobody".into();
+        Arc::make_mut(&mut decided(scenario, 0).ballots[1].ballot).ballot.domain.operator = "nobody".into();
     });
     assert_fault!(fault, Fault::Forged { index: 0, .. });
     // The same holds in a bundle, whose signature is valid for its other ballots.
     let fault = falsify(expressions(), |scenario| {
-        decided(scenario, 2).ballots[1].ballot.ballot.domain.operator = "nobody".into();
+        Arc::make_mut(&mut decided(scenario, 2).ballots[1].ballot).ballot.domain.operator = "nobody".into();
     });
     assert_fault!(fault, Fault::Forged { index: 2, .. });
     let fault = falsify(expressions(), |scenario| {
         let signature = decided(scenario, 0).ballots[0].ballot.signature;
-        decided(scenario, 2).ballots[1].ballot.signature = signature;
+        Arc::make_mut(&mut decided(scenario, 2).ballots[1].ballot).signature = signature;
     });
     assert_fault!(fault, Fault::Forged { index: 2, .. });
 }
@@ -360,7 +362,7 @@ fn an_equivocation_must_be_proven() {
     assert_fault!(fault, Fault::NoEquivocation { index: 3, .. });
     let fault = falsify(expressions(), |scenario| {
         let mut ballots: Vec<_> =
-            decided(scenario, 3).ballots.iter().map(|counted| counted.ballot.clone()).collect();
+            decided(scenario, 3).ballots.iter().map(|counted| (*counted.ballot).clone()).collect();
         ballots.push(decided(scenario, 3).equivocations[0][0].clone());
         set_ballots(decided(scenario, 3), ballots);
     });
@@ -377,7 +379,7 @@ fn late_ballots_and_corrections_must_match_an_earlier_verdict() {
     assert_fault!(fault, Fault::NotLate { index: 2, .. });
     let fault = falsify(expressions(), |scenario| {
         let Record::Late(late) = &mut scenario.records[4] else { panic!("a late ballot") };
-        late.ballot.ballot.digest = Digest([8; 32]);
+        Arc::make_mut(&mut late.ballot).ballot.digest = Digest([8; 32]);
     });
     assert_fault!(fault, Fault::Forged { index: 2, .. });
     let fault = falsify(expressions(), |scenario| {

@@ -259,7 +259,7 @@ impl ScenarioNodes {
 }
 
 pub(crate) fn counted(ballot: SignedBallot) -> CountedBallot {
-    CountedBallot { ballot, compute_us: 1500 }
+    CountedBallot { ballot: ballot.into(), compute_us: 1500 }
 }
 
 pub(crate) fn true_answer(number: u8) -> Outcome {

@@ -146,7 +146,7 @@ fn by_every_formula(text: &str, formulas: &[Formula]) -> [Vec<u8>; 2] {
             ballot.domain.formula = formulas[1];
         }
         let key = (1..=count).map(worker).find(|key| key.node_id() == ballot.worker);
-        counted.ballot = ballot.sign(&key.expect("one of them"));
+        counted.ballot = ballot.sign(&key.expect("one of them")).into();
     }
     [whole.certificate(), lacking_one.certificate()]
 }

@@ -14,6 +14,7 @@ mod worth;
 use std::{
     fs::File,
     io::{self, BufWriter, Seek, Write},
+    sync::Arc,
 };
 
 use job::{plan::Plan, policy::Policy};
@@ -108,7 +109,7 @@ impl TaskBallots {
         let others = task.ballots.into_values().filter(|(_, late)| *late || !is_certified);
         Self {
             index: task.decided.index,
-            others: others.map(|(cast, _)| cast.ballot).collect(),
+            others: others.map(|(cast, _)| Arc::unwrap_or_clone(cast.ballot)).collect(),
             equivocations: task.equivocations.into_values().collect(),
             certificate,
         }

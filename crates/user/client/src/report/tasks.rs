@@ -3,7 +3,7 @@
 //! Decided tasks wait in a window and leave it in index order. An entry that arrives after its task has left
 //! is rare, and costs a second pass.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use record::ledger::{Decided, Entry, Record};
 use wire::{
@@ -116,7 +116,7 @@ impl FinishedTask {
                 match self.ballots.get(&worker) {
                     Some((first, _)) => {
                         let pair = [first.ballot.clone(), counted.ballot];
-                        self.equivocations.entry(worker).or_insert(pair);
+                        self.equivocations.entry(worker).or_insert(pair.map(Arc::unwrap_or_clone));
                     }
                     None => drop(self.ballots.insert(worker, (*counted, true))),
                 }

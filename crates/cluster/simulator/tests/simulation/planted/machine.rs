@@ -191,7 +191,10 @@ impl Planted {
             return;
         }
         let verdict = Verdict::Accepted(accepted);
-        let ballots = ballots.into_iter().map(|ballot| CountedBallot { ballot, compute_us: 10 }).collect();
+        let ballots = ballots
+            .into_iter()
+            .map(|ballot| CountedBallot { ballot: ballot.into(), compute_us: 10 })
+            .collect();
         let decided = Decided {
             job,
             index,
