@@ -140,7 +140,7 @@ async fn a_client_that_knows_no_deletions_is_stopped_by_one() {
     let connection =
         transport::connect(&key, token.coordinator, &token.address, TIMEOUT).await.expect("it listens");
     let credential = Some(Credential::from(&token));
-    let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction: Introduction::Client };
+    let hello = Hello { reads_codes: false, ..Hello::new(credential, Introduction::Client) };
     let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a stream");
     let _: Welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
     let history = Request::AgreedHistory { prefix: "a/".to_owned(), from: 0 };

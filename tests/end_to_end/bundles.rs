@@ -97,10 +97,9 @@ async fn join_and_read_nothing(
     let key = wire::identity::SecretKey::from_seed(&[seed; 32]);
     let connection =
         transport::connect(&key, token.coordinator, &token.address, TIMEOUT).await.expect("it listens");
-    let hello = Hello {
-        protocol_version: PROTOCOL_VERSION,
-        credential: Some(Credential::from(token)),
-        introduction: Introduction::Worker(WorkerIntroduction {
+    let hello = Hello::new(
+        Some(Credential::from(token)),
+        Introduction::Worker(WorkerIntroduction {
             units: Vec::new(),
             name: "eve".to_owned(),
             engines,
@@ -113,7 +112,7 @@ async fn join_and_read_nothing(
             drops_caches: false,
             topology: CoreTopology::default(),
         }),
-    };
+    );
     let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");
     let welcome: Welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
     assert!(matches!(welcome, Welcome::Accepted { .. }), "{welcome:?}");

@@ -313,11 +313,7 @@ fn a_screening_is_refused_while_a_standby_could_not_read_its_records() {
     runtime.block_on(async {
         let standby =
             transport::connect(&key, key.node_id(), cluster.address(), TIMEOUT).await.expect("it listens");
-        let hello = Hello {
-            protocol_version: PROTOCOL_VERSION,
-            credential: None,
-            introduction: Introduction::Client,
-        };
+        let hello = Hello::new(None, Introduction::Client);
         let mut control = standby.open_stream(&Opening::Control(hello)).await.expect("a first stream");
         let _: Welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
         let follow =

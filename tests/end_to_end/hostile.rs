@@ -19,6 +19,7 @@ use wire::{
         BlobName, CoordinatorMessage, EngineIntroduction, Hello, Introduction, Request, Response, Welcome,
         WorkerIntroduction, WorkerMessage,
     },
+    refusal::{Refusal, RefusalCode},
     token::{Credential, Token},
     topology::CoreTopology,
     unit::{Unit, UnitIdentity},
@@ -40,11 +41,7 @@ impl Intruder {
         let key = SecretKey::from_seed(&[66; 32]);
         let connection =
             transport::connect(&key, token.coordinator, &token.address, TIMEOUT).await.expect("it listens");
-        let hello = Hello {
-            protocol_version: PROTOCOL_VERSION,
-            credential: Some(Credential::from(&token)),
-            introduction,
-        };
+        let hello = Hello::new(Some(Credential::from(&token)), introduction);
         let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");
         let welcome = control.reader.require_within(TIMEOUT).await.expect("an answer to the hello");
         (Self { key, connection, control }, welcome)
@@ -200,7 +197,7 @@ fn a_flood_of_messages_about_foreign_replicas_ends_only_that_connection() {
                 stderr: Vec::new(),
                 in_progress: vec![(foreign, 65_535); 100],
             };
-            let failed = WorkerMessage::Failed { replica: foreign, reason: "no\n".repeat(5000) };
+            let failed = WorkerMessage::Failed { replica: foreign, reason: "no\n".repeat(5000), code: None };
             let corrected = WorkerMessage::Corrected { replica: foreign, digest: Digest([7; 32]) };
             for message in [heartbeat, failed, corrected, cast(&mallory.key, mallory.ballot(foreign), None)] {
                 if mallory.control.writer.feed(&message).await.is_err() {
@@ -258,7 +255,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
         for (request, answer) in claims {
             let response = mallory.request(request.clone()).await;
             assert!(
-                matches!(&response, Response::Error(reason) if reason.contains(answer)),
+                matches!(&response, Response::Refused(Refusal { reason, .. }) if reason.contains(answer)),
                 "{request:?}: {response:?}"
             );
         }
@@ -275,7 +272,7 @@ fn a_client_with_bogus_requests_gets_error_messages() {
         let mut stream = mallory.connection.open_stream(&Opening::Request(submit)).await.expect("a stream");
         stream.writer.send_bytes(text.into()).await.expect("it is sent");
         let response: Response = stream.reader.require_within(TIMEOUT).await.expect("an answer");
-        assert!(matches!(&response, Response::Error(_)), "{response:?}");
+        assert!(matches!(&response, Response::Refused(_)), "{response:?}");
         // Submissions that never complete do not block other requests.
         let mut stalled = Vec::new();
         for _ in 0..32 {
@@ -424,11 +421,14 @@ fn a_client_cannot_stop_other_clients_jobs_or_revoke_keys() {
         let mallory = Intruder::join(&token, Introduction::Client).await;
         let refused = mallory.request(Request::Abandon(id)).await;
         assert!(
-            matches!(&refused, Response::Error(reason) if reason.contains("another client's")),
+            matches!(&refused, Response::Refused(Refusal { code: RefusalCode::Forbidden, reason }) if reason.contains("another client's")),
             "{refused:?}"
         );
         let refused = mallory.request(Request::Revoke(SecretKey::from_seed(&[1; 32]).node_id())).await;
-        assert!(matches!(&refused, Response::Error(reason) if reason.contains("operator")), "{refused:?}");
+        assert!(
+            matches!(&refused, Response::Refused(Refusal { code: RefusalCode::Forbidden, reason }) if reason.contains("operator")),
+            "{refused:?}"
+        );
     });
     assert!(cluster.run_client(&["abandon", &id.to_string()]).status.success(), "the operator stops any job");
 }
@@ -477,6 +477,9 @@ fn a_client_may_not_finish_a_screening() {
     run(async {
         let mallory = Intruder::join(&cluster.token("mallory", &["--client"]), Introduction::Client).await;
         let response = mallory.request(Request::FinishScreening(JobId([1; 16]))).await;
-        assert!(matches!(&response, Response::Error(reason) if reason.contains("operator")), "{response:?}");
+        assert!(
+            matches!(&response, Response::Refused(Refusal { code: RefusalCode::Forbidden, reason }) if reason.contains("operator")),
+            "{response:?}"
+        );
     });
 }

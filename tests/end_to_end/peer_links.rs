@@ -80,8 +80,7 @@ impl LeaderUnderTest {
             let address = self.group.address(0);
             let connection =
                 connect(&key(number), self.token.coordinator, address, TIMEOUT).await.expect("it listens");
-            let hello =
-                Hello { protocol_version: PROTOCOL_VERSION, credential: Some(credential), introduction };
+            let hello = Hello::new(Some(credential), introduction);
             let mut stream = connection.open_stream(&Opening::Control(hello)).await.expect("a stream");
             match stream.reader.require().await {
                 Ok(Welcome::Accepted { .. }) => Ok(ScriptedLink { connection, stream }),

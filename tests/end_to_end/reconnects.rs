@@ -80,11 +80,7 @@ async fn connect_client(token: &Token, protocol_version: u32) -> (Connection, We
     let key = SecretKey::from_seed(&[2; 32]);
     let connection = transport::connect(&key, token.coordinator, &token.address, TIMEOUT).await;
     let connection = connection.expect("it listens");
-    let hello = Hello {
-        protocol_version,
-        credential: Some(Credential::from(token)),
-        introduction: Introduction::Client,
-    };
+    let hello = Hello { protocol_version, ..Hello::new(Some(Credential::from(token)), Introduction::Client) };
     let opened = connection.open_stream(&Opening::Control(hello)).await;
     let welcome = opened.expect("a stream").reader.require_within(TIMEOUT).await.expect("an answer");
     (connection, welcome)
@@ -107,7 +103,7 @@ async fn submit(connection: &Connection, text: &str, nonce: [u8; 16], follow: bo
     let mut answers = Vec::new();
     loop {
         answers.push(stream.reader.require_within(TIMEOUT).await.expect("an answer"));
-        if !follow || matches!(answers.last(), Some(Response::Result { .. } | Response::Error(_))) {
+        if !follow || matches!(answers.last(), Some(Response::Result { .. } | Response::Refused(_))) {
             return answers;
         }
     }

@@ -59,7 +59,7 @@ impl ScriptedWorker {
             topology: CoreTopology::default(),
         });
         let credential = Some(Credential::from(&token));
-        let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction };
+        let hello = Hello::new(credential, introduction);
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.expect("a runtime");
         let (connection, control) = runtime.block_on(async {
@@ -119,11 +119,7 @@ fn request_as_operator(cluster: &Cluster, request: Request) -> Option<Vec<u8>> {
     runtime.block_on(async {
         let connected = transport::connect(&key, key.node_id(), cluster.address(), TIMEOUT).await;
         let connection = connected.expect("it listens");
-        let hello = Hello {
-            protocol_version: PROTOCOL_VERSION,
-            credential: None,
-            introduction: Introduction::Client,
-        };
+        let hello = Hello::new(None, Introduction::Client);
         let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a first stream");
         let _: Welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
         let mut stream = connection.open_stream(&Opening::Request(request)).await.expect("a stream");

@@ -65,7 +65,7 @@ pub(super) async fn run(addresses: &[String], state: StateDir) -> Result<(), Com
     };
     let Ok(away) = timeout(LEADER_TIMEOUT, found).await else {
         if let Some(address) = comparison.rival {
-            return Err(CommandError::Refused(format!(
+            return Err(CommandError::refused(format!(
                 "the node at {address} keeps another generation or a retired key; see `coordinator status`"
             )));
         }

@@ -114,7 +114,7 @@ impl ChosenMember {
             }
             MemberName::Peer(name) => match peers.filter(|peer| peer.name == *name).collect::<Vec<_>>()[..] {
                 [RosterEntry { role: PeerRole::Spare, key: Some(key), .. }] => {
-                    Err(CommandError::Refused(format!(
+                    Err(CommandError::refused(format!(
                         "the peer {name} is a spare, and only the leader makes a spare a member; `coordinator revoke {key}` bans it"
                     )))
                 }
@@ -154,7 +154,7 @@ impl ChosenMember {
     fn check_may_vote(&self) -> Result<(), CommandError> {
         match self.pinned_role {
             None | Some(PeerRole::Voter) => Ok(()),
-            Some(role) => Err(CommandError::Refused(format!(
+            Some(role) => Err(CommandError::refused(format!(
                 "{} has --role {}; start it with --role voter or --role auto first",
                 self.title,
                 role.name()
@@ -230,7 +230,7 @@ async fn lead(target: &Target, name: &MemberName) -> Result<(), CommandError> {
             Err(error) if !error.is_broken() => return Err(error),
             _ if backoff.failures() < HANDOVER_ATTEMPTS_MAX => backoff.wait().await,
             _ => {
-                return Err(CommandError::Refused(format!(
+                return Err(CommandError::refused(format!(
                     "{title} did not take over: it is far behind, or it or the leader runs an older version"
                 )));
             }

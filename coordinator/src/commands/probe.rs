@@ -50,7 +50,7 @@ async fn own_status(target: &Target) -> Result<LeaderStatus, CommandError> {
     let Target { key, coordinator, address, .. } = target;
     let connection = connect_with(key, *coordinator, address, STEP_TIMEOUT, &target.connection()).await?;
     let introduction = Introduction::LeaderWatch;
-    let hello = Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction };
+    let hello = Hello::new(None, introduction);
     let mut stream = connection.open_stream(&Opening::Control(hello)).await?;
     let status = stream.reader.require_within(STEP_TIMEOUT).await?;
     connection.close_and_flush(CloseCode::Finished, "probed").await;
@@ -68,5 +68,5 @@ async fn check_member(group: &Target, number: u64) -> Result<(), CommandError> {
         Some(own) if own.behind > READY_LAG_MAX => format!("it is {} entries behind", own.behind),
         Some(_) => return Ok(()),
     };
-    Err(CommandError::Refused(format!("this coordinator is not ready: {reason}")))
+    Err(CommandError::refused(format!("this coordinator is not ready: {reason}")))
 }

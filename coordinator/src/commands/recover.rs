@@ -154,7 +154,7 @@ async fn acknowledge(arguments: Recover) -> Result<ExitCode, CommandError> {
         if !asked.await.map_err(|error| CommandError::Broken(error.to_string()))? {
             let reason =
                 format!("the coordinator at {address} cannot store the acknowledgement; look at its log");
-            return Err(CommandError::Refused(reason));
+            return Err(CommandError::refused(reason));
         }
     }
     if arguments.json {

@@ -57,7 +57,7 @@ pub(super) async fn run(arguments: Revoke) -> Result<ExitCode, CommandError> {
     let (client, ()) = client.with_retry(ban, || ()).await?;
     let removal = if node.leads_alone {
         client.close().await;
-        Err(CommandError::Refused("it is the only coordinator; add another peer".to_owned()))
+        Err(CommandError::refused("it is the only coordinator; add another peer".to_owned()))
     } else if let Some(member) = node.member {
         Box::pin(take_out(client, &target, member, node.is_peer)).await
     } else {
@@ -173,7 +173,7 @@ async fn take_out(
 ) -> Result<(), CommandError> {
     let began = Instant::now();
     let mut backoff = Backoff::between_ms(20, 250);
-    let mut failure = CommandError::Refused(
+    let mut failure = CommandError::refused(
         "the leader has not removed it in time; look at `coordinator members`".to_owned(),
     );
     while began.elapsed() < REMOVAL_TIMEOUT {
@@ -185,7 +185,7 @@ async fn take_out(
                 client.close().await;
                 return Ok(());
             }
-            RemovalStep::Impossible(reason) => return Err(CommandError::Refused(reason)),
+            RemovalStep::Impossible(reason) => return Err(CommandError::refused(reason)),
             RemovalStep::Ask(Request::Promote(_)) if is_peer && began.elapsed() < REPLACEMENT_TIMEOUT => {}
             // The leader refuses while it makes a change of its own, and closes the connection when it hands over.
             RemovalStep::Ask(request) => failure = client.request(request).await.err().unwrap_or(failure),

@@ -78,7 +78,7 @@ pub async fn check_dispensable(state_dir: &Path, member: u64, target: &Target) -
         let is_listed = client.members().await?.iter().any(|listed| listed.number == member);
         client.close().await;
         if is_listed {
-            Err(CommandError::Refused("the leader lists it as a member".to_owned()))
+            Err(CommandError::refused("the leader lists it as a member".to_owned()))
         } else {
             Ok(())
         }
@@ -203,15 +203,14 @@ async fn handshake(
 ) -> Result<(Connection, Stream), CommandError> {
     let credential = Some(Credential::from(token));
     let connection = connect_with(key, token.coordinator, address, RESPONSE_TIMEOUT, config).await?;
-    let hello =
-        Hello { protocol_version: PROTOCOL_VERSION, credential, introduction: Introduction::Coordinator };
+    let hello = Hello::new(credential, Introduction::Coordinator);
     let mut stream = connection.open_stream(&Opening::Control(hello)).await?;
     match stream.reader.require_within::<Welcome>(RESPONSE_TIMEOUT).await {
         Ok(Welcome::Accepted { .. }) => Ok((connection, stream)),
-        Ok(Welcome::Refused { reason, .. }) => Err(CommandError::Refused(reason)),
+        Ok(Welcome::Refused { reason, .. }) => Err(CommandError::refused(reason)),
         Err(error) if error.is_bad_input() || matches!(error, FrameError::Ended { .. }) => {
             let reason = "the coordinator there is too old to form a group; install this version there";
-            Err(CommandError::Refused(reason.to_owned()))
+            Err(CommandError::refused(reason.to_owned()))
         }
         Err(error) => Err(error.into()),
     }
@@ -227,7 +226,7 @@ async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey
         GroupResponse::Key(seed) if SecretKey::from_seed(&seed).node_id() == token.coordinator => {
             Ok(SecretKey::from_seed(&seed))
         }
-        GroupResponse::Refused(reason) => Err(CommandError::Refused(reason)),
+        GroupResponse::Refused(reason) => Err(CommandError::refused(reason)),
         _ => Err(CommandError::Broken("the response does not contain the group's key".to_owned())),
     }
 }
@@ -277,11 +276,7 @@ async fn request_once(
     config: &ConnectionConfig,
 ) -> Result<GroupResponse, CommandError> {
     let connection = connect_with(&target.key, target.coordinator, leader, RESPONSE_TIMEOUT, config).await?;
-    let hello = Hello {
-        protocol_version: PROTOCOL_VERSION,
-        credential: None,
-        introduction: Introduction::Coordinator,
-    };
+    let hello = Hello::new(None, Introduction::Coordinator);
     let _control = connection.open_stream(&Opening::Control(hello)).await?;
     // Once this member votes, the others may leave, so it must have every file first.
     let restoration = files.restore_all(&connection).await;

@@ -16,7 +16,7 @@ use record::{
 use tokio::time::timeout;
 use tracing::{debug, warn};
 use transport::Backoff;
-use wire::message::BlobName;
+use wire::{message::BlobName, refusal::Refusal};
 
 use crate::{
     client::{Client, Target},
@@ -90,7 +90,7 @@ impl LedgerCopier {
                     debug!(%error, "retrying to fetch the ledger");
                 }
                 // That coordinator may have fewer entries than this copy.
-                Err(CommandError::Refused(reason)) => {
+                Err(CommandError::Refused(Refusal { reason, .. })) => {
                     warn!(%reason, %address, "the ledger cannot be fetched there; another coordinator is asked");
                 }
                 Err(error) => return Err(error),
@@ -142,7 +142,7 @@ impl LedgerCopier {
         let entries: Result<Vec<Entry>, _> = entries.iter().map(|bytes| Entry::from_bytes(bytes)).collect();
         let entries = entries.map_err(|error| {
             let reason = format!("the coordinator's version is newer, install it here as well: {error}");
-            CommandError::Refused(reason)
+            CommandError::refused(reason)
         })?;
         for digest in long_outcomes {
             self.keep(BlobName::Outcome(digest), client).await?;

@@ -104,11 +104,7 @@ async fn call(target: Target, voter: MemberStatus) -> Option<u64> {
     let config = target.connection();
     let connection =
         connect_with(&target.key, target.coordinator, &voter.address, patience, &config).await.ok()?;
-    let hello = Hello {
-        protocol_version: PROTOCOL_VERSION,
-        credential: None,
-        introduction: Introduction::LeaderWatch,
-    };
+    let hello = Hello::new(None, Introduction::LeaderWatch);
     let mut stream = connection.open_stream(&Opening::Control(hello)).await.ok()?;
     let status = stream.reader.require_within::<LeaderStatus>(ANSWER_TIMEOUT).await;
     connection.close(CloseCode::Finished, "");

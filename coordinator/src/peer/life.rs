@@ -368,7 +368,7 @@ impl RunningPeer {
             }
             let is_done = self.is_released && self.step.is_none();
             if is_done && ended.is_some() {
-                return self.refusal.take().map_or(Ok(()), |reason| Err(CommandError::Refused(reason)));
+                return self.refusal.take().map_or(Ok(()), |reason| Err(CommandError::refused(reason)));
             }
             let deadline = leaving_since.filter(|_| !is_done).map(|since| self.handover_deadline(since));
             tokio::select! {

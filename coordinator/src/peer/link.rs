@@ -202,7 +202,7 @@ impl LeaderLink {
         let introduction =
             PeerIntroduction { name: self.name.clone(), address, zone: self.zone.clone(), report };
         let introduction = Introduction::Peer(introduction);
-        let hello = Opening::Control(Hello { protocol_version: PROTOCOL_VERSION, credential, introduction });
+        let hello = Opening::Control(Hello::new(credential, introduction));
         let exchange = async {
             let mut stream = connection.open_stream(&hello).await?;
             let welcome: Welcome = stream.reader.require_within(RESPONSE_TIMEOUT).await?;

@@ -307,7 +307,7 @@ async fn admit(
     tasks.spawn(task::boxed(async move {
         let serving = async {
             tokio::select! {
-                () = client_link::serve(connection.clone(), &shared, &requests) => {}
+                () = client_link::serve(connection.clone(), hello.reads_codes, &shared, &requests) => {}
                 // The operator's commands read the roster in the state directory.
                 never = offer_roster(&connection, shared.peers.as_deref().filter(|_| is_member)) => match never {},
                 // A leader without a majority withdraws its context. Its clients then look for the new leader.

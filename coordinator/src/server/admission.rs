@@ -259,7 +259,7 @@ mod tests {
     }
 
     fn client(credential: Option<Credential>) -> Hello {
-        Hello { protocol_version: PROTOCOL_VERSION, credential, introduction: Introduction::Client }
+        Hello::new(credential, Introduction::Client)
     }
 
     fn introduction(name: &str, device: &str, build: &str) -> WorkerIntroduction {

@@ -113,7 +113,12 @@ pub(crate) enum ClientRequestError {
 }
 
 /// Serves an admitted client until its connection ends.
-pub(crate) async fn serve(connection: Connection, shared: &ServerContext, tasks: &TaskTracker) {
+pub(crate) async fn serve(
+    connection: Connection,
+    reads_codes: bool,
+    shared: &ServerContext,
+    tasks: &TaskTracker,
+) {
     loop {
         let mut stream = match connection.accept_stream().await {
             Ok(stream) => stream,
@@ -128,7 +133,7 @@ pub(crate) async fn serve(connection: Connection, shared: &ServerContext, tasks:
                 Ok(Opening::Request(request)) => {
                     match handle_request(&mut stream, request, &connection, &shared).await {
                         Err(ClientRequestError::Refused(refusal)) => {
-                            finish(&mut stream, &Response::Error(refusal.to_string())).await
+                            finish(&mut stream, &refusal.to_response(reads_codes)).await
                         }
                         Err(ClientRequestError::MissingPieces(missing)) => {
                             finish(&mut stream, &Response::MissingPieces(missing)).await
@@ -286,7 +291,7 @@ async fn handle_request(
             Response::Health(shared.peers.as_ref().map(|others| others.health().into()).unwrap_or_default())
         }
         Request::HandOver(address) => {
-            membership_response(peers(shared).and_then(|peers| peers.hand_over(&address)))
+            membership_response(peers(shared).and_then(|peers| peers.hand_over(&address)))?
         }
         Request::Archive { directory, before_ms } => {
             return listing::archive(stream, directory, before_ms, &shared.ledger).await;
@@ -294,12 +299,12 @@ async fn handle_request(
         Request::FindJob(text) => return listing::find_job(stream, text, &shared.ledger).await,
         Request::List(selection) => return listing::list(stream, selection, &shared.ledger).await,
         Request::Dismiss(address) => {
-            membership_response(async { peers(shared)?.dismiss(address).await }.await)
+            membership_response(async { peers(shared)?.dismiss(address).await }.await)?
         }
         Request::Promote(address) => {
-            membership_response(async { peers(shared)?.promote(address).await }.await)
+            membership_response(async { peers(shared)?.promote(address).await }.await)?
         }
-        Request::RotateKey => rotate_key(connection, shared).await,
+        Request::RotateKey => rotate_key(connection, shared).await?,
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
         Request::FollowLedger { copy, awaited_bytes, reads_units } => {
             let _counted = shared.followers.count_standby(reads_units);
@@ -321,7 +326,7 @@ async fn handle_request(
         }
         Request::Entry(position) => match prove(shared, position).await? {
             Ok(proven) => Response::Entry(Box::new(proven)),
-            Err(error) => Response::Error(error.to_string()),
+            Err(error) => return Err(RequestRefusal::Ledger(error).into()),
         },
         Request::Agreed(key) => agreed::get_with_proof(key, shared).await?,
         Request::Changes { prefix, scope } => agreed::send_changes(stream, prefix, scope, shared).await?,
@@ -367,7 +372,7 @@ fn peers(shared: &ServerContext) -> Result<&dyn PeerGroup, MemberChangeError> {
     shared.peers.as_deref().ok_or(MemberChangeError::NoGroup)
 }
 
-async fn rotate_key(connection: &Connection, shared: &ServerContext) -> Response {
+async fn rotate_key(connection: &Connection, shared: &ServerContext) -> Result<Response, RequestRefusal> {
     let changed = async {
         let changed =
             Box::new(shared.peers.clone().ok_or(RotationError::Embedded)?.prepare_key_change().await?);
@@ -378,13 +383,12 @@ async fn rotate_key(connection: &Connection, shared: &ServerContext) -> Response
         }
         Ok::<_, RotationError>(())
     };
-    changed
-        .await
-        .map_or_else(|error| Response::Error(format!("the key is unchanged: {error}")), |()| Response::Done)
+    changed.await.map_err(|error| RequestRefusal::KeyUnchanged(Box::new(error)))?;
+    Ok(Response::Done)
 }
 
-fn membership_response(changed: Result<(), MemberChangeError>) -> Response {
-    changed.map_or_else(|error| Response::Error(error.to_string()), |()| Response::Done)
+fn membership_response(changed: Result<(), MemberChangeError>) -> Result<Response, RequestRefusal> {
+    changed.map(|()| Response::Done).map_err(|error| RequestRefusal::Members(Box::new(error)))
 }
 
 async fn finish(stream: &mut Stream, response: &Response) -> Result<(), ClientRequestError> {
@@ -645,7 +649,7 @@ async fn watch_job(
 ) -> Result<(), ClientRequestError> {
     match call_core(shared, |reply| CoreRequest::Watch { job, reply }).await? {
         Some(progress) => send_progress(stream, progress).await,
-        None => Ok(stream.writer.send(&Response::Error(RequestRefusal::UnknownJob(job).to_string())).await?),
+        None => Err(RequestRefusal::UnknownJob(job).into()),
     }
 }
 
@@ -692,10 +696,7 @@ pub(crate) async fn send_ledger(
             file.rewind().map_err(ClientRequestError::Temporary)?;
             send_file(stream, file).await?;
         }
-        Err(error) => {
-            let reason = format!("the ledger cannot be copied: {error}");
-            stream.writer.send(&Response::Error(reason)).await?;
-        }
+        Err(error) => return Err(RequestRefusal::LedgerNotCopied(error.to_string()).into()),
     }
     Ok(stream.writer.finish().await?)
 }

@@ -14,6 +14,8 @@ use vote::Rejected;
 use wire::{
     ids::JobId,
     limits::{JOB_FILES_HELD_BYTES, PIECE_BYTES_MAX, PIECES_OPEN, SHARE_MAX},
+    message::Response,
+    refusal::{Refusal, RefusalCode},
 };
 
 const ROOM_REMEDY: &str =
@@ -46,6 +48,8 @@ pub enum RequestRefusal {
     NoNonce(io::Error),
     #[error("the expression file cannot be stored: {0}")]
     FileNotStored(LedgerError),
+    #[error("a piece of the job's files cannot be stored: {0}")]
+    PieceNotStored(LedgerError),
     #[error(
         "{open} jobs are open, which is the limit for `{operator}`, who has {own} of them; {ROOM_REMEDY}"
     )]
@@ -102,7 +106,20 @@ pub enum RequestRefusal {
     #[error("job {job} has no certificate: {source}")]
     NoCertificate { job: JobId, source: Box<CertificateError> },
 
+    // Copies of the ledger.
+    #[error("the ledger cannot be copied: {0}")]
+    LedgerNotCopied(String),
+    #[error(
+        "this coordinator's ledger does not continue that copy of it: make a new copy with `coordinator backup`, and run \
+         no coordinator on the copy while this one is running"
+    )]
+    DivergedCopy,
+
     // Nodes.
+    #[error(transparent)]
+    Members(Box<dyn std::error::Error + Send + Sync>),
+    #[error("the key is unchanged: {0}")]
+    KeyUnchanged(Box<dyn std::error::Error + Send + Sync>),
     #[error("worker {name} is connected, and only disconnected workers can be removed; stop it first")]
     WorkerConnected { name: String },
     #[error("this is the key of the coordinator and of its operator, which cannot be revoked")]
@@ -113,6 +130,8 @@ pub enum RequestRefusal {
     Proposal(#[from] ProposalError),
     #[error("the change was not recorded")]
     NotRecorded,
+    #[error("`{key}` has a value that cannot be proven: {source}")]
+    Unprovable { key: String, source: Box<LedgerError> },
     #[error("the ledger has no entry {0}")]
     NoEntry(u64),
     #[error("`{key}` was deleted at position {position}, and this client knows no deletions; upgrade it")]
@@ -133,4 +152,46 @@ pub enum RequestRefusal {
     NoShare { key: String },
     #[error("`{key}` must be `{ON}` or empty")]
     NoSwitch { key: String },
+}
+
+impl RequestRefusal {
+    pub(super) fn to_response(&self, reads_codes: bool) -> Response {
+        let reason = self.to_string();
+        if reads_codes {
+            Response::Refused(Refusal { code: self.code(), reason })
+        } else {
+            Response::Error(reason)
+        }
+    }
+
+    fn code(&self) -> RefusalCode {
+        match self {
+            Self::ReadOnly => RefusalCode::Unavailable,
+            Self::NotOperator
+            | Self::OperatorScreening
+            | Self::NotSubmitter { .. }
+            | Self::OperatorSetting { .. }
+            | Self::OwnKey => RefusalCode::Forbidden,
+            Self::OverLimit { .. }
+            | Self::TooManyJobs { .. }
+            | Self::TooManyFileBytes { .. }
+            | Self::TooManyPieces
+            | Self::Proposal(ProposalError::Full) => RefusalCode::OverLimit,
+            Self::NotText(_)
+            | Self::JobFile(_)
+            | Self::NoProgram(_)
+            | Self::UnknownSetting { .. }
+            | Self::NoSize { .. }
+            | Self::NoShare { .. }
+            | Self::NoSwitch { .. }
+            | Self::Proposal(ProposalError::Key | ProposalError::Value) => RefusalCode::Invalid,
+            Self::UnknownJob(_) | Self::Vote(Rejected::UnknownJob(_)) => RefusalCode::UnknownJob,
+            Self::NoEntry(_) | Self::Vote(Rejected::UnknownWorker(_)) => RefusalCode::NotFound,
+            Self::NoResultYet(_) | Self::NoValueYet(_) => RefusalCode::NotFinished,
+            Self::ValueRemoved { .. } | Self::FileRemoved { .. } => RefusalCode::Removed,
+            Self::Proposal(ProposalError::NoValue { .. }) => RefusalCode::NoValue,
+            Self::Proposal(ProposalError::Version { .. }) => RefusalCode::VersionMismatch,
+            _ => RefusalCode::Other,
+        }
+    }
 }

@@ -20,10 +20,12 @@ use wire::{
     bundle::{BallotBundle, BundleError, BundleItem},
     codec,
     digest::Digest,
+    history::refusal_from_sentence,
     identity::NodeId,
     ids::TaskId,
     limits::{FRAME_BYTES_MAX, INLINE_OUTCOME_BYTES_MAX, PEER_QUEUE_MAX, TEXT_BYTES_MAX},
     message::{BlobName, BlobReply, BlobRequest, CoordinatorMessage, WorkerIntroduction, WorkerMessage},
+    refusal::Refusal,
 };
 
 use super::{
@@ -178,11 +180,15 @@ fn validate(
 ) -> Result<Option<ValidatedMessage>, InvalidWorkerMessage> {
     Ok(Some(match message {
         WorkerMessage::Cast(bundle) => ValidatedMessage::Cast(validate_bundle(worker, bundle)?),
-        WorkerMessage::Failed { replica, mut reason } => {
+        WorkerMessage::Failed { replica, mut reason, code } => {
             reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
             // The reason is printed in logs and reports.
             let reason = reason.replace(char::is_control, " ");
-            ValidatedMessage::Failed { replica, reason }
+            let refusal = match code {
+                Some(code) => Refusal { code, reason },
+                None => refusal_from_sentence(reason),
+            };
+            ValidatedMessage::Failed { replica, refusal }
         }
         WorkerMessage::Heartbeat { in_progress, draining, mut stderr } => {
             for run in &mut stderr {

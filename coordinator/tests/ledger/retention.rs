@@ -40,6 +40,7 @@ use wire::{
         BlobName, BlobRequest, CoordinatorMessage, EngineIntroduction, Hello, Introduction, Request, Welcome,
         WorkerIntroduction, WorkerMessage,
     },
+    refusal::Refusal,
     status::JobState,
     token::{Credential, Grant, Role, Token},
     topology::CoreTopology,
@@ -193,7 +194,7 @@ async fn is_proven(client: &Client, job: JobId) -> bool {
 
 async fn refusal(client: &Client, request: Request) -> String {
     match client.request(request).await {
-        Err(CommandError::Refused(reason)) => reason,
+        Err(CommandError::Refused(Refusal { reason, .. })) => reason,
         other => panic!("{other:?} is not a refusal"),
     }
 }
@@ -509,7 +510,7 @@ impl SlowWorker {
             topology: CoreTopology::default(),
         });
         let credential = Some(Credential::from(&token));
-        let hello = Hello { protocol_version: PROTOCOL_VERSION, credential, introduction };
+        let hello = Hello::new(credential, introduction);
         let mut control = connection.open_stream(&Opening::Control(hello)).await.expect("a stream");
         let welcome = control.reader.require_within(TIMEOUT).await.expect("an answer");
         assert!(matches!(welcome, Welcome::Accepted { .. }), "{welcome:?}");

@@ -18,11 +18,12 @@ use wire::{
     limits::PROTOCOL_VERSION,
     merkle::{AuditPath, TreeRoot},
     message::{
-        AuditOrder, BlobName, BlobReply, BlobRequest, CoordinatorMessage, EngineIntroduction, Hello,
-        Introduction, Lease, Request, Response, Welcome, WorkerIntroduction, WorkerMessage,
+        AuditOrder, BlobName, BlobReply, BlobRequest, CoordinatorMessage, EngineIntroduction, EntrySelection,
+        Hello, Introduction, JobMatch, Lease, Request, Response, ScreeningOrder, Welcome, WorkerIntroduction,
+        WorkerMessage,
     },
-    message::{EntrySelection, JobMatch, ScreeningOrder},
     open_vote::{AnswerSupport, NamedVoter, OpenAnswer, OpenVote},
+    refusal::{Refusal, RefusalCode},
     status::{
         ClientStatus, EngineStanding, JobProgress, JobStatus, Liveness, MemberStatus, QuarantineStatus,
         ResultsUsage, WorkerStatus,
@@ -57,19 +58,11 @@ pub fn hellos() -> Vec<Hello> {
     };
     let credential = Some(Credential::from(&token(Role::Worker)));
     vec![
-        Hello { protocol_version: PROTOCOL_VERSION, credential, introduction: Introduction::Worker(worker) },
-        Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction: Introduction::Client },
-        Hello {
-            protocol_version: PROTOCOL_VERSION,
-            credential: Some(peers::pass()),
-            introduction: Introduction::Peer(peers::introduction()),
-        },
-        Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction: Introduction::Gossip },
-        Hello {
-            protocol_version: PROTOCOL_VERSION,
-            credential: None,
-            introduction: Introduction::Keys(peers::key_request()),
-        },
+        Hello::new(credential, Introduction::Worker(worker)),
+        Hello::new(None, Introduction::Client),
+        Hello::new(Some(peers::pass()), Introduction::Peer(peers::introduction())),
+        Hello::new(None, Introduction::Gossip),
+        Hello::new(None, Introduction::Keys(peers::key_request())),
     ]
 }
 
@@ -95,7 +88,11 @@ pub fn worker_messages() -> Vec<WorkerMessage> {
     let compute_us = 10;
     let outcome = records::outcomes().first().map(job::outcome::Outcome::to_bytes);
     let mut messages = vec![
-        WorkerMessage::Failed { replica, reason: "no such formula".to_owned() },
+        WorkerMessage::Failed {
+            replica,
+            reason: "no such formula".to_owned(),
+            code: Some(RefusalCode::Other),
+        },
         WorkerMessage::Heartbeat {
             draining: false,
             stderr: Vec::new(),
@@ -383,6 +380,7 @@ pub fn responses() -> Vec<Response> {
         }]),
         Response::Room(ResultsUsage { held_bytes: 1, keep_bytes: 2, removed: 3 }),
         Response::Error("no such job".to_owned()),
+        Response::Refused(Refusal { code: RefusalCode::UnknownJob, reason: "no such job".to_owned() }),
         Response::Clients(vec![client.clone(), client]),
     ]
 }

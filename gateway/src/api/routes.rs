@@ -9,6 +9,7 @@ use axum::{
     routing::get,
 };
 use serde_json::{Value, json};
+use wire::refusal::RefusalCode;
 
 use super::{
     AnyObject, ask, inspection, jobs,
@@ -43,7 +44,10 @@ pub(crate) fn router(shared: ApiState) -> Router {
         .route("/healthz", get(async || "ok\n"))
         .route("/readyz", get(status::ready))
         .merge(with_key)
-        .fallback(async || ApiError::new(StatusCode::NOT_FOUND, "there is no such route"))
+        .fallback(async || {
+            ApiError::new(StatusCode::NOT_FOUND, "there is no such route")
+                .with_code(RefusalCode::UnknownRoute)
+        })
         .layer(from_fn(error::as_objects))
         .layer(from_fn_with_state(auth, check_origin))
         .with_state(shared)

@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use wire::{
     identity::NodeId,
+    refusal::Refusal,
     status::WorkerStatus,
     unit::{UnitStatus, WorkerActivity},
 };
@@ -54,7 +55,7 @@ pub(super) async fn worker(
             answer.units = units;
             answer.activity = activity;
         }
-        Err(CommandError::Refused(reason)) => answer.unavailable = Some(reason),
+        Err(CommandError::Refused(Refusal { reason, .. })) => answer.unavailable = Some(reason),
         Err(error) => return Err(error.into()),
     }
     Ok(Json(answer))

@@ -23,6 +23,7 @@ use tokio::sync::Semaphore;
 use wire::{
     agreed::{AgreedChange, AgreedValue, ChangeScope, Deletion},
     limits::AGREED_VALUE_BYTES_MAX,
+    refusal::{Refusal, RefusalCode},
 };
 
 use super::{AnyObject, openapi::JsonOrOther};
@@ -82,6 +83,7 @@ fn entity_tag(value: &AgreedValue) -> EntityTag {
 
 fn no_value(key: &str) -> ApiError {
     ApiError::new(StatusCode::NOT_FOUND, ProposalError::NoValue { key: key.to_owned() }.to_string())
+        .with_code(RefusalCode::NoValue)
 }
 
 pub(crate) async fn get(
@@ -97,9 +99,11 @@ pub(crate) async fn get(
             let proof = Some(proven_json(&value, &proof)["proof"].take());
             Ok(JsonOrOther::Json((entity_tag(&value), Json(ServedValue { value, proof }))))
         }
-        Err(error) if lacks_value(&error, &key) => Err(no_value(&key)),
+        Err(error) if lacks_value(&error) => Err(no_value(&key)),
         // The key has a value, but the coordinator cannot prove it now.
-        Err(CommandError::Refused(reason)) => Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, reason)),
+        Err(CommandError::Refused(Refusal { reason, .. })) => {
+            Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, reason))
+        }
         Err(error) => Err(error.into()),
     }
 }
@@ -107,7 +111,7 @@ pub(crate) async fn get(
 /// Returns a key's version, which is 0 if it has no value.
 async fn version_of(client: &Client, key: &str) -> Result<u64, CommandError> {
     match client.agreed(key.to_owned()).await {
-        Err(error) if lacks_value(&error, key) => Ok(0),
+        Err(error) if lacks_value(&error) => Ok(0),
         found => Ok(found?.0.version),
     }
 }
@@ -134,16 +138,17 @@ async fn propose_if(
             });
             return Err(ApiError::new(StatusCode::PRECONDITION_FAILED, error));
         }
-        let reason = match client.propose(Proposal { if_version: Some(expected), ..proposal.clone() }).await {
-            Err(error) if lacks_value(&error, key) => return Err(no_value(key)),
-            Err(CommandError::Refused(reason)) => reason,
-            agreed => return Ok(agreed?),
-        };
-        // The refusal is only a sentence, so the current version tells whether the condition caused it. A key
+        let Refusal { code, reason } =
+            match client.propose(Proposal { if_version: Some(expected), ..proposal.clone() }).await {
+                Err(error) if lacks_value(&error) => return Err(no_value(key)),
+                Err(CommandError::Refused(refusal)) => refusal,
+                agreed => return Ok(agreed?),
+            };
+        // An older coordinator sends no code, so the current version tells whether the condition was the cause. A key
         // that was written and deleted meanwhile has version 0 again, but then the refusal does not repeat.
         let version = version_of(client, key).await?;
         if version == expected && last_refusal.as_ref() == Some(&reason) {
-            return Err(ApiError::new(StatusCode::CONFLICT, reason));
+            return Err(ApiError::new(StatusCode::CONFLICT, reason).with_code(code));
         }
         last_refusal = Some(reason);
         expected = version;
@@ -203,7 +208,7 @@ async fn change(
     match condition {
         Some(condition) => propose_if(&client, proposal, &condition).await,
         None => match client.propose(proposal).await {
-            Err(error) if lacks_value(&error, &key) => Err(no_value(&key)),
+            Err(error) if lacks_value(&error) => Err(no_value(&key)),
             change => Ok(change?),
         },
     }

@@ -16,7 +16,7 @@ use axum::http::StatusCode;
 use client::{Client, LiveTarget, exit::CommandError};
 use tokio::sync::{Mutex, watch};
 use transport::{CloseCode, task};
-use wire::{ids::JobId, status::JobStatus};
+use wire::{ids::JobId, refusal::RefusalCode, status::JobStatus};
 
 use self::outage::ClusterOutage;
 pub(crate) use self::view::ClusterView;
@@ -228,7 +228,8 @@ fn unique_match<'j>(
     mut jobs: impl Iterator<Item = &'j JobStatus>,
 ) -> Result<JobStatus, ApiError> {
     match (jobs.next().filter(|_| !text.is_empty()), jobs.next()) {
-        (None, _) => Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no job `{text}`"))),
+        (None, _) => Err(ApiError::new(StatusCode::NOT_FOUND, format!("there is no job `{text}`"))
+            .with_code(RefusalCode::UnknownJob)),
         (Some(job), None) => Ok(job.clone()),
         (Some(_), Some(_)) => {
             let error = format!("several jobs match `{text}`; name one by its id");

@@ -15,6 +15,7 @@ use serde::Serialize;
 use tokio::sync::Mutex;
 use wire::{
     identity::NodeId,
+    refusal::Refusal,
     status::WorkerStatus,
     unit::{Unit, UnitStatus, UnitVerdict},
 };
@@ -126,7 +127,7 @@ async fn fetch(client: &Client) -> Result<FleetUnits, CommandError> {
     match client.units(None).await {
         // The workers are listed afterwards, so that one that has just joined has its name.
         Ok(units) => Ok(FleetUnits::of(&client.workers().await?, units)),
-        Err(CommandError::Refused(reason)) => {
+        Err(CommandError::Refused(Refusal { reason, .. })) => {
             Ok(FleetUnits { unavailable: Some(reason), workers: Vec::new() })
         }
         Err(error) => Err(error),

@@ -12,6 +12,7 @@ use axum::{
 use client::exit::CommandError;
 use schemars::JsonSchema;
 use serde::Serialize;
+use wire::refusal::RefusalCode;
 
 /// The longest message of a library that is passed on.
 const MESSAGE_BYTES_MAX: usize = 4096;
@@ -24,11 +25,32 @@ pub(crate) struct ApiError {
     status: StatusCode,
     /// A sentence.
     error: String,
+    /// The cause, for programs, such as `no_value` or `unknown_job`. A later version may add codes.
+    #[schemars(with = "String")]
+    code: RefusalCode,
 }
 
 impl ApiError {
     pub(crate) fn new(status: StatusCode, error: impl Into<String>) -> Self {
-        Self { status, error: error.into() }
+        let code = match status {
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => RefusalCode::Forbidden,
+            StatusCode::NOT_FOUND => RefusalCode::NotFound,
+            StatusCode::METHOD_NOT_ALLOWED => RefusalCode::UnknownRoute,
+            StatusCode::PRECONDITION_FAILED => RefusalCode::VersionMismatch,
+            StatusCode::PAYLOAD_TOO_LARGE | StatusCode::TOO_MANY_REQUESTS => RefusalCode::OverLimit,
+            StatusCode::SERVICE_UNAVAILABLE => RefusalCode::Unavailable,
+            StatusCode::BAD_REQUEST
+            | StatusCode::UNSUPPORTED_MEDIA_TYPE
+            | StatusCode::RANGE_NOT_SATISFIABLE
+            | StatusCode::UNPROCESSABLE_ENTITY => RefusalCode::Invalid,
+            _ => RefusalCode::Other,
+        };
+        Self { status, error: error.into(), code }
+    }
+
+    /// Replaces the code that follows from the status.
+    pub(crate) fn with_code(self, code: RefusalCode) -> Self {
+        Self { code, ..self }
     }
 
     pub(crate) fn too_long(bytes_max: u64) -> Self {
@@ -41,7 +63,9 @@ impl From<CommandError> for ApiError {
     fn from(error: CommandError) -> Self {
         let status = match error {
             CommandError::Input(_) => StatusCode::BAD_REQUEST,
-            CommandError::Refused(_) => StatusCode::CONFLICT,
+            CommandError::Refused(refusal) => {
+                return Self::new(StatusCode::CONFLICT, refusal.reason).with_code(refusal.code);
+            }
             CommandError::Connect(_)
             | CommandError::Broken(_)
             | CommandError::ProposalUnanswered { .. }

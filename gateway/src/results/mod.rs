@@ -21,7 +21,7 @@ use futures_util::{
 use tempfile::TempDir;
 use tokio::sync::OnceCell;
 use transport::task;
-use wire::{conclusion::Conclusion, ids::JobId};
+use wire::{conclusion::Conclusion, ids::JobId, refusal::RefusalCode};
 
 use self::{report_index::ReportIndex, screening::ScreeningSummary};
 use crate::{cluster::ClusterHandle, http::error::ApiError};
@@ -92,7 +92,8 @@ impl ResultCache {
     ) -> Result<CachedResult, ApiError> {
         let status = cluster.job(text).await?;
         if !status.progress.state.is_over() {
-            return Err(ApiError::new(StatusCode::CONFLICT, format!("the job `{text}` is not finished")));
+            let error = format!("the job `{text}` is not finished");
+            return Err(ApiError::new(StatusCode::CONFLICT, error).with_code(RefusalCode::NotFinished));
         }
         self.of(&cluster.reader().await?, status.job).await
     }

@@ -387,10 +387,9 @@ async fn join(
     if events.send(LinkEvent::Introducing(reply)).await.is_err() {
         return Err(without_redirect(SessionEnd::Stopped));
     }
-    let hello = Hello {
-        protocol_version: PROTOCOL_VERSION,
-        credential: coordinator.credential.clone(),
-        introduction: Introduction::Worker(WorkerIntroduction {
+    let hello = Hello::new(
+        coordinator.credential.clone(),
+        Introduction::Worker(WorkerIntroduction {
             units: config.units(),
             name: config.name.clone(),
             engines: config.engines(),
@@ -403,7 +402,7 @@ async fn join(
             drops_caches: true,
             topology: cores::topology().clone(),
         }),
-    };
+    );
     let mut stream = match connection.open_stream(&Opening::Control(hello)).await {
         Ok(stream) => stream,
         Err(error) => return Err(failed(error.to_string())),

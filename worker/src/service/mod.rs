@@ -35,6 +35,7 @@ use wire::{
     identity::SecretKey,
     limits::{PEER_QUEUE_MAX, RESUMES_MAX, SLOTS_MAX, TEXT_BYTES_MAX},
     message::{CoordinatorMessage, EngineIntroduction, Lease, RunStderr, WorkerMessage},
+    refusal::RefusalCode,
     unit::Unit,
 };
 
@@ -430,7 +431,7 @@ impl Service {
         for lease in leases {
             let replica = lease.replica;
             if let Some(reason) = self.refusal(&lease) {
-                self.send(WorkerMessage::Failed { replica, reason }).await;
+                self.send(WorkerMessage::Failed { replica, reason, code: Some(RefusalCode::Other) }).await;
                 continue;
             }
             self.quorums.record(replica, lease.quorum);
@@ -561,13 +562,13 @@ impl Service {
                     self.batcher.enqueue(vote);
                 }
                 (Ok(_), None) | (Err(NotComputed::Cancelled), _) => {}
-                (Err(NotComputed::Failed(reason)), _) => self.fail(replica, reason).await,
+                (Err(NotComputed::Failed(reason)), _) => self.fail(replica, RefusalCode::Other, reason).await,
                 (Err(NotComputed::TooLarge(error)), _) => {
                     self.too_large = self.too_large.into_iter().chain([error.needed_bytes]).min();
-                    self.fail(replica, memory::explain(&error)).await;
+                    self.fail(replica, RefusalCode::InsufficientMemory, memory::explain(&error)).await;
                 }
                 (Err(NotComputed::Hardware(fault)), _) => {
-                    self.fail(replica, fault.to_string()).await;
+                    self.fail(replica, RefusalCode::Other, fault.to_string()).await;
                     self.hardware_fault = Some(fault);
                 }
             }
@@ -575,10 +576,10 @@ impl Service {
     }
 
     /// Reports that this worker cannot run a replica.
-    async fn fail(&self, replica: ReplicaId, mut reason: String) {
+    async fn fail(&self, replica: ReplicaId, code: RefusalCode, mut reason: String) {
         reason.truncate(reason.floor_char_boundary(TEXT_BYTES_MAX));
         warn!(task = %replica.task, %reason, "cannot run a replica");
-        self.send(WorkerMessage::Failed { replica, reason }).await;
+        self.send(WorkerMessage::Failed { replica, reason, code: Some(code) }).await;
     }
 
     fn ballots(&self, replica: ReplicaId, computed: Computed) -> Vec<BundleItem<Ballot>> {

@@ -9,10 +9,12 @@ from typing import Any
 class QuorateError(Exception):
     """The cluster said no, in its own words."""
 
-    def __init__(self, reason: str, status: int = 0) -> None:
+    def __init__(self, reason: str, status: int = 0, code: str = "other") -> None:
         super().__init__(reason)
         #: The status of the answer, as 404; 0 where there was none.
         self.status = status
+        #: The cause, as `no_value`. docs/http.md lists the codes.
+        self.code = code
 
 
 class CannotSendError(QuorateError):

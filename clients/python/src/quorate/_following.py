@@ -16,12 +16,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from . import _history
 from ._calls import Calls
 from ._errors import QuorateError
-from ._outcome import Conclusion, LongValue, Returned, Run
+from ._outcome import Conclusion, LongValue, ProgramFacts, Returned, Run
 from ._progress import REDRAW_S, Bar, Progress, is_interactive
 from ._rules import FILES, OVER, SILENCE_S, Gateway, is_away, path_of
-from ._run_outputs import has_effects, may_have_outputs, write_outputs, write_runs
+from ._run_outputs import may_have_outputs, write_outputs, write_runs
 from ._warnings import JobWarnings, warn
 
 #: Seconds for which a job may wait for workers before a warning says why.
@@ -80,7 +81,7 @@ class Follower:
         try:
             return cls(gateway, await gateway.submit(None, text, None, files), calls)
         except QuorateError as error:
-            if "unknown key `function`" not in str(error):
+            if not _history.knows_no_functions(str(error)):
                 raise
             raise QuorateError("this gateway is too old to run Python functions; upgrade it and its cluster", error.status) from None
 
@@ -141,7 +142,7 @@ class Follower:
             try:
                 return dict(json.loads(await self._gateway.read(f"{path_of(self.id)}/runs?from={first}")))
             except (OSError, QuorateError) as error:
-                if isinstance(error, QuorateError) and error.status == 404 and self.id not in str(error):
+                if isinstance(error, QuorateError) and error.status == 404 and error.code != "unknown_job":
                     raise QuorateError(f"this gateway may be too old to give single runs: {error}", error.status) from None
                 if not is_away(error) or time.monotonic() - asked > SILENCE_S:
                     raise
@@ -218,7 +219,7 @@ class Follower:
 
     async def _read_text(self) -> Ending:
         report = await self._report()
-        if has_effects(report):
+        if ProgramFacts.of(report).has_effects:
             async for run in self.runs():
                 self._warnings.read_run(run)
         return Ending(await self._gateway.value(self.id), report)

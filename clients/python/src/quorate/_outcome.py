@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import base64
 import html
-import re
 import reprlib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
+from . import _history
 from ._errors import QuorateError
 from ._objects.codec import decode_lines
 from ._objects.result_names import ResultNames
@@ -19,9 +19,6 @@ from ._objects.result_names import ResultNames
 SHOWN_CHARACTERS = 40
 #: Python may refuse to write the decimals of a longer integer.
 _SHOWN_BITS_MAX = 2000
-#: How the conclusion of a job begins whose function has returned all its values, and what it says if that of `map` has failed.
-_RETURNED = re.compile(r"computed: \S+ of .+?\.py returned ")
-_FAILED = re.compile(r"failed: (.* of )?function\.py ")
 #: The colour of each kind of conclusion in a notebook. A value has the colour of the text.
 COLOURS = {"holds": "#1a7f37", "does_not_hold": "#cf222e", "partly_failed": "#cf222e", "undecided": "#9a6700"}
 
@@ -46,6 +43,25 @@ class Conclusion:
 
     def __str__(self) -> str:
         return "; ".join((self.sentence, *self.remarks))
+
+
+@dataclass(frozen=True)
+class ProgramFacts:
+    """What the conclusion of a program says about its runs. All is false for another kind of job."""
+
+    is_function: bool
+    is_fold: bool
+    #: Whether runs have left files among their `outputs`.
+    has_files: bool
+    #: Whether runs of a function have left the file of their effects.
+    has_effects: bool
+
+    @classmethod
+    def of(cls, report: Mapping[str, Any]) -> ProgramFacts:
+        if facts := (report.get("conclusion") or {}).get("program"):
+            return cls(facts["is_function"], facts["is_fold"], facts["output_files"] > 0, facts["runs_with_effects"] > 0)
+        conclusion = Conclusion.of(report)
+        return cls(**_history.program_facts(conclusion.sentence, conclusion.remarks))
 
 
 @dataclass(frozen=True)
@@ -130,11 +146,10 @@ class Outcome:
     @property
     def values(self) -> list[Any]:
         """Of a function: what each call returned, in the order of the inputs."""
-        sentence = self.conclusion.sentence
-        if self._returned is None and _RETURNED.match(sentence):
+        if self._returned is None and ProgramFacts.of(self.report).is_function:
+            if self.conclusion.kind != "value":
+                raise QuorateError(f"the job has no list of values: {self.conclusion.sentence}")
             return self._decoded_values
-        if self._returned is None and _FAILED.search(sentence):
-            raise QuorateError(f"the job has no list of values: {sentence}")
         return self._of_function("values").values
 
     @cached_property

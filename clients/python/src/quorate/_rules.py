@@ -22,6 +22,7 @@ from typing import Any, Protocol, Union
 from urllib.parse import quote, urldefrag
 from urllib.request import Request
 
+from . import _history
 from ._errors import QuorateError
 from ._local import LocalCluster
 from ._outcome import LongValue
@@ -138,10 +139,13 @@ class _Exchange:
             if answer.status >= 300:
                 content = b"".join([piece async for piece in answer.body])
                 try:
-                    reason = json.loads(content)["error"]
+                    refusal = json.loads(content)
+                    reason = refusal["error"]
+                    code = refusal.get("code") or _history.refusal_code(str(reason))
                 except (ValueError, KeyError, TypeError):
                     reason = f"{answer.status} {answer.reason}"
-                raise QuorateError(reason, answer.status)
+                    code = "other"
+                raise QuorateError(reason, answer.status, code)
             self._stack = stack.pop_all()
         self.length_bytes = answer.length_bytes
         return answer.body
@@ -301,8 +305,7 @@ class Gateway:
         try:
             return Value.of(json.loads(await self.read(path_of_value(key))))
         except QuorateError as error:
-            # A gateway without this route answers 404 too.
-            if error.status != 404 or f"`{key}`" not in str(error):
+            if error.code != "no_value":
                 raise
             return None
 
@@ -363,7 +366,7 @@ class Gateway:
                 events = self._events(f"/api/v1/values?{query}", on_open, seen.position if seen else None)
                 async for event in events:
                     if "error" in event:
-                        raise QuorateError(event["error"])
+                        raise QuorateError(event["error"], code=event.get("code", "other"))
                     # A new connection begins with the current values, of which some are known.
                     if event["position"] > last:
                         last = event["position"]

@@ -7,39 +7,29 @@ a file. A path that would leave the folder, or that the file system cannot hold,
 from __future__ import annotations
 
 import filecmp
-import re
 import tempfile
 import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path, PurePath
 from typing import Any
 
-from ._outcome import Conclusion, Run
-from ._support import effects
+from ._outcome import Conclusion, ProgramFacts, Run
 
 _OUTPUTS_FOLDER = "outputs"
-#: How the conclusion of a program ends if runs have left files.
-_LEFT_FILES = re.compile(r", and left [\d,]+ files? of [\d,]+ bytes?$")
-_FOLD = re.compile("computed: the fold of |failed: the fold has no value")
-
-
-def has_effects(report: Mapping[str, Any]) -> bool:
-    """Whether runs of a function have left the file of their effects."""
-    return any(effects.FILE in remark for remark in Conclusion.of(report).remarks)
 
 
 def may_have_outputs(report: Mapping[str, Any]) -> bool:
-    """Whether the runs are worth fetching. A conclusion about failed runs does not mention the files of the others."""
-    conclusion = Conclusion.of(report)
-    return conclusion.kind != "value" or _LEFT_FILES.search(conclusion.sentence) is not None or has_effects(report)
+    """Whether the runs are worth fetching. An older gateway mentions no files if a run has failed."""
+    facts = ProgramFacts.of(report)
+    return Conclusion.of(report).kind != "value" or facts.has_files or facts.has_effects
 
 
 def write_outputs(folder: Path, runs: Sequence[Run], report: Mapping[str, Any]) -> None:
     """Raises `FileExistsError` if `folder` has other outputs already."""
-    sentence = Conclusion.of(report).sentence
-    if not any(run.files for run in runs) and not _LEFT_FILES.search(sentence):
+    facts = ProgramFacts.of(report)
+    if not any(run.files for run in runs) and not facts.has_files:
         return
-    if _FOLD.match(sentence) or (len(runs) == 1 and report["tasks"] > 1):
+    if facts.is_fold or (len(runs) == 1 and report["tasks"] > 1):
         # The gateway does not list a fold's own runs, and `coordinator verify` refuses a folder that lacks their files.
         warnings.warn("the output files of a fold are only in the certificate, and are not saved beside it", RuntimeWarning, stacklevel=1)
         return

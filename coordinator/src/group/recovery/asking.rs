@@ -72,7 +72,7 @@ impl AskedCoordinator {
             ConnectError::WrongKey { shown, .. } => AskFailure::OtherKey(shown),
             _ => AskFailure::Silent,
         })?;
-        let hello = Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction };
+        let hello = Hello::new(None, introduction);
         let control =
             connection.open_stream(&Opening::Control(hello)).await.map_err(|_| AskFailure::Silent)?;
         Ok(Self { connection, control })

@@ -52,7 +52,7 @@ pub(crate) async fn check_leave(state_dir: &Path, member: u64, target: &Target) 
         Err(AskFailure::Unsupported) => stored.lineage.clone(),
         Err(error) => return Err(broken(error)),
     };
-    let refused = |reason: &str| Err(CommandError::Refused(reason.to_owned()));
+    let refused = |reason: &str| Err(CommandError::refused(reason.to_owned()));
     let is_joining =
         Membership::read(state_dir).ok().flatten().is_some_and(|own| own.join_addresses.is_some());
     match stored.successor() {
@@ -119,7 +119,7 @@ pub(crate) async fn prepare_join(
     };
     let is_own = lineage == stored.successor().map_or(&stored.lineage, |successor| &successor.lineage)[..];
     if is_own && asked.holds(GenerationRequest::IsRevoked(membership.member)).await == Ok(true) {
-        return Err(CommandError::Refused(
+        return Err(CommandError::refused(
             "this coordinator is revoked; ask the cluster's operator".to_owned(),
         ));
     }

@@ -126,8 +126,7 @@ impl Steward {
 
 /// Sends the roster on a stream of the group's connection. A member that does not know rosters ends the stream in silence.
 async fn offer(connection: &Connection, newest: &CheckedRoster) {
-    let hello =
-        Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction: Introduction::Gossip };
+    let hello = Hello::new(None, Introduction::Gossip);
     if let Ok(mut stream) = connection.open_stream(&Opening::Control(hello)).await
         && stream.writer.send(&GossipMessage::Roster(newest.signed.clone())).await.is_ok()
     {

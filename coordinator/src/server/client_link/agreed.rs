@@ -71,14 +71,14 @@ pub(super) async fn get_with_proof(
 async fn read_with_proof(key: String, shared: &ServerContext) -> Result<Response, ClientRequestError> {
     let requested = key.clone();
     let Some(value) = call_core(shared, |reply| CoreRequest::Agreed { key: requested, reply }).await? else {
-        return Ok(Response::Error(ProposalError::NoValue { key }.to_string()));
+        return Err(RequestRefusal::from(ProposalError::NoValue { key }).into());
     };
     let ledger = shared.ledger.clone();
     let proven = task::spawn_blocking(move || match ledger.prove_value(&value) {
-        Ok(proof) => Response::Agreed { value, proof: Some(Box::new(proof)) },
-        Err(error) => Response::Error(format!("`{key}` has a value that cannot be proven: {error}")),
+        Ok(proof) => Ok(Response::Agreed { value, proof: Some(Box::new(proof)) }),
+        Err(error) => Err(RequestRefusal::Unprovable { key, source: Box::new(error) }),
     });
-    proven.await.map_err(|_| ClientRequestError::Stopping)
+    Ok(proven.await.map_err(|_| ClientRequestError::Stopping)??)
 }
 
 /// Sends the changes under `prefix`. Returns the last response when a list is complete, or the client has left.

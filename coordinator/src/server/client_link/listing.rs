@@ -9,6 +9,7 @@ use wire::{
 };
 
 use super::ClientRequestError;
+use crate::server::refusal::RequestRefusal;
 
 pub(crate) async fn find_job(
     stream: &mut Stream,
@@ -51,7 +52,7 @@ async fn finish(
     stream: &mut Stream,
     response: Result<Response, LedgerError>,
 ) -> Result<(), ClientRequestError> {
-    stream.writer.feed(&response.unwrap_or_else(|error| Response::Error(error.to_string()))).await?;
+    stream.writer.feed(&response.map_err(RequestRefusal::Ledger)?).await?;
     Ok(stream.writer.finish().await?)
 }
 

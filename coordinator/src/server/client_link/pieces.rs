@@ -12,7 +12,7 @@ use wire::{
 };
 
 use super::{ClientRequestError, Stream, receive_file};
-use crate::server::ServerContext;
+use crate::server::{ServerContext, refusal::RequestRefusal};
 
 /// Receives one piece, checks it against its digest, and stores it on a majority of the group.
 pub(super) async fn receive(
@@ -32,12 +32,8 @@ pub(super) async fn receive(
             held
         })
     });
-    let _held = match stored.await.map_err(|_| ClientRequestError::Stopping)? {
-        Ok(held) => held,
-        Err(error) => {
-            return Ok(Response::Error(format!("a piece of the job's files cannot be stored: {error}")));
-        }
-    };
+    let _held =
+        stored.await.map_err(|_| ClientRequestError::Stopping)?.map_err(RequestRefusal::PieceNotStored)?;
     shared.outcomes.replicate(BlobName::AttachedFile(digest)).await;
     // Only now may a job count on the piece.
     shared.pieces.touch(digest);

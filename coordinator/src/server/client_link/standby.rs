@@ -21,7 +21,7 @@ use transport::{Connection, FrameError, Stream, task};
 use wire::{codec, digest::Digest, ids::JobId, merkle::TreeRoot, message::Response};
 
 use super::{ClientRequestError, STALL_TIMEOUT};
-use crate::server::outcomes::AcceptedOutcomes;
+use crate::server::{outcomes::AcceptedOutcomes, refusal::RequestRefusal};
 
 /// The approximate size of one segment.
 const SEGMENT_BYTES: usize = 1024 * 1024;
@@ -60,10 +60,7 @@ pub(crate) async fn follow(
     let reader = ledger.clone();
     let is_copy_valid = task::spawn_blocking(move || is_prefix(&reader, &copy)).await;
     if !is_copy_valid.map_err(|_| ClientRequestError::Stopping)?? {
-        let reason = "this coordinator's ledger does not continue that copy of it: make a new copy with \
-                      `coordinator backup`, and run no coordinator on the copy while this one is running";
-        stream.writer.send(&Response::Error(reason.to_owned())).await?;
-        return Ok(stream.writer.finish().await?);
+        return Err(RequestRefusal::DivergedCopy.into());
     }
     let mut cursor = StandbyCursor { ledger, outcomes, next: copy.size, awaited, is_current: true };
     let empty = LedgerSegment { is_last: true, ..LedgerSegment::default() };

@@ -26,6 +26,7 @@ use wire::{
     ids::JobId,
     message::{AuditOrder, CoordinatorMessage, RunStderr, WorkerIntroduction},
     open_vote::OpenVote,
+    refusal::Refusal,
     status::{ClientStatus, JobProgress, JobStatus, WorkerStatus},
     unit::{Unit, UnitStatus, WorkerActivity},
 };
@@ -135,7 +136,7 @@ pub enum ValidatedMessage {
     /// Ballots with a verified signature. Each inline outcome matches its ballot's digest.
     Cast(Vec<BundleItem<AuthenticBallot>>),
     /// The worker cannot run a replica.
-    Failed { replica: ReplicaId, reason: String },
+    Failed { replica: ReplicaId, refusal: Refusal },
     /// The worker is alive and is running these replicas.
     Heartbeat { in_progress: Vec<(ReplicaId, u16)>, draining: bool, stderr: Vec<RunStderr> },
     /// The worker replaced its outcome after a correction.

@@ -48,7 +48,13 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 use vote::{Input, Machine, Output, Rejected};
 use wire::{
-    ballot::AuthenticBallot, bundle::BundleItem, digest::Digest, identity::NodeId, ids::JobId, message::Lease,
+    ballot::AuthenticBallot,
+    bundle::BundleItem,
+    digest::Digest,
+    identity::NodeId,
+    ids::JobId,
+    message::Lease,
+    refusal::{Refusal, RefusalCode},
 };
 
 use self::{
@@ -267,8 +273,9 @@ impl Core {
                 }
                 return received.into_iter().for_each(|received| self.on_ballot(worker, received));
             }
-            ValidatedMessage::Failed { replica, reason } => {
-                let failed = Input::ReplicaFailed { worker, replica, reason: reason.clone() };
+            ValidatedMessage::Failed { replica, refusal: Refusal { code, reason } } => {
+                let lacks_memory = code == RefusalCode::InsufficientMemory;
+                let failed = Input::ReplicaFailed { worker, replica, reason: reason.clone(), lacks_memory };
                 self.note_failure(worker, &replica, &reason);
                 self.apply_input(failed).inspect(|()| {
                     let worker = worker.short();

@@ -230,8 +230,7 @@ impl MemberSearch {
         expected: &[u64],
     ) -> Result<AnsweredCall, NoMember> {
         let introduction = Introduction::Coordinator;
-        let hello =
-            Opening::Control(Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction });
+        let hello = Opening::Control(Hello::new(None, introduction));
         let control = connection.open_stream(&hello).await.map_err(|_| NoMember::Silence)?;
         let proof =
             self.links.own.own_key.as_ref().and_then(|key| ProvingEnd::Caller.prove(&connection, key));

@@ -99,7 +99,7 @@ impl KeyCaller {
     ) -> Result<(Connection, Stream), KeyExchangeError> {
         let connection = connect_with(&self.key, expected, address, STEP_TIMEOUT, &self.config).await?;
         let introduction = Introduction::Keys(request);
-        let hello = Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction };
+        let hello = Hello::new(None, introduction);
         let stream = connection.open_stream(&Opening::Control(hello)).await?;
         Ok((connection, stream))
     }

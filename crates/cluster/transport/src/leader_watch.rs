@@ -470,7 +470,7 @@ impl GroupWatcher {
         };
         let protocol_version = PROTOCOL_VERSION;
         let introduction = Introduction::LeaderWatch;
-        let hello = Hello { protocol_version, credential: None, introduction };
+        let hello = Hello { protocol_version, ..Hello::new(None, introduction) };
         let mut stream = connection.open_stream(&Opening::Control(hello)).await.ok()?;
         let statuses = async {
             while let Ok(Some(status)) = stream.reader.next::<LeaderStatus>().await

@@ -212,6 +212,8 @@ pub enum Input {
         worker: NodeId,
         replica: ReplicaId,
         reason: String,
+        /// Whether the worker has too little memory, so that a larger one may succeed.
+        lacks_memory: bool,
     },
     Heartbeat {
         worker: NodeId,

@@ -156,7 +156,7 @@ impl Definitions {
             let message = format!(
                 "with the definitions that it uses, the line has more than the limit of {limit}; use fewer"
             );
-            return Err(ParseError { kind: ErrorKind::Syntax, span: 0..line.len(), message });
+            return Err(ParseError::new(ErrorKind::Syntax, 0..line.len(), message));
         }
         Ok(used)
     }

@@ -20,11 +20,28 @@ pub enum ErrorKind {
     Type,
 }
 
+/// What the parser knows about an error. It decides which hints may apply.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ErrorCause {
+    /// The text may be another program's notation.
+    Unexpected,
+    /// The message names the token that is due, or a limit, and needs no hint.
+    Explained,
+    /// A header goes on wrongly. The message lists the valid tokens.
+    InHeader,
+    UnknownName,
+    /// `gamma` has no argument, and may mean Euler's constant.
+    BareGamma,
+    /// A function that can take a single argument got too many.
+    SurplusArgument,
+}
+
 /// Describes why a string failed to parse, and where.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}, at byte {}", .span.start + 1)]
 pub struct ParseError {
     pub kind: ErrorKind,
+    pub cause: ErrorCause,
     /// The byte range of the error, on character boundaries. Empty if the error is at the end of the input.
     pub span: Range<usize>,
     /// What is wrong, as a lowercase sentence without a full stop. Its length is bounded.
@@ -32,6 +49,10 @@ pub struct ParseError {
 }
 
 impl ParseError {
+    pub(crate) fn new(kind: ErrorKind, span: Range<usize>, message: String) -> Self {
+        Self { kind, cause: ErrorCause::Unexpected, span, message }
+    }
+
     /// Returns the message followed by the source line with a caret under the error. Control characters are
     /// shown as spaces.
     ///

@@ -49,7 +49,7 @@ pub mod typed;
 
 pub use self::{
     definitions::{CompletedLine, Definitions, is_definition},
-    error::{ErrorKind, ParseError},
+    error::{ErrorCause, ErrorKind, ParseError},
     headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
     scan::{ComparedValue, Goal, Scan},
@@ -139,7 +139,7 @@ pub fn parse_value(text: &str, variable: &str) -> Result<Expression, ParseError>
         return Ok(expression);
     }
     let message = "expected a value, found a comparison".to_owned();
-    Err(ParseError { kind: ErrorKind::Type, span: 0..text.len(), message })
+    Err(ParseError::new(ErrorKind::Type, 0..text.len(), message))
 }
 
 fn scope_of(variable: &str) -> Result<NameScope<'_>, ParseError> {

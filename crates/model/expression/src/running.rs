@@ -35,7 +35,7 @@ pub(crate) fn run_basic<'t, T>(
     let (outcome, state) = run_without_hints(text, scope, parser);
     if let Some(span) = state.extension {
         let message = format!("`{}` is not available here", shortened(&text[span.clone()]));
-        return Err(ParseError { kind: ErrorKind::Syntax, span, message });
+        return Err(ParseError::new(ErrorKind::Syntax, span, message));
     }
     outcome.map_err(|error| hints::add_hint(text, &state.scope.names(), error))
 }
@@ -56,11 +56,7 @@ pub(crate) fn to_parse_result<T>(parsed: Parsed<T>, offset: usize) -> Result<T, 
     parsed.map_err(|error| match error {
         ErrMode::Backtrack(ParserFailure(Some(found))) | ErrMode::Cut(ParserFailure(Some(found))) => *found,
         // The parser failed without a more specific error.
-        _ => ParseError {
-            kind: ErrorKind::Syntax,
-            span: offset..offset,
-            message: "expected an expression".to_owned(),
-        },
+        _ => ParseError::new(ErrorKind::Syntax, offset..offset, "expected an expression".to_owned()),
     })
 }
 
@@ -72,5 +68,5 @@ fn check_length(text: &str) -> Result<(), ParseError> {
         "the expression has {} bytes, more than the limit of {EXPRESSION_BYTES_MAX}; split it",
         text.len()
     );
-    Err(ParseError { kind: ErrorKind::Length, span: 0..0, message })
+    Err(ParseError::new(ErrorKind::Length, 0..0, message))
 }

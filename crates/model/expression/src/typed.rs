@@ -52,7 +52,7 @@ pub fn find_ambiguity(text: &str) -> Option<ParseError> {
         return None;
     }
     let (span, message) = ambiguous_factorial(text).or_else(|| ambiguous_columns(text))?;
-    Some(ParseError { kind: ErrorKind::Syntax, span, message })
+    Some(ParseError::new(ErrorKind::Syntax, span, message))
 }
 
 /// Detects ambiguous factorials such as `7!!` and `5!=121`.

@@ -70,7 +70,7 @@ pub enum ProposalError {
         "a value has at most {AGREED_VALUE_BYTES_MAX} bytes, and no control character but line ends and tabs"
     )]
     Value,
-    /// A key without a value cannot be read or deleted. Clients recognise this sentence.
+    /// A key without a value cannot be read or deleted. Clients up to version 0.3 recognise this sentence.
     #[error("nothing was agreed on for `{key}`")]
     NoValue { key: String },
     /// The key's current version is not the expected one.

@@ -54,12 +54,37 @@ pub struct Conclusion {
     /// Present for a single `find` that is settled at every value: the number of all hits, listed or not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hits: Option<u64>,
+    /// Present for a program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program: Option<ProgramFacts>,
+}
+
+/// What a client needs to know to fetch and save the results of a program's runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+pub struct ProgramFacts {
+    /// Whether the program is a Python function, whose value lists what the calls returned.
+    pub is_function: bool,
+    /// Whether the outputs of several runs are folded into one.
+    pub is_fold: bool,
+    /// The number of files that the runs left among their `outputs`.
+    pub output_files: u64,
+    /// The number of a function's runs that did what a local call may do otherwise.
+    pub runs_with_effects: u64,
 }
 
 impl Conclusion {
     #[must_use]
     pub fn new(kind: ConclusionKind, sentence: String) -> Self {
-        Self { kind, sentence, remarks: Vec::new(), answers: None, failed_runs: None, hits: None }
+        Self {
+            kind,
+            sentence,
+            remarks: Vec::new(),
+            answers: None,
+            failed_runs: None,
+            hits: None,
+            program: None,
+        }
     }
 
     /// Returns the conclusion with its texts as single lines, and within its limits. The texts quote users'

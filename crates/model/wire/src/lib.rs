@@ -33,6 +33,7 @@ pub mod merkle;
 pub mod message;
 pub mod open_vote;
 pub mod peer;
+pub mod refusal;
 pub mod status;
 pub mod thousands;
 pub mod token;

@@ -1,7 +1,5 @@
-//! Formats and recognises the failure that a worker reports when a task exceeds its memory.
-//!
-//! Failure reasons are plain strings on the wire. The coordinator must recognise this one because the task
-//! itself is not at fault: a worker with more memory can compute it.
+//! Describes the failure that a worker reports when a task exceeds its memory. The task itself is not at fault: a
+//! worker with more memory can compute it.
 
 use std::fmt;
 
@@ -13,14 +11,6 @@ pub struct TooLarge {
     pub needed_bytes: u64,
     /// The memory available for tasks when the worker is idle.
     pub available_bytes: u64,
-}
-
-impl TooLarge {
-    /// Returns whether a failure reason is the message of this error.
-    #[must_use]
-    pub fn matches_reason(reason: &str) -> bool {
-        reason.starts_with("it needs ") && reason.contains(" of memory and this worker has ")
-    }
 }
 
 /// Displays a number of bytes in MB or GB, rounded up.
@@ -41,12 +31,13 @@ impl fmt::Display for Size {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{history::refusal_from_sentence, refusal::RefusalCode};
 
     #[test]
-    fn the_message_of_the_error_is_recognised() {
+    fn the_message_is_recognised_without_its_code() {
         let reason = TooLarge { needed_bytes: 1_870_000_000, available_bytes: 45_000_000 }.to_string();
         assert_eq!(reason, "it needs 1.9 GB of memory and this worker has 45 MB");
-        assert!(TooLarge::matches_reason(&reason));
-        assert!(!TooLarge::matches_reason("the computation panicked; please report this task"));
+        assert_eq!(refusal_from_sentence(reason).code, RefusalCode::InsufficientMemory);
+        assert_eq!(refusal_from_sentence("the computation panicked".to_owned()).code, RefusalCode::Other);
     }
 }

@@ -30,6 +30,7 @@ use crate::{
     merkle::TreeRoot,
     open_vote::OpenVote,
     peer::{PeerIntroduction, PeerStatus},
+    refusal::{Refusal, RefusalCode},
     status::{ClientStatus, JobProgress, JobStatus, MemberStatus, ResultsUsage, WorkerStatus},
     token::Credential,
     topology::CoreTopology,
@@ -45,6 +46,22 @@ pub struct Hello {
     /// key.
     pub credential: Option<Credential>,
     pub introduction: Introduction,
+    /// Whether a client understands [`Response::Refused`].
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub reads_codes: bool,
+}
+
+impl Hello {
+    /// Returns the hello of this version.
+    #[must_use]
+    pub fn new(credential: Option<Credential>, introduction: Introduction) -> Self {
+        Self {
+            protocol_version: crate::limits::PROTOCOL_VERSION,
+            credential,
+            introduction,
+            reads_codes: true,
+        }
+    }
 }
 
 /// The role in which a node connects.
@@ -136,7 +153,13 @@ pub enum WorkerMessage {
     /// Ballots, with their short outcomes inline.
     Cast(BallotBundle),
     /// The worker cannot run a replica.
-    Failed { replica: ReplicaId, reason: String },
+    Failed {
+        replica: ReplicaId,
+        reason: String,
+        /// Workers up to version 0.3 send none.
+        #[serde(default)]
+        code: Option<RefusalCode>,
+    },
     /// The worker is alive.
     Heartbeat {
         /// The replicas in progress, each with its progress in thousandths.
@@ -540,7 +563,7 @@ pub enum Response {
         length_bytes: u64,
     },
     Done,
-    /// The request failed. Holds a message for the user.
+    /// Stands for [`Response::Refused`] if either side knows no codes.
     Error(String),
     Clients(Vec<ClientStatus>),
     /// The disk usage of the results.
@@ -593,6 +616,7 @@ pub enum Response {
     Activity(WorkerActivity),
     /// Empty for a cluster without peers.
     Peers(Vec<PeerStatus>),
+    Refused(Refusal),
 }
 
 impl From<AgreedChange> for Response {

@@ -52,5 +52,5 @@ pub async fn check(
         let message = format!("the job waits for a larger worker: {}", shortage.sentence);
         return Ok(Some(JobWarning { kind: "too_long_for_memory", message }));
     }
-    Err(CommandError::Refused(shortage.sentence))
+    Err(CommandError::refused(shortage.sentence))
 }

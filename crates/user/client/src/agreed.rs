@@ -18,6 +18,7 @@ use wire::{
     agreed::{AgreedChange, AgreedValue, ChangeScope},
     head::ProvenEntry,
     message::{Request, Response},
+    refusal::{Refusal, RefusalCode},
 };
 
 use super::{Client, RESPONSE_TIMEOUT, accepted, next_response, unexpected};
@@ -189,7 +190,7 @@ impl Client {
         let mut changes = self.agreed_changes(prefix, scope).await?;
         // A majority has just confirmed this leader, so its ledger is not merely behind.
         if progress.seen.replace(seen).is_some() && !self.has_entry(seen).await? {
-            return Err(CommandError::Refused(format!(
+            return Err(CommandError::refused(format!(
                 "the ledger lacks the entry at position {} that this client has seen: the coordinator was restored \
                  from an older backup; discard the values that were printed, and begin again",
                 seen.position
@@ -266,9 +267,8 @@ fn change_in(response: Response) -> Result<AgreedChange, CommandError> {
 
 /// Returns whether a read or a deletion was refused because the key has no value.
 #[must_use]
-pub fn lacks_value(error: &CommandError, key: &str) -> bool {
-    let no_value = ProposalError::NoValue { key: key.to_owned() };
-    matches!(error, CommandError::Refused(reason) if *reason == no_value.to_string())
+pub fn lacks_value(error: &CommandError) -> bool {
+    matches!(error, CommandError::Refused(Refusal { code: RefusalCode::NoValue, .. }))
 }
 
 /// Returns a change as JSON. A deletion has `"deleted": true`, and no `value`.

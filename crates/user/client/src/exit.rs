@@ -2,6 +2,8 @@
 
 use std::{error::Error, path::PathBuf, process::ExitCode};
 
+use wire::refusal::Refusal;
+
 pub use cli::exit::{DONE, FALSE, FILES, INCOMPLETE, INTERRUPTED, NEITHER, REFUSED, UNREACHABLE};
 use cli::{IncompleteTlsArgs, secret::SecretError};
 use transport::{ConnectError, FrameError, StreamError, awaited::NoLeader, identity::IdentityError};
@@ -25,7 +27,7 @@ pub enum CommandError {
     Certificates(#[from] IncompleteTlsArgs),
     /// The coordinator refused the request.
     #[error("{0}")]
-    Refused(String),
+    Refused(Refusal),
     /// It passes if the member on this machine returns and fetches the new key.
     #[error(
         "the key {} on this machine is retired and gives no rights, because the cluster has changed its key to {}; \
@@ -79,6 +81,11 @@ pub enum CommandError {
 }
 
 impl CommandError {
+    /// Returns a refusal whose cause has no code of its own.
+    pub fn refused(reason: String) -> Self {
+        Self::Refused(Refusal::other(reason))
+    }
+
     /// Wraps an error of a local coordinator or its ledger.
     pub fn coordinator(error: impl Error + Send + Sync + 'static) -> Self {
         Self::Coordinator(Box::new(error))

@@ -5,6 +5,7 @@
 //! It also writes a job's report itself, and sends it in place of the entries.
 
 use job::{answers::Version, plan::Plan};
+use wire::refusal::Refusal;
 
 use crate::exit::CommandError;
 
@@ -29,15 +30,17 @@ pub(crate) fn unnamed_version(own: &Plan) -> Version {
 pub(crate) fn unknown_request() -> CommandError {
     let reason =
         "the coordinator does not know this request: its version is older; upgrade it to this version";
-    CommandError::Refused(reason.to_owned())
+    CommandError::refused(reason.to_owned())
 }
 
 /// Explains the refusal of a job that this client has found valid, if the coordinator does not know its words.
 pub(crate) fn explain_refusal(error: CommandError) -> CommandError {
     match error {
-        CommandError::Refused(reason) if UNKNOWN_WORDS.iter().any(|words| reason.contains(words)) => {
+        CommandError::Refused(Refusal { code, reason })
+            if UNKNOWN_WORDS.iter().any(|words| reason.contains(words)) =>
+        {
             let advice = "this version takes the job, so the coordinator's is older; upgrade it";
-            CommandError::Refused(format!("{reason}\n{advice}"))
+            CommandError::Refused(Refusal { code, reason: format!("{reason}\n{advice}") })
         }
         other => other,
     }

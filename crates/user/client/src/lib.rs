@@ -945,7 +945,8 @@ async fn next_response(stream: &mut Stream) -> Result<Option<Response>, CommandE
 
 fn accepted(response: Response) -> Result<Response, CommandError> {
     match response {
-        Response::Error(reason) => Err(CommandError::Refused(reason)),
+        Response::Refused(refusal) => Err(CommandError::Refused(refusal)),
+        Response::Error(reason) => Err(CommandError::Refused(wire::history::refusal_from_sentence(reason))),
         other => Ok(other),
     }
 }
@@ -963,7 +964,7 @@ pub fn unexpected(response: &Response) -> CommandError {
         Response::Entries { .. } => "entries",
         Response::Ledger { .. } => "ledger",
         Response::Done => "done",
-        Response::Error(_) => "error",
+        Response::Error(_) | Response::Refused(_) => "error",
         Response::Room(_) => "room",
         Response::Agreed { .. } => "agreed",
         Response::Deleted(_) => "deleted",

@@ -141,7 +141,7 @@ impl CoordinatorLink {
         let protocol_version = PROTOCOL_VERSION;
         let credential = target.credential.clone();
         let is_member = introduction == Introduction::Coordinator;
-        let hello = Hello { protocol_version, credential, introduction };
+        let hello = Hello { protocol_version, ..Hello::new(credential, introduction) };
         let stream = connection.open_stream(&Opening::Control(hello)).await?;
         let control = Mutex::new(HelloStream { stream, welcomed: false, failover });
         let record =
@@ -177,7 +177,7 @@ impl CoordinatorLink {
             && let Some(ConnectionLost::ClosedByPeer { code: CloseCode::Refused, reason }) =
                 self.connection.close_reason()
         {
-            return Err(CommandError::Refused(reason).into());
+            return Err(CommandError::refused(reason).into());
         }
         match welcome.map_err(CommandError::from)? {
             Welcome::Accepted { coordinators, .. } => {
@@ -195,7 +195,7 @@ impl CoordinatorLink {
             Welcome::Refused { coordinators, .. } if !coordinators.is_empty() => {
                 Err(NotAdmitted::Redirect(coordinators.join(",")))
             }
-            Welcome::Refused { reason, .. } => Err(CommandError::Refused(reason).into()),
+            Welcome::Refused { reason, .. } => Err(CommandError::refused(reason).into()),
         }
     }
 

@@ -5,6 +5,7 @@ use wire::{
     codec,
     limits::LEDGER_ENTRY_BYTES_MAX,
     message::{EntrySelection, JobMatch, Request, Response},
+    refusal::Refusal,
 };
 
 use crate::{Client, RESPONSE_TIMEOUT, exit::CommandError, history, next_response, unexpected};
@@ -15,7 +16,9 @@ const PAGE_BYTES_MAX: u64 = 2 * LEDGER_ENTRY_BYTES_MAX as u64;
 
 fn failure(response: Response) -> CommandError {
     match response {
-        Response::Error(reason) => CommandError::Coordinator(reason.into()),
+        Response::Refused(Refusal { reason, .. }) | Response::Error(reason) => {
+            CommandError::Coordinator(reason.into())
+        }
         other => unexpected(&other),
     }
 }

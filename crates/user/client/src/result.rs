@@ -192,7 +192,7 @@ impl ResultStream {
             return Ok(plan);
         }
         let answers = self.answers.map_or_else(|| Ok(history::unnamed_version(own)), Version::try_from);
-        let answers = answers.map_err(|error| CommandError::Refused(error.to_string()))?;
+        let answers = answers.map_err(|error| CommandError::refused(error.to_string()))?;
         // Such a plan may have stages, which must stay.
         if answers == own.answer_version() {
             return Ok(own.clone());

@@ -17,19 +17,19 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use certificate::CertificateFile;
 use job::{
     Assessment, GrowthWording,
     outcome::Outcome,
     plan::{AnswerCounts, OutcomeReading, Plan, PushError, ResultAssembler, ValueForm, unknown_conclusion},
 };
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
+use report_file::PendingReport;
 use user_files::kinds::run_outputs::{OUTPUTS_DIR, OutputWriter, WrittenOutputs};
-use wire::{conclusion::Conclusion, ids::JobId};
+use wire::{conclusion::Conclusion, ids::JobId, refusal::Refusal};
 
 use super::{Client, ResultStream, certificate::CertificateStream, result::ListedOutcome};
 use crate::exit::CommandError;
-use certificate::CertificateFile;
-use report_file::PendingReport;
 pub(crate) use stages::stage_dir;
 
 /// A directory counts as a results directory only if it contains this file.
@@ -173,7 +173,7 @@ pub async fn collect(
     let pending = receive_report(&mut stream, partial.path()).await?;
     let mut certificate = match certificate {
         // The results are useful even without a certificate.
-        Err(CommandError::Refused(reason)) if phase == JobPhase::Over => {
+        Err(CommandError::Refused(Refusal { reason, .. })) if phase == JobPhase::Over => {
             eprintln!("no certificate is written: {reason}");
             None
         }

@@ -49,7 +49,7 @@ impl Client {
             }
         }
         let reason = "the coordinator is receiving too many long files at once; submit the job again later";
-        Err(CommandError::Refused(reason.to_owned()))
+        Err(CommandError::refused(reason.to_owned()))
     }
 
     /// Submits a job, and continues on a new connection if this one breaks. Returns the working client and the

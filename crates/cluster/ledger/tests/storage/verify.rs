@@ -263,10 +263,10 @@ fn a_ballot_that_matches_no_enrolment_is_reported() {
     only_fault(stranger, "which was not enrolled");
     let with = |change: fn(&mut Ballot)| {
         with_verdict(|verdict| {
-            let counted = &mut verdict.ballots[0].ballot;
+            let counted = Arc::make_mut(&mut verdict.ballots[0].ballot);
             let by = (1..=3).map(worker).find(|key| key.node_id() == counted.ballot.worker);
-            change(Arc::make_mut(&mut counted.ballot));
-            *counted = counted.ballot.clone().sign(&by.expect("one of the three")).into();
+            change(&mut counted.ballot);
+            *counted = counted.ballot.clone().sign(&by.expect("one of the three"));
         })
     };
     let never = "it was never enrolled with those";

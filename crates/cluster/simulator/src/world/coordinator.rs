@@ -157,9 +157,12 @@ impl<D: SimDecider> World<D> {
         let worker = values::node_id(number);
         match message {
             SimWorkerMessage::Cast(bundle) => self.receive_bundle(number, bundle),
-            SimWorkerMessage::Failed(replica) => {
-                self.handle_input(Input::ReplicaFailed { worker, replica, reason: "it fails".to_owned() })
-            }
+            SimWorkerMessage::Failed(replica) => self.handle_input(Input::ReplicaFailed {
+                worker,
+                replica,
+                reason: "it fails".to_owned(),
+                lacks_memory: false,
+            }),
             SimWorkerMessage::Heartbeat(replicas) => {
                 let in_progress = replicas.into_iter().map(|replica| (replica, 500)).collect();
                 self.handle_input(Input::Heartbeat { worker, in_progress })

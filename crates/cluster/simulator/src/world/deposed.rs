@@ -131,7 +131,7 @@ fn inputs(number: u32, item: SimWorkerMessage, outcome_held: bool) -> Vec<Input>
             cast.collect()
         }
         SimWorkerMessage::Failed(replica) => {
-            vec![Input::ReplicaFailed { worker, replica, reason: "it fails".to_owned() }]
+            vec![Input::ReplicaFailed { worker, replica, reason: "it fails".to_owned(), lacks_memory: false }]
         }
         SimWorkerMessage::Heartbeat(replicas) => {
             let in_progress = replicas.into_iter().map(|replica| (replica, 500)).collect();

@@ -39,7 +39,7 @@ pub(super) enum ExchangeError {
 
 /// Returns the opening of a control stream without a credential.
 pub(super) fn anonymous_hello(introduction: Introduction) -> Opening {
-    Opening::Control(Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction })
+    Opening::Control(Hello::new(None, introduction))
 }
 
 /// Answers a peer whose hello on `stream` was [`Introduction::Gossip`], and closes the connection. Ends within five seconds.

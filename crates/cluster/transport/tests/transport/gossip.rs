@@ -148,7 +148,7 @@ async fn reaches(roster: &KnownRoster, version: u64) {
 }
 
 fn hello(introduction: Introduction) -> Hello {
-    Hello { protocol_version: PROTOCOL_VERSION, credential: None, introduction }
+    Hello::new(None, introduction)
 }
 
 async fn visit(spare: &ListeningPeer) -> Connection {

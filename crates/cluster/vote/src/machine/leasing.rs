@@ -134,6 +134,7 @@ impl Machine {
         worker: NodeId,
         replica: ReplicaId,
         reason: String,
+        lacks_memory: bool,
         now_ms: u64,
     ) -> Result<(), Rejected> {
         let tally = self.leased_tally(&worker, &replica)?;
@@ -141,7 +142,7 @@ impl Machine {
         if !tally.is_outstanding(replica.number) {
             return Ok(());
         }
-        if TooLarge::matches_reason(&reason) && !tally.has_fallback {
+        if lacks_memory && !tally.has_fallback {
             // A lack of memory does not count against the task, which waits for a larger worker.
             tally.decline(replica.number, reason);
             self.roster.note_too_large(&worker, replica.task);

@@ -287,8 +287,8 @@ impl Machine {
             Input::BallotCast { ballot, outcome_held, compute_us, unit } => {
                 self.ballot_cast(ReceivedBallot { ballot, outcome_held, compute_us, unit }, now_ms)?;
             }
-            Input::ReplicaFailed { worker, replica, reason } => {
-                self.replica_failed(worker, replica, reason, now_ms)?;
+            Input::ReplicaFailed { worker, replica, reason, lacks_memory } => {
+                self.replica_failed(worker, replica, reason, lacks_memory, now_ms)?;
             }
             Input::Heartbeat { worker, in_progress } => self.heartbeat(worker, &in_progress, now_ms)?,
             Input::OutcomeHeld { job, index } => self.outcome_held(TaskKey { job, index }, now_ms)?,

@@ -72,7 +72,8 @@ fn submit(machine: &mut Machine, work: CardWork) -> Vec<ReplicaId> {
 
 /// Ends a lease, and returns the jobs of the leases that take its place.
 fn jobs_after(machine: &mut Machine, replica: ReplicaId) -> Vec<JobId> {
-    let failed = Input::ReplicaFailed { worker: worker(), replica, reason: "a test".to_owned() };
+    let failed =
+        Input::ReplicaFailed { worker: worker(), replica, reason: "a test".to_owned(), lacks_memory: false };
     leases_after(machine, failed).iter().map(|next| next.job).collect()
 }
 

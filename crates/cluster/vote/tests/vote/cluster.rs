@@ -519,7 +519,12 @@ impl VoteCluster {
             }
             FakeBehaviour::TooSmallFor(large) if index == large => {
                 let reason = TooLarge { needed_bytes: 2, available_bytes: 1 }.to_string();
-                self.queue.push_back(Input::ReplicaFailed { worker: id, replica, reason });
+                self.queue.push_back(Input::ReplicaFailed {
+                    worker: id,
+                    replica,
+                    reason,
+                    lacks_memory: true,
+                });
                 vec![]
             }
             FakeBehaviour::Honest
@@ -530,7 +535,12 @@ impl VoteCluster {
             FakeBehaviour::Equivocates => vec![truth(index), lie(index, 0)],
             FakeBehaviour::Fails => {
                 let reason = "out of memory".to_owned();
-                self.queue.push_back(Input::ReplicaFailed { worker: id, replica, reason });
+                self.queue.push_back(Input::ReplicaFailed {
+                    worker: id,
+                    replica,
+                    reason,
+                    lacks_memory: false,
+                });
                 vec![]
             }
         };

@@ -100,7 +100,7 @@ fn a_job_does_not_wait_for_a_late_worker_that_leaves_or_fails() {
         } else {
             let reason = "out of memory".to_owned();
             cluster
-                .handle(Input::ReplicaFailed { worker: late, replica, reason })
+                .handle(Input::ReplicaFailed { worker: late, replica, reason, lacks_memory: false })
                 .expect("the replica was leased");
         }
         assert_eq!(cluster.over, Some(JobState::Reconciled), "leaves: {leaves}");

@@ -113,7 +113,7 @@ fn failing_a_cancelled_lease_does_not_cost_a_worker_its_vote() {
     let [(cancelled, _), (replica, formula)] = leased_twice(&mut cluster, slow);
     let reason = "it was cancelled".to_owned();
     cluster
-        .handle(Input::ReplicaFailed { worker: slow, replica: cancelled, reason })
+        .handle(Input::ReplicaFailed { worker: slow, replica: cancelled, reason, lacks_memory: false })
         .expect("the replica was leased");
     cluster.disconnect(slow);
     cluster.join(slow);
@@ -232,7 +232,8 @@ fn a_task_too_large_for_some_is_computed_by_a_larger_worker_however_many_refuse_
     let refuse_all = |cluster: &mut VoteCluster, from: usize| {
         for position in from.. {
             let Some((worker, replica, _)) = cluster.leases.get(position).copied() else { return position };
-            let refused = Input::ReplicaFailed { worker, replica, reason: reason.to_owned() };
+            let refused =
+                Input::ReplicaFailed { worker, replica, reason: reason.to_owned(), lacks_memory: true };
             cluster.handle(refused).expect("the replica was leased");
         }
         unreachable!("leases end")
@@ -307,7 +308,9 @@ fn a_task_too_large_for_all_of_a_closed_electorate_ends_with_the_reason() {
     let reason = "it needs 1.9 GB of memory and this worker has 45 MB".to_owned();
     for (worker, replica, _) in cluster.leases.clone() {
         assert!(ids.contains(&worker));
-        cluster.handle(Input::ReplicaFailed { worker, replica, reason: reason.clone() }).expect("its lease");
+        cluster
+            .handle(Input::ReplicaFailed { worker, replica, reason: reason.clone(), lacks_memory: true })
+            .expect("its lease");
     }
     assert_eq!(cluster.verdicts[&0], Verdict::Failed(reason));
 }

@@ -307,7 +307,12 @@ fn a_task_fails_at_once_if_its_worker_is_too_old_is_revoked_or_says_so() {
     fleet.machine.record(Record::Revoked { node: id(2) }, START_MS);
     let too_large = TooLarge { needed_bytes: 2, available_bytes: 1 }.to_string();
     for (number, reason) in [(3, "no thread".to_owned()), (4, too_large.clone())] {
-        fleet.handle(Input::ReplicaFailed { worker: id(number), replica: fleet.replica(number), reason });
+        fleet.handle(Input::ReplicaFailed {
+            worker: id(number),
+            replica: fleet.replica(number),
+            reason,
+            lacks_memory: number == 4,
+        });
     }
     assert!(fleet.failure(0).starts_with("the worker is too old for its screening"));
     assert_eq!([fleet.failure(1), fleet.failure(2)], ["the worker's key is revoked"; 2]);
@@ -508,7 +513,9 @@ fn disturb(fleet: &mut ScreenedFleet, rng: &mut ScheduleRng) {
         (4, _) => Input::JobPaused { job: JOB, paused: rng.below(2) == 0 },
         (5, _) => Input::OutcomeWithheld { job: JOB, index, worker },
         (6, _) => Input::OutcomeHeld { job: JOB, index },
-        (7, Some(replica)) => Input::ReplicaFailed { worker, replica, reason: "no thread".to_owned() },
+        (7, Some(replica)) => {
+            Input::ReplicaFailed { worker, replica, reason: "no thread".to_owned(), lacks_memory: false }
+        }
         (8 | 9, Some(replica)) => ScreenedFleet::ballot(number, replica, rng.below(2) == 0),
         _ => return fleet.pass_until(fleet.now_ms + rng.below(2000)),
     };

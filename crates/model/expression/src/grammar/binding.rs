@@ -6,11 +6,15 @@ use std::sync::Arc;
 
 use winnow::stream::Location;
 
+use super::token::{expected_because, fail_because, require_because};
 use crate::{
     ErrorKind, Expression,
-    grammar::scope::{DeclaredFunction, NameMeaning},
-    grammar::token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
-    grammar::{any_part, distinct_name, enter, new_name, numeric_part},
+    error::ErrorCause,
+    grammar::{
+        any_part, distinct_name, enter, new_name, numeric_part,
+        scope::{DeclaredFunction, NameMeaning},
+        token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
+    },
     limits::BOUND_NAMES_MAX,
 };
 
@@ -44,9 +48,13 @@ pub(crate) fn definition<'t>(input: &mut ParserInput<'t>) -> Parsed<(&'t str, De
 pub(crate) fn binding(input: &mut ParserInput<'_>) -> Parsed<Option<Expression>> {
     let (name, defined) = definition(input)?;
     if rest(input).is_empty() {
-        return expected(input, "`:` and what uses the name, as in `let x = 3: x^2`");
+        return expected_because(
+            input,
+            ErrorCause::Explained,
+            "`:` and what uses the name, as in `let x = 3: x^2`",
+        );
     }
-    require(input, ":", "an operator or `:`")?;
+    require_because(input, ":", ErrorCause::InHeader, "an operator or `:`")?;
     Ok(match defined {
         Defined::Value(value) => {
             input.state.scope.bind_variable(name);
@@ -82,14 +90,14 @@ fn function<'t>(input: &mut ParserInput<'t>, name: &'t str) -> Parsed<DeclaredFu
             let comma = input.current_token_start();
             let message =
                 format!("`{name}` has more than the limit of {BOUND_NAMES_MAX} parameters; use fewer");
-            return fail(ErrorKind::Syntax, comma..comma + 1, message);
+            return fail_because(ErrorCause::Explained, comma..comma + 1, message);
         }
         take_token(input, 1);
         let parameter = distinct_name(input, mark)?;
         input.state.scope.bind_variable(parameter);
         parameters += 1;
     }
-    require(input, ")", "`,` or `)`")?;
+    require_because(input, ")", ErrorCause::Explained, "`,` or `)`")?;
     equals_sign(input)?;
     let outer_deepest = std::mem::replace(&mut input.state.deepest, input.state.depth);
     let outer_function = input.state.defining.replace(name);
@@ -103,7 +111,7 @@ fn function<'t>(input: &mut ParserInput<'t>, name: &'t str) -> Parsed<DeclaredFu
 
 pub(crate) fn equals_sign(input: &mut ParserInput<'_>) -> Parsed<()> {
     if rest(input).starts_with("==") {
-        return expected(input, "`=` only once");
+        return expected_because(input, ErrorCause::Explained, "`=` only once");
     }
-    require(input, "=", "`=`")
+    require_because(input, "=", ErrorCause::Explained, "`=`")
 }

@@ -1,9 +1,13 @@
 //! Parses function calls: resolves the name, checks the number of arguments and emits the steps.
 
+use super::token::{expected_because, fail_because, require_because};
 use crate::{
     ErrorKind, Function, LogicFormula, PostfixStep, Term,
-    grammar::token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
-    grammar::{OperandKind, PrattOperand, any_expression, enter, leave},
+    error::ErrorCause,
+    grammar::{
+        OperandKind, PrattOperand, any_expression, enter, leave,
+        token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
+    },
 };
 
 /// What may follow an argument, for error messages.
@@ -83,7 +87,8 @@ impl Callee {
 /// Consumes the `(` after `name`, which is a level of nesting.
 pub(crate) fn open(input: &mut ParserInput<'_>, name: &str) -> Parsed<()> {
     if !rest(input).starts_with('(') {
-        return expected(input, &format!("`(` after `{name}`"));
+        let cause = if name == "gamma" { ErrorCause::BareGamma } else { ErrorCause::Explained };
+        return expected_because(input, cause, &format!("`(` after `{name}`"));
     }
     enter(input)?;
     take_token(input, 1);
@@ -97,6 +102,11 @@ pub(crate) fn arguments_in_words(count: usize) -> String {
         3 => "three arguments".to_owned(),
         _ => format!("{count} arguments"),
     }
+}
+
+/// Returns the cause of a wrong number of arguments for a function that takes at least `fewest`.
+pub(crate) fn arity_cause(fewest: usize) -> ErrorCause {
+    if fewest == 1 { ErrorCause::SurplusArgument } else { ErrorCause::Unexpected }
 }
 
 pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -> Parsed<PrattOperand> {
@@ -119,26 +129,28 @@ pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -
     require(input, ")", ANOTHER_ARGUMENT)?;
     leave(input);
     let span = start..input.state.token_end;
-    let arity_error = |takes: &str| {
+    let arity_error = |fewest: usize, takes: &str| {
         let message = format!("`{}` takes {takes}, found {arguments}", callee.name);
-        fail(ErrorKind::Syntax, span.clone(), message)
+        fail_because(arity_cause(fewest), span.clone(), message)
     };
     let steps = &mut input.state.steps;
     match callee.kind {
         CalleeKind::Fixed(function) if arguments == function.arity() => {
             steps.push(PostfixStep::Call(function));
         }
-        CalleeKind::Fixed(function) => return arity_error(&arguments_in_words(function.arity())),
-        CalleeKind::Folded(_) if arguments < 2 => return arity_error("two arguments or more"),
+        CalleeKind::Fixed(function) => {
+            return arity_error(function.arity(), &arguments_in_words(function.arity()));
+        }
+        CalleeKind::Folded(_) if arguments < 2 => return arity_error(2, "two arguments or more"),
         CalleeKind::Either(..) | CalleeKind::SecondIsOne(_) if arguments > 2 => {
-            return arity_error("one argument or two");
+            return arity_error(1, "one argument or two");
         }
         CalleeKind::Either(one, two) => steps.push(PostfixStep::Call(if arguments == 1 { one } else { two })),
         CalleeKind::SecondIsOne(function) => {
             steps.extend((arguments == 1).then_some(PostfixStep::Integer(1)));
             steps.push(PostfixStep::Call(function));
         }
-        CalleeKind::Test(_) if arguments > 1 => return arity_error("one argument"),
+        CalleeKind::Test(_) if arguments > 1 => return arity_error(1, "one argument"),
         CalleeKind::Folded(_) | CalleeKind::Test(_) => {}
     }
     let term = Term { first, end: input.state.steps_len() };

@@ -1,17 +1,22 @@
 //! Parses the constructs that become a [`Form`]. Each of their parts is an expression of its own.
 
+use super::{
+    call::arity_cause,
+    token::{expected_because, fail_because, require_because},
+};
 use crate::{
     ErrorKind, Form, IterationResult, LogicFormula, PostfixStep, Reducer, Term,
-    grammar::binding::{binding, equals_sign},
-    grammar::call::{ANOTHER_ARGUMENT, arguments_in_words, open},
-    grammar::header::header,
-    grammar::scope::DeclaredFunction,
-    grammar::token::{
-        Parsed, ParserInput, expected, fail, is_at_range, is_at_start, require, rest, take_token,
-    },
+    error::ErrorCause,
     grammar::{
-        OperandKind, PrattOperand, any_expression, any_part, boolean_part, enter, leave, new_name,
-        numeric_part, reach,
+        OperandKind, PrattOperand, any_expression, any_part,
+        binding::{binding, equals_sign},
+        boolean_part,
+        call::{ANOTHER_ARGUMENT, arguments_in_words, open},
+        enter,
+        header::header,
+        leave, new_name, numeric_part, reach,
+        scope::DeclaredFunction,
+        token::{Parsed, ParserInput, expected, fail, is_at_range, is_at_start, require, rest, take_token},
     },
 };
 
@@ -48,7 +53,7 @@ pub(crate) fn apply(
     if arguments.len() != function.parameters {
         let takes = arguments_in_words(function.parameters);
         let message = format!("`{name}` takes {takes}, found {}", arguments.len());
-        return fail(ErrorKind::Syntax, start..input.state.token_end, message);
+        return fail_because(arity_cause(function.parameters), start..input.state.token_end, message);
     }
     Ok(push(input, Form::Apply { captured: function.captured, arguments, body: function.body }, start))
 }
@@ -57,7 +62,7 @@ pub(crate) fn apply(
 pub(crate) fn if_form(input: &mut ParserInput<'_>, start: usize) -> Parsed<PrattOperand> {
     const COMMA: &str = "`,` as in `if(n < 0, -n, n)`";
     if !rest(input).starts_with('(') {
-        return expected(input, "`(` after `if`, as in `if(n < 0, -n, n)`");
+        return expected_because(input, ErrorCause::Explained, "`(` after `if`, as in `if(n < 0, -n, n)`");
     }
     open(input, "if")?;
     let condition = boolean_part(input)?;
@@ -103,7 +108,7 @@ pub(crate) fn iterate(
     let example = || format!("as in `{name}(x = 100, x > 1, x // 2)`");
     open(input, name)?;
     if !is_at_start(input) {
-        return expected(input, &format!("`NAME =` after `(`, {}", example()));
+        return expected_because(input, ErrorCause::Explained, &format!("`NAME =` after `(`, {}", example()));
     }
     // As in a reducer, the variable is a level of nesting.
     enter(input)?;
@@ -125,8 +130,10 @@ pub(crate) fn iterate(
 
 /// Consumes a comma. A parenthesis in its place gets the message `example`.
 fn comma(input: &mut ParserInput<'_>, example: &str) -> Parsed<()> {
-    let what = if rest(input).starts_with(')') { example } else { "an operator or `,`" };
-    require(input, ",", what)
+    if rest(input).starts_with(')') {
+        return expected_because(input, ErrorCause::Explained, example);
+    }
+    require(input, ",", "an operator or `,`")
 }
 
 fn close(input: &mut ParserInput<'_>) -> Parsed<()> {

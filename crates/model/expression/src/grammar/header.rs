@@ -4,12 +4,14 @@ use std::{ops::Range, sync::Arc};
 
 use winnow::stream::Location;
 
+use super::token::{expected_because, fail_because, require_because};
 use crate::{
     ErrorKind, Expression, Form, Header, LogicFormula, PostfixStep, RangeVariable, Term,
-    grammar::token::{
-        Parsed, ParserInput, at_keyword, expected, fail, is_at_range, require, rest, take_token,
+    error::ErrorCause,
+    grammar::{
+        boolean_part, distinct_name, enter, index, leave, numeric_part,
+        token::{Parsed, ParserInput, at_keyword, expected, fail, is_at_range, require, rest, take_token},
     },
-    grammar::{boolean_part, distinct_name, enter, index, leave, numeric_part},
     limits::BOUND_NAMES_MAX,
 };
 
@@ -54,14 +56,13 @@ pub(crate) fn header(input: &mut ParserInput<'_>) -> Parsed<LocatedHeader> {
         }
         next_variable(input, variables.len())?;
     }
-    let what = if at_keyword(input, "where") {
-        "`if` before a filter"
-    } else if rest(input).is_empty() || rest(input).starts_with(')') {
-        "`:` and a body"
-    } else {
-        "an operator or `:`"
-    };
-    require(input, ":", what)?;
+    if at_keyword(input, "where") {
+        return expected_because(input, ErrorCause::Explained, "`if` before a filter");
+    }
+    if rest(input).is_empty() || rest(input).starts_with(')') {
+        return expected_because(input, ErrorCause::Explained, "`:` and a body");
+    }
+    require_because(input, ":", ErrorCause::InHeader, "an operator or `:`")?;
     let filter = conjunction(filters, input.state.scope.mark().variables);
     Ok(LocatedHeader { header: Header { variables, filter }, spans })
 }
@@ -69,12 +70,13 @@ pub(crate) fn header(input: &mut ParserInput<'_>) -> Parsed<LocatedHeader> {
 /// Parses `in FIRST..END` or `in FIRST..=END`.
 fn range(input: &mut ParserInput<'_>, name: &str) -> Parsed<(RangeVariable, BoundSpans)> {
     if !at_keyword(input, "in") {
-        return expected(input, "`in`");
+        return expected_because(input, ErrorCause::Explained, "`in`");
     }
     take_token(input, "in".len());
     let first = numeric_part(input)?;
     let includes_end = rest(input).starts_with("..=");
-    require(input, if includes_end { "..=" } else { ".." }, "an operator, `..` or `..=`")?;
+    let dots = if includes_end { "..=" } else { ".." };
+    require_because(input, dots, ErrorCause::InHeader, "an operator, `..` or `..=`")?;
     let end = numeric_part(input)?;
     let variable =
         RangeVariable { name: name.to_owned(), first: first.expression, end: end.expression, includes_end };
@@ -96,14 +98,15 @@ fn next_variable(input: &mut ParserInput<'_>, earlier: usize) -> Parsed<()> {
     input.state.note_extension(comma, 1);
     enter(input)?;
     take_token(input, 1);
-    let message = if !is_at_range(input) {
-        "a comma begins another variable, as in `, b in 1..=9`; write `:` before the body".to_owned()
-    } else if earlier == BOUND_NAMES_MAX {
-        format!("the header has more than the limit of {BOUND_NAMES_MAX} variables; use fewer")
-    } else {
-        return Ok(());
-    };
-    fail(ErrorKind::Syntax, comma..comma + 1, message)
+    if !is_at_range(input) {
+        let message = "a comma begins another variable, as in `, b in 1..=9`; write `:` before the body";
+        return fail_because(ErrorCause::InHeader, comma..comma + 1, message.to_owned());
+    }
+    if earlier == BOUND_NAMES_MAX {
+        let message = format!("the header has more than the limit of {BOUND_NAMES_MAX} variables; use fewer");
+        return fail_because(ErrorCause::Explained, comma..comma + 1, message);
+    }
+    Ok(())
 }
 
 /// Joins the filters with `and`, for evaluation with `variables` in scope.

@@ -22,14 +22,18 @@ use self::{
     operator::{infix, postfix, prefix},
     scope::{NameMeaning, NameScope, ScopeMark},
     token::{
-        Parsed, ParserInput, at_keyword, expected, fail, is_at_range, is_range_call, no_match, number,
-        require, rest, shortened, take_token, word, word_ahead,
+        Parsed, ParserInput, at_keyword, expected, expected_because, fail, fail_because, is_at_range,
+        is_range_call, no_match, number, require, require_because, rest, shortened, take_token, word,
+        word_ahead,
     },
 };
 use super::{
     ErrorKind, Expression, IterationResult, LogicFormula, NamedConstant, PostfixStep, Reducer, Term,
 };
-use crate::limits::{EXPRESSION_DEPTH_MAX, VARIABLE_BYTES_MAX};
+use crate::{
+    error::ErrorCause,
+    limits::{EXPRESSION_DEPTH_MAX, VARIABLE_BYTES_MAX},
+};
 
 /// The tokens that can start an operand, for error messages.
 pub(super) const OPERAND: &str = "a number, a name, `(` or `-`";
@@ -292,10 +296,10 @@ fn unknown_name(input: &ParserInput<'_>, name: &str, start: usize) -> Parsed<Pra
         format!("`{shown}` cannot call itself; repeat with `iterate`, `sum` or `product`")
     } else if name == "find" && is_at_range(input) {
         "`find` may only stand at the start; within a statement write `exists(n in 1..=9: …)`".to_owned()
-    } else if rest(input).starts_with('(') {
-        format!("`{shown}` is no known function")
     } else {
-        format!("`{shown}` is no known constant or variable")
+        let what = if rest(input).starts_with('(') { "function" } else { "constant or variable" };
+        let message = format!("`{shown}` is no known {what}");
+        return fail_because(ErrorCause::UnknownName, start..start + name.len(), message);
     };
     fail(ErrorKind::Syntax, start..start + name.len(), message)
 }
@@ -327,10 +331,11 @@ pub(super) fn check_variable(name: &str, span: Range<usize>) -> Parsed<()> {
     let message = if !is_word {
         format!("`{}` is no name for a variable; use letters, digits and `_`", shortened(name).escape_debug())
     } else if name.len() > VARIABLE_BYTES_MAX {
-        format!(
+        let message = format!(
             "the variable's name has {} bytes, more than the limit of {VARIABLE_BYTES_MAX}; shorten it",
             name.len()
-        )
+        );
+        return fail_because(ErrorCause::Explained, span, message);
     } else if is_reserved(name) {
         format!("`{name}` already has a meaning; choose another name for the variable")
     } else {

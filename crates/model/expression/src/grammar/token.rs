@@ -7,7 +7,9 @@ use winnow::{
 };
 
 use crate::{
-    ErrorKind, Number, ParseError, PostfixStep, grammar::ExpressionBuilder, grammar::radix::radix_step,
+    ErrorKind, Number, ParseError, PostfixStep,
+    error::ErrorCause,
+    grammar::{ExpressionBuilder, radix::radix_step},
     limits::RADIX_LITERAL_BITS_MAX,
 };
 
@@ -39,11 +41,21 @@ pub(crate) fn no_match<T>() -> Parsed<T> {
 
 /// Fails without backtracking.
 pub(crate) fn fail<T>(kind: ErrorKind, span: std::ops::Range<usize>, message: String) -> Parsed<T> {
-    Err(ErrMode::Cut(ParserFailure(Some(Box::new(ParseError { kind, span, message })))))
+    Err(ErrMode::Cut(ParserFailure(Some(Box::new(ParseError::new(kind, span, message))))))
+}
+
+/// Fails with a syntax error of a known cause.
+pub(crate) fn fail_because<T>(cause: ErrorCause, span: std::ops::Range<usize>, message: String) -> Parsed<T> {
+    let error = ParseError { kind: ErrorKind::Syntax, cause, span, message };
+    Err(ErrMode::Cut(ParserFailure(Some(Box::new(error)))))
 }
 
 /// Fails at the current position with "expected ..., found ...".
 pub(crate) fn expected<T>(input: &ParserInput<'_>, what: &str) -> Parsed<T> {
+    expected_because(input, ErrorCause::Unexpected, what)
+}
+
+pub(crate) fn expected_because<T>(input: &ParserInput<'_>, cause: ErrorCause, what: &str) -> Parsed<T> {
     let start = input.current_token_start();
     let rest = rest(input);
     let found = match rest.chars().next() {
@@ -56,7 +68,7 @@ pub(crate) fn expected<T>(input: &ParserInput<'_>, what: &str) -> Parsed<T> {
         Some(first) => format!("`{first}`"),
     };
     let span = start..start + caret_bytes(rest);
-    fail(ErrorKind::Syntax, span, format!("expected {what}, found {found}"))
+    fail_because(cause, span, format!("expected {what}, found {found}"))
 }
 
 /// Returns the unparsed input.
@@ -102,11 +114,20 @@ pub(crate) fn take_token(input: &mut ParserInput<'_>, bytes: usize) {
 
 /// Consumes the token `sign`, or fails with a message that `what` was expected.
 pub(crate) fn require(input: &mut ParserInput<'_>, sign: &str, what: &str) -> Parsed<()> {
+    require_because(input, sign, ErrorCause::Unexpected, what)
+}
+
+pub(crate) fn require_because(
+    input: &mut ParserInput<'_>,
+    sign: &str,
+    cause: ErrorCause,
+    what: &str,
+) -> Parsed<()> {
     if rest(input).starts_with(sign) {
         take_token(input, sign.len());
         Ok(())
     } else {
-        expected(input, what)
+        expected_because(input, cause, what)
     }
 }
 
@@ -203,14 +224,14 @@ fn radix_number(input: &mut ParserInput<'_>, radix: u32) -> Parsed<PostfixStep> 
         let example = if radix == 2 { "0b1011" } else { "0xFF" };
         let message =
             format!("expected `{example}` or a like integer in base {radix}, found `{}`", shortened(literal));
-        return fail(ErrorKind::Syntax, span, message);
+        return fail_because(ErrorCause::Explained, span, message);
     };
     let bits = digits.len() * radix.ilog2() as usize;
     if bits > RADIX_LITERAL_BITS_MAX {
         let message = format!(
             "the number has {bits} bits, more than the limit of {RADIX_LITERAL_BITS_MAX}; write it in decimal"
         );
-        return fail(ErrorKind::Syntax, span, message);
+        return fail_because(ErrorCause::Explained, span, message);
     }
     take_token(input, literal.len());
     Ok(radix_step(&digits, radix))

@@ -11,6 +11,8 @@ mod values;
 
 use std::ops::Range;
 
+use crate::error::ErrorCause;
+
 pub use names::{did_you_mean, nearest};
 pub use values::toml_line;
 
@@ -49,15 +51,13 @@ pub(super) fn add_hint(text: &str, bound: &[&str], error: ParseError) -> ParseEr
     if let Some(remedy) = names::name_remedy(text, bound, &error) {
         return ParseError { message: format!("{}; {remedy}", error.message), ..error };
     }
-    // A message that expects one specific token, or that names a limit, needs no hint.
-    if error.message.starts_with("expected `") || error.message.contains("the limit of") {
+    if error.cause == ErrorCause::Explained {
         return error;
     }
     let offset = error.span.start;
     let others = || names::hint(text, bound, offset).or_else(|| symbols::hint(text, offset));
     // In a header, the parser's message already lists the valid tokens.
-    let expectation = error.message.split(", found").next().unwrap_or_default();
-    let is_header = is_header(text, offset) || ["`..`", "`:`"].iter().any(|sign| expectation.contains(sign));
+    let is_header = is_header(text, offset) || error.cause == ErrorCause::InHeader;
     let hint = numbers::hint(text, &error).or_else(|| if is_header { None } else { others() });
     let Some(Hint { span, remedy }) = hint else { return error };
     let found = shortened(&text[span.clone()]);

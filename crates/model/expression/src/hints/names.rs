@@ -6,6 +6,7 @@ use super::{
     super::{Function, IterationResult, NamedConstant, ParseError, Reducer, grammar::token::shortened},
     CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, is_after_operand, is_header,
 };
+use crate::error::ErrorCause;
 
 /// Each entry holds space-separated lowercase names and their remedy.
 const NAMES: &[(&str, &str)] = &[
@@ -222,10 +223,11 @@ fn word_at(text: &str, offset: usize) -> Option<&str> {
 
 /// Returns the remedy for an error that is about a name.
 pub(super) fn name_remedy(text: &str, bound: &[&str], error: &ParseError) -> Option<String> {
-    if error.message.starts_with("expected `(` after `gamma`") {
-        return Some("Euler's constant is `euler_gamma`".to_owned());
+    match error.cause {
+        ErrorCause::BareGamma => Some("Euler's constant is `euler_gamma`".to_owned()),
+        ErrorCause::UnknownName => unknown_name_remedy(text, bound, &error.span),
+        _ => None,
     }
-    error.message.contains("is no known").then(|| unknown_name_remedy(text, bound, &error.span))?
 }
 
 fn unknown_name_remedy(text: &str, bound: &[&str], span: &Range<usize>) -> Option<String> {

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::{Hint, ParseError};
+use crate::error::ErrorCause;
 
 /// Characters used between groups of digits.
 const SEPARATORS: [char; 7] = [',', '.', '\'', '’', '´', ' ', '_'];
@@ -13,7 +14,7 @@ const THOUSANDS_DIGITS: usize = 3;
 pub(super) fn hint(text: &str, error: &ParseError) -> Option<Hint> {
     let Range { start, end } = error.span;
     // In a call that takes one argument, a comma is probably meant as a decimal point.
-    let has_too_many = error.message.contains("takes one argument");
+    let has_too_many = error.cause == ErrorCause::SurplusArgument;
     let comma =
         if has_too_many { text[start..end].find(',').map_or(start, |comma| start + comma) } else { start };
     let span = number_at(text, comma)?;

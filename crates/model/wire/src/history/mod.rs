@@ -1,7 +1,9 @@
 //! Holds what only earlier versions of the protocol and of the vote need. Nothing here changes.
 
+mod refusals;
 mod votes;
 
+pub use refusals::refusal_from_sentence;
 pub use votes::*;
 
 /// Returns whether a job in the status of version 0.2 is a question. That version tells only the name.

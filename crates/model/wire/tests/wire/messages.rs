@@ -28,7 +28,7 @@ fn hello(protocol_version: u32) -> Hello {
         drops_caches: false,
         topology: CoreTopology::default(),
     };
-    Hello { protocol_version, credential: None, introduction: Introduction::Worker(introduction) }
+    Hello { protocol_version, reads_codes: false, ..Hello::new(None, Introduction::Worker(introduction)) }
 }
 
 fn read(bytes: &[u8]) -> Hello {
@@ -45,7 +45,7 @@ fn a_message_may_gain_fields_that_this_version_does_not_know() {
         credential: Option<Credential>,
         shades: [u8; 3],
     }
-    let Hello { protocol_version, credential, introduction } = hello(7);
+    let Hello { protocol_version, credential, introduction, .. } = hello(7);
     let later = FutureHello { colour: "blue", protocol_version, introduction, credential, shades: [1, 2, 3] };
     assert_eq!(read(&codec::encode_message(&later)), hello(7));
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use wire::{
-    conclusion::{Conclusion, ConclusionKind},
+    conclusion::{Conclusion, ConclusionKind, ProgramFacts},
     thousands::{counted, with_commas},
 };
 
@@ -162,6 +162,12 @@ impl<'t> RunTotals<'t> {
             ));
         }
         conclusion.failed_runs = Some(self.failed);
+        conclusion.program = Some(ProgramFacts {
+            is_function: self.task.setup.function.is_some(),
+            is_fold: layout.folds && !layout.is_chain && layout.runs > 1,
+            output_files: self.files,
+            runs_with_effects: self.with_effects.as_ref().map_or(0, |noted| noted.runs),
+        });
         conclusion
     }
 
