@@ -70,7 +70,7 @@ fn read(path: &Path) -> Option<String> {
     non_empty(&fs::read(path).ok()?)
 }
 
-fn output_on_macos(program: &str, arguments: &[&str]) -> Option<String> {
+pub(super) fn output_on_macos(program: &str, arguments: &[&str]) -> Option<String> {
     let output = cfg!(target_os = "macos").then(|| Command::new(program).args(arguments).output())?;
     non_empty(&output.ok()?.stdout)
 }

@@ -23,7 +23,10 @@ use compute::engine::EXPRESSION_BYTES;
 use screening::machine::cgroups::cgroup_directories;
 use wire::memory::TooLarge;
 
-use super::process_limits::{self, ProcessLimit, ProcessLimits};
+use super::{
+    identity::output_on_macos,
+    process_limits::{self, ProcessLimit, ProcessLimits},
+};
 
 /// How often a task that waits for memory retries and checks for cancellation.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -38,6 +41,10 @@ const THREAD_BYTES: u64 = 2 * 1024 * 1024 + 64 * 1024;
 static MEMORY: MemoryBudget = MemoryBudget { state: Mutex::new(ReservedMemory { reserved: 0, idle: 0 }) };
 /// The address space that was free before the first task, if it is limited.
 static ADDRESS_SPACE: LazyLock<Option<u64>> = LazyLock::new(|| address_space().map(|bound| bound.free));
+
+/// The installed memory, on a Mac. Tasks may reserve all of it, because macOS compresses and swaps out what others use.
+static MAC_MEMORY_BYTES: LazyLock<Option<u64>> =
+    LazyLock::new(|| output_on_macos("/usr/sbin/sysctl", &["-n", "hw.memsize"])?.parse().ok());
 
 #[derive(Debug)]
 struct MemoryBudget {
@@ -258,6 +265,9 @@ fn kib(text: &str, name: &str) -> Option<u64> {
 /// Returns the tighter of the machine's and the cgroups' memory limits, or `None` if the system does not
 /// report them.
 fn memory() -> Option<Bound> {
+    if let Some(installed) = *MAC_MEMORY_BYTES {
+        return Some(Bound { free: installed, own: 0 });
+    }
     let machine = fs::read_to_string("/proc/meminfo").ok()?;
     let free = machine_free_bytes(&machine, is_commit_limited())?;
     let own = kib(&fs::read_to_string("/proc/self/status").ok()?, "VmRSS:")?;
