@@ -10,7 +10,6 @@ use serde_json::Value;
 use transport::Opening;
 use wire::{
     identity::SecretKey,
-    limits::PROTOCOL_VERSION,
     message::{Hello, Introduction, Request, Response, Welcome},
     token::{Credential, Token},
 };

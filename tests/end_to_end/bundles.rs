@@ -11,7 +11,7 @@ use serde_json::Value;
 use transport::Opening;
 use wire::{
     domain::Engine,
-    limits::{FRAME_BYTES_MAX, NAME_BYTES_MAX, PROTOCOL_VERSION},
+    limits::{FRAME_BYTES_MAX, NAME_BYTES_MAX},
     message::{EngineIntroduction, Hello, Introduction, Welcome, WorkerIntroduction},
     token::{Credential, Token},
     topology::CoreTopology,

@@ -15,7 +15,6 @@ use screening::machine::cores::{allowed_cores, confine_to, separate_cores};
 use serde_json::Value;
 use transport::Opening;
 use wire::{
-    limits::PROTOCOL_VERSION,
     merkle::Frontier,
     message::{Hello, Introduction, Request, Response, Welcome},
 };

@@ -14,7 +14,6 @@ use wire::{
     formula::Formula,
     identity::SecretKey,
     ids::{JobId, TaskId},
-    limits::PROTOCOL_VERSION,
     message::{
         BlobName, CoordinatorMessage, EngineIntroduction, Hello, Introduction, Request, Response, Welcome,
         WorkerIntroduction, WorkerMessage,

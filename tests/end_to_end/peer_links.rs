@@ -12,7 +12,7 @@ use transport::{Connection, Listener, ListenerConfig, Opening, Stream, connect};
 use wire::{
     group::{GroupRequest, GroupResponse},
     identity::SecretKey,
-    limits::{NAME_BYTES_MAX, PEERS_MAX, PROTOCOL_VERSION},
+    limits::{NAME_BYTES_MAX, PEERS_MAX},
     message::{Hello, Introduction, Welcome},
     peer::{PeerIntroduction, PeerOrder, PeerReport},
     token::{Credential, Token},

@@ -15,7 +15,6 @@ use wire::{
     digest::Digest,
     domain::{Engine, FailureDomain},
     identity::SecretKey,
-    limits::PROTOCOL_VERSION,
     merkle::TreeRoot,
     message::{
         CoordinatorMessage, EngineIntroduction, EntrySelection, Hello, Introduction, Request, Response,

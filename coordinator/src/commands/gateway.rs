@@ -10,7 +10,10 @@ use std::{
     process::{ExitCode, Stdio},
 };
 
-use cli::paths;
+use cli::{
+    paths,
+    replace_file::{FileSync, replace_file},
+};
 use tokio::process::{Child, Command};
 
 use crate::{
@@ -128,7 +131,5 @@ pub(super) async fn open(job: Option<&str>) -> Result<ExitCode, CommandError> {
 
 /// Replaces a file with one that only its owner can read.
 fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
-    let file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
-    fs::write(&file, text)?;
-    Ok(file.persist(path).map(drop)?)
+    replace_file(path, text.as_bytes(), FileSync::Never)
 }

@@ -10,7 +10,6 @@ use tokio::time::timeout;
 use transport::{CloseCode, Opening, awaited::NoLeader, connect_with};
 use wire::{
     group::LeaderStatus,
-    limits::PROTOCOL_VERSION,
     message::{Hello, Introduction},
 };
 

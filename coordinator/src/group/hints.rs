@@ -2,11 +2,11 @@
 //! there. They are only hints: the node that answers must prove its key.
 
 use std::{
-    fs,
-    io::{self, Write},
+    fs, io,
     path::{Path, PathBuf},
 };
 
+use cli::replace_file::{FileSync, replace_public_file};
 use transport::address_list::{addresses, udp_of};
 use wire::limits::GROUP_MEMBERS_MAX;
 
@@ -20,9 +20,7 @@ pub(crate) struct NamedAddresses(PathBuf);
 impl NamedAddresses {
     pub(crate) fn write(state_dir: &Path, list: &str) -> io::Result<Self> {
         let path = state_dir.join(FILE);
-        let mut file = tempfile::Builder::new().make_in(state_dir, |path| fs::File::create_new(path))?;
-        file.write_all(list.as_bytes())?;
-        file.persist(&path).map_err(|error| error.error)?;
+        replace_public_file(&path, list.as_bytes(), FileSync::Never)?;
         Ok(Self(path))
     }
 }

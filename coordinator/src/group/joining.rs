@@ -17,7 +17,6 @@ use transport::{
 use wire::{
     group::{GroupRequest, GroupResponse},
     identity::SecretKey,
-    limits::PROTOCOL_VERSION,
     merkle::TreeRoot,
     message::{Hello, Introduction, Welcome},
     token::{Credential, Token},

@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use cli::replace_file::{FileSync, replace_file};
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 use transport::{directory::sync_directory, identity};
@@ -92,10 +93,7 @@ impl Membership {
     pub fn write(&self, state_dir: &Path) -> io::Result<()> {
         let dir = state_dir.join(GROUP_DIR);
         fs::create_dir_all(&dir)?;
-        let temp_file = tempfile::NamedTempFile::new_in(&dir)?;
-        serde_json::to_writer_pretty(&temp_file, self)?;
-        temp_file.as_file().sync_all()?;
-        temp_file.persist(file(state_dir)).map_err(|error| error.error)?;
+        replace_file(&file(state_dir), &serde_json::to_vec_pretty(self)?, FileSync::Content)?;
         sync_directory(&dir)?;
         sync_directory(state_dir)
     }

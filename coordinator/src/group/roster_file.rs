@@ -5,10 +5,11 @@
 
 use std::{
     fs::File,
-    io::{self, Read, Write},
+    io::{self, Read},
     path::{Path, PathBuf},
 };
 
+use cli::replace_file::{FileSync, replace_file};
 use tracing::warn;
 use transport::{known_roster::KnownRoster, task};
 use wire::{codec, limits::FRAME_BYTES_MAX, peer::SignedRoster};
@@ -45,8 +46,5 @@ pub(super) async fn keep(state_dir: PathBuf, roster: KnownRoster) {
 }
 
 fn store(dir: &Path, signed: &SignedRoster) -> io::Result<()> {
-    let mut file = tempfile::NamedTempFile::new_in(dir)?;
-    file.write_all(&codec::encode_message(signed))?;
-    file.as_file().sync_all()?;
-    file.persist(dir.join(FILE)).map(drop).map_err(|error| error.error)
+    replace_file(&dir.join(FILE), &codec::encode_message(signed), FileSync::Content)
 }

@@ -12,7 +12,6 @@ use transport::{
 };
 use wire::{
     group::LeaderStatus,
-    limits::PROTOCOL_VERSION,
     message::{Hello, Introduction},
     peer::PeerRole,
     status::MemberStatus,

@@ -18,7 +18,6 @@ use transport::{
 };
 use wire::{
     identity::SecretKey,
-    limits::PROTOCOL_VERSION,
     message::{Hello, Introduction, Welcome},
     peer::{PeerIntroduction, PeerOrder, PeerReport, PeerRole},
     token::Credential,

@@ -35,7 +35,6 @@ use wire::{
     domain::{Engine, FailureDomain},
     identity::SecretKey,
     ids::JobId,
-    limits::PROTOCOL_VERSION,
     message::{
         BlobName, BlobRequest, CoordinatorMessage, EngineIntroduction, Hello, Introduction, Request, Welcome,
         WorkerIntroduction, WorkerMessage,

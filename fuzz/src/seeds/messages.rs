@@ -15,7 +15,6 @@ use wire::{
     health::Health,
     identity::{NodeId, SecretKey},
     ids::JobId,
-    limits::PROTOCOL_VERSION,
     merkle::{AuditPath, TreeRoot},
     message::{
         AuditOrder, BlobName, BlobReply, BlobRequest, CoordinatorMessage, EngineIntroduction, EntrySelection,

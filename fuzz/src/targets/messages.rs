@@ -9,9 +9,7 @@ use wire::{
     message::{BlobReply, CoordinatorMessage, Hello, Request, Response, Welcome, WorkerMessage},
 };
 
-use super::{
-    FuzzResult, FuzzTarget, ROUND_TRIP, classify, encoded, encoded_both_ways, message, refused, seeds,
-};
+use super::{FuzzResult, FuzzTarget, ROUND_TRIP, classify, encoded_both_ways, message, refused, seeds};
 
 pub(super) const FRAMES: FuzzTarget =
     FuzzTarget { name: "frames", read: frames, seeds: frame_seeds, memory: ROUND_TRIP };

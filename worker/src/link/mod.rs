@@ -23,7 +23,7 @@ use transport::{
 use wire::{
     ballot::ReplicaId,
     identity::SecretKey,
-    limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, PEER_QUEUE_MAX, PROTOCOL_VERSION},
+    limits::{HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, PEER_QUEUE_MAX},
     message::{CoordinatorMessage, Hello, Introduction, Welcome, WorkerIntroduction, WorkerMessage},
 };
 

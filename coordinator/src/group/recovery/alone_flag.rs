@@ -2,7 +2,7 @@
 
 use std::{fs, io, path::Path};
 
-use super::stored::replace_file;
+use super::stored::replace_durably;
 
 /// The file stays when a peer deletes its ledger, because the flag stays too.
 pub(crate) const LAST_START_FILE: &str = "last-start";
@@ -36,7 +36,7 @@ impl AloneFlag {
         if fs::read(state_dir.join(LAST_START_FILE)).is_ok_and(|last| last == word(is_given)) {
             return Ok(());
         }
-        replace_file(state_dir, LAST_START_FILE, word(is_given))
+        replace_durably(state_dir, LAST_START_FILE, word(is_given))
     }
 }
 

@@ -10,7 +10,6 @@ use wire::{
     generation::{GenerationReport, GenerationRequest, GenerationResponse, SignedGeneration, VoidReason},
     group::{GroupRequest, GroupResponse, LeaderStatus},
     identity::NodeId,
-    limits::PROTOCOL_VERSION,
     message::{Hello, Introduction},
 };
 

@@ -1,11 +1,8 @@
 //! Stores what a coordinator knows of the generations of its cluster.
 
-use std::{
-    fs,
-    io::{self, Write},
-    path::Path,
-};
+use std::{fs, io, path::Path};
 
+use cli::replace_file::{FileSync, replace_file};
 use serde::{Deserialize, Serialize};
 use transport::directory::sync_directory;
 use wire::{
@@ -67,7 +64,7 @@ impl StoredGenerations {
 
     pub(super) fn write(&self, state_dir: &Path) -> io::Result<()> {
         let bytes = serde_json::to_vec_pretty(&GenerationsFile { format: FORMAT, state: self })?;
-        replace_file(state_dir, GENERATIONS_FILE, &bytes)
+        replace_durably(state_dir, GENERATIONS_FILE, &bytes)
     }
 
     pub(super) fn successor(&self) -> Option<&GenerationClaim> {
@@ -119,10 +116,7 @@ impl StoredGenerations {
 }
 
 /// Replaces a file atomically and durably.
-pub(super) fn replace_file(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
-    let mut file = tempfile::NamedTempFile::new_in(dir)?;
-    file.write_all(bytes)?;
-    file.as_file().sync_all()?;
-    file.persist(dir.join(name)).map_err(|error| error.error)?;
+pub(super) fn replace_durably(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
+    replace_file(&dir.join(name), bytes, FileSync::Content)?;
     sync_directory(dir)
 }

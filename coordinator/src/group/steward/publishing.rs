@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 use transport::{Connection, Opening, address_list, known_roster::CheckedRoster, task};
 use wire::{
-    limits::{PROTOCOL_VERSION, TOKEN_ADDRESS_BYTES_MAX},
+    limits::TOKEN_ADDRESS_BYTES_MAX,
     message::{Hello, Introduction},
     peer::{GossipMessage, Roster, RosterEntry},
 };

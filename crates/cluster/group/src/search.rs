@@ -17,7 +17,7 @@ use transport::{
 };
 use wire::{
     group::{GroupRequest, GroupResponse, MemberGreeting},
-    limits::{GROUP_MEMBERS_MAX, PROTOCOL_VERSION},
+    limits::GROUP_MEMBERS_MAX,
     message::{Hello, Introduction},
 };
 

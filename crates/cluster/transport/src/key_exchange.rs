@@ -7,7 +7,6 @@ use wire::{
     identity::{NodeId, SecretKey},
     key_change::{KeyChain, KeyChangeFault},
     key_request::{KeyRequest, KeyResponse},
-    limits::PROTOCOL_VERSION,
     message::{Hello, Introduction},
 };
 

@@ -10,6 +10,7 @@ pub mod card;
 pub mod card_arithmetic;
 pub mod checkpoint;
 pub mod control;
+pub mod cpu;
 pub mod decimal_digits;
 pub mod hashing;
 pub mod parallel;

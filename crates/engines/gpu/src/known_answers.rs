@@ -29,7 +29,7 @@ const POSITIONS: [u64; 3] = [20, 12_345_678, 100_000_000_000];
 const TERMS: u64 = 70;
 
 impl GpuEngine {
-    /// Runs the known-answer tests of every kernel.
+    /// Runs the known-answer tests of every kernel that a task can use.
     ///
     /// # Errors
     /// Returns [`GpuError::WrongAnswer`], or another [`GpuError`] if the device fails. The engine is then out
@@ -38,7 +38,7 @@ impl GpuEngine {
         let result = self
             .check_word_arithmetic()
             .and_then(|()| self.check_digit_extraction())
-            .and_then(|()| self.check_residues())
+            .and_then(|()| self.check_series_residues())
             .and_then(|()| self.check_scan_kernels())
             .and_then(|()| self.check_integer_peak());
         result.map_err(|error| self.device.fail(error))
@@ -96,7 +96,11 @@ impl GpuEngine {
         Err(self.wrong_answer(Shader::DigitExtraction, difference))
     }
 
-    fn check_residues(&self) -> Result<(), GpuError> {
+    /// Runs the known-answer tests of the kernel for residues of expressions, which no task uses.
+    ///
+    /// # Errors
+    /// Returns [`GpuError::WrongAnswer`], or another [`GpuError`] if the device fails.
+    pub fn check_expression_residues(&self) -> Result<(), GpuError> {
         let moduli = known_moduli();
         let control = Control::default();
         // The deepest expression of a dispatch selects its kernel.
@@ -112,6 +116,12 @@ impl GpuEngine {
                 }
             }
         }
+        Ok(())
+    }
+
+    fn check_series_residues(&self) -> Result<(), GpuError> {
+        let moduli = known_moduli();
+        let control = Control::default();
         for series in known_series() {
             let answer = self.series_residues(&series, 7..207, &moduli, &control)?;
             let expected = reference_series_residues(&series, 7..207, &moduli);

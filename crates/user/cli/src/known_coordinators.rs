@@ -7,7 +7,7 @@
 
 use std::{
     collections::BTreeMap,
-    fs::{self, File},
+    fs,
     io::{self, Write as _},
     path::{Path, PathBuf},
 };
@@ -22,6 +22,8 @@ use wire::{
     limits::FRAME_BYTES_MAX,
     peer::SignedRoster,
 };
+
+use crate::replace_file::{FileSync, replace_file};
 
 /// The file with addresses and keys, in the state directory.
 const COORDINATORS_FILE: &str = "coordinators.json";
@@ -104,7 +106,7 @@ impl KnownCoordinators {
             return Ok(());
         }
         retired.extend(chain.changes().iter().map(|change| (change.succession.old, last.succession.new)));
-        self.write(RETIRED_KEYS_FILE, &retired)?.sync_data()
+        self.write(RETIRED_KEYS_FILE, &retired, FileSync::Content)
     }
 
     /// Returns the stored roster of the cluster with `key`. The caller must check its signature.
@@ -123,9 +125,7 @@ impl KnownCoordinators {
         if self.roster(key).is_some_and(|stored| stored == *roster || version(&stored) >= version(roster)) {
             return Ok(());
         }
-        let mut file = tempfile::NamedTempFile::new_in(&self.state_dir)?;
-        file.write_all(&codec::encode_message(roster))?;
-        file.persist(self.roster_path(key)).map(drop).map_err(|error| error.error)
+        replace_file(&self.roster_path(key), &codec::encode_message(roster), FileSync::Never)
     }
 
     fn roster_path(&self, key: NodeId) -> PathBuf {
@@ -148,7 +148,7 @@ impl KnownCoordinators {
             // Most clusters have no roster.
             let _ = fs::remove_file(self.roster_path(evicted.key));
         }
-        self.write(COORDINATORS_FILE, &updated)?.sync_data()
+        self.write(COORDINATORS_FILE, &updated, FileSync::Content)
     }
 
     /// Compares the head `received`, sent by the coordinator with `key`, with the latest head stored for that
@@ -173,7 +173,7 @@ impl KnownCoordinators {
         index.map(|index| heads.remove(index));
         heads.insert(0, *received);
         heads.truncate(COORDINATORS_MAX);
-        self.write(HEADS_FILE, &heads)?;
+        self.write(HEADS_FILE, &heads, FileSync::Never)?;
         Ok(None)
     }
 
@@ -184,10 +184,8 @@ impl KnownCoordinators {
     }
 
     /// Replaces the file atomically, because several commands may write it at once.
-    fn write<T: Serialize>(&self, name: &str, value: &T) -> io::Result<File> {
-        let file = tempfile::NamedTempFile::new_in(&self.state_dir)?;
-        serde_json::to_writer_pretty(&file, value)?;
-        file.persist(self.state_dir.join(name)).map_err(|error| error.error)
+    fn write<T: Serialize>(&self, name: &str, value: &T, sync: FileSync) -> io::Result<()> {
+        replace_file(&self.state_dir.join(name), &serde_json::to_vec_pretty(value)?, sync)
     }
 }
 

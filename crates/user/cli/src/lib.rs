@@ -22,6 +22,7 @@ pub mod output;
 pub mod paths;
 pub mod peer_state;
 mod print_config;
+pub mod replace_file;
 pub mod screening;
 pub mod secret;
 mod settings;

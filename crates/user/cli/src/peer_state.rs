@@ -17,6 +17,8 @@ use serde::{Deserialize, Serialize};
 use user_files::text_file::{self, ReadError};
 use wire::{codec, identity::NodeId, limits::FRAME_BYTES_MAX, peer::SignedRoster, token::Credential};
 
+use crate::replace_file::{FileSync, replace_file};
+
 /// The subdirectory of the state directory with the peer's own files.
 pub const PEER_DIR: &str = "peer";
 /// The subdirectory that is the state directory of the peer's worker.
@@ -139,10 +141,7 @@ impl PeerState {
 
 fn replace(state_dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     let dir = PeerState::dir(state_dir);
-    let mut file = tempfile::NamedTempFile::new_in(&dir)?;
-    file.write_all(bytes)?;
-    file.as_file().sync_all()?;
-    file.persist(dir.join(name)).map(drop).map_err(|error| error.error)
+    replace_file(&dir.join(name), bytes, FileSync::Content)
 }
 
 #[cfg(test)]

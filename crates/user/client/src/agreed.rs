@@ -8,7 +8,7 @@ use std::{
 
 use data_encoding::HEXLOWER;
 use record::{
-    agreed::{Proposal, ProposalError, check_text},
+    agreed::{Proposal, check_text},
     ledger::{Entry, Record},
     setting::ClusterSetting,
 };

@@ -7,7 +7,10 @@ use std::{
 };
 
 use clap::Args;
-use cli::{AddressError, TlsArgs, parse_address, paths};
+use cli::{
+    AddressError, TlsArgs, parse_address, paths,
+    replace_file::{FileSync, replace_public_file},
+};
 use transport::address_list::{addresses, tcp_of, udp_of, with_tcp};
 
 use crate::{Target, exit::CommandError, peer_machine, state_dir};
@@ -66,9 +69,7 @@ pub fn parse_addresses(text: &str) -> Result<String, AddressError> {
 /// # Errors
 /// If the file cannot be written.
 pub fn write_address(state_dir: &Path, address: &str) -> io::Result<()> {
-    let new_path = state_dir.join(format!(".{ADDRESS_FILE}"));
-    fs::write(&new_path, format!("{address}\n"))?;
-    fs::rename(new_path, state_dir.join(ADDRESS_FILE))
+    replace_public_file(&state_dir.join(ADDRESS_FILE), format!("{address}\n").as_bytes(), FileSync::Never)
 }
 
 /// Returns the address that the coordinator advertised at its last start.

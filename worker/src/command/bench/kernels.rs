@@ -198,6 +198,9 @@ fn expression_residues(engine: MeasuredEngine<'_>) -> Result<KernelRate, Measure
             ResidueOp::Add,
         ])
     };
+    if let MeasuredEngine::Gpu(gpu) = engine {
+        gpu.engine.check_expression_residues()?;
+    }
     let rate = best_rate(1 << 6..=1 << 18, |count| {
         let expressions: Vec<_> = (2..count + 2).filter_map(|base| power_plus_one(base).ok()).collect();
         let rows = match engine {

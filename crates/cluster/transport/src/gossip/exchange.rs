@@ -8,7 +8,6 @@ use std::{convert::Infallible, future::pending, time::Duration};
 use tokio::time::{sleep, timeout};
 use tracing::debug;
 use wire::{
-    limits::PROTOCOL_VERSION,
     message::{Hello, Introduction},
     peer::{GossipMessage, RosterError},
 };

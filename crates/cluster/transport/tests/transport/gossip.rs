@@ -13,7 +13,6 @@ use wire::{
     group::LeaderStatus,
     identity::SecretKey,
     key_request::KeyRequest,
-    limits::PROTOCOL_VERSION,
     message::{Hello, Introduction},
     peer::{GossipMessage, PeerRole, Roster, RosterEntry, SignedRoster},
 };

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use job::task::Weight;
-use wire::{ballot::ReplicaId, domain::Engine, identity::NodeId, ids::JobId, memory::TooLarge};
+use wire::{ballot::ReplicaId, domain::Engine, identity::NodeId, ids::JobId};
 
 use super::{Machine, charging::Usage};
 use crate::{

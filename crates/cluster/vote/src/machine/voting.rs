@@ -2,18 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ::job::task::Weight;
+use job::task::Weight;
 use record::{
     ledger::Record,
     verdict::{AcceptedTask, TaskCertificate, Verdict},
 };
-use wire::{
-    ballot::{AuthenticBallot, CountedBallot},
-    digest::Digest,
-    ids::JobId,
-    status::JobState,
-    unit::Unit,
-};
+use wire::{ballot::AuthenticBallot, digest::Digest, ids::JobId, status::JobState, unit::Unit};
 
 use super::{Machine, charging::Usage};
 use crate::{

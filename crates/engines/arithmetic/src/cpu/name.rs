@@ -1,6 +1,6 @@
 //! Determines the CPU name that ballots record as their device.
 
-use std::sync::OnceLock;
+use std::{env::consts::ARCH, fs, process::Command, sync::OnceLock};
 
 use wire::limits::NAME_BYTES_MAX;
 
@@ -12,15 +12,35 @@ pub fn cpu_name() -> String {
 }
 
 fn read_cpu_name() -> String {
-    let model = std::fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| model_name(&text));
-    let mut name = model.unwrap_or_else(|| std::env::consts::ARCH.to_owned());
+    let model = if cfg!(target_os = "macos") {
+        model_of_mac()
+    } else {
+        fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| model_name(&text))
+    };
+    let mut name = model.unwrap_or_else(|| ARCH.to_owned());
+    name.retain(|character| !character.is_control());
     name.truncate(name.floor_char_boundary(NAME_BYTES_MAX));
     name
 }
 
+fn model_of_mac() -> Option<String> {
+    let output = Command::new("/usr/sbin/sysctl").args(["-n", "machdep.cpu.brand_string"]).output().ok()?;
+    with_single_spaces(&String::from_utf8_lossy(&output.stdout))
+}
+
+/// Finds the model in the contents of `/proc/cpuinfo`. ARM's kernels give numbers in place of a name.
 fn model_name(cpuinfo: &str) -> Option<String> {
-    let line = cpuinfo.lines().find(|line| line.starts_with("model name"))?;
-    let name = line.split_once(':')?.1.split_whitespace().collect::<Vec<_>>().join(" ");
+    let field = |name: &str| {
+        let mut fields = cpuinfo.lines().filter_map(|line| line.split_once(':'));
+        with_single_spaces(fields.find(|(key, _)| key.trim() == name)?.1)
+    };
+    let numbers =
+        || Some(format!("{ARCH}, implementer {}, part {}", field("CPU implementer")?, field("CPU part")?));
+    field("model name").or_else(numbers)
+}
+
+fn with_single_spaces(text: &str) -> Option<String> {
+    let name = text.split_whitespace().collect::<Vec<_>>().join(" ");
     (!name.is_empty()).then_some(name)
 }
 
@@ -33,6 +53,8 @@ mod tests {
         let text = "processor\t: 0\nmodel name\t: Some  CPU @ 2 GHz\nflags\t: x\n";
         assert_eq!(model_name(text).as_deref(), Some("Some CPU @ 2 GHz"));
         assert_eq!(model_name("nothing"), None);
+        let arm = model_name("CPU implementer\t: 0x41\nCPU part\t: 0xd0c\n");
+        assert_eq!(arm, Some(format!("{ARCH}, implementer 0x41, part 0xd0c")));
     }
 
     #[test]

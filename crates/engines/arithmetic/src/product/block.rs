@@ -2,7 +2,7 @@
 
 #![expect(clippy::inline_always, reason = "see `lanes.rs`")]
 
-use super::lanes::Lanes;
+use super::simd::Lanes;
 
 /// The number of coefficients in a block.
 pub(super) const WIDTH: usize = 8;

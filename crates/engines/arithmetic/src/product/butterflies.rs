@@ -9,7 +9,7 @@
 
 use super::{
     block::{ComplexVector, FftBlock, Twiddle, WIDTH},
-    lanes::{Lanes, SimdRoutine},
+    simd::{Lanes, SimdRoutine},
 };
 
 /// The twiddle factors of one step of radix `RADIX`.

@@ -6,7 +6,7 @@ use super::{
     block::{FftBlock, WIDTH},
     buffer::Buffer,
     digits::{digit_bits, digits, propagate_carries, spread, spread_sum},
-    lanes::Registers,
+    simd::Registers,
     tree::FftPlan,
 };
 use crate::{control::Control, parallel::join_if, thresholds::Thresholds};

@@ -14,8 +14,8 @@ use rug::Integer;
 use super::{
     block::{ComplexVector, FftBlock, Twiddle, WIDTH},
     digit_writer::DigitWriter,
-    lanes::{Lanes, Registers, SimdRoutine},
     limbs,
+    simd::{Lanes, Registers, SimdRoutine},
 };
 use crate::parallel::join;
 

@@ -6,7 +6,7 @@ use rug::Integer;
 use super::{
     block::{FftBlock, WIDTH},
     digits::{digits, propagate_carries, spread},
-    lanes::Registers,
+    simd::Registers,
     tree::FftPlan,
 };
 

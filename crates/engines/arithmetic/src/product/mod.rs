@@ -20,18 +20,18 @@ mod digit_writer;
 mod digits;
 mod exact_quotient;
 mod isolated;
-mod lanes;
 pub mod limbs;
 mod linear;
 mod offload;
 mod quotient;
 mod root;
+mod simd;
 mod tree;
 mod twiddles;
 
 use rug::{Integer, integer::Order};
 
-use self::{convolution::Fft, lanes::Registers};
+use self::{convolution::Fft, simd::Registers};
 use crate::control::Control;
 
 pub use self::{
@@ -42,7 +42,7 @@ pub use self::{
     quotient::{Reciprocal, div_rem},
     root::{is_root_remainder, sqrt_rem},
 };
-pub use self::{lanes::avoid_avx512, tree::drop_tables};
+pub use self::{simd::avoid_avx512, tree::drop_tables};
 
 /// The FFT is faster than GMP once the shorter factor has this many limbs. The ARM value is an estimate, not
 /// a measurement.

@@ -21,7 +21,7 @@ use std::{
 use super::{
     block::{ComplexVector, FftBlock, Twiddle, WIDTH},
     butterflies::{Butterflies, Butterfly, OddRadixTwiddles, Radix2Twiddle, Radix4Twiddles},
-    lanes::{Lanes, Registers, SimdRoutine},
+    simd::{Lanes, Registers, SimdRoutine},
     twiddles::{self, RADIX4_TURNS, UnitAngle},
 };
 use crate::{

@@ -18,7 +18,7 @@ use rug::{Float, float::Constant};
 use super::{
     block::Twiddle,
     butterflies::{OddRadixTwiddles, Radix4Twiddles},
-    lanes::{Lanes, Registers, SimdRoutine},
+    simd::{Lanes, Registers, SimdRoutine},
 };
 use crate::thresholds::DERIVED_BLOCKS_MAX;
 

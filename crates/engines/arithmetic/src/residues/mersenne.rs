@@ -61,7 +61,7 @@ fn sum_columns<W: Word>(words: &[W]) -> ColumnSums {
         fn on_vectors<W: Word>(words: &[W]) -> ColumnSums {
             sum_columns_generic(words)
         }
-        if is_x86_feature_detected!("avx2") {
+        if crate::cpu::features::has_avx2() {
             // SAFETY: AVX2 support was just detected.
             return unsafe { on_vectors(words) };
         }

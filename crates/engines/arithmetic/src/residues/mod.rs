@@ -27,8 +27,10 @@
 mod differences;
 mod expression_residues;
 mod mersenne;
+pub mod miller_rabin;
 mod modulus;
 mod postfix;
+pub mod powers;
 mod prime;
 mod range_residues;
 mod reference;

@@ -4,16 +4,12 @@ use std::collections::BTreeSet;
 
 use wire::digest::{Domain, Hasher};
 
-use super::modulus::Modulus;
+use super::{miller_rabin::passes_miller_rabin, modulus::Modulus};
 
 /// The bit length of the primes that [`random_primes`] returns.
 pub const RANDOM_PRIME_BITS: u32 = 61;
 /// The maximum number of primes per call of [`random_primes`].
 pub const RANDOM_PRIMES_MAX: usize = 1 << 20;
-
-/// Miller-Rabin bases that decide every odd number below 2^64 (Jim Sinclair's set, checked against Feitsma's
-/// list of all base-2 pseudoprimes).
-const BASES: [u64; 7] = [2, 325, 9375, 28_178, 450_775, 9_780_504, 1_795_265_022];
 
 /// Returns whether `n` is prime, by a Miller-Rabin test that is deterministic for all 64-bit integers.
 pub fn is_prime(n: u64) -> bool {
@@ -26,29 +22,7 @@ pub fn is_prime(n: u64) -> bool {
     if n < 41 * 41 {
         return n > 1;
     }
-    let modulus = Modulus::of_odd(n);
-    BASES.iter().all(|&base| is_strong_probable_prime(&modulus, base))
-}
-
-fn is_strong_probable_prime(modulus: &Modulus, base: u64) -> bool {
-    let base = base % modulus.value();
-    if base == 0 {
-        return true;
-    }
-    let even = modulus.value() - 1;
-    let twos = even.trailing_zeros();
-    let minus_one = modulus.value() - modulus.one();
-    let mut power = modulus.power(modulus.montgomery_form(base), even >> twos);
-    if power == modulus.one() || power == minus_one {
-        return true;
-    }
-    for _ in 1..twos {
-        power = modulus.product(power, power);
-        if power == minus_one {
-            return true;
-        }
-    }
-    false
+    passes_miller_rabin(n)
 }
 
 /// Derives `count` distinct primes between 2^60 and 2^61 from `bytes`, at most [`RANDOM_PRIMES_MAX`]. The

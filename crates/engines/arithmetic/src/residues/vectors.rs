@@ -35,10 +35,7 @@ const BLOCK_DIGITS: usize = PIECES * PIECE_DIGITS;
 const _: () = assert!((REGISTERS * REGISTER_BYTES).is_multiple_of(8), "a block must be a multiple of a word");
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("avx512f")
-        && is_x86_feature_detected!("avx512bw")
-        && is_x86_feature_detected!("avx512vbmi")
-        && is_x86_feature_detected!("avx512ifma")
+    crate::cpu::features::has_ifma()
 }
 
 /// Residues below 2^61, split into 52 low and 9 high bits.

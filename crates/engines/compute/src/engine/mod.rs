@@ -3,8 +3,6 @@
 //! The input is a task and the formula named in its lease, and the output is the canonical outcome. A ballot
 //! records the engine and the device, so this module also reports the CPU's name.
 
-mod device;
-
 use std::num::NonZeroUsize;
 
 use arithmetic::control::Control;
@@ -14,7 +12,7 @@ use wire::formula::Formula;
 use crate::{audit::Witness, kinds};
 
 pub use crate::kinds::{EXPRESSION_BYTES, EngineError, run_reports, run_scan};
-pub use device::cpu_name;
+pub use arithmetic::cpu::cpu_name;
 
 /// Computes a task on the caller's rayon pool.
 ///

@@ -62,7 +62,7 @@ const TWO_TO_52: f64 = 4_503_599_627_370_496.0;
 const ROUNDER: f64 = 1.5 * TWO_TO_52;
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma")
+    arithmetic::cpu::features::has_avx2()
 }
 
 /// Adds terms from `first` on, in whole rounds, and returns the first k that was not added. Adds nothing if a

@@ -44,9 +44,7 @@ const TWO_TO_52: f64 = 4_503_599_627_370_496.0;
 pub(super) const DENOMINATOR_BITS_MAX: u32 = 52;
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("avx512f")
-        && is_x86_feature_detected!("avx512cd")
-        && is_x86_feature_detected!("avx512ifma")
+    arithmetic::cpu::features::has_ifma()
 }
 
 /// Adds terms from `first` on, in whole rounds, and returns the first k that was not added. Adds nothing if a

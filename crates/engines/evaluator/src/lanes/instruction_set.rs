@@ -70,15 +70,9 @@ impl InstructionSet {
     pub fn available() -> Vec<Self> {
         let optional: [(&VectorFunctions, bool); _] = [
             #[cfg(target_arch = "x86_64")]
-            (&AVX2, is_x86_feature_detected!("avx2") && is_x86_feature_detected!("popcnt")),
+            (&AVX2, arithmetic::cpu::features::has_avx2()),
             #[cfg(target_arch = "x86_64")]
-            (
-                &AVX512,
-                is_x86_feature_detected!("avx512f")
-                    && is_x86_feature_detected!("avx512dq")
-                    && is_x86_feature_detected!("avx512bw")
-                    && is_x86_feature_detected!("popcnt"),
-            ),
+            (&AVX512, arithmetic::cpu::features::has_avx512()),
         ];
         let present =
             optional.into_iter().filter_map(|(functions, is_present)| is_present.then_some(functions));

@@ -4,13 +4,11 @@
 //! x -> x^2 + c modulo n. Modulo a prime factor p that sequence repeats after about sqrt(p) steps, and p then divides
 //! the difference of two terms. Every divisor comes from a gcd, and every prime passes a deterministic test.
 
-use arithmetic::residues::Modulus;
+use arithmetic::residues::{Modulus, miller_rabin::passes_miller_rabin, powers::modular_sum};
 
 use super::{
     arithmetic::isqrt_u64,
     gcd::gcd_u64,
-    power::modular_sum,
-    prime::passes_miller_rabin,
     sieve::{self, TRIAL_DIVISORS, TRIAL_END},
 };
 

@@ -1,22 +1,16 @@
 //! Decides whether a word is prime: by the sieve, or by trial division and Miller-Rabin tests.
-//!
-//! No composite number below the bound is a strong probable prime to all of these bases:
-//!
-//! | bound | bases | source |
-//! |---|---|---|
-//! | 4,759,123,141 | 2, 7, 61 | Jaeschke, "On strong pseudoprimes to several bases", 1993 |
-//! | 1,122,004,669,633 | 2, 13, 23, 1662803 | the same |
-//! | 2^64 | 2, 325, 9375, 28178, 450775, 9780504, 1795265022 | Sinclair, 2011, from Feitsma's list of pseudoprimes |
-//!
-//! Each set is used only above the previous bound, so no base is a multiple of the number.
 
 use std::{array, ops::Range};
 
-use arithmetic::residues::Modulus;
+use arithmetic::residues::{
+    Modulus,
+    miller_rabin::{is_strong, odd_exponent, passes_further_bases, passes_miller_rabin},
+    powers::powers_of_two,
+};
 
 use super::{
-    power::{INTERLEAVED, powers, powers_of_two},
-    sieve::{self, SIEVE_END, TRIAL_DIVISORS},
+    power::INTERLEAVED,
+    sieve::{self, TRIAL_DIVISORS},
 };
 
 /// The trial divisors 3, 5 and 7, which with 2 leave 23% of all numbers.
@@ -96,47 +90,4 @@ fn is_candidate(n: u64) -> bool {
 #[inline]
 fn has_divisor(n: u64, divisors: Range<usize>) -> bool {
     TRIAL_DIVISORS[divisors].iter().fold(false, |found, divisor| found | divisor.quotient(n).is_some())
-}
-
-/// Decides whether an odd `n` beyond the sieve is prime.
-pub(super) fn passes_miller_rabin(n: u64) -> bool {
-    assert!(n >= SIEVE_END);
-    let modulus = Modulus::of_odd(n);
-    let [power] = powers_of_two(&[modulus], [odd_exponent(n)]);
-    is_strong(&modulus, power) && passes_further_bases(&modulus)
-}
-
-/// Tests the bases other than 2.
-fn passes_further_bases(modulus: &Modulus) -> bool {
-    match modulus.value() {
-        ..4_759_123_141 => passes_bases(modulus, [7, 61]),
-        4_759_123_141..1_122_004_669_633 => passes_bases(modulus, [13, 23, 1_662_803]),
-        _ => {
-            passes_bases(modulus, [325, 9375, 28_178])
-                && passes_bases(modulus, [450_775, 9_780_504, 1_795_265_022])
-        }
-    }
-}
-
-fn passes_bases<const N: usize>(modulus: &Modulus, bases: [u64; N]) -> bool {
-    let powers = powers(&[*modulus; N], bases, [odd_exponent(modulus.value()); N]);
-    powers.into_iter().all(|power| is_strong(modulus, power))
-}
-
-/// Returns the odd d with n - 1 = d * 2^s.
-#[inline]
-fn odd_exponent(n: u64) -> u64 {
-    (n - 1) >> (n - 1).trailing_zeros()
-}
-
-/// Takes the Montgomery form of a^d. Returns whether that is 1, or one of its first s repeated squares is -1.
-#[inline]
-fn is_strong(modulus: &Modulus, mut power: u64) -> bool {
-    let minus_one = modulus.value() - modulus.one();
-    let mut is_strong = power == modulus.one() || power == minus_one;
-    for _ in 1..(modulus.value() - 1).trailing_zeros() {
-        power = modulus.product(power, power);
-        is_strong |= power == minus_one;
-    }
-    is_strong
 }

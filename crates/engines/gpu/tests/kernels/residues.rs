@@ -234,3 +234,10 @@ fn a_cancelled_series_ends_between_dispatches_and_the_engine_stays_in_service() 
         assert!(engine.series_residues(&series, 1..9, &primes, &Control::default()).is_ok());
     }
 }
+
+#[test]
+fn residues_of_expressions_give_their_known_answers() {
+    for engine in engines() {
+        engine.check_expression_residues().expect("the answers match");
+    }
+}

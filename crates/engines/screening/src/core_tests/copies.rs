@@ -98,7 +98,7 @@ fn vector_copies() -> Vec<CopyBytes> {
         #[cfg(target_arch = "x86_64")]
         Some(vector_copy!("sse2", xmm_reg, 16, "movdqu {vector}, [{from}]", "movdqu [{to}], {vector}")),
         #[cfg(target_arch = "x86_64")]
-        is_x86_feature_detected!("avx").then_some(vector_copy!(
+        arithmetic::cpu::features::has_avx().then_some(vector_copy!(
             "avx",
             ymm_reg,
             32,
@@ -106,7 +106,7 @@ fn vector_copies() -> Vec<CopyBytes> {
             "vmovdqu [{to}], {vector}"
         )),
         #[cfg(target_arch = "x86_64")]
-        is_x86_feature_detected!("avx512f").then_some(vector_copy!(
+        arithmetic::cpu::features::has_avx512_foundation().then_some(vector_copy!(
             "avx512f",
             zmm_reg,
             64,

@@ -42,7 +42,7 @@ pub(super) fn offer() -> TestOffer {
 
 fn kernel() -> Option<AddProduct> {
     #[cfg(target_arch = "x86_64")]
-    if is_x86_feature_detected!("avx512f") && is_x86_feature_detected!("avx512ifma") {
+    if arithmetic::cpu::features::has_ifma() {
         return Some(add_product);
     }
     None

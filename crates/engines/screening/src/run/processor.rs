@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use job::{drill::PlantedFault, screening::UntestedPart};
-use wire::{limits::NAME_BYTES_MAX, topology::CoreTopology};
+use wire::topology::CoreTopology;
 
 use crate::{
     core_tests::CoreTester,
@@ -47,7 +47,7 @@ pub struct LocalProcessor;
 
 impl ScreenedProcessor for LocalProcessor {
     fn model(&self) -> String {
-        model_in(&fs::read_to_string("/proc/cpuinfo").unwrap_or_default())
+        arithmetic::cpu::cpu_name()
     }
 
     fn allowed_cores(&self) -> Vec<u16> {
@@ -111,27 +111,6 @@ pub(super) fn core_list(cores: &[u16]) -> String {
 
 pub(super) fn untested_cores(cores: &[u16], reason: &str) -> Option<UntestedPart> {
     (!cores.is_empty()).then(|| UntestedPart { part: core_list(cores), reason: reason.to_owned() })
-}
-
-/// Finds the CPU's model in the contents of `/proc/cpuinfo`. ARM's kernels give numbers in place of a name.
-fn model_in(cpuinfo: &str) -> String {
-    let field = |name: &str| {
-        let mut fields = cpuinfo.lines().filter_map(|line| line.split_once(':'));
-        fields.find(|field| field.0.trim() == name).map(|field| field.1.trim())
-    };
-    let architecture = std::env::consts::ARCH;
-    let numbers = || {
-        Some(format!(
-            "{architecture}, implementer {}, part {}",
-            field("CPU implementer")?,
-            field("CPU part")?
-        ))
-    };
-    let mut model =
-        field("model name").map(str::to_owned).or_else(numbers).unwrap_or_else(|| architecture.to_owned());
-    model.retain(|character| !character.is_control());
-    model.truncate(model.floor_char_boundary(NAME_BYTES_MAX));
-    model
 }
 
 /// Returns the tightest CPU quota of the process's cgroups and their ancestors, in cores. `groups` holds the contents

@@ -13,7 +13,7 @@ use crate::{
     grammar::{
         any_part, distinct_name, enter, new_name, numeric_part,
         scope::{DeclaredFunction, NameMeaning},
-        token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
+        token::{Parsed, ParserInput, fail, rest, take_token},
     },
     limits::BOUND_NAMES_MAX,
 };

@@ -1,12 +1,12 @@
 //! Parses function calls: resolves the name, checks the number of arguments and emits the steps.
 
-use super::token::{expected_because, fail_because, require_because};
+use super::token::{expected_because, fail_because};
 use crate::{
-    ErrorKind, Function, LogicFormula, PostfixStep, Term,
+    Function, LogicFormula, PostfixStep, Term,
     error::ErrorCause,
     grammar::{
         OperandKind, PrattOperand, any_expression, enter, leave,
-        token::{Parsed, ParserInput, expected, fail, require, rest, take_token},
+        token::{Parsed, ParserInput, require, rest, take_token},
     },
 };
 

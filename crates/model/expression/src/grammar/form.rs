@@ -2,7 +2,7 @@
 
 use super::{
     call::arity_cause,
-    token::{expected_because, fail_because, require_because},
+    token::{expected_because, fail_because},
 };
 use crate::{
     ErrorKind, Form, IterationResult, LogicFormula, PostfixStep, Reducer, Term,
@@ -16,7 +16,7 @@ use crate::{
         header::header,
         leave, new_name, numeric_part, reach,
         scope::DeclaredFunction,
-        token::{Parsed, ParserInput, expected, fail, is_at_range, is_at_start, require, rest, take_token},
+        token::{Parsed, ParserInput, fail, is_at_range, is_at_start, require, rest, take_token},
     },
 };
 

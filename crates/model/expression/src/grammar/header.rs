@@ -6,11 +6,11 @@ use winnow::stream::Location;
 
 use super::token::{expected_because, fail_because, require_because};
 use crate::{
-    ErrorKind, Expression, Form, Header, LogicFormula, PostfixStep, RangeVariable, Term,
+    Expression, Form, Header, LogicFormula, PostfixStep, RangeVariable, Term,
     error::ErrorCause,
     grammar::{
         boolean_part, distinct_name, enter, index, leave, numeric_part,
-        token::{Parsed, ParserInput, at_keyword, expected, fail, is_at_range, require, rest, take_token},
+        token::{Parsed, ParserInput, at_keyword, is_at_range, rest, take_token},
     },
     limits::BOUND_NAMES_MAX,
 };

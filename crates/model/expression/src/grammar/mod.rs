@@ -22,9 +22,8 @@ use self::{
     operator::{infix, postfix, prefix},
     scope::{NameMeaning, NameScope, ScopeMark},
     token::{
-        Parsed, ParserInput, at_keyword, expected, expected_because, fail, fail_because, is_at_range,
-        is_range_call, no_match, number, require, require_because, rest, shortened, take_token, word,
-        word_ahead,
+        Parsed, ParserInput, at_keyword, expected, fail, fail_because, is_at_range, is_range_call, no_match,
+        number, require, rest, shortened, take_token, word, word_ahead,
     },
 };
 use super::{

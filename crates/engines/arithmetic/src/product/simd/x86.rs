@@ -17,11 +17,8 @@ use super::{super::digit_writer::ScalarWriter, Lanes, Registers, SimdRoutine, av
 
 /// The instruction sets that this CPU supports, widest first.
 pub(super) fn found() -> impl Iterator<Item = Registers> {
-    let has_avx2 = is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma");
-    let has_avx512 = has_avx2
-        && is_x86_feature_detected!("avx512f")
-        && is_x86_feature_detected!("avx512dq")
-        && is_x86_feature_detected!("avx512vl");
+    let has_avx2 = crate::cpu::features::has_avx2();
+    let has_avx512 = has_avx2 && crate::cpu::features::has_avx512();
     [(has_avx512, Registers::Avx512), (has_avx2, Registers::Avx2)]
         .into_iter()
         .filter_map(|(is_supported, found)| is_supported.then_some(found))

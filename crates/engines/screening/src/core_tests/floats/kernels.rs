@@ -134,7 +134,7 @@ impl FmaWidth {
     pub(super) fn kernel(self) -> Result<FmaKernel, &'static str> {
         use std::arch::x86_64::{__m128i, __m256i, __m512i};
 
-        if !(is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma")) {
+        if !arithmetic::cpu::features::has_avx2() {
             return Err("the CPU lacks AVX2 with FMA");
         }
         Ok(match (self.format, self.lanes) {
@@ -144,7 +144,7 @@ impl FmaWidth {
             (Single, 4) => kernel!("avx2,fma", __m128i, xmm_reg, "vfmadd231ps {0}, {1}, {2}", "vpaddd {0}, {0}, {1}"),
             (Double, 4) => kernel!("avx2,fma", __m256i, ymm_reg, "vfmadd231pd {0}, {1}, {2}", "vpaddq {0}, {0}, {1}"),
             (Single, 8) => kernel!("avx2,fma", __m256i, ymm_reg, "vfmadd231ps {0}, {1}, {2}", "vpaddd {0}, {0}, {1}"),
-            _ if !is_x86_feature_detected!("avx512f") => return Err("the CPU lacks AVX-512"),
+            _ if !arithmetic::cpu::features::has_avx512_foundation() => return Err("the CPU lacks AVX-512"),
             (Double, _) => kernel!("avx512f", __m512i, zmm_reg, "vfmadd231pd {0}, {1}, {2}", "vpaddq {0}, {0}, {1}"),
             (Single, _) => kernel!("avx512f", __m512i, zmm_reg, "vfmadd231ps {0}, {1}, {2}", "vpaddd {0}, {0}, {1}"),
         })
