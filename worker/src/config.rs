@@ -59,7 +59,7 @@ pub struct WorkerConfig {
     /// The sandboxes for user programs. `None` if this worker runs no programs.
     pub sandboxes: Option<Arc<Sandboxes>>,
     /// Whether the worker exchanges pieces of files with other workers.
-    pub has_peers: bool,
+    pub shares_files: bool,
     /// The maximum compute time that a crash may lose. Zero writes a checkpoint at every opportunity.
     pub checkpoint_every: Duration,
     /// The drill to run, if any.

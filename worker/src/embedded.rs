@@ -58,7 +58,7 @@ impl EmbeddedWorkers {
             gpus,
             placer: Arc::new(placer),
             sandboxes: self.sandboxes.clone(),
-            has_peers: false,
+            shares_files: false,
             checkpoint_every: CHECKPOINT_EVERY,
             misbehaviour: None,
             connection: ConnectionConfig::default(),

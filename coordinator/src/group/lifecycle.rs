@@ -24,10 +24,10 @@ use wire::{
 
 use super::{
     joining,
+    member_service::MemberService,
     membership::Membership,
     monitor,
     own_proposal::OwnProposal,
-    peer_service::PeerService,
     proposer::Proposer,
     recovery::{GenerationKeeper, KeeperContext},
     relocation, roster_file,
@@ -45,7 +45,7 @@ use crate::{
         follower,
         leader::Leader,
         local_ledger::{LocalLedger, StateLocation},
-        peer_group::PeerGroup,
+        member_group::MemberGroup,
         state, stop_on_failure,
     },
 };
@@ -92,7 +92,7 @@ pub struct CoordinatorConfig {
 struct Services {
     disk: LocalLedger,
     own_proposal: OwnProposal,
-    peers: Arc<PeerService>,
+    peers: Arc<MemberService>,
     /// Signals that a peer wants to join this standalone coordinator.
     join_requests: mpsc::Receiver<()>,
     role: watch::Sender<CoordinatorRole>,
@@ -104,7 +104,7 @@ struct Services {
 /// A coordinator that runs under one key.
 pub(super) struct RunningCoordinator {
     pub(super) server: Server,
-    pub(super) service: Arc<PeerService>,
+    pub(super) service: Arc<MemberService>,
     /// Receives the listener when the coordinator has stopped.
     pub(super) listener: oneshot::Receiver<Listener>,
     pub(super) stop: CancellationToken,
@@ -126,7 +126,8 @@ pub(super) fn start(
         TcpEntries::new(config.address_with_tcp(), &state::read_address(&state_dir).unwrap_or_default());
     let rotation =
         RotationState::new(&config.key, &state_dir, config.target("").connection(), config.own_peer);
-    let peers = PeerService::new(rotation, tcp, &disk, join_sender, published.clone(), config.roster.clone());
+    let peers =
+        MemberService::new(rotation, tcp, &disk, join_sender, published.clone(), config.roster.clone());
     let follower = follower::start(config.location(), config.options, &disk, peers.clone(), stop)?;
     let generations = GenerationKeeper::open(KeeperContext {
         owner: config.target(""),
@@ -232,7 +233,7 @@ impl CoordinatorConfig {
         services: &Services,
         open: impl Fn() -> Result<Box<dyn Committer>, ServeError>,
     ) -> Result<Leader, ServeError> {
-        let peers: Arc<dyn PeerGroup> = services.peers.clone();
+        let peers: Arc<dyn MemberGroup> = services.peers.clone();
         Leader::begin(self.location(), self.options, Some(&peers), &services.stop.child_token(), open()?)
     }
 

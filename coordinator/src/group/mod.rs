@@ -12,7 +12,7 @@
 //! | `membership.rs` | stores this coordinator's membership on disk |
 //! | `proposer.rs` | proposes the vote's entries to the group while this coordinator leads |
 //! | `shared_ledger.rs` | applies committed proposals to the ledger |
-//! | `peer_service.rs` | serves and sends requests between coordinators |
+//! | `member_service.rs` | serves and sends requests between coordinators |
 //! | `monitor.rs` | probes the other members and warns the operator |
 //! | `absentees.rs` | names the members that do not answer, for those warnings |
 //! | `stop_warning.rs` | warns if a stop leaves the group without a majority |
@@ -36,11 +36,11 @@ pub mod joining;
 pub mod launch;
 pub mod ledger_copier;
 mod lifecycle;
+mod member_service;
 mod membership;
 mod monitor;
 pub(crate) mod own_address;
 mod own_proposal;
-mod peer_service;
 mod peers;
 mod proposer;
 pub(crate) mod recovery;

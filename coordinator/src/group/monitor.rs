@@ -23,12 +23,12 @@ use wire::{
 
 use super::{
     absentees,
-    peer_service::PeerService,
+    member_service::MemberService,
     peers::{call, other_members},
 };
 use crate::server::{
     core::{CoreEvent, CoreRequest},
-    peer_group::PeerGroup,
+    member_group::MemberGroup,
 };
 
 const PERIOD: Duration = Duration::from_millis(500);
@@ -38,7 +38,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const AWAY_AFTER: Duration = Duration::from_secs(2);
 
 /// Runs until it is dropped. The loops are separate so that a stalled disk does not delay the probes.
-pub(super) async fn run(peers: &PeerService, state_dir: &Path) {
+pub(super) async fn run(peers: &MemberService, state_dir: &Path) {
     tokio::join!(
         probe_members(peers),
         measure_locally(peers, state_dir),
@@ -47,7 +47,7 @@ pub(super) async fn run(peers: &PeerService, state_dir: &Path) {
     );
 }
 
-async fn probe_members(peers: &PeerService) {
+async fn probe_members(peers: &MemberService) {
     let mut failing_since: BTreeMap<u64, Instant> = BTreeMap::new();
     // A member that is away counts as what it last said.
     let mut unit_readers: BTreeSet<u64> = BTreeSet::new();
@@ -122,7 +122,7 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
     }
 }
 
-async fn measure_locally(peers: &PeerService, state_dir: &Path) {
+async fn measure_locally(peers: &MemberService, state_dir: &Path) {
     loop {
         let state_dir = state_dir.to_owned();
         let free_disk_bytes = task::spawn_blocking(move || free_bytes(&state_dir)).await.ok().flatten();
@@ -137,7 +137,7 @@ async fn measure_locally(peers: &PeerService, state_dir: &Path) {
 }
 
 /// Looks for missing archives. At the start, and whenever one returns, restores what current values need of them.
-async fn look_for_archives(peers: &PeerService) {
+async fn look_for_archives(peers: &MemberService) {
     let ledger = LentLedger(Arc::new(Mutex::new(Some(peers.disk.reader().clone()))));
     let mut was_missing: Option<Vec<PathBuf>> = None;
     loop {
@@ -184,7 +184,7 @@ pub(crate) fn free_bytes(dir: &Path) -> Option<u64> {
     u64::try_from(u128::from(disk.blocks_available()) * u128::from(disk.fragment_size())).ok()
 }
 
-async fn oldest_question_ms(peers: &PeerService) -> Option<u64> {
+async fn oldest_question_ms(peers: &MemberService) -> Option<u64> {
     let (reply, age_ms) = oneshot::channel();
     let events = peers.role.borrow().context.as_ref()?.events.clone();
     events.send(CoreEvent::Request(CoreRequest::OldestQuestion(reply))).await.ok()?;

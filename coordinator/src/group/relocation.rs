@@ -11,8 +11,8 @@ use transport::{
     task,
 };
 
-use super::{hints, membership::Membership, own_address, peer_service::PeerService};
-use crate::server::{peer_group::PeerGroup, state};
+use super::{hints, member_service::MemberService, membership::Membership, own_address};
+use crate::server::{member_group::MemberGroup, state};
 
 const PERIOD: Duration = Duration::from_millis(500);
 /// How long the others may fail to call this member before it warns, and resigns if it leads. They find a member that has
@@ -20,7 +20,7 @@ const PERIOD: Duration = Duration::from_millis(500);
 const UNCALLED_MAX: Duration = Duration::from_secs(3);
 
 /// Runs until it is dropped. `wildcard` is the listener's address, if this coordinator finds its own among the interfaces.
-pub(super) async fn run(peers: &PeerService, state_dir: &Path, wildcard: Option<SocketAddr>) {
+pub(super) async fn run(peers: &MemberService, state_dir: &Path, wildcard: Option<SocketAddr>) {
     tokio::join!(
         follow_own_address(peers, state_dir, wildcard),
         suggest_addresses(peers, state_dir),
@@ -29,7 +29,7 @@ pub(super) async fn run(peers: &PeerService, state_dir: &Path, wildcard: Option<
     );
 }
 
-async fn follow_own_address(peers: &PeerService, state_dir: &Path, wildcard: Option<SocketAddr>) {
+async fn follow_own_address(peers: &MemberService, state_dir: &Path, wildcard: Option<SocketAddr>) {
     let first = peers.address();
     let mut stored = None;
     loop {
@@ -72,7 +72,7 @@ async fn follow_own_address(peers: &PeerService, state_dir: &Path, wildcard: Opt
 /// Stores where commands on this machine reach this coordinator.
 ///
 /// Returns `false` while this coordinator joins, because the admission writes the same file.
-fn store_own_address(peers: &PeerService, state_dir: &Path, address: String) -> std::io::Result<bool> {
+fn store_own_address(peers: &MemberService, state_dir: &Path, address: String) -> std::io::Result<bool> {
     match Membership::read(state_dir)? {
         Some(own) if own.join_addresses.is_some() => return Ok(false),
         Some(own) if own.address == address => {}
@@ -83,7 +83,7 @@ fn store_own_address(peers: &PeerService, state_dir: &Path, address: String) -> 
 }
 
 /// A member may have been given the address of any other peer.
-async fn suggest_addresses(peers: &PeerService, state_dir: &Path) {
+async fn suggest_addresses(peers: &MemberService, state_dir: &Path) {
     loop {
         let state_dir = state_dir.to_owned();
         let stored = task::spawn_blocking(move || hints::stored(&state_dir)).await.unwrap_or_default();
@@ -99,7 +99,7 @@ async fn suggest_addresses(peers: &PeerService, state_dir: &Path) {
 }
 
 /// Writes each new address into the log once it has lasted for a period, so that it survives a restart of all members.
-async fn record_moves(peers: &PeerService) {
+async fn record_moves(peers: &MemberService) {
     let mut seen: Vec<Member> = Vec::new();
     loop {
         sleep(PERIOD).await;
@@ -123,7 +123,7 @@ async fn record_moves(peers: &PeerService) {
     }
 }
 
-async fn resign_if_uncalled(peers: &PeerService) {
+async fn resign_if_uncalled(peers: &MemberService) {
     let mut uncalled_since = None;
     let mut has_warned = false;
     loop {
@@ -150,7 +150,7 @@ async fn resign_if_uncalled(peers: &PeerService) {
     }
 }
 
-fn hand_over(peers: &PeerService, group: &Group) {
+fn hand_over(peers: &MemberService, group: &Group) {
     if let Some(successor) =
         group.callable_voters().iter().find(|voter| peers.hand_over(&voter.address).is_ok())
     {

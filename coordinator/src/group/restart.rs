@@ -17,7 +17,7 @@ use super::{
     rotation::{KeyDiscovery, next_change, switch_key},
 };
 use crate::server::{
-    ServeError, Server, ServerFailure, local_ledger::LocalLedger, peer_group::PeerGroup as _,
+    ServeError, Server, ServerFailure, local_ledger::LocalLedger, member_group::MemberGroup as _,
 };
 
 /// How long the leader waits for the heartbeat that tells its followers of the commit.

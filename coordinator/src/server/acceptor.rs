@@ -25,7 +25,7 @@ use super::{
     client_link,
     core::CoreEvent,
     follower,
-    peer_group::{AdmittedPeer, PeerGroup},
+    member_group::{AdmittedPeer, MemberGroup},
     worker_link,
     worker_link::WorkerLink,
 };
@@ -52,7 +52,7 @@ pub struct CoordinatorRole {
 pub struct Acceptor {
     pub role: watch::Receiver<CoordinatorRole>,
     /// Serves connections from other coordinators.
-    pub peers: Option<Arc<dyn PeerGroup>>,
+    pub peers: Option<Arc<dyn MemberGroup>>,
     /// Serves read requests while this coordinator is not the leader.
     pub follower: Option<Arc<ServerContext>>,
     /// Tracks the connection tasks and all other tasks that shutdown waits for.
@@ -234,7 +234,7 @@ impl Acceptor {
 }
 
 /// Offers each roster to the node on `connection`. Without a roster it sends nothing.
-async fn offer_roster(connection: &Connection, peers: Option<&dyn PeerGroup>) -> Infallible {
+async fn offer_roster(connection: &Connection, peers: Option<&dyn MemberGroup>) -> Infallible {
     match peers {
         Some(peers) => gossip::offer(connection, peers.roster()).await,
         None => std::future::pending().await,

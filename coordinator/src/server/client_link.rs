@@ -53,7 +53,7 @@ use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Requester, Submission, SubmitResult},
     history::{ReleaseCounts, plan_for_earlier_peers},
-    peer_group::{MemberChangeError, PeerGroup, RotationError},
+    member_group::{MemberChangeError, MemberGroup, RotationError},
     queries,
     refusal::RequestRefusal,
 };
@@ -368,7 +368,7 @@ async fn handle_request(
     finish(stream, &response).await
 }
 
-fn peers(shared: &ServerContext) -> Result<&dyn PeerGroup, MemberChangeError> {
+fn peers(shared: &ServerContext) -> Result<&dyn MemberGroup, MemberChangeError> {
     shared.peers.as_deref().ok_or(MemberChangeError::NoGroup)
 }
 

@@ -13,7 +13,7 @@ use super::{
     ServeError, ServerContext, ServerOptions,
     core::{CoreEvent, CoreRequest},
     local_ledger::{LocalLedger, StateLocation},
-    peer_group::PeerGroup,
+    member_group::MemberGroup,
     queries,
     unit_queries::{self, LiveUnits},
 };
@@ -26,7 +26,7 @@ pub fn start(
     location: StateLocation<'_>,
     options: ServerOptions,
     disk: &LocalLedger,
-    peers: Arc<dyn PeerGroup>,
+    peers: Arc<dyn MemberGroup>,
     stop: &CancellationToken,
 ) -> Result<Arc<ServerContext>, ServeError> {
     let (shared, mut events) = ServerContext::new(location, options, disk, Some(peers), stop)?;

@@ -20,7 +20,7 @@ use job::{
 };
 use wire::{capability::Capabilities, group::GroupResponse, identity::NodeId};
 
-use super::peer_group::PeerGroup;
+use super::member_group::MemberGroup;
 
 /// The list of revoked keys in the state directory, with one hexadecimal key per line.
 const REVOKED_FILE: &str = "revoked";
@@ -52,7 +52,7 @@ pub(crate) fn snapshot_response() -> GroupResponse {
 
 /// Knows whether a member or a standby follows this ledger that would stop at an entry about units.
 pub(crate) struct FollowerReleases {
-    peers: Option<Arc<dyn PeerGroup>>,
+    peers: Option<Arc<dyn MemberGroup>>,
     /// The number of such standbys that are connected.
     earlier_standbys: AtomicU32,
     /// Whether the last standby to connect was one. It may only have lost its connection.
@@ -63,7 +63,7 @@ pub(crate) struct FollowerReleases {
 pub(crate) struct CountedStandby<'a>(&'a AtomicU32);
 
 impl FollowerReleases {
-    pub(crate) fn new(peers: Option<Arc<dyn PeerGroup>>) -> Self {
+    pub(crate) fn new(peers: Option<Arc<dyn MemberGroup>>) -> Self {
         Self { peers, earlier_standbys: AtomicU32::new(0), was_last_standby_earlier: AtomicBool::new(false) }
     }
 

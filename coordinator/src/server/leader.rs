@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     ServeError, ServerContext, ServerOptions, core::Core, delisting, eviction, files::FileKeeper, history,
-    local_ledger::StateLocation, peer_group::PeerGroup,
+    local_ledger::StateLocation, member_group::MemberGroup,
 };
 
 /// A coordinator during one term as leader.
@@ -26,7 +26,7 @@ impl Leader {
     pub fn begin(
         location: StateLocation<'_>,
         options: ServerOptions,
-        peers: Option<&Arc<dyn PeerGroup>>,
+        peers: Option<&Arc<dyn MemberGroup>>,
         stop: &CancellationToken,
         log: Box<dyn Committer>,
     ) -> Result<Self, ServeError> {

@@ -14,8 +14,8 @@ pub(crate) mod history;
 pub mod leader;
 pub mod local_ledger;
 pub mod long_tasks;
+pub mod member_group;
 pub mod outcomes;
-pub mod peer_group;
 mod piece_holders;
 mod proofs;
 mod queries;
@@ -62,8 +62,8 @@ use self::{
     leader::Leader,
     local_ledger::{LocalLedger, StateLocation},
     long_tasks::LongTasks,
+    member_group::MemberGroup,
     outcomes::AcceptedOutcomes,
-    peer_group::PeerGroup,
     piece_holders::PieceHolders,
     proofs::Proofs,
     witnesses::Witnesses,
@@ -127,7 +127,7 @@ pub struct ServerContext {
     /// The limit for results, unless the cluster has agreed on another.
     pub keep_bytes: u64,
     /// The other coordinators of the group. `None` if this coordinator cannot be part of one.
-    pub peers: Option<Arc<dyn PeerGroup>>,
+    pub peers: Option<Arc<dyn MemberGroup>>,
     /// Set on a follower, which serves only read requests.
     pub read_only: bool,
     /// Limits how many long attached files are received at once.
@@ -151,7 +151,7 @@ impl ServerContext {
         location: StateLocation<'_>,
         options: ServerOptions,
         ledger: &dyn Committer,
-        peers: Option<Arc<dyn PeerGroup>>,
+        peers: Option<Arc<dyn MemberGroup>>,
         stop: &CancellationToken,
     ) -> Result<(Self, mpsc::Receiver<CoreEvent>), ServeError> {
         let outcomes = AcceptedOutcomes::open(ledger.reader().clone());

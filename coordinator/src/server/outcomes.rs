@@ -29,12 +29,12 @@ use wire::{
     message::BlobName,
 };
 
-use super::peer_group::PeerGroup;
+use super::member_group::MemberGroup;
 
 pub struct AcceptedOutcomes {
     long: Arc<BlobStore>,
     /// The peers to which long outcomes are replicated.
-    peers: Option<Arc<dyn PeerGroup>>,
+    peers: Option<Arc<dyn MemberGroup>>,
     ledger: LedgerReader,
     /// The short and medium outcomes, which are or will be rows of the ledger.
     tracked: RwLock<HashMap<Digest, OutcomeRef>>,
@@ -86,7 +86,7 @@ impl AcceptedOutcomes {
 
     /// Sets the peers to which long outcomes are replicated.
     #[must_use]
-    pub fn with_peers(self, peers: Option<Arc<dyn PeerGroup>>) -> Self {
+    pub fn with_peers(self, peers: Option<Arc<dyn MemberGroup>>) -> Self {
         Self { peers, ..self }
     }
 

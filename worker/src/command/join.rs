@@ -296,7 +296,8 @@ fn join(arguments: WorkerJoinArguments) -> Result<ExitCode, WorkerExitError> {
         gpus: Arc::<GpuPool>::clone(&gpus),
         placer: Arc::new(Placer::new(PlacerOptions { prefers_cards, ..PlacerOptions::default() })),
         sandboxes,
-        has_peers: arguments.computing.programs && !arguments.computing.no_peers,
+        shares_files: arguments.computing.programs
+            && !(arguments.computing.no_file_sharing || arguments.computing.no_peers),
         checkpoint_every: arguments.computing.checkpoint_every,
         misbehaviour: arguments.computing.misbehave,
         persistent: true,

@@ -289,7 +289,7 @@ impl Executor {
             pieces: Arc::new(PieceCache::open(
                 config.state_dir.join("pieces"),
                 key,
-                config.has_peers.then_some(&config.connection),
+                config.shares_files.then_some(&config.connection),
             )),
             behaviour,
             outcomes,

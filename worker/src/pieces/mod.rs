@@ -5,7 +5,7 @@
 //! worker finds the pieces that it had. Beyond [`PIECES_CACHED_MAX`], the least recently used pieces that no task holds
 //! are deleted.
 
-mod peers;
+mod sharing;
 
 use std::{
     collections::BTreeSet,
@@ -33,7 +33,7 @@ use wire::{
     message::BlobName,
 };
 
-use self::peers::{PeerExchange, PieceOffer};
+use self::sharing::{PieceExchange, PieceOffer};
 
 /// How long a broken fetch waits for a new connection before it tries the old one again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -56,7 +56,7 @@ pub(crate) struct PieceCache {
     unchecked: std::sync::Mutex<BTreeSet<Digest>>,
     offer: Arc<PieceOffer>,
     /// `None` if this worker exchanges no pieces with others.
-    peers: Option<PeerExchange>,
+    exchange: Option<PieceExchange>,
     /// Held during a fetch, so that two tasks do not fetch the same piece.
     fetching: Mutex<()>,
 }
@@ -68,11 +68,11 @@ pub(crate) struct TaskPieces(HeldBlobs);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PieceOrigin {
     Disk,
-    Peer,
+    Worker,
     Coordinator,
 }
 
-/// Tells peers that a piece is on its way, until this is dropped.
+/// Tells other workers that a piece is on its way, until this is dropped.
 struct ArrivingPiece<'a>(&'a PieceOffer, Digest);
 
 impl Drop for ArrivingPiece<'_> {
@@ -82,8 +82,8 @@ impl Drop for ArrivingPiece<'_> {
 }
 
 impl PieceCache {
-    /// `peers` is `None` if this worker exchanges no pieces with others.
-    pub(crate) fn open(directory: PathBuf, key: &SecretKey, peers: Option<&ConnectionConfig>) -> Self {
+    /// `sharing` is `None` if this worker exchanges no pieces with others.
+    pub(crate) fn open(directory: PathBuf, key: &SecretKey, exchange: Option<&ConnectionConfig>) -> Self {
         let store = Arc::new(BlobStore::spilling(directory, 0));
         let cache = BlobCache::new(Arc::clone(&store), PIECES_CACHED_MAX);
         let unchecked = store.on_disk();
@@ -96,8 +96,9 @@ impl PieceCache {
             arriving: watch::Sender::default(),
             coordinator: watch::Sender::new(None),
         });
-        let peers = peers.map(|config| PeerExchange::new(key.clone(), config.clone(), Arc::clone(&offer)));
-        Self { cache, unchecked: unchecked.into(), offer, peers, fetching: Mutex::default() }
+        let exchange =
+            exchange.map(|config| PieceExchange::new(key.clone(), config.clone(), Arc::clone(&offer)));
+        Self { cache, unchecked: unchecked.into(), offer, exchange, fetching: Mutex::default() }
     }
 
     pub(crate) fn connect(&self, connection: Option<&Connection>) {
@@ -126,12 +127,12 @@ impl PieceCache {
             let _turn = self.fetching.lock().await;
             let fetches = stream::iter(wanted).map(|digest| self.obtain_one(digest, &pieces, is_wanted));
             let origins = fetches.buffer_unordered(FETCHES_MAX).try_collect::<Vec<_>>().await;
-            if let Some(peers) = &self.peers {
-                peers.hang_up().await;
+            if let Some(exchange) = &self.exchange {
+                exchange.hang_up().await;
             }
             let origins = origins?;
             let [from_disk, from_peers, from_coordinator] =
-                [PieceOrigin::Disk, PieceOrigin::Peer, PieceOrigin::Coordinator]
+                [PieceOrigin::Disk, PieceOrigin::Worker, PieceOrigin::Coordinator]
                     .map(|origin| origins.iter().filter(|found| **found == origin).count());
             info!(from_disk, from_peers, from_coordinator, "the pieces of a job's files are here");
         }
@@ -181,10 +182,10 @@ impl PieceCache {
             }
             let connection = connections.borrow_and_update().clone();
             if let Some(connection) = connection {
-                if let Some(peers) = &self.peers
-                    && let Some(bytes) = peers.fetch(digest, &connection).await
+                if let Some(exchange) = &self.exchange
+                    && let Some(bytes) = exchange.fetch(digest, &connection).await
                 {
-                    return Ok((bytes, PieceOrigin::Peer));
+                    return Ok((bytes, PieceOrigin::Worker));
                 }
                 match blob.resume(&connection).await {
                     Ok(bytes) => return Ok((bytes.into(), PieceOrigin::Coordinator)),

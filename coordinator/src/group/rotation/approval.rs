@@ -17,7 +17,7 @@ use wire::{
 use super::service::{RotationHost, committed_members};
 use crate::{
     group::{cosigning::voters, peers::other_members},
-    server::peer_group::RotationError,
+    server::member_group::RotationError,
 };
 
 /// Returns the entry that changes the key, once a majority of the voters has stored the new one.

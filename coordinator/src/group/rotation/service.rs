@@ -25,11 +25,11 @@ use wire::{
 use super::key_files;
 use crate::{
     group::{cosigning, membership::Membership},
-    server::{admission::is_host_and_port, local_ledger::LocalLedger, peer_group::PeerGroup},
+    server::{admission::is_host_and_port, local_ledger::LocalLedger, member_group::MemberGroup},
 };
 
 /// The running coordinator, as a change of the key sees it.
-pub(in crate::group) trait RotationHost: PeerGroup {
+pub(in crate::group) trait RotationHost: MemberGroup {
     fn rotation(&self) -> &RotationState;
 
     fn disk(&self) -> &LocalLedger;

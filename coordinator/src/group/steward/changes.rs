@@ -23,7 +23,7 @@ use super::{
 };
 use crate::server::{
     admission::{OWNER, unix_now_s},
-    peer_group::MemberChangeError,
+    member_group::MemberChangeError,
 };
 
 /// How long the token of a [`PeerOrder::Join`] lasts. It yields the cluster's key.

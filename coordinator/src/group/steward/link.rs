@@ -20,7 +20,7 @@ use super::reach::Dialler;
 use crate::server::{
     acceptor::{HelloRejection, refuse},
     admission::unix_now_s,
-    peer_group::AdmittedPeer,
+    member_group::AdmittedPeer,
 };
 
 /// The interval between a peer's reports.

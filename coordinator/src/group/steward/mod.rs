@@ -49,7 +49,7 @@ use self::{
     reach::{Dialler, RoleObstacle},
     records::{SeenMember, SpareReach},
 };
-use crate::server::{ServerContext, acceptor::CoordinatorRole, files::FileKeeper, peer_group::PeerGroup};
+use crate::server::{ServerContext, acceptor::CoordinatorRole, files::FileKeeper, member_group::MemberGroup};
 
 /// How often the steward looks at the peers.
 const TICK: Duration = Duration::from_millis(200);
@@ -69,7 +69,7 @@ const MEASURE_PAUSE_FACTOR: u32 = 200;
 /// What a steward works with during its term.
 pub(super) struct StewardContext {
     pub(super) leader: Arc<ServerContext>,
-    pub(super) members: Arc<dyn PeerGroup>,
+    pub(super) members: Arc<dyn MemberGroup>,
     pub(super) files: FileKeeper,
     /// `None` for a standalone coordinator.
     pub(super) group: Option<Group>,

@@ -89,7 +89,7 @@ pub use timeouts::{ELECTION_MS, HEARTBEAT_MS, RecentStalls};
 pub use unsynced::{LogWrite, Unsynced};
 pub use view::{Member, View, ViewWatch};
 
-use links::{MemberIdentity, PeerConnections, PeerTable};
+use links::{MemberConnections, MemberIdentity, PeerTable};
 use machine::RaftMachine;
 use network::RaftClientFactory;
 use storage::RaftLogStore;
@@ -186,7 +186,7 @@ pub struct MemberConfig {
     pub dir: PathBuf,
     /// The member number, which is never reused.
     pub member: u64,
-    /// The address at which peers reach this member, as `host:port`.
+    /// The address at which members reach this member, as `host:port`.
     pub address: String,
     /// The key that all members share.
     pub key: SecretKey,
@@ -222,7 +222,7 @@ pub struct Group {
     raft: Raft<Types>,
     timer: ElectionTimer<Types>,
     storage: RaftLogStore,
-    links: PeerConnections,
+    links: MemberConnections,
     upgrade_wait: UpgradeWait,
     member: u64,
     /// Proposals hold this lock shared, and a leadership transfer holds it exclusively.
@@ -562,7 +562,7 @@ impl Group {
         )
     }
 
-    /// Handles an encoded Raft message from a peer and returns the encoded response.
+    /// Handles an encoded Raft message from a member and returns the encoded response.
     ///
     /// # Errors
     /// Fails if the message is invalid, is not from and to the members that it names, or if this member has stopped.
@@ -574,7 +574,7 @@ impl Group {
         Box::pin(async move { network::handle_message(self, caller, message).await })
     }
 
-    /// Returns the connection to a peer, if it is connected.
+    /// Returns the connection to a member, if it is connected.
     #[must_use]
     pub fn connection(&self, member: &Member) -> Option<Connection> {
         self.links.book().seats.get(&member.number)?.connection.borrow().clone()

@@ -27,8 +27,8 @@ use crate::{
 /// This bit is set in the runs of members that have their own key.
 const RUN_HAS_KEY: u64 = 1;
 
-/// A member's connections to its peers.
-pub(crate) type PeerConnections = Arc<PeerTable>;
+/// A member's connections to its members.
+pub(crate) type MemberConnections = Arc<PeerTable>;
 
 /// Who the local member is.
 pub(crate) struct MemberIdentity {
@@ -65,7 +65,7 @@ pub(crate) struct PeerTable {
 }
 
 impl PeerTable {
-    pub(crate) fn new(own: MemberIdentity, announced: String, config: ConnectionConfig) -> PeerConnections {
+    pub(crate) fn new(own: MemberIdentity, announced: String, config: ConnectionConfig) -> MemberConnections {
         Arc::new(Self {
             own,
             config,

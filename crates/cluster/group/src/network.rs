@@ -1,4 +1,4 @@
-//! Sends Raft's requests to peers, and serves the requests that peers send.
+//! Sends Raft's requests to members, and serves the requests that members send.
 
 use std::{future::Future, time::Duration};
 
@@ -26,7 +26,7 @@ use crate::{
     Unsynced, VoterStance,
     callers::{GroupCaller, SenderRole},
     learner_pace::LearnerPace,
-    links::PeerConnections,
+    links::MemberConnections,
     machine::record_pending_snapshot,
 };
 
@@ -102,9 +102,9 @@ enum RaftCallError {
     TimedOut,
 }
 
-/// Creates the Raft clients for peers.
+/// Creates the Raft clients for members.
 pub(crate) struct RaftClientFactory {
-    links: PeerConnections,
+    links: MemberConnections,
     unsynced: Unsynced,
     pace: LearnerPace,
     stalls: RecentStalls,
@@ -112,7 +112,7 @@ pub(crate) struct RaftClientFactory {
 
 impl RaftClientFactory {
     pub(crate) fn new(
-        links: PeerConnections,
+        links: MemberConnections,
         unsynced: Unsynced,
         pace: LearnerPace,
         stalls: RecentStalls,
@@ -125,7 +125,7 @@ impl RaftNetworkFactory<Types> for RaftClientFactory {
     type Network = RaftClient;
 
     async fn new_client(&mut self, to: u64, address: &MemberAddress) -> RaftClient {
-        let route = PeerRoute { links: self.links.clone(), to, address: address.clone() };
+        let route = MemberRoute { links: self.links.clone(), to, address: address.clone() };
         RaftClient {
             throttle: CommitThrottle::of(self.unsynced.clone()),
             sender: AppendSender { route, in_flight: None },
@@ -135,7 +135,7 @@ impl RaftNetworkFactory<Types> for RaftClientFactory {
     }
 }
 
-/// The Raft client for one peer.
+/// The Raft client for one member.
 pub(crate) struct RaftClient {
     throttle: CommitThrottle<Types>,
     sender: AppendSender,
@@ -143,16 +143,16 @@ pub(crate) struct RaftClient {
     stalls: RecentStalls,
 }
 
-/// Sends appends to one peer.
+/// Sends appends to one member.
 struct AppendSender {
-    route: PeerRoute,
+    route: MemberRoute,
     /// The large append in flight, if any.
     in_flight: Option<LongAppend>,
 }
 
 #[derive(Clone)]
-struct PeerRoute {
-    links: PeerConnections,
+struct MemberRoute {
+    links: MemberConnections,
     to: u64,
     address: MemberAddress,
 }
@@ -214,8 +214,8 @@ impl AppendSender {
     }
 }
 
-impl PeerRoute {
-    /// Returns `None` while the peer is not connected.
+impl MemberRoute {
+    /// Returns `None` while the member is not connected.
     fn round_trip(&self) -> Option<Duration> {
         self.links.watch(self.to, &self.address.0).borrow().as_ref().map(Connection::round_trip_time)
     }
@@ -256,8 +256,8 @@ impl PeerRoute {
 }
 
 /// Requests a member's stance. Returns `None` if the member is unreachable.
-pub(crate) async fn poll(links: PeerConnections, member: Member) -> Option<VoterStance> {
-    let route = PeerRoute { links, to: member.number, address: MemberAddress(member.address) };
+pub(crate) async fn poll(links: MemberConnections, member: Member) -> Option<VoterStance> {
+    let route = MemberRoute { links, to: member.number, address: MemberAddress(member.address) };
     let response = match route.call(RaftRequest::Poll).await {
         Err(RaftCallError::Refused(_)) => route.call(RaftRequest::PreVote).await,
         response => response,
@@ -274,7 +274,7 @@ pub(crate) async fn poll(links: PeerConnections, member: Member) -> Option<Voter
 
 /// Asks a coordinator that knows no greeting whether it is `member`. Returns `None` if it does not know the question either.
 pub(crate) async fn is_addressee(connection: &Connection, member: u64) -> Option<bool> {
-    match PeerRoute::call_on(connection, member, RaftRequest::PreVote).await {
+    match MemberRoute::call_on(connection, member, RaftRequest::PreVote).await {
         Err(RaftCallError::Refused(reason)) if reason.contains("PreVote") => None,
         answer => Some(answer.is_ok()),
     }
@@ -367,7 +367,7 @@ impl RaftNetwork<Types> for RaftClient {
     }
 }
 
-/// Handles an encoded request from a peer and returns the encoded response.
+/// Handles an encoded request from a member and returns the encoded response.
 pub(crate) async fn handle_message(
     group: &Group,
     caller: &GroupCaller,
@@ -415,7 +415,7 @@ pub(crate) async fn handle_message(
     Ok(codec::encode(&response))
 }
 
-/// Reads the encoded Raft message that follows a peer's request header.
+/// Reads the encoded Raft message that follows a member's request header.
 ///
 /// # Errors
 /// Fails if the message stalls or exceeds the size limit.

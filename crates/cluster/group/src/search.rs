@@ -22,7 +22,7 @@ use wire::{
 };
 
 use crate::{
-    links::{MemberIdentity, PeerConnections, is_credible},
+    links::{MemberConnections, MemberIdentity, is_credible},
     network::is_addressee,
     seat::{SeatLink, UNKNOWN_RUN},
     view::ViewWatch,
@@ -68,7 +68,7 @@ enum NoMember {
 
 #[derive(Clone)]
 pub(crate) struct MemberSearch {
-    pub(crate) links: PeerConnections,
+    pub(crate) links: MemberConnections,
     pub(crate) views: ViewWatch,
 }
 

@@ -155,7 +155,6 @@ impl TaskTerms {
 }
 
 /// An event that the driver reports to the machine.
-#[expect(clippy::large_enum_variant, reason = "nearly all inputs are ballots")]
 pub enum Input {
     /// A worker was admitted or has reconnected.
     WorkerJoined {

@@ -182,7 +182,7 @@ mod tests {
             ("worker=debug,worker::pieces=warn", [false, true]),
             ("worker::peers=debug,worker::pieces=warn", [false, true]),
         ] {
-            assert_eq!(selected!(filter, "worker::pieces", "worker::pieces::peers"), expected, "{filter}");
+            assert_eq!(selected!(filter, "worker::pieces", "worker::pieces::sharing"), expected, "{filter}");
         }
     }
 

@@ -9,7 +9,7 @@
 //! Only the peer writes here. Commands on its machine read the folder while it runs, so each file is replaced atomically.
 
 use std::{
-    io::{self, Write as _},
+    io,
     path::{Path, PathBuf},
 };
 

@@ -37,6 +37,9 @@ pub struct WorkerArgs {
     #[arg(long, env = "QUORATE_WORKER_PROGRAMS")]
     pub programs: bool,
     /// With --programs, fetch data files only from the coordinator, and open no port for other workers
+    #[arg(long, env = "QUORATE_WORKER_NO_FILE_SHARING")]
+    pub no_file_sharing: bool,
+    /// The same as --no-file-sharing
     #[arg(long, env = "QUORATE_WORKER_NO_PEERS")]
     pub no_peers: bool,
     /// With --programs, where their machine code is kept [default: quorate/code in the user's cache directory]

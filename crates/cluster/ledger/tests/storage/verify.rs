@@ -145,7 +145,7 @@ fn a_verdict_unsupported_by_its_ballots_is_reported() {
     only_fault(with_verdict(|decided| decided.task = task(9)), "a ballot is not about task 0");
     only_fault(
         with_verdict(|decided| {
-            Arc::make_mut(&mut decided.ballots[0].ballot).ballot.domain.build = "other".into()
+            Arc::make_mut(&mut decided.ballots[0].ballot).ballot.domain.build = "other".into();
         }),
         "2: a ballot in it does not carry its worker's signature",
     );

@@ -5,6 +5,7 @@ use tracing_subscriber::filter::LevelFilter;
 
 /// The earlier and the present path of each module that has moved, with its submodules.
 const MOVED: &[(&str, &str)] = &[
+    ("coordinator::group::peer_service", "coordinator::group::member_service"),
     ("coordinator::ledger", "ledger"),
     ("coordinator::ledger::applied", "ledger::state_snapshot"),
     ("coordinator::ledger::database", "ledger::disk::database"),
@@ -13,7 +14,7 @@ const MOVED: &[(&str, &str)] = &[
     ("program", "user_files"),
     ("worker::checkpoints", "worker::state::checkpoints"),
     ("worker::known_coordinator", "worker::link::known_coordinator"),
-    ("worker::peers", "worker::pieces::peers"),
+    ("worker::peers", "worker::pieces::sharing"),
     ("worker::screening::processor", "screening::run::processor"),
 ];
 
@@ -57,6 +58,8 @@ impl<'f> TargetDirective<'f> {
 /// Extends a filter so that it selects each moved module as it would under its earlier path. A directive for the
 /// present path takes precedence.
 pub(super) fn with_moved_modules(filter: &str) -> String {
+    // This module has had two earlier paths.
+    let filter = &filter.replace("worker::pieces::peers", "worker::pieces::sharing");
     let mut directives: Vec<_> = filter.split(',').filter_map(TargetDirective::parse).collect();
     // Of two directives for one target the later counts, and that must be the more specific one.
     directives.sort_by_key(|directive| directive.target.len());

@@ -52,8 +52,8 @@ use crate::server::{
     files::FileKeeper,
     history,
     local_ledger::LocalLedger,
+    member_group::{AdmittedPeer, MemberChangeError, MemberFuture, MemberGroup, RotationError},
     outcomes::AcceptedOutcomes,
-    peer_group::{AdmittedPeer, MemberChangeError, PeerFuture, PeerGroup, RotationError},
 };
 
 /// The maximum number of concurrent requests per peer.
@@ -83,7 +83,7 @@ struct MemberHandle {
 }
 
 /// This coordinator's endpoint for its peers.
-pub(super) struct PeerService {
+pub(super) struct MemberService {
     /// Admits peers that have the group's key or a coordinator token.
     admission: Admission,
     rotation: RotationState,
@@ -107,7 +107,7 @@ pub(super) struct PeerService {
     pub(super) links: watch::Sender<Option<LinkServer>>,
 }
 
-impl PeerService {
+impl MemberService {
     pub(super) fn new(
         rotation: RotationState,
         tcp: TcpEntries,
@@ -490,7 +490,7 @@ async fn replicate_to_member(group: Group, member: Member, file: BlobName) -> (M
     (member, false)
 }
 
-impl RotationHost for PeerService {
+impl RotationHost for MemberService {
     fn rotation(&self) -> &RotationState {
         &self.rotation
     }
@@ -512,12 +512,17 @@ impl RotationHost for PeerService {
     }
 }
 
-impl PeerGroup for PeerService {
-    fn serve_peer(self: Arc<Self>, connection: Connection, control: Stream, hello: Hello) -> PeerFuture<()> {
+impl MemberGroup for MemberService {
+    fn serve_peer(
+        self: Arc<Self>,
+        connection: Connection,
+        control: Stream,
+        hello: Hello,
+    ) -> MemberFuture<()> {
         Box::pin(self.serve(connection, control, hello))
     }
 
-    fn serve_link(&self, peer: AdmittedPeer) -> PeerFuture<()> {
+    fn serve_link(&self, peer: AdmittedPeer) -> MemberFuture<()> {
         let links = self.links.borrow().clone();
         Box::pin(async move {
             if let Some(links) = links {
@@ -526,7 +531,7 @@ impl PeerGroup for PeerService {
         })
     }
 
-    fn peers(self: Arc<Self>) -> PeerFuture<Vec<PeerStatus>> {
+    fn peers(self: Arc<Self>) -> MemberFuture<Vec<PeerStatus>> {
         let leads = self.role.borrow().context.is_some();
         let links = self.links.borrow().clone().filter(|_| leads);
         Box::pin(async move {
@@ -542,7 +547,7 @@ impl PeerGroup for PeerService {
         &self.roster
     }
 
-    fn prepare_key_change(self: Arc<Self>) -> PeerFuture<Result<KeyChanged, RotationError>> {
+    fn prepare_key_change(self: Arc<Self>) -> MemberFuture<Result<KeyChanged, RotationError>> {
         Box::pin(rotation::prepare(self))
     }
 
@@ -550,11 +555,11 @@ impl PeerGroup for PeerService {
         self: Arc<Self>,
         sender: NodeId,
         request: KeyRequest,
-    ) -> PeerFuture<Vec<KeyResponse>> {
+    ) -> MemberFuture<Vec<KeyResponse>> {
         Box::pin(rotation::answer(self, sender, request))
     }
 
-    fn confirm_leadership(&self) -> PeerFuture<bool> {
+    fn confirm_leadership(&self) -> MemberFuture<bool> {
         let Some(group) = self.group() else {
             return Box::pin(std::future::ready(self.health.borrow().superseded.is_none()));
         };
@@ -575,7 +580,7 @@ impl PeerGroup for PeerService {
         Box::pin(async move { timeout(limit, leads).await.unwrap_or(false) })
     }
 
-    fn replicate_file(&self, file: BlobName) -> PeerFuture<()> {
+    fn replicate_file(&self, file: BlobName) -> MemberFuture<()> {
         let Some(group) = self.group() else { return Box::pin(std::future::ready(())) };
         Box::pin(async move {
             let members = other_members(&group);
@@ -604,7 +609,7 @@ impl PeerGroup for PeerService {
         })
     }
 
-    fn restore_files(&self, files: BTreeSet<BlobName>) -> PeerFuture<()> {
+    fn restore_files(&self, files: BTreeSet<BlobName>) -> MemberFuture<()> {
         let keeper = self.files.clone();
         let sources = self.connections();
         Box::pin(async move {
@@ -614,7 +619,7 @@ impl PeerGroup for PeerService {
         })
     }
 
-    fn cosign(&self, tree: TreeRoot) -> PeerFuture<Option<Cosigned>> {
+    fn cosign(&self, tree: TreeRoot) -> MemberFuture<Option<Cosigned>> {
         let Some(MemberHandle { group, key }) = self.membership() else {
             return Box::pin(std::future::ready(None));
         };
@@ -674,14 +679,14 @@ impl PeerGroup for PeerService {
         Ok(())
     }
 
-    fn dismiss(&self, address: String) -> PeerFuture<Result<(), MemberChangeError>> {
+    fn dismiss(&self, address: String) -> MemberFuture<Result<(), MemberChangeError>> {
         let Some(group) = self.group() else {
             return Box::pin(std::future::ready(Err(MemberChangeError::NoGroup)));
         };
         Box::pin(async move { describe_result(&group, &address, group.dismiss(&address).await) })
     }
 
-    fn promote(&self, address: String) -> PeerFuture<Result<(), MemberChangeError>> {
+    fn promote(&self, address: String) -> MemberFuture<Result<(), MemberChangeError>> {
         let Some(group) = self.group() else {
             return Box::pin(std::future::ready(Err(MemberChangeError::NoGroup)));
         };

@@ -2,7 +2,7 @@
 //!
 //! Before it fetches a piece, a worker asks the coordinator which workers asked for that piece earlier, and tries
 //! those. A worker that is still fetching the piece answers when it has it. Only earlier workers are named, so no
-//! two wait for each other. A peer is not trusted: its bytes are checked against the piece's digest, and after any
+//! two wait for each other. Such a partner is not trusted: its bytes are checked against the piece's digest, and after any
 //! failure the coordinator supplies the piece.
 //!
 //! A worker opens its port when it first needs a piece, and serves only keys that the coordinator knows as
@@ -37,15 +37,15 @@ use wire::{
 };
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The time that a peer gets for one piece, and the part of it in which it may still be fetching the piece itself.
+/// The time that a partner gets for one piece, and the part of it in which it may still be fetching the piece itself.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(25);
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long a peer that failed is avoided.
+/// How long a partner that failed is avoided.
 const AVOIDED_FOR: Duration = Duration::from_mins(5);
-/// The maximum number of peers that a worker remembers, and that it serves at once.
-const PEERS_MAX: usize = 64;
+/// The maximum number of partners that a worker remembers, and that it serves at once.
+const PARTNERS_MAX: usize = 64;
 
-/// What a worker offers to its peers.
+/// What a worker offers to its partners.
 #[derive(Debug)]
 pub(crate) struct PieceOffer {
     pub(crate) store: Arc<BlobStore>,
@@ -62,22 +62,22 @@ struct PieceServer {
 }
 
 #[derive(Debug)]
-pub(crate) struct PeerExchange {
+pub(crate) struct PieceExchange {
     key: SecretKey,
     config: ConnectionConfig,
     offer: Arc<PieceOffer>,
     /// `None` if no port could be opened.
     server: OnceLock<Option<PieceServer>>,
-    /// The connection to each peer, or the time at which it failed.
+    /// The connection to each partner, or the time at which it failed.
     links: Mutex<BTreeMap<SocketAddr, Result<Connection, Instant>>>,
 }
 
-impl PeerExchange {
+impl PieceExchange {
     pub(crate) fn new(key: SecretKey, config: ConnectionConfig, offer: Arc<PieceOffer>) -> Self {
         Self { key, config, offer, server: OnceLock::new(), links: Mutex::default() }
     }
 
-    /// Returns `None` if no peer supplies the piece.
+    /// Returns `None` if no partner supplies the piece.
     pub(crate) async fn fetch(&self, piece: Digest, coordinator: &Connection) -> Option<Bytes> {
         // Workers reach each other only over UDP.
         if coordinator.is_over_tcp() {
@@ -89,13 +89,13 @@ impl PeerExchange {
             blob::fetch(coordinator, BlobName::Holders { piece, port }, TEXT_BYTES_MAX as u64).await.ok()?;
         let holders: Vec<(NodeId, SocketAddr)> = codec::decode("holders", &holders, TEXT_BYTES_MAX).ok()?;
         for (key, address) in holders {
-            let Some(peer) = self.link(key, address).await else { continue };
-            let fetch = blob::fetch(&peer, BlobName::AttachedFile(piece), PIECE_BYTES_MAX as u64);
+            let Some(partner) = self.link(key, address).await else { continue };
+            let fetch = blob::fetch(&partner, BlobName::AttachedFile(piece), PIECE_BYTES_MAX as u64);
             match timeout(PIECE_TIMEOUT, fetch).await {
                 Ok(Ok(bytes)) => return Some(bytes),
                 Ok(Err(BlobError::Absent { .. })) => {}
                 _ => {
-                    debug!(%address, "a peer did not deliver a piece");
+                    debug!(%address, "a partner did not deliver a piece");
                     self.links.lock().await.insert(address, Err(Instant::now()));
                 }
             }
@@ -103,7 +103,7 @@ impl PeerExchange {
         None
     }
 
-    /// Closes the connections to peers, which count against their limits.
+    /// Closes the connections to partners, which count against their limits.
     pub(crate) async fn hang_up(&self) {
         self.links.lock().await.retain(|_, link| match link {
             Ok(connection) => {
@@ -117,7 +117,7 @@ impl PeerExchange {
     async fn link(&self, key: NodeId, address: SocketAddr) -> Option<Connection> {
         let mut links = self.links.lock().await;
         if !links.contains_key(&address) {
-            if links.len() >= PEERS_MAX {
+            if links.len() >= PARTNERS_MAX {
                 links.pop_first();
             }
             let connected =
@@ -136,7 +136,8 @@ impl PeerExchange {
             IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
         };
         let connection = self.config.clone();
-        let config = ListenerConfig { connection, connections_max: PEERS_MAX, ..ListenerConfig::default() };
+        let config =
+            ListenerConfig { connection, connections_max: PARTNERS_MAX, ..ListenerConfig::default() };
         let listener = Listener::bind(&self.key, (address, 0).into(), config);
         let mut listener =
             listener.inspect_err(|error| warn!(%error, "other workers get no pieces from here")).ok()?;
@@ -144,32 +145,32 @@ impl PeerExchange {
         let offer = Arc::clone(&self.offer);
         info!(%address, "offering pieces of files to other workers");
         let server = tokio::spawn(task::boxed(async move {
-            while let Some(peer) = listener.accept().await {
-                task::spawn(serve(peer, Arc::clone(&offer)));
+            while let Some(partner) = listener.accept().await {
+                task::spawn(serve(partner, Arc::clone(&offer)));
             }
         }));
         Some(PieceServer { port: address.port(), _task: AbortOnDropHandle::new(server) })
     }
 }
 
-/// Serves one peer until it has asked for nothing for a while.
-async fn serve(peer: Connection, offer: Arc<PieceOffer>) {
+/// Serves one partner until it has asked for nothing for a while.
+async fn serve(partner: Connection, offer: Arc<PieceOffer>) {
     let coordinator = offer.coordinator.borrow().clone();
-    let is_worker = async { blob::fetch(&coordinator?, BlobName::Worker(peer.peer()), 0).await.ok() };
+    let is_worker = async { blob::fetch(&coordinator?, BlobName::Worker(partner.peer()), 0).await.ok() };
     if is_worker.await.is_none() {
-        return peer.close(CloseCode::Refused, "only workers of this cluster get pieces");
+        return partner.close(CloseCode::Refused, "only workers of this cluster get pieces");
     }
-    while let Ok(Ok(mut stream)) = timeout(PIECE_TIMEOUT, peer.accept_stream()).await {
+    while let Ok(Ok(mut stream)) = timeout(PIECE_TIMEOUT, partner.accept_stream()).await {
         let offer = Arc::clone(&offer);
         task::spawn(async move {
             if let Ok(Opening::Blob(request)) = stream.opening().await
                 && let Err(error) = blob::serve(stream, request, &*offer).await
             {
-                debug!(%error, "a peer did not get a piece");
+                debug!(%error, "a partner did not get a piece");
             }
         });
     }
-    peer.close(CloseCode::Finished, "no piece was asked for");
+    partner.close(CloseCode::Finished, "no piece was asked for");
 }
 
 impl BlobSource for PieceOffer {

@@ -19,7 +19,7 @@ use wire::{
 
 use super::files::RestoreFileError;
 
-pub type PeerFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+pub type MemberFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Why the leadership or the membership of a group was not changed as its operator asked.
 #[derive(Debug, thiserror::Error)]
@@ -81,39 +81,43 @@ pub struct AdmittedPeer {
 }
 
 /// The server's view of its group. A standalone coordinator uses it to accept the first peer that joins.
-pub trait PeerGroup: Send + Sync {
+pub trait MemberGroup: Send + Sync {
     /// Serves another coordinator that has sent its hello, until the connection ends.
-    fn serve_peer(self: Arc<Self>, connection: Connection, control: Stream, hello: Hello) -> PeerFuture<()>;
+    fn serve_peer(self: Arc<Self>, connection: Connection, control: Stream, hello: Hello)
+    -> MemberFuture<()>;
 
     /// Serves a peer's link to the leader, until the connection or the term ends.
-    fn serve_link(&self, peer: AdmittedPeer) -> PeerFuture<()>;
+    fn serve_link(&self, peer: AdmittedPeer) -> MemberFuture<()>;
 
     /// Lists the peers and their roles. A follower answers from its roster.
-    fn peers(self: Arc<Self>) -> PeerFuture<Vec<PeerStatus>>;
+    fn peers(self: Arc<Self>) -> MemberFuture<Vec<PeerStatus>>;
 
     fn roster(&self) -> &KnownRoster;
 
     /// Returns the entry that changes the cluster's key, once a majority of the voters has stored the new one.
-    fn prepare_key_change(self: Arc<Self>) -> PeerFuture<Result<KeyChanged, RotationError>>;
+    fn prepare_key_change(self: Arc<Self>) -> MemberFuture<Result<KeyChanged, RotationError>>;
 
     /// Returns the responses to a request from the holder of the key `sender`.
-    fn answer_about_key(self: Arc<Self>, sender: NodeId, request: KeyRequest)
-    -> PeerFuture<Vec<KeyResponse>>;
+    fn answer_about_key(
+        self: Arc<Self>,
+        sender: NodeId,
+        request: KeyRequest,
+    ) -> MemberFuture<Vec<KeyResponse>>;
 
     /// Confirms that this coordinator is still the leader. After a pause or a partition it may have been
     /// deposed without knowing.
-    fn confirm_leadership(&self) -> PeerFuture<bool>;
+    fn confirm_leadership(&self) -> MemberFuture<bool>;
 
     /// Makes peers fetch a local long outcome or attached file. Resolves when a majority of the group has
     /// the file.
-    fn replicate_file(&self, file: BlobName) -> PeerFuture<()>;
+    fn replicate_file(&self, file: BlobName) -> MemberFuture<()>;
 
     /// Reads these files, and replaces each missing or damaged one with a copy from another member, if any has one.
-    fn restore_files(&self, files: BTreeSet<BlobName>) -> PeerFuture<()>;
+    fn restore_files(&self, files: BTreeSet<BlobName>) -> MemberFuture<()>;
 
     /// Collects the signatures of all available members on a tree root of the ledger. Returns `None` on a
     /// standalone coordinator.
-    fn cosign(&self, tree: TreeRoot) -> PeerFuture<Option<Cosigned>>;
+    fn cosign(&self, tree: TreeRoot) -> MemberFuture<Option<Cosigned>>;
 
     /// Lists the members of the group. The list is empty on a standalone coordinator.
     fn members(&self) -> Vec<MemberStatus>;
@@ -130,8 +134,8 @@ pub trait PeerGroup: Send + Sync {
     fn hand_over(&self, address: &str) -> Result<(), MemberChangeError>;
 
     /// Removes the member at `address` from the group.
-    fn dismiss(&self, address: String) -> PeerFuture<Result<(), MemberChangeError>>;
+    fn dismiss(&self, address: String) -> MemberFuture<Result<(), MemberChangeError>>;
 
     /// Makes the member at `address` a voter.
-    fn promote(&self, address: String) -> PeerFuture<Result<(), MemberChangeError>>;
+    fn promote(&self, address: String) -> MemberFuture<Result<(), MemberChangeError>>;
 }
