@@ -133,7 +133,7 @@ impl Settlement {
         job.unheld.remove(&index);
         job.lost.remove(&index);
         job.vacancies.remove(index);
-        let Some(tally) = job.tallies.get_mut(&index) else { return false };
+        let Some(tally) = job.tallies.get_mut(index) else { return false };
         self.clear_holders(task, tally);
         let Some(decision) = tally.decision_mut().filter(|decision| !decision.held) else { return false };
         decision.held = true;
@@ -154,7 +154,7 @@ impl Settlement {
         if job.unheld.remove(&index) {
             job.lost.insert(index);
         }
-        let Some(tally) = job.tallies.get(&index) else { return };
+        let Some(tally) = job.tallies.get(index) else { return };
         self.clear_holders(task, tally);
         let decision = tally.decision();
         let dissenters: Vec<NodeId> =
@@ -235,7 +235,7 @@ impl Settlement {
     ) {
         let TaskKey { job: id, index } = task;
         let Some(job) = jobs.get_mut(&id) else { return };
-        let Some(decision) = job.tallies.get_mut(&index).and_then(|tally| tally.decision_mut()) else {
+        let Some(decision) = job.tallies.get_mut(index).and_then(|tally| tally.decision_mut()) else {
             return;
         };
         let is_held = decision.held;
@@ -340,7 +340,7 @@ impl Settlement {
         let Some(job) = jobs.get_mut(&id) else { return };
         let is_over = job.state.is_over();
         let deadline_ms = now_ms.saturating_add(job.policy.lease_ms);
-        let Some(tally) = job.tallies.get_mut(&index) else { return };
+        let Some(tally) = job.tallies.get_mut(index) else { return };
         let winners: Vec<NodeId> = tally.winners().collect();
         let Some(decision) = tally.decision_mut() else { return };
         if decision.held {
@@ -370,8 +370,8 @@ impl Settlement {
 
     /// Drops all pending fetches and corrections of an evicted job.
     pub(crate) fn remove_job(&mut self, id: JobId, job: &Job, roster: &mut WorkerRoster) {
-        for (index, tally) in &job.tallies {
-            let task = TaskKey { job: id, index: *index };
+        for (index, tally) in job.tallies.iter() {
+            let task = TaskKey { job: id, index };
             for worker in tally.decision().into_iter().flat_map(|decision| decision.corrections.keys()) {
                 self.remove_pending(worker, &task);
                 roster.caught_up(worker, task);

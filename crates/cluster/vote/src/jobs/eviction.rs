@@ -63,7 +63,7 @@ impl Jobs {
     fn try_evict(&mut self, TaskKey { job: id, index }: TaskKey, now_ms: u64) -> bool {
         let Some(job) = self.known.get_mut(&id) else { return false };
         let is_lost = job.lost.contains(&index);
-        let Some(tally) = job.tallies.get_mut(&index) else { return false };
+        let Some(tally) = job.tallies.get_mut(index) else { return false };
         if !tally.is_done(is_lost) {
             return false;
         }

@@ -1,6 +1,6 @@
 //! Holds the tallies and progress counters of one job, and opens its tasks in order as workers gain capacity.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use job::{
     Priority,
@@ -19,7 +19,7 @@ use wire::{
     status::{JobProgress, JobState},
 };
 
-use super::vacancies::Vacancies;
+use super::{paged_map::PagedMap, vacancies::Vacancies};
 use crate::{
     dispatch,
     input::{Submitter, TaskTerms, Tasks},
@@ -67,7 +67,7 @@ pub struct Job {
     is_question: bool,
     screening_period: Option<ScreeningPeriod>,
     /// Boxed, because inline tallies would make each change to the tree move kilobytes.
-    pub(crate) tallies: BTreeMap<u64, Box<Tally>>,
+    pub(crate) tallies: PagedMap<Box<Tally>>,
     /// The first task that was not opened yet.
     next_unopened: u64,
     /// The settled tasks, whose tallies have been dropped.
@@ -130,7 +130,7 @@ impl Job {
             prerequisites: 0,
             is_question: tasks.is_question(),
             tasks: Some(tasks),
-            tallies: BTreeMap::new(),
+            tallies: PagedMap::new(),
             next_unopened: 0,
             settled: TaskSet::default(),
             next_terms: light_question,
@@ -196,12 +196,12 @@ impl Job {
 
     /// Returns `None` if the task is not opened yet or is already settled.
     pub fn tally(&self, index: u64) -> Option<&Tally> {
-        self.tallies.get(&index).map(|tally| &**tally)
+        self.tallies.get(index).map(|tally| &**tally)
     }
 
     /// The tallies of the tasks that are opened and have no verdict, in task order.
     pub fn open_tallies(&self) -> impl Iterator<Item = (u64, &Tally)> {
-        self.tallies.iter().filter(|(_, tally)| tally.is_open()).map(|(index, tally)| (*index, &**tally))
+        self.tallies.iter().filter(|(_, tally)| tally.is_open()).map(|(index, tally)| (index, &**tally))
     }
 
     /// Returns whether a task is accepted but its outcome was lost with the workers that held it.
@@ -288,7 +288,7 @@ impl Job {
         let mut addressees = Vec::new();
         for index in 0..self.task_count {
             addressees.extend(tasks.addressee(index).map(|worker| (worker, index)));
-            if self.settled.contains(index) || self.tallies.contains_key(&index) {
+            if self.settled.contains(index) || self.tallies.contains_key(index) {
                 continue;
             }
             // The time of a light task would change the worker's pace.
@@ -442,7 +442,7 @@ impl Job {
         self.next_terms = None;
         loop {
             self.next_unopened = self.settled.first_gap(self.next_unopened);
-            if !self.tallies.contains_key(&self.next_unopened) {
+            if !self.tallies.contains_key(self.next_unopened) {
                 let next = self.next_unopened;
                 let tasks = self.tasks.as_ref().filter(|_| next < self.task_count);
                 self.prerequisites = tasks.map_or(0, |tasks| tasks.prerequisites(next));
@@ -454,7 +454,7 @@ impl Job {
 
     /// Drops the tally of a task that needs no further work.
     pub(crate) fn settle(&mut self, index: u64) {
-        self.tallies.remove(&index);
+        self.tallies.remove(index);
         self.settled.insert(index);
     }
 

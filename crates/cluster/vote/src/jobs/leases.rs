@@ -39,7 +39,7 @@ impl Jobs {
     ) -> Result<&mut Tally, Rejected> {
         let ReplicaId { job: id, index, task, number } = *replica;
         let job = self.known.get_mut(&id).ok_or(Rejected::UnknownJob(id))?;
-        let tally = job.tallies.get_mut(&index).ok_or(Rejected::UnknownTask { job: id, index })?;
+        let tally = job.tallies.get_mut(index).ok_or(Rejected::UnknownTask { job: id, index })?;
         if tally.terms().id != task || !tally.was_leased(number, worker) {
             return Err(Rejected::NotLeased { worker: *worker, index, number });
         }
@@ -58,7 +58,7 @@ impl Jobs {
     ) -> Option<(ReplicaId, Weight)> {
         let job = self.known.get_mut(&id)?;
         let is_screening = job.is_screening();
-        let tally = job.tallies.get_mut(&index)?;
+        let tally = job.tallies.get_mut(index)?;
         let Placement { engine, formula, audit, .. } = placement;
         let (number, expires_ms) = tally.lease(worker, operator, placement, now_ms);
         let replica = ReplicaId { job: id, index, task: tally.terms().id, number };
@@ -86,7 +86,7 @@ impl Jobs {
     /// Ends a lease. Returns the task's weight, or `None` if the task is unknown.
     pub(crate) fn end_lease(&mut self, replica: &ReplicaId) -> Option<Weight> {
         let job = self.known.get_mut(&replica.job)?;
-        let tally = job.tallies.get_mut(&replica.index)?;
+        let tally = job.tallies.get_mut(replica.index)?;
         let due_ms = tally.end_lease(replica.number);
         let weight = tally.terms().weight;
         if !tally.is_open() {

@@ -7,6 +7,7 @@
 mod eviction;
 mod job;
 mod leases;
+mod paged_map;
 mod stragglers;
 mod vacancies;
 
@@ -126,7 +127,7 @@ impl Jobs {
     }
 
     pub(crate) fn tally_mut(&mut self, TaskKey { job: id, index }: TaskKey) -> Option<&mut Tally> {
-        self.known.get_mut(&id)?.tallies.get_mut(&index).map(|tally| &mut **tally)
+        self.known.get_mut(&id)?.tallies.get_mut(index).map(|tally| &mut **tally)
     }
 
     /// Returns whether a task is decided and needs no further work.
@@ -188,7 +189,7 @@ impl Jobs {
         let is_pending =
             |correction: &Correction| matches!(correction, Correction::Waiting | Correction::Sent { .. });
         let Some(job) = self.known.get_mut(&id) else { return false };
-        let tally = job.tallies.get_mut(&index);
+        let tally = job.tallies.get_mut(index);
         let decision = tally.and_then(|tally| tally.decision_mut());
         let Some(correction) = decision.and_then(|decision| decision.corrections.get_mut(worker)) else {
             return false;
@@ -227,9 +228,9 @@ impl Jobs {
     pub(crate) fn remove(&mut self, id: &JobId) -> Option<Job> {
         let job = self.known.remove(id)?;
         self.queue.retain(|queued| queued != id);
-        for (index, tally) in &job.tallies {
+        for (index, tally) in job.tallies.iter() {
             if let Some(closes_ms) = tally.closes_ms {
-                self.timers.remove(&(closes_ms, JobTimer::Close(TaskKey { job: *id, index: *index })));
+                self.timers.remove(&(closes_ms, JobTimer::Close(TaskKey { job: *id, index })));
             }
         }
         Some(job)

@@ -30,7 +30,7 @@ impl Machine {
     pub(super) fn charge(&mut self, replica: &ReplicaId, usage: Usage, now_ms: u64) {
         let Some(job) = self.jobs.get_mut(&replica.job).filter(|job| !job.is_screening()) else { return };
         let Some(tally) =
-            job.tallies.get_mut(&replica.index).filter(|tally| tally.is_outstanding(replica.number))
+            job.tallies.get_mut(replica.index).filter(|tally| tally.is_outstanding(replica.number))
         else {
             return;
         };

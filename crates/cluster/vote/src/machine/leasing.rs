@@ -92,7 +92,7 @@ impl Machine {
             let out: Vec<_> = tally.outstanding().map(|(number, issued)| (number, issued.worker)).collect();
             for (number, worker) in out {
                 tally.interrupt(number);
-                leases.push((ReplicaId { job: id, index: *index, task: tally.terms().id, number }, worker));
+                leases.push((ReplicaId { job: id, index, task: tally.terms().id, number }, worker));
             }
         }
         for (replica, worker) in leases {

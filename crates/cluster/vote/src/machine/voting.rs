@@ -59,7 +59,7 @@ impl Machine {
         self.charge(&replica, Usage::Finished { compute_us }, now_ms);
         self.end_lease(&replica, &worker);
         let Some(job) = self.jobs.get_mut(&task.job) else { return Ok(()) };
-        let Some(tally) = job.tallies.get_mut(&task.index) else { return Ok(()) };
+        let Some(tally) = job.tallies.get_mut(task.index) else { return Ok(()) };
         let was_open = tally.is_open();
         let was_disputed = tally.was_disputed();
         let weight = tally.terms().weight;
@@ -129,7 +129,7 @@ impl Machine {
     fn decide(&mut self, task: TaskKey, accepted: Digest, now_ms: u64) {
         let TaskKey { job: id, index } = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
-        let Some(tally) = job.tallies.get_mut(&index) else { return };
+        let Some(tally) = job.tallies.get_mut(index) else { return };
         assert!(tally.is_open(), "a task has one verdict");
         let dissenters: Vec<_> = tally
             .ballots()
@@ -172,7 +172,7 @@ impl Machine {
         self.cancel_outstanding(task);
         let TaskKey { job: id, index } = task;
         let Some(job) = self.jobs.get_mut(&id) else { return };
-        let Some(tally) = job.tallies.get_mut(&index) else { return };
+        let Some(tally) = job.tallies.get_mut(index) else { return };
         assert!(tally.is_open(), "a task has one verdict");
         self.settlement.clear_holders(task, tally);
         tally.state = TallyState::Exhausted(verdict.clone());
@@ -299,7 +299,7 @@ impl Machine {
             return Ok(());
         }
         job.vacancies.clear();
-        let tasks: Vec<_> = job.tallies.iter().map(|(index, tally)| (*index, tally.is_open())).collect();
+        let tasks: Vec<_> = job.tallies.iter().map(|(index, tally)| (index, tally.is_open())).collect();
         for (index, is_open) in tasks {
             if is_open {
                 self.exhaust(TaskKey { job: id, index }, Verdict::Undecided);

@@ -13,6 +13,7 @@ use super::{
     conclusion::LineGroups,
     coverage::note_column,
     fault::ExpressionsFault,
+    packed_strings::PackedStrings,
     shared_line::{LineJoin, PlanRules, SharedLine, WrittenLine},
     source::{ExpressionStore, SourceExpression},
     split::{ExpressionSplit, SplitUnit, UnitKind},
@@ -108,8 +109,10 @@ impl TaskList for ExpressionPlan {
         let PlanRules { agree_digits, answers, work, .. } = self.split.rules;
         Some(match self.locate(index)? {
             TaskLocation::Batch(unit) => {
-                let lines: Vec<_> = self.split.completed(unit).collect();
-                let expressions = lines.iter().map(|line| &*line.statement).collect();
+                let mut expressions = PackedStrings::default();
+                for line in self.split.completed(unit) {
+                    expressions.push(&line.statement);
+                }
                 Task::Expressions(Batch { agree_digits, expressions, answers, work })
             }
             TaskLocation::Shared { line, number, .. } => line.task(number),
