@@ -59,6 +59,7 @@ mod questions;
 mod ranges;
 mod reconnects;
 mod recovery;
+mod released;
 mod resources;
 mod retention;
 mod retired;
