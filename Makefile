@@ -14,19 +14,22 @@ EXECUTABLES := --bin coordinator --bin worker --bin quorate-gateway --bin quorat
 # Links this machine's GMP and MPFR if they are new enough. `SYSTEM_GMP=no` builds the bundled ones and links them statically.
 GMP = $(if $(filter no,$(SYSTEM_GMP)),,$$(scripts/system-gmp && echo --features quorate-coordinator/system-gmp))
 
-# A GPU test that finds no adapter fails; `QUORATE_GPU_TESTS=skip make test` lets it pass.
+# A GPU test that finds no adapter fails; `QUORATE_GPU_TESTS=skip make test` skips it.
 export QUORATE_GPU_TESTS ?= require
 
-# Half the room on disk; `CARGO_INCREMENTAL=1 make test` is for those who change a line and test again.
+# Property tests try the same cases in every run, unless `SEED=N` asks for others.
+export PROPTEST_RNG_SEED := $(or $(SEED),1)
+
+# Half the room on disk. `make quick` is for those who change a line and test again.
 export CARGO_INCREMENTAL ?= 0
 
 .DEFAULT_GOAL := help
 
-.PHONY: help demo page test test-long check build packages test-packages bench bench-peers clean format-check clippy doc deny python \
+.PHONY: help demo page quick test test-long test-platforms check build packages test-packages bench bench-peers clean format-check clippy doc optional-checks python \
 	javascript browser test-programs python-runtime test-runtime bench-python
 
 help: ## list these commands
-	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1	\2/p' Makefile | expand -t 16
+	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1	\2/p' Makefile | expand -t 24
 
 demo: ## a million digits of pi, agreed on by an embedded cluster of three workers
 	@scripts/setup build
@@ -84,14 +87,23 @@ COMPILE_PYTHON_RUNTIME := $(TEST_ENVIRONMENT) $(TARGET)/debug/worker compute san
 test: ## what CI runs: the checks, then every test
 	@scripts/setup test
 	@$(MAKE) --no-print-directory test-runtime & runtime=$$!; \
-		$(MAKE) --no-print-directory format-check deny python javascript test-programs; status=$$?; \
+		$(MAKE) --no-print-directory format-check optional-checks python javascript test-programs; status=$$?; \
 		wait $$runtime || status=1; \
 		exit $$status
 	@$(WITH_LINTS) $(CARGO) test --workspace --doc --locked $(GMP) >$(TARGET)/doc-tests.log 2>&1 & examples=$$!; \
 		$(COMPILE_PYTHON_RUNTIME); \
-		$(RUN_TESTS) --rust $(TARGET)/test-programs.json; status=$$?; \
+		$(RUN_TESTS) --rust $(TARGET)/test-programs.json --skipped-checks $(TARGET)/skipped-checks; status=$$?; \
 		wait $$examples || { cat $(TARGET)/doc-tests.log; status=1; }; \
 		exit $$status
+
+# The end-to-end tests start the executables.
+quick: ## the tests of one crate, built incrementally: make quick PART=digits [ONLY=part_of_a_name]
+	@[ -n "$(PART)" ] || { echo "give PART=NAME, one of: $(notdir $(wildcard crates/*/*)) worker coordinator gateway sandbox fuzz tests" >&2; exit 2; }
+	@mkdir -p $(TARGET)/quick
+	$(if $(filter tests,$(PART)),CARGO_INCREMENTAL=1 $(CARGO) build --profile quick $(EXECUTABLES))
+	CARGO_INCREMENTAL=1 $(CARGO) build --profile quick --package quorate-$(subst _,-,$(PART)) --tests \
+		--message-format=json-render-diagnostics >$(TARGET)/quick/$(PART).json
+	@python3 scripts/run_tests.py --rust $(TARGET)/quick/$(PART).json --only '$(ONLY)' --slowest 3
 
 # One build runs clippy and rustdoc, and makes the tests and the executables that the end-to-end tests start.
 test-programs:
@@ -99,7 +111,7 @@ test-programs:
 	$(WITH_LINTS) $(CARGO) build --workspace --bins --tests --bench '*' --locked $(GMP) \
 		--message-format=json-render-diagnostics >$(TARGET)/test-programs.json
 
-# Where clang cannot build the runtime, the tests of Python jobs say so and pass.
+# Where clang cannot build the runtime, the tests of Python jobs are skipped.
 test-runtime: $(TEST_WHEELS)/downloaded
 	@if scripts/setup python >/dev/null 2>&1; then $(BUILD_PYTHON_RUNTIME); fi
 
@@ -112,19 +124,24 @@ browser: ## of these tests, those in Python: the page in headless Chromium, the 
 	$(RUN_TESTS)
 
 # Those marked #[ignore = "long: …"] and those of the examples with real weights, with a line for each, and a summary.
-test-long: ## the tests that take minutes, with a summary: a thousand million digits skipped, and the like
+test-long: ## the tests that take minutes, and the properties with a new seed
 	@scripts/setup test
 	@scripts/setup tint
 	@scripts/setup pari
 	@scripts/setup drivers || true
-	@$(MAKE) --no-print-directory test-runtime
-	$(CARGO) build --workspace --bins --tests --locked
+	@$(MAKE) --no-print-directory test-runtime test-programs
 	@CARGO="$(CARGO)" $(TEST_ENVIRONMENT) scripts/test-long
 
-check: format-check clippy doc deny python javascript ## formatting, lints, documentation, licences and advisories
+test-platforms: ## on x86 Debian: type-check for Apple Silicon, and run the arithmetic and a worker for ARM Linux under qemu
+	@scripts/setup test
+	@scripts/setup platforms
+	@$(MAKE) --no-print-directory test-programs
+	@$(TEST_ENVIRONMENT) scripts/test-platforms
+
+check: format-check clippy doc optional-checks python javascript ## formatting, lints, documentation, licences and advisories
 
 format-check:
-	$(CARGO) fmt --all --check
+	$(CARGO) fmt --all --check || ! scripts/lints-are-errors
 
 clippy:
 	$(CARGO) clippy --workspace --all-targets --locked $(GMP) -- -D warnings
@@ -143,18 +160,8 @@ javascript:
 	@scripts/setup lints
 	cd gateway && $(abspath $(TARGET))/node-tools/node_modules/.bin/biome lint --error-on-warnings
 
-deny:
-	@if ! $(CARGO) deny --version >/dev/null 2>&1; then \
-		echo "SKIPPED: licences, bans, sources and advisories (deny.toml): cargo-deny is not installed."; \
-		echo "         To run them: cargo install --locked cargo-deny"; \
-		exit 0; \
-	fi; \
-	$(CARGO) deny --log-level error check bans licenses sources || exit; \
-	if $(CARGO) deny --log-level off fetch db >/dev/null 2>&1; then \
-		$(CARGO) deny --log-level error check --disable-fetch advisories; \
-	else \
-		echo "SKIPPED: advisories (deny.toml): the database cannot be fetched from github.com; run make check again online."; \
-	fi
+optional-checks:
+	@scripts/optional-checks
 
 bench: ## the figures: digits per second against a plain baseline, agreement throughput
 	@scripts/setup build

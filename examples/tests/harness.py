@@ -45,9 +45,7 @@ class ExampleTest(unittest.TestCase):
     def setUp(self) -> None:
         self.scratch = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-example-")))
         if not compiles_to_webassembly(self.scratch):
-            reason = "clang cannot compile for wasm32-wasi here; docs/programs.md says what to install"
-            print(f"SKIPPED: {self.id()}: {reason}")
-            self.skipTest(reason)
+            self.skipTest("clang cannot compile for wasm32-wasi here; docs/programs.md says what to install")
 
     def copy(self, name: str) -> Path:
         """Returns a temporary copy of examples/NAME, without the names that its .gitignore lists."""

@@ -16,7 +16,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 
 from cluster import PATIENCE_S, TARGET, Process
 
-MISSING = "SKIPPED: the page in a browser: Chromium or its driver is not installed (apt-get install chromium chromium-driver)."
+MISSING = "Chromium or its driver is not installed (apt-get install chromium chromium-driver)."
 # Where a browser is asked for an element, it answers with a reference under this name.
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 AXE = TARGET / "node-tools" / "node_modules" / "axe-core" / "axe.min.js"

@@ -20,7 +20,6 @@ def free_address(kind: socket.SocketKind) -> str:
 class Demonstration(unittest.TestCase):
     def test_every_start_opens_a_vote_in_which_the_liar_is_outvoted(self) -> None:
         if not is_installed():
-            print(MISSING)
             self.skipTest(MISSING)
         browser = self.enterContext(Browser())
         folder = self.enterContext(tempfile.TemporaryDirectory())

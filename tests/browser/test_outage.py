@@ -11,7 +11,6 @@ from test_units import DESKTOP, PHONE
 
 def setUpModule() -> None:
     if not is_installed():
-        print(MISSING)
         raise unittest.SkipTest(MISSING)
 
 

@@ -30,7 +30,6 @@ def program(instruction: str) -> bytes:
 
 def setUpModule() -> None:
     if not is_installed():
-        print(MISSING)
         raise unittest.SkipTest(MISSING)
 
 

@@ -16,7 +16,6 @@ LONGEST = "w" * 64
 
 def setUpModule() -> None:
     if not is_installed():
-        print(MISSING)
         raise unittest.SkipTest(MISSING)
 
 

@@ -33,7 +33,6 @@ MOCK = """
 
 def setUpModule() -> None:
     if not is_installed():
-        print(MISSING)
         raise unittest.SkipTest(MISSING)
 
 

@@ -176,7 +176,7 @@ fn without_any_adapter_the_gpu_is_refused_with_the_cause() {
     // The test hides all drivers from the Vulkan loader. On other systems, another graphics API may still
     // find a GPU.
     if cfg!(not(target_os = "linux")) {
-        return;
+        return println!("SKIPPED: this test needs Linux");
     }
     let output = run(command("worker")
         .arg("--gpu")
@@ -191,7 +191,7 @@ fn without_any_adapter_the_gpu_is_refused_with_the_cause() {
 #[test]
 fn gpus_names_a_driver_whose_library_does_not_load_also_in_json() {
     if cfg!(not(target_os = "linux")) {
-        return;
+        return println!("SKIPPED: this test needs Linux");
     }
     let folder = tempfile::tempdir().unwrap();
     let manifest = folder.path().join("gone.json");

@@ -9,7 +9,6 @@ use std::{
 use cli::peer_state::PeerState;
 use quorate_tests::{
     group::{CoordinatorGroup, write_checks},
-    network::NamespaceNetwork,
     peers::PeerCluster,
     process::{Process, command, printed, run, succeeds, until},
 };
@@ -419,8 +418,9 @@ fn a_lost_voter_with_further_entries_keeps_them_and_only_computes() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_founder_on_a_wildcard_names_an_address_that_other_machines_can_use() {
-    let Some(network) = NamespaceNetwork::of(&["big", "ada"]) else { return };
+    let Some(network) = quorate_tests::network::NamespaceNetwork::of(&["big", "ada"]) else { return };
     let mut founder = Process::start(&mut network.shell("big", "coordinator peer --threads 1"));
     founder.wait_for("will call it at 10.77.0.1:7676");
     let line = founder.wait_for("coordinator token");

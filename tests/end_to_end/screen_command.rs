@@ -14,7 +14,7 @@ const LONG: &str = "1h";
 fn first_core() -> Option<u16> {
     let core = allowed_cores().first().copied();
     if core.is_none() {
-        println!("skipped: this system pins no threads");
+        println!("SKIPPED: this system pins no threads");
     }
     core
 }

@@ -25,7 +25,15 @@ fn a_value_is_written_on_a_condition_and_read_with_its_proof() {
     let put = |key: &str, headers: &[&str], value: &str| {
         gateway.with_key(&format!("PUT /api/v1/values/{key}"), headers, value)
     };
-    assert_eq!(gateway.with_key("GET /api/v1/values/team/budget", &[], "").status, 404);
+    for (request, status, code) in [
+        ("GET /api/v1/values/team/budget", 404, "no_value"),
+        ("GET /api/v1/jobs/none", 404, "unknown_job"),
+        ("GET /api/v1/none", 404, "unknown_route"),
+    ] {
+        let refusal = gateway.with_key(request, &[], "");
+        assert_eq!(refusal.status, status, "{request}");
+        assert_eq!(refusal.json()["code"], code, "{request}");
+    }
     for (headers, value, status) in [
         (&["If-Match: \"1\""][..], "11", 412),
         (&["If-None-Match: *"], "12", 200),

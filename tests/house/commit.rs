@@ -63,7 +63,7 @@ fn an_executable_names_its_own_commit_and_a_new_commit_rebuilds_no_library() {
     }
     assert_eq!(printed_version(&top), UNKNOWN, "an archive, even inside another repository");
     if !has_git {
-        return;
+        return println!("SKIPPED: git is not installed");
     }
 
     git(&top, "init");

@@ -95,7 +95,7 @@ fn walked() -> Vec<String> {
 
 #[test]
 fn a_walk_finds_every_file_that_git_tracks() {
-    let Some(listed) = listed_by_git() else { return };
+    let Some(listed) = listed_by_git() else { return println!("SKIPPED: this is no clone of git") };
     let walked: BTreeSet<String> = walked().into_iter().collect();
     let lost: Vec<&String> = listed.iter().filter(|file| !walked.contains(*file)).collect();
     assert!(lost.is_empty(), "the walk misses {lost:?}");

@@ -591,7 +591,7 @@ fn an_unknown_purpose_is_refused() {
     assert!(
         !result.succeeded
             && result.stderr.contains(
-                "usage: scripts/setup build|lints|test|python|tint|pari|drivers|peers|packages|schedulers (got 'everything')"
+                "usage: scripts/setup build|lints|test|python|tint|pari|drivers|peers|packages|schedulers|platforms (got 'everything')"
             )
     );
 }

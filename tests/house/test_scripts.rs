@@ -1,7 +1,7 @@
 //! Tests that the scripts behind `make test` fail on any failed test or warning.
 #![cfg(unix)]
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Command};
 
 use serde_json::json;
 
@@ -16,11 +16,12 @@ fn run(command: &mut Command) -> (bool, String) {
 fn compile_with_lints(folder: &Path, source: &str, flags: &[&str]) -> (bool, String) {
     fs::write(folder.join("sample.rs"), source).unwrap();
     let mut wrapper = Command::new(repository::root().join("scripts/rustc-with-lints"));
+    wrapper.env("QUORATE_STRICT", "1");
     run(wrapper.args(["rustc", "sample.rs", "--emit=link", "--out-dir", "."]).args(flags).current_dir(folder))
 }
 
 /// Runs the test runner on a Rust test binary and a Python module built from these sources.
-fn run_tests(suite: &str, rust: &str, python: &str) -> (bool, String) {
+fn run_tests(suite: &str, rust: &str, python: &str, strict: &str) -> (bool, String) {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let (compiled, printed) = compile_with_lints(folder, rust, &["--test"]);
@@ -35,6 +36,7 @@ fn run_tests(suite: &str, rust: &str, python: &str) -> (bool, String) {
     fs::write(folder.join("test_sample.py"), python).unwrap();
     let runner = repository::root().join("scripts/run_tests.py");
     run(Command::new("python3")
+        .env("QUORATE_STRICT", strict)
         .arg(runner)
         .args(["--rust", "built.json", "--python", "."])
         .current_dir(folder))
@@ -69,7 +71,47 @@ fn the_runner_succeeds_only_if_it_finds_tests_and_all_of_them_pass() {
         ("sample", good, "import no_such_module".to_owned(), false, "no_such_module"),
         ("sample", "", String::new(), false, "no test was found"),
     ] {
-        let (succeeded, printed) = run_tests(suite, rust, &python);
+        let (succeeded, printed) = run_tests(suite, rust, &python, "1");
         assert!(succeeded == succeeds && printed.contains(expected), "{expected}: {printed}");
+    }
+}
+
+#[test]
+fn a_skip_is_listed_with_its_reason_and_fails_ci_unless_it_is_expected() {
+    let rust = |reason| format!("#[test] fn a() {{}} #[test] fn b() {{ println!(\"SKIPPED: {reason}\"); }}");
+    let in_test = |reason| {
+        format!("import unittest\nclass T(unittest.TestCase):\n def test(self): self.skipTest('{reason}')")
+    };
+    let in_module =
+        |reason| format!("{}\ndef setUpModule(): raise unittest.SkipTest('{reason}')", in_test("unreached"));
+    for (reason, strict, succeeds) in
+        [("no moon", "", true), ("no moon", "1", false), ("set QUORATE_LONG_TESTS=1", "1", true)]
+    {
+        for (suite, python) in [("sample", in_test(reason)), ("kernels", in_module(reason))] {
+            let (succeeded, printed) = run_tests(suite, &rust(reason), &python, strict);
+            assert_eq!(succeeded, succeeds, "{printed}");
+            assert!(printed.contains("1 passed, 0 failed, 2 skipped"), "{printed}");
+            assert!(printed.contains(&format!("{suite} b: {reason}")), "{printed}");
+            assert!(printed.contains(&format!("T.test: {reason}")), "{printed}");
+        }
+    }
+}
+
+#[test]
+fn the_lints_of_a_newer_compiler_only_warn_outside_ci() {
+    let folder = tempfile::tempdir().unwrap();
+    // Clippy denies `eq_op` by default.
+    fs::write(folder.path().join("sample.rs"), "fn same(a: u8) -> bool { a == a }").unwrap();
+    let imitation = folder.path().join("compiler");
+    for (version, strict, compiles) in
+        [("9.0", "", true), ("9.0", "1", false), (env!("CARGO_PKG_RUST_VERSION"), "", false)]
+    {
+        fs::write(&imitation, format!("#!/bin/sh\necho rustc {version}.0")).unwrap();
+        fs::set_permissions(&imitation, fs::Permissions::from_mode(0o755)).unwrap();
+        let mut wrapper = Command::new(repository::root().join("scripts/rustc-with-lints"));
+        wrapper.args(["rustc", "sample.rs", "--emit=link", "--out-dir", ".", "--crate-type", "lib"]);
+        let (compiled, printed) =
+            run(wrapper.env("RUSTC", &imitation).env("QUORATE_STRICT", strict).current_dir(&folder));
+        assert!(compiled == compiles && printed.contains("eq_op"), "{version}: {printed}");
     }
 }

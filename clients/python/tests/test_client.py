@@ -157,6 +157,7 @@ class Client(unittest.TestCase):
         with self.assertRaisesRegex(QuorateError, "has version 1") as refused:
             client.propose(key, "13", if_version=0)
         self.assertEqual((refused.exception.status, client.get(key), client.values("team/")), (412, first, [first]))
+        self.assertEqual(refused.exception.code, "version_mismatch")
         changes = client.watch("team/")
         self.assertEqual(next(changes), first)
         self.real.stop()

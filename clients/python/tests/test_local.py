@@ -101,6 +101,8 @@ class Local(unittest.TestCase):
         with Cluster() as local:
             plain, chain, fold = (local.submit(job=job + more, files=files).result() for more in ("", "chain = true", "fold = true"))
             plain.save(self.folder / "plain")
+            local.submit(job=job + "exit_codes = [0, 10]", files=files).result().save(self.folder / "coded")
+            self.assertEqual((self.folder / "coded/outputs/2/d/x").read_text(), "2")
             false = local.submit(expressions=["1 > 2"]).result()
             false.save(self.folder / "false")
         false.save(self.folder / "false")

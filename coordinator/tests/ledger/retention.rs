@@ -93,7 +93,7 @@ impl RestartableCluster {
                 gpus: Arc::new(NoGpus),
                 placer: Arc::default(),
                 sandboxes: None,
-                has_peers: false,
+                shares_files: false,
                 checkpoint_every: CHECKPOINT_EVERY_DEFAULT,
                 misbehaviour: None,
                 persistent: false,

@@ -125,7 +125,7 @@ mod tests {
     #[test]
     fn a_thread_that_leaves_its_core_and_returns_has_not_stayed() {
         let [first, .., last] = cores::allowed_cores()[..] else {
-            return println!("skipped: the test needs two cores to pin a thread to");
+            return println!("SKIPPED: the test needs two cores to pin a thread to");
         };
         let travel = move || {
             cores::pin_to(first).expect("the core is allowed");

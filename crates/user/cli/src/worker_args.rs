@@ -21,6 +21,7 @@ pub(crate) const KEYS_OF_BOTH: [&str; 6] =
 
 // Not a doc comment, because clap would print that as the description of the command.
 #[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct WorkerArgs {
     /// Use the GPU beside the CPU, for the tasks that it ends sooner. Without a name, every hardware GPU
     /// is used, or a software one if there is no other. `worker gpus` lists names and indices. The name `slurm`

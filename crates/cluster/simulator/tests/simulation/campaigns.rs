@@ -56,11 +56,21 @@ fn ten_thousand_coordinator_crashes_lose_no_announced_verdict() {
 }
 
 #[test]
+fn fifty_thousand_referendums_with_every_fault_violate_nothing() {
+    assert_sound_with_every_fault(50_000);
+}
+
+#[test]
+#[ignore = "long: a minute"]
 fn a_million_referendums_with_every_fault_violate_nothing() {
-    let campaign = run(Options::default(), 4_000_000, 1_000_000);
+    assert_sound_with_every_fault(1_000_000);
+}
+
+fn assert_sound_with_every_fault(referendums: u64) {
+    let campaign = run(Options::default(), 4_000_000, referendums);
     let totals = campaign.totals();
     assert!(totals.failures.is_empty(), "{:#?}", totals.failures);
-    assert_eq!((totals.counts.accepted, totals.wrong_within_bound), (1_000_000, 0));
+    assert_eq!((totals.counts.accepted, totals.wrong_within_bound), (referendums, 0));
 }
 
 /// Covers both audit modes at every fault level.

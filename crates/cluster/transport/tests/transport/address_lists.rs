@@ -25,8 +25,6 @@ fn a_shortened_list_keeps_whole_addresses() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(61), ..ProptestConfig::default() })]
-
     #[test]
     fn splitting_any_text_loses_no_entry(text in "(tcp://|[a1:/, é\u{2003}]){0,16}") {
         prop_assert!(addresses(&text).flat_map(entries).eq(entries(&text)));

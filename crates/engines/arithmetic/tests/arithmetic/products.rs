@@ -22,7 +22,7 @@ fn number(words: std::ops::Range<usize>) -> impl Strategy<Value = Vec<u64>> {
 
 #[test]
 fn products_of_every_size_class_match_gmp() {
-    let mut runner = TestRunner::deterministic();
+    let mut runner = TestRunner::default();
     // The size classes start near the FFT threshold and grow by a factor of four.
     for (least, cases) in [(120, 1_000), (480, 1_000), (1_920, 1_000), (7_680, 100)] {
         let pairs = (number(least..4 * least), number(least..2 * least));

@@ -97,7 +97,7 @@ fn random_series_give_the_digits_or_the_refusal_of_the_cpu() {
         }
         Ok(())
     };
-    TestRunner::deterministic().run(&cases, compare).unwrap();
+    TestRunner::default().run(&cases, compare).unwrap();
     assert!(answered.get() > 150, "{answered:?}");
 }
 

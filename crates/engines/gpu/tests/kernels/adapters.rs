@@ -8,6 +8,7 @@ use gpu::{EngineLoan, GpuAdapter, GpuCard, GpuEngine, GpuError, Variant};
 /// seconds to compile its kernels.
 pub(crate) fn engines() -> &'static [GpuEngine] {
     static ENGINES: LazyLock<Vec<GpuEngine>> = LazyLock::new(open_engines);
+    note_skip(&ENGINES);
     &ENGINES
 }
 
@@ -22,6 +23,7 @@ pub(crate) fn long_engines() -> &'static [Arc<GpuEngine>] {
         };
         adapters().into_iter().flat_map(open).collect()
     });
+    note_skip(&ENGINES);
     &ENGINES
 }
 
@@ -65,8 +67,8 @@ pub(crate) fn adapters() -> Vec<GpuAdapter> {
             "no GPU adapter: install a Vulkan driver (mesa-vulkan-drivers has a software one), or set \
              QUORATE_GPU_TESTS=skip to let the GPU tests pass without one"
         );
-        println!("SKIPPED: no GPU adapter, and QUORATE_GPU_TESTS=skip");
     }
+    note_skip(&adapters);
     for adapter in &adapters {
         println!("adapter {}: {}", adapter.index(), adapter.device_name());
     }
@@ -90,5 +92,11 @@ fn the_base_variant_runs_on_every_adapter() {
         assert!(adapter.variants().contains(&Variant::Base), "{}", adapter.name());
         assert!(!adapter.device_name().is_empty() && adapter.device_name().len() <= 64);
         assert!(adapter.limits().iter().all(|(_, value)| *value > 0), "{:?}", adapter.limits());
+    }
+}
+
+fn note_skip<T>(available: &[T]) {
+    if available.is_empty() {
+        println!("SKIPPED: no GPU adapter, and QUORATE_GPU_TESTS=skip");
     }
 }

@@ -5,11 +5,7 @@ use gpu::{
     WORKGROUP_INVOCATIONS,
     word_arithmetic::{WordOperands, edge_cases, word_arithmetic},
 };
-use proptest::{
-    prelude::*,
-    strategy::ValueTree,
-    test_runner::{Config, RngAlgorithm, TestRng, TestRunner},
-};
+use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use rug::Integer;
 
 use crate::adapters::engines;
@@ -32,10 +28,9 @@ fn operands() -> impl Strategy<Value = WordOperands> {
     })
 }
 
-/// Returns `count` random operands from a fixed seed.
+/// Returns `count` random operands.
 fn random_operands(count: usize) -> Vec<WordOperands> {
-    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
-    let mut runner = TestRunner::new_with_rng(Config::default(), rng);
+    let mut runner = TestRunner::default();
     let tree = proptest::collection::vec(operands(), count).new_tree(&mut runner).expect("no filter");
     tree.current()
 }

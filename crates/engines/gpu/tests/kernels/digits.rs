@@ -9,11 +9,7 @@ use job::{
     outcome::Outcome,
     task::Task,
 };
-use proptest::{
-    prelude::*,
-    strategy::ValueTree,
-    test_runner::{Config, RngAlgorithm, TestRng, TestRunner},
-};
+use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 
 use crate::adapters::engines;
 
@@ -139,8 +135,7 @@ fn tasks() -> impl Strategy<Value = HexTerms> {
 
 #[test]
 fn random_series_match_long_division() {
-    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[11; 32]);
-    let mut runner = TestRunner::new_with_rng(Config::default(), rng);
+    let mut runner = TestRunner::default();
     let generated: Vec<HexTerms> = (0..400)
         .map(|_| tasks().new_tree(&mut runner).expect("no filter").current())
         .filter(|task| task.check().is_ok())

@@ -16,11 +16,7 @@ use job::{
     outcome::Outcome,
     task::Task,
 };
-use proptest::{
-    prelude::*,
-    strategy::ValueTree,
-    test_runner::{Config, RngAlgorithm, TestRng, TestRunner},
-};
+use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use wire::formula::Formula;
 
 use crate::{adapters::engines, random_statements::whole_task};
@@ -154,10 +150,9 @@ fn firsts() -> impl Strategy<Value = i128> {
     ]
 }
 
-/// Returns random bodies that the kernel supports, each with a first value, from a fixed seed.
+/// Returns random bodies that the kernel supports, each with a first value.
 fn random_bodies(count: usize) -> Vec<(String, i128)> {
-    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[17; 32]);
-    let mut runner = TestRunner::new_with_rng(Config::default(), rng);
+    let mut runner = TestRunner::default();
     let bodies = proptest::collection::vec((body(), firsts()), count);
     let generated = bodies.new_tree(&mut runner).expect("no filter").current();
     let has_kernel = |body: &str| parse_body(body, "n").expect("a body").has_kernel();
@@ -335,8 +330,7 @@ fn costly_truth() -> impl Strategy<Value = String> {
 /// Returns random bodies of every length up to the longest that has a kernel, each with a first value. A body is
 /// a conjunction of costly truths, and may end in a comparison that fails at one value.
 fn long_bodies(count: usize) -> Vec<(String, i128)> {
-    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[55; 32]);
-    let mut runner = TestRunner::new_with_rng(Config::default(), rng);
+    let mut runner = TestRunner::default();
     let parts = prop_oneof![
         proptest::collection::vec(costly_truth(), 1..=16),
         costly_truth().prop_map(|truth| vec![truth; 16]),
@@ -379,9 +373,9 @@ fn random_bodies_with_the_longest_loops_match_the_general_evaluator() {
 }
 
 #[test]
-#[ignore = "long: some minutes"]
+#[ignore = "long: most of an hour on a software adapter"]
 fn many_random_bodies_with_the_longest_loops_match_the_general_evaluator() {
-    compare_long_bodies(60);
+    compare_long_bodies(1000);
 }
 
 #[test]

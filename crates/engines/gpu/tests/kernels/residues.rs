@@ -9,19 +9,14 @@ use arithmetic::{
     },
 };
 use gpu::GpuError;
-use proptest::{
-    prelude::*,
-    strategy::ValueTree,
-    test_runner::{Config, RngAlgorithm, TestRng, TestRunner},
-};
+use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use rug::{Integer, integer::Order};
 
 use crate::adapters::engines;
 
-/// Generates one value from a fixed seed.
+/// Generates one value.
 fn generate<T: std::fmt::Debug>(strategy: impl Strategy<Value = T>) -> T {
-    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[11; 32]);
-    let mut runner = TestRunner::new_with_rng(Config::default(), rng);
+    let mut runner = TestRunner::default();
     strategy.new_tree(&mut runner).expect("no filter").current()
 }
 

@@ -1,10 +1,7 @@
 //! Tests certificates of scans: their size, and that `quorate.verifier` derives the same tasks from any list of lines.
 
 use job::{JobSpec, answers::Version, plan::Plan};
-use proptest::{
-    prelude::*,
-    test_runner::{Config, RngSeed},
-};
+use proptest::{prelude::*, test_runner::Config};
 use record::ledger::Record;
 use wire::{
     digest::{Digest, Domain},
@@ -163,8 +160,7 @@ fn altered_list() -> impl Strategy<Value = String> {
 }
 
 fn judge_altered_lists(cases: u32) {
-    let config =
-        Config { cases, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() };
+    let config = Config { cases, failure_persistence: None, ..Config::default() };
     proptest!(config, |(lines in altered_list(), is_newest in prop::bool::weighted(0.9))| {
         assert_judged_alike("", &lines, if is_newest { Version::NEWEST } else { Version::BEFORE_SCANS });
     });

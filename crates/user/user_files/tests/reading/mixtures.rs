@@ -6,7 +6,6 @@ use job::Assessment as _;
 use proptest::{
     prelude::*,
     sample::{Index, select},
-    test_runner::RngSeed,
 };
 
 use crate::{PI, random_decimals, verdicts::verdict_on, writing::grouped};
@@ -187,7 +186,7 @@ fn constant(seed: u64) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(71), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn right_digits_are_never_wrong_and_never_left_out(layout in layouts(), seed: u64, count in 100..400_usize) {
