@@ -13,7 +13,7 @@
 //! | [`machine`] | decides whether a task fits in memory, and defines the interface to GPUs |
 //! | `pieces` | fetches the pieces of a job's files, from the coordinator and from other workers |
 //! | [`programs`] | runs users' programs in sandboxes |
-//! | [`screening`] | tests the cores and cards for silent errors |
+//! | `screening` | runs the screenings that a coordinator leases |
 //! | [`embedded`] | runs the workers of an embedded cluster |
 //! | [`turns`] | lets the workers of one process take turns at long arithmetic |
 //! | [`alone`] | computes a job without a cluster, or estimates its cost |
