@@ -14,7 +14,7 @@ use std::{
 
 use nix::sys::{
     resource::{UsageWho, getrusage},
-    time::TimeVal,
+    time::{TimeVal, TimeValLike},
 };
 
 /// The maximum number of buffered output lines. Beyond it, the child blocks when it writes.
@@ -127,9 +127,9 @@ fn children_cpu_s() -> Result<f64, Box<dyn Error>> {
     Ok(seconds(usage.user_time()) + seconds(usage.system_time()))
 }
 
-#[expect(clippy::cast_precision_loss, reason = "2^53 seconds and microseconds are enough")]
+#[expect(clippy::cast_precision_loss, reason = "2^53 microseconds are enough")]
 fn seconds(time: TimeVal) -> f64 {
-    time.tv_sec() as f64 + time.tv_usec() as f64 / 1e6
+    time.num_microseconds() as f64 / 1e6
 }
 
 /// A child process that is killed when this handle is dropped.

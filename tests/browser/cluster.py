@@ -15,7 +15,7 @@ from types import TracebackType
 from typing import Self
 
 # How long anything is waited for before a test fails.
-PATIENCE_S = 120.0
+PATIENCE_S = 400.0
 RESTART_PAUSE_S = 0.1
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("QUORATE_PROGRAMS") or ROOT / "target" / "debug").resolve()

@@ -1,10 +1,7 @@
 //! Tests coordinator groups: jobs continue while any minority of the coordinators is killed, hangs or loses
 //! its disk.
 
-use std::{
-    fs,
-    time::{SystemTime, UNIX_EPOCH},
-};
+use std::fs;
 
 use quorate_tests::{
     group::{CoordinatorGroup, write_checks},
@@ -129,7 +126,7 @@ fn with_clocks_an_hour_apart_jobs_finish_and_ledger_times_never_decrease() {
     let lines = exported.lines().map(|line| serde_json::from_str::<Value>(line).expect("an object"));
     let times: Vec<u64> = lines.filter_map(|line| line["entry"]["at_ms"].as_u64()).collect();
     assert!(times.len() > 300 && times.is_sorted(), "{times:?}");
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_millis();
+    let now = std::time::UNIX_EPOCH.elapsed().expect("after 1970").as_millis();
     assert!(times.last().is_some_and(|last| u128::from(*last) > now + 3_000_000), "no clock was ahead");
 }
 

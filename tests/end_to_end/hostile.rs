@@ -77,6 +77,7 @@ impl Intruder {
     }
 
     /// Reads until the control stream ends, and returns whether it ended cleanly.
+    #[cfg(target_os = "linux")]
     async fn wait_for_end(mut self) -> bool {
         let next = self.control.reader.next::<wire::message::CoordinatorMessage>();
         let mut next = tokio::time::timeout(TIMEOUT, next).await;

@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use quorate_tests::{
     cluster::{Cluster, ResultFiles, WorkerSpec, last_json},
     poll::Polling,
-    process::{Process, command, printed, run, succeeds, until},
+    process::{Process, command, printed, run, until},
 };
 
 /// A program that copies its input to its output.
@@ -253,7 +253,7 @@ fn sandboxes_end_with_their_worker() {
     let endless =
         "(module (memory (export \"memory\") 1) (func (export \"_start\") (loop $again (br $again))))";
     job(&cluster, endless, "first = 1\nlast = 2\ninstructions = 100_000_000_000_000\n");
-    succeeds(&cluster.run_client(&["submit", "--detach", "own.toml"]));
+    quorate_tests::process::succeeds(&cluster.run_client(&["submit", "--detach", "own.toml"]));
     // A worker's second sandbox starts once the program is compiled.
     let sandboxes =
         until(|| workers.iter().flat_map(Process::children).collect::<Vec<_>>(), |all| all.len() == 4);

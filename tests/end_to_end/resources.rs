@@ -1,10 +1,13 @@
 //! Tests a worker's resources: a task must fit in memory before it starts, and a cancelled task must not
 //! block the compute threads.
 
+#[cfg(target_os = "linux")]
 use std::process::Command;
 
+use quorate_tests::cluster::{Cluster, WorkerSpec};
+#[cfg(target_os = "linux")]
 use quorate_tests::{
-    cluster::{Cluster, WorkerSpec, last_json},
+    cluster::last_json,
     process::{Process, command, run},
 };
 

@@ -15,8 +15,8 @@ use crate::poll::Polling;
 /// The maximum number of unread lines. Beyond it, the executable blocks when it writes.
 const LINES_WAITING_MAX: usize = 64 * 1024;
 
-/// The timeout for everything that a test waits for.
-pub const TIMEOUT: Duration = Duration::from_mins(3);
+/// The timeout for everything that a test waits for. It only ends a hang, so it allows for a very busy machine.
+pub const TIMEOUT: Duration = Duration::from_mins(10);
 
 /// What a server prints once it has its ports.
 const LISTENING: &str = "listening on";

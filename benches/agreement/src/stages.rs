@@ -111,8 +111,8 @@ fn cpu_us() -> f64 {
 
 #[cfg(unix)]
 #[expect(clippy::cast_precision_loss, reason = "seconds and microseconds of CPU time are far below 2^53")]
-fn to_f64(time: i64) -> f64 {
-    time as f64
+fn to_f64(time: impl Into<i64>) -> f64 {
+    time.into() as f64
 }
 
 /// A vote on single checks without a network.

@@ -127,7 +127,8 @@ impl Drop for PoolClaim {
 #[cfg(target_os = "linux")]
 type OsThreadId = rustix::process::Pid;
 #[cfg(not(target_os = "linux"))]
-type OsThreadId = ();
+#[derive(Debug, Clone, Copy)]
+struct OsThreadId;
 
 #[cfg(target_os = "linux")]
 fn this_thread() -> OsThreadId {
@@ -135,7 +136,9 @@ fn this_thread() -> OsThreadId {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn this_thread() -> OsThreadId {}
+fn this_thread() -> OsThreadId {
+    OsThreadId
+}
 
 /// Gives a thread the lowest priority. On Linux, priorities are per thread.
 #[cfg(target_os = "linux")]

@@ -36,6 +36,7 @@ struct DirectState {
 
 /// A second descriptor of the file, opened for direct writes, and a buffer with space to align one write.
 #[derive(Debug)]
+#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux has direct writes"))]
 struct DirectWriter {
     file: File,
     buffer: Vec<u8>,
@@ -89,6 +90,7 @@ impl DirectWriter {
     }
 
     #[cfg(not(target_os = "linux"))]
+    #[expect(clippy::unused_self, reason = "as on Linux")]
     fn write(&mut self, _: u64, _: &[u8]) -> io::Result<()> {
         Err(io::ErrorKind::InvalidInput.into())
     }

@@ -164,6 +164,7 @@ impl<'m> ReducedSeries<'m> {
     }
 
     #[cfg(not(target_arch = "x86_64"))]
+    #[expect(clippy::unused_self, reason = "as on x86")]
     fn by_vectors(&self, first: u64, _: u64) -> (RangeResidues, u64) {
         (RangeResidues::EMPTY, first)
     }

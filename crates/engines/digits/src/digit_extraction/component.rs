@@ -5,6 +5,7 @@ use job::hex_digits::{HexTerms, SeriesComponent};
 
 /// The smallest odd part of a denominator for which `head_bits` returns 6. From here on, 2^63 is safely below
 /// 2^51 times the odd part.
+#[cfg(target_arch = "x86_64")]
 const SIX_BITS_FROM: u64 = 1 << 14;
 
 /// One component of a task whose [`HexTerms::check`] has passed.
@@ -57,6 +58,7 @@ impl ComponentTerms {
 
     /// The number of leading exponent bits that one reduction in doubles can handle, for terms from `first`
     /// on. With h the value of these bits, `2^h` must be below 2^51 times the odd part of the denominator.
+    #[cfg(target_arch = "x86_64")]
     pub(super) fn head_bits(&self, first: u64) -> u32 {
         // If `start` has fewer factors of two than `step`, all denominators have equally many.
         let has_constant_twos = self.start.trailing_zeros() < self.step.trailing_zeros();

@@ -167,15 +167,13 @@ fn sum_chunk(
     let (terms, tail) = ComponentTerms::new(task, component);
     let tail = tail.clamp(first, end);
     let mut sums = ParitySums::default();
-    let mut next = first;
-    #[cfg(target_arch = "x86_64")]
-    if next < tail {
-        next = match path {
-            HexSumPath::Ifma => ifma::add_terms(&terms, next, tail, &mut sums),
-            HexSumPath::Avx2 => fma::add_terms(&terms, next, tail, &mut sums),
-            HexSumPath::Scalar => next,
-        };
-    }
+    let next = match path {
+        #[cfg(target_arch = "x86_64")]
+        HexSumPath::Ifma if first < tail => ifma::add_terms(&terms, first, tail, &mut sums),
+        #[cfg(target_arch = "x86_64")]
+        HexSumPath::Avx2 if first < tail => fma::add_terms(&terms, first, tail, &mut sums),
+        _ => first,
+    };
     if next < tail {
         scalar::add_terms(&terms, next, tail, &mut sums);
     }
