@@ -312,7 +312,7 @@ async fn handle_request(
             let progress = shared.progress.clone();
             let source = standby::StandbySource { ledger, progress, outcomes: Arc::clone(&shared.outcomes) };
             let followed = standby::follow(stream, copy, awaited_bytes, connection, source).await;
-            if followed.is_err() {
+            if !matches!(followed, Ok(()) | Err(ClientRequestError::Refused(_))) {
                 // The client would take a clean end of the stream to mean that the request is not supported.
                 stream.writer.reset();
             }
