@@ -75,7 +75,9 @@ test-packages: packages ## try the wheel, and (as root) the Debian package, the 
 
 WITH_LINTS := RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/scripts/rustc-with-lints"
 TEST_WHEELS := $(TARGET)/test-wheels
-TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/debug" PYTHONPYCACHEPREFIX="$(abspath $(TARGET))/tmp/pycache" \
+# Python must be allowed to fill its cache, or each test would compile the standard library anew.
+TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/debug" \
+	PYTHONDONTWRITEBYTECODE= PYTHONPYCACHEPREFIX="$(abspath $(TARGET))/tmp/pycache" \
 	QUORATE_CODE_CACHE="$(abspath $(TARGET))/tmp/code-cache" \
 	PYTHONPATH="$(CURDIR)/tests/browser:$(CURDIR)/clients/python/src:$(CURDIR)/examples/tests"
 RUN_TESTS := $(TEST_ENVIRONMENT) python3 scripts/run_tests.py \

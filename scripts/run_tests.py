@@ -32,7 +32,7 @@ LONG_SUITES = ["kernels", "simulation", "end_to_end", "house", "certificate", "g
 PROCESSES_PER_CORE = 3
 LONG_PROCESSES_PER_CORE = 2
 # A process that runs longer is taken to hang, and killed.
-TIMEOUT_S = 45 * 60
+TIMEOUT_S = 30 * 60
 LONG_TIMEOUT_S = 4 * 60 * 60
 SLOWEST_LISTED = 10
 # Some versions of Python exit with this code when the only test is skipped.

@@ -184,7 +184,8 @@ class Units(unittest.TestCase):
         self.browser.press(TAB)
         self.assertTrue(self.browser.run("return document.activeElement.matches('#faulty-units *')"))
         self.browser.run("document.querySelector('.map a').focus()")
-        self.browser.press(ENTER)
+        # A map without the focus returns to its first worker whenever it is drawn again.
+        self.browser.press(END + ENTER)
         self.browser.wait(says("#worker-state", f"there is no worker `{key_of(249)}`"))
 
     def test_units_that_are_unknown_are_not_good_news(self) -> None:

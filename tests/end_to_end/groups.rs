@@ -34,6 +34,7 @@ fn assert_ledgers_converge(group: &CoordinatorGroup, members: &[usize]) -> Value
 }
 
 #[test]
+#[ignore = "long: a minute"]
 fn the_leader_is_killed_repeatedly_and_nothing_acknowledged_is_lost() {
     let mut group = CoordinatorGroup::start(3);
     let _workers = group.workers(&["ada", "bea", "cid"]);

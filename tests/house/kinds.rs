@@ -90,8 +90,9 @@ fn the_traits_name_no_kind() {
     let mut violations = Vec::new();
     for source in files {
         for mention in source.non_test_mentions() {
-            let mut names = mention.path.split("::");
-            if mention.path.contains("::") && names.any(|name| kinds.contains(name)) {
+            // The first name is a crate, and the engine `digits` shares its name with a kind.
+            let mut names = mention.path.split("::").skip(1);
+            if names.any(|name| kinds.contains(name)) {
                 let message =
                     format!("`{}` belongs to one kind; use a type that any kind can fill in", mention.path);
                 violations.push(LintViolation::new(&source.file, mention.line, message));

@@ -60,15 +60,15 @@ class ArmWorker(unittest.TestCase):
         command = [X86 / "coordinator", *arguments]
         return subprocess.run(command, cwd=self.folder, env=self.environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
 
-    def agree(self, text, conclusion):
+    def agree(self, text, conclusion, policy=""):
         """Returns the folder of the results."""
-        (self.folder / "job.toml").write_text(text + UNANIMOUS)
+        (self.folder / "job.toml").write_text(text + UNANIMOUS + policy)
         results = Path(tempfile.mkdtemp(dir=self.folder)) / "results"
         done = self.client("submit", "job.toml", "--out", results)
         printed = done.stdout + done.stderr + (self.folder / "arm.log").read_text()
         self.assertTrue((results / "report.json").exists(), printed)
         report = json.loads((results / "report.json").read_text())
-        self.assertEqual((report["state"], report["dissenters"], report["conclusion"]["kind"]), ("reconciled", [], conclusion), printed)
+        self.assertEqual((report["accepted"], report["dissenters"], report["conclusion"]["kind"]), (report["tasks"], [], conclusion), printed)
         return results
 
     def test_digits_and_a_file_of_them(self):
@@ -77,7 +77,7 @@ class ArmWorker(unittest.TestCase):
         self.agree(job("digits", 'constant = "pi"\nclaim = "pi.txt"\nmethod = "window"'), "holds")
 
     def test_series(self):
-        self.agree(ready_made("pi-series"), "value")
+        self.agree(ready_made("pi-series"), "value", 'distinct = ["formula"]')
 
     def test_hexadecimal_digits(self):
         self.agree(job("hex-digits", 'constant = "pi"\nafter = 100_000\ndigits = 32'), "value")
