@@ -152,12 +152,18 @@ def run(batch: Batch) -> Result:
     return Result(batch, exit_code, output, seconds, usage.ru_utime + usage.ru_stime, {} if exit_code else skips)
 
 
+def print_failure(result: Result) -> None:
+    print(f"\n---- {result.batch.suite} failed with exit code {result.exit_code} ----\n{result.output}")
+
+
 def print_result(result: Result) -> None:
     for test, seconds in result.seconds.items():
         word = "FAILED" if result.exit_code else "skip" if test in result.skips else "ok"
         print(f"{word:6} {seconds:6.1f} s  {result.batch.suite} {test}")
     for notice in re.findall("NOTICE: .*", result.output):
         print(notice)
+    if result.exit_code:
+        print_failure(result)
     sys.stdout.flush()
 
 
@@ -190,10 +196,10 @@ def is_expected(reason: str) -> bool:
 
 
 def summarise(results: list[Result], skipped_checks: list[str]) -> bool:
-    """Prints the failures, the skips and the counts. Returns whether the run has succeeded."""
+    """Repeats the failures, and prints the skips and the counts. Returns whether the run has succeeded."""
     failures = [result for result in results if result.exit_code]
     for result in failures:
-        print(f"\n---- {result.batch.suite} failed with exit code {result.exit_code} ----\n{result.output}")
+        print_failure(result)
     skips = [f"{result.batch.suite} {test}: {reason}" for result in results for test, reason in result.skips.items()]
     failed = sum(len(result.batch.tests) for result in failures)
     passed = sum(len(result.batch.tests) for result in results) - failed - len(skips)
