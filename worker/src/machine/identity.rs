@@ -8,10 +8,10 @@ use std::{
     fs,
     hash::{BuildHasher, RandomState},
     path::Path,
-    process::Command,
     sync::LazyLock,
 };
 
+use arithmetic::cpu::macos;
 use wire::codec;
 
 /// The `addr_assign_type` of a network card whose address is its permanent one.
@@ -39,7 +39,7 @@ impl MachineIdentity {
         let names = ["proc/sys/kernel/hostname", "etc/machine-id"].map(|path| read(&root.join(path)));
         let hardware = hardware_ids(root);
         let boot = read(&root.join("proc/sys/kernel/random/boot_id"))
-            .or_else(|| output_on_macos("/usr/sbin/sysctl", &["-n", "kern.bootsessionuuid"]))
+            .or_else(|| macos::sysctl("kern.bootsessionuuid"))
             // Without a boot id, each process counts as a machine.
             .unwrap_or_else(|| RandomState::new().hash_one(0).to_string());
         let hash = |boot: Option<&str>| {
@@ -60,21 +60,13 @@ fn hardware_ids(root: &Path) -> Vec<String> {
     };
     let mut ids: Vec<String> = cards.filter_map(|card| address(&card)).collect();
     let platform =
-        output_on_macos("/usr/sbin/ioreg", &["-rd1", "-c", "IOPlatformExpertDevice"]).unwrap_or_default();
+        macos::output("/usr/sbin/ioreg", &["-rd1", "-c", "IOPlatformExpertDevice"]).unwrap_or_default();
     ids.extend(platform.lines().filter(|line| line.contains("IOPlatformUUID")).map(str::to_owned));
     ids.sort();
     ids
 }
 
 fn read(path: &Path) -> Option<String> {
-    non_empty(&fs::read(path).ok()?)
-}
-
-pub(super) fn output_on_macos(program: &str, arguments: &[&str]) -> Option<String> {
-    let output = cfg!(target_os = "macos").then(|| Command::new(program).args(arguments).output())?;
-    non_empty(&output.ok()?.stdout)
-}
-
-fn non_empty(bytes: &[u8]) -> Option<String> {
-    Some(String::from_utf8_lossy(bytes).trim().to_owned()).filter(|text| !text.is_empty())
+    let bytes = fs::read(path).ok()?;
+    Some(String::from_utf8_lossy(&bytes).trim().to_owned()).filter(|text| !text.is_empty())
 }

@@ -18,15 +18,12 @@ use std::{
     time::Duration,
 };
 
-use arithmetic::control::Control;
+use arithmetic::{control::Control, cpu::macos};
 use compute::engine::EXPRESSION_BYTES;
 use screening::machine::cgroups::cgroup_directories;
 use wire::memory::TooLarge;
 
-use super::{
-    identity::output_on_macos,
-    process_limits::{self, ProcessLimit, ProcessLimits},
-};
+use super::process_limits::{self, ProcessLimit, ProcessLimits};
 
 /// How often a task that waits for memory retries and checks for cancellation.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -43,8 +40,7 @@ static MEMORY: MemoryBudget = MemoryBudget { state: Mutex::new(ReservedMemory { 
 static ADDRESS_SPACE: LazyLock<Option<u64>> = LazyLock::new(|| address_space().map(|bound| bound.free));
 
 /// The installed memory, on a Mac. Tasks may reserve all of it, because macOS compresses and swaps out what others use.
-static MAC_MEMORY_BYTES: LazyLock<Option<u64>> =
-    LazyLock::new(|| output_on_macos("/usr/sbin/sysctl", &["-n", "hw.memsize"])?.parse().ok());
+static MAC_MEMORY_BYTES: LazyLock<Option<u64>> = LazyLock::new(|| macos::sysctl("hw.memsize")?.parse().ok());
 
 #[derive(Debug)]
 struct MemoryBudget {

@@ -1,8 +1,10 @@
 //! Determines the CPU name that ballots record as their device.
 
-use std::{env::consts::ARCH, fs, process::Command, sync::OnceLock};
+use std::{env::consts::ARCH, fs, sync::OnceLock};
 
 use wire::limits::NAME_BYTES_MAX;
+
+use super::macos;
 
 /// Returns the CPU model if the system reports one, and otherwise the architecture. The name is cached,
 /// because every ballot needs it.
@@ -13,7 +15,7 @@ pub fn cpu_name() -> String {
 
 fn read_cpu_name() -> String {
     let model = if cfg!(target_os = "macos") {
-        model_of_mac()
+        macos::sysctl("machdep.cpu.brand_string").and_then(|name| with_single_spaces(&name))
     } else {
         fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| model_name(&text))
     };
@@ -21,11 +23,6 @@ fn read_cpu_name() -> String {
     name.retain(|character| !character.is_control());
     name.truncate(name.floor_char_boundary(NAME_BYTES_MAX));
     name
-}
-
-fn model_of_mac() -> Option<String> {
-    let output = Command::new("/usr/sbin/sysctl").args(["-n", "machdep.cpu.brand_string"]).output().ok()?;
-    with_single_spaces(&String::from_utf8_lossy(&output.stdout))
 }
 
 /// Finds the model in the contents of `/proc/cpuinfo`. ARM's kernels give numbers in place of a name.
