@@ -145,11 +145,13 @@ check: format-check clippy doc optional-checks python javascript ## formatting, 
 format-check:
 	$(CARGO) fmt --all --check || ! scripts/lints-are-errors
 
+LINTS = $$(scripts/lints-are-errors && echo -Dwarnings || echo --cap-lints=warn)
+
 clippy:
-	$(CARGO) clippy --workspace --all-targets --locked $(GMP) -- -D warnings
+	$(CARGO) clippy --workspace --all-targets --locked $(GMP) -- $(LINTS)
 
 doc:
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --locked $(GMP)
+	RUSTDOCFLAGS="$(LINTS)" $(CARGO) doc --workspace --no-deps --locked $(GMP)
 
 # ruff reads all Python except the peers of the benchmarks; mypy reads the sources among it, and all of examples/.
 python:
