@@ -106,9 +106,14 @@ fn may_be_integer(operand: &str) -> bool {
 /// negative number.
 fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
     let is_expression = |text: &str| parse(text.trim()).is_ok();
+    // The current run of white space. Finding its ends anew for each blank would take quadratic time.
+    let mut run = 0..0;
     let gaps = text.match_indices(['\t', ' ']).filter_map(|(at, gap)| {
-        let left = text[..at].trim_end();
-        let right = text[at..].trim_start();
+        if !run.contains(&at) {
+            run = text[..at].trim_end().len()..text.len() - text[at..].trim_start().len();
+        }
+        let left = &text[..run.start];
+        let right = &text[run.end..];
         let is_tab = gap == "\t";
         let is_negative = right.starts_with('-') && !right[1..].starts_with([' ', '\t']);
         let starts_operand = right.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '(');

@@ -241,7 +241,7 @@ fn unknown_name_remedy(text: &str, bound: &[&str], span: &Range<usize>) -> Optio
     }
     let rest = &text[span.end..];
     if let Some(member) = rest.strip_prefix('.').filter(|member| word_at(member, 0).is_some()) {
-        return Some(format!("leave out `{word}.`, and write `{}`", shortened(member)));
+        return Some(format!("leave out `{}.`, and write `{}`", shortened(word), shortened(member)));
     }
     let subject = rest.trim_end_matches(['?', ' ']).trim_end_matches(" number").strip_suffix(" prime");
     if let Some(subject) = subject.filter(|_| word.eq_ignore_ascii_case("is")) {
