@@ -1,15 +1,13 @@
 //! Adds up a block of squares.
 
+use arithmetic::control::Control;
 use job::{
     outcome::Outcome,
     squares::{BlockSum, SquareBlock},
 };
 use wire::formula::Formula;
 
-use crate::{
-    control::Control,
-    kinds::traits::{ComputeKind, EngineError},
-};
+use crate::kinds::traits::{ComputeKind, EngineError};
 
 impl ComputeKind for SquareBlock {
     fn compute(&self, _formula: Formula, control: &Control) -> Result<Outcome, EngineError> {
