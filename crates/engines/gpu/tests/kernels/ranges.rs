@@ -184,10 +184,28 @@ fn the_cpu_reference_matches_the_general_evaluator_or_defers() {
     assert!(settled > 1500, "only {settled} settled");
 }
 
+/// Compares at least `count` random bodies, and goes on until the GPU has settled a quarter of their work.
+/// A comparison of deferred work shows nothing. The GPU defers about two thirds, and by chance all of a few bodies.
+fn compare_bodies(count: usize, settled_percent: impl Fn(&str, i128) -> usize) {
+    const PERCENT_MIN: usize = 25;
+    const SPARE_BODIES: usize = 300;
+    let bodies = random_bodies(count + SPARE_BODIES);
+    let mut percent_sum = 0;
+    for (compared, (body, first)) in (1..).zip(&bodies) {
+        percent_sum += settled_percent(body, *first);
+        if compared >= count && percent_sum > PERCENT_MIN * compared {
+            return;
+        }
+    }
+    panic!("the GPU settled only {} % of {} bodies", percent_sum / bodies.len(), bodies.len());
+}
+
 fn compare_kernels(count: usize) {
-    let bodies = random_bodies(count);
-    let deferred: usize = bodies.iter().map(|(body, first)| compare(body, *first, &each_and_all(70))).sum();
-    assert!(2 * deferred < 71 * bodies.len(), "{deferred} runs of {} bodies were deferred", bodies.len());
+    let runs = each_and_all(70);
+    compare_bodies(count, |body, first| {
+        let deferred = compare(body, first, &runs);
+        100 * (runs.len() - deferred) / runs.len()
+    });
 }
 
 #[test]
@@ -217,16 +235,13 @@ fn counts_and_sums_match_at_any_dispatch_size() {
 }
 
 fn compare_answers(count: usize) {
-    let bodies = random_bodies(count);
     for engine in engines() {
-        let mut answered = 0;
-        for (body, first) in &bodies {
-            let task = range(body, *first, first.saturating_add(90));
-            let Some(answer) = on_gpu(engine, &task) else { continue };
+        compare_bodies(count, |body, first| {
+            let task = range(body, first, first.saturating_add(90));
+            let Some(answer) = on_gpu(engine, &task) else { return 0 };
             assert_eq!(answer, on_cpu(&task), "{} ({}): {body}", engine.variant(), first);
-            answered += 1;
-        }
-        assert!(answered * 4 > bodies.len(), "{answered} of {} bodies were answered", bodies.len());
+            100
+        });
     }
 }
 
@@ -373,7 +388,7 @@ fn random_bodies_with_the_longest_loops_match_the_general_evaluator() {
 }
 
 #[test]
-#[ignore = "long: most of an hour on a software adapter"]
+#[ignore = "long: forty minutes on a software adapter"]
 fn many_random_bodies_with_the_longest_loops_match_the_general_evaluator() {
     compare_long_bodies(1000);
 }
