@@ -136,7 +136,8 @@ impl LedgerError {
             redb::Error::Io(source) if is_truncated(&source) => {
                 Self::damaged(path, format!("it ends too early, or its lengths are wrong ({source})"))
             }
-            redb::Error::Io(source) => Self::Io { action, path: path.to_owned(), source },
+            // Our own storage backend wraps its errors in I/O errors.
+            redb::Error::Io(source) => source.downcast().unwrap_or_else(Self::io(action, path)),
             redb::Error::DatabaseAlreadyOpen => Self::InUse { path: path.to_owned() },
             redb::Error::PreviousIo | redb::Error::DatabaseClosed => Self::Stopped { path: path.to_owned() },
             redb::Error::Corrupted(what) => Self::damaged(path, what),

@@ -28,7 +28,7 @@ impl ArchiveFile {
 
     pub(crate) fn open(recorded: &Path, ledger: &Path) -> Result<Self, LedgerError> {
         let path = Self::find(recorded, ledger)?;
-        let database = OpenDatabase::open(Overlay::open(&path)?, &path)?;
+        let database = OpenDatabase::open_overlay(Overlay::open(&path)?, &path)?;
         Ok(Self { transaction: database.begin_read()?, _database: database, path })
     }
 

@@ -1,9 +1,9 @@
 //! Wraps the redb database so that a damaged file causes an error instead of a panic.
 //!
-//! Closing a database also writes to it, to release free pages. If a flipped bit has damaged the free list,
-//! redb panics on drop. That panic must not crash the coordinator either.
+//! Closing a database also commits to it, to release free pages, so redb may panic on drop too.
 
 use std::{
+    panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     path::{Path, PathBuf},
     sync::Once,
 };
@@ -11,6 +11,7 @@ use std::{
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend, WriteTransaction};
 use tracing::{error, warn};
 
+use super::overlay::Overlay;
 use crate::error::{LedgerError, guarded};
 
 /// The size of the database's page cache.
@@ -21,6 +22,8 @@ pub(crate) struct OpenDatabase {
     /// `Some` until drop.
     database: Option<Database>,
     path: PathBuf,
+    /// Whether writes go to memory only, so that closing need not commit.
+    is_overlay: bool,
 }
 
 impl OpenDatabase {
@@ -37,7 +40,20 @@ impl OpenDatabase {
             warned.call_once(|| warn!("{shown} was not closed cleanly; reading all of it"));
         });
         let open = || builder.create_with_backend(backend).map_err(LedgerError::database("open", path));
-        Ok(Self { database: Some(guarded(path, open)?), path: path.to_owned() })
+        Ok(Self { database: Some(guarded(path, open)?), path: path.to_owned(), is_overlay: false })
+    }
+
+    /// Opens a database without changing its file. Its free lists may be damaged.
+    ///
+    /// # Errors
+    /// As [`OpenDatabase::open`].
+    pub(crate) fn open_overlay(
+        overlay: Overlay<impl StorageBackend>,
+        path: &Path,
+    ) -> Result<Self, LedgerError> {
+        let mut opened = Self::open(overlay, path)?;
+        opened.is_overlay = true;
+        Ok(opened)
     }
 
     /// Begins a read transaction on the last commit.
@@ -88,7 +104,10 @@ impl OpenDatabase {
 
 impl Drop for OpenDatabase {
     fn drop(&mut self) {
-        let database = self.database.take();
+        let Some(database) = self.database.take() else { return };
+        if self.is_overlay {
+            return close_without_commit(database);
+        }
         let closed = guarded(&self.path, move || {
             drop(database);
             Ok(())
@@ -97,4 +116,12 @@ impl Drop for OpenDatabase {
             error!(%error, "the ledger was not closed cleanly");
         }
     }
+}
+
+/// redb omits its closing commit only while the thread unwinds. `resume_unwind` prints nothing.
+fn close_without_commit(database: Database) {
+    let _ = catch_unwind(AssertUnwindSafe(move || {
+        let _dropped_by_unwinding = database;
+        resume_unwind(Box::new(()));
+    }));
 }

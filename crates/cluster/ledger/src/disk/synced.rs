@@ -24,7 +24,7 @@ use std::{
 use redb::{BackendError, StorageBackend};
 use tracing::{info, warn};
 
-use super::{database::OpenDatabase, mark::MarkFile, overlay::Overlay};
+use super::{database::OpenDatabase, free_lists, mark::MarkFile, overlay::Overlay};
 
 /// The size of redb's header with its two commit slots, which changes with every commit.
 const HEADER_BYTES: usize = 320;
@@ -50,7 +50,7 @@ impl SyncedFile {
     }
 
     /// Makes sure that the disk matches the page cache. If that is in doubt, blocks while the whole file is
-    /// rewritten.
+    /// rewritten. Then verifies the free lists, which must also happen under redb's lock and before its first write.
     fn ensure_durable(&self) -> io::Result<()> {
         if self.is_durable.load(Ordering::Acquire) {
             return Ok(());
@@ -58,6 +58,8 @@ impl SyncedFile {
         let _lock = self.rewrite_lock.lock().unwrap_or_else(PoisonError::into_inner);
         if !self.is_durable.load(Ordering::Acquire) {
             self.rewrite_if_in_doubt()?;
+            let overlay = Overlay::over(BorrowedFile(Arc::clone(&self.file)))?;
+            free_lists::verify(overlay, &self.path).map_err(io::Error::other)?;
             self.is_durable.store(true, Ordering::Release);
         }
         Ok(())
@@ -92,7 +94,7 @@ impl SyncedFile {
     }
 }
 
-fn read_header(file: &dyn StorageBackend) -> io::Result<Vec<u8>> {
+pub(super) fn read_header(file: &dyn StorageBackend) -> io::Result<Vec<u8>> {
     let length = usize::try_from(file.len()?).unwrap_or(usize::MAX).min(HEADER_BYTES);
     let mut header = vec![0; length];
     file.read(0, &mut header)?;
@@ -105,7 +107,7 @@ fn is_header_corrupt(file: &Arc<dyn StorageBackend>, known: &[u8], path: &Path) 
     let opens = |header: &[u8]| {
         let overlay = Overlay::over(BorrowedFile(Arc::clone(file)));
         let overlay = overlay.and_then(|overlay| overlay.write(0, header).map(|()| overlay));
-        overlay.is_ok_and(|overlay| OpenDatabase::open(overlay, path).is_ok())
+        overlay.is_ok_and(|overlay| OpenDatabase::open_overlay(overlay, path).is_ok())
     };
     !opens(&[]) && opens(known)
 }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use redb::StorageBackend;
+use tracing::warn;
 use wire::{head::SignedHead, identity::SecretKey};
 
 use super::{
@@ -16,6 +17,7 @@ use crate::{
     disk::{
         attached_files::AttachedFiles,
         database::OpenDatabase,
+        free_lists,
         mark::{HeadMark, MarkFile},
         overlay::Overlay,
     },
@@ -48,7 +50,7 @@ impl LedgerReader {
         Ok((reader, acknowledged))
     }
 
-    /// Like [`LedgerReader::open`], but fails if a coordinator would refuse the ledger.
+    /// Like [`LedgerReader::open`], but fails if a coordinator would refuse the ledger's content.
     ///
     /// # Errors
     /// As [`LedgerReader::open`], or if the ledger is damaged, has lost entries or has another version.
@@ -92,12 +94,17 @@ impl LedgerReader {
 
 /// Opens a database without modifying it. If a power cut has corrupted its header, uses the copy in the mark.
 fn open_read_only(path: &Path, mark_path: &Path) -> Result<OpenDatabase, LedgerError> {
-    let opened = OpenDatabase::open(Overlay::open(path)?, path);
+    let opened = OpenDatabase::open_overlay(Overlay::open(path)?, path);
+    if opened.is_ok()
+        && let Err(error) = free_lists::verify(Overlay::open(path)?, path)
+    {
+        warn!(%error, "a coordinator will refuse this ledger; `coordinator backup` makes a copy with new lists");
+    }
     let with_marked_header = || {
         let mark = MarkFile::open(Overlay::open(mark_path).ok()?, mark_path).ok()?;
         let overlay = Overlay::open(path).ok()?;
         overlay.write(0, &mark.header().ok()??).ok()?;
-        OpenDatabase::open(overlay, path).ok()
+        OpenDatabase::open_overlay(overlay, path).ok()
     };
     opened.or_else(|error| {
         if matches!(error, LedgerError::Damaged { .. }) {

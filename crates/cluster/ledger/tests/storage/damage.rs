@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use ledger::{DATABASE_FILE, Durability, HEAD_FILE, Ledger, LedgerBatch, LedgerError};
+use ledger::{DATABASE_FILE, Durability, HEAD_FILE, Ledger, LedgerBatch, LedgerError, LedgerReader};
 use record::ledger::Entry;
 use wire::head::SignedHead;
 
@@ -232,6 +232,33 @@ fn an_old_copy_of_the_database_is_refused_and_a_newer_one_is_taken() {
     fs::remove_file(&head).expect("a file");
     let error = on_disk(folder.path()).expect_err("the mark is missing");
     assert!(matches!(error, LedgerError::MarkLost { .. }), "{error}");
+}
+
+#[test]
+fn damaged_lists_of_free_pages_are_refused_and_a_copy_replaces_them() {
+    let intact = intact_ledger(true);
+    let mut replaced = 0;
+    // The first byte of a page gives its type.
+    for at in (0..intact.files[0].len()).step_by(4096).filter(|at| intact.files[0][*at] != 0) {
+        let mut files = intact.files.clone();
+        files[0][at] ^= 8;
+        let opened = open(&FakeDisk::with_files(files.clone()));
+        if !opened.is_err_and(|error| error.to_string().contains("its lists of free pages")) {
+            continue;
+        }
+        let folder = tempfile::tempdir().expect("a folder");
+        let database = folder.path().join(DATABASE_FILE);
+        fs::write(&database, &files[0]).expect("a file");
+        fs::write(folder.path().join(HEAD_FILE), &files[1]).expect("a file");
+        // The database cannot be opened without some of these pages.
+        let Ok(reader) = LedgerReader::open_checked(folder.path()) else { continue };
+        fs::remove_file(&database).expect("a file");
+        reader.copy_to(fs::File::create_new(&database).expect("a file")).expect("the entries are intact");
+        drop(reader);
+        assert_eq!(on_disk(folder.path()).expect("an intact copy").head(), intact.head, "byte {at}");
+        replaced += 1;
+    }
+    assert!(replaced > 0, "no damage to the lists was found");
 }
 
 #[test]

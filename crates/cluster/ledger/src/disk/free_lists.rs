@@ -1,0 +1,66 @@
+//! Verifies the checksums of redb's own tables, which list the free pages of the database.
+//!
+//! Our digests do not cover these tables, and redb trusts them after a two-phase commit. A flipped bit in them
+//! can make a commit overwrite pages that are in use, or panic in a destructor, which aborts the process.
+//!
+//! redb can only verify a whole file, and a start must not read the whole ledger. So we let it recover an overlay
+//! whose header omits our tables. The header's layout is that of redb's file format 3.
+
+use std::path::Path;
+
+use redb::{Builder, StorageBackend};
+use twox_hash::XxHash3_128;
+
+use super::{overlay::Overlay, synced::read_header};
+use crate::error::{LedgerError, guarded};
+
+const FLAGS_OFFSET: usize = 9;
+const FLAG_SECOND_SLOT_IS_PRIMARY: u8 = 1;
+const FLAG_TWO_PHASE_COMMIT: u8 = 4;
+/// Two commit slots end the header.
+const SLOTS_OFFSET: usize = 64;
+const SLOT_BYTES: usize = 128;
+const SLOT_HAS_USER_TABLES_OFFSET: usize = 1;
+const SLOT_CHECKSUM_OFFSET: usize = 112;
+
+/// Verifies the free lists of the database under `overlay`.
+///
+/// # Errors
+/// If the database is damaged or unreadable.
+pub(crate) fn verify(overlay: Overlay<impl StorageBackend>, path: &Path) -> Result<(), LedgerError> {
+    let header = read_header(&overlay).map_err(LedgerError::io("read", path))?;
+    let Some(header) = without_user_tables(&header) else { return Ok(()) };
+    overlay.write(0, &header).map_err(LedgerError::io("read", path))?;
+    let recover =
+        || Builder::new().create_with_backend(overlay).map(drop).map_err(LedgerError::database("open", path));
+    guarded(path, recover).map_err(|error| match error {
+        LedgerError::Damaged { reason, .. } => {
+            LedgerError::damaged(path, format!("its lists of free pages cannot be verified ({reason})"))
+        }
+        other => other,
+    })
+}
+
+/// Returns a header whose commit lacks our tables and needs recovery. Returns `None` if redb does not trust
+/// `header` anyway: it then verifies the whole file, or refuses it.
+fn without_user_tables(header: &[u8]) -> Option<Vec<u8>> {
+    let (prefix, slots) = header.split_at_checked(SLOTS_OFFSET)?;
+    let flags = prefix[FLAGS_OFFSET];
+    let primary = usize::from(flags & FLAG_SECOND_SLOT_IS_PRIMARY);
+    let (commit, stored_checksum) =
+        slots.chunks_exact(SLOT_BYTES).nth(primary)?.split_at(SLOT_CHECKSUM_OFFSET);
+    if flags & FLAG_TWO_PHASE_COMMIT == 0 || checksum(commit) != stored_checksum {
+        return None;
+    }
+    let mut prefix = prefix.to_vec();
+    prefix[FLAGS_OFFSET] &= !FLAG_TWO_PHASE_COMMIT;
+    let mut slot = commit.to_vec();
+    slot[SLOT_HAS_USER_TABLES_OFFSET] = 0;
+    slot.extend(checksum(&slot));
+    // With the same commit in both slots, the recovery cannot fall back to an older one.
+    Some([prefix, slot.repeat(2)].concat())
+}
+
+fn checksum(commit: &[u8]) -> [u8; 16] {
+    XxHash3_128::oneshot(commit).to_le_bytes()
+}
