@@ -2,7 +2,7 @@
 //! tests.
 //!
 //! Inputs come from a seeded mutator, so the number in a failure message reproduces the input. No input may
-//! cause a panic, exceed the memory bound or, in the long tests, take more than 100 ms of CPU time.
+//! cause a panic, exceed the memory bound or, in the long tests, the bound on CPU time.
 
 mod bounded;
 mod libfuzzer;

@@ -10,8 +10,10 @@ use std::{
 use fuzz::{FuzzResult, FuzzTarget, mutation::Mutator};
 use nix::time::{ClockId, clock_gettime};
 
-/// The maximum CPU time per input in the long tests.
-const TIME_MAX: Duration = Duration::from_millis(100);
+/// In the long tests an input may take this much CPU time, and [`TIME_PER_BYTE_MAX`] more for each byte.
+const FIXED_TIME_MAX: Duration = Duration::from_millis(100);
+/// Enough for linear work in a build for tests, which counts allocations and is hardly optimised.
+const TIME_PER_BYTE_MAX: Duration = Duration::from_micros(10);
 /// The maximum number of input bytes shown in a message.
 const SHOWN_BYTES_MAX: usize = 600;
 
@@ -74,10 +76,12 @@ impl FuzzRunner {
             input.len(),
             shown(input)
         );
-        if self.watches_time && time > TIME_MAX {
+        let time_max =
+            FIXED_TIME_MAX + TIME_PER_BYTE_MAX * u32::try_from(input.len()).expect("inputs are short");
+        if self.watches_time && time > time_max {
             // Measure again to rule out noise: a slow input is slow every time.
             time = (0..3).map(|_| self.measure(which, input).2).fold(time, Duration::min);
-            assert!(time <= TIME_MAX, "{name}, {which} takes {time:?}: {}", shown(input));
+            assert!(time <= time_max, "{name}, {which} takes {time:?}: {}", shown(input));
         }
         (result, bytes, time)
     }
