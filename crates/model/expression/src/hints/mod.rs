@@ -49,7 +49,7 @@ pub(super) fn add_hint(text: &str, bound: &[&str], error: ParseError) -> ParseEr
         return error;
     }
     if let Some(remedy) = names::name_remedy(text, bound, &error) {
-        return ParseError { message: format!("{}; {remedy}", error.message), ..error };
+        return ParseError { message: format!("{}; {}", error.message, bounded(remedy)), ..error };
     }
     if error.cause == ErrorCause::Explained {
         return error;
@@ -61,9 +61,12 @@ pub(super) fn add_hint(text: &str, bound: &[&str], error: ParseError) -> ParseEr
     let hint = numbers::hint(text, &error).or_else(|| if is_header { None } else { others() });
     let Some(Hint { span, remedy }) = hint else { return error };
     let found = shortened(&text[span.clone()]);
-    // A remedy may quote a long number from the input.
-    let remedy = if remedy.len() > REMEDY_BYTES_MAX { shortened(&remedy) } else { remedy };
-    ParseError { message: format!("cannot read `{found}`: {remedy}"), span, ..error }
+    ParseError { message: format!("cannot read `{found}`: {}", bounded(remedy)), span, ..error }
+}
+
+/// A remedy may quote a long name or number from the input.
+fn bounded(remedy: String) -> String {
+    if remedy.len() > REMEDY_BYTES_MAX { shortened(&remedy) } else { remedy }
 }
 
 /// Returns whether `offset` is before the `:` of a `for` or a `find`.

@@ -170,6 +170,12 @@ fn messages_about_long_input_are_short() {
             find_ambiguity(&text).or_else(|| parse(&text).err()).expect("an ambiguity or a parse error");
         assert!(reported.message.len() < 400, "{}", reported.message);
     }
+    for long in ["n".repeat(5000), "7".repeat(5000)] {
+        for pattern in ["@.pi", "math.@", "@ = 3", "@(2)", "2 * 3 @", "is @ prime?", "1,@", "let @ = 1: 2"] {
+            let error = parse(&pattern.replace('@', &long)).expect_err(pattern);
+            assert!(error.message.len() < 400, "{pattern}: {}", error.message);
+        }
+    }
 }
 
 #[test]
@@ -264,17 +270,7 @@ fn only_unambiguous_symbols_are_respelled() {
 #[test]
 fn columns_are_found_after_a_very_long_gap() {
     let gap = " ".repeat(2_000_000);
-    assert_eq!(expression::typed::find_ambiguity(&format!("1{gap}+ 2")), None);
-    let columns = expression::typed::find_ambiguity(&format!("1{gap}\t2")).expect("two columns");
+    assert_eq!(find_ambiguity(&format!("1{gap}+ 2")), None);
+    let columns = find_ambiguity(&format!("1{gap}\t2")).expect("two columns");
     assert_eq!(columns.span.start, 1 + gap.len());
-}
-
-#[test]
-fn no_hint_repeats_a_long_name_or_number_in_full() {
-    for long in ["n".repeat(5000), "7".repeat(5000)] {
-        for pattern in ["@.pi", "math.@", "@ = 3", "@(2)", "2 * 3 @", "is @ prime?", "1,@", "let @ = 1: 2"] {
-            let error = expression::parse(&pattern.replace('@', &long)).expect_err(pattern);
-            assert!(error.message.len() < 400, "{pattern}: {}", error.message);
-        }
-    }
 }
