@@ -32,15 +32,7 @@ impl OpenDatabase {
     /// # Errors
     /// If the database is in use, damaged or unreadable.
     pub(crate) fn open(backend: impl StorageBackend, path: &Path) -> Result<Self, LedgerError> {
-        let mut builder = Builder::new();
-        builder.set_cache_size(CACHE_BYTES);
-        let shown = path.display().to_string();
-        let warned = Once::new();
-        builder.set_repair_callback(move |_| {
-            warned.call_once(|| warn!("{shown} was not closed cleanly; reading all of it"));
-        });
-        let open = || builder.create_with_backend(backend).map_err(LedgerError::database("open", path));
-        Ok(Self { database: Some(guarded(path, open)?), path: path.to_owned(), is_overlay: false })
+        Self::open_as(backend, path, false)
     }
 
     /// Opens a database without changing its file. Its free lists may be damaged.
@@ -51,9 +43,27 @@ impl OpenDatabase {
         overlay: Overlay<impl StorageBackend>,
         path: &Path,
     ) -> Result<Self, LedgerError> {
-        let mut opened = Self::open(overlay, path)?;
-        opened.is_overlay = true;
+        Self::open_as(overlay, path, true)
+    }
+
+    fn open_as(backend: impl StorageBackend, path: &Path, is_overlay: bool) -> Result<Self, LedgerError> {
+        let mut builder = Builder::new();
+        builder.set_cache_size(CACHE_BYTES);
+        let shown = path.display().to_string();
+        let warned = Once::new();
+        builder.set_repair_callback(move |_| {
+            warned.call_once(|| warn!("{shown} was not closed cleanly; reading all of it"));
+        });
+        let open = || builder.create_with_backend(backend).map_err(LedgerError::database("open", path));
+        let opened = Self { database: Some(guarded(path, open)?), path: path.to_owned(), is_overlay };
+        guarded(path, || opened.read_table_definitions())?;
         Ok(opened)
+    }
+
+    /// redb panics at a damaged name or definition of a table. In a write transaction that poisons a lock, so
+    /// that every open table panics again on drop and the process aborts. Here the panic can be caught.
+    fn read_table_definitions(&self) -> Result<(), LedgerError> {
+        self.begin_read()?.list_tables().map(drop).map_err(LedgerError::database("read", &self.path))
     }
 
     /// Begins a read transaction on the last commit.

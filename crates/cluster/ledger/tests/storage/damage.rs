@@ -188,6 +188,18 @@ fn a_flipped_bit_in_each_byte_of_the_header_is_reported_or_harmless() {
 }
 
 #[test]
+fn a_damaged_name_of_a_table_is_refused_before_the_journal_is_replayed() {
+    let intact = intact_ledger(false);
+    let name = b"job names";
+    let mut files = intact.files.clone();
+    for (at, _) in intact.files[0].windows(name.len()).enumerate().filter(|(_, bytes)| bytes == name) {
+        // The name is no longer UTF-8.
+        files[0][at] ^= 0x80;
+    }
+    assert_eq!(fate(&intact, files, "a damaged name"), Fate::Refused);
+}
+
+#[test]
 fn a_ledger_that_ends_early_is_refused() {
     cut(&intact_ledger(true), 997);
     cut(&intact_ledger(false), 997);
@@ -195,11 +207,18 @@ fn a_ledger_that_ends_early_is_refused() {
 
 #[test]
 #[ignore = "long: a flip and a cut at every byte; `cargo test -p quorate-ledger -- --ignored`"]
-fn a_flip_and_a_cut_at_every_byte_are_reported_or_harmless() {
-    for closed in [true, false] {
-        flip(&intact_ledger(closed), 1);
-        cut(&intact_ledger(closed), 1);
-    }
+fn a_flip_and_a_cut_at_every_byte_are_reported_or_harmless_in_a_ledger_that_was_closed() {
+    let intact = intact_ledger(true);
+    flip(&intact, 1);
+    cut(&intact, 1);
+}
+
+#[test]
+#[ignore = "long: a flip and a cut at every byte; `cargo test -p quorate-ledger -- --ignored`"]
+fn a_flip_and_a_cut_at_every_byte_are_reported_or_harmless_in_a_ledger_that_crashed() {
+    let intact = intact_ledger(false);
+    flip(&intact, 1);
+    cut(&intact, 1);
 }
 
 fn on_disk(folder: &Path) -> Result<Ledger, LedgerError> {
