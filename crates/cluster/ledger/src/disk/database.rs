@@ -3,6 +3,7 @@
 //! Closing a database also commits to it, to release free pages, so redb may panic on drop too.
 
 use std::{
+    io,
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     path::{Path, PathBuf},
     sync::Once,
@@ -14,6 +15,8 @@ use tracing::{error, warn};
 use super::overlay::Overlay;
 use crate::error::{LedgerError, guarded};
 
+/// The size of redb's header with its two commit slots, which changes with every commit.
+const HEADER_BYTES: usize = 320;
 /// The size of the database's page cache.
 const CACHE_BYTES: usize = 64 * 1024 * 1024;
 
@@ -126,6 +129,13 @@ impl Drop for OpenDatabase {
             error!(%error, "the ledger was not closed cleanly");
         }
     }
+}
+
+pub(super) fn read_header(file: &dyn StorageBackend) -> io::Result<Vec<u8>> {
+    let length = usize::try_from(file.len()?).unwrap_or(usize::MAX).min(HEADER_BYTES);
+    let mut header = vec![0; length];
+    file.read(0, &mut header)?;
+    Ok(header)
 }
 
 /// redb omits its closing commit only while the thread unwinds. `resume_unwind` prints nothing.

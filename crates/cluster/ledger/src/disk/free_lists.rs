@@ -11,7 +11,7 @@ use std::path::Path;
 use redb::{Builder, StorageBackend};
 use twox_hash::XxHash3_128;
 
-use super::{overlay::Overlay, synced::read_header};
+use super::{database::read_header, overlay::Overlay};
 use crate::error::{LedgerError, guarded};
 
 const FLAGS_OFFSET: usize = 9;

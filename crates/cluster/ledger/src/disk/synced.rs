@@ -24,10 +24,13 @@ use std::{
 use redb::{BackendError, StorageBackend};
 use tracing::{info, warn};
 
-use super::{database::OpenDatabase, free_lists, mark::MarkFile, overlay::Overlay};
+use super::{
+    database::{OpenDatabase, read_header},
+    free_lists,
+    mark::MarkFile,
+    overlay::Overlay,
+};
 
-/// The size of redb's header with its two commit slots, which changes with every commit.
-const HEADER_BYTES: usize = 320;
 /// The chunk size for rewriting the file.
 const CHUNK_BYTES: usize = 1024 * 1024;
 
@@ -92,13 +95,6 @@ impl SyncedFile {
         }
         self.mark.set_header(&header)
     }
-}
-
-pub(super) fn read_header(file: &dyn StorageBackend) -> io::Result<Vec<u8>> {
-    let length = usize::try_from(file.len()?).unwrap_or(usize::MAX).min(HEADER_BYTES);
-    let mut header = vec![0; length];
-    file.read(0, &mut header)?;
-    Ok(header)
 }
 
 /// Returns whether the database opens with the `known` synced header but not with its own. Does not modify
