@@ -39,6 +39,7 @@ SLOWEST_LISTED = 10
 UNITTEST_RAN_NOTHING = 5
 
 RUST_RESULT = re.compile(r"test (\S+)(?: - should panic)? \.\.\. ")
+RUST_FAILURE = re.compile(RUST_RESULT.pattern + "FAILED")
 RUST_OUTPUT = re.compile(r"^---- (\S+) stdout ----$", re.MULTILINE)
 SKIP = re.compile(r"SKIPPED: (.*)|(?:^|\.\.\. )skipped ['\"](.*)['\"]$", re.MULTILINE)
 EXPECTED_SKIPS = Path(__file__).resolve().parents[1] / ".ci" / "expected-skips"
@@ -57,7 +58,7 @@ class Batch:
 
 @dataclass(frozen=True)
 class Result:
-    """How a batch ended. If its process fails, all of its tests count as failed."""
+    """How a batch ended."""
 
     batch: Batch
     exit_code: int
@@ -67,6 +68,7 @@ class Result:
     processor_s: float
     #: The reason of each test that was skipped.
     skips: dict[str, str]
+    failed_tests: list[str]
 
 
 def listed_tests(program: list[str], *flags: str) -> list[str]:
@@ -117,6 +119,12 @@ def skips_in(output: str, tests: list[str]) -> dict[str, str]:
     return {test: found[1] or found[2] for test, text in outputs.items() if (found := SKIP.search(text))}
 
 
+def failures_in(output: str, tests: list[str]) -> list[str]:
+    """Returns the tests that a failed process names. If it names none or has ended early, all count as failed."""
+    named = set(RUST_FAILURE.findall(output)) if "test result: FAILED" in output else set()
+    return [test for test in tests if test in named] or tests
+
+
 def run(batch: Batch) -> Result:
     lines: list[str] = []
     seconds: dict[str, float] = {}
@@ -149,7 +157,9 @@ def run(batch: Batch) -> Result:
     skips = skips_in(output, batch.tests)
     ran_nothing = skips and batch.suite == "python" and process.returncode == UNITTEST_RAN_NOTHING
     exit_code = 0 if ran_nothing else process.returncode
-    return Result(batch, exit_code, output, seconds, usage.ru_utime + usage.ru_stime, {} if exit_code else skips)
+    failed_tests = failures_in(output, batch.tests) if exit_code else []
+    skips = {test: reason for test, reason in skips.items() if test not in failed_tests}
+    return Result(batch, exit_code, output, seconds, usage.ru_utime + usage.ru_stime, skips, failed_tests)
 
 
 def print_failure(result: Result) -> None:
@@ -158,7 +168,7 @@ def print_failure(result: Result) -> None:
 
 def print_result(result: Result) -> None:
     for test, seconds in result.seconds.items():
-        word = "FAILED" if result.exit_code else "skip" if test in result.skips else "ok"
+        word = "FAILED" if test in result.failed_tests else "skip" if test in result.skips else "ok"
         print(f"{word:6} {seconds:6.1f} s  {result.batch.suite} {test}")
     for notice in re.findall("NOTICE: .*", result.output):
         print(notice)
@@ -201,7 +211,7 @@ def summarise(results: list[Result], skipped_checks: list[str]) -> bool:
     for result in failures:
         print_failure(result)
     skips = [f"{result.batch.suite} {test}: {reason}" for result in results for test, reason in result.skips.items()]
-    failed = sum(len(result.batch.tests) for result in failures)
+    failed = sum(len(result.failed_tests) for result in failures)
     passed = sum(len(result.batch.tests) for result in results) - failed - len(skips)
     skips += skipped_checks
     unexpected = [skip for skip in skips if os.environ.get("QUORATE_STRICT") == "1" and not is_expected(skip)]

@@ -67,6 +67,7 @@ fn the_runner_succeeds_only_if_it_finds_tests_and_all_of_them_pass() {
         ("sample", good, python("pass"), true, "2 passed, 0 failed"),
         ("sample", bad, python("pass"), false, "2 passed, 1 failed"),
         ("kernels", bad, python("pass"), false, "the reason"),
+        ("kernels", bad, python("pass"), false, "2 passed, 1 failed"),
         ("sample", good, python("self.fail()"), false, "1 passed, 1 failed"),
         ("sample", good, "import no_such_module".to_owned(), false, "no_such_module"),
         ("sample", "", String::new(), false, "no test was found"),
