@@ -4,6 +4,8 @@
 //! If hosts cannot be simulated, the test prints a notice and passes, except as root in CI.
 #![cfg(target_os = "linux")]
 
+use std::time::Duration;
+
 use quorate_tests::{
     group::write_checks,
     network::{NamespaceNetwork, commands},
@@ -127,7 +129,10 @@ fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_wit
         });
     };
     let _first = serve("big", "--advertise 10.77.0.1:7676");
-    let join = format!("--join {}", run_on_big("coordinator token --coordinator"));
+    let join = format!(
+        "--log warn,coordinator::group::relocation=info --join {}",
+        run_on_big("coordinator token --coordinator")
+    );
     let mut second = serve("mid", &join);
     wait_at("10.77.0.2");
     // The coordinator changes its address first as a follower, then as the leader.
@@ -140,4 +145,13 @@ fn a_coordinator_with_a_new_address_rejoins_even_if_no_leader_can_be_elected_wit
         run_on_big(&format!("coordinator members lead {address}:7676"));
         run_on_big(&format!("coordinator propose address {address}"));
     }
+    // The leader records its new address, unless its predecessor has done so. It must keep the lead that it was given.
+    let mut polling = Polling::within(Duration::from_secs(3));
+    let mut printed = String::new();
+    while !printed.contains("a member has a new address") && polling.pause() {
+        printed += &second.recent_output();
+    }
+    second.interrupt();
+    printed += &second.wait().1;
+    assert!(!printed.contains("handing the leadership over"), "{printed}");
 }

@@ -113,7 +113,7 @@ async fn record_moves(peers: &MemberService) {
         for member in seen.iter().filter(|member| earlier.contains(member)) {
             if group.relocate(member.number, member.address.clone()).await.is_ok() {
                 warn!(address = %member.address, "a member has a new address");
-                has_moved |= member.number == group.member();
+                has_moved |= member.number == group.member() && group.was_elsewhere(&member.address);
             }
         }
         if has_moved {

@@ -22,6 +22,8 @@ pub(crate) struct AddressBook {
     pub(crate) announced: String,
     /// Where the others last reached the local member.
     pub(crate) reached_at: Option<String>,
+    /// Every address that the local member has announced or been reached at during this run.
+    pub(crate) own_addresses: BTreeSet<String>,
     /// The address of the local member's original, once another member has said that it is a copy.
     pub(crate) original: Option<String>,
     /// Addresses from the older memberships in the log.
@@ -77,6 +79,7 @@ impl AddressBook {
             |address: &&String| (is_loopback(address), **address != self.announced, *address != recorded);
         if let Some(best) = reports.min_by_key(rank) {
             self.reached_at = Some(best.clone());
+            self.own_addresses.insert(best.clone());
         }
         if is_name(recorded) && self.announced == recorded {
             return recorded.to_owned();

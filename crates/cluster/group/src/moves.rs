@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use openraft::{EntryPayload, RaftLogReader};
-use transport::address_list::is_loopback;
+use transport::address_list::{is_loopback, is_unspecified};
 use wire::limits::GROUP_MEMBERS_MAX;
 
 use crate::{
@@ -19,6 +19,7 @@ impl Group {
         if book.announced != address {
             address.clone_into(&mut book.announced);
             book.reached_at = None;
+            book.own_addresses.insert(address.to_owned());
             self.links.book_changed.notify_one();
         }
     }
@@ -28,8 +29,15 @@ impl Group {
         let mut book = self.links.book();
         if book.seats.get(&by).is_some_and(|seat| seat.holder == Some(UNKNOWN_RUN)) && !is_loopback(&address)
         {
+            book.own_addresses.insert(address.clone());
             book.reached_at = Some(address);
         }
+    }
+
+    /// Returns whether the local member has had another address than this one since it started.
+    #[must_use]
+    pub fn was_elsewhere(&self, address: &str) -> bool {
+        self.links.book().own_addresses.iter().any(|own| own != address && !is_unspecified(own))
     }
 
     /// Sets the further addresses that are called while a member is missing.
