@@ -246,14 +246,28 @@ impl PeerCluster {
     /// # Panics
     /// On timeout, or if no peer is running.
     pub fn wait_for_roles(&mut self, voters: usize, reserves: usize, spares: usize) -> Roster {
-        self.wait_for_roster(self.running()[0], |cluster, roster| {
+        let roster = self.wait_for_roster(self.running()[0], |cluster, roster| {
             let roles = [PeerRole::Voter, PeerRole::Reserve, PeerRole::Spare];
             let members =
                 roster.entries.iter().filter(|entry| entry.key.is_some() && entry.role != PeerRole::Spare);
             roles.map(|role| cluster.with_role(roster, role).len()) == [voters, reserves, spares]
                 && members.count() == voters + reserves
                 && cluster.leader_in(roster).is_some()
-        })
+        });
+        for role in [PeerRole::Voter, PeerRole::Reserve] {
+            for number in self.with_role(&roster, role) {
+                self.wait_for_stored_admission(number);
+            }
+        }
+        roster
+    }
+
+    /// The roster may list a member that has not yet stored its admission. Killed then, it would join again at its start.
+    fn wait_for_stored_admission(&self, number: usize) {
+        let path = self.state_dir(number).join("group/member.json");
+        let read =
+            || serde_json::from_slice::<Value>(&fs::read(&path).unwrap_or_default()).unwrap_or_default();
+        until(read, |membership| membership["joins"].is_null());
     }
 
     /// Waits until all running peers have the same ledger. An answer to a client shows that only for a majority.
