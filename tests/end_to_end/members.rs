@@ -165,7 +165,8 @@ fn an_old_copy_of_the_coordinators_state_is_noticed_by_workers_and_clients() {
 #[test]
 fn the_operator_lists_nodes_and_removes_departed_ones() {
     let mut cluster = Cluster::start();
-    let mut workers = cluster.honest_workers(&["ada", "bea"]);
+    // A name of hexadecimal digits could also be the prefix of a random key.
+    let mut workers = cluster.honest_workers(&["ann", "ben"]);
     let token = cluster.token("carol", &["--client", "--expires", "30days"]);
     let _expired = cluster.token("dan", &["--expires", "0s", "--client"]);
     let entered = run(&mut remote_command(&cluster, "carol", &["status", "--coordinator", &token]));
@@ -175,7 +176,7 @@ fn the_operator_lists_nodes_and_removes_departed_ones() {
         .args(["token", "--list", "--state-dir"])
         .arg(cluster.folder().join("coordinator")));
     let tokens = printed(&tokens);
-    assert!(tokens.contains("client  carol") && tokens.contains("worker  ada"), "{tokens}");
+    assert!(tokens.contains("client  carol") && tokens.contains("worker  ann"), "{tokens}");
     assert!(!tokens.contains("quorate1"), "{tokens}");
 
     let listed = |cluster: &Cluster, subcommand: &str| -> Vec<Value> {
@@ -184,20 +185,20 @@ fn the_operator_lists_nodes_and_removes_departed_ones() {
     let clients = listed(&cluster, "clients");
     assert_eq!(clients.len(), 1, "{clients:?}");
     assert_eq!(clients[0]["operator"], "carol");
-    let connected = cluster.run_client(&["remove", "ada"]);
+    let connected = cluster.run_client(&["remove", "ann"]);
     assert_eq!(connected.status.code(), Some(5), "{}", printed(&connected));
-    assert!(printed(&connected).contains("ada is connected"), "{}", printed(&connected));
+    assert!(printed(&connected).contains("ann is connected"), "{}", printed(&connected));
     workers[0].interrupt();
-    cluster.wait_for_worker("ada", |worker| worker["state"] == "gone");
-    assert!(cluster.run_client(&["remove", "ada"]).status.success());
+    cluster.wait_for_worker("ann", |worker| worker["state"] == "gone");
+    assert!(cluster.run_client(&["remove", "ann"]).status.success());
     cluster.crash_coordinator();
     workers[1].wait_for("joined");
     let names = |cluster: &Cluster| -> Vec<String> {
         let workers = listed(cluster, "workers");
         workers.iter().filter_map(|worker| worker["name"].as_str().map(ToOwned::to_owned)).collect()
     };
-    assert_eq!(names(&cluster), ["bea"]);
-    workers[0] = restart_worker(&cluster.worker_dir("ada"), None);
+    assert_eq!(names(&cluster), ["ben"]);
+    workers[0] = restart_worker(&cluster.worker_dir("ann"), None);
     workers[0].wait_for("joined");
     assert_eq!(names(&cluster).len(), 2, "a worker that rejoins is listed again");
 
@@ -212,7 +213,7 @@ fn the_operator_lists_nodes_and_removes_departed_ones() {
     assert_eq!(revoked.status.code(), Some(5), "{}", printed(&revoked));
     assert!(printed(&revoked).contains("is revoked"), "{}", printed(&revoked));
     assert!(listed(&cluster, "clients").is_empty());
-    assert!(cluster.run_client(&["revoke", "bea"]).status.success());
+    assert!(cluster.run_client(&["revoke", "ben"]).status.success());
     workers[1].wait_for("revoked");
 }
 
