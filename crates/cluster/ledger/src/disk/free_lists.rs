@@ -6,7 +6,7 @@
 //! redb can only verify a whole file, and a start must not read the whole ledger. So we let it recover an overlay
 //! whose header omits our tables. The header's layout is that of redb's file format 3.
 
-use std::path::Path;
+use std::{cell::Cell, path::Path, rc::Rc};
 
 use redb::{Builder, StorageBackend};
 use twox_hash::XxHash3_128;
@@ -31,12 +31,20 @@ pub(crate) fn verify(overlay: Overlay<impl StorageBackend>, path: &Path) -> Resu
     let header = read_header(&overlay).map_err(LedgerError::io("read", path))?;
     let Some(header) = without_user_tables(&header) else { return Ok(()) };
     overlay.write(0, &header).map_err(LedgerError::io("read", path))?;
+    // An error before the recovery begins has another cause, such as a truncated file.
+    let has_begun = Rc::new(Cell::new(false));
+    let mut builder = Builder::new();
+    builder.set_repair_callback({
+        let has_begun = Rc::clone(&has_begun);
+        move |_| has_begun.set(true)
+    });
     let recover =
-        || Builder::new().create_with_backend(overlay).map(drop).map_err(LedgerError::database("open", path));
+        || builder.create_with_backend(overlay).map(drop).map_err(LedgerError::database("open", path));
     guarded(path, recover).map_err(|error| match error {
-        LedgerError::Damaged { reason, .. } => {
-            LedgerError::damaged(path, format!("its lists of free pages cannot be verified ({reason})"))
-        }
+        LedgerError::Damaged { .. } if has_begun.get() => LedgerError::damaged(
+            path,
+            "its lists of free pages are corrupt (try `coordinator backup DIR`: the copy has new lists)",
+        ),
         other => other,
     })
 }

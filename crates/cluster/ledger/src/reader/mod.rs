@@ -51,6 +51,8 @@ pub struct LedgerReader {
     pub(crate) long_outcomes: Arc<BlobStore>,
     pub(crate) barrier: Arc<ReadBarrier>,
     pub(crate) state: Arc<SharedState>,
+    /// Why the free lists of a stopped ledger did not verify. Reading does not need them.
+    pub(crate) free_lists_error: Option<Arc<LedgerError>>,
 }
 
 impl fmt::Debug for LedgerReader {
@@ -68,6 +70,7 @@ impl LedgerReader {
             long_outcomes: Arc::new(BlobStore::in_memory().retaining()),
             barrier: Arc::default(),
             state: Arc::default(),
+            free_lists_error: None,
         }
     }
 

@@ -1,6 +1,6 @@
 //! Opens the ledger of a stopped coordinator, without modifying the state directory.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
 use redb::StorageBackend;
 use tracing::warn;
@@ -33,11 +33,8 @@ impl LedgerReader {
     /// # Errors
     /// If the ledger is missing, unreadable or in use by a coordinator. Its integrity is not checked.
     pub fn open(state_dir: &Path) -> Result<(Self, Option<SignedHead>), LedgerError> {
-        let path = state_dir.join(DATABASE_FILE);
-        let database = open_read_only(&path, &state_dir.join(HEAD_FILE))?;
+        let reader = open_read_only(state_dir)?;
         let acknowledged = acknowledged_head(state_dir)?;
-        let files = AttachedFiles::in_dir(state_dir.join(FILES_DIR));
-        let reader = Self::new(database, &path, files);
         let journal_path = state_dir.join(JOURNAL_FILE);
         let journal = match Overlay::open(&journal_path) {
             Err(LedgerError::Absent { .. }) => return Ok((reader, acknowledged)),
@@ -93,20 +90,29 @@ impl LedgerReader {
 }
 
 /// Opens a database without modifying it. If a power cut has corrupted its header, uses the copy in the mark.
-fn open_read_only(path: &Path, mark_path: &Path) -> Result<OpenDatabase, LedgerError> {
-    let opened = OpenDatabase::open_overlay(Overlay::open(path)?, path);
-    if opened.is_ok()
-        && let Err(error) = free_lists::verify(Overlay::open(path)?, path)
-    {
-        warn!(%error, "a coordinator will refuse this ledger; `coordinator backup` makes a copy with new lists");
-    }
-    let with_marked_header = || {
-        let mark = MarkFile::open(Overlay::open(mark_path).ok()?, mark_path).ok()?;
-        let overlay = Overlay::open(path).ok()?;
-        overlay.write(0, &mark.header().ok()??).ok()?;
-        OpenDatabase::open_overlay(overlay, path).ok()
+fn open_read_only(state_dir: &Path) -> Result<LedgerReader, LedgerError> {
+    let path = &state_dir.join(DATABASE_FILE);
+    let open_with_header = |header: &[u8]| {
+        let overlay = || -> Result<_, LedgerError> {
+            let overlay = Overlay::open(path)?;
+            overlay.write(0, header).map_err(LedgerError::io("read", path))?;
+            Ok(overlay)
+        };
+        let database = OpenDatabase::open_overlay(overlay()?, path)?;
+        let mut reader = LedgerReader::new(database, path, AttachedFiles::in_dir(state_dir.join(FILES_DIR)));
+        if let Err(error) = free_lists::verify(overlay()?, path) {
+            warn!(%error, "a coordinator will refuse this ledger");
+            reader.free_lists_error = Some(Arc::new(error));
+        }
+        Ok(reader)
     };
-    opened.or_else(|error| {
+    let with_marked_header = || {
+        let mark_path = &state_dir.join(HEAD_FILE);
+        let mark = MarkFile::open(Overlay::open(mark_path).ok()?, mark_path).ok()?;
+        open_with_header(&mark.header().ok()??).ok()
+    };
+    // An empty header leaves the file's own in place.
+    open_with_header(&[]).or_else(|error| {
         if matches!(error, LedgerError::Damaged { .. }) {
             with_marked_header().ok_or(error)
         } else {

@@ -168,6 +168,9 @@ impl LedgerVerifier<'_> {
         if let Err(error) = crate::startup::check::check(self.reader, acknowledged) {
             self.found.fault(None, error.to_string());
         }
+        if let Some(error) = &self.reader.free_lists_error {
+            self.found.fault(None, error.to_string());
+        }
         match self.reader.heads() {
             Ok(heads) => self.heads = heads.into(),
             Err(error) => self.found.fault(None, error.to_string()),

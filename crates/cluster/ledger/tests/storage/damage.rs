@@ -193,7 +193,7 @@ fn a_damaged_name_of_a_table_is_refused_before_the_journal_is_replayed() {
     let name = b"job names";
     let mut files = intact.files.clone();
     for (at, _) in intact.files[0].windows(name.len()).enumerate().filter(|(_, bytes)| bytes == name) {
-        // The name is no longer UTF-8.
+        // This makes the name invalid UTF-8.
         files[0][at] ^= 0x80;
     }
     assert_eq!(fate(&intact, files, "a damaged name"), Fate::Refused);
@@ -271,6 +271,8 @@ fn damaged_lists_of_free_pages_are_refused_and_a_copy_replaces_them() {
         fs::write(folder.path().join(HEAD_FILE), &files[1]).expect("a file");
         // The database cannot be opened without some of these pages.
         let Ok(reader) = LedgerReader::open_checked(folder.path()) else { continue };
+        let found = ledger::verify(&reader, Some(&intact.head), |_, _| ()).expect("readable");
+        assert!(found.faults[0].what.contains("`coordinator backup DIR`"), "{:?}", found.faults);
         fs::remove_file(&database).expect("a file");
         reader.copy_to(fs::File::create_new(&database).expect("a file")).expect("the entries are intact");
         drop(reader);
