@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::{
     partition::Partition,
     poll::Polling,
-    process::{Process, TIMEOUT, command, run, succeeds},
+    process::{Process, TIMEOUT, command, run, succeeds, until},
     slow_wire::SlowWire,
 };
 
@@ -103,6 +103,7 @@ impl CoordinatorGroup {
         self.wait_for("it votes", |members| {
             members.iter().any(|member| member["address"] == address && member["votes"] == true)
         });
+        wait_for_stored_admission(&self.state_dir(number));
     }
 
     /// Issues a token with which another coordinator can join.
@@ -374,4 +375,11 @@ pub fn write_checks(folder: &Path, name: &str, count: usize) {
     );
     fs::write(folder.join(format!("{name}.txt")), lines).expect("a folder of the test");
     fs::write(folder.join(format!("{name}.toml")), text).expect("a folder of the test");
+}
+
+/// The leader may list a member that has not yet stored its admission. Killed then, it would join again at its start.
+pub(crate) fn wait_for_stored_admission(state_dir: &Path) {
+    let path = state_dir.join("group/member.json");
+    let read = || serde_json::from_slice::<Value>(&fs::read(&path).unwrap_or_default()).unwrap_or_default();
+    until(read, |membership| membership["joins"].is_null());
 }

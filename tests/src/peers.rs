@@ -15,7 +15,10 @@ use serde_json::Value;
 use tempfile::TempDir;
 use wire::peer::{PeerRole, Roster, RosterEntry};
 
-use crate::process::{Process, command, run, succeeds, until};
+use crate::{
+    group::wait_for_stored_admission,
+    process::{Process, command, run, succeeds, until},
+};
 
 /// What a peer logs after it has stored a roster.
 const NEW_ROSTER: &str = "stored a new roster";
@@ -256,18 +259,10 @@ impl PeerCluster {
         });
         for role in [PeerRole::Voter, PeerRole::Reserve] {
             for number in self.with_role(&roster, role) {
-                self.wait_for_stored_admission(number);
+                wait_for_stored_admission(&self.state_dir(number));
             }
         }
         roster
-    }
-
-    /// The roster may list a member that has not yet stored its admission. Killed then, it would join again at its start.
-    fn wait_for_stored_admission(&self, number: usize) {
-        let path = self.state_dir(number).join("group/member.json");
-        let read =
-            || serde_json::from_slice::<Value>(&fs::read(&path).unwrap_or_default()).unwrap_or_default();
-        until(read, |membership| membership["joins"].is_null());
     }
 
     /// Waits until all running peers have the same ledger. An answer to a client shows that only for a majority.
