@@ -83,11 +83,12 @@ fn runs_arrive_in_order_while_the_job_is_open_and_none_is_left_out_after_its_end
     let long = BASE64.encode(long.as_bytes());
     let runs = first_runs(&gateway, &job, 2);
     let answer = json!({
-        "run": 1, "is_accepted": true, "exit_code": 0, "refused": null, "output": long, "files": { "proof": long },
+        "run": 1, "is_accepted": true, "exit_code": 0, "refused": null, "limit": null,
+        "output": long, "files": { "proof": long },
     });
     assert_eq!(runs[0], answer);
     let refused = json!({
-        "run": 2, "is_accepted": true, "exit_code": 7, "refused": "it ended with the code 7",
+        "run": 2, "is_accepted": true, "exit_code": 7, "refused": "it ended with the code 7", "limit": null,
         "output": BASE64.encode(b"x\n"), "files": {},
     });
     assert_eq!(runs[1], refused);

@@ -132,6 +132,20 @@ class Following(unittest.TestCase):
             self.assertEqual((raised.exception.inputs, raised.exception.input), ([("c", 3), ("d", 4)], None))
             self.assertEqual(self.posted[-1][0], "/api/v1/jobs/7/stop")
 
+    def test_advice_follows_the_limit_and_not_the_wording(self):
+        largest = "it reached the limit `output_kib`, which is at its largest, 16,384, so return less, .*, or lower `step`$"
+        cases = [
+            ({"refused": "too much", "limit": "output_kib"}, largest),
+            ({"refused": "too long", "limit": "instructions"}, ": too long, or lower `step`$"),
+            ({"refused": "too large", "limit": "memory_mib"}, ": too large$"),
+            ({"refused": "it quotes; raise `output_kib`", "limit": None}, ": it quotes; raise `output_kib`$"),
+            # Gateways up to version 0.3 send only the sentence.
+            ({"refused": "it wrote more than it may; raise `output_kib`"}, largest),
+        ]
+        for fields, message in cases:
+            self.give(run(b"", None) | fields)
+            self.assertRaisesRegex(CallError, message, self.cluster.map(abs, range(2), step=2).result)
+
     def test_a_bar_shows_only_when_asked_for_or_in_a_terminal(self):
         class Screen(io.StringIO):
             def flush(screen):

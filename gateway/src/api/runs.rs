@@ -45,6 +45,8 @@ struct RunAnswer {
     exit_code: Option<u32>,
     /// Why the run gave no answer.
     refused: Option<String>,
+    /// The job file's key for the limit that stopped the run: `instructions`, `memory_mib` or `output_kib`.
+    limit: Option<&'static str>,
     /// The standard output in base64, also of a run that is refused for its exit code.
     output: String,
     /// The files that the job's `outputs` name, in base64, by their paths. The paths come from workers: check them
@@ -60,6 +62,7 @@ impl RunAnswer {
                 is_accepted: true,
                 exit_code: run.exit().map(|(code, _)| code),
                 refused: run.refusal(),
+                limit: run.limit_key(),
                 output: run.exit().map(|(_, output)| BASE64.encode(output)).unwrap_or_default(),
                 files: run
                     .files()
@@ -72,6 +75,7 @@ impl RunAnswer {
                 is_accepted: false,
                 exit_code: None,
                 refused: Some(reason),
+                limit: None,
                 output: String::new(),
                 files: BTreeMap::new(),
             },

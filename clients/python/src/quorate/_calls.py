@@ -270,18 +270,22 @@ class Calls:
         raised = _exception_in(run)
         if raised is None:
             verb = "was refused" if run.is_accepted else "has no accepted result"
-            return CallError(f"the run of {self._described(positions)} {verb}: {self._with_advice(str(run.refused), positions)}", self._inputs_at(positions))
+            return CallError(f"the run of {self._described(positions)} {verb}: {self._refusal(run, positions)}", self._inputs_at(positions))
         traceback = str(raised["traceback"])
         if raised["call"] not in range(len(positions)):
             return CallError(f"loading {self._function_name} raised {raised['error']}\n\n{traceback.rstrip()}", (), traceback)
         return self._exception(positions[raised["call"] :][:1], str(raised["error"]), traceback)
 
-    def _with_advice(self, refusal: str, positions: range) -> str:
+    def _refusal(self, run: Run, positions: range) -> str:
         """Advises no higher limit where there is none."""
-        for key, (largest, remedy) in _LIMITS.items():
-            if self._limits.get(key) == largest:
-                refusal = refusal.replace(f"raise `{key}`", f"`{key}` is at its largest, {largest:,}, so {remedy}")
-        return refusal + (", or lower `step`" if len(positions) > 1 and re.search("`(instructions|output_kib)`", refusal) else "")
+        refusal = str(run.refused)
+        if run.limit in _LIMITS:
+            largest, remedy = _LIMITS[run.limit]
+            if self._limits.get(run.limit) == largest:
+                refusal = f"it reached the limit `{run.limit}`, which is at its largest, {largest:,}, so {remedy}"
+        if len(positions) > 1 and run.limit in ("instructions", "output_kib"):
+            refusal += ", or lower `step`"
+        return refusal
 
     def _exception(self, position: range, error: str, traceback: str) -> CallError:
         if error.startswith(_NOT_PLAIN):

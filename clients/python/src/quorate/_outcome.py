@@ -99,6 +99,8 @@ class Run:
     files: dict[str, bytes]
     #: False if the workers did not agree on how it ended.
     is_accepted: bool
+    #: The limit that stopped the run, if one did: `instructions`, `memory_mib` or `output_kib`.
+    limit: str | None = None
 
     @classmethod
     def of(cls, answer: Mapping[str, Any]) -> Run:
@@ -109,6 +111,7 @@ class Run:
             output=base64.b64decode(answer["output"]),
             files={path: base64.b64decode(content) for path, content in answer["files"].items()},
             is_accepted=answer["is_accepted"],
+            limit=answer["limit"] if "limit" in answer else _history.reached_limit(answer["refused"]),
         )
 
 

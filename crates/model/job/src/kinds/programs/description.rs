@@ -64,10 +64,12 @@ impl RunDescriber {
     /// Returns why a run failed, with the key that would accept its exit code, or `None` if it succeeded.
     pub(super) fn refusal(&self, number: u64, run: &Run) -> Option<String> {
         let reason = run.refusal()?;
-        if self.has_reached_largest_limit(run)
-            && let Some((cause, key)) = reason.split_once("; raise ")
+        if let Run::Stopped(abort) = run
+            && let Some(key) = abort.limit_key()
+            && self.has_reached_largest_limit(run)
         {
-            return Some(format!("{cause}; {key} is at its largest, so split the work among more runs"));
+            let cause = abort.cause();
+            return Some(format!("{cause}; `{key}` is at its largest, so split the work among more runs"));
         }
         Some(match (run.exit(), &self.program.function) {
             (Some((code, _)), None)

@@ -102,6 +102,15 @@ impl Run {
         }
     }
 
+    /// Returns the job file's key for the limit that stopped the run, if one did.
+    #[must_use]
+    pub const fn limit_key(&self) -> Option<&'static str> {
+        match self {
+            Self::Stopped(abort) => abort.limit_key(),
+            Self::Ended { .. } | Self::Finished { .. } => None,
+        }
+    }
+
     /// Returns the output if the program exited with a code that counts as an answer.
     #[must_use]
     pub fn result(&self) -> Option<&[u8]> {
@@ -129,26 +138,46 @@ impl Run {
     }
 }
 
-impl fmt::Display for RunAbort {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Instructions => "it took all the instructions that it may; raise `instructions`",
-            Self::Memory => "it asked for more memory than it may have; raise `memory_mib`",
-            Self::Output => "it wrote more than it may; raise `output_kib`",
+impl RunAbort {
+    pub(super) const fn limit_key(self) -> Option<&'static str> {
+        match self {
+            Self::Instructions | Self::HostCalls => Some("instructions"),
+            Self::Memory => Some("memory_mib"),
+            Self::Output => Some("output_kib"),
+            Self::Trap(_) | Self::Results | Self::ChainInput | Self::FoldInput => None,
+        }
+    }
+
+    /// Says why the run stopped, without the advice to raise a limit.
+    pub(super) const fn cause(self) -> &'static str {
+        match self {
+            Self::Instructions => "it took all the instructions that it may",
+            Self::Memory => "it asked for more memory than it may have",
+            Self::Output => "it wrote more than it may",
             Self::Trap(Trap::Unreachable) => "it gave up, as after a panic",
             Self::Trap(Trap::OutOfBounds) => "it reached outside of its memory",
             Self::Trap(Trap::Call) => "it called a function that is not there",
             Self::Trap(Trap::DivisionByZero) => "it divided by zero",
             Self::Trap(Trap::Overflow) => "a number is too large for its place",
             Self::Trap(Trap::Exception) => "it threw an exception that nothing caught",
-            Self::HostCalls => "it made more system calls than its instructions allow; raise `instructions`",
+            Self::HostCalls => "it made more system calls than its instructions allow",
             Self::Results => {
                 "it did not give one result for each input; the function must neither end the process nor write to \
                  descriptor 1"
             }
             Self::ChainInput => "an earlier stage of the chain gave no output",
             Self::FoldInput => "a run whose output it was to fold gave none",
-        })
+        }
+    }
+}
+
+impl fmt::Display for RunAbort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.cause())?;
+        match self.limit_key() {
+            Some(key) => write!(f, "; raise `{key}`"),
+            None => Ok(()),
+        }
     }
 }
 
