@@ -300,7 +300,10 @@ fn a_token_admits_only_its_own_role() {
     run(async {
         for (token, introduction) in [(&for_worker, Introduction::Client), (&for_client, worker())] {
             let (mallory, welcome) = Intruder::connect(token, introduction).await;
-            assert!(matches!(&welcome, Welcome::Refused { temporary: false, .. }), "{welcome:?}");
+            assert!(
+                matches!(&welcome, Welcome::Refused { temporary: false, code: RefusalCode::Forbidden, .. }),
+                "{welcome:?}"
+            );
             let (code, reason) = mallory.close_reason().await;
             assert_eq!(code, CloseCode::Refused);
             assert!(reason.contains("token is for a"), "{reason}");

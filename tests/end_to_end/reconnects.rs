@@ -12,6 +12,7 @@ use wire::{
     identity::SecretKey,
     limits::PROTOCOL_VERSION,
     message::{Hello, Introduction, Request, Response, Welcome},
+    refusal::RefusalCode,
     token::{Credential, Grant, Role, Token},
 };
 
@@ -69,7 +70,9 @@ async fn a_node_of_another_version_is_refused_temporarily_with_what_to_install()
     let token = Token::from_text(&cluster.token("ada", &["--client"])).expect("a token");
     for protocol_version in [1, PROTOCOL_VERSION + 1] {
         let (_connection, welcome) = connect_client(&token, protocol_version).await;
-        let Welcome::Refused { reason, temporary: true, .. } = welcome else { panic!("{welcome:?}") };
+        let Welcome::Refused { reason, temporary: true, code: RefusalCode::Invalid, .. } = welcome else {
+            panic!("{welcome:?}")
+        };
         let install = format!("install quorate {} on both sides", env!("CARGO_PKG_VERSION"));
         assert!(reason.contains(&install), "{reason}");
     }
@@ -194,8 +197,12 @@ async fn a_temporary_refusal_is_logged_once_and_retried() {
     let reason = "this coordinator speaks another version";
     for _ in 0..2 {
         let (connection, mut stream) = next_hello(&mut listener).await;
-        let refusal =
-            Welcome::Refused { reason: reason.to_owned(), temporary: true, coordinators: Vec::new() };
+        let refusal = Welcome::Refused {
+            reason: reason.to_owned(),
+            temporary: true,
+            coordinators: Vec::new(),
+            code: RefusalCode::Other,
+        };
         stream.writer.send(&refusal).await.expect("the worker listens");
         tokio::time::timeout(TIMEOUT, connection.closed()).await.expect("the worker leaves");
     }

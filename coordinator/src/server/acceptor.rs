@@ -17,6 +17,7 @@ use wire::{
     group::LeaderStatus,
     key_request::KeyRequest,
     message::{Hello, Introduction, Welcome},
+    refusal::RefusalCode,
 };
 
 use super::{
@@ -148,7 +149,7 @@ impl Acceptor {
                     }
                     Err(error) => {
                         let reason = error.to_string();
-                        let refusal = HelloRejection { reason, temporary: true, coordinators: Vec::new() };
+                        let refusal = HelloRejection::temporary(reason, Vec::new());
                         refuse(connection, stream, refusal).await;
                     }
                 }
@@ -270,12 +271,7 @@ async fn admit(
         && let Some(other) = worker_link::find_duplicate_worker(peer, &shared).await
     {
         let reason = worker_link::duplicate_key_message(other);
-        return refuse(
-            connection,
-            stream,
-            HelloRejection { reason, temporary: true, coordinators: Vec::new() },
-        )
-        .await;
+        return refuse(connection, stream, HelloRejection::temporary(reason, Vec::new())).await;
     }
     if let Introduction::Client | Introduction::Reader = hello.introduction {
         connection.allow_streams(client_link::REQUESTS_MAX);
@@ -328,6 +324,7 @@ async fn admit(
 
 /// Why a connection is rejected.
 pub(crate) struct HelloRejection {
+    code: RefusalCode,
     reason: String,
     /// Whether a later retry may succeed.
     temporary: bool,
@@ -337,11 +334,16 @@ pub(crate) struct HelloRejection {
 
 impl HelloRejection {
     pub(crate) fn of(error: &AdmissionError) -> Self {
-        Self { reason: error.to_string(), temporary: error.is_temporary(), coordinators: Vec::new() }
+        Self {
+            code: error.code(),
+            reason: error.to_string(),
+            temporary: error.is_temporary(),
+            coordinators: Vec::new(),
+        }
     }
 
     pub(crate) fn temporary(reason: String, coordinators: Vec<String>) -> Self {
-        Self { reason, temporary: true, coordinators }
+        Self { code: RefusalCode::Unavailable, reason, temporary: true, coordinators }
     }
 
     /// Sends a node on to the leader.
@@ -354,20 +356,26 @@ impl HelloRejection {
     }
 
     fn without_peers() -> Self {
-        Self { reason: NO_PEERS.to_owned(), temporary: false, coordinators: Vec::new() }
+        Self {
+            code: RefusalCode::Forbidden,
+            reason: NO_PEERS.to_owned(),
+            temporary: false,
+            coordinators: Vec::new(),
+        }
     }
 }
 
 pub(crate) async fn refuse(connection: &Connection, mut stream: Stream, refusal: HelloRejection) {
-    let HelloRejection { reason, temporary, coordinators } = refusal;
+    let HelloRejection { code, reason, temporary, coordinators } = refusal;
     let peer = connection.peer();
     let address = connection.remote_address();
     if coordinators.is_empty() {
         warn!(peer = %peer.short(), %address, %reason, "refused");
     }
-    // The peer may have disconnected. The close frame carries the reason too.
-    let _ = stream.writer.send(&Welcome::Refused { reason: reason.clone(), temporary, coordinators }).await;
+    let welcome = Welcome::Refused { reason: reason.clone(), temporary, coordinators, code };
+    // The node may have disconnected. The close frame carries the reason too.
+    let _ = stream.writer.send(&welcome).await;
     let _ = tokio::time::timeout(Duration::from_secs(1), stream.writer.delivered()).await;
-    let code = if temporary { CloseCode::Full } else { CloseCode::Refused };
-    connection.close_and_flush(code, &reason).await;
+    let close_code = if temporary { CloseCode::Full } else { CloseCode::Refused };
+    connection.close_and_flush(close_code, &reason).await;
 }

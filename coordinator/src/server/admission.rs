@@ -20,6 +20,7 @@ use wire::{
     },
     message::{Hello, Introduction},
     peer::PeerIntroduction,
+    refusal::RefusalCode,
     token::{Credential, Role, TokenError},
     unit::{Unit, UnitIdentity},
 };
@@ -59,6 +60,15 @@ impl AdmissionError {
     /// running on an old copy of its state.
     pub fn is_temporary(&self) -> bool {
         matches!(self, Self::Version(_) | Self::Introduction(_) | Self::NoCredential)
+    }
+
+    pub fn code(&self) -> RefusalCode {
+        match self {
+            Self::Version(_) | Self::Introduction(_) => RefusalCode::Invalid,
+            Self::NoCredential | Self::Token(_) | Self::Revoked(_) | Self::Retired(_) => {
+                RefusalCode::Forbidden
+            }
+        }
     }
 }
 

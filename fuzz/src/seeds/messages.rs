@@ -77,6 +77,7 @@ pub fn welcomes() -> Vec<Welcome> {
             reason: "the coordinator is full".to_owned(),
             temporary: true,
             coordinators: Vec::new(),
+            code: RefusalCode::Unavailable,
         },
     ]
 }

@@ -411,7 +411,7 @@ async fn join(
         Ok(Welcome::Accepted { operator, heartbeat_ms, coordinators }) => {
             Ok(Joined { connection, stream, operator, heartbeat_ms, coordinators })
         }
-        Ok(Welcome::Refused { reason, temporary, coordinators }) => {
+        Ok(Welcome::Refused { reason, temporary, coordinators, .. }) => {
             let kind = match temporary {
                 // Another coordinator will be the leader shortly.
                 true if !coordinators.is_empty() => JoinFailure::Transient,

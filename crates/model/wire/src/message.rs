@@ -144,6 +144,9 @@ pub enum Welcome {
         /// The addresses of the group's coordinators, if another one is the leader.
         #[serde(default)]
         coordinators: Vec<String>,
+        /// Coordinators up to version 0.3 send none.
+        #[serde(default)]
+        code: RefusalCode,
     },
 }
 

@@ -1,9 +1,9 @@
-//! Defines why a request or a replica was refused: a code for programs, and a sentence for people.
+//! Defines why a connection, a request or a replica was refused: a code for programs, and a sentence for people.
 
 use serde::{Deserialize, Serialize};
 
 /// The cause of a refusal. A later version may add codes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RefusalCode {
     /// The request, or the job in it, is malformed.
@@ -29,6 +29,7 @@ pub enum RefusalCode {
     /// No leader serves the request now.
     Unavailable,
     /// Any other cause. A code from a later version is read as this one.
+    #[default]
     #[serde(other)]
     Other,
 }

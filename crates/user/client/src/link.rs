@@ -18,6 +18,7 @@ use wire::{
     limits::PROTOCOL_VERSION,
     message::{Hello, Introduction, Request, Welcome},
     peer::PeerRole,
+    refusal::{Refusal, RefusalCode},
 };
 
 use super::{RESPONSE_TIMEOUT, Target};
@@ -177,7 +178,7 @@ impl CoordinatorLink {
             && let Some(ConnectionLost::ClosedByPeer { code: CloseCode::Refused, reason }) =
                 self.connection.close_reason()
         {
-            return Err(CommandError::refused(reason).into());
+            return Err(CommandError::Refused(Refusal { code: RefusalCode::Forbidden, reason }).into());
         }
         match welcome.map_err(CommandError::from)? {
             Welcome::Accepted { coordinators, .. } => {
@@ -195,7 +196,9 @@ impl CoordinatorLink {
             Welcome::Refused { coordinators, .. } if !coordinators.is_empty() => {
                 Err(NotAdmitted::Redirect(coordinators.join(",")))
             }
-            Welcome::Refused { reason, .. } => Err(CommandError::refused(reason).into()),
+            Welcome::Refused { code, reason, .. } => {
+                Err(CommandError::Refused(Refusal { code, reason }).into())
+            }
         }
     }
 

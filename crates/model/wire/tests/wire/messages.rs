@@ -1,11 +1,12 @@
 //! Tests that messages are compatible between protocol versions.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use wire::{
     codec,
     domain::Engine,
     limits::FRAME_BYTES_MAX,
     message::{EngineIntroduction, Hello, Introduction, Welcome, WorkerIntroduction},
+    refusal::RefusalCode,
     token::Credential,
     topology::CoreTopology,
 };
@@ -111,8 +112,26 @@ fn the_hello_of_the_first_protocol_is_read_so_that_it_can_be_answered() {
     assert_eq!(read(&bytes), hello(1));
     // The decoder of `quorate/1`, like the current one, accepts structs encoded by position or by name.
     let reason = "install another".to_owned();
-    let refused = Welcome::Refused { reason, temporary: true, coordinators: Vec::new() };
+    let refused =
+        Welcome::Refused { reason, temporary: true, coordinators: Vec::new(), code: RefusalCode::Invalid };
     for bytes in [codec::encode(&refused), codec::encode_message(&refused)] {
         assert_eq!(codec::decode::<Welcome>("welcome", &bytes, FRAME_BYTES_MAX), Ok(refused.clone()));
     }
+}
+
+#[test]
+fn a_refused_admission_is_read_with_and_without_its_code() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    enum WithoutCode {
+        Refused { reason: String, temporary: bool, coordinators: Vec<String> },
+    }
+    let reason = || "the key is revoked".to_owned();
+    let earlier = WithoutCode::Refused { reason: reason(), temporary: false, coordinators: Vec::new() };
+    let current =
+        |code| Welcome::Refused { reason: reason(), temporary: false, coordinators: Vec::new(), code };
+
+    let bytes = codec::encode_message(&earlier);
+    assert_eq!(codec::decode("welcome", &bytes, FRAME_BYTES_MAX), Ok(current(RefusalCode::Other)));
+    let bytes = codec::encode_message(&current(RefusalCode::Forbidden));
+    assert_eq!(codec::decode("welcome", &bytes, FRAME_BYTES_MAX), Ok(earlier));
 }
