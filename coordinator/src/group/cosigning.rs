@@ -14,7 +14,7 @@ use wire::{
     merkle::TreeRoot,
 };
 
-use super::peers::{call, other_members};
+use super::member_calls::{call, other_members};
 use crate::server::local_ledger::LocalLedger;
 
 /// How long a member may take to sign. The certificate omits the signature of a slower member.
@@ -32,7 +32,7 @@ pub(super) fn voters(group: &Group) -> BTreeSet<u64> {
     members.into_iter().filter(|member| member.votes).map(|member| member.number).collect()
 }
 
-/// Signs `tree` for a peer if it is a prefix of the local ledger.
+/// Signs `tree` for another member if it is a prefix of the local ledger.
 pub(super) async fn sign(
     group: &Group,
     key: Option<&SecretKey>,
@@ -55,7 +55,7 @@ pub(super) async fn sign(
     if root(disk.reader(), tree.size).await != Some(tree) {
         warn!(
             size = tree.size,
-            "a peer asks to sign a root that differs from this ledger: the peer or its disk is faulty"
+            "a member asks to sign a root that differs from this ledger: that member or its disk is faulty"
         );
         return refused("the ledger here has a different root");
     }
@@ -90,10 +90,10 @@ pub(super) async fn collect_signatures(
             });
         }
     }
-    // Like the peers, sign only durable entries.
+    // Like the other members, sign only durable entries.
     let own = if disk.sync().await.is_ok() { own } else { None };
     let theirs = requests.join_all().await.into_iter().flatten();
-    // During a membership change, a peer may have signed for a different set of voters.
+    // During a membership change, a member may have signed for a different set of voters.
     let signatures = own.into_iter().chain(theirs);
     let signatures: BTreeSet<Cosignature> =
         signatures.filter(|signature| signature.is_authentic(ledger, tree, &members)).collect();

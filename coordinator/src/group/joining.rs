@@ -22,7 +22,7 @@ use wire::{
     token::{Credential, Token},
 };
 
-use super::{hints, membership::Membership, peers, rotation};
+use super::{hints, member_calls, membership::Membership, rotation};
 use crate::{
     client::{Client, Target},
     exit::CommandError,
@@ -219,7 +219,7 @@ async fn handshake(
 async fn fetch_key(token: &Token, config: &ConnectionConfig) -> Result<SecretKey, CommandError> {
     let temporary_key = identity::generate()?;
     let (connection, _control) = handshake_with_any(&temporary_key, token, config).await?;
-    let answer = peers::call(&connection, GroupRequest::Key).await?;
+    let answer = member_calls::call(&connection, GroupRequest::Key).await?;
     connection.close_and_flush(CloseCode::Finished, "received the key").await;
     match answer {
         GroupResponse::Key(seed) if SecretKey::from_seed(&seed).node_id() == token.coordinator => {
@@ -286,7 +286,7 @@ async fn request_once(
     let Membership { member, address, votes, .. } = membership.clone();
     let address = connection.announced_address(&address);
     let request = GroupRequest::Admit { member, address, ledger: disk.head().head.tree, votes };
-    let answer = peers::call(&connection, request).await?;
+    let answer = member_calls::call(&connection, request).await?;
     connection.close(CloseCode::Finished, "done");
     Ok(answer)
 }

@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// How long a starting member waits to find out whether another one leads.
-pub(crate) const PEERS_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const MEMBERS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What the user has set for a coordinator.
 pub struct CoordinatorSettings {
@@ -111,7 +111,7 @@ pub fn interrupted_join() -> CommandError {
 pub(crate) async fn find_leader(survivor: &Survivor<'_>, owner: &Target) -> Option<String> {
     let others = survivor.others.iter().cloned().reduce(|list, address| format!("{list},{address}"))?;
     let mut leader_watch = LeaderWatch::new(&owner.key, owner.coordinator, &others, &owner.connection());
-    Some(without_tcp(&leader_watch.leader_within(PEERS_TIMEOUT).await.ok()?.address))
+    Some(without_tcp(&leader_watch.leader_within(MEMBERS_TIMEOUT).await.ok()?.address))
 }
 
 /// Begins a generation if `--alone` was added at this start, and prevents a member from continuing alone by mistake, which

@@ -53,7 +53,7 @@ use crate::{
 /// The number of Raft log entries retained for lagging members. A member that lags further copies the ledger
 /// instead.
 const LOG_ENTRIES_RETAINED: u64 = 4096;
-/// How long a new leader that lacks a file waits for a peer to respond.
+/// How long a new leader that lacks a file waits for a member to respond.
 const FILE_SOURCE_TIMEOUT: Duration = Duration::from_millis(300);
 /// How long a deposed or stopping leader waits for its last proposals.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -92,8 +92,8 @@ pub struct CoordinatorConfig {
 struct Services {
     disk: LocalLedger,
     own_proposal: OwnProposal,
-    peers: Arc<MemberService>,
-    /// Signals that a peer wants to join this standalone coordinator.
+    members: Arc<MemberService>,
+    /// Signals that another coordinator wants to join this standalone coordinator.
     join_requests: mpsc::Receiver<()>,
     role: watch::Sender<CoordinatorRole>,
     generations: Arc<GenerationKeeper>,
@@ -126,25 +126,25 @@ pub(super) fn start(
         TcpEntries::new(config.address_with_tcp(), &state::read_address(&state_dir).unwrap_or_default());
     let rotation =
         RotationState::new(&config.key, &state_dir, config.target("").connection(), config.own_peer);
-    let peers =
+    let members =
         MemberService::new(rotation, tcp, &disk, join_sender, published.clone(), config.roster.clone());
-    let follower = follower::start(config.location(), config.options, &disk, peers.clone(), stop)?;
+    let follower = follower::start(config.location(), config.options, &disk, members.clone(), stop)?;
     let generations = GenerationKeeper::open(KeeperContext {
         owner: config.target(""),
-        address: peers.tcp.own(),
+        address: members.tcp.own(),
         state_dir: state_dir.clone(),
         disk: disk.clone(),
         roster: config.roster.clone(),
         role: published.clone(),
-        health: peers.health.clone(),
+        health: members.health.clone(),
         stop: stop.clone(),
     });
     let generations = generations.map_err(ServeError::state(&state_dir))?;
-    let comparing = Arc::clone(peers.generations.get_or_init(|| Arc::clone(&generations))).run();
+    let comparing = Arc::clone(members.generations.get_or_init(|| Arc::clone(&generations))).run();
     let services = Services {
         disk,
         own_proposal: OwnProposal::default(),
-        peers: Arc::clone(&peers),
+        members: Arc::clone(&members),
         join_requests,
         role,
         stop: generations.deciding(),
@@ -184,14 +184,14 @@ pub(super) fn start(
         }
     }
     tasks.spawn(task::boxed(comparing));
-    let monitored = Arc::clone(&peers);
+    let monitored = Arc::clone(&members);
     let monitor = stop.clone().run_until_cancelled_owned(async move {
         tokio::join!(monitor::run(&monitored, &state_dir), relocation::run(&monitored, &state_dir, wildcard));
     });
     tasks.spawn(task::boxed(async move { monitor.await.unwrap_or_default() }));
     let acceptor = Acceptor {
         role: published,
-        peers: Some(peers.clone()),
+        group: Some(members.clone()),
         follower: Some(follower),
         tasks: tasks.clone(),
         stop: stop.clone(),
@@ -202,7 +202,7 @@ pub(super) fn start(
     }));
     tasks.close();
     let server = Server { address, tasks, failed };
-    Ok(RunningCoordinator { server, service: peers, listener: returned, stop: stop.clone() })
+    Ok(RunningCoordinator { server, service: members, listener: returned, stop: stop.clone() })
 }
 
 /// The result of running the coordinator.
@@ -233,25 +233,25 @@ impl CoordinatorConfig {
         services: &Services,
         open: impl Fn() -> Result<Box<dyn Committer>, ServeError>,
     ) -> Result<Leader, ServeError> {
-        let peers: Arc<dyn MemberGroup> = services.peers.clone();
-        Leader::begin(self.location(), self.options, Some(&peers), &services.stop.child_token(), open()?)
+        let group: Arc<dyn MemberGroup> = services.members.clone();
+        Leader::begin(self.location(), self.options, Some(&group), &services.stop.child_token(), open()?)
     }
 
     /// Returns the work of a term: the leader's, and beside it the steward's.
     fn with_steward(&self, term_leader: Leader, services: &Services) -> task::BoxFuture<'static, TermResult> {
         let (steward, links) = Steward::new(StewardContext {
             leader: Arc::clone(&term_leader.shared),
-            members: services.peers.clone(),
-            files: services.peers.files.clone(),
-            group: services.peers.group(),
+            members: services.members.clone(),
+            files: services.members.files.clone(),
+            group: services.members.group(),
             role: services.role.subscribe(),
-            address: services.peers.tcp.own(),
+            address: services.members.tcp.own(),
             connection: self.target(&self.address).connection(),
             roster: self.roster.clone(),
             settings: self.roles,
             own_peer: self.own_peer,
         });
-        services.peers.links.send_replace(Some(links));
+        services.members.links.send_replace(Some(links));
         task::boxed(async move {
             let leader_ended = CancellationToken::new();
             let stewarding = task::spawn(steward.run(leader_ended.clone()));
@@ -268,7 +268,7 @@ impl CoordinatorConfig {
         self.begin_term(services, || Ok(Box::new(services.disk.clone())))
     }
 
-    /// Leads as a standalone coordinator until a peer asks to join, and then founds a group.
+    /// Leads as a standalone coordinator until another one asks to join, and then founds a group.
     async fn run_standalone(self, term_leader: Leader, mut services: Services) -> RunResult {
         if !services.generations.may_lead().await {
             drop(term_leader);
@@ -281,7 +281,7 @@ impl CoordinatorConfig {
             role.leader_status.leads = true;
             role.context = Some(shared);
         });
-        let files = services.peers.files.clone();
+        let files = services.members.files.clone();
         let mut leader_task = tokio::spawn(async move {
             let files_stop = CancellationToken::new();
             let vote = async {
@@ -299,13 +299,13 @@ impl CoordinatorConfig {
             role.context = None;
             // Connections that arrive in the meantime are told to retry at this address.
             role.leader_status.coordinators =
-                address_list::entries(&services.peers.tcp.own().borrow()).map(str::to_owned).collect();
+                address_list::entries(&services.members.tcp.own().borrow()).map(str::to_owned).collect();
         });
         term_stop.cancel();
         flatten_join(leader_task.await)?;
         // The leader's last entries must be durable before the group is founded.
         services.disk.sync().await?;
-        let membership = Membership::new(&self.state_dir, services.peers.address());
+        let membership = Membership::new(&self.state_dir, services.members.address());
         let membership = membership.map(|membership| Membership { is_founder: true, ..membership });
         let written =
             membership.and_then(|membership| membership.write(&self.state_dir).map(|()| membership));
@@ -325,8 +325,8 @@ impl CoordinatorConfig {
     async fn shut_down(&self, services: Services, mut result: RunResult) -> RunResult {
         services.role.send_modify(|role| role.context = None);
         if result.is_ok() {
-            if services.peers.health.borrow().superseded.is_some() {
-                services.peers.clear_group();
+            if services.members.health.borrow().superseded.is_some() {
+                services.members.clear_group();
             }
             match services.generations.rest(&services.role).await {
                 Ok(Some(membership)) => return self.clone().resume(membership, services).await,
@@ -371,11 +371,11 @@ impl CoordinatorConfig {
             return self.shut_down(services, Ok(())).await;
         };
         services.generations.set_group(group.clone());
-        services.peers.set_group(group.clone(), own_key);
+        services.members.set_group(group.clone(), own_key);
         let joining = membership.join_addresses.clone().map(|addresses| {
             let target = Target { address: addresses, ..target };
             let disk = services.disk.clone();
-            let files = services.peers.files.clone();
+            let files = services.members.files.clone();
             task::spawn(joining::request_admission(
                 target,
                 membership.clone(),
@@ -386,9 +386,9 @@ impl CoordinatorConfig {
         });
         let files_stop = CancellationToken::new();
         let keeping_files = task::spawn({
-            let peers = Arc::clone(&services.peers);
+            let members = Arc::clone(&services.members);
             let stop = files_stop.clone();
-            async move { peers.files.run(Some(&|| peers.connections()), &stop).await }
+            async move { members.files.run(Some(&|| members.connections()), &stop).await }
         });
         let result = self.follow(&group, &services).await;
         files_stop.cancel();
@@ -410,7 +410,7 @@ impl CoordinatorConfig {
         let mut backoff = Backoff::between_ms(500, 60_000);
         while !services.stop.is_cancelled() {
             let view = views.now();
-            let mut tcp_entries = services.peers.tcp.subscribe();
+            let mut tcp_entries = services.members.tcp.subscribe();
             self.publish_view(&view, group, services, &mut published);
             if let Some(reason) = views.failed() {
                 return Err(out_of_service(&reason).into());
@@ -428,7 +428,7 @@ impl CoordinatorConfig {
                     backoff.reset();
                 }
                 _ = tcp_entries.changed() => {}
-                // An election cancels this branch, which matters because the queried peer may hang.
+                // An election cancels this branch, which matters because the queried member may hang.
                 was_removed = async {
                     backoff.wait().await;
                     joining::was_removed(&self.state_dir, &self.target(&view.addresses().join(","))).await
@@ -446,7 +446,7 @@ impl CoordinatorConfig {
     /// Publishes the current leader to the acceptor, and saves the members' addresses in the state directory.
     fn publish_view(&self, view: &View, group: &Group, services: &Services, published: &mut String) {
         let leader = view.leader_address().filter(|_| !view.leads).map(str::to_owned);
-        let addresses = services.peers.tcp.list(view, group.member());
+        let addresses = services.members.tcp.list(view, group.member());
         let coordinators = address_list::entries(&addresses).map(str::to_owned).collect();
         if *published != addresses && !addresses.is_empty() {
             if let Err(error) = state::write_address(&self.state_dir, &addresses) {
@@ -490,13 +490,13 @@ impl CoordinatorConfig {
             Err(
                 GroupError::NotLeader | GroupError::NoQuorum | GroupError::Busy | GroupError::WrongSender,
             ) => {
-                // Wait briefly for the peers to respond or for another leader to appear.
+                // Wait briefly for the members to respond or for another leader to appear.
                 let _ = timeout(CONFIRM_RETRY_DELAY, views.changed()).await;
                 return Ok(());
             }
         }
         let has_all_files = tokio::select! {
-            has_all_files = services.peers.restore_open_jobs(group.extend_timeout(FILE_SOURCE_TIMEOUT)) => has_all_files,
+            has_all_files = services.members.restore_open_jobs(group.extend_timeout(FILE_SOURCE_TIMEOUT)) => has_all_files,
             () = services.stop.cancelled() => return Ok(()),
             // Another member may be elected in the meantime.
             _ = views.changed() => return Ok(()),
@@ -520,7 +520,7 @@ impl CoordinatorConfig {
         warn!(term, "this coordinator leads now");
         let term_stop = term_leader.shared.stop.clone();
         let shared = Arc::clone(&term_leader.shared);
-        let mut health = services.peers.health.subscribe();
+        let mut health = services.members.health.subscribe();
         let mut leader_task = tokio::spawn(self.with_steward(term_leader, services));
         let result = loop {
             let view = views.now();
@@ -532,7 +532,7 @@ impl CoordinatorConfig {
             // and new connections see this coordinator as a follower. The vote keeps running, so that workers keep their leases.
             let majority_lost = health.borrow().majority_lost;
             services.role.send_modify(|role| role.context = (!majority_lost).then(|| Arc::clone(&shared)));
-            let mut tcp_entries = services.peers.tcp.subscribe();
+            let mut tcp_entries = services.members.tcp.subscribe();
             self.publish_view(&view, group, services, published);
             tokio::select! {
                 _ = tcp_entries.changed() => {}
@@ -551,7 +551,7 @@ impl CoordinatorConfig {
         });
         // Give the vote's last proposals a bounded time to commit, unless the followers are restarting too.
         proposing.close();
-        if !services.peers.is_changing_key.load(Ordering::Relaxed) {
+        if !services.members.is_changing_key.load(Ordering::Relaxed) {
             let _ = timeout(group.extend_timeout(DRAIN_TIMEOUT), proposing.wait()).await;
         }
         match result {
@@ -594,7 +594,7 @@ async fn open_group(
 async fn resign(group: &Group, services: &Services, views: &mut ViewWatch) {
     let members = views.now().members;
     let mut others = members.iter().filter(|member| member.number != group.member());
-    if others.any(|member| services.peers.hand_over(&member.address).is_ok()) {
+    if others.any(|member| services.members.hand_over(&member.address).is_ok()) {
         let deposed = async { while views.now().leads && views.changed().await {} };
         let _ = timeout(group.extend_timeout(RESIGN_TIMEOUT), deposed).await;
     }

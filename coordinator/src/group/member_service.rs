@@ -39,7 +39,7 @@ use wire::{
 
 use super::{
     cosigning,
-    peers::{call, other_members},
+    member_calls::{call, other_members},
     recovery::GenerationKeeper,
     rotation::{self, RotationHost, RotationState},
     steward::LinkServer,
@@ -56,11 +56,11 @@ use crate::server::{
     outcomes::AcceptedOutcomes,
 };
 
-/// The maximum number of concurrent requests per peer.
+/// The maximum number of concurrent requests per member.
 const REQUESTS_MAX: u32 = 64;
 /// How long one attempt to replicate a file to a member keeps retrying.
 const REPLICATE_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long the peers may take to confirm this coordinator's leadership.
+/// How long the members may take to confirm this coordinator's leadership.
 const LEADERSHIP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a member may take to respond before it counts as away.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -82,9 +82,9 @@ struct MemberHandle {
     key: Option<SecretKey>,
 }
 
-/// This coordinator's endpoint for its peers.
+/// This coordinator's endpoint for the other members.
 pub(super) struct MemberService {
-    /// Admits peers that have the group's key or a coordinator token.
+    /// Admits coordinators that have the group's key or a coordinator token.
     admission: Admission,
     rotation: RotationState,
     /// Set when the coordinator stops to take a new key.
@@ -96,7 +96,7 @@ pub(super) struct MemberService {
     pub(super) generations: OnceLock<Arc<GenerationKeeper>>,
     /// `None` while this coordinator is standalone.
     membership: RwLock<Option<MemberHandle>>,
-    /// Signals that a peer wants to join this standalone coordinator.
+    /// Signals that another coordinator wants to join this standalone coordinator.
     join_requests: mpsc::Sender<()>,
     pub(super) role: watch::Receiver<CoordinatorRole>,
     pub(super) health: watch::Sender<Health>,
@@ -188,7 +188,7 @@ impl MemberService {
             let caller = Arc::clone(&caller);
             task::spawn(async move {
                 if let Err(error) = this.handle_request(stream, &caller).await {
-                    debug!(%error, "a request from a peer was not answered");
+                    debug!(%error, "a request from a member was not answered");
                 }
             });
         }
@@ -424,8 +424,8 @@ impl MemberService {
     }
 
     /// Fetches the files that open jobs need and this coordinator lacks. A file that was ever stored is on a majority,
-    /// so it is enough that a majority answers. A peer that does not respond within `patience` counts as
-    /// unreachable. Returns `false` if a file is missing and too few peers have answered.
+    /// so it is enough that a majority answers. A member that does not respond within `patience` counts as
+    /// unreachable. Returns `false` if a file is missing and too few members have answered.
     pub(super) async fn restore_open_jobs(&self, patience: Duration) -> bool {
         let Some(group) = self.group() else { return true };
         let voters: Vec<Member> = other_members(&group).into_iter().filter(|member| member.votes).collect();
@@ -461,7 +461,7 @@ fn describe_result(
     }
 }
 
-async fn list_peer_files(connection: &Connection) -> Result<BTreeSet<BlobName>, FrameError> {
+async fn list_member_files(connection: &Connection) -> Result<BTreeSet<BlobName>, FrameError> {
     let mut stream = connection.send_request(&Opening::Group(GroupRequest::Files), Vec::new()).await?;
     match stream.reader.require_within(NAMES_TIMEOUT).await? {
         GroupResponse::Files { length_bytes, .. } => {
@@ -513,7 +513,7 @@ impl RotationHost for MemberService {
 }
 
 impl MemberGroup for MemberService {
-    fn serve_peer(
+    fn serve_member(
         self: Arc<Self>,
         connection: Connection,
         control: Stream,
@@ -699,11 +699,11 @@ impl MemberGroup for MemberService {
             if member.votes {
                 return Ok(());
             }
-            // An unreachable voter could block the quorum, and a connection can outlive its peer for a while,
+            // An unreachable voter could block the quorum, and a connection can outlive the member for a while,
             // so require a response.
             let theirs = match group.connection(&member) {
                 Some(connection) => {
-                    timeout(RESPONSE_TIMEOUT, list_peer_files(&connection)).await.ok().and_then(Result::ok)
+                    timeout(RESPONSE_TIMEOUT, list_member_files(&connection)).await.ok().and_then(Result::ok)
                 }
                 None => None,
             };

@@ -12,7 +12,8 @@
 //! | `membership.rs` | stores this coordinator's membership on disk |
 //! | `proposer.rs` | proposes the vote's entries to the group while this coordinator leads |
 //! | `shared_ledger.rs` | applies committed proposals to the ledger |
-//! | `member_service.rs` | serves and sends requests between coordinators |
+//! | `member_service.rs` | serves the requests of other coordinators |
+//! | `member_calls.rs` | lists the other members, and sends them requests |
 //! | `monitor.rs` | probes the other members and warns the operator |
 //! | `absentees.rs` | names the members that do not answer, for those warnings |
 //! | `stop_warning.rs` | warns if a stop leaves the group without a majority |
@@ -36,12 +37,12 @@ pub mod joining;
 pub mod launch;
 pub mod ledger_copier;
 mod lifecycle;
+mod member_calls;
 mod member_service;
 mod membership;
 mod monitor;
 pub(crate) mod own_address;
 mod own_proposal;
-mod peers;
 mod proposer;
 pub(crate) mod recovery;
 mod relocation;

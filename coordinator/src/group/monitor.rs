@@ -23,8 +23,8 @@ use wire::{
 
 use super::{
     absentees,
+    member_calls::{call, other_members},
     member_service::MemberService,
-    peers::{call, other_members},
 };
 use crate::server::{
     core::{CoreEvent, CoreRequest},
@@ -38,27 +38,27 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const AWAY_AFTER: Duration = Duration::from_secs(2);
 
 /// Runs until it is dropped. The loops are separate so that a stalled disk does not delay the probes.
-pub(super) async fn run(peers: &MemberService, state_dir: &Path) {
+pub(super) async fn run(service: &MemberService, state_dir: &Path) {
     tokio::join!(
-        probe_members(peers),
-        measure_locally(peers, state_dir),
-        look_for_archives(peers),
-        log_warnings(peers.health.subscribe())
+        probe_members(service),
+        measure_locally(service, state_dir),
+        look_for_archives(service),
+        log_warnings(service.health.subscribe())
     );
 }
 
-async fn probe_members(peers: &MemberService) {
+async fn probe_members(service: &MemberService) {
     let mut failing_since: BTreeMap<u64, Instant> = BTreeMap::new();
     // A member that is away counts as what it last said.
     let mut unit_readers: BTreeSet<u64> = BTreeSet::new();
     loop {
         sleep(PERIOD).await;
-        let Some(group) = peers.group() else { continue };
+        let Some(group) = service.group() else { continue };
         let probes: JoinSet<_> = other_members(&group)
             .into_iter()
             .map(|member| {
                 let group = group.clone();
-                let own_address = peers.address();
+                let own_address = service.address();
                 async move { (probe(&group, &member, own_address).await, member) }
             })
             .collect();
@@ -66,7 +66,7 @@ async fn probe_members(peers: &MemberService) {
         let mut clock_offsets_ms = BTreeMap::new();
         for (probed, member) in probes.join_all().await {
             if let ProbeResult::Reachable { clock_offset_ms, reads_units, tcp } = probed {
-                peers.tcp.record(&member.address, tcp);
+                service.tcp.record(&member.address, tcp);
                 if reads_units {
                     unit_readers.insert(member.number);
                 } else {
@@ -80,12 +80,12 @@ async fn probe_members(peers: &MemberService) {
             }
         }
         let all_read_units = other_members(&group).iter().all(|member| unit_readers.contains(&member.number));
-        peers.members_read_units.store(all_read_units, Ordering::Relaxed);
+        service.members_read_units.store(all_read_units, Ordering::Relaxed);
         let voters = |members: &[Member]| members.iter().filter(|member| member.votes).count();
         let majority_lost = 2 * voters(&away) >= voters(&group.views().now().members).max(1);
-        peers.health.send_modify(|health| {
+        service.health.send_modify(|health| {
             health.majority_lost = majority_lost;
-            absentees::record(health, away, peers.roster());
+            absentees::record(health, away, service.roster());
             health.clock_offsets_ms = clock_offsets_ms;
         });
     }
@@ -122,13 +122,13 @@ async fn probe(group: &Group, member: &Member, address: String) -> ProbeResult {
     }
 }
 
-async fn measure_locally(peers: &MemberService, state_dir: &Path) {
+async fn measure_locally(service: &MemberService, state_dir: &Path) {
     loop {
         let state_dir = state_dir.to_owned();
         let free_disk_bytes = task::spawn_blocking(move || free_bytes(&state_dir)).await.ok().flatten();
-        let oldest_question_ms = oldest_question_ms(peers).await.unwrap_or(0);
-        peers.health.send_modify(|health| {
-            health.ledger_ahead_ms = peers.disk.head().head.at_ms.saturating_sub(unix_now_ms());
+        let oldest_question_ms = oldest_question_ms(service).await.unwrap_or(0);
+        service.health.send_modify(|health| {
+            health.ledger_ahead_ms = service.disk.head().head.at_ms.saturating_sub(unix_now_ms());
             health.free_disk_bytes = free_disk_bytes;
             health.oldest_question_ms = oldest_question_ms;
         });
@@ -137,14 +137,14 @@ async fn measure_locally(peers: &MemberService, state_dir: &Path) {
 }
 
 /// Looks for missing archives. At the start, and whenever one returns, restores what current values need of them.
-async fn look_for_archives(peers: &MemberService) {
-    let ledger = LentLedger(Arc::new(Mutex::new(Some(peers.disk.reader().clone()))));
+async fn look_for_archives(service: &MemberService) {
+    let ledger = LentLedger(Arc::new(Mutex::new(Some(service.disk.reader().clone()))));
     let mut was_missing: Option<Vec<PathBuf>> = None;
     loop {
         if let Some(Ok(missing)) = ledger.read(LedgerReader::missing_archives).await
             && was_missing.as_ref() != Some(&missing)
         {
-            peers.health.send_modify(|health| {
+            service.health.send_modify(|health| {
                 health.missing_archives = missing.len() as u64;
                 health.first_missing_archive = missing.first().map(|path| path.display().to_string());
             });
@@ -184,9 +184,9 @@ pub(crate) fn free_bytes(dir: &Path) -> Option<u64> {
     u64::try_from(u128::from(disk.blocks_available()) * u128::from(disk.fragment_size())).ok()
 }
 
-async fn oldest_question_ms(peers: &MemberService) -> Option<u64> {
+async fn oldest_question_ms(service: &MemberService) -> Option<u64> {
     let (reply, age_ms) = oneshot::channel();
-    let events = peers.role.borrow().context.as_ref()?.events.clone();
+    let events = service.role.borrow().context.as_ref()?.events.clone();
     events.send(CoreEvent::Request(CoreRequest::OldestQuestion(reply))).await.ok()?;
     drop(events);
     age_ms.await.ok()?

@@ -20,20 +20,20 @@ const PERIOD: Duration = Duration::from_millis(500);
 const UNCALLED_MAX: Duration = Duration::from_secs(3);
 
 /// Runs until it is dropped. `wildcard` is the listener's address, if this coordinator finds its own among the interfaces.
-pub(super) async fn run(peers: &MemberService, state_dir: &Path, wildcard: Option<SocketAddr>) {
+pub(super) async fn run(service: &MemberService, state_dir: &Path, wildcard: Option<SocketAddr>) {
     tokio::join!(
-        follow_own_address(peers, state_dir, wildcard),
-        suggest_addresses(peers, state_dir),
-        record_moves(peers),
-        resign_if_uncalled(peers)
+        follow_own_address(service, state_dir, wildcard),
+        suggest_addresses(service, state_dir),
+        record_moves(service),
+        resign_if_uncalled(service)
     );
 }
 
-async fn follow_own_address(peers: &MemberService, state_dir: &Path, wildcard: Option<SocketAddr>) {
-    let first = peers.address();
+async fn follow_own_address(service: &MemberService, state_dir: &Path, wildcard: Option<SocketAddr>) {
+    let first = service.address();
     let mut stored = None;
     loop {
-        let listed = peers.group().and_then(|group| {
+        let listed = service.group().and_then(|group| {
             let members = group.views().now().members;
             Some(members.into_iter().find(|member| member.number == group.member())?.address)
         });
@@ -42,21 +42,21 @@ async fn follow_own_address(peers: &MemberService, state_dir: &Path, wildcard: O
             let state_dir = state_dir.to_owned();
             if let Ok(found) =
                 task::spawn_blocking(move || own_address::find(bound, Some(&earlier), &state_dir)).await
-                && found != peers.address()
+                && found != service.address()
             {
                 warn!(address = %found, "this machine has a new address");
-                peers.tcp.move_own(&found);
+                service.tcp.move_own(&found);
             }
         }
-        let address = peers.address();
-        if let Some(group) = peers.group() {
+        let address = service.address();
+        if let Some(group) = service.group() {
             group.announce(&address);
         }
         // An address from `--advertise` may be another machine's by now.
         let is_local = wildcard.is_some() || is_unspecified(&address);
         let address = listed.filter(|_| !is_local).unwrap_or(address);
         if stored.as_ref() != Some(&address) {
-            match store_own_address(peers, state_dir, address.clone()) {
+            match store_own_address(service, state_dir, address.clone()) {
                 Ok(false) => {}
                 Ok(true) => stored = Some(address),
                 Err(error) => {
@@ -72,26 +72,26 @@ async fn follow_own_address(peers: &MemberService, state_dir: &Path, wildcard: O
 /// Stores where commands on this machine reach this coordinator.
 ///
 /// Returns `false` while this coordinator joins, because the admission writes the same file.
-fn store_own_address(peers: &MemberService, state_dir: &Path, address: String) -> std::io::Result<bool> {
+fn store_own_address(service: &MemberService, state_dir: &Path, address: String) -> std::io::Result<bool> {
     match Membership::read(state_dir)? {
         Some(own) if own.join_addresses.is_some() => return Ok(false),
         Some(own) if own.address == address => {}
         Some(own) => Membership { address, ..own }.write(state_dir)?,
-        None => state::write_address(state_dir, &peers.tcp.own().borrow())?,
+        None => state::write_address(state_dir, &service.tcp.own().borrow())?,
     }
     Ok(true)
 }
 
 /// A member may have been given the address of any other peer.
-async fn suggest_addresses(peers: &MemberService, state_dir: &Path) {
+async fn suggest_addresses(service: &MemberService, state_dir: &Path) {
     loop {
         let state_dir = state_dir.to_owned();
         let stored = task::spawn_blocking(move || hints::stored(&state_dir)).await.unwrap_or_default();
-        if let Some(group) = peers.group() {
-            let newest = peers.roster().newest();
+        if let Some(group) = service.group() {
+            let newest = service.roster().newest();
             let entries = newest.iter().flat_map(|newest| &newest.roster.entries);
             let listed = entries.map(|entry| udp_of(&entry.address).to_owned());
-            let all = listed.chain(stored).chain(peers.tcp.remembered.iter().cloned());
+            let all = listed.chain(stored).chain(service.tcp.remembered.iter().cloned());
             group.suggest(all.filter(|address| !is_placeholder(address)).collect());
         }
         sleep(PERIOD).await;
@@ -99,14 +99,14 @@ async fn suggest_addresses(peers: &MemberService, state_dir: &Path) {
 }
 
 /// Writes each new address into the log once it has lasted for a period, so that it survives a restart of all members.
-async fn record_moves(peers: &MemberService) {
+async fn record_moves(service: &MemberService) {
     let mut seen: Vec<Member> = Vec::new();
     loop {
         sleep(PERIOD).await;
-        let Some(group) = peers.group() else { continue };
+        let Some(group) = service.group() else { continue };
         let earlier = std::mem::replace(&mut seen, group.moved_members());
         // A change of the membership would also finish a change of the voters that the steward may want to take back.
-        if !group.views().now().leads || group.views().is_between_steps() || peers.health().majority_lost {
+        if !group.views().now().leads || group.views().is_between_steps() || service.health().majority_lost {
             continue;
         }
         let mut has_moved = false;
@@ -118,17 +118,17 @@ async fn record_moves(peers: &MemberService) {
         }
         if has_moved {
             // Workers and clients leave a dead connection at once when they hear of a new leader.
-            hand_over(peers, &group);
+            hand_over(service, &group);
         }
     }
 }
 
-async fn resign_if_uncalled(peers: &MemberService) {
+async fn resign_if_uncalled(service: &MemberService) {
     let mut uncalled_since = None;
     let mut has_warned = false;
     loop {
         sleep(PERIOD).await;
-        let Some(group) = peers.group().filter(Group::takes_no_calls) else {
+        let Some(group) = service.group().filter(Group::takes_no_calls) else {
             uncalled_since = None;
             has_warned = false;
             continue;
@@ -138,21 +138,21 @@ async fn resign_if_uncalled(peers: &MemberService) {
         }
         uncalled_since = None;
         if !std::mem::replace(&mut has_warned, true) {
-            warn!(address = %peers.address(), "the other members cannot reach this one; check its firewall and --advertise");
+            warn!(address = %service.address(), "the other members cannot reach this one; check its firewall and --advertise");
         }
         let view = group.views().now();
         let voters = view.members.iter().filter(|member| member.votes).count();
         // A successor cannot ask this member for its vote.
         if view.leads && 2 * group.callable_voters().len() > voters {
             warn!("this coordinator resigns, because nobody can call it");
-            hand_over(peers, &group);
+            hand_over(service, &group);
         }
     }
 }
 
-fn hand_over(peers: &MemberService, group: &Group) {
+fn hand_over(service: &MemberService, group: &Group) {
     if let Some(successor) =
-        group.callable_voters().iter().find(|voter| peers.hand_over(&voter.address).is_ok())
+        group.callable_voters().iter().find(|voter| service.hand_over(&voter.address).is_ok())
     {
         info!(successor = %successor.address, "handing the leadership over");
     }

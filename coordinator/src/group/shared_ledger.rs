@@ -24,7 +24,7 @@ pub(super) struct SharedLedger {
     pub(super) own: OwnProposal,
     /// The number of the last queued batch.
     pub(super) last_batch: u64,
-    /// The client settings for connecting to peers. The address is this member's own.
+    /// The client settings for connecting to other members. The address is this member's own.
     pub(super) target: Target,
     pub(super) state_dir: std::path::PathBuf,
 }
@@ -90,11 +90,11 @@ impl group::ReplicatedState for SharedLedger {
                 round.retain(|address| address != own);
                 round
             });
-            let peers: Box<dyn Iterator<Item = String> + Send> =
+            let sources: Box<dyn Iterator<Item = String> + Send> =
                 Box::new(rounds.take_while(|round| !round.is_empty()).flatten());
             info!(from = local.size, to = until.size, "fetching the missing entries of the ledger");
             let copier = LedgerCopier::new(&self.state_dir, self.disk.clone());
-            copier.copy_until(&self.target, peers, until.size).await?;
+            copier.copy_until(&self.target, sources, until.size).await?;
             let root = self.disk.reader().root(until.size)?;
             if root == until { Ok(()) } else { Err(DivergedLedger.into()) }
         })

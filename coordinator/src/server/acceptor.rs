@@ -53,7 +53,7 @@ pub struct CoordinatorRole {
 pub struct Acceptor {
     pub role: watch::Receiver<CoordinatorRole>,
     /// Serves connections from other coordinators.
-    pub peers: Option<Arc<dyn MemberGroup>>,
+    pub group: Option<Arc<dyn MemberGroup>>,
     /// Serves read requests while this coordinator is not the leader.
     pub follower: Option<Arc<ServerContext>>,
     /// Tracks the connection tasks and all other tasks that shutdown waits for.
@@ -106,32 +106,32 @@ impl Acceptor {
         match hello.introduction {
             Introduction::LeaderWatch => tokio::select! {
                 () = self.stream_leader_status(connection, stream) => {}
-                never = offer_roster(connection, self.peers.as_deref()) => match never {},
+                never = offer_roster(connection, self.group.as_deref()) => match never {},
             },
-            Introduction::Gossip => match &self.peers {
-                Some(peers) => task::boxed(gossip::answer(connection, stream, peers.roster())).await,
+            Introduction::Gossip => match &self.group {
+                Some(group) => task::boxed(gossip::answer(connection, stream, group.roster())).await,
                 None => connection.close(CloseCode::Refused, NO_PEERS),
             },
-            Introduction::Keys(mut request) => match self.peers.clone() {
-                Some(peers) => {
+            Introduction::Keys(mut request) => match self.group.clone() {
+                Some(group) => {
                     if let KeyRequest::AskAt(address) = &mut request {
                         *address = connection.understood_address(address);
                     }
-                    key_exchange::respond(connection, stream, peers.answer_about_key(peer, request).await)
+                    key_exchange::respond(connection, stream, group.answer_about_key(peer, request).await)
                         .await;
                 }
                 None => connection.close(CloseCode::Refused, NO_PEERS),
             },
             Introduction::Peer(_) => task::boxed(self.admit_peer(connection, stream, hello)).await,
             Introduction::Coordinator => {
-                let Some(peers) = &self.peers else {
-                    return refuse(connection, stream, HelloRejection::without_peers()).await;
+                let Some(group) = &self.group else {
+                    return refuse(connection, stream, HelloRejection::without_group()).await;
                 };
-                let serving_peer = Arc::clone(peers).serve_peer(connection.clone(), stream, hello);
+                let serving = Arc::clone(group).serve_member(connection.clone(), stream, hello);
                 let connection = connection.clone();
                 let stop = self.stop.clone();
                 self.tasks.spawn(task::boxed(async move {
-                    unless_stopped(&connection, &stop, serving_peer).await;
+                    unless_stopped(&connection, &stop, serving).await;
                 }));
             }
             Introduction::Reader => {
@@ -167,8 +167,8 @@ impl Acceptor {
 
     /// Checks a peer for admission and, if it passes, serves its link for as long as this coordinator leads.
     async fn admit_peer(&self, connection: &Connection, stream: Stream, hello: Hello) {
-        let (Some(peers), Introduction::Peer(introduction)) = (&self.peers, &hello.introduction) else {
-            return refuse(connection, stream, HelloRejection::without_peers()).await;
+        let (Some(group), Introduction::Peer(introduction)) = (&self.group, &hello.introduction) else {
+            return refuse(connection, stream, HelloRejection::without_group()).await;
         };
         let CoordinatorRole { leader_status: LeaderStatus { coordinators, .. }, leader, context } =
             self.current_role().await;
@@ -178,7 +178,7 @@ impl Acceptor {
             Some(Err(error)) => {
                 // The group may need a revoked member's vote to remove it, so that peer must not give up yet.
                 let is_member =
-                    peers.members().iter().any(|member| Some(member.number) == introduction.report.member);
+                    group.members().iter().any(|member| Some(member.number) == introduction.report.member);
                 let temporary =
                     error.is_temporary() || (is_member && matches!(error, AdmissionError::Revoked(_)));
                 return refuse(
@@ -195,7 +195,7 @@ impl Acceptor {
             AdmittedPeer { connection: connection.clone(), stream, introduction, operator, coordinators };
         let mut role = self.role.clone();
         tokio::select! {
-            () = peers.serve_link(peer) => {}
+            () = group.serve_link(peer) => {}
             true = async { role.wait_for(|role| role.context.is_none()).await.is_ok() } => {
                 connection.close_and_flush(CloseCode::ShuttingDown, "this coordinator does not lead now").await;
             }
@@ -209,8 +209,8 @@ impl Acceptor {
         // After a timeout, continue with the role as it is.
         let _ = tokio::time::timeout(LEADER_TIMEOUT, role.wait_for(has_leader)).await;
         let current = role.borrow().clone();
-        match &self.peers {
-            Some(peers) if current.context.is_some() && !peers.confirm_leadership().await => {
+        match &self.group {
+            Some(group) if current.context.is_some() && !group.confirm_leadership().await => {
                 CoordinatorRole { context: None, ..role.borrow().clone() }
             }
             _ => current,
@@ -235,9 +235,9 @@ impl Acceptor {
 }
 
 /// Offers each roster to the node on `connection`. Without a roster it sends nothing.
-async fn offer_roster(connection: &Connection, peers: Option<&dyn MemberGroup>) -> Infallible {
-    match peers {
-        Some(peers) => gossip::offer(connection, peers.roster()).await,
+async fn offer_roster(connection: &Connection, group: Option<&dyn MemberGroup>) -> Infallible {
+    match group {
+        Some(group) => gossip::offer(connection, group.roster()).await,
         None => std::future::pending().await,
     }
 }
@@ -305,7 +305,7 @@ async fn admit(
             tokio::select! {
                 () = client_link::serve(connection.clone(), hello.reads_codes, &shared, &requests) => {}
                 // The operator's commands read the roster in the state directory.
-                never = offer_roster(&connection, shared.peers.as_deref().filter(|_| is_member)) => match never {},
+                never = offer_roster(&connection, shared.group.as_deref().filter(|_| is_member)) => match never {},
                 // A leader without a majority withdraws its context. Its clients then look for the new leader.
                 true = async { role.wait_for(|role| role.context.is_none()).await.is_ok() }, if !shared.read_only => {
                     connection.close_and_flush(CloseCode::ShuttingDown, client_link::NO_MAJORITY).await;
@@ -355,7 +355,7 @@ impl HelloRejection {
         Self::temporary(reason, coordinators)
     }
 
-    fn without_peers() -> Self {
+    fn without_group() -> Self {
         Self {
             code: RefusalCode::Forbidden,
             reason: NO_PEERS.to_owned(),

@@ -52,7 +52,7 @@ use self::reports::ResultParts;
 use super::{
     ServerContext,
     core::{AdmittedJob, CoreEvent, CoreRequest, Requester, Submission, SubmitResult},
-    history::{ReleaseCounts, plan_for_earlier_peers},
+    history::{ReleaseCounts, plan_for_earlier_versions},
     member_group::{MemberChangeError, MemberGroup, RotationError},
     queries,
     refusal::RequestRefusal,
@@ -279,19 +279,19 @@ async fn handle_request(
             Response::Done
         }
         Request::Members => {
-            Response::Members(shared.peers.as_ref().map(|others| others.members()).unwrap_or_default())
+            Response::Members(shared.group.as_ref().map(|others| others.members()).unwrap_or_default())
         }
         Request::Peers => {
-            let Some(others) = shared.peers.clone() else {
+            let Some(others) = shared.group.clone() else {
                 return finish(stream, &Response::Peers(Vec::new())).await;
             };
             return send_list(stream, others.peers().await, Response::Peers).await;
         }
         Request::Health => {
-            Response::Health(shared.peers.as_ref().map(|others| others.health().into()).unwrap_or_default())
+            Response::Health(shared.group.as_ref().map(|others| others.health().into()).unwrap_or_default())
         }
         Request::HandOver(address) => {
-            membership_response(peers(shared).and_then(|peers| peers.hand_over(&address)))?
+            membership_response(group(shared).and_then(|group| group.hand_over(&address)))?
         }
         Request::Archive { directory, before_ms } => {
             return listing::archive(stream, directory, before_ms, &shared.ledger).await;
@@ -299,10 +299,10 @@ async fn handle_request(
         Request::FindJob(text) => return listing::find_job(stream, text, &shared.ledger).await,
         Request::List(selection) => return listing::list(stream, selection, &shared.ledger).await,
         Request::Dismiss(address) => {
-            membership_response(async { peers(shared)?.dismiss(address).await }.await)?
+            membership_response(async { group(shared)?.dismiss(address).await }.await)?
         }
         Request::Promote(address) => {
-            membership_response(async { peers(shared)?.promote(address).await }.await)?
+            membership_response(async { group(shared)?.promote(address).await }.await)?
         }
         Request::RotateKey => rotate_key(connection, shared).await?,
         Request::Ledger => return send_ledger(stream, &shared.ledger).await,
@@ -368,14 +368,14 @@ async fn handle_request(
     finish(stream, &response).await
 }
 
-fn peers(shared: &ServerContext) -> Result<&dyn MemberGroup, MemberChangeError> {
-    shared.peers.as_deref().ok_or(MemberChangeError::NoGroup)
+fn group(shared: &ServerContext) -> Result<&dyn MemberGroup, MemberChangeError> {
+    shared.group.as_deref().ok_or(MemberChangeError::NoGroup)
 }
 
 async fn rotate_key(connection: &Connection, shared: &ServerContext) -> Result<Response, RequestRefusal> {
     let changed = async {
         let changed =
-            Box::new(shared.peers.clone().ok_or(RotationError::Embedded)?.prepare_key_change().await?);
+            Box::new(shared.group.clone().ok_or(RotationError::Embedded)?.prepare_key_change().await?);
         match call_core(shared, |reply| CoreRequest::ChangeKey { changed, reply }).await {
             Ok(recorded) => recorded?,
             // The client asks the next leader whether the entry was committed.
@@ -549,7 +549,7 @@ fn plan(
         None => None,
     };
     let file: Option<Arc<str>> = file.map(Into::into);
-    let plan = match plan_for_earlier_peers(&spec, file.clone(), answers, workers) {
+    let plan = match plan_for_earlier_versions(&spec, file.clone(), answers, workers) {
         Some(plan) => plan,
         None => Plan::new(&spec, file.clone())?,
     };

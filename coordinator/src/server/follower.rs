@@ -26,10 +26,10 @@ pub fn start(
     location: StateLocation<'_>,
     options: ServerOptions,
     disk: &LocalLedger,
-    peers: Arc<dyn MemberGroup>,
+    group: Arc<dyn MemberGroup>,
     stop: &CancellationToken,
 ) -> Result<Arc<ServerContext>, ServeError> {
-    let (shared, mut events) = ServerContext::new(location, options, disk, Some(peers), stop)?;
+    let (shared, mut events) = ServerContext::new(location, options, disk, Some(group), stop)?;
     let shared = Arc::new(ServerContext { read_only: true, ..shared });
     // The queue closes when the last strong reference is dropped.
     let weak = Arc::downgrade(&shared);

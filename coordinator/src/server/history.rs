@@ -52,7 +52,7 @@ pub(crate) fn snapshot_response() -> GroupResponse {
 
 /// Knows whether a member or a standby follows this ledger that would stop at an entry about units.
 pub(crate) struct FollowerReleases {
-    peers: Option<Arc<dyn MemberGroup>>,
+    group: Option<Arc<dyn MemberGroup>>,
     /// The number of such standbys that are connected.
     earlier_standbys: AtomicU32,
     /// Whether the last standby to connect was one. It may only have lost its connection.
@@ -63,8 +63,8 @@ pub(crate) struct FollowerReleases {
 pub(crate) struct CountedStandby<'a>(&'a AtomicU32);
 
 impl FollowerReleases {
-    pub(crate) fn new(peers: Option<Arc<dyn MemberGroup>>) -> Self {
-        Self { peers, earlier_standbys: AtomicU32::new(0), was_last_standby_earlier: AtomicBool::new(false) }
+    pub(crate) fn new(group: Option<Arc<dyn MemberGroup>>) -> Self {
+        Self { group, earlier_standbys: AtomicU32::new(0), was_last_standby_earlier: AtomicBool::new(false) }
     }
 
     pub(crate) fn count_standby(&self, reads_units: bool) -> Option<CountedStandby<'_>> {
@@ -78,7 +78,7 @@ impl FollowerReleases {
     pub(crate) fn all_read_units(&self) -> bool {
         self.earlier_standbys.load(Ordering::Relaxed) == 0
             && !self.was_last_standby_earlier.load(Ordering::Relaxed)
-            && self.peers.as_ref().is_none_or(|peers| peers.all_read_units())
+            && self.group.as_ref().is_none_or(|group| group.all_read_units())
     }
 }
 
@@ -142,7 +142,7 @@ impl Drop for CountedWorker {
 /// Plans a job under an earlier version if its client cannot read the newest, or if it needs workers that cannot compute
 /// that. Returns `None` otherwise, and for a job that only the newest version takes. `client_answers` is the highest
 /// version that the client has named.
-pub(crate) fn plan_for_earlier_peers(
+pub(crate) fn plan_for_earlier_versions(
     spec: &JobSpec,
     file: Option<Arc<str>>,
     client_answers: Option<u32>,
@@ -203,7 +203,7 @@ mod tests {
             };
             drop(count(&[2, 2]));
             let _connected: Vec<_> = workers.iter().map(count).collect();
-            let plan = plan_for_earlier_peers(&spec, Some("AA==\n\n".into()), client, releases.counts());
+            let plan = plan_for_earlier_versions(&spec, Some("AA==\n\n".into()), client, releases.counts());
             assert_eq!(plan.map(|plan| plan.answer_version().number()), expected, "{client:?} {workers:?}");
         }
     }

@@ -26,7 +26,7 @@ impl Leader {
     pub fn begin(
         location: StateLocation<'_>,
         options: ServerOptions,
-        peers: Option<&Arc<dyn MemberGroup>>,
+        group: Option<&Arc<dyn MemberGroup>>,
         stop: &CancellationToken,
         log: Box<dyn Committer>,
     ) -> Result<Self, ServeError> {
@@ -34,7 +34,7 @@ impl Leader {
             history::read_revoked(location.state_dir).map_err(ServeError::state(location.state_dir))?;
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).map_err(|error| ServeError::Random(error.to_string()))?;
-        let (shared, events) = ServerContext::new(location, options, log.as_ref(), peers.cloned(), stop)?;
+        let (shared, events) = ServerContext::new(location, options, log.as_ref(), group.cloned(), stop)?;
         let mut core = Core::take_over(options, seed, log, &shared, events)?;
         core.record_missed_key_changes(&shared.ledger.keys()?.chain);
         core.import_revoked(revoked);

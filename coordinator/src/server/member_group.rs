@@ -80,11 +80,15 @@ pub struct AdmittedPeer {
     pub coordinators: Vec<String>,
 }
 
-/// The server's view of its group. A standalone coordinator uses it to accept the first peer that joins.
+/// The server's view of its group. A standalone coordinator uses it to accept the first member that joins.
 pub trait MemberGroup: Send + Sync {
     /// Serves another coordinator that has sent its hello, until the connection ends.
-    fn serve_peer(self: Arc<Self>, connection: Connection, control: Stream, hello: Hello)
-    -> MemberFuture<()>;
+    fn serve_member(
+        self: Arc<Self>,
+        connection: Connection,
+        control: Stream,
+        hello: Hello,
+    ) -> MemberFuture<()>;
 
     /// Serves a peer's link to the leader, until the connection or the term ends.
     fn serve_link(&self, peer: AdmittedPeer) -> MemberFuture<()>;
@@ -108,7 +112,7 @@ pub trait MemberGroup: Send + Sync {
     /// deposed without knowing.
     fn confirm_leadership(&self) -> MemberFuture<bool>;
 
-    /// Makes peers fetch a local long outcome or attached file. Resolves when a majority of the group has
+    /// Makes the other members fetch a local long outcome or attached file. Resolves when a majority of the group has
     /// the file.
     fn replicate_file(&self, file: BlobName) -> MemberFuture<()>;
 

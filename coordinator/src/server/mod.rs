@@ -127,7 +127,7 @@ pub struct ServerContext {
     /// The limit for results, unless the cluster has agreed on another.
     pub keep_bytes: u64,
     /// The other coordinators of the group. `None` if this coordinator cannot be part of one.
-    pub peers: Option<Arc<dyn MemberGroup>>,
+    pub group: Option<Arc<dyn MemberGroup>>,
     /// Set on a follower, which serves only read requests.
     pub read_only: bool,
     /// Limits how many long attached files are received at once.
@@ -151,11 +151,11 @@ impl ServerContext {
         location: StateLocation<'_>,
         options: ServerOptions,
         ledger: &dyn Committer,
-        peers: Option<Arc<dyn MemberGroup>>,
+        group: Option<Arc<dyn MemberGroup>>,
         stop: &CancellationToken,
     ) -> Result<(Self, mpsc::Receiver<CoreEvent>), ServeError> {
         let outcomes = AcceptedOutcomes::open(ledger.reader().clone());
-        let outcomes = outcomes.map_err(ServeError::state(location.state_dir))?.with_peers(peers.clone());
+        let outcomes = outcomes.map_err(ServeError::state(location.state_dir))?.with_group(group.clone());
         let outcomes = Arc::new(outcomes);
         let conclusions = Conclusions::new(ledger.reader().clone(), Arc::clone(&outcomes), stop.clone());
         let (events, queue) = mpsc::channel(INPUT_QUEUE_MAX);
@@ -172,8 +172,8 @@ impl ServerContext {
             agreed: watch::Sender::new(()),
             values_changed: Arc::default(),
             keep_bytes: options.keep_bytes,
-            followers: Arc::new(history::FollowerReleases::new(peers.clone())),
-            peers,
+            followers: Arc::new(history::FollowerReleases::new(group.clone())),
+            group,
             read_only: false,
             long_files: Arc::new(Semaphore::new(client_link::LONG_FILES_MAX)),
             heartbeat_ms: options.vote.liveness.unwrap_or_default().heartbeat_ms(),
@@ -203,9 +203,9 @@ impl ServerContext {
     pub(crate) async fn file(&self, digest: Digest) -> io::Result<Option<Blob>> {
         let file = self.local_file(digest).await?;
         // Only an open job or a submission holds a file, so a made-up digest is not looked for elsewhere.
-        match &self.peers {
-            Some(peers) if file.is_none() && self.pieces.store().is_held(&digest) => {
-                peers.restore_files([BlobName::AttachedFile(digest)].into()).await;
+        match &self.group {
+            Some(group) if file.is_none() && self.pieces.store().is_held(&digest) => {
+                group.restore_files([BlobName::AttachedFile(digest)].into()).await;
                 self.local_file(digest).await
             }
             _ => Ok(file),
@@ -294,7 +294,7 @@ pub fn start(
     tasks.spawn(task::boxed(async move { files.run(None, &files_stop).await }));
     let leading = async move { Ok(leader.run().await?) };
     tasks.spawn(task::boxed(stop_on_failure(leading, failure, stop.clone())));
-    let acceptor = Acceptor { role, peers: None, follower: None, tasks: tasks.clone(), stop: stop.clone() };
+    let acceptor = Acceptor { role, group: None, follower: None, tasks: tasks.clone(), stop: stop.clone() };
     tasks.spawn(task::boxed(async move { drop(acceptor.accept_connections(listener).await) }));
     tasks.close();
     Ok(Server { address, tasks, failed })

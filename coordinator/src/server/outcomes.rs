@@ -33,8 +33,8 @@ use super::member_group::MemberGroup;
 
 pub struct AcceptedOutcomes {
     long: Arc<BlobStore>,
-    /// The peers to which long outcomes are replicated.
-    peers: Option<Arc<dyn MemberGroup>>,
+    /// The group to which long outcomes are replicated.
+    group: Option<Arc<dyn MemberGroup>>,
     ledger: LedgerReader,
     /// The short and medium outcomes, which are or will be rows of the ledger.
     tracked: RwLock<HashMap<Digest, OutcomeRef>>,
@@ -81,20 +81,20 @@ impl AcceptedOutcomes {
     pub fn open(ledger: LedgerReader) -> io::Result<Self> {
         let long = Arc::clone(ledger.long_outcomes());
         long.directory().map_or(Ok(()), fs::create_dir_all)?;
-        Ok(Self { long, peers: None, ledger, tracked: RwLock::default(), stored: Notify::new() })
+        Ok(Self { long, group: None, ledger, tracked: RwLock::default(), stored: Notify::new() })
     }
 
-    /// Sets the peers to which long outcomes are replicated.
+    /// Sets the group to which long outcomes are replicated.
     #[must_use]
-    pub fn with_peers(self, peers: Option<Arc<dyn MemberGroup>>) -> Self {
-        Self { peers, ..self }
+    pub fn with_group(self, group: Option<Arc<dyn MemberGroup>>) -> Self {
+        Self { group, ..self }
     }
 
     /// Waits until a majority of the group has a local long outcome or attached file, so that entries that
     /// refer to it survive the loss of this coordinator. Returns immediately on a standalone coordinator.
     pub async fn replicate(&self, file: BlobName) {
-        if let Some(peers) = &self.peers {
-            peers.replicate_file(file).await;
+        if let Some(group) = &self.group {
+            group.replicate_file(file).await;
         }
     }
 

@@ -13,7 +13,7 @@ use wire::{
     message::{Hello, Introduction},
 };
 
-use crate::{client::Target, group::peers::call};
+use crate::{client::Target, group::member_calls::call};
 
 /// How long a coordinator may take to accept a connection.
 pub(crate) const DIAL_TIMEOUT: Duration = Duration::from_secs(2);

@@ -16,7 +16,7 @@ use wire::{
 
 use super::service::{RotationHost, committed_members};
 use crate::{
-    group::{cosigning::voters, peers::other_members},
+    group::{cosigning::voters, member_calls::other_members},
     server::member_group::RotationError,
 };
 

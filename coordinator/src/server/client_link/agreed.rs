@@ -26,8 +26,8 @@ const SCANNED_ENTRIES_MAX: u64 = 1024;
 
 /// Confirms that the core has every value that was agreed before this call.
 async fn confirm_current(shared: &ServerContext) -> Result<(), ClientRequestError> {
-    match &shared.peers {
-        Some(peers) if !shared.read_only && !peers.confirm_leadership().await => {
+    match &shared.group {
+        Some(group) if !shared.read_only && !group.confirm_leadership().await => {
             Err(ClientRequestError::NoMajority)
         }
         _ => Ok(()),

@@ -122,10 +122,10 @@ pub(super) async fn decided_result(
 
 /// Checks the files of a job, and replaces missing or damaged ones from other members.
 pub(super) async fn restore_files(job: JobId, shared: &ServerContext) -> Result<(), ClientRequestError> {
-    let Some(peers) = &shared.peers else { return Ok(()) };
+    let Some(group) = &shared.group else { return Ok(()) };
     // If the ledger cannot be read, the request fails later, with a better message.
     if let Ok(files) = blocking(shared, move |shared| Ok(shared.ledger.files_of(job))).await? {
-        peers.restore_files(files).await;
+        group.restore_files(files).await;
     }
     Ok(())
 }
@@ -135,7 +135,7 @@ fn no_certificate(job: JobId) -> impl Fn(CertificateError) -> ClientRequestError
 }
 
 fn with_signers<T>(shared: &ServerContext, write: impl FnOnce(Signers<'_>) -> T) -> T {
-    let cosign = |tree| Handle::current().block_on(shared.peers.as_ref()?.cosign(tree));
+    let cosign = |tree| Handle::current().block_on(shared.group.as_ref()?.cosign(tree));
     write(Signers { coordinator: shared.admission.key(), cosign: &cosign })
 }
 

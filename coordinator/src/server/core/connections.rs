@@ -101,15 +101,15 @@ impl ConnectedWorker {
 
 impl NodeConnections {
     /// Adds a worker's connection, and closes its previous one.
-    pub(super) fn add_worker(&mut self, worker: NodeId, peer: ConnectedWorker) {
-        if let Some(previous) = self.workers.insert(worker, peer) {
+    pub(super) fn add_worker(&mut self, worker: NodeId, connected: ConnectedWorker) {
+        if let Some(previous) = self.workers.insert(worker, connected) {
             previous.close(CloseCode::Finished, "the same worker has connected again");
         }
     }
 
     /// Removes a worker's connection. Returns `false` if a newer session has replaced it.
     pub(super) fn remove_worker(&mut self, worker: NodeId, session: u64) -> bool {
-        let is_current = self.worker(worker).is_some_and(|peer| peer.session == session);
+        let is_current = self.worker(worker).is_some_and(|connected| connected.session == session);
         if is_current {
             self.workers.remove(&worker);
         }
@@ -125,16 +125,16 @@ impl NodeConnections {
     }
 
     pub(super) fn of_worker(&self, worker: NodeId) -> Option<Connection> {
-        self.worker(worker).map(|peer| peer.connection.clone())
+        self.worker(worker).map(|connected| connected.connection.clone())
     }
 
     /// Completes a worker's status with the figures of its connection.
     pub(super) fn complete_status(&self, worker: NodeId, status: WorkerStatus) -> WorkerStatus {
-        let peer = self.worker(worker);
-        let traffic = peer.map(|peer| peer.connection.traffic()).unwrap_or_default();
+        let connected = self.worker(worker);
+        let traffic = connected.map(|connected| connected.connection.traffic()).unwrap_or_default();
         WorkerStatus {
-            memory_bytes: peer.and_then(|peer| peer.memory_bytes),
-            bundles: peer.map_or(0, |peer| peer.bundles),
+            memory_bytes: connected.and_then(|connected| connected.memory_bytes),
+            bundles: connected.map_or(0, |connected| connected.bundles),
             sent_bytes: traffic.sent_bytes,
             received_bytes: traffic.received_bytes,
             ..status

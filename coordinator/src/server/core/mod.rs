@@ -242,7 +242,7 @@ impl Core {
         }
         self.quarantine_wrong_cards(worker, &introduction.units, &introduction.wrong_cards);
         let units = introduction.units.iter().map(|identity| identity.unit).collect();
-        let peer = ConnectedWorker::new(
+        let connected = ConnectedWorker::new(
             outbox,
             connection,
             session,
@@ -250,7 +250,7 @@ impl Core {
             introduction.units,
             introduction.drops_caches,
         );
-        self.connections.add_worker(worker, peer);
+        self.connections.add_worker(worker, connected);
         self.send_quarantines(worker);
         self.apply_setting(&ClusterSetting::Drained(worker));
         self.apply_or_log(Input::WorkerJoined {
@@ -268,8 +268,8 @@ impl Core {
     fn on_worker_report(&mut self, worker: NodeId, report: ValidatedMessage) {
         let received = match report {
             ValidatedMessage::Cast(received) => {
-                if let Some(peer) = self.connections.worker_mut(worker) {
-                    peer.count_bundle();
+                if let Some(connected) = self.connections.worker_mut(worker) {
+                    connected.count_bundle();
                 }
                 return received.into_iter().for_each(|received| self.on_ballot(worker, received));
             }

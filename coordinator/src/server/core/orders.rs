@@ -15,8 +15,8 @@ use super::{Core, connections::NodeConnections};
 
 impl Peers<Lease> for NodeConnections {
     fn send(&mut self, worker: NodeId, orders: Orders<Lease>) {
-        if let Some(peer) = self.worker(worker) {
-            peer.send_or_close(frames(orders));
+        if let Some(connected) = self.worker(worker) {
+            connected.send_or_close(frames(orders));
         }
     }
 }

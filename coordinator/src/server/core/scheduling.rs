@@ -62,8 +62,8 @@ impl Core {
 
     /// Drains a worker that announced its shutdown.
     pub(super) fn on_worker_leaving(&mut self, worker: NodeId) {
-        if let Some(peer) = self.connections.worker_mut(worker) {
-            peer.note_leaving();
+        if let Some(connected) = self.connections.worker_mut(worker) {
+            connected.note_leaving();
         }
         self.apply_setting(&ClusterSetting::Drained(worker));
     }

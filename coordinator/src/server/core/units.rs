@@ -19,8 +19,8 @@ impl Core {
     /// Tells a worker which units to avoid, and then whether to drop its caches, so that no such unit fills them again.
     pub(super) fn send_quarantines(&self, worker: NodeId) {
         self.send_avoid(worker);
-        if let Some(peer) = self.connections.worker(worker).filter(|peer| peer.drops_caches) {
-            peer.send_or_close([CoordinatorMessage::Quarantines {
+        if let Some(connected) = self.connections.worker(worker).filter(|connected| connected.drops_caches) {
+            connected.send_or_close([CoordinatorMessage::Quarantines {
                 mark: self.state().quarantine_mark(&worker),
             }]);
         }
@@ -31,11 +31,13 @@ impl Core {
     /// The message does not wait for the commit, because it must precede the next lease. A later leader sends its own
     /// list when the worker connects.
     fn send_avoid(&self, worker: NodeId) {
-        let Some(peer) = self.connections.worker(worker).filter(|peer| !peer.units().is_empty()) else {
+        let Some(connected) =
+            self.connections.worker(worker).filter(|connected| !connected.units().is_empty())
+        else {
             return;
         };
         let units = self.state().units().quarantined(&worker).map(|(unit, _)| unit).collect();
-        peer.send_or_close([CoordinatorMessage::Avoid { units }]);
+        connected.send_or_close([CoordinatorMessage::Avoid { units }]);
     }
 
     /// Quarantines the cards that a joining worker has found wrong itself. No vote would show their fault, because the

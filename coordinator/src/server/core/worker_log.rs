@@ -41,13 +41,13 @@ impl Core {
     /// Counts a rejected message, and closes the connection at the limit. A few rejections are normal,
     /// because messages can arrive late.
     pub(super) fn count_rejection(&mut self, worker: NodeId, reason: &str) {
-        let Some(peer) = self.connections.worker_mut(worker) else { return };
-        if peer.count_rejection() == REJECTED_MESSAGES_MAX {
+        let Some(connected) = self.connections.worker_mut(worker) else { return };
+        if connected.count_rejection() == REJECTED_MESSAGES_MAX {
             let message = format!(
                 "{REJECTED_MESSAGES_MAX} messages of this worker were rejected, which is the limit; the last because {reason}"
             );
             warn!(worker = %worker.short(), reason = %message, "a worker sent too many invalid messages; its connection is closed");
-            peer.close(CloseCode::BadInput, &message);
+            connected.close(CloseCode::BadInput, &message);
         }
     }
 }

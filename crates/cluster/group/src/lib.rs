@@ -89,7 +89,7 @@ pub use timeouts::{ELECTION_MS, HEARTBEAT_MS, RecentStalls};
 pub use unsynced::{LogWrite, Unsynced};
 pub use view::{Member, View, ViewWatch};
 
-use links::{MemberConnections, MemberIdentity, PeerTable};
+use links::{MemberConnections, MemberIdentity, MemberTable};
 use machine::RaftMachine;
 use network::RaftClientFactory;
 use storage::RaftLogStore;
@@ -263,7 +263,7 @@ impl Group {
                 )));
             }
             let links =
-                PeerTable::new(MemberIdentity::new(member, key, own_key), address.clone(), connection);
+                MemberTable::new(MemberIdentity::new(member, key, own_key), address.clone(), connection);
             let upgrade_wait = UpgradeWait::default();
             let machine = RaftMachine::new(state, storage.clone(), upgrade_wait.clone()).await;
             let machine = machine.map_err(|error| GroupError::Stopped(error.to_string()))?;

@@ -28,7 +28,7 @@ use crate::{
 const RUN_HAS_KEY: u64 = 1;
 
 /// A member's connections to its members.
-pub(crate) type MemberConnections = Arc<PeerTable>;
+pub(crate) type MemberConnections = Arc<MemberTable>;
 
 /// Who the local member is.
 pub(crate) struct MemberIdentity {
@@ -52,7 +52,7 @@ impl MemberIdentity {
     }
 }
 
-pub(crate) struct PeerTable {
+pub(crate) struct MemberTable {
     pub(crate) own: MemberIdentity,
     pub(crate) config: ConnectionConfig,
     book: Mutex<AddressBook>,
@@ -64,7 +64,7 @@ pub(crate) struct PeerTable {
     pub(crate) new_run: Notify,
 }
 
-impl PeerTable {
+impl MemberTable {
     pub(crate) fn new(own: MemberIdentity, announced: String, config: ConnectionConfig) -> MemberConnections {
         Arc::new(Self {
             own,
