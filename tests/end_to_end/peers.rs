@@ -299,9 +299,8 @@ fn a_member_keeps_its_ledger_if_the_leader_was_started_from_an_older_backup() {
     output_of(&cluster, 0, &["backup", "copy"]);
     let second = cluster.add(&[]);
     cluster.process(second).wait_until_printed(JOINED);
-    cluster.wait_for_roster(0, |_, roster| {
-        PeerCluster::entry(roster, second).is_some_and(|entry| entry.member.is_some())
-    });
+    cluster.wait_for_roles(1, 1, 0);
+    until(|| coordinator_files(&cluster.state_dir(second)), |files| *files == COORDINATOR_FILES);
     let entries = |state_dir: PathBuf| {
         let head = run(command("coordinator").args(["ledger", "head", "--state-dir"]).arg(state_dir));
         serde_json::from_slice::<Value>(&head.stdout).unwrap_or_default()["head"]["tree"]["size"].as_u64()
