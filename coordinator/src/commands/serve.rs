@@ -108,7 +108,8 @@ pub(super) async fn run(mut arguments: Serve) -> Result<ExitCode, CommandError> 
                 stop.cancel();
                 server.tasks.wait().await;
             };
-            group::stop_and_warn(&state_dir, &roster, settings.certificates.clone(), stopping).await;
+            let members = server.group.members();
+            group::stop_and_warn(&state_dir, &roster, members, settings.certificates.clone(), stopping).await;
             None
         }
         () = cli::detached(arguments.server.attached) => None,

@@ -45,7 +45,7 @@ use crate::{
         follower,
         leader::Leader,
         local_ledger::{LocalLedger, StateLocation},
-        member_group::MemberGroup,
+        member_group::{CurrentGroup, MemberGroup},
         state, stop_on_failure,
     },
 };
@@ -115,6 +115,7 @@ pub(super) fn start(
     config: CoordinatorConfig,
     disk: LocalLedger,
     listener: Listener,
+    group: CurrentGroup,
     stop: &CancellationToken,
 ) -> Result<RunningCoordinator, ServeError> {
     let state_dir = config.state_dir.clone();
@@ -201,7 +202,8 @@ pub(super) fn start(
         drop(listener_sender.send(acceptor.accept_connections(listener).await));
     }));
     tasks.close();
-    let server = Server { address, tasks, failed };
+    group.set(Arc::<MemberService>::downgrade(&members));
+    let server = Server { address, tasks, failed, group };
     Ok(RunningCoordinator { server, service: members, listener: returned, stop: stop.clone() })
 }
 

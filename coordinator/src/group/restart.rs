@@ -17,7 +17,9 @@ use super::{
     rotation::{KeyDiscovery, next_change, switch_key},
 };
 use crate::server::{
-    ServeError, Server, ServerFailure, local_ledger::LocalLedger, member_group::MemberGroup as _,
+    ServeError, Server, ServerFailure,
+    local_ledger::LocalLedger,
+    member_group::{CurrentGroup, MemberGroup as _},
 };
 
 /// How long the leader waits for the heartbeat that tells its followers of the commit.
@@ -37,7 +39,8 @@ pub fn start(
 ) -> Result<Server, ServeError> {
     let address = listener.local_address();
     let disk = LocalLedger::open(config.location())?;
-    let running = start_on(disk, &config, listener, stop)?;
+    let group = CurrentGroup::default();
+    let running = start_on(disk, &config, listener, group.clone(), stop)?;
     let (failure, failed) = oneshot::channel();
     let stop = stop.clone();
     let tasks = TaskTracker::new();
@@ -52,13 +55,14 @@ pub fn start(
         }
     }));
     tasks.close();
-    Ok(Server { address, tasks, failed })
+    Ok(Server { address, tasks, failed, group })
 }
 
 fn start_on(
     disk: LocalLedger,
     config: &CoordinatorConfig,
     listener: Listener,
+    group: CurrentGroup,
     stop: &CancellationToken,
 ) -> Result<RunningCoordinator, ServeError> {
     let state_dir = &config.state_dir;
@@ -71,7 +75,7 @@ fn start_on(
         }
     }
     config.roster.hold_key(config.key.node_id(), chain);
-    lifecycle::start(config.clone(), disk, listener, &stop.child_token())
+    lifecycle::start(config.clone(), disk, listener, group, &stop.child_token())
 }
 
 async fn run(
@@ -106,7 +110,7 @@ async fn run(
         let Ok(mut listener) = listener.await else { return Ok(()) };
         listener.set_key(&config.key).map_err(ServeError::from)?;
         let Some(disk) = stop.run_until_cancelled(reopen(&config)).await else { return Ok(()) };
-        running = block_in_place(|| start_on(disk?, &config, listener, stop))?;
+        running = block_in_place(|| start_on(disk?, &config, listener, server.group, stop))?;
     }
 }
 

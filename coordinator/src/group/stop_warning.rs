@@ -5,7 +5,7 @@
 
 use std::{path::Path, time::Duration};
 
-use tokio::{task::JoinSet, time::timeout};
+use tokio::task::JoinSet;
 use transport::{
     CertificateFiles, CloseCode, Opening, awaited::machine_title, connect_with, identity,
     known_roster::KnownRoster, task,
@@ -18,20 +18,19 @@ use wire::{
 };
 
 use super::membership::Membership;
-use crate::{
-    client::{Client, Target},
-    server::state,
-};
+use crate::{client::Target, server::state};
 
 /// How long a member may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Replaces `ANSWER_TIMEOUT` for a voter that was away, and may just have returned.
 const RETURN_TIMEOUT: Duration = Duration::from_millis(750);
 
-/// Awaits `stopping`, which stops the coordinator of `state_dir` if one runs, and prints the warning.
+/// Awaits `stopping`, which stops the coordinator of `state_dir` if one runs, and prints the warning. `members` are those
+/// that the coordinator knows, or `None` if it cannot tell.
 pub(crate) async fn stop_and_warn(
     state_dir: &Path,
     roster: &KnownRoster,
+    members: Option<Vec<MemberStatus>>,
     certificates: Option<CertificateFiles>,
     stopping: impl Future<Output = ()>,
 ) {
@@ -47,10 +46,15 @@ pub(crate) async fn stop_and_warn(
         return stopping.await;
     }
     let target = Target::of_owner(state::read_address(state_dir).unwrap_or(own.address), &key, certificates);
-    let voters = timeout(ANSWER_TIMEOUT, task::boxed(list_voters(&target))).await;
+    let voters: Option<Vec<_>> =
+        members.map(|members| members.into_iter().filter(|member| member.votes).collect());
     stopping.await;
-    match voters.ok().flatten() {
-        None => eprintln!("no member answered, so it is not known whether the cluster keeps its majority"),
+    match voters {
+        None => {
+            eprintln!(
+                "this member was restarting, so it is not known whether the cluster keeps its majority"
+            );
+        }
         Some(voters) if voters.iter().all(|voter| voter.number != own.member) => {}
         Some(voters) if voters.len() == 1 => warn_of_only_voter(),
         Some(voters) => task::boxed(call_others(&target, voters, own.member, roster)).await,
@@ -61,11 +65,6 @@ fn warn_of_only_voter() {
     eprintln!(
         "warning: this machine is the only voter: the cluster has no majority, and decides nothing until it is back"
     );
-}
-
-async fn list_voters(target: &Target) -> Option<Vec<MemberStatus>> {
-    let members = Client::connect_to_any(target).await?.members().await.ok()?;
-    Some(members.into_iter().filter(|member| member.votes).collect())
 }
 
 /// Calls the voters other than `own` until a majority has answered, and warns if none does.

@@ -172,7 +172,8 @@ pub(crate) async fn run(
     }
     let certificates = peer.settings.coordinator.certificates.clone();
     if lived.is_ok() {
-        stop_and_warn(&peer.directory.path, &peer.roster, certificates, peer.post.vacate()).await;
+        let members = peer.post.members();
+        stop_and_warn(&peer.directory.path, &peer.roster, members, certificates, peer.post.vacate()).await;
     } else {
         // A clone or a revoked peer takes no vote with it.
         peer.post.vacate().await;

@@ -6,7 +6,7 @@ use cli::peer_state::PeerState;
 use tokio::time::Instant;
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use transport::{Backoff, ListenError, Listener, ListenerConfig, gossip, known_roster::KnownRoster, task};
-use wire::identity::SecretKey;
+use wire::{identity::SecretKey, status::MemberStatus};
 
 use crate::{
     group::{self, CoordinatorConfig},
@@ -41,6 +41,14 @@ impl Post {
 
     pub(super) fn is_member(&self) -> bool {
         matches!(self, Self::Member { .. })
+    }
+
+    /// Lists the members that this peer's coordinator knows: none without one, and `None` while it starts anew.
+    pub(super) fn members(&self) -> Option<Vec<MemberStatus>> {
+        match self {
+            Self::Member { server, .. } => server.group.members(),
+            Self::Vacant | Self::Spare(_) => Some(Vec::new()),
+        }
     }
 
     /// Waits until the coordinator stops by itself. Cancel-safe. After it has returned, the post must be vacated.

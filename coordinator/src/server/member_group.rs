@@ -1,6 +1,11 @@
 //! Defines the interface through which the server reaches the other coordinators of its group.
 
-use std::{collections::BTreeSet, error::Error, pin::Pin, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    error::Error,
+    pin::Pin,
+    sync::{Arc, Mutex, PoisonError, Weak},
+};
 
 use record::ledger::KeyChanged;
 use tokio::task::JoinError;
@@ -78,6 +83,22 @@ pub struct AdmittedPeer {
     pub operator: String,
     /// The addresses for its welcome.
     pub coordinators: Vec<String>,
+}
+
+/// Refers to the group of a running coordinator, which starts anew at each change of the key. It keeps no ledger open.
+#[derive(Debug, Clone, Default)]
+pub struct CurrentGroup(Arc<Mutex<Option<Weak<dyn MemberGroup>>>>);
+
+impl CurrentGroup {
+    pub(crate) fn set(&self, group: Weak<dyn MemberGroup>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(group);
+    }
+
+    /// Lists the members as this coordinator knows them. Returns `None` while it starts anew.
+    pub(crate) fn members(&self) -> Option<Vec<MemberStatus>> {
+        let group = self.0.lock().unwrap_or_else(PoisonError::into_inner).as_ref()?.upgrade()?;
+        Some(group.members())
+    }
 }
 
 /// The server's view of its group. A standalone coordinator uses it to accept the first member that joins.

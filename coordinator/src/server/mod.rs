@@ -62,7 +62,7 @@ use self::{
     leader::Leader,
     local_ledger::{LocalLedger, StateLocation},
     long_tasks::LongTasks,
-    member_group::MemberGroup,
+    member_group::{CurrentGroup, MemberGroup},
     outcomes::AcceptedOutcomes,
     piece_holders::PieceHolders,
     proofs::Proofs,
@@ -234,6 +234,7 @@ pub struct Server {
     pub tasks: TaskTracker,
     /// Receives the reason if the coordinator stops by itself.
     pub failed: oneshot::Receiver<ServerFailure>,
+    pub group: CurrentGroup,
 }
 
 /// Why a running coordinator has stopped by itself.
@@ -297,7 +298,7 @@ pub fn start(
     let acceptor = Acceptor { role, group: None, follower: None, tasks: tasks.clone(), stop: stop.clone() };
     tasks.spawn(task::boxed(async move { drop(acceptor.accept_connections(listener).await) }));
     tasks.close();
-    Ok(Server { address, tasks, failed })
+    Ok(Server { address, tasks, failed, group: CurrentGroup::default() })
 }
 
 /// Runs `work`. If it fails, sends the error to `failure` and stops the server.
