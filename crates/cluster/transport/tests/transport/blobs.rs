@@ -265,18 +265,20 @@ async fn a_storage_error_resets_the_stream_instead_of_finishing_it() {
 
 #[tokio::test]
 async fn a_transfer_resumes_after_a_network_outage() {
+    // This work would keep an open connection from sending its keep-alives.
+    let bytes = noise(LENGTH);
+    let name = outcome_of(&bytes);
+    let blobs = MemoryBlobs([(name, Bytes::from(bytes.clone()))].into());
+
     let config = ConnectionConfig {
         keep_alive: Duration::from_millis(50),
-        idle_timeout: Duration::from_millis(400),
+        idle_timeout: Duration::from_secs(3),
         ..ConnectionConfig::default()
     };
     let listener = listen(ListenerConfig { connection: config.clone(), ..ListenerConfig::default() });
     let relay = UdpRelay::to(listener.local_address(), RelayMode::Open).await;
     let mut pair = pair_through(listener, relay.address, &config).await;
 
-    let bytes = noise(LENGTH);
-    let name = outcome_of(&bytes);
-    let blobs = MemoryBlobs([(name, Bytes::from(bytes.clone()))].into());
     relay.set(RelayMode::CutAfter(LENGTH as u64 / 2));
     let mut partial = PartialBlob::new(name, LENGTH_MAX);
     let (cut, _served) =
