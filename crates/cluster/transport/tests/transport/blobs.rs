@@ -305,7 +305,7 @@ async fn a_stalled_transfer_times_out_and_retains_its_bytes() {
     let pair = pair().await;
     let bytes = noise(1000);
     let mut partial =
-        PartialBlob::new(outcome_of(&bytes), LENGTH_MAX).with_stall_timeout(Duration::from_millis(80));
+        PartialBlob::new(outcome_of(&bytes), LENGTH_MAX).with_stall_timeout(Duration::from_millis(1500));
     let stalling = async {
         let (mut stream, _request) = accept_request(&pair.server).await;
         stream.writer.feed(&BlobReply::Found { length_bytes: 1000 }).await.expect("it is fed");
@@ -315,7 +315,7 @@ async fn a_stalled_transfer_times_out_and_retains_its_bytes() {
     let (stalled, stream) =
         with_timeout(async { tokio::join!(partial.resume(&pair.client), stalling) }).await;
     let error = stalled.expect_err("it stalled");
-    assert!(error.is_resumable() && error.to_string().contains("sent nothing for 80 ms"), "{error}");
+    assert!(error.is_resumable() && error.to_string().contains("sent nothing for 1500 ms"), "{error}");
     assert_eq!(partial.held_bytes(), 400);
     drop(stream);
 

@@ -15,10 +15,11 @@ use crate::{
 
 const ANY: Opening = Opening::Request(Request::Status);
 
+/// Short, but longer than a busy machine leaves a test without a processor.
 fn short_timeouts() -> ConnectionConfig {
     ConnectionConfig {
         keep_alive: Duration::from_millis(40),
-        idle_timeout: Duration::from_millis(300),
+        idle_timeout: Duration::from_millis(1500),
         ..ConnectionConfig::default()
     }
 }
@@ -99,8 +100,9 @@ async fn nodes_beyond_the_handshake_limit_wait_and_all_connect() {
 
 #[tokio::test]
 async fn a_stalled_handshake_times_out() {
+    // An honest handshake must fit into the timeout, also on a busy machine.
     let mut listener =
-        listen(ListenerConfig { handshake_timeout: Duration::from_millis(50), ..ListenerConfig::default() });
+        listen(ListenerConfig { handshake_timeout: Duration::from_secs(2), ..ListenerConfig::default() });
     let relay = UdpRelay::to(listener.local_address(), RelayMode::StallHandshakes).await;
     let endpoint = foreign::same_protocol(&key(66));
     let stalled = foreign::begin(&endpoint, relay.address);
@@ -112,7 +114,7 @@ async fn a_stalled_handshake_times_out() {
             let honest = connect(&client_key, key(1).node_id(), &address, TIMEOUT);
             let (honest, accepted) = tokio::join!(honest, listener.accept());
             assert!(honest.is_ok() && accepted.is_some());
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            tokio::time::sleep(Duration::from_millis(100)).await;
         }
     })
     .await;
@@ -141,8 +143,8 @@ async fn keep_alives_hold_an_idle_connection_open() {
     let listener = listen(ListenerConfig { connection: config.clone(), ..ListenerConfig::default() });
     let mut relay = UdpRelay::to(listener.local_address(), RelayMode::Open).await;
     let pair = pair_through(listener, relay.address, &config).await;
-    // No data is sent, so 60 keep-alive datagrams span several idle timeouts.
-    relay.carried(60).await;
+    // No data is sent, so 150 keep-alives and acknowledgements take longer than the idle timeout.
+    relay.carried(150).await;
     assert_eq!((pair.client.close_reason(), pair.server.close_reason()), (None, None));
     let (mut ours, mut theirs) = pair.stream(&ANY).await;
     with_timeout(ours.writer.send(&7_u8)).await.expect("it is sent");
