@@ -22,6 +22,7 @@ ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 AXE = TARGET / "node-tools" / "node_modules" / "axe-core" / "axe.min.js"
 # Chromium can exit as it starts, before it has seen a page. That says nothing about the page.
 START_ATTEMPTS = 3
+CLICK_ATTEMPTS = 3
 FLAGS = (
     "--headless",
     "--disable-gpu",
@@ -142,9 +143,30 @@ class Browser:
         return str(self.run("return document.querySelector(arguments[0]).innerText", selector))
 
     def click(self, selector: str) -> None:
-        """Clicks as a person would: on what is seen there."""
-        found = self._send("POST", "/element", {"using": "css selector", "value": selector})
-        self._send("POST", f"/element/{found[ELEMENT]}/click", {})
+        """Clicks as a person would: on what is seen there.
+
+        The driver measures where the element is, and then clicks there. News from the cluster can move it in between.
+        Such a click is kept from whatever it hits, and is aimed again.
+        """
+        guard = """
+            const selector = arguments[0];
+            window.clickGuard = { missed: false, over: new AbortController() };
+            addEventListener("click", (event) => {
+                // The driver chooses an option by a script, which cannot miss.
+                if (!event.isTrusted || event.target.closest(selector)) return;
+                event.preventDefault();
+                event.stopImmediatePropagation();
+                clickGuard.missed = true;
+            }, { capture: true, once: true, signal: clickGuard.over.signal });"""
+        for _ in range(CLICK_ATTEMPTS):
+            self.run(guard, selector)
+            found = self._send("POST", "/element", {"using": "css selector", "value": selector})
+            self._send("POST", f"/element/{found[ELEMENT]}/click", {})
+            # A click that loads another document has hit, and leaves no guard.
+            if not self.run("window.clickGuard?.over.abort(); return window.clickGuard?.missed"):
+                return
+            print(f"NOTICE: {selector} moved away from under a click")
+        raise AssertionError(f"{CLICK_ATTEMPTS} clicks missed {selector}")
 
     def press(self, keys: str) -> None:
         """Presses keys one after the other, wherever the focus is."""

@@ -278,6 +278,20 @@ class Page(unittest.TestCase):
         self.browser.click("#stop")
         self.browser.wait(says("#job-state", "abandoned"))
 
+    def test_the_stop_button_stays_in_place_while_the_state_of_its_job_changes(self) -> None:
+        self.browser.open(self.cluster.page)
+        self.browser.run("""
+            window.places = new Set();
+            const look = () => {
+                const box = document.querySelector("#stop")?.getBoundingClientRect();
+                if (box?.height) places.add(`${box.x + scrollX}, ${box.y + scrollY}`);
+            };
+            new MutationObserver(look).observe(document, { subtree: true, childList: true, attributes: true });""")
+        self.submit("ln2-digits")
+        self.browser.wait(says("#job-times", "Submitted"))
+        places = self.browser.run("return [...places]")
+        self.assertEqual(len(places), 1, places)
+
     def test_a_shared_address_asks_for_the_key(self) -> None:
         address, key = self.cluster.page.split("#")
         self.browser.open(self.cluster.page)

@@ -61,8 +61,8 @@ function showStatus(at, status) {
   patch(at("conclusion"), conclusion ? explanation(conclusion) : []);
   say(at("job-state"), words.join("; "));
   at("job-progress").value = progress.permille;
-  at("job-progress").hidden = awaitsBallots(progress);
-  at("job-actions").hidden = isOver(progress);
+  at("job-progress").hidden = isOver(progress) || awaitsBallots(progress);
+  at("stop").hidden = isOver(progress);
 }
 
 async function showQuestion(at, job) {
