@@ -133,7 +133,7 @@ def main() -> int:
     if arguments.quick or arguments.only:
         _tell("a part or a short run: the pages stay as they are")
         return 0
-    table.write(results, arguments.pages / "benchmarks.md")
+    table.write(results, arguments.pages / "reference" / "figures.md")
     plot.draw(results, arguments.pages / "figures" / "peers.svg")
     return 0
 

@@ -136,5 +136,5 @@ def write(results: dict, page: Path) -> None:
     _, ends, after = rest.partition(END)
     if not begins or not ends:
         raise ValueError(f"{page} lacks the line {BEGIN!r} or, after it, {END!r}")
-    figure = "![verdicts a second, on a logarithmic scale](figures/peers.svg)"
+    figure = "![verdicts a second, on a logarithmic scale](../figures/peers.svg)"
     page.write_text(f"{before}{BEGIN}\n\n{render(results)}\n\n{figure}\n\n{END}{after}")

@@ -1,4 +1,4 @@
-# The folder of wasi-libc; docs/programs.md says what to install.
+# The folder of wasi-libc; docs/reference/programs.md says what to install.
 WASI_SYSROOT ?= /usr
 # A stack of 8 MiB below the data, so that an overflow ends the run and overwrites nothing.
 GUARDED_STACK = -Wl,--stack-first,-z,stack-size=8388608

@@ -45,7 +45,7 @@ class ExampleTest(unittest.TestCase):
     def setUp(self) -> None:
         self.scratch = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-example-")))
         if not compiles_to_webassembly(self.scratch):
-            self.skipTest("clang cannot compile for wasm32-wasi here; docs/programs.md says what to install")
+            self.skipTest("clang cannot compile for wasm32-wasi here; docs/reference/programs.md says what to install")
 
     def copy(self, name: str) -> Path:
         """Returns a temporary copy of examples/NAME, without the names that its .gitignore lists."""

@@ -1,4 +1,4 @@
-//! Checks that docs/commands.md lists exactly the commands and flags of `--help`, in the same groups, and
+//! Checks that docs/reference/commands.md lists exactly the commands and flags of `--help`, in the same groups, and
 //! what `--version` prints.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,7 +64,7 @@ fn read_help(typed: &str, group: &str, reference: &mut Reference) {
 }
 
 fn read_page() -> Reference {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/commands.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/commands.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let mut sections = page.split("\n## ");
     let shared_flags = flags_in(sections.next().unwrap_or_default()).collect();
@@ -99,9 +99,13 @@ fn the_page_of_commands_lists_exactly_the_commands_and_flags_of_the_help() {
     read_help("worker", "", &mut help);
     let page = read_page();
     for typed in help.commands.keys().chain(page.commands.keys()) {
-        assert_eq!(page.commands.get(typed), help.commands.get(typed), "docs/commands.md on `{typed}`");
+        assert_eq!(
+            page.commands.get(typed),
+            help.commands.get(typed),
+            "docs/reference/commands.md on `{typed}`"
+        );
     }
-    assert_eq!(page.shared_flags, help.shared_flags, "the flags at the top of docs/commands.md");
+    assert_eq!(page.shared_flags, help.shared_flags, "the flags at the top of docs/reference/commands.md");
 }
 
 #[test]

@@ -40,7 +40,7 @@ fn the_walkthrough_of_the_guide_works_and_survives_a_reboot_after_the_token_expi
     let mut workers = Vec::new();
     let mut serve = String::new();
     let mut joined = String::new();
-    for line in commands("docs/guide.md", "A cluster over several machines") {
+    for line in commands("docs/start.md", "A cluster over several machines") {
         // A day is too long for a test.
         let line = line.replace("--expires 24h", "--expires 15s");
         if line.starts_with("coordinator serve") {
@@ -97,7 +97,7 @@ fn the_guides_peers_elect_three_voters_and_run_a_job() {
         );
     };
     let mut peers = Vec::new();
-    for line in commands("docs/guide.md", "A cluster of your own machines") {
+    for line in commands("docs/start.md", "A cluster of your own machines") {
         if line.starts_with("coordinator peer") {
             network.copy_tokens();
             let hosts = if line.contains("--join") { &HOSTS[1..3] } else { &HOSTS[..1] };

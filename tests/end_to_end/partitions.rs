@@ -49,7 +49,7 @@ fn a_partitioned_coordinator_commits_nothing_and_catches_up_afterwards() {
         process.wait_for(until);
         running.push(process);
     };
-    for line in commands("docs/guide.md", "A cluster over several machines") {
+    for line in commands("docs/start.md", "A cluster over several machines") {
         if line.starts_with("coordinator serve") {
             start(HOSTS[0], &line, "listening on");
         } else if line.starts_with("coordinator token") {
@@ -59,7 +59,7 @@ fn a_partitioned_coordinator_commits_nothing_and_catches_up_afterwards() {
             HOSTS[3..].iter().for_each(|host| start(host, &line, "joined"));
         }
     }
-    for line in commands("docs/guide.md", "A cluster that no single machine can stop") {
+    for line in commands("docs/start.md", "A cluster that no single machine can stop") {
         if line.starts_with("coordinator serve") {
             network.copy_tokens();
             COORDINATORS[1..].iter().for_each(|host| start(host, &line, "listening on"));

@@ -365,7 +365,7 @@ fn the_default_file_has_every_setting_at_its_default() {
 
 #[test]
 fn the_page_about_settings_names_each_with_its_default() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/settings.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let table = |title: &str| {
         let (_, section) = page.split_once(&format!("## Settings of {title}")).expect("a section");
@@ -379,7 +379,7 @@ fn the_page_about_settings_names_each_with_its_default() {
         for PrintedSetting { setting, value, .. } in &rows {
             let start = format!("| `--{}` | `QUORATE_", setting.replace('_', "-"));
             let line = lines.iter().find(|line| line.starts_with(&start));
-            let line = line.unwrap_or_else(|| panic!("docs/settings.md has no line `{start}`"));
+            let line = line.unwrap_or_else(|| panic!("docs/reference/settings.md has no line `{start}`"));
             assert!(
                 machine_specific.contains(setting) || line.ends_with(&format!(" | `{value}` |")),
                 "{line}"
@@ -391,7 +391,7 @@ fn the_page_about_settings_names_each_with_its_default() {
 
 #[test]
 fn the_page_of_commands_and_the_help_of_both_executables_have_the_same_exit_codes() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/commands.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/commands.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let (_, codes) = page.split_once("| code | means |\n|---|---|\n").expect("a table");
     for executable in ["coordinator", "worker"] {

@@ -8,10 +8,10 @@ use job::{JobFileFault, JobSpec, digits::Constant, hex_digits::HexConstant, poli
 
 use crate::repository;
 
-const JOBS: &str = "docs/jobs.md";
-const EXPRESSIONS: &str = "docs/expressions.md";
-const PROGRAMS: &str = "docs/programs.md";
-const TRUST: &str = "docs/trust.md";
+const JOBS: &str = "docs/reference/job-files.md";
+const EXPRESSIONS: &str = "docs/reference/language.md";
+const PROGRAMS: &str = "docs/reference/programs.md";
+const TRUST: &str = "docs/concepts/vote.md";
 /// Where the keys of each job file table are documented: the page, the heading, and the TOML table header.
 const KEYS: &[(&str, &str, &str)] = &[
     (JOBS, "## `[digits]`", "[digits]"),

@@ -7,7 +7,7 @@ use crate::{
 };
 
 /// The pages that name tests as `path/of/file.rs::the_function`.
-const NAMING_TESTS: &[&str] = &["docs/trust.md"];
+const NAMING_TESTS: &[&str] = &["docs/concepts/vote.md"];
 /// The pages outside `docs/` and `examples/`.
 const PAGES: &[&str] = &["README.md", "CONTRIBUTING.md", "ARCHITECTURE.md"];
 
@@ -96,11 +96,12 @@ fn stray_figures(readme: &str, benchmarks: &str) -> Vec<LintViolation> {
     for item in figures.split("\n- ").skip(1) {
         let is_linked = |section: &&str| {
             let anchor = anchors(&format!("# {section}")).swap_remove(0);
-            item.contains(&format!("(docs/benchmarks.md#{anchor})"))
+            item.contains(&format!("(docs/reference/figures.md#{anchor})"))
         };
         let method = benchmarks.split("\n## ").find(is_linked).unwrap_or_default();
         for figure in numbers(item).filter(|figure| !numbers(method).any(|known| known == *figure)) {
-            let message = format!("{figure} is not in the section of docs/benchmarks.md that it links to");
+            let message =
+                format!("{figure} is not in the section of docs/reference/figures.md that it links to");
             violations.push(LintViolation::new("README.md", 0, message));
         }
     }
@@ -158,7 +159,7 @@ fn links_on_the_pages_lead_somewhere() {
 
 #[test]
 fn the_figures_of_the_readme_are_those_of_the_benchmarks() {
-    let found = stray_figures(&repository::page("README.md"), &repository::page("docs/benchmarks.md"));
+    let found = stray_figures(&repository::page("README.md"), &repository::page("docs/reference/figures.md"));
     assert_no_violations("figures", found);
 }
 
@@ -220,7 +221,8 @@ mod tests {
 
     #[test]
     fn a_figure_that_differs_from_its_section_is_caught() {
-        let readme = |figure: &str| format!("\n## Figures\n\n- [Pi](docs/benchmarks.md#digits): {figure}.");
+        let readme =
+            |figure: &str| format!("\n## Figures\n\n- [Pi](docs/reference/figures.md#digits): {figure}.");
         let benchmarks = "# Benchmarks\n## Digits\n| 0.83 |\n## Building\n| 2.9 |\n";
         assert_eq!(stray_figures(&readme("0.83"), benchmarks), []);
         assert_eq!(stray_figures(&readme("0.8"), benchmarks).len(), 1);

@@ -13,7 +13,7 @@ from quorate.verifier.digests import derive, derive_joined
 from quorate.verifier.encoding import digits_header, encode
 
 VECTORS = cluster.ROOT / "crates" / "model" / "record" / "tests" / "vectors"
-# From the worked example of docs/certificate.md.
+# From the worked example of docs/internals/certificate.md.
 COORDINATOR = "2bc2800b3316e009209ffd757dab19ccf0ae84bc7ae90654e1e81712d270f653"
 WORKERS = [
     "8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c",

@@ -13,7 +13,7 @@ class QuorateError(Exception):
         super().__init__(reason)
         #: The status of the answer, as 404; 0 where there was none.
         self.status = status
-        #: The cause, as `no_value`. docs/http.md lists the codes.
+        #: The cause, as `no_value`. docs/reference/http.md lists the codes.
         self.code = code
 
 

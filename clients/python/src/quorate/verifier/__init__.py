@@ -1,4 +1,4 @@
-"""An independent verifier of Quorate certificates, written from docs/certificate.md.
+"""An independent verifier of Quorate certificates, written from docs/internals/certificate.md.
 
     python3 -m quorate.verifier certificate.quorate... [--value FILE] [--trust KEY...]
 

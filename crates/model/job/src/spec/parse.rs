@@ -40,7 +40,7 @@ static KIND_EXAMPLE: LazyLock<String> = LazyLock::new(|| {
 });
 
 impl JobSpec {
-    /// Parses a job file of at most [`JOB_FILE_BYTES_MAX`] bytes. `docs/jobs.md` describes the format.
+    /// Parses a job file of at most [`JOB_FILE_BYTES_MAX`] bytes. `docs/reference/job-files.md` describes the format.
     ///
     /// # Errors
     /// [`JobFileErrors`] with all errors in the file.

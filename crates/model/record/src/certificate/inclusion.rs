@@ -166,7 +166,7 @@ mod tests {
         (nodes, frontier.root())
     }
 
-    /// Computes the root with the recursion in `docs/certificate.md`, as a reference.
+    /// Computes the root with the recursion in `docs/internals/certificate.md`, as a reference.
     fn root_of(
         start: u64,
         end: u64,

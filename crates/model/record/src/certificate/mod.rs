@@ -4,7 +4,7 @@
 //! It holds the job's ledger entries, a proof that the ledger with the signed head includes them, the
 //! attached file if there is one, and the accepted outcomes. For digits, the outcome is the value itself,
 //! which is stored next to the certificate. The file ends with the coordinator's signature over all preceding
-//! bytes. `docs/certificate.md` specifies the format and every check.
+//! bytes. `docs/internals/certificate.md` specifies the format and every check.
 //!
 //! A job may have a million tasks, so certificates are written ([`CertificateBuilder`]) and verified ([`CertificateReader`])
 //! as streams. A declared length allocates no memory before its bytes have been read.

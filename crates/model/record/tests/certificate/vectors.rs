@@ -1,5 +1,5 @@
 //! Checks that the certificates in `tests/vectors`, which test verifiers in other languages, match the
-//! current output, and that `docs/certificate.md` quotes their digests.
+//! current output, and that `docs/internals/certificate.md` quotes their digests.
 //!
 //! After a format change, run `QUORATE_WRITE_VECTORS=1 cargo test -p quorate-record --test certificate` to
 //! regenerate them. The test then lists the values that the page must quote.
@@ -38,13 +38,13 @@ fn compare(name: &str, bytes: &[u8]) {
     assert!(committed == bytes, "{name} is not what this release writes; see the top of this file");
 }
 
-/// Asserts that `docs/certificate.md` contains every quote, and lists all missing ones.
+/// Asserts that `docs/internals/certificate.md` contains every quote, and lists all missing ones.
 fn assert_documented(quotes: &[(&str, String)]) {
-    let page = root().join("../../../docs/certificate.md");
+    let page = root().join("../../../docs/internals/certificate.md");
     let page = fs::read_to_string(&page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
     let missing = quotes.iter().filter(|(_, text)| !page.contains(text.as_str()));
     let missing: Vec<String> = missing.map(|(what, text)| format!("{what}: {text}")).collect();
-    assert!(missing.is_empty(), "docs/certificate.md must quote\n{}", missing.join("\n"));
+    assert!(missing.is_empty(), "docs/internals/certificate.md must quote\n{}", missing.join("\n"));
 }
 
 fn first_decided(scenario: &JobScenario) -> &Decided {
@@ -125,7 +125,7 @@ fn the_page_has_the_series_of_every_formula() {
     assert_documented(&quotes);
 }
 
-/// Checks the bounds that `docs/certificate.md` states and `quorate.verifier` implements.
+/// Checks the bounds that `docs/internals/certificate.md` states and `quorate.verifier` implements.
 #[test]
 fn bodies_of_ranges_have_a_kernel_where_the_page_says_so() {
     let chain = |sides: usize| vec!["n"; sides].join(" < ");

@@ -1,4 +1,4 @@
-//! Checks that `quorate.verifier` in `clients/python`, which was written from `docs/certificate.md`, accepts
+//! Checks that `quorate.verifier` in `clients/python`, which was written from `docs/internals/certificate.md`, accepts
 //! the same certificates as the Rust verifier. A new constant, formula, kind of job, policy key or record
 //! must be added to both that verifier and that page.
 
@@ -370,7 +370,9 @@ fn python_knows_every_policy_key() {
                 assert_accepted(key.name, &computed_and_audited());
                 continue;
             }
-            other => panic!("`{other}` is new: test it here and describe it in docs/certificate.md"),
+            other => {
+                panic!("`{other}` is new: test it here and describe it in docs/internals/certificate.md")
+            }
         };
         assert_accepted(text, &agreed(&digits_of("pi", text), 4));
     }
@@ -378,7 +380,7 @@ fn python_knows_every_policy_key() {
 
 /// Returns a record's name in certificates, or `None` if the record belongs to no job.
 fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
-    // A new record must also be added to `docs/certificate.md`, to `quorate.verifier` and to the scenario
+    // A new record must also be added to `docs/internals/certificate.md`, to `quorate.verifier` and to the scenario
     // below.
     Some(match record {
         Record::Submitted(_) => "Submitted",
@@ -445,10 +447,10 @@ fn python_and_the_specification_know_every_record() {
     names.sort_unstable();
     names.dedup();
     assert_eq!(names.len(), 10, "the scenarios have one of each: {names:?}");
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/certificate.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/internals/certificate.md");
     let page = fs::read_to_string(page).expect("the page");
     let missing: Vec<_> = names.into_iter().filter(|name| !page.contains(name)).collect();
-    assert!(missing.is_empty(), "docs/certificate.md does not have {missing:?}");
+    assert!(missing.is_empty(), "docs/internals/certificate.md does not have {missing:?}");
 
     let mut failed = expressions();
     let Record::Decided(decided) = &mut failed.records[6] else { panic!("the undecided task") };

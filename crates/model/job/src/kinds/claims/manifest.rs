@@ -1,7 +1,7 @@
 //! Describes a file of digits in a short text, which the job and its certificate hold: each number, the spot
 //! checks, and the lines that were passed over.
 //!
-//! docs/certificate.md specifies the text.
+//! docs/internals/certificate.md specifies the text.
 
 use std::{fmt, iter::Peekable, str::FromStr};
 

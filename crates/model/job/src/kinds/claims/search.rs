@@ -1,4 +1,4 @@
-//! Chooses the stages of the search for a file's first wrong decimal. `docs/certificate.md` specifies this rule, and
+//! Chooses the stages of the search for a file's first wrong decimal. `docs/internals/certificate.md` specifies this rule, and
 //! any change to it needs a new answer version.
 //!
 //! A wrong decimal changes every window after it and none well before it, so each window halves the range.

@@ -1,6 +1,6 @@
 //! Describes the files of a `program` job that travel in pieces: Python's runtime and packages, the data, and inputs
 //! that are too long to be packed with the program. Each is one line that starts with `#`, at the end of the job's
-//! [`ProgramFiles`](super::ProgramFiles). docs/certificate.md specifies the lines.
+//! [`ProgramFiles`](super::ProgramFiles). docs/internals/certificate.md specifies the lines.
 
 use std::{fmt, ops::Range};
 
