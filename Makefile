@@ -81,7 +81,7 @@ TEST_ENVIRONMENT := QUORATE_PROGRAMS="$(abspath $(TARGET))/debug" \
 	QUORATE_CODE_CACHE="$(abspath $(TARGET))/tmp/code-cache" \
 	PYTHONPATH="$(CURDIR)/tests/browser:$(CURDIR)/clients/python/src:$(CURDIR)/examples/tests"
 RUN_TESTS := $(TEST_ENVIRONMENT) python3 scripts/run_tests.py \
-	--python tests/browser clients/python/tests sandbox/python/tests examples/*/tests
+	--python tests/browser tests/manual clients/python/tests sandbox/python/tests examples/*/tests
 # Compiles the runtime to machine code before the tests compete for the processor. If that fails, they say why.
 COMPILE_PYTHON_RUNTIME := $(TEST_ENVIRONMENT) $(TARGET)/debug/worker compute sandbox/python/tests/nothing.py >/dev/null 2>&1
 

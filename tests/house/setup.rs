@@ -36,6 +36,7 @@ impl StubMachine {
             "cc",
             "clang",
             "spirv-val",
+            "curl",
             "make",
             "m4",
             "diff",
