@@ -11,7 +11,6 @@ use crate::repository;
 const JOBS: &str = "docs/reference/job-files.md";
 const EXPRESSIONS: &str = "docs/reference/language.md";
 const PROGRAMS: &str = "docs/reference/programs.md";
-const TRUST: &str = "docs/concepts/vote.md";
 /// Where the keys of each job file table are documented: the page, the heading, and the TOML table header.
 const KEYS: &[(&str, &str, &str)] = &[
     (JOBS, "## `[digits]`", "[digits]"),
@@ -23,7 +22,7 @@ const KEYS: &[(&str, &str, &str)] = &[
     (JOBS, "## `[hex-digits]`", "[hex-digits]"),
     (EXPRESSIONS, "## `[expressions]`", "[expressions]"),
     (PROGRAMS, "## `[program]`", "[program]"),
-    (TRUST, "## The policy", "[policy]"),
+    (JOBS, "## The policy", "[policy]"),
 ];
 
 /// A word that resembles no valid word of a job file.
@@ -89,13 +88,13 @@ fn the_pages_have_the_keys_of_each_table() {
 fn the_policy_table_on_the_page_matches_the_code() {
     let expected_rows = policy::KEYS
         .map(|key| format!("| `{}` | {} | {} | {} |\n", key.name, key.default, key.bounds, key.description));
-    let page = repository::page(TRUST);
+    let page = repository::page(JOBS);
     let head = "| key | default | bounds | means |\n|---|---|---|---|\n";
     let (before, rows) = page.split_once(head).expect("a table of keys");
     let (rows, after) = rows.split_once("\n\n").expect("a paragraph after it");
     if std::env::var_os("QUORATE_WRITE_PAGES").is_some() {
         let written = format!("{before}{head}{}\n{after}", expected_rows.concat());
-        std::fs::write(repository::root().join(TRUST), written).expect("the page is written");
+        std::fs::write(repository::root().join(JOBS), written).expect("the page is written");
     } else {
         assert_eq!(format!("{rows}\n"), expected_rows.concat());
     }
