@@ -1,4 +1,4 @@
-//! Runs the guide's cluster walkthroughs verbatim on separate simulated hosts, and then reboots the workers after
+//! Runs the manual's cluster walkthroughs verbatim on separate simulated hosts, and then reboots the workers after
 //! the token has expired.
 //!
 //! If hosts cannot be simulated, the test prints a notice and passes, except as root in CI.
@@ -34,13 +34,13 @@ fn wait_for_expiry(network: &NamespaceNetwork, line: &str) {
 }
 
 #[test]
-fn the_walkthrough_of_the_guide_works_and_survives_a_reboot_after_the_token_expires() {
+fn the_manuals_workers_run_a_job_and_survive_a_reboot_after_the_token_expires() {
     let Some(network) = NamespaceNetwork::of(&HOSTS) else { return };
     let mut coordinator = None;
     let mut workers = Vec::new();
     let mut serve = String::new();
     let mut joined = String::new();
-    for line in commands("docs/start.md", "A cluster over several machines") {
+    for line in commands("docs/operate/workers.md", "Start a coordinator and its workers") {
         // A day is too long for a test.
         let line = line.replace("--expires 24h", "--expires 15s");
         if line.starts_with("coordinator serve") {
@@ -88,7 +88,7 @@ fn a_joining_member_reaches_a_coordinator_with_several_addresses() {
 }
 
 #[test]
-fn the_guides_peers_elect_three_voters_and_run_a_job() {
+fn the_manuals_peers_elect_three_voters_and_run_a_job() {
     let Some(network) = NamespaceNetwork::of(&HOSTS[..3]) else { return };
     let wait_for = |line: &str, text: &str, count: usize| {
         until(
@@ -97,7 +97,7 @@ fn the_guides_peers_elect_three_voters_and_run_a_job() {
         );
     };
     let mut peers = Vec::new();
-    for line in commands("docs/start.md", "A cluster of your own machines") {
+    for line in commands("docs/operate/peers.md", "Start the peers") {
         if line.starts_with("coordinator peer") {
             network.copy_tokens();
             let hosts = if line.contains("--join") { &HOSTS[1..3] } else { &HOSTS[..1] };
@@ -119,5 +119,5 @@ fn the_guides_peers_elect_three_voters_and_run_a_job() {
             return wait_for(&line, " follows ", 2);
         }
     }
-    panic!("the guide does not list the members");
+    panic!("the page does not list the members");
 }

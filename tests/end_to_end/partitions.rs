@@ -1,4 +1,4 @@
-//! Runs the guide's three-coordinator walkthrough verbatim on separate simulated hosts, and then partitions
+//! Runs the manual's three-coordinator walkthrough verbatim on separate simulated hosts, and then partitions
 //! the network.
 //!
 //! If hosts cannot be simulated, the test prints a notice and passes, except as root in CI.
@@ -49,7 +49,7 @@ fn a_partitioned_coordinator_commits_nothing_and_catches_up_afterwards() {
         process.wait_for(until);
         running.push(process);
     };
-    for line in commands("docs/start.md", "A cluster over several machines") {
+    for line in commands("docs/operate/workers.md", "Start a coordinator and its workers") {
         if line.starts_with("coordinator serve") {
             start(HOSTS[0], &line, "listening on");
         } else if line.starts_with("coordinator token") {
@@ -59,7 +59,7 @@ fn a_partitioned_coordinator_commits_nothing_and_catches_up_afterwards() {
             HOSTS[3..].iter().for_each(|host| start(host, &line, "joined"));
         }
     }
-    for line in commands("docs/start.md", "A cluster that no single machine can stop") {
+    for line in commands("docs/operate/groups.md", "Form a group") {
         if line.starts_with("coordinator serve") {
             network.copy_tokens();
             COORDINATORS[1..].iter().for_each(|host| start(host, &line, "listening on"));

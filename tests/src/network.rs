@@ -21,7 +21,8 @@ use crate::process::executable;
 const HOSTS_FILE: &str = "127.0.0.1 localhost\n10.77.0.1 big.example.org\n\
                      127.0.0.1 many.example.org\n127.0.0.2 many.example.org\n127.0.0.3 many.example.org\n";
 
-/// Returns the lines of the code blocks under `heading` in a documentation page, in order.
+/// Returns the commands under `heading` in a page of the manual, in order: the lines of `sh` blocks, and the lines of
+/// `console` blocks that begin with a prompt.
 ///
 /// # Panics
 /// If there is no such heading.
@@ -31,8 +32,17 @@ pub fn commands(page: &str, heading: &str) -> Vec<String> {
     let page = fs::read_to_string(path).expect("the page is there");
     let (_, section) = page.split_once(&format!("\n## {heading}\n")).expect("the heading is there");
     let section = section.split("\n## ").next().unwrap_or_default();
-    let blocks = section.split("```").skip(1).step_by(2);
-    blocks.flat_map(str::lines).filter(|line| !line.is_empty()).map(str::to_owned).collect()
+    let mut found = Vec::new();
+    for block in section.split("```").skip(1).step_by(2) {
+        // A block in a list is indented.
+        let mut lines = block.lines().map(str::trim);
+        match lines.next() {
+            Some("console") => found.extend(lines.filter_map(|line| line.strip_prefix("$ "))),
+            Some("sh") => found.extend(lines.filter(|line| !line.is_empty())),
+            _ => {}
+        }
+    }
+    found.into_iter().map(str::to_owned).collect()
 }
 
 /// A rule in the language of nftables, and the packets that it applies to.
