@@ -22,7 +22,7 @@ _CASES = {"signed": [], "signed and durable": ["--durable"]}
 
 def versions(coordinator: Path) -> dict[str, str]:
     """What runs here."""
-    return {"quorate": first_line_of([str(coordinator), "--version"]).split(maxsplit=1)[1]}
+    return {"quorate": first_line_of([str(coordinator), "--version"]).split()[1]}
 
 
 def rates(coordinator: Path, scratch: Path) -> tuple[list[Rate], list[dict]]:
