@@ -17,7 +17,7 @@ VARYING = [
     (r"(?<=\()[0-9a-f]{8}(?=[,)])", "KEY"),
     (r"\bembedded-\d\b", "WORKER"),
     (r"\b(?:[Aa]t least )?[234] (workers|formulas)\b", r"SOME \1"),
-    (r"\bagrees, late\b", "agrees"),
+    (r"\b(agrees|dissents), late\b", r"\1"),
     (r"\s+", " "),
 ]
 #: The CPU on which the manual's examples were run.
