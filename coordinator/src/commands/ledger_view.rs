@@ -41,7 +41,7 @@ pub(super) fn open_stopped(state_dir: &Path) -> Result<LedgerView, LedgerError> 
         match group::overlay_log(state_dir, &reader) {
             Ok(0) => stored_head = None,
             Ok(count) => eprintln!(
-                "note: the last {count} entries come from the log of the group, which may still replace any that a majority lacks"
+                "note: the log of the group supplies the newest entries ({count}), and may still replace any that a majority lacks"
             ),
             Err(error) => eprintln!(
                 "warning: the newest entries may be missing, because the log of the group cannot be read: {error}"

@@ -139,8 +139,8 @@ impl ForkNotice {
     fn details(&self) -> String {
         let finding = match self.kept {
             Some(KeptEntries { from, count }) => format!(
-                "after a recovery the cluster lacks {count} of the entries there, which clients may have been told; read them \
-                 on that machine with `coordinator ledger show --from {from}`"
+                "after a recovery the cluster lacks {count} of the entries there, which clients may have been told; stop \
+                 that member, read them on its machine with `coordinator ledger show --from {from}`"
             ),
             None => "a coordinator there has led with this cluster's key and a ledger of its own; stop one of the two \
                      clusters, or change the key if they still share it"
