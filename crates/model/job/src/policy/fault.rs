@@ -52,8 +52,8 @@ pub enum PolicyFault {
     DistinctWithQuorumOne,
     /// The tasks cannot be audited.
     #[error(
-        "`{key}` asks for audits, but this job cannot be audited (decimals from series, expressions and \
-         ranges can); remove it"
+        "`{key}` asks for audits, but this job cannot be audited (decimals from series, expressions, \
+         ranges and programs with a `check` can); remove it"
     )]
     AuditImpossible {
         /// The key that requests audits.
