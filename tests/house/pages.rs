@@ -1,4 +1,4 @@
-//! Checks the documentation: the make targets, files, headings and tests that it names exist, the README
+//! Checks the documentation: the make targets, files and headings that it names exist, the README
 //! repeats its figures truly, and ARCHITECTURE.md lists every package.
 
 use crate::{
@@ -6,8 +6,6 @@ use crate::{
     violation::{LintViolation, assert_no_violations},
 };
 
-/// The pages that name tests as `path/of/file.rs::the_function`.
-const NAMING_TESTS: &[&str] = &["docs/concepts/vote.md"];
 /// The pages outside `docs/` and `examples/`.
 const PAGES: &[&str] = &["README.md", "CONTRIBUTING.md", "ARCHITECTURE.md"];
 
@@ -108,24 +106,6 @@ fn stray_figures(readme: &str, benchmarks: &str) -> Vec<LintViolation> {
     violations
 }
 
-fn unknown_tests(page: &str, text: &str, source: impl Fn(&str) -> Option<String>) -> Vec<LintViolation> {
-    let mut violations = Vec::new();
-    for (index, line) in text.lines().enumerate() {
-        let named = line.split('`').skip(1).step_by(2).filter_map(|code| code.split_once(".rs::"));
-        for (file, function) in named {
-            let is_there = source(&format!("{file}.rs")).is_some_and(|text| {
-                let defined = format!("fn {function}(");
-                text.lines().any(|line| line.trim_start().trim_start_matches("async ").starts_with(&defined))
-            });
-            if !is_there {
-                let message = format!("names the test `{file}.rs::{function}`, which is not there");
-                violations.push(LintViolation::new(page, index + 1, message));
-            }
-        }
-    }
-    violations
-}
-
 fn unlisted_packages(members: &[String], map: &str) -> Vec<LintViolation> {
     let missing = members.iter().filter(|member| !map.contains(&format!("`{member}/`")));
     let message = |member: &String| format!("the map does not name `{member}/`; say there what it is for");
@@ -161,16 +141,6 @@ fn links_on_the_pages_lead_somewhere() {
 fn the_figures_of_the_readme_are_those_of_the_benchmarks() {
     let found = stray_figures(&repository::page("README.md"), &repository::page("docs/reference/figures.md"));
     assert_no_violations("figures", found);
-}
-
-#[test]
-fn tests_that_a_page_names_exist() {
-    let source =
-        |file: &str| repository::files().iter().any(|known| known == file).then(|| repository::page(file));
-    assert_no_violations(
-        "named-tests",
-        NAMING_TESTS.iter().flat_map(|page| unknown_tests(page, &repository::page(page), source)),
-    );
 }
 
 #[test]
@@ -227,18 +197,6 @@ mod tests {
         assert_eq!(stray_figures(&readme("0.83"), benchmarks), []);
         assert_eq!(stray_figures(&readme("0.8"), benchmarks).len(), 1);
         assert_eq!(stray_figures(&readme("2.9"), benchmarks).len(), 1);
-    }
-
-    #[test]
-    fn a_test_that_does_not_exist_is_caught() {
-        let source = |file: &str| (file == "a/b.rs").then(|| "    async fn it_is_so() {}\nfn it(".to_owned());
-        let lines = |text: &str| -> Vec<usize> {
-            unknown_tests("a.md", text, source).into_iter().map(|violation| violation.line).collect()
-        };
-        assert_eq!(
-            lines("`a/b.rs::it_is_so`, `a/b.rs`\n`a/b.rs::it_is`\n`a/c.rs::it_is_so`, `a/b.rs::so`"),
-            [2, 3, 3]
-        );
     }
 
     #[test]

@@ -54,7 +54,8 @@ def masked_lines(lines, figures_vary=False):
 def missing_lines(command, printed):
     """Returns the lines shown that are nowhere among those printed."""
     lines = masked_lines(printed.splitlines(), command.figures_vary)
-    return [shown for shown in masked_lines(command.shown, command.figures_vary) if not is_among(shown, lines)]
+    shown = masked_lines(command.shown, command.figures_vary)
+    return [line for line in shown if not is_among(line, lines)]
 
 
 def difference(command, output, errors):

@@ -25,8 +25,6 @@ SHARED_SETTINGS = ("QUORATE_CODE_CACHE", "QUORATE_PYTHON_RUNTIME")
 #: A command that takes longer is taken to hang.
 TIMEOUT_S = 5 * 60
 POLL_PAUSE_S = 0.05
-#: What these commands run once they have built the executables.
-AFTER_BUILDING = {"make demo": "coordinator submit --embedded jobs/pi-digits.toml"}
 #: Runs a command on a machine of its own: it has an address and a route, which lead nowhere.
 ISOLATED = [
     "unshare",
@@ -77,7 +75,7 @@ class Reader:
         errors = self.scratch / f"{self.started}.errors"
         script = [
             "[ ! -e ~/.shell ] || . ~/.shell",
-            AFTER_BUILDING.get(command.line.partition("#")[0].strip(), command.line),
+            command.line,
             "status=$?",
             """{ export -p; printf 'cd %q\\n' "$PWD"; } >~/.shell""",
             "exit $status",

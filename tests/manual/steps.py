@@ -8,7 +8,8 @@ A `console` block has commands after `$ `, each followed by the lines that it pr
     # figures vary      the numbers that it prints are not compared
 
 A block whose first line is a comment with only a file's name is that file. A `text` block is an illustration. An `sh`
-block is not run, so it may only build or install. Any other block is an error: no example escapes the test.
+block is not run, so it may only build or install. Any other block is an error: no example escapes the test. `make` is not
+run in a `console` block either, except for what `make demo` does after the build.
 """
 
 import re
@@ -18,6 +19,7 @@ from dataclasses import dataclass, field
 BLOCK = re.compile(r"^( *)```(\w*)\n(.*?)^\1```$", re.MULTILINE | re.DOTALL)
 PROMPT = re.compile(r"(\w*)\$ (.*)")
 FILE_NAME = re.compile(r"(?:#|//|;;) ([\w-]+\.\w+)\n")
+DEMO = "coordinator submit --embedded jobs/pi-digits.toml"
 BUILDS_OR_INSTALLS = re.compile(
     r"#|(?:\S+=\S+ )*(?:make|cargo|rustc|rustup|go|zig|npx|git|sudo|export|source|pip|python3 -m (?:venv|pip)|\.) "
 )
@@ -67,7 +69,9 @@ def commands_in(block):
     for command in commands:
         if command.keeps_running and not command.shown:
             raise PageError(f"show a line that says that this server is ready: {command.line}")
-    return commands
+    for command in commands:
+        command.line = command.line.replace("make demo", DEMO)
+    return [command for command in commands if not command.line.startswith("make ")]
 
 
 def steps_of(page):

@@ -1,5 +1,6 @@
 """Runs the examples of the README, docs/start.md and docs/use/, and checks that a page with a wrong example fails."""
 
+import os
 import shutil
 import subprocess
 import sys
@@ -33,6 +34,8 @@ class Pages(unittest.TestCase):
             self.skipTest("this user cannot create a network namespace for the page's servers")
         if ("$ clang " in text or "```python" in text) and not has_python_runtime():
             self.skipTest("clang cannot compile for wasm32-wasi here")
+        if "$ worker --gpu" in text and os.environ.get("QUORATE_GPU_TESTS") == "skip":
+            self.skipTest("the page needs a GPU adapter, and QUORATE_GPU_TESTS is `skip`")
         ended = followed(page)
         self.assertEqual(ended.returncode, 0, ended.stderr)
 
