@@ -26,7 +26,7 @@ export CARGO_INCREMENTAL ?= 0
 .DEFAULT_GOAL := help
 
 .PHONY: help demo page quick test test-long test-platforms check build packages test-packages bench bench-peers clean format-check clippy doc optional-checks python \
-	javascript browser test-programs python-runtime test-runtime bench-python
+	javascript browser test-programs python-runtime test-runtime bench-python manual
 
 help: ## list these commands
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1	\2/p' Makefile | expand -t 24
@@ -106,6 +106,10 @@ quick: ## the tests of one crate, built incrementally: make quick PART=digits [O
 	CARGO_INCREMENTAL=1 $(CARGO) build --profile quick --package quorate-$(subst _,-,$(PART)) --tests \
 		--message-format=json-render-diagnostics >$(TARGET)/quick/$(PART).json
 	@python3 scripts/run_tests.py --rust $(TARGET)/quick/$(PART).json --only '$(ONLY)' --slowest 3
+
+# The tests that compare a generated page with the code write that page instead.
+manual: test-programs ## write the generated pages anew: the reference of commands and settings, and the table of the policy's keys
+	@QUORATE_WRITE_PAGES=1 python3 scripts/run_tests.py --rust $(TARGET)/test-programs.json --only matches_the_code --slowest 0
 
 # One build runs clippy and rustdoc, and makes the tests and the executables that the end-to-end tests start.
 test-programs:

@@ -1,5 +1,5 @@
 //! Defines the command line of `coordinator`. The doc comments on commands and flags are the text of
-//! `--help`.
+//! `--help`, and `make manual` copies them to docs/reference.
 
 use std::{
     net::SocketAddr,
@@ -26,14 +26,17 @@ use job::{
 };
 use wire::limits::{DECIMALS_MAX, HEARTBEAT_MS_MAX, HEARTBEAT_MS_MIN, SHARE_MAX, SUSPICION_THRESHOLD_MAX};
 
-use crate::tcp_args::TcpArgs;
+use crate::{help_examples as examples, tcp_args::TcpArgs};
 
 /// The bounds of `--replace-after`. Peers report once a second, so a shorter time would replace healthy ones.
 const REPLACE_AFTER_BOUNDS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(7 * 24);
 
-/// Runs each computation on several workers and accepts the result that a majority signed
+/// Run each computation on several workers, and accept the result that a majority has signed
+///
+/// This executable is both the server (`serve`, `peer`) and the client that submits jobs and manages a
+/// cluster. `coordinator COMMAND --help` explains a command, and ends with examples.
 #[derive(Debug, Parser)]
-#[command(name = "coordinator", version, max_term_width = 100)]
+#[command(name = "coordinator", version, max_term_width = 100, after_help = examples::COORDINATOR)]
 pub struct CoordinatorArgs {
     #[command(subcommand)]
     pub command: CoordinatorCommand,
@@ -52,82 +55,206 @@ pub const COMMAND_GROUPS: &[CommandGroup] = &[
 
 #[derive(Debug, Subcommand)]
 pub enum CoordinatorCommand {
-    /// Run a job to completion and write its results
+    /// Run a job, wait for its end, and write its results
+    ///
+    /// The job goes to the coordinator that --coordinator names. Without that flag, it goes to this machine's
+    /// coordinator or to the one used last, provided that the coordinator has workers. Otherwise the command
+    /// starts an embedded cluster: a coordinator and workers on this machine, which end with the job.
+    ///
+    /// Ctrl-C leaves the job running on a coordinator. `coordinator watch` follows it again, and
+    /// `coordinator abandon` stops it.
+    #[command(after_help = examples::SUBMIT)]
     Submit(Submit),
-    /// Ask whether an expression is true: exit code 0 for true, 1 for false, 2 for anything else
+    /// Ask whether a statement is true, or what value an expression has
+    ///
+    /// The command chooses a cluster as `submit` does, prints the answer, and writes no files.
+    ///
+    /// The exit code is 0 if the answer is true, 1 if it is false, and 2 for every other answer. A list of
+    /// hits or a number is neither true nor false, so a successful `find` or `count` also exits with 2.
+    #[command(after_help = examples::ASK)]
     Ask(Ask),
-    /// Verify a certificate offline, or have a cluster verify a file of digits: exit code 0 if it holds, 1 if not
+    /// Verify a certificate, a folder of results, or a file of digits
+    ///
+    /// A certificate or a folder of results is verified on this machine, without a network. A file of digits
+    /// is verified by a job, for which the command chooses a cluster as `submit` does.
+    ///
+    /// The exit code is 0 if the certificate holds or the digits are right, and 1 if not. It is 6 if this
+    /// machine could not recompute a task for --recheck, which says nothing about the certificate.
+    #[command(after_help = examples::VERIFY)]
     Verify(Verify),
-    /// Have workers test their cores and cards for silent errors: exit code 0 if all pass, 1 if one fails, else 3
+    /// Test the cores and GPUs of all workers for silent errors
+    ///
+    /// A core or GPU that fails goes into quarantine, and gets no more tasks. Only the cluster's owner may
+    /// start a screening. `worker screen` tests one machine without a cluster.
+    ///
+    /// The exit code is 0 if all cores and GPUs pass, 1 if one of them fails, and 3 if none fails but a
+    /// verdict is unknown or the screening could not run.
+    #[command(after_help = examples::SCREEN)]
     Screen(Screen),
-    /// Check that a job can run and estimate its memory and time; a job's program runs its first task twice
+    /// Check a job file, and estimate the job's memory and time
+    ///
+    /// The command needs no cluster. If the job has a program, the command runs the first task twice on this
+    /// machine, and warns of what could make the job go wrong.
+    #[command(after_help = examples::CHECK)]
     Check(Check),
-    /// List the ready-made jobs, or print one
+    /// List the ready-made jobs, or print the file of one
+    #[command(after_help = examples::EXAMPLE)]
     Example(Example),
-    /// List the jobs of a coordinator
+    /// List the jobs, with their progress and what they wait for
+    #[command(after_help = examples::STATUS)]
     Status(Status),
-    /// Follow a running job and write its results, or follow agreed values
+    /// Follow a running job, or the changes of agreed values
+    ///
+    /// When the job ends, the command writes its results as `submit` does.
+    #[command(after_help = examples::WATCH)]
     Watch(WatchArgs),
     /// Write the results of a finished job
+    #[command(after_help = examples::RESULT)]
     Result(ResultArgs),
-    /// Open the cluster's web page, served by `coordinator serve --http`, in the browser
+    /// Open the cluster's web page in the browser
+    ///
+    /// The page must be served on this machine, by `serve --http`, `peer --http` or `quorate-gateway`.
+    #[command(after_help = examples::OPEN)]
     Open {
         /// Open the page of this job, given by its name or id
         job: Option<String>,
     },
-    /// Show a live view of jobs, workers and coordinators in this terminal
+    /// Show the jobs, workers and coordinators live in this terminal
+    #[command(after_help = examples::TOP)]
     Top(Reach),
-    /// Free the workers of a job until `resume`; decided tasks stay decided
+    /// Pause a job, and free its workers
+    ///
+    /// Tasks that are decided stay decided. `coordinator resume` continues the job.
+    #[command(after_help = examples::PAUSE)]
     Pause(OneJob),
-    /// Resume a paused job
+    /// Continue a paused job
+    #[command(after_help = examples::RESUME)]
     Resume(OneJob),
-    /// Stop one or more jobs
+    /// Stop jobs for good
+    #[command(after_help = examples::ABANDON)]
     Abandon(Abandon),
-    /// Remove the value of a finished job; its report and certificate are kept
+    /// Delete the value of a finished job, to free disk space
+    ///
+    /// The coordinator keeps the job's report and certificate.
+    #[command(after_help = examples::FORGET)]
     Forget(Forget),
-    /// Run a coordinator for workers and clients to connect to
+    /// Run a coordinator, to which workers and clients connect
+    ///
+    /// The coordinator splits jobs into tasks, counts the workers' ballots, and records each verdict in its
+    /// ledger. It computes nothing itself. By default only this machine can reach it; other machines need
+    /// --listen, and a token from `coordinator token`.
+    #[command(after_help = examples::SERVE)]
     Serve(Serve),
-    /// Compute, and be a coordinator whenever the cluster needs one; the same command for every machine
+    /// Run a peer, which computes and also coordinates when it is chosen
+    ///
+    /// Run this command on each of your machines. The first peer founds the cluster, and the others join with
+    /// a token. The peers choose among themselves who coordinates, and replace a coordinator that is lost.
+    ///
+    /// Any peer may receive the cluster's secret key, so let other people's machines join as workers.
+    #[command(after_help = examples::PEER)]
     Peer(Box<PeerArgs>),
-    /// Print a join token for a worker (or, with --peer or --client, for those)
+    /// Print a token with which a worker, client, peer or coordinator joins
+    ///
+    /// Run this command on a coordinator's machine. Without --client, --peer or --coordinator, the token
+    /// admits workers. Any number of machines can join with one token until it expires, so keep it secret. A
+    /// machine needs the token only once.
+    #[command(after_help = examples::TOKEN)]
     Token(TokenArgs),
-    /// List or manage the coordinators that share the ledger, and the peers
+    /// List or manage the coordinators and peers of the cluster
+    ///
+    /// The members are the coordinators that share the ledger. Without a subcommand, the command lists the
+    /// members and the peers.
+    #[command(after_help = examples::MEMBERS)]
     Members(MembersArgs),
-    /// Test the coordinator on this machine, for a scheduler: exit code 0 if it is alive, or with --ready, ready
+    /// Test whether the coordinator on this machine is alive or ready
+    ///
+    /// The command is meant for the health checks of a scheduler such as Kubernetes. The coordinator is alive
+    /// if it answers, even without a leader. The exit code is 0 if the test succeeds.
+    #[command(after_help = examples::PROBE)]
     Probe(Probe),
-    /// Copy a coordinator's state to a new directory, even while it runs
+    /// Copy a coordinator's state to a new directory
+    ///
+    /// The coordinator may keep running. The copy holds the cluster's secret key, so guard it like the
+    /// original.
+    #[command(after_help = examples::BACKUP)]
     Backup(Backup),
-    /// Restart a cluster that has lost its majority for good, from the stopped member on this machine
+    /// Restart a cluster that has lost its majority for good
+    ///
+    /// Stop the surviving member that has the longest ledger, and run this command on its machine. Then start
+    /// that member as usual, and it leads.
+    ///
+    /// A recovery can lose the last decisions, because the survivor may lack them. The command therefore asks
+    /// first. It changes nothing and exits with 2 if you decline, or if another member leads.
+    #[command(after_help = examples::RECOVER)]
     Recover(Recover),
-    /// Verify, show or export a coordinator's ledger
+    /// Verify, show, export or archive the ledger
+    ///
+    /// The ledger is the coordinator's signed record of all its decisions. Run these commands on a
+    /// coordinator's machine, or name a backup with --state-dir.
+    #[command(after_help = examples::LEDGER)]
     Ledger(LedgerArgs),
-    /// List the workers of a coordinator
+    /// List the workers, with their state and how they have voted
+    #[command(after_help = examples::WORKERS)]
     Workers(WorkersArgs),
-    /// List the clients that a coordinator admits
+    /// List the clients that may submit jobs
+    #[command(after_help = examples::CLIENTS)]
     Clients(Query),
-    /// Let a worker finish its tasks, and give it no new ones until `readmit`
+    /// Let a worker finish its tasks, and give it no new ones
+    ///
+    /// `coordinator readmit` gives the worker tasks again.
+    #[command(after_help = examples::DRAIN)]
     Drain(OneWorker),
     /// Give tasks again to a drained or quarantined worker
+    #[command(after_help = examples::READMIT)]
     Readmit(Readmit),
-    /// Remove disconnected workers from the list; a worker that reconnects is listed again
+    /// Remove disconnected workers from the list
+    ///
+    /// A worker that connects again is listed again. To shut a worker out, use `coordinator revoke`.
+    #[command(after_help = examples::REMOVE)]
     Remove(Remove),
-    /// Permanently ban a worker, client, peer or member
+    /// Ban a worker, client, peer or member for good
+    ///
+    /// A member is also taken out of the group of coordinators. If a lost machine has held the cluster's key,
+    /// run `coordinator rotate-key` next.
+    #[command(after_help = examples::REVOKE)]
     Revoke(Revoke),
-    /// Change the cluster's key, so that a lost machine and all earlier tokens give no rights
+    /// Change the cluster's secret key
+    ///
+    /// Afterwards the old key gives no rights, and no earlier token admits a new machine. Machines that have
+    /// joined follow by themselves, so revoke a lost machine first.
+    #[command(after_help = examples::ROTATE_KEY)]
     RotateKey(Query),
     /// Set a client's share of the workers' time
+    ///
+    /// Clients get equal shares by default. A client may always use the time that others leave idle.
+    #[command(after_help = examples::SHARE)]
     Share(Share),
-    /// Have the cluster agree on a small value and store it under a key
+    /// Store a small value under a key, once the cluster has agreed on it
+    ///
+    /// The value is recorded in the ledger, and needs no workers. With --if-version, the command is a
+    /// compare-and-set, which can serve as a lock.
+    #[command(after_help = examples::PROPOSE)]
     Propose(Propose),
-    /// Print the value that the cluster agreed on for a key
+    /// Print the agreed value of a key
+    #[command(after_help = examples::GET)]
     Get(Get),
     /// Delete a key and its agreed value
+    #[command(after_help = examples::DELETE)]
     Delete(Delete),
-    /// Simulate the vote with lying workers and a bad network: show rounds, or run a campaign
+    /// Simulate the vote with lying workers and a bad network
+    ///
+    /// The command needs no cluster. By default it shows a few rounds of voting in one simulated cluster.
+    /// With --referendums or --peer-worlds it runs a campaign: it simulates many random clusters, called
+    /// worlds, and prints a table.
+    ///
+    /// The exit code is 1 if the simulation violates an invariant.
+    #[command(after_help = examples::SIMULATE)]
     Simulate(Simulate),
-    /// Run a benchmark
+    /// Measure the speed of the vote
+    #[command(after_help = examples::BENCH)]
     Bench(BenchArgs),
     /// Print a completion script for a shell
+    #[command(after_help = examples::COMPLETIONS)]
     Completions {
         /// The shell to generate the script for
         shell: clap_complete::Shell,
@@ -137,10 +264,12 @@ pub enum CoordinatorCommand {
 // The arguments that `serve` and `peer` share.
 #[derive(Debug, Args)]
 pub struct ServerArgs {
-    /// The address to listen on
+    /// The UDP address to listen on. With 0.0.0.0 as its IP, other machines can connect
     #[arg(long, env = "QUORATE_LISTEN", default_value = "127.0.0.1:7676", value_name = "IP:PORT", value_parser = parse_listen)]
     pub listen: SocketAddr,
-    /// The address that workers connect to, written into tokens [default: the address and port of --listen]
+    /// The address at which other machines reach this coordinator, which is written into tokens. Without a
+    /// port, the port of --listen applies. A member that listens on 0.0.0.0 and joins a group finds its own
+    /// address [default: the address of --listen]
     #[arg(long, env = "QUORATE_ADVERTISE", value_name = "HOST:PORT")]
     pub advertise: Option<Address>,
     #[command(flatten)]
@@ -148,24 +277,27 @@ pub struct ServerArgs {
     /// How often each worker sends a heartbeat, from 100ms to 1m
     #[arg(long, env = "QUORATE_HEARTBEAT", default_value = "1s", value_name = "DURATION", value_parser = parse_heartbeat)]
     pub heartbeat: Duration,
-    /// The confidence required to suspect that a silent worker has failed, from 1 (one false alarm in ten) to
-    /// 16 (one in 10^16)
+    /// How sure the coordinator must be before it suspects that a silent worker has failed, from 1 (one false
+    /// alarm in ten) to 16 (one in 10^16)
     #[arg(long, env = "QUORATE_SUSPICION", default_value = "8", value_name = "PHI", value_parser = parse_suspicion)]
     pub suspicion: u8,
-    /// The disk space for results, such as `500MB` or `2TB`; the oldest results are removed to stay below it
+    /// How much disk space the values of jobs may take, as an integer with kB, MB, GB or TB. Beyond that, the
+    /// coordinator deletes the oldest values
     #[arg(long, env = "QUORATE_KEEP", default_value = "20GB", value_name = "ROOM")]
     pub keep: ByteSize,
-    /// Serve the cluster's web page and HTTP API at this address; needs `quorate-gateway` next to this
-    /// executable
+    /// Also serve the cluster's web page and HTTP API at this address. `quorate-gateway` must be installed
+    /// next to this executable
     #[arg(long, value_name = "IP:PORT")]
     pub http: Option<SocketAddr>,
-    /// Remove a worker from the list when it has been gone for this long, unless it was ever found wrong
+    /// Remove a worker from the list when it has been disconnected for this long. A worker that was ever
+    /// found wrong stays listed
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub remove_after: Option<Duration>,
-    /// How many peers have a vote. Three survive the loss of one at a time, and five of two
+    /// How many peers have a vote among the coordinators. Three voters survive the loss of one at a time, and
+    /// five survive the loss of two
     #[arg(long, env = "QUORATE_VOTERS", default_value = "3", value_name = "3|5", value_parser = parse_voters)]
     pub voters: u8,
-    /// How long a peer that is a coordinator may stay away before another one takes its place, from 1s to 7days
+    /// How long a coordinating peer may be away before another peer takes its place, from 1s to 7days
     #[arg(long, env = "QUORATE_REPLACE_AFTER", default_value = "15s", value_name = "DURATION", value_parser = parse_replace_after)]
     pub replace_after: Duration,
     /// Exit when standard input closes
@@ -181,28 +313,30 @@ pub struct ServerArgs {
 pub struct Serve {
     #[command(flatten)]
     pub server: ServerArgs,
-    /// Share a ledger with other coordinators, so that the cluster survives the loss of one. Takes a token
-    /// from `coordinator token --coordinator`, @FILE, or - for standard input. Only needed on the first start
+    /// Join a group of coordinators that share one ledger, so that the cluster survives the loss of one. Give
+    /// the token that `coordinator token --coordinator` printed. `@FILE` reads it from a file, and `-` from
+    /// standard input. Only the first start needs it
     #[arg(long, value_name = "@FILE|-|TOKEN")]
     pub join: Option<String>,
-    /// With --join: replicate the ledger without a vote, as a live backup; `coordinator members promote`
-    /// grants the vote later
+    /// With --join, keep a live copy of the ledger, but do not vote. `coordinator members promote` gives the
+    /// vote later
     #[arg(long, requires = "join")]
     pub without_vote: bool,
-    /// Continue without the other coordinators of the group, after more than half of the group is permanently
-    /// lost. Like `recover --yes`; acts again only after a start without it
+    /// Run `recover --yes` and then start, after the group has lost its majority for good. The flag acts
+    /// again only after a start without it
     #[arg(long, conflicts_with = "join")]
     pub alone: bool,
-    /// Run as a standby for the coordinator at this address: keep a copy made by `coordinator backup` up to
-    /// date, ready to take over
+    /// Run as a standby of the coordinator at this address. The state directory must be a copy from
+    /// `coordinator backup`, which the standby keeps up to date. A standby never takes over by itself
     #[arg(long, value_name = "HOST:PORT", conflicts_with_all = ["join", "alone", "http", "attached", "await_all_workers"])]
     pub standby_of: Option<Address>,
-    /// For a scheduler, which gives one command for every start: resume if there is a ledger, and otherwise wait
-    /// until this file exists, and join with the token in it
+    /// For a scheduler that uses the same command at every start. A coordinator that has a ledger resumes.
+    /// One without a ledger waits until this file exists, and joins with the token in it
     #[arg(long, value_name = "FILE", conflicts_with_all = ["join", "alone", "standby_of"])]
     pub join_file: Option<PathBuf>,
-    /// With --join-file, on one coordinator only: found a cluster if there is no token, each of these coordinators
-    /// answers that it waits for one too, and no node has called this address for five seconds
+    /// With --join-file, allow this coordinator to found the cluster, and name the other coordinators. It
+    /// founds the cluster only if there is no token, each of the others answers that it waits for a token
+    /// too, and no node has called this address for five seconds. Give this flag to one coordinator only
     #[arg(long, value_name = "HOST:PORT", num_args = 0.., requires = "join_file", value_parser = parse_address)]
     pub found_with: Option<Vec<String>>,
     #[command(flatten)]
@@ -211,10 +345,10 @@ pub struct Serve {
 
 #[derive(Debug, Args)]
 pub struct Probe {
-    /// Also require that the leader counts it as a voter that has caught up
+    /// Test whether the coordinator is ready: the leader must also count it as a voter that has caught up
     #[arg(long)]
     pub ready: bool,
-    /// Where it listens
+    /// The address at which the coordinator listens
     #[arg(long, default_value = "127.0.0.1:7676", value_name = "HOST:PORT", value_parser = parse_address)]
     pub address: String,
     #[command(flatten)]
@@ -224,20 +358,22 @@ pub struct Probe {
 #[derive(Debug, Args)]
 #[command(mut_arg("listen", |listen| listen.default_value("0.0.0.0:7676")))]
 pub struct PeerArgs {
-    /// Join a cluster with a token from `coordinator token --peer`, @FILE, or - for standard input. Only needed on the
-    /// first start. Without it, a peer with an empty state directory founds a cluster
+    /// Join a cluster with the token that `coordinator token --peer` printed. `@FILE` reads it from a file,
+    /// and `-` from standard input. Only the first start needs it. Without a token, a peer with an empty
+    /// state directory founds a new cluster
     #[arg(long, env = JOIN_VARIABLE, value_name = "@FILE|-|TOKEN", hide_env_values = true)]
     pub join: Option<String>,
-    /// The name of a group of machines that may fail together, such as a rack; the voters are spread over the zones
+    /// The name of a group of machines that may fail together, such as a rack. The leader spreads the voters
+    /// over the zones
     #[arg(long, env = "QUORATE_ZONE", value_name = "NAME", value_parser = parse_name)]
     pub zone: Option<String>,
-    /// The role that this peer takes, and keeps also while it is away
+    /// The role of this peer. A peer with a fixed role keeps it even while it is away
     #[arg(long, env = "QUORATE_ROLE", value_enum, default_value = "auto")]
     pub role: RoleChoice,
     #[command(flatten)]
     pub server: ServerArgs,
-    /// Continue with this peer's ledger, after more than half of the voters are permanently lost; the other peers
-    /// return to it by themselves. Like `recover --yes`; acts again only after a start without it
+    /// Run `recover --yes` and then start, after the cluster has lost its majority for good. The other peers
+    /// return by themselves. The flag acts again only after a start without it
     #[arg(long)]
     pub alone: bool,
     #[command(flatten)]
@@ -253,13 +389,13 @@ pub struct PeerArgs {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum RoleChoice {
-    /// The leader chooses
+    /// The leader chooses the peer's role
     Auto,
-    /// It always holds the ledger and a vote
+    /// The peer always holds the ledger and a vote
     Voter,
-    /// It always holds the ledger, and never votes
+    /// The peer always holds the ledger, and never votes
     Reserve,
-    /// It never coordinates, and never receives the cluster's key
+    /// The peer never coordinates, and never receives the cluster's key
     Spare,
 }
 
@@ -278,15 +414,16 @@ pub struct UnfitPeerArgs {
 
 #[derive(Debug, Args)]
 pub struct Submit {
-    /// The job file, a list of expressions, `-` for standard input, or the name of a ready-made job (`coordinator example` lists them)
+    /// A job file, a file with one expression on each line, a Python script, or the name of a ready-made job,
+    /// which `coordinator example` lists. `-` reads standard input
     pub job: PathBuf,
     /// The job's priority among your own jobs [default: that of the job file, or normal]
     #[arg(long, value_name = "low|normal|high")]
     pub priority: Option<Priority>,
-    /// Print the job's id and exit; `result` fetches the results later
+    /// Print the job's id, and do not wait for the job. `coordinator result` fetches the results later
     #[arg(long, conflicts_with = "brief")]
     pub detach: bool,
-    /// Print one JSON object at the end
+    /// Print one JSON object when the job ends
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
@@ -297,22 +434,23 @@ pub struct Submit {
 #[expect(clippy::struct_excessive_bools, reason = "the bools are command-line flags")]
 #[derive(Debug, Args)]
 pub struct RunArgs {
-    /// Where to write the results [default: results/NAME-OF-THE-JOB]
+    /// The folder to write the results to [default: results/NAME-OF-THE-JOB]
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
-    /// Leave the ballots to the certificate: write no ballots.json, and list none in report.json
+    /// Write the ballots only into the certificate, and not into ballots.json and report.json
     #[arg(long)]
     pub brief: bool,
-    /// Use a cluster in this process, even if a coordinator is available
+    /// Start an embedded cluster on this machine, even if a coordinator is available
     #[arg(long)]
     pub embedded: bool,
-    /// The number of workers in the embedded cluster [default: the policy's number of replicas]
+    /// The number of workers in the embedded cluster [default: as many as the job's policy needs, and at
+    /// least 3]
     #[arg(long, value_name = "N")]
     pub workers: Option<NonZeroU32>,
-    /// As a drill, add a worker that is always wrong to the embedded cluster
+    /// Add a worker that always lies to the embedded cluster, to watch the others outvote it
     #[arg(long)]
     pub embedded_liar: bool,
-    /// Do not use this machine's GPUs: all workers of the embedded cluster compute on the CPU
+    /// Let the embedded cluster compute only on the CPU, and use no GPU
     #[arg(long)]
     pub no_gpu: bool,
     #[command(flatten)]
@@ -324,27 +462,28 @@ pub struct RunArgs {
 
 #[derive(Debug, Args)]
 pub struct Screen {
-    /// How long to screen, at most a week [default: 10m; with --idle, until Ctrl-C]
+    /// How long to test, at most a week [default: 10m, or until Ctrl-C with --idle]
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_screening_time)]
     pub duration: Option<Duration>,
-    /// How much longer to wait for the reports; a worker without one is unknown
+    /// How long to wait for the workers' reports after the tests have ended. A worker that has not reported
+    /// by then gets the verdict `unknown`
     #[arg(long, default_value = "30s", value_name = "DURATION", value_parser = parse_screening_time)]
     pub wait: Duration,
-    /// Screen only the workers whose names match, such as 'rack7-*' or 'gpu[0-3]?'
+    /// Test only the workers whose names match this pattern, such as `rack7-*` or `gpu[0-3]?`
     #[arg(long, value_name = "PATTERN")]
     pub names: Option<glob::Pattern>,
-    /// Screen with the tasks of this job in place of the built-in tests
+    /// Test with the tasks of this job, in place of the built-in tests
     #[arg(long, value_name = "FILE")]
     pub job: Option<PathBuf>,
-    /// Screen only while no other job has work
+    /// Test only while no other job has work
     #[arg(long)]
     pub idle: bool,
-    /// The seed of the operands [default: a random one]
+    /// The seed from which the tests draw their operands [default: a random one]
     #[arg(long, value_name = "N")]
     pub seed: Option<u32>,
     #[command(flatten)]
     pub format: FindingsFormatArgs,
-    /// Where to write the results [default: results/screening, or results/idle-screening]
+    /// The folder to write the results to [default: results/screening, or results/idle-screening with --idle]
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
     #[command(flatten)]
@@ -353,15 +492,15 @@ pub struct Screen {
 
 #[derive(Debug, Args)]
 pub struct Example {
-    /// The job to print; `submit` accepts the same name
+    /// The ready-made job to print. Without a name, all are listed
     pub name: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub struct Check {
-    /// The job file, `-` for standard input, or the name of a ready-made job
+    /// A job file, or the name of a ready-made job. `-` reads standard input
     pub job: PathBuf,
-    /// Execute only this run of the job's program, counted from 1, and show its standard error
+    /// Run the job's program only for its Nth run, counted from 1, and show what it writes to standard error
     #[arg(long, value_name = "N")]
     pub run: Option<u64>,
     /// Print one JSON object
@@ -371,19 +510,19 @@ pub struct Check {
 
 #[derive(Debug, Args)]
 pub struct Ask {
-    /// The expression, such as "2 * 2 * 2 * 2 == 16"
+    /// The statement or expression, in quotes, such as "2^10 == 1024"
     #[arg(allow_hyphen_values = true)]
     pub expression: String,
-    /// Multiply the budgets of work by this factor
+    /// Allow this many times the usual amount of work, for an expression that is refused as too costly
     #[arg(long, value_name = "FACTOR", value_parser = clap::value_parser!(u32).range(1..=i64::from(wire::limits::WORK_FACTOR_MAX)))]
     pub work: Option<u32>,
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
-    /// Use a cluster in this process, even if a coordinator is available
+    /// Start an embedded cluster on this machine, even if a coordinator is available
     #[arg(long)]
     pub embedded: bool,
-    /// Do not use this machine's GPUs in an embedded cluster
+    /// Let the embedded cluster compute only on the CPU, and use no GPU
     #[arg(long)]
     pub no_gpu: bool,
     #[command(flatten)]
@@ -395,7 +534,7 @@ pub struct Ask {
 
 #[derive(Debug, Args)]
 pub struct Status {
-    /// Also list older jobs, and finished and recent questions from `ask`
+    /// Also list older jobs, and the recent questions of `ask`
     #[arg(long)]
     pub all: bool,
     /// Print JSON, which always includes the older jobs and the questions
@@ -407,7 +546,7 @@ pub struct Status {
 
 #[derive(Debug, Args)]
 pub struct WorkersArgs {
-    /// List the cores and cards of all workers, or of one, with their errors
+    /// List the cores and GPUs with their errors, for all workers or for the one that you name
     #[arg(long, value_name = "NAME|KEY", num_args = 0..=1, default_missing_value = "")]
     pub units: Option<String>,
     #[command(flatten)]
@@ -429,7 +568,8 @@ pub struct MembersArgs {
     /// The action; by default the members are listed
     #[command(subcommand)]
     pub command: Option<MembersCommand>,
-    /// List only the peers, with the spares; --json alone lists the members
+    /// List only the peers, including the spares. With --json and without this flag, only the members are
+    /// listed
     #[arg(long)]
     pub peers: bool,
     /// Print JSON
@@ -441,7 +581,10 @@ pub struct MembersArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum MembersCommand {
-    /// Remove a member, whether it is running or lost; a peer goes on as a spare
+    /// Take a member out of the group of coordinators
+    ///
+    /// The member may be running or lost. A peer goes on as a spare, and may be chosen again.
+    #[command(after_help = examples::MEMBERS_REMOVE)]
     Remove {
         /// The member's address, or a peer's name, as `coordinator members` lists it
         #[arg(value_name = "HOST:PORT", value_parser = MemberName::parse)]
@@ -449,7 +592,10 @@ pub enum MembersCommand {
         #[command(flatten)]
         reach: Reach,
     },
-    /// Make a member the leader, for example before maintenance of the current leader
+    /// Make a member the leader
+    ///
+    /// Do this before you stop the current leader for maintenance.
+    #[command(after_help = examples::MEMBERS_LEAD)]
     Lead {
         /// The member's address, or a peer's name, as `coordinator members` lists it
         #[arg(value_name = "HOST:PORT", value_parser = MemberName::parse)]
@@ -457,15 +603,20 @@ pub enum MembersCommand {
         #[command(flatten)]
         reach: Reach,
     },
-    /// Tell the peer or member on this machine where another member is, after all addresses have changed
+    /// Tell this machine where another member is
+    ///
+    /// You need this command only if all members have got new addresses, so that none knows where to call the
+    /// others. Run it on a machine whose peer or coordinator is running.
+    #[command(after_help = examples::MEMBERS_FIND)]
     Find {
-        /// The new address of a running member, or of several
+        /// The new address of a running member. You may name several members
         #[arg(value_name = "HOST:PORT", required = true, value_parser = parse_address)]
         addresses: Vec<String>,
         #[command(flatten)]
         state: StateDir,
     },
     /// Give a vote to a member that joined with --without-vote
+    #[command(after_help = examples::MEMBERS_PROMOTE)]
     Promote {
         /// The member's address, or a peer's name, as `coordinator members` lists it
         #[arg(value_name = "HOST:PORT", value_parser = MemberName::parse)]
@@ -494,12 +645,13 @@ impl MemberName {
 
 #[derive(Debug, Args)]
 pub struct Propose {
-    /// A key of your choice, such as `team/budget`; keys that begin with `cluster/` are cluster settings
+    /// A key of your choice, such as `team/budget`. Keys that begin with `cluster/` are settings of the
+    /// cluster
     pub key: String,
-    /// The value: any short text
+    /// The value: any text of up to 16 KiB
     #[arg(allow_hyphen_values = true)]
     pub value: String,
-    /// Set the value only if the key currently has this version; 0 means that it has no value
+    /// Store the value only if the key has this version. With 0, store it only if the key has no value
     #[arg(long, value_name = "N")]
     pub if_version: Option<u64>,
     /// Print one JSON object
@@ -511,7 +663,7 @@ pub struct Propose {
 
 #[derive(Debug, Args)]
 pub struct Delete {
-    /// A key that has a value
+    /// The key to delete
     pub key: String,
     /// Delete the key only if it currently has this version
     #[arg(long, value_name = "N")]
@@ -525,9 +677,9 @@ pub struct Delete {
 
 #[derive(Debug, Args)]
 pub struct Get {
-    /// The key
+    /// The key to read
     pub key: String,
-    /// If there is no leader, read from a follower, whose value may be out of date
+    /// If the cluster has no leader, accept another coordinator's answer, which may be out of date
     #[arg(long)]
     pub stale: bool,
     /// Print one JSON object, with a proof that the value is in the ledger
@@ -539,13 +691,15 @@ pub struct Get {
 
 #[derive(Debug, Args)]
 pub struct WatchArgs {
-    /// The job's name, id or id prefix; an argument that contains `/` is a key prefix of agreed values
+    /// The job's name, its id, or the beginning of its id. An argument that contains `/` follows the agreed
+    /// values whose keys begin with it
     #[arg(value_name = "JOB|PREFIX", required_unless_present = "keys")]
     pub job: Option<String>,
-    /// Follow the agreed values with this key prefix, which needs no `/`; an empty prefix follows all
+    /// Follow the agreed values whose keys begin with this prefix, which need not contain `/`. An empty
+    /// prefix follows all keys
     #[arg(long, value_name = "PREFIX", conflicts_with_all = ["job", "out"])]
     pub keys: Option<String>,
-    /// Where to write the results [default: results/NAME-OF-THE-JOB]
+    /// The folder to write the results to [default: results/NAME-OF-THE-JOB]
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
     /// Print one JSON object, or one for each agreed value
@@ -557,9 +711,9 @@ pub struct WatchArgs {
 
 #[derive(Debug, Args)]
 pub struct ResultArgs {
-    /// The job's name, id or id prefix
+    /// The job's name, its id, or the beginning of its id
     pub job: String,
-    /// Where to write the results [default: results/NAME-OF-THE-JOB]
+    /// The folder to write the results to [default: results/NAME-OF-THE-JOB]
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
     /// Print one JSON object
@@ -573,46 +727,54 @@ pub struct ResultArgs {
 #[command(group = ArgGroup::new("claim").multiple(true).conflicts_with_all(["value", "trust", "recheck", "sample", "seed", "data"])
     .args(["constant", "decimals", "method", "strict", "out", "embedded", "workers", "embedded_liar", "no_gpu"]))]
 pub struct Verify {
-    /// The certificate, such as results/NAME/certificate.quorate, a folder of results, or a file of digits
+    /// A certificate such as results/NAME/certificate.quorate, a folder of results, or a file of digits
     pub file: PathBuf,
-    /// Compare this file with the value that the certificate proves
+    /// Also compare this file with the value that the certificate proves
     #[arg(long, value_name = "FILE")]
     pub value: Option<PathBuf>,
-    /// Trusted keys of workers or of the coordinator; trusted workers must make up the quorum of each task
+    /// The keys that you trust, of workers or of the coordinator. If you name workers, they alone must make
+    /// up the quorum of each task
     #[arg(long, value_name = "KEY", num_args = 1.., value_parser = parse_node)]
     pub trust: Vec<wire::identity::NodeId>,
-    /// Recompute every accepted task on this machine
+    /// Compute every accepted task again on this machine, so that you need not trust the workers
     #[arg(long)]
     pub recheck: bool,
-    /// With --recheck: recompute only N blocks or tasks, drawn at random, and say what that would have caught
+    /// With --recheck, compute only N tasks or blocks of a range, drawn at random. The command says how many
+    /// false ones the draw would have caught
     #[arg(long, value_name = "N", requires = "recheck")]
     pub sample: Option<std::num::NonZeroU32>,
-    /// Repeat the draw of an earlier --sample; a seed that the certificate's author could know proves nothing
-    /// [default: random]
+    /// The seed of the draw, to repeat an earlier --sample. A draw proves nothing if the certificate's author
+    /// could know its seed [default: random]
     #[arg(long, value_name = "SEED", requires = "sample")]
     pub seed: Option<u64>,
-    /// A file that the certificate names only by digests, and that --recheck needs: a file of digits, a data
-    /// file or folder, long inputs, a Python package or runtime. May be given several times
+    /// Supply a file that the certificate names by its digest but does not contain: a file of digits, a data
+    /// file or folder, long inputs, a Python package or the Python runtime. --recheck needs these files. May
+    /// be given several times
     #[arg(long, value_name = "FILE")]
     pub data: Vec<PathBuf>,
-    /// Write the job file, the program or script, and the inputs that the certificate holds into this folder
+    /// Copy the job file, the program or script, and the inputs out of the certificate into this folder
     #[arg(long, value_name = "FOLDER")]
     pub extract: Option<PathBuf>,
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
-    /// The constant that the file should hold, such as pi, e or sqrt(2) [default: the one that its first digits name]
+    /// The constant that the file should hold, such as pi, e or sqrt(2) [default: recognised from the file's
+    /// first digits]
     #[arg(long, value_name = "NAME", value_parser = parse_constant, help_heading = CLAIM_HEADING)]
     pub constant: Option<ClaimedConstant>,
-    /// The number of decimals that the file should have; later ones are not checked [default: all that it has]
+    /// How many decimals the file should have. Later decimals are not checked, and a file with fewer is wrong
+    /// [default: all that the file has]
     #[arg(long, value_name = "N", help_heading = CLAIM_HEADING)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=DECIMALS_MAX))]
     pub decimals: Option<u64>,
-    /// `computation` computes every decimal, which also exposes a forgery; `window` searches by halving alone
+    /// How to check the digits. `cheapest` checks a constant such as pi by a window of hexadecimal digits at
+    /// the file's end, which exposes accidents but not a forgery. `window` does the same, and also uses only
+    /// windows to locate a wrong digit. `computation` computes every decimal, and so exposes a forgery too
     /// [default: cheapest]
     #[arg(long, value_name = "cheapest|window|computation", help_heading = CLAIM_HEADING)]
     pub method: Option<ClaimMethod>,
-    /// Call a last digit wrong if it is rounded up, and any digit beyond a stated precision if it differs
+    /// Count a last digit as wrong if it is rounded up. Also count a differing digit as wrong if it lies
+    /// beyond the precision that the file states
     #[arg(long, help_heading = CLAIM_HEADING)]
     pub strict: bool,
     #[command(flatten, next_help_heading = CLAIM_HEADING)]
@@ -627,10 +789,11 @@ fn parse_constant(text: &str) -> Result<ClaimedConstant, ConstantError> {
 
 #[derive(Debug, Args)]
 pub struct Share {
-    /// An operator as `clients` lists it, a prefix of a client's key, or `owner` for the coordinator's own
-    /// key. All clients of one operator use the same share
+    /// The client: an operator's name as `coordinator clients` lists it, the beginning of a client's key, or
+    /// `owner` for the coordinator's own key. All clients of one operator split one share
     pub client: String,
-    /// The weight: a share of 3 gets three times as much as the default of 1
+    /// The share, from 1 to 1000. A client with 3 gets three times as much time as a client with the default
+    /// of 1
     #[arg(value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARE_MAX)))]
     pub weight: u32,
     #[command(flatten)]
@@ -639,7 +802,7 @@ pub struct Share {
 
 #[derive(Debug, Args)]
 pub struct Abandon {
-    /// The job's name, id or id prefix
+    /// The job's name, its id, or the beginning of its id
     pub job: String,
     /// More jobs to stop
     pub more: Vec<String>,
@@ -650,7 +813,7 @@ pub struct Abandon {
 /// The arguments of `pause` and `resume`.
 #[derive(Debug, Args)]
 pub struct OneJob {
-    /// The job's name, id or id prefix
+    /// The job's name, its id, or the beginning of its id
     pub job: String,
     #[command(flatten)]
     pub reach: Reach,
@@ -658,7 +821,7 @@ pub struct OneJob {
 
 #[derive(Debug, Args)]
 pub struct Forget {
-    /// The job's name, id or id prefix
+    /// The job's name, its id, or the beginning of its id
     pub job: String,
     #[command(flatten)]
     pub reach: Reach,
@@ -667,27 +830,31 @@ pub struct Forget {
 #[expect(clippy::struct_excessive_bools, reason = "the bools are command-line flags")]
 #[derive(Debug, Args)]
 pub struct TokenArgs {
-    /// The operator of the workers that join with this token; workers of one operator may fail together
+    /// The name of the person or organisation whose machines join with this token. Give each owner a name of
+    /// their own, because a job can require that workers of different operators agree. Tokens for workers and
+    /// clients need this flag
     #[arg(long, value_name = "NAME", value_parser = parse_name, required_unless_present_any = ["list", "coordinator", "peer"])]
     pub operator: Option<String>,
-    /// How long the token can be used to join, such as `24h` or `30days`
+    /// How long machines can join with the token, such as `24h` or `30days`. Machines that have joined stay
+    /// admitted
     #[arg(long, default_value = "24h", value_parser = humantime::parse_duration)]
     pub expires: Duration,
-    /// Issue the token for a client instead of a worker
+    /// Print a token for a client, which submits jobs from another machine
     #[arg(long)]
     pub client: bool,
-    /// Issue the token for another coordinator, which will share the ledger and the key; use it only on your
-    /// own machines
+    /// Print a token for another coordinator, which will receive the ledger and the cluster's secret key. Use
+    /// it only on your own machines
     #[arg(long, conflicts_with = "client")]
     pub coordinator: bool,
-    /// Issue the token for a peer, which computes and may be given the ledger and the key; use it only on your own
-    /// machines
+    /// Print a token for a peer, which may receive the ledger and the cluster's secret key. Use it only on
+    /// your own machines
     #[arg(long, conflicts_with_all = ["client", "coordinator"])]
     pub peer: bool,
-    /// The coordinator's address, or a group's with commas between them [default: what `serve` last advertised]
+    /// The coordinator's address to write into the token. For a group, separate the members' addresses with
+    /// commas [default: the address that the coordinator last advertised]
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_addresses)]
     pub address: Option<String>,
-    /// List the unexpired tokens that were issued here, without their secrets
+    /// List the tokens that were printed here and have not expired, without their secrets
     #[arg(long, conflicts_with_all = ["operator", "client", "coordinator", "peer", "address"])]
     pub list: bool,
     #[command(flatten)]
@@ -696,7 +863,7 @@ pub struct TokenArgs {
 
 #[derive(Debug, Args)]
 pub struct Remove {
-    /// The worker's name, or a prefix of its key
+    /// The worker's name, or the beginning of its key
     #[arg(value_name = "NAME|KEY", required_unless_present = "gone")]
     pub worker: Option<String>,
     /// Remove all disconnected workers
@@ -709,7 +876,7 @@ pub struct Remove {
 /// The arguments of `drain` and `readmit`.
 #[derive(Debug, Args)]
 pub struct OneWorker {
-    /// The worker's name, or a prefix of its key
+    /// The worker's name, or the beginning of its key
     #[arg(value_name = "NAME|KEY")]
     pub worker: String,
     #[command(flatten)]
@@ -718,7 +885,7 @@ pub struct OneWorker {
 
 #[derive(Debug, Args)]
 pub struct Readmit {
-    /// Release only this core or card, such as core1 or gpu0
+    /// End the quarantine of only this core or GPU, such as core1 or gpu0
     #[arg(long)]
     pub unit: Option<wire::unit::Unit>,
     #[command(flatten)]
@@ -727,8 +894,8 @@ pub struct Readmit {
 
 #[derive(Debug, Args)]
 pub struct Revoke {
-    /// A key or key prefix as `workers`, `clients` and `members` list it, a worker's or peer's name, a client's
-    /// operator, or the HOST:PORT of a peer or member
+    /// Whom to ban: the name of a worker or peer, the operator of a client, the address of a peer or member,
+    /// or a key or its beginning. `workers`, `clients` and `members` list all of these
     #[arg(value_name = "KEY|NAME")]
     pub key: String,
     /// Print JSON
@@ -740,10 +907,11 @@ pub struct Revoke {
 
 #[derive(Debug, Args)]
 pub struct Recover {
-    /// Do not ask
+    /// Recover without asking for confirmation
     #[arg(long)]
     pub yes: bool,
-    /// Recover nothing, but end the warnings about kept entries and second clusters; the cluster keeps running
+    /// Do not recover. Only end the warnings that a recovery has left, about kept entries or a second
+    /// cluster. The cluster keeps running
     #[arg(long)]
     pub acknowledge: bool,
     /// Print JSON
@@ -770,17 +938,33 @@ pub struct LedgerArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum LedgerCommand {
-    /// Recheck every hash, signature and rule: exit code 0 if the ledger is sound, 1 if not
+    /// Check every hash, signature and rule of the ledger
+    ///
+    /// The exit code is 0 if the ledger is sound, and 1 if not.
+    #[command(after_help = examples::LEDGER_VERIFY)]
     Verify(LedgerVerify),
-    /// Print entries, one per line
+    /// Print the ledger's entries, one on each line
+    #[command(after_help = examples::LEDGER_SHOW)]
     Show(LedgerShow),
-    /// Write all entries and signed heads to a file, one JSON object per line
+    /// Write all entries and signed heads to a file, as lines of JSON
+    #[command(after_help = examples::LEDGER_EXPORT)]
     Export(LedgerExport),
-    /// Print the last acknowledged signed head as JSON, even while a coordinator runs
+    /// Print the ledger's latest signed head as JSON
+    ///
+    /// The head is the ledger's size and root hash, and covers all that the coordinator has acknowledged.
+    /// Save it on another machine, so that `ledger consistency` can later expose a ledger that was rolled
+    /// back or rewritten. The coordinator may keep running.
+    #[command(after_help = examples::LEDGER_HEAD)]
     Head(LedgerHead),
-    /// Prove that one head extends another: exit code 0 if it does, 1 if not
+    /// Prove that a later head continues an earlier one
+    ///
+    /// The exit code is 0 if it does, and 1 if not.
+    #[command(after_help = examples::LEDGER_CONSISTENCY)]
     Consistency(LedgerConsistency),
-    /// Move old entries to an archive directory; all commands can still read them
+    /// Move old entries to an archive directory
+    ///
+    /// The coordinator may keep running, and all commands can still read the entries.
+    #[command(after_help = examples::LEDGER_ARCHIVE)]
     Archive(LedgerArchive),
 }
 
@@ -789,8 +973,8 @@ pub struct LedgerArchive {
     /// The archive directory, usually on another disk
     #[arg(value_name = "DIR")]
     pub folder: PathBuf,
-    /// Move entries older than this: a date in UTC (2026-06-30), a time (2026-06-30T12:00:00Z), or an age
-    /// (90d)
+    /// Move the entries that are older than this. Give an age (90d), a date in UTC (2026-06-30), or a time
+    /// (2026-06-30T12:00:00Z)
     #[arg(long, default_value = "30d", value_name = "WHEN")]
     pub before: String,
     /// Print one JSON object
@@ -811,10 +995,10 @@ pub struct LedgerVerify {
 
 #[derive(Debug, Args)]
 pub struct LedgerShow {
-    /// Show only entries about this job, given by name, id or id prefix
+    /// Show only the entries about this job, given by its name, its id, or the beginning of its id
     #[arg(long, value_name = "JOB")]
     pub job: Option<String>,
-    /// Begin at this position
+    /// Begin with the entry at this position
     #[arg(long, value_name = "N", default_value = "0")]
     pub from: u64,
     /// Show only the last N entries
@@ -837,7 +1021,7 @@ pub struct LedgerExport {
 
 #[derive(Debug, Args)]
 pub struct LedgerHead {
-    /// Recreate the lost head file from the ledger; use this only if the ledger is known to be the newest
+    /// Write a lost head file anew from the ledger. Do this only if you know that the ledger is up to date
     #[arg(long)]
     pub restore: bool,
     #[command(flatten)]
@@ -862,7 +1046,11 @@ pub struct BenchArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum BenchCommand {
-    /// Measure verdicts per second and the latency of one verdict, over real QUIC on loopback
+    /// Measure verdicts per second, and the latency of one verdict
+    ///
+    /// The command starts a cluster on this machine, whose nodes talk QUIC over the loopback interface. The
+    /// workers vote on trivial checks, so the figures show the cost of the agreement itself.
+    #[command(after_help = examples::BENCH)]
     Agreement(BenchAgreement),
 }
 
@@ -873,14 +1061,14 @@ pub struct BenchAgreement {
     pub workers: NonZeroU32,
     #[command(flatten)]
     pub load: agreement::Load,
-    /// Retired and ignored: the benchmark measures an ordinary vote
+    /// Has no effect, and is accepted only so that old scripts keep working
     #[arg(long)]
     pub sealed: bool,
-    /// Store the ledger on disk, in the system's temporary directory, instead of in memory
+    /// Keep the ledger on disk, in the system's temporary directory, and not in memory
     #[arg(long, conflicts_with = "coordinator")]
     pub durable: bool,
-    /// Measure a running cluster: give a client token (@FILE, or -), or the coordinator's address if its
-    /// state directory is on this machine
+    /// Measure a running cluster. Give the coordinator's address if its state directory is on this machine,
+    /// and otherwise a client token. `@FILE` reads the token from a file, and `-` from standard input
     #[arg(long, value_name = "HOST:PORT|@FILE|-|TOKEN", conflicts_with = "workers", help_heading = COORDINATOR_HEADING)]
     pub coordinator: Option<String>,
     /// Also measure other numbers of workers and batch sizes, and plot rates and latencies in this SVG file
@@ -897,50 +1085,50 @@ pub struct BenchAgreement {
 #[expect(clippy::struct_excessive_bools, reason = "the bools are command-line flags")]
 #[derive(Debug, Clone, Args)]
 pub struct Simulate {
-    /// The number of workers [default: 7 for rounds, random for each world of a campaign]
+    /// The number of workers [default: 7, or random in a campaign]
     #[arg(long, value_name = "N")]
     pub nodes: Option<u32>,
-    /// The number of faulty workers, each with a random fault [default: 2 for rounds, random in a campaign]
+    /// The number of faulty workers, each with a random fault [default: 2, or random in a campaign]
     #[arg(long, value_name = "F")]
     pub faulty: Option<u32>,
-    /// The number of faulty workers that the policy must tolerate [default: --faulty, if there are enough
-    /// nodes]
+    /// The number of faulty workers that the policy must tolerate [default: that of --faulty, if there are
+    /// enough workers]
     #[arg(long, value_name = "F")]
     pub tolerate: Option<u32>,
-    /// The probability that a worker colludes; all colluding workers report the same wrong value
+    /// The probability that a worker colludes. All colluding workers report the same wrong value
     #[arg(long, value_name = "P", conflicts_with = "faulty")]
     pub collude: Option<f64>,
-    /// The fixed number of replicas per task [default: every worker votes in rounds, random in a campaign]
+    /// How many workers compute each task [default: every worker, or a random number in a campaign]
     #[arg(long, value_name = "N")]
     pub replicas: Option<u32>,
-    /// Every worker votes on every task
+    /// Let every worker vote on every task
     #[arg(long, conflicts_with = "replicas")]
     pub everybody: bool,
-    /// Quarantine colluding nodes that are outvoted too often, as a real cluster does; without this flag the
-    /// rate of wrong verdicts is that of a plain majority vote
+    /// With --collude, quarantine workers that are outvoted too often, as a real cluster does. Without this
+    /// flag, wrong verdicts are as frequent as in a plain majority vote
     #[arg(long, requires = "collude")]
     pub quarantine: bool,
-    /// Compare the cost and error rate of the policies with 1, 10 and 35 percent of colluding nodes, in a
-    /// model without a network
+    /// Compare the cost and the error rate of several policies, when 1, 10 and 35 percent of the workers
+    /// collude. This uses a model without a network
     #[arg(long, conflicts_with_all = ["faulty", "tolerate", "collude", "replicas", "everybody", "faults", "referendums", "rounds"])]
     pub policies: bool,
-    /// The number of tasks that each policy decides
+    /// With --policies, how many tasks each policy decides
     #[arg(long, value_name = "N", requires = "policies", default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000_000))]
     pub tasks: u32,
-    /// Plot the error rate against the overhead in this SVG file
+    /// With --policies, plot the error rate against the cost in this SVG file
     #[arg(long, value_name = "FILE", requires = "policies")]
     pub plot: Option<PathBuf>,
-    /// The number of coordinators that share the ledger; the leader changes from time to time [default: 1 for
-    /// rounds, random in a campaign]
+    /// The number of coordinators that share the ledger. Their leader changes from time to time [default: 1,
+    /// or random in a campaign]
     #[arg(long, value_name = "N")]
     pub coordinators: Option<u32>,
-    /// Additional faults to inject [default: none for rounds, all in a campaign]
+    /// Which faults to inject besides the faulty workers [default: none, or all in a campaign]
     #[arg(long, value_enum)]
     pub faults: Option<SimulatedFaults>,
-    /// The random seed; the same seed gives the same worlds
+    /// The random seed. The same seed gives the same simulation
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// The number of rounds to show, one task each
+    /// How many rounds to show. Each round decides one task
     #[arg(long, default_value = "3", value_name = "N", conflicts_with = "referendums")]
     pub rounds: NonZeroU32,
     /// Run a campaign of N votes across many simulated worlds, and print a table
@@ -961,11 +1149,13 @@ pub struct Simulate {
 /// The faults that a simulation injects in addition to faulty workers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum SimulatedFaults {
-    /// No faults: every message arrives promptly, once and in order
+    /// Every message arrives promptly, once and in order
     None,
-    /// Messages are lost, duplicated, delayed and reordered; workers are cut off in one or both directions
+    /// Messages are lost, duplicated, delayed and reordered, and workers are cut off in one or both
+    /// directions
     Network,
-    /// Network faults, plus workers that crash, restart and stall, and jumps of the coordinator's clock
+    /// In addition to the network's faults, workers crash, restart and stall, and the coordinator's clock
+    /// jumps
     All,
 }
 

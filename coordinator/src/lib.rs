@@ -16,6 +16,7 @@ pub mod arguments;
 pub mod commands;
 pub mod embedded;
 pub mod group;
+mod help_examples;
 mod peer;
 pub mod server;
 pub mod tcp_args;

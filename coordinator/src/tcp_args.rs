@@ -11,11 +11,11 @@ use transport::address_list::host_of;
 
 #[derive(Debug, Clone, Default, Args)]
 pub struct TcpArgs {
-    /// Also take connections over TCP at this address, from workers and clients whose network blocks UDP
+    /// Also accept connections over TCP at this address, for workers and clients whose network blocks UDP
     #[arg(long, env = "QUORATE_TCP", value_name = "HOST:PORT")]
     pub tcp: Option<TcpListenAddress>,
-    /// The TCP address that is written into tokens, if a port is forwarded to --tcp [default: that of --tcp, with the host of
-    /// --advertise for 0.0.0.0]
+    /// The TCP address that is written into tokens. Set it if another port is forwarded to --tcp
+    /// [default: the address of --tcp, with the host of --advertise in place of 0.0.0.0]
     #[arg(long, env = "QUORATE_ADVERTISE_TCP", value_name = "HOST:PORT")]
     pub advertise_tcp: Option<Address>,
 }

@@ -50,26 +50,47 @@ use results::ResultCache;
 /// How long in-flight responses may take at shutdown.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(2);
 
-/// Serve the cluster over HTTP: a dashboard, an API for scripts, and metrics
+const GATEWAY_EXAMPLES: &str = "Examples:
+  # Serve the cluster of this machine's coordinator, for browsers on this machine
+  quorate-gateway
+
+  # Serve a remote cluster, for browsers that reach this machine as gate.example.org
+  quorate-gateway --coordinator @client.token --listen 0.0.0.0:7680 --host gate.example.org
+
+  # Run a script whenever a job ends or is disputed
+  quorate-gateway --notify ./send-mail.sh";
+
+const TOP_EXAMPLES: &str = "Examples:
+  # Watch a remote cluster
+  quorate-gateway top --coordinator @client.token";
+
+/// Serve a cluster over HTTP: a web page, an API for scripts, and metrics
+///
+/// The gateway is a client of the cluster and holds none of its state, so you can restart it at any time. It
+/// prints the page's address, which contains the access key. `coordinator serve --http` and
+/// `coordinator peer --http` start a gateway for you.
 #[derive(Debug, Parser)]
-#[command(name = "quorate-gateway", version, args_conflicts_with_subcommands = true)]
+#[command(name = "quorate-gateway", version, max_term_width = 100, args_conflicts_with_subcommands = true)]
+#[command(after_help = GATEWAY_EXAMPLES)]
 struct GatewayArguments {
     /// Without a subcommand, the gateway serves HTTP.
     #[command(subcommand)]
     command: Option<GatewayCommand>,
-    /// The address to listen on
+    /// The address at which to serve HTTP
     #[arg(long, default_value = "127.0.0.1:7680", value_name = "IP:PORT")]
     listen: SocketAddr,
     /// A host name by which browsers may reach the gateway, in addition to IP addresses and `localhost`. May
     /// be given several times
     #[arg(long, value_name = "HOST")]
     host: Vec<String>,
-    /// A command to run when a job ends or is first disputed. The variables `QUORATE_EVENT` (`ended`,
-    /// `disputed`), `QUORATE_JOB`, `QUORATE_JOB_NAME`, `QUORATE_JOB_STATE` and `QUORATE_JOB_DISPUTES`
-    /// describe the event, and `QUORATE_QUARANTINED_UNITS` lists the cores and cards in quarantine
+    /// A program to run when a job ends, and when a job is first disputed. The variable `QUORATE_EVENT` then
+    /// holds `ended` or `disputed`. `QUORATE_JOB`, `QUORATE_JOB_NAME`, `QUORATE_JOB_STATE`,
+    /// `QUORATE_JOB_CONCLUSION`, `QUORATE_JOB_SENTENCE` and `QUORATE_JOB_DISPUTES` describe the job, and
+    /// `QUORATE_QUARANTINED_UNITS` lists the cores and GPUs in quarantine
     #[arg(long, env = "QUORATE_NOTIFY", value_name = "PROGRAM")]
     notify: Option<PathBuf>,
-    /// Never run a user's program on this machine. The check of a job with a program then gives no time
+    /// Never run a user's program on this machine. Without this flag, the API checks a job by running the
+    /// first task of its program in the sandbox. With it, the check gives no estimate of the time
     #[arg(long, env = "QUORATE_NO_TRIAL_RUNS", value_parser = clap::builder::FalseyValueParser::new())]
     no_trial_runs: bool,
     /// Exit when standard input closes, which means that the parent process is gone
@@ -82,7 +103,10 @@ struct GatewayArguments {
 
 #[derive(Debug, Subcommand)]
 enum GatewayCommand {
-    /// Show a live view of the cluster in this terminal
+    /// Show the jobs, workers and coordinators live in this terminal
+    ///
+    /// `coordinator top` runs this command.
+    #[command(after_help = TOP_EXAMPLES)]
     Top {
         /// How to reach the coordinator.
         #[command(flatten)]

@@ -28,7 +28,7 @@ mod state_exports;
 mod wasi;
 
 use std::{
-    io,
+    io::{self, Write as _},
     process::ExitCode,
     sync::mpsc::{self, Receiver},
     thread,
@@ -45,6 +45,42 @@ use sandbox::Sandbox;
 /// The program's stack limit, plus room for the sandbox's own frames.
 const STACK_BYTES: usize = engines::STACK_BYTES + 8 * 1024 * 1024;
 
+/// The text of `--help`, in the layout that clap gives the other executables.
+const HELP: &str = "Run the programs that jobs bring, isolated from this machine
+
+You do not start the sandbox yourself. `worker --programs` and the other commands that run a job's
+program start it, and exchange messages with it through standard input and output. It must be
+installed next to `worker` and `coordinator`. It takes at most one flag.
+
+Usage: quorate-sandbox [OPTION]
+
+Options:
+      --traits
+          Do not run a program, but inspect it for the warnings of `coordinator check`
+
+      --plain
+          For tests: use only the instructions that every CPU of this architecture has
+
+      --fuel
+          For tests: count a program's instructions with Wasmtime's fuel, which is the reference
+
+      --uncounted
+          For benchmarks: do not count a program's instructions
+
+  -h, --help
+          Print help
+
+  -V, --version
+          Print version
+
+Examples:
+  # Check that the sandbox is installed, and has the same version as the worker
+  quorate-sandbox --version
+
+  # Start a worker that runs programs in the sandbox
+  worker --programs
+";
+
 /// Runs the sandbox with this process's arguments. `version` is the text of `--version`.
 pub fn run(version: &str) -> ExitCode {
     let (target, counting) = match std::env::args().nth(1).as_deref() {
@@ -53,13 +89,18 @@ pub fn run(version: &str) -> ExitCode {
         Some("--fuel") => (CodegenTarget::Native, CountingMode::Fuel),
         Some("--uncounted") => (CodegenTarget::Native, CountingMode::Uncounted),
         Some("--traits") => return ExitCode::from(exit_code(module_traits::serve())),
+        Some("--help" | "-h") => {
+            // The reader may have closed the pipe, as `head` does.
+            let _ = io::stdout().write_all(HELP.as_bytes());
+            return ExitCode::SUCCESS;
+        }
         Some("--version" | "-V") => {
             println!("quorate-sandbox {version}");
             return ExitCode::SUCCESS;
         }
         Some(_) => {
             eprintln!(
-                "error: `worker --programs` starts quorate-sandbox, which takes only --version, --traits, --plain, --fuel or --uncounted"
+                "error: unknown argument; `worker --programs` starts quorate-sandbox, and --help lists its flags"
             );
             return ExitCode::from(2);
         }

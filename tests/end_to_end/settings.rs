@@ -364,46 +364,6 @@ fn the_default_file_has_every_setting_at_its_default() {
 }
 
 #[test]
-fn the_page_about_settings_names_each_with_its_default() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/settings.md");
-    let page = std::fs::read_to_string(page).expect("the page is there");
-    let table = |title: &str| {
-        let (_, section) = page.split_once(&format!("## Settings of {title}")).expect("a section");
-        section.split("\n## ").next().unwrap_or_default().lines().filter(|line| line.starts_with("| `--"))
-    };
-    for executable in ["coordinator", "worker"] {
-        let lines: Vec<&str> = table(&format!("`{executable}`")).chain(table("both")).collect();
-        let (_, machine_specific) =
-            uncommented(&all_output(&run(command(executable).arg("--print-default-config"))));
-        let rows = rows(&mut command(executable));
-        for PrintedSetting { setting, value, .. } in &rows {
-            let start = format!("| `--{}` | `QUORATE_", setting.replace('_', "-"));
-            let line = lines.iter().find(|line| line.starts_with(&start));
-            let line = line.unwrap_or_else(|| panic!("docs/reference/settings.md has no line `{start}`"));
-            assert!(
-                machine_specific.contains(setting) || line.ends_with(&format!(" | `{value}` |")),
-                "{line}"
-            );
-        }
-        assert_eq!(lines.len(), rows.len(), "{executable}");
-    }
-}
-
-#[test]
-fn the_page_of_commands_and_the_help_of_both_executables_have_the_same_exit_codes() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/commands.md");
-    let page = std::fs::read_to_string(page).expect("the page is there");
-    let (_, codes) = page.split_once("| code | means |\n|---|---|\n").expect("a table");
-    for executable in ["coordinator", "worker"] {
-        let help = all_output(&run(command(executable).arg("--help")));
-        let (_, table) = help.split_once("Exit codes:\n").expect("a table");
-        let row =
-            |line: &str| line.trim().split_once("  ").map(|(code, means)| format!("| {code} | {means} |"));
-        assert_eq!(table.lines().filter_map(row).collect::<Vec<_>>(), codes.lines().collect::<Vec<_>>());
-    }
-}
-
-#[test]
 fn printing_the_settings_needs_no_other_arguments() {
     for arguments in
         [&["--print-config"][..], &["submit", "--print-config"], &["token", "--print-default-config"]]

@@ -65,16 +65,17 @@ impl MeasurementError {
 // The size of the measurement. Not a doc comment, because clap would print that as the command's description.
 #[derive(Debug, Clone, Args)]
 pub struct Load {
-    /// Number of checks for the single rate (one check per task); the batched rate uses 20 times as many
+    /// How many checks measure the single rate, which has one check in each task. The batched rate uses 20
+    /// times as many
     #[arg(long, default_value = "20000")]
     pub items: NonZeroU32,
-    /// Number of checks per task for the batched rate
+    /// How many checks each task of the batched rate has
     #[arg(long, default_value = "1000")]
     pub batch: NonZeroU32,
-    /// Number of sequential checks for the latency
+    /// How many checks measure the latency, one after the other
     #[arg(long, default_value = "500")]
     pub singles: NonZeroU32,
-    /// Number of runs of each rate; the median is reported
+    /// How often each rate is measured. The median is reported
     #[arg(long, default_value = "3")]
     pub rounds: NonZeroU32,
     /// Run only this measurement

@@ -58,20 +58,21 @@ use crate::{
 pub struct Compute {
     /// The job file
     pub job: PathBuf,
-    /// The formula to use [default: the fastest]
+    /// The formula to use, such as chudnovsky for pi [default: the fastest]
     #[arg(long, value_parser = parse_formula)]
     pub formula: Option<Formula>,
-    /// The number of compute threads [default: all]
+    /// How many of the CPU's threads compute [default: all]
     #[arg(long, env = "QUORATE_THREADS", value_name = "N")]
     pub threads: Option<NonZeroUsize>,
-    /// Where to store checkpoints of a long computation, and to resume from those of an earlier run [default:
-    /// nowhere]
+    /// The directory in which a long computation saves its progress. A later run with the same directory
+    /// resumes from there [default: nowhere]
     #[arg(long, value_name = "DIR")]
     pub checkpoints: Option<PathBuf>,
-    /// The maximum compute time that a crash may lose, with --checkpoints
+    /// With --checkpoints, how often the computation saves its progress. A crash loses at most this much work
     #[arg(long, env = "QUORATE_CHECKPOINT_EVERY", default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub checkpoint_every: Duration,
-    /// Where to write the value; a program's output files go to the folder FILE.outputs [default: nowhere]
+    /// The file to write the value to. A program's output files go to the folder FILE.outputs
+    /// [default: nowhere]
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
     /// Print one JSON object

@@ -12,9 +12,15 @@ use gpu::{GpuChoice, screening::CardScreeningOptions};
 use job::drill::Misbehaviour;
 use worker::alone::Compute;
 
-/// Compute tasks for a coordinator, and sign the results
+use crate::help_examples as examples;
+
+/// Compute tasks for a cluster, and sign the results
+///
+/// Without a subcommand, the worker joins a cluster and computes until you stop it. Its first start needs a
+/// token, which `coordinator token --operator NAME` prints on the coordinator's machine.
 #[derive(Debug, Parser)]
 #[command(name = "worker", version, max_term_width = 100, args_conflicts_with_subcommands = true)]
+#[command(after_help = examples::WORKER)]
 pub(crate) struct WorkerArguments {
     /// Without a subcommand, the worker joins a cluster.
     #[command(subcommand)]
@@ -25,19 +31,35 @@ pub(crate) struct WorkerArguments {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WorkerCommand {
-    /// Compute a job alone on this machine, without a cluster and without a vote, and print the time of each phase
+    /// Compute a job on this machine alone, without a cluster or a vote
+    ///
+    /// The command prints the time of each phase. It writes no certificate, and writes the value only with
+    /// --out.
+    #[command(after_help = examples::COMPUTE)]
     Compute(WorkerComputeArguments),
-    /// List this machine's GPUs with their name, type, driver, supported kernels and speed
+    /// List this machine's GPUs, and what keeps a GPU from working
+    ///
+    /// The list has the name, type, driver, supported kernels and speed of each GPU.
+    #[command(after_help = examples::GPUS)]
     Gpus(ListGpus),
-    /// Benchmark each kernel on each engine of this machine, also relative to each adapter's peak integer
-    /// rate
+    /// Measure the speed of this machine's CPU and GPUs
+    ///
+    /// The command times each kernel on the CPU and on each GPU. It also compares a GPU's rate with that
+    /// GPU's peak rate of integer operations.
+    #[command(after_help = examples::BENCH)]
     Bench(WorkerBenchArguments),
-    /// Test this machine's cores and cards for silent errors. Exits with 0 if all pass, 1 if one fails, and 3 if
-    /// that is unknown
+    /// Test this machine's cores and GPUs for silent errors
+    ///
+    /// The command needs no cluster. `coordinator screen` tests all workers of a cluster.
+    ///
+    /// The exit code is 0 if all cores and GPUs pass, 1 if one of them fails, and 3 if none fails but a
+    /// verdict is unknown or the screening could not run.
+    #[command(after_help = examples::SCREEN)]
     Screen(WorkerScreenArguments),
     /// Print a completion script for a shell
+    #[command(after_help = examples::COMPLETIONS)]
     Completions {
-        /// The shell
+        /// The shell to generate the script for
         shell: clap_complete::Shell,
     },
 }
@@ -45,11 +67,12 @@ pub(crate) enum WorkerCommand {
 /// The arguments for joining a cluster.
 #[derive(Debug, Args)]
 pub(crate) struct WorkerJoinArguments {
-    /// The token that `coordinator token` printed. @FILE reads it from a file and - from standard input,
-    /// which keeps it out of the process list. A worker that has joined before needs no token
+    /// Join a cluster with the token that `coordinator token` printed. `@FILE` reads the token from a file,
+    /// and `-` from standard input, which keeps it out of the process list. Only the first start needs it
     #[arg(long, env = JOIN_VARIABLE, value_name = "@FILE|-|TOKEN", hide_env_values = true)]
     pub join: Option<String>,
-    /// Where the worker stores its key and outcomes [default: quorate/worker in the user's state directory]
+    /// The directory in which the worker keeps its key and its answers. Each worker on a machine needs its
+    /// own [default: quorate/worker in the user's state directory]
     #[arg(long, env = "QUORATE_WORKER_STATE_DIR", value_name = "DIR")]
     pub state_dir: Option<PathBuf>,
     #[command(flatten)]
@@ -88,8 +111,8 @@ pub(crate) enum EmbeddedGpuKind {
 pub(crate) struct WorkerComputeArguments {
     #[command(flatten)]
     pub alone: Compute,
-    /// Compute on the GPU, and end with an error if it fails instead of going on with the CPU. Without a name,
-    /// a hardware GPU is used, or a software one if there is no other
+    /// Compute on a GPU. If the GPU fails, the command ends with an error, and does not go on with the CPU.
+    /// Without a value, it uses a hardware GPU, or a software GPU if there is no other
     #[arg(long, value_name = "NAME|INDEX", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     pub gpu: Option<GpuChoice>,
 }
@@ -105,13 +128,14 @@ pub(crate) struct ListGpus {
 /// The arguments of `worker bench`.
 #[derive(Debug, Args)]
 pub(crate) struct WorkerBenchArguments {
-    /// The GPUs to measure [default: every hardware GPU, or a software one if there is no other]
+    /// The GPU to measure. May be given several times [default: every hardware GPU, or a software GPU if
+    /// there is no other]
     #[arg(long, value_name = "NAME|INDEX")]
     pub gpu: Vec<GpuChoice>,
-    /// The number of CPU threads [default: all]
+    /// How many of the CPU's threads compute [default: all]
     #[arg(long, env = "QUORATE_THREADS", value_name = "N")]
     pub threads: Option<NonZeroUsize>,
-    /// The position at which to extract digits, as the number of hexadecimal digits of pi to skip
+    /// How many hexadecimal digits of pi to skip when the extraction of digits is measured
     #[arg(long, default_value_t = 100_000_000, value_parser = clap::value_parser!(u64).range(..=10_000_000_000_000_000))]
     pub after: u64,
     /// Print one JSON object
@@ -122,32 +146,34 @@ pub(crate) struct WorkerBenchArguments {
 /// The arguments of `worker screen`.
 #[derive(Debug, Args)]
 pub(crate) struct WorkerScreenArguments {
-    /// How long to screen, at most a week
+    /// How long to test, at most a week
     #[arg(long = "for", default_value = "1m", value_name = "DURATION", value_parser = parse_screening_time)]
     pub duration: Duration,
-    /// How much longer to wait for a slow unit, which is then unknown [default: 30s; up to --for 2s and without
-    /// --gpu, the rest of 4s]
+    /// How long to wait for a slow core or GPU after the tests have ended. One that has not finished by then
+    /// gets the verdict `unknown`. With a --for of at most 2s and without --gpu, the default is shorter, so
+    /// that the command ends within 4 seconds [default: usually 30s]
     #[arg(long, value_name = "DURATION", value_parser = parse_screening_time)]
     pub wait: Option<Duration>,
-    /// Test cards too. Without a name, every hardware GPU is tested, or the software ones if there is no other. May be
-    /// given several times
+    /// Test GPUs too. Without a value, the command tests every hardware GPU, or the software GPUs if there is
+    /// no other. May be given several times
     #[arg(long, value_name = "NAME|INDEX", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     pub gpu: Vec<GpuChoice>,
-    /// The share of each card's memory to test
+    /// With --gpu, how many percent of each GPU's memory to test
     #[arg(long, value_name = "PERCENT", requires = "gpu", default_value_t = CardScreeningOptions::MEMORY_PERCENT_DEFAULT, value_parser = clap::value_parser!(u8).range(..=100))]
     pub gpu_memory: u8,
-    /// The seed of the operands [default: a random one]
+    /// The seed from which the tests draw their operands [default: a random one]
     #[arg(long, value_name = "N")]
     pub seed: Option<u32>,
     /// Run only this test, such as fma-f64x4
     #[arg(long, value_name = "NAME")]
     pub test: Option<String>,
-    /// Run only this round, again and again
+    /// Repeat only this round. The report of a fault names the seed, test and round that reproduce it
     #[arg(long, value_name = "N")]
     pub round: Option<u64>,
     #[command(flatten)]
     pub output: FindingsFormatArgs,
-    /// A drill: plant a fault, such as faulty-unit=core1,lane=3,bit=0,once-in=1000000 or gpu-bit-flip
+    /// Plant a fault on purpose, to see how it is reported. Examples are
+    /// `faulty-unit=core1,lane=3,bit=0,once-in=1000000` and `gpu-bit-flip`
     #[arg(long, value_name = "DRILL")]
     pub misbehave: Option<Misbehaviour>,
 }

@@ -6,6 +6,7 @@ extern crate cli;
 mod arguments;
 mod bench;
 mod gpus;
+mod help_examples;
 mod join;
 mod screen;
 mod shared_cards;

@@ -9,14 +9,14 @@ use clap::Args;
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Certificates of your organisation")]
 pub struct TlsArgs {
-    /// This node's certificate, followed by any intermediate certificates (PEM). Either all nodes of a
-    /// cluster have one or none does
+    /// This node's certificate from your organisation's authority, followed by any intermediate certificates
+    /// (PEM). Either all nodes of a cluster have a certificate, or none has
     #[arg(long, env = "QUORATE_TLS_CERT", value_name = "FILE")]
     pub tls_cert: Option<PathBuf>,
-    /// The private key of the certificate (PEM)
+    /// The private key of --tls-cert (PEM)
     #[arg(long, env = "QUORATE_TLS_KEY", value_name = "FILE")]
     pub tls_key: Option<PathBuf>,
-    /// The certificate authority's certificates and revocation lists (PEM)
+    /// The certificates of your organisation's authority, followed by its revocation lists (PEM)
     #[arg(long, env = "QUORATE_TLS_CA", value_name = "FILE")]
     pub tls_ca: Option<PathBuf>,
 }

@@ -1,7 +1,5 @@
 //! Defines the exit codes of both executables. Their help prints this table.
 
-use std::fmt::Write as _;
-
 /// Success, or the answer is true.
 pub const DONE: u8 = 0;
 /// The answer is false, a proof failed, or an invariant is violated.
@@ -20,28 +18,28 @@ pub const BROKEN: u8 = 7;
 /// Ctrl-C.
 pub const INTERRUPTED: u8 = 130;
 
-/// Each code with its meaning.
-pub const TABLE: [(u8, &str); 9] = [
-    (DONE, "done; `ask`: true; `verify`: it holds"),
-    (FALSE, "`ask`, a claim: false; `verify`, `ledger`: it does not hold; `simulate`: an invariant fails"),
-    (NEITHER, "wrong usage, token, job file or GPU; `ask`: neither true nor false"),
-    (
-        INCOMPLETE,
-        "the job ended, and a task has no accepted value, a run was refused, or the value was removed",
-    ),
-    (UNREACHABLE, "the coordinator cannot be reached"),
-    (REFUSED, "the coordinator refused"),
-    (FILES, "a file cannot be read or written; `worker`: there is too little memory; `verify`: not checked"),
-    (BROKEN, "`worker`: this machine computes wrongly"),
-    (INTERRUPTED, "interrupted by Ctrl-C"),
-];
-
-/// Formats the table for the end of the help text.
-pub(crate) fn help() -> String {
-    let mut text = "Exit codes:".to_owned();
-    for (code, meaning) in TABLE {
-        // Writing to a `String` cannot fail.
-        let _ = write!(text, "\n  {code:>3}  {meaning}");
-    }
-    text
-}
+/// The table in `--help`. A line that begins with a command gives the code's meaning for that command.
+pub(crate) const HELP: &str = "Exit codes:
+    0  The command succeeded.
+       `ask`: the statement is true.
+       `verify`: the certificate holds, or the digits are right.
+       `screen`: every core and GPU passes.
+    1  What was tested is false or faulty.
+       `ask`: the statement is false.
+       `verify`, `ledger`: the certificate or the ledger does not hold.
+       `verify`, `submit`: a file of digits is wrong.
+       `screen`: a core or a GPU fails.
+       `simulate`: an invariant is violated.
+    2  The usage is wrong, or a token, a job file or a GPU cannot be used.
+       `ask`: the answer is neither true nor false. A successful `find` also exits with 2.
+    3  The job ended, but a task has no accepted value, a run was refused, or the value was removed.
+       `screen`: nothing fails, but a verdict is unknown or the screening could not run.
+       `check`: the job's program failed, or gave two different results.
+       `revoke`: the key is banned, but its coordinator could not be taken out of the group.
+    4  The coordinator cannot be reached, or the cluster has no leader.
+    5  The coordinator refused the request.
+    6  A file cannot be read or written.
+       `verify`: this machine could not compute a task again, so the certificate is not checked.
+       `worker`: this machine has too little memory.
+    7  `worker`: this machine computes wrongly.
+  130  The command was interrupted by Ctrl-C.";

@@ -40,9 +40,9 @@ const LOG_TARGETS: [&str; 28] = [
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum LogFormat {
-    /// Human-readable lines.
+    /// Lines for people to read
     Human,
-    /// One JSON object per line.
+    /// One JSON object on each line
     Json,
 }
 

@@ -37,20 +37,21 @@ pub struct ExecutableInfo {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Settings and logs")]
 struct CommonArgs {
-    /// The configuration file, or an empty string for none [default: quorate/config.toml in the user's
-    /// configuration folder]
+    /// The configuration file to read. An empty name reads none [default: quorate/config.toml in the user's
+    /// configuration directory]
     #[arg(long, global = true, env = "QUORATE_CONFIG", value_name = "FILE")]
     config: Option<OsString>,
-    /// Print each setting with its value and source, then exit
+    /// Print the value of each setting and where it comes from, and exit
     #[arg(long, global = true)]
     print_config: bool,
-    /// Print a commented configuration file with every setting at its default
+    /// Print a configuration file that explains every setting and shows its default, and exit
     #[arg(long, global = true)]
     print_default_config: bool,
     /// The format of the logs on standard error
     #[arg(long, global = true, env = "QUORATE_LOG_FORMAT", default_value = "human", value_enum)]
     log_format: LogFormat,
-    /// The log filter, such as `warn`, `info` or `worker=debug`
+    /// Which logs to write: a level (`off`, `error`, `warn`, `info`, `debug` or `trace`), or a filter such as
+    /// `worker=debug`
     #[arg(long, global = true, env = "QUORATE_LOG", default_value = "info", value_name = "FILTER",
           value_parser = logging::parse_filter)]
     log: String,
@@ -93,7 +94,9 @@ impl StartError {
 impl ExecutableInfo {
     /// Builds the complete clap command from the executable's own arguments `A` and the common ones.
     pub fn command<A: CommandFactory>(&self) -> Command {
-        let command = CommonArgs::augment_args(A::command()).after_help(exit::help());
+        let command = CommonArgs::augment_args(A::command());
+        let examples = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+        let command = command.after_help(format!("{}\n\n{examples}", exit::HELP));
         with_home_expansion(command.mut_arg("log", |arg| arg.default_value(self.log)))
     }
 

@@ -23,9 +23,10 @@ pub(crate) const KEYS_OF_BOTH: [&str; 6] =
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct WorkerArgs {
-    /// Use the GPU beside the CPU, for the tasks that it ends sooner. Without a name, every hardware GPU
-    /// is used, or a software one if there is no other. `worker gpus` lists names and indices. The name `slurm`
-    /// takes the cards that Slurm gave this process. May be given several times
+    /// Compute on GPUs too. Each task goes to a GPU or to the CPU, whichever will finish it sooner. Without a
+    /// value, the worker uses every hardware GPU, or a software GPU if there is no other. `worker gpus` lists
+    /// the names and indices, and `--gpu=slurm` takes the GPUs that Slurm gave this process. May be given
+    /// several times
     #[arg(long, value_name = "NAME|INDEX", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     pub gpu: Vec<String>,
     #[command(flatten)]
@@ -33,8 +34,9 @@ pub struct WorkerArgs {
     /// The same as --prefer-gpu
     #[arg(long, hide = true, requires = "gpu")]
     pub gpu_always: bool,
-    /// Also run the programs that jobs supply. They run in quorate-sandbox, which must be installed next to
-    /// this executable, without network access or this machine's files, and within the job's memory limit
+    /// Also run the programs and Python functions that jobs bring. They run in `quorate-sandbox`, which must
+    /// be installed next to this executable. They reach neither the network nor this machine's files, and
+    /// must stay within the job's memory limit
     #[arg(long, env = "QUORATE_WORKER_PROGRAMS")]
     pub programs: bool,
     /// With --programs, fetch data files only from the coordinator, and open no port for other workers
@@ -43,31 +45,32 @@ pub struct WorkerArgs {
     /// The same as --no-file-sharing
     #[arg(long, env = "QUORATE_WORKER_NO_PEERS")]
     pub no_peers: bool,
-    /// With --programs, where their machine code is kept [default: quorate/code in the user's cache directory]
+    /// With --programs, the directory in which compiled programs are kept. No other user may be able to write
+    /// to it [default: quorate/code in the user's cache directory]
     #[arg(long, env = CODE_CACHE_VARIABLE, value_name = "DIR")]
     pub code_cache: Option<PathBuf>,
-    /// How much machine code is kept there. 0GB keeps none
+    /// How much disk space the compiled programs in --code-cache may take. With 0GB, none are kept
     #[arg(long, env = CODE_CACHE_ROOM_VARIABLE, default_value = CODE_CACHE_ROOM_DEFAULT, value_name = "SIZE")]
     pub code_cache_room: ByteSize,
-    /// The number of compute threads [default: all]
+    /// How many of the CPU's threads compute [default: all]
     #[arg(long, env = "QUORATE_THREADS", value_name = "N")]
     pub threads: Option<NonZeroUsize>,
-    /// The interval between checkpoints of a long computation, which is the most work that a crash may lose.
-    /// 0s writes a checkpoint at every opportunity
+    /// How often a long computation saves its progress. A crash loses at most this much work. With 0s, it
+    /// saves at every opportunity
     #[arg(long, env = "QUORATE_CHECKPOINT_EVERY", default_value = "10s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub checkpoint_every: Duration,
-    /// How long the worker may finish its tasks after SIGTERM, without taking new ones. Ctrl-C or a second
+    /// How long the worker goes on with its tasks after SIGTERM, without taking new ones. Ctrl-C or a second
     /// SIGTERM stops it at once
     #[arg(long, env = "QUORATE_DRAIN_FOR", default_value = "20s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub drain_for: Duration,
-    /// The worker's display name [default: the host name]
+    /// The name under which the worker appears in lists and results [default: the host name]
     #[arg(long, env = "QUORATE_WORKER_NAME", value_parser = parse_name)]
     pub name: Option<String>,
     #[arg(
         long,
         value_name = "KIND",
         help = format!(
-            "A drill: misbehave on purpose, to watch the cluster outvote and correct this worker: {}",
+            "Misbehave on purpose, to watch the cluster outvote and correct this worker. The drills are {}",
             drill::forms()
         )
     )]
@@ -77,8 +80,8 @@ pub struct WorkerArgs {
 // The commands with an embedded cluster take this setting too.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct GpuPreferenceArgs {
-    /// Give the GPUs of `worker --gpu` or of an embedded cluster every task that they can compute, even if the CPU is
-    /// faster
+    /// Give the GPUs every task that they can compute, even if the CPU is faster. This applies to a worker
+    /// with --gpu, and to an embedded cluster
     #[arg(long, env = "QUORATE_PREFER_GPU")]
     pub prefer_gpu: bool,
 }

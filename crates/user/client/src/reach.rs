@@ -21,8 +21,8 @@ pub const COORDINATOR_HEADING: &str = "Which coordinator";
 /// Where a coordinator keeps its state.
 #[derive(Debug, Clone, Args)]
 pub struct StateDir {
-    /// The directory of the coordinator's key and state [default: quorate/coordinator in the user's state
-    /// directory]
+    /// The directory in which the coordinator on this machine keeps its key and its state
+    /// [default: quorate/coordinator in the user's state directory]
     #[arg(long, env = "QUORATE_COORDINATOR_STATE_DIR", value_name = "DIR", help_heading = COORDINATOR_HEADING)]
     pub state_dir: Option<PathBuf>,
     /// The TLS certificates of the coordinator or client.
@@ -33,8 +33,10 @@ pub struct StateDir {
 /// Selects the coordinator that a client connects to.
 #[derive(Debug, Clone, Args)]
 pub struct Reach {
-    /// The coordinator: HOST:PORT if its state directory is on this machine, otherwise a client token. @FILE
-    /// reads the value from a file and - from standard input, which keeps a token out of the process list
+    /// The coordinator to talk to. Give its address if its state directory is on this machine, and otherwise
+    /// a token from `coordinator token --client`. `@FILE` reads the token from a file, and `-` from standard
+    /// input, which keeps it out of the process list [default: this machine's coordinator, or else the last
+    /// one that admitted this client]
     #[arg(long, env = "QUORATE_COORDINATOR", value_name = "HOST:PORT|@FILE|-|TOKEN", hide_env_values = true, help_heading = COORDINATOR_HEADING)]
     pub coordinator: Option<String>,
     #[command(flatten)]

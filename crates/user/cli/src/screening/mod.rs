@@ -22,7 +22,7 @@ pub enum FindingsFormat {
     Line,
     /// One JSON object
     Json,
-    /// The JSON lines of the Open Compute Project
+    /// Lines of JSON in the Open Compute Project's format for diagnostics
     Ocp,
 }
 
