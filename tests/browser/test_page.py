@@ -371,7 +371,7 @@ class Page(unittest.TestCase):
         certificate, value = self.folder / "results" / "certificate.quorate", self.folder / "results" / "value.txt"
         self.browser.drop("#jobs-title", certificate)
         self.browser.wait(says("#answer", "The certificate holds"))
-        self.assertRegex(self.browser.text("#answer"), r"(?s)No value was compared.*accepted: 1 of 1 task.*Not proven")
+        self.assertRegex(self.browser.text("#answer"), r"(?s)No value was compared.*the job's only task was accepted.*Not proven")
         self.browser.drop("#question", self.write("my ln2.txt", value.read_bytes().replace(b"0.693", b"0.694")))
         self.browser.wait(says("#answer", "my ln2.txt is not the accepted value: decimal 3 is 4 in it"))
         self.assertRegex(self.browser.text("#who-checked"), r"gateway has checked it.* --value 'my ln2.txt' --recheck")
@@ -381,7 +381,7 @@ class Page(unittest.TestCase):
         self.browser.click("#jobs a")
         self.browser.wait(OVER)
         self.browser.drop("#value", self.folder / "results")
-        self.browser.wait(says("#answer", "value.txt is the accepted value, all 250002 bytes of it"))
+        self.browser.wait(says("#answer", "value.txt is the accepted value, all 250,002 bytes of it"))
         self.assert_accessible()
         self.browser.drop("#question", self.folder / "my ln2.txt")
         self.browser.wait(says("#answer", "my ln2.txt is not the accepted value"))

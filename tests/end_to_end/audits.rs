@@ -116,7 +116,7 @@ fn audits_overturn_three_workers_with_the_same_wrong_formula_and_accept_a_fourth
     let dissenters = results.report["dissenters"].as_array().expect("a list");
     assert_eq!(dissenters.len(), 3);
     assert!(dissenters.iter().all(|dissenter| dissenter["corrected"] == 1), "{dissenters:?}");
-    assert_verified(&cluster.folder().join("out"), "disputed: 1 task");
+    assert_verified(&cluster.folder().join("out"), "the workers disagreed on 1 task");
 }
 
 #[test]

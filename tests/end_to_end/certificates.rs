@@ -40,9 +40,13 @@ fn a_job_produces_a_certificate_that_matches_its_value() {
     let value = out.join("value.txt");
     let (code, messages) = verify(&[text(&certificate)]);
     assert_eq!(code, Some(0), "{messages}");
-    for part in
-        ["accepted: 3 of 3 tasks", "not proven", "--trust", "--value", "of embedded: agreed on 3 tasks"]
-    {
+    for part in [
+        "all 3 tasks were accepted",
+        "not proven",
+        "--trust",
+        "--value",
+        "of operator embedded: agreed on 3 tasks",
+    ] {
         assert!(messages.contains(part), "`{part}` is missing in:\n{messages}");
     }
     let (code, messages) = verify(&[text(&certificate), "--value", text(&value), "--recheck"]);
@@ -74,8 +78,8 @@ fn a_certificate_names_its_operators_and_verifies_against_their_keys() {
         verify(&[text(&certificate), "--value", text(&value), "--trust", &keys[0], &keys[1]]);
     assert_eq!(code, Some(0), "{messages}");
     for part in [
-        "of ada, which you trust",
-        "of bob, which you trust",
+        "of operator ada, which you trust",
+        "of operator bob, which you trust",
         "at least 2 operators",
         "is the accepted value",
     ] {

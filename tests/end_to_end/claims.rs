@@ -131,7 +131,7 @@ fn the_certificate_of_a_claim_holds_offline_and_names_its_file() {
         "right: the file is pi up to decimal 12,000",
         "the window: by bellard on the cpu",
         "to binary: on the cpu",
-        "the window finds accidents",
+        "an accidental error would pass with a probability of at most 2^-96",
     ] {
         assert!(text.contains(part), "`{part}` is missing in:\n{text}");
     }

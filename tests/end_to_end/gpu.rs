@@ -250,7 +250,7 @@ fn the_workers_setting_gives_a_question_to_the_card_that_all_embedded_workers_sh
     let mut ask = command("coordinator");
     ask.args(["ask", "--embedded", "for n in 1..=5000: n^5 % 30 == n % 30"]).env("QUORATE_CONFIG", config);
     let printed = succeeds(&run(&mut ask));
-    assert!(printed.contains("  gpu ") && !printed.contains("  cpu "), "{printed}");
+    assert!(printed.contains("  gpu ") && !printed.contains("  cpu"), "{printed}");
     assert!(!printed.contains("llvmpipe") || printed.contains("The workers shared one card."), "{printed}");
     let printed = succeeds(&run(ask.arg("--no-gpu")));
     assert!(!printed.contains("  gpu "), "{printed}");

@@ -6,7 +6,7 @@ use std::fs;
 use quorate_tests::{
     group::{CoordinatorGroup, write_checks},
     poll::Polling,
-    process::{Process, TIMEOUT, command, run, run_server, succeeds},
+    process::{Process, TIMEOUT, command, run, run_server, succeeds, until},
 };
 use serde_json::Value;
 
@@ -33,6 +33,13 @@ fn assert_ledgers_converge(group: &CoordinatorGroup, members: &[usize]) -> Value
     }
 }
 
+fn accepted_tasks(group: &CoordinatorGroup, name: &str) -> u64 {
+    let jobs: Vec<Value> =
+        serde_json::from_slice(&group.run_client(&["status", "--json"]).stdout).unwrap_or_default();
+    let job = jobs.iter().find(|job| job["name"] == name);
+    job.and_then(|job| job["progress"]["accepted"].as_u64()).unwrap_or(0)
+}
+
 #[test]
 #[ignore = "long: a minute"]
 fn the_leader_is_killed_repeatedly_and_nothing_acknowledged_is_lost() {
@@ -45,10 +52,11 @@ fn the_leader_is_killed_repeatedly_and_nothing_acknowledged_is_lost() {
         let key = format!("rounds/{round}");
         succeeds(&group.run_client(&["propose", &key, "told"]));
         let mut running = submit(&group, &name);
-        // Alternate between killing before any verdict and in the middle of the job. A fast cluster may
-        // finish without reporting progress.
-        let moment: &[&str] = if round % 2 == 0 { &["200 tasks"] } else { &["tasks decided", "accepted, "] };
-        running.wait_for_any(moment);
+        running.wait_for("200 tasks");
+        // Alternate between killing before any verdict and after the first.
+        if round % 2 == 1 {
+            until(|| accepted_tasks(&group, &name), |accepted| *accepted > 0);
+        }
         let leader = group.leader();
         group.kill(leader);
         let (code, messages) = running.wait();
@@ -178,7 +186,7 @@ fn a_job_survives_a_rolling_restart() {
     let _workers = group.workers(&["ada", "bea", "cid"]);
     write_checks(group.folder(), "load", 3000);
     let mut load = submit(&group, "load");
-    load.wait_for("3000 tasks");
+    load.wait_for("3,000 tasks");
     // Restart the leader last.
     let leader = group.leader();
     for number in [(leader + 1) % 3, (leader + 2) % 3, leader] {

@@ -71,6 +71,7 @@ mod settings;
 mod simulation;
 mod slow_links;
 mod spot_checks;
+mod summaries;
 mod tcp;
 mod terminal;
 mod tokens;

@@ -151,8 +151,9 @@ fn a_cluster_without_peers_shows_none_and_says_how_to_add_one() {
     let cluster = Cluster::start();
     let hint = succeeds(&run(&mut cluster.client(&["members"])));
     assert!(
-        hint.starts_with("this coordinator is alone; `coordinator token --peer`")
-            && hint.lines().count() == 1,
+        hint.starts_with("this coordinator is alone")
+            && hint.contains("`coordinator token --peer`")
+            && hint.lines().skip(1).all(|line| line.starts_with("to add a ")),
         "{hint}"
     );
     assert_eq!(succeeds(&run(&mut cluster.client(&["members", "--peers", "--json"]))), "[]");

@@ -124,7 +124,7 @@ fn a_job_of_a_billion_tasks_starts_at_once_and_has_a_partial_result() {
                 check = [\"for n in 0..2^40 * (10^9 - 1): n % 2^40 != 0\"]\n";
     let job = cluster.job_file("billion", text);
     let mut client = Process::start(&mut cluster.client(&["submit", job.to_str().expect("UTF-8")]));
-    while client.wait_for("of 999999999 tasks decided").starts_with("0 of") {}
+    while client.wait_for("of 999,999,999 tasks decided").starts_with("0 of") {}
     let more_kib = cluster.coordinator().resident_kib().saturating_sub(before_kib);
     assert!(more_kib < 64 * 1024, "{more_kib} KiB");
     client.interrupt();

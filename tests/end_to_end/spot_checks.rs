@@ -133,7 +133,7 @@ fn the_command_says_what_it_drew_and_how_to_repeat_the_draw() {
     assert_contains(&text, "80 of 400 blocks, drawn at random");
     assert_contains(&text, "would have caught 21 false blocks (5.25 %) with a probability of 99.19 %");
     assert_contains(&text, "not computed: the other 320 blocks");
-    assert!(!text.contains("gave the same digests"), "{text}");
+    assert!(!text.contains("gave the same digest"), "{text}");
     assert_contains(&certificate.run_verify(&["--recheck", "--sample", "400"]).1, "covers everything");
     let draw = || last_json(&certificate.run_verify(&["--recheck", "--sample", "1", "--json"]).1);
     let first = draw();

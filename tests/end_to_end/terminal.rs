@@ -45,7 +45,7 @@ fn a_job_keeps_running_after_ctrl_c_and_can_be_watched_by_name() {
     let value = ResultFiles::read(&cluster.folder().join("results/e")).value;
     assert!(value.starts_with("2.71828182845904523536"), "{value}");
     assert!(printed.contains(&format!("value: {value}")), "a short value is shown: {printed}");
-    assert!(printed.contains("e: accepted, 1 of 1 tasks"), "{printed}");
+    assert!(printed.contains("\nvote: accepted, after "), "{printed}");
 }
 
 #[test]
@@ -171,7 +171,10 @@ fn the_ready_made_jobs_are_those_of_the_folder_and_run_from_anywhere() {
     let value = ResultFiles::read(&folder.path().join("results/expressions-from-file")).value;
     assert!(value.lines().count() > 3, "{value}");
     std::fs::write(folder.path().join("pi-digits"), E).expect("writable");
-    assert!(coordinator(&["submit", "--embedded", "pi-digits"]).contains("e: accepted"), "a local file wins");
+    assert!(
+        coordinator(&["submit", "--embedded", "pi-digits"]).contains("50 decimals of e"),
+        "a local file wins"
+    );
 }
 
 #[test]
@@ -189,7 +192,7 @@ fn a_job_is_read_from_standard_input_and_an_unknown_name_is_explained() {
     child.stdin.take().expect("it is piped").write_all(job.as_bytes()).expect("it reads");
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
-    assert!(all_output(&output).contains("value: 42  6 * 7\n"), "{}", all_output(&output));
+    assert!(all_output(&output).starts_with("computed: `6 * 7` is 42\n"), "{}", all_output(&output));
     let missing = run(command("coordinator").args(["submit", "pi-digit"]).current_dir(folder.path()));
     assert_eq!(missing.status.code(), Some(6));
     assert!(all_output(&missing).contains("coordinator example"), "{}", all_output(&missing));

@@ -19,10 +19,11 @@ use crate::{
     arguments::Ask,
     client::{
         Client, Target,
+        ballot_table::ballot_lines,
         display::Display,
         headline::in_colour,
         question::{self, Answered, PosedQuestion},
-        summary::DIGEST_SHOWN_CHARS,
+        summary::vote_status,
     },
     embedded::{EmbeddedCluster, EmbeddedConfig, GpuUse},
     exit::{CommandError, DONE, FALSE, NEITHER},
@@ -198,13 +199,14 @@ fn show(arguments: &Ask, answered: &Answered, elapsed: Duration) {
             eprintln!("note: {line}");
         }
     }
-    for ballot in answered.ballots().take(BALLOTS_SHOWN_MAX) {
-        let digest = &ballot.digest[..ballot.digest.len().min(DIGEST_SHOWN_CHARS)];
-        let share = ballot.card_percent.map(|percent| format!(" {percent} %")).unwrap_or_default();
-        println!(
-            "  {:<16} {digest}…  {}{share} ({}), operator {}  {}",
-            ballot.name, ballot.domain.engine, ballot.domain.device, ballot.domain.operator, ballot.standing
-        );
+    let report = &answered.report;
+    println!("vote: {}, after {elapsed_ms:.1} ms", vote_status(report));
+    let ballots = ballot_lines(&report.verdicts, &[]);
+    for line in ballots.iter().take(BALLOTS_SHOWN_MAX) {
+        println!("{line}");
     }
-    println!("  {:.1} ms; {}", elapsed_ms, answered.report.worth);
+    if ballots.len() > BALLOTS_SHOWN_MAX {
+        println!("  and further ballots, which --json lists");
+    }
+    println!("worth: {}", report.worth);
 }

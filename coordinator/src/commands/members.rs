@@ -10,6 +10,7 @@ use wire::{
     message::Request,
     peer::{PeerRole, RosterEntry},
     status::MemberStatus,
+    thousands::with_commas,
 };
 
 use super::session;
@@ -17,6 +18,7 @@ use crate::{
     arguments::{MemberName, MembersArgs, MembersCommand},
     client::{
         Client, Target,
+        columns::aligned,
         peer_table::{peer_rows, peers_text},
         reach,
         summary::printable,
@@ -27,9 +29,9 @@ use crate::{
 /// With backoff, these attempts take about 15 seconds in total.
 const HANDOVER_ATTEMPTS_MAX: u32 = 7;
 
-const ALONE: &str = "this coordinator is alone; `coordinator token --peer` makes a token for other machines, and \
-                     `coordinator peer --join TOKEN` starts each. To choose the coordinators yourself, use `coordinator token \
-                     --coordinator` and `coordinator serve --join TOKEN`";
+const ALONE: &str = "this coordinator is alone: no other machine holds its ledger";
+const HOW_TO_ADD_PEER: &str = "to add a peer: run `coordinator token --peer` here, and `coordinator peer --join TOKEN` on the other machine";
+const HOW_TO_ADD_COORDINATOR: &str = "to add a coordinator: run `coordinator token --coordinator` here, and `coordinator serve --join TOKEN` on the other machine";
 
 pub(super) async fn run(arguments: MembersArgs) -> Result<ExitCode, CommandError> {
     match arguments.command {
@@ -62,11 +64,14 @@ async fn list(arguments: &MembersArgs) -> Result<(), CommandError> {
         return Ok(());
     }
     if arguments.peers && peers.is_empty() {
-        println!("no peers; add one with a token from `coordinator token --peer`");
+        println!("no peers\n{HOW_TO_ADD_PEER}");
     }
     if !arguments.peers {
         if members.is_empty() {
-            println!("{ALONE}");
+            println!("{ALONE}\n{HOW_TO_ADD_PEER}");
+            if peers.is_empty() {
+                println!("{HOW_TO_ADD_COORDINATOR}");
+            }
         } else {
             print(&members);
         }
@@ -241,13 +246,21 @@ async fn lead(target: &Target, name: &MemberName) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Prints the coordinators as a table.
+/// Prints the coordinators as a table below its title, ordered by address.
 pub(super) fn print(members: &[MemberStatus]) {
     let term = members.iter().map(|member| member.term).max().unwrap_or(0);
-    println!("{:<31} {:<12}{:>8}  {:<17}term {term}", "coordinator", "state", "behind", "key");
-    for member in members {
-        println!("{:<31} {:<12}{:>8}  {}", member.address, member.state(), member.behind, key(member.number));
+    let voting = members.iter().filter(|member| member.votes).count();
+    println!("coordinators: {voting} with a vote, {} without; election term {term}", members.len() - voting);
+    let mut rows: Vec<_> = members.iter().map(cells).collect();
+    rows.sort();
+    rows.insert(0, ["address", "state", "entries behind", "key"].map(str::to_owned));
+    for line in aligned(&rows) {
+        println!("{line}");
     }
+}
+
+fn cells(member: &MemberStatus) -> [String; 4] {
+    [member.address.clone(), member.state().to_owned(), with_commas(member.behind), key(member.number)]
 }
 
 /// Formats a member's number, which is a prefix of its key. Members from early versions have a small number

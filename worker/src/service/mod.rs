@@ -105,9 +105,10 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         // Any checkpoints came with a copy of another worker's state. The store logs a failure.
         let _ = executor.checkpoints.clear();
     }
-    // The liar of an embedded cluster has no fault, and its caches are those of the honest workers.
+    // The liar of an embedded cluster has no fault, and its caches are those of the honest workers. It logs no warnings
+    // about its lies, because the command that started it reports them.
     let is_embedded_liar = config.misbehaviour.is_some() && !config.persistent;
-    if let Some(kind) = &config.misbehaviour {
+    if let Some(kind) = config.misbehaviour.as_ref().filter(|_| !is_embedded_liar) {
         warn!(%kind, "this worker misbehaves on purpose (a drill)");
     }
     info!(worker = %key.node_id(), name = %config.name, threads = config.threads, "starting");
@@ -134,6 +135,7 @@ async fn run_until_stopped(config: WorkerConfig, stop: CancellationToken) -> Res
         uncounted: BTreeMap::new(),
         batcher: BallotBatcher::default(),
         ballot_cache: BallotCache::default(),
+        is_embedded_liar,
         quarantine: (!is_embedded_liar).then(|| QuarantineMark::open(&config)),
         suspect: BTreeSet::new(),
         resumed: BTreeMap::new(),
@@ -182,6 +184,7 @@ struct Service {
     batcher: BallotBatcher,
     /// Ballots for replicas that the coordinator lost in a crash.
     ballot_cache: BallotCache,
+    is_embedded_liar: bool,
     /// `None` if this worker keeps its caches in a quarantine.
     quarantine: Option<QuarantineMark>,
     /// The replicas that were running or uncounted at the last quarantine. Their results answer no other lease.
@@ -608,7 +611,9 @@ impl Service {
 
     fn correct(&mut self, replica: ReplicaId, accepted: Digest) {
         let Some(session) = &self.session else { return };
-        warn!(task = %replica.task, %accepted, "outvoted: fetching the accepted outcome");
+        if !self.is_embedded_liar {
+            warn!(task = %replica.task, %accepted, "outvoted: fetching the accepted outcome");
+        }
         let connection = session.connection.clone();
         let store = Arc::clone(&self.store);
         let quorum = self.quorums.of(&replica);

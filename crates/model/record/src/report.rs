@@ -4,7 +4,11 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use job::{FailedItem, plan::VoteEnding, policy::Policy};
+use job::{
+    FailedItem,
+    plan::VoteEnding,
+    policy::{Electorate, Policy},
+};
 use serde::{Deserialize, Serialize};
 use wire::{audited::Audited, domain::FailureDomain, identity::NodeId, ids::JobId, status::JobState};
 
@@ -65,6 +69,14 @@ impl JobReport {
             failed: self.failed,
             unchecked: unchecked_remark(&self.unchecked_workers),
         }
+    }
+
+    /// Returns the unchecked workers if the job had no need of them: its policy asked only for a quorum, and every task
+    /// had one.
+    #[must_use]
+    pub fn unneeded_workers(&self) -> &[UncheckedWorker] {
+        let has_sufficed = self.policy.electorate == Electorate::Sample && self.accepted == self.tasks;
+        if has_sufficed { &self.unchecked_workers } else { &[] }
     }
 }
 

@@ -7,10 +7,14 @@ use std::{
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
-use wire::status::{JobProgress, JobState, format_estimate};
+use wire::{
+    status::{JobProgress, JobState, format_estimate},
+    thousands::{counted, with_commas},
+};
 
-/// The interval between progress lines if standard error is not a terminal.
-const LINE_INTERVAL: Duration = Duration::from_secs(5);
+/// The time before the first progress line, and between two, if standard error is not a terminal. A job that ends sooner
+/// gets a line only if its tasks have to wait.
+pub(crate) const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Shows progress on standard error.
 pub struct Display(DisplayMode);
@@ -20,7 +24,9 @@ enum DisplayMode {
     /// `None` until the first update.
     Bar(Option<ProgressBar>),
     Lines {
-        last: Option<(Instant, JobProgress)>,
+        /// The progress in the last line.
+        last: Option<JobProgress>,
+        next_line_at: Instant,
         running: Option<RunningSince>,
     },
 }
@@ -38,7 +44,8 @@ impl Display {
             return Self(DisplayMode::Quiet);
         }
         if !std::io::stderr().is_terminal() {
-            return Self(DisplayMode::Lines { last: None, running: None });
+            let next_line_at = Instant::now() + LINE_INTERVAL;
+            return Self(DisplayMode::Lines { last: None, next_line_at, running: None });
         }
         Self(DisplayMode::Bar(None))
     }
@@ -51,22 +58,21 @@ impl Display {
                 bar.set_position(u64::from(progress.permille));
                 bar.set_message(describe(progress));
             }
-            DisplayMode::Lines { last, running } => {
+            DisplayMode::Lines { last, next_line_at, running } => {
                 let now = Instant::now();
                 *running = running
                     .or(Some(RunningSince { at: now, permille: progress.permille }))
                     .filter(|_| progress.waiting.is_none());
-                let due = match last {
-                    None => true,
-                    Some((at, before)) => {
-                        *before != *progress
-                            && (now - *at >= LINE_INTERVAL || before.waiting != progress.waiting)
-                    }
-                };
-                if due && !progress.state.is_over() {
+                let is_due = now >= *next_line_at && last.as_ref() != Some(progress);
+                // Every job waits for a moment after its last verdict, which is no news.
+                let has_open_tasks = progress.accepted + progress.unaccepted < progress.tasks;
+                let last_reason = last.as_ref().and_then(|last| last.waiting.as_ref());
+                let has_new_reason = has_open_tasks && progress.waiting.as_ref() != last_reason;
+                if (is_due || has_new_reason) && !progress.state.is_over() {
                     let left = running.and_then(|since| time_left(since, progress.permille));
                     eprintln!("{}{}", describe(progress), left.unwrap_or_default());
-                    *last = Some((now, progress.clone()));
+                    *last = Some(progress.clone());
+                    *next_line_at = now + LINE_INTERVAL;
                 }
             }
         }
@@ -127,13 +133,13 @@ fn new_bar(progress: &JobProgress) -> ProgressBar {
 }
 
 fn describe(progress: &JobProgress) -> String {
-    let decided = progress.accepted + progress.unaccepted;
-    let mut parts = vec![format!("{decided} of {} tasks decided", progress.tasks)];
+    let decided = with_commas(progress.accepted + progress.unaccepted);
+    let mut parts = vec![format!("{decided} of {} decided", counted(progress.tasks, "task"))];
     if progress.disputes > 0 {
-        parts.push(format!("{} disputed", progress.disputes));
+        parts.push(format!("{} disputed", with_commas(progress.disputes)));
     }
     if progress.dissenting_ballots > 0 {
-        parts.push(format!("dissenting ballots: {}", progress.dissenting_ballots));
+        parts.push(counted(progress.dissenting_ballots, "dissenting ballot"));
     }
     let text = parts.join(", ");
     match &progress.waiting {

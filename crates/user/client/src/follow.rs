@@ -19,7 +19,7 @@ use wire::{
 
 use super::{
     Client, ProgressStream, ResultStream, ResultTiming,
-    display::Display,
+    display::{Display, LINE_INTERVAL},
     job_file::{self, CheckedJob},
     report::BallotFiles,
     results_folder::{self, JobPhase, PendingCertificate, ResultSource, ValueSummary, WrittenResults},
@@ -207,7 +207,7 @@ impl Follower {
         let mut progress = updates.next().await?;
         while progress.state == JobState::Running && progress.tasks <= FEW_TASKS_MAX {
             self.show(&progress);
-            progress = updates.next().await?;
+            update_within(LINE_INTERVAL, &mut updates, &mut progress).await?;
         }
         if progress.state == JobState::Running {
             progress = Box::pin(self.await_results(client, &mut updates, progress)).await?;
@@ -218,11 +218,9 @@ impl Follower {
                 return Ok(());
             }
             let is_due = is_decided(&progress) && self.written.is_none() && self.is_early_possible;
-            if !is_due || self.collect_early(client).await? {
-                progress = updates.next().await?;
-            } else if let Ok(next) = tokio::time::timeout(RESULT_RETRY_DELAY, updates.next()).await {
-                progress = next?;
-            }
+            let is_refused = is_due && !self.collect_early(client).await?;
+            let patience = if is_refused { RESULT_RETRY_DELAY } else { LINE_INTERVAL };
+            update_within(patience, &mut updates, &mut progress).await?;
         }
     }
 
@@ -301,7 +299,7 @@ impl Follower {
         };
         let written = results_folder::collect(source, stream, certificate, &folder, phase).await?;
         self.display.print_result(&summary::answer_text(&written));
-        self.told = Some(written.conclusion.clone());
+        self.told = Some(written.printed_conclusion());
         self.folder = Some(written.folder.clone());
         // If this command did not submit the job, use the duration from the report.
         let took = Duration::try_from_secs_f64(written.report.elapsed_s).unwrap_or_default();
@@ -332,6 +330,18 @@ impl Follower {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Replaces `progress` with the next update, if one arrives in time.
+async fn update_within(
+    patience: Duration,
+    updates: &mut ProgressStream,
+    progress: &mut JobProgress,
+) -> Result<(), CommandError> {
+    if let Ok(next) = tokio::time::timeout(patience, updates.next()).await {
+        *progress = next?;
+    }
+    Ok(())
 }
 
 /// Returns whether every task is decided and the job is waiting only for late ballots and corrections.

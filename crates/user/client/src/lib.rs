@@ -6,8 +6,10 @@
 extern crate cli as _;
 
 pub mod agreed;
+pub mod ballot_table;
 mod certificate;
 mod certified;
+pub mod columns;
 mod current_key;
 pub mod display;
 pub mod exit;

@@ -17,7 +17,7 @@ use wire::{
     thousands::counted,
 };
 
-use crate::{Client, exit::CommandError, job_table::format_duration, summary::printable};
+use crate::{Client, columns::aligned, exit::CommandError, job_table::format_duration, summary::printable};
 
 pub const PEER_ROLES: [PeerRole; 3] = [PeerRole::Voter, PeerRole::Reserve, PeerRole::Spare];
 
@@ -198,30 +198,18 @@ pub fn peers_title(peers: &[PeerRow]) -> String {
 /// Formats the peers as a table below its title. An obstacle or a delay gets a line of its own.
 #[must_use]
 pub fn peers_text(peers: &[PeerRow]) -> String {
-    let rows: Vec<_> = peers.iter().map(PeerRow::cells).collect();
-    let mut widths = PEER_COLUMNS.map(str::len);
-    for (column, cell) in rows.iter().flat_map(|cells| cells.iter().enumerate()) {
-        widths[column] = widths[column].max(cell.chars().count());
-    }
-    let line = |cells: [String; 9]| {
-        let padded: Vec<_> = iter::zip(cells, widths).map(|(cell, width)| padded(cell, width)).collect();
-        padded.join("  ").trim_end().to_owned()
-    };
-    let mut text = format!("{}\n{}\n", peers_title(peers), line(PEER_COLUMNS.map(str::to_owned)));
-    for (peer, cells) in iter::zip(peers, rows) {
+    let mut rows = vec![PEER_COLUMNS.map(str::to_owned)];
+    rows.extend(peers.iter().map(PeerRow::cells));
+    let lines = aligned(&rows);
+    let mut text = format!("{}\n{}\n", peers_title(peers), lines[0]);
+    for (peer, line) in iter::zip(peers, &lines[1..]) {
         // Writing to a string cannot fail.
-        let _ = writeln!(text, "{}", line(cells));
+        let _ = writeln!(text, "{line}");
         if let Some(note) = peer.note() {
             let _ = writeln!(text, "  {}", printable(&note));
         }
     }
     text
-}
-
-/// `format!` panics at a width above 65,535, which a cell from another machine may have.
-fn padded(cell: String, width: usize) -> String {
-    let padding = " ".repeat(width.saturating_sub(cell.chars().count()));
-    cell + &padding
 }
 
 fn format_round_trip(microseconds: u64) -> String {

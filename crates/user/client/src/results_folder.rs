@@ -13,7 +13,7 @@ mod stages;
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    io::{BufRead, BufReader, BufWriter, Read, Write},
+    io::{BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write},
     path::{Path, PathBuf},
 };
 
@@ -21,7 +21,10 @@ use certificate::CertificateFile;
 use job::{
     Assessment, GrowthWording,
     outcome::Outcome,
-    plan::{AnswerCounts, OutcomeReading, Plan, PushError, ResultAssembler, ValueForm, unknown_conclusion},
+    plan::{
+        AnswerCounts, OutcomeReading, Plan, PushError, ResultAssembler, ValueForm, VoteEnding,
+        unknown_conclusion,
+    },
 };
 use record::{certificate::CERTIFICATE_FILE, report::JobReport};
 use report_file::PendingReport;
@@ -42,6 +45,12 @@ const JOB_FILE: &str = "job.toml";
 const VALUE_SHOWN_BYTES_MAX: u64 = 240;
 /// The output of a user's code is printed up to this number of lines, and as many times that size.
 const OUTPUT_SHOWN_LINES_MAX: usize = 10;
+/// Stands for a tab in a printed value.
+pub(crate) const COLUMN_GAP: &str = "  ";
+/// Of a longer number, this many bytes from its beginning are printed: as a rule one digit, the point and 20 decimals.
+const FIRST_DIGITS_BYTES: usize = 22;
+/// And this many from its end.
+const LAST_DIGITS_BYTES: u8 = 10;
 /// A report contains its job's id within this number of bytes from the start, after the conclusion.
 const REPORT_HEAD_BYTES: u64 = 128 * 1024;
 
@@ -80,6 +89,17 @@ pub struct WrittenResults {
     outcomes_at: Option<u64>,
 }
 
+impl WrittenResults {
+    /// Returns the conclusion without the remark on workers that were not needed. The summary lists those with the ballots.
+    pub(crate) fn printed_conclusion(&self) -> Conclusion {
+        let mut vote = self.report.vote_ending();
+        if !self.report.unneeded_workers().is_empty() {
+            vote.unchecked = None;
+        }
+        conclude(&self.reading, &self.value, &vote)
+    }
+}
+
 /// One line of a value.
 #[derive(Debug)]
 pub struct ValueLine {
@@ -99,7 +119,9 @@ pub enum ValueSummary {
     Line(String),
     /// A few lines that a program wrote.
     Lines(Vec<String>),
-    /// A value that is too long to print.
+    /// The first and the last digits of a number that is too long to print.
+    Ends { first: String, last: String },
+    /// Any other value that is too long to print.
     Long,
 }
 
@@ -217,7 +239,7 @@ pub async fn collect(
             .and_then(|verdict| verdict.reason.clone())
             .map_or(ValueSummary::Nothing, ValueSummary::Removed)
     };
-    let conclusion = conclude(&reading, &value, &pending.report);
+    let conclusion = conclude(&reading, &value, &pending.report.vote_ending());
     let report = pending.write(&conclusion, create(partial.path(), REPORT_FILE)?).map_err(failed)?;
     fs::write(partial.path().join(JOB_FILE), stream.text.as_bytes()).map_err(failed)?;
     if let Some(certificate) = certificate {
@@ -322,10 +344,10 @@ async fn receive_outcomes(
     Ok(received)
 }
 
-fn conclude(reading: &OutcomeReading, value: &ValueSummary, report: &JobReport) -> Conclusion {
+fn conclude(reading: &OutcomeReading, value: &ValueSummary, vote: &VoteEnding) -> Conclusion {
     match value {
         ValueSummary::Removed(why) => unknown_conclusion(why),
-        _ => reading.conclude(&report.vote_ending()),
+        _ => reading.conclude(vote),
     }
 }
 
@@ -365,7 +387,7 @@ pub async fn finalise(
     };
     let partial = make_partial(folder).map_err(failed)?;
     let pending = receive_report(&mut stream, partial.path()).await?;
-    let conclusion = conclude(&written.reading, &written.value, &pending.report);
+    let conclusion = conclude(&written.reading, &written.value, &pending.report.vote_ending());
     let report = pending.write(&conclusion, create(partial.path(), REPORT_FILE)?).map_err(failed)?;
     let stage_reports = std::mem::take(&mut stream.stage_reports);
     // The rest of the stream is the outcomes, which are already on disk.
@@ -409,11 +431,11 @@ impl ValueSummary {
     fn read(path: &Path, form: ValueForm) -> std::io::Result<Self> {
         let lines_max = if form == ValueForm::Output { OUTPUT_SHOWN_LINES_MAX } else { 1 };
         if fs::metadata(path)?.len() > VALUE_SHOWN_BYTES_MAX * lines_max as u64 {
-            return Ok(Self::Long);
+            return if form == ValueForm::Outcome { Self::read_ends(path) } else { Ok(Self::Long) };
         }
         let Ok(text) = String::from_utf8(fs::read(path)?) else { return Ok(Self::Long) };
         let mut lines: Vec<String> =
-            text.trim_end_matches('\n').split('\n').map(|line| line.replace('\t', "  ")).collect();
+            text.trim_end_matches('\n').split('\n').map(|line| line.replace('\t', COLUMN_GAP)).collect();
         let is_printable =
             lines.len() <= lines_max && !lines.iter().any(|line| line.contains(char::is_control));
         Ok(match &lines[..] {
@@ -421,6 +443,18 @@ impl ValueSummary {
             [_, _, ..] if is_printable => Self::Lines(lines),
             _ => Self::Long,
         })
+    }
+
+    /// Reads only both ends of the file, which may take gigabytes.
+    fn read_ends(path: &Path) -> std::io::Result<Self> {
+        let mut file = File::open(path)?;
+        let mut first = [0; FIRST_DIGITS_BYTES];
+        file.read_exact(&mut first)?;
+        let mut last = Vec::new();
+        file.seek(SeekFrom::End(-i64::from(LAST_DIGITS_BYTES)))?;
+        file.read_to_end(&mut last)?;
+        let text = |digits: &[u8]| digits.escape_ascii().to_string();
+        Ok(Self::Ends { first: text(&first), last: text(&last) })
     }
 }
 

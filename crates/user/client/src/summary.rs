@@ -4,20 +4,24 @@
 use std::{fmt::Write as _, time::Duration};
 
 use job::{Assessment, plan::ValueForm, strict_toml::quoted};
-use record::report::{AuditsReport, DissenterReport};
+use record::report::{AuditsReport, Dissent, DissenterReport, JobReport};
 use serde_json::{Value, json};
 use user_files::kinds::run_outputs::OUTPUTS_DIR;
-use wire::{conclusion::Conclusion, history::RETIRED_RESULT_FIELD, ids::JobId};
+use wire::{
+    conclusion::{Conclusion, ConclusionKind},
+    history::RETIRED_RESULT_FIELD,
+    ids::JobId,
+    thousands::{counted, with_commas},
+};
 
 use super::{
+    ballot_table::ballot_lines,
     growth::GrowthReport,
     headline::{conclusion_text, remark_line},
     job_name::short,
-    results_folder::{REPORT_FILE, VALUE_FILE, ValueLine, ValueSummary, WrittenResults},
+    results_folder::{COLUMN_GAP, REPORT_FILE, VALUE_FILE, ValueLine, ValueSummary, WrittenResults},
 };
 
-/// The number of hexadecimal digits shown of a digest.
-pub const DIGEST_SHOWN_CHARS: usize = 16;
 /// The number of hexadecimal digits shown of a key.
 const KEY_SHOWN_CHARS: usize = 8;
 /// The maximum number of listed tasks that were not accepted.
@@ -90,7 +94,25 @@ pub(crate) fn closing_text(written: &WrittenResults) -> String {
 }
 
 fn proof_text(assessment: &dyn Assessment) -> String {
-    format!("method: {}\nproof: {}\n", assessment.method(), assessment.worth())
+    let method = match &assessment.printed_method()[..] {
+        [step] => format!(" {step}"),
+        steps => format!("\n  - {}", steps.join("\n  - ")),
+    };
+    format!("method:{method}\nproof: {}\n", assessment.printed_worth())
+}
+
+/// Says how the vote has ended, as in `accepted` or `incomplete, with 3 of 5 tasks accepted`.
+#[must_use]
+pub fn vote_status(report: &JobReport) -> String {
+    let mut status = match report.refused_runs {
+        0 => report.status.to_string(),
+        runs => format!("{} refused", counted(runs, "run")),
+    };
+    if report.accepted < report.tasks && report.tasks > 1 {
+        let accepted = with_commas(report.accepted);
+        let _ = write!(status, ", with {accepted} of {} accepted", counted(report.tasks, "task"));
+    }
+    status
 }
 
 /// Formats the vote. `told` is the conclusion that was printed before the last ballots had arrived.
@@ -98,47 +120,28 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
     let report = &written.report;
     let is_new = |remark: &&String| told.is_none_or(|told| !told.remarks.contains(remark));
     let mut text: String =
-        written.conclusion.remarks.iter().filter(is_new).map(|it| remark_line(it)).collect();
-    let status = match report.refused_runs {
-        0 => report.status.to_string(),
-        1 => "1 run refused".to_owned(),
-        runs => format!("{runs} runs refused"),
-    };
-    // Writing to a string cannot fail.
+        written.printed_conclusion().remarks.iter().filter(is_new).map(|it| remark_line(it)).collect();
+    let counts = &written.counts;
+    // The conclusion has said all about a single answer.
+    if counts.total() > 1 {
+        // Writing to a string cannot fail.
+        let _ = writeln!(text, "answers: {counts}");
+    }
+    write_failures(&mut text, written);
     let _ = writeln!(
         text,
-        "{}: {}, {} of {} tasks, in {:.1} s ({:.1} s of computing)",
-        report.job,
-        status,
-        report.accepted,
-        report.tasks,
+        "vote: {}, after {:.1} s ({:.1} s of computing)",
+        vote_status(report),
         elapsed.as_secs_f64(),
         report.compute_s
     );
-    if let (1, [verdict]) = (report.tasks, &report.verdicts[..]) {
-        // An assessment has already said what was tested, and its task may compute more than that.
-        if written.assessment.is_none() {
-            let _ = writeln!(text, "{}", verdict.summary);
-        }
-        for ballot in &verdict.ballots {
-            let digest = &ballot.digest[..ballot.digest.len().min(DIGEST_SHOWN_CHARS)];
-            let share = ballot.card_percent.map(|percent| format!(" {percent} %")).unwrap_or_default();
-            let late = if ballot.late { ", late" } else { "" };
-            let _ = writeln!(
-                text,
-                "  {:<16} {digest}…  {}{share}, {}, {:.2} s  {}{late}",
-                ballot.name, ballot.domain.engine, ballot.domain.formula, ballot.compute_s, ballot.standing
-            );
-        }
+    let listed = if report.tasks == 1 { &report.verdicts[..] } else { &[] };
+    for line in ballot_lines(listed, report.unneeded_workers()) {
+        let _ = writeln!(text, "{line}");
     }
     if let Some(audits) = &report.audits {
         let _ = writeln!(text, "{}", audits_text(audits));
     }
-    let counts = &written.counts;
-    if counts.total() > 0 {
-        let _ = writeln!(text, "answers: {counts}");
-    }
-    write_failures(&mut text, written);
     for verdict in
         report.verdicts.iter().filter(|verdict| verdict.verdict != "accepted").take(UNACCEPTED_SHOWN_MAX)
     {
@@ -147,7 +150,7 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
             writeln!(text, "task {} ({}) is {}: {reason}", verdict.index, verdict.summary, verdict.verdict);
     }
     for dissenter in &report.dissenters {
-        write_dissenter(&mut text, dissenter);
+        let _ = writeln!(text, "{}", dissenter_text(dissenter));
     }
     let _ = writeln!(text, "worth: {}", report.worth);
     if let Some(aside) = &written.moved_aside {
@@ -160,7 +163,9 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
 fn write_failures(text: &mut String, written: &WrittenResults) {
     const STDERR_LINES: usize = 5;
     let WrittenResults { report, counts, first_failing, .. } = written;
-    if let ValueForm::Answers { item } = written.value_form {
+    if let ValueForm::Answers { item } = written.value_form
+        && counts.total() > 1
+    {
         for ValueLine { number, text: line } in first_failing {
             let mut columns = line.split('\t');
             let answer = columns.next().unwrap_or_default();
@@ -194,7 +199,7 @@ pub(crate) fn answer_text(written: &WrittenResults) -> String {
     let proof = written.assessment.as_deref().map(proof_text).unwrap_or_default();
     let outputs = written.outputs.as_ref().map(|outputs| outputs.sentence(&written.folder.join(OUTPUTS_DIR)));
     let outputs = outputs.map(|sentence| format!("\n{sentence}")).unwrap_or_default();
-    conclusion_text(&written.conclusion) + &proof + &value_text(written) + &outputs
+    conclusion_text(&written.printed_conclusion()) + &proof + &value_text(written) + &outputs
 }
 
 fn value_text(written: &WrittenResults) -> String {
@@ -207,11 +212,25 @@ fn value_text(written: &WrittenResults) -> String {
         ValueSummary::Removed(why) => {
             format!("no value: {why}\nwritten: {}", folder.join(REPORT_FILE).display())
         }
-        ValueSummary::Line(line) => format!("value: {line}\nwritten: {}", path.display()),
+        ValueSummary::Line(line) if !is_in_conclusion(line, written) => {
+            format!("value: {line}\nwritten: {}", path.display())
+        }
+        ValueSummary::Ends { first, last } => format!("value: {first}…{last}\nwritten: {}", path.display()),
         ValueSummary::Lines(lines) => {
             format!("value:\n  {}\nwritten: {}", lines.join("\n  "), path.display())
         }
-        ValueSummary::Long => format!("written: {}", path.display()),
+        ValueSummary::Line(_) | ValueSummary::Long => format!("written: {}", path.display()),
+    }
+}
+
+/// Returns whether the conclusion has the whole of a value of one line. It shortens a longer line, or leaves it out.
+fn is_in_conclusion(line: &str, written: &WrittenResults) -> bool {
+    let Conclusion { kind, sentence, .. } = &written.conclusion;
+    match written.value_form {
+        ValueForm::Outcome => false,
+        // The other columns are the question and its note.
+        ValueForm::Answers { .. } => line.split(COLUMN_GAP).next().is_some_and(|it| sentence.contains(it)),
+        _ => *kind == ConclusionKind::Value && sentence.contains(line),
     }
 }
 
@@ -229,29 +248,30 @@ fn audits_text(audits: &AuditsReport) -> String {
     text
 }
 
-/// Appends a line about one dissenter: its counts, its engine and the location of its first wrong answer.
-fn write_dissenter(text: &mut String, dissenter: &DissenterReport) {
-    let _ = write!(
-        text,
-        "dissenter: {} ({}, operator {})",
-        dissenter.name,
-        &dissenter.worker[..KEY_SHOWN_CHARS],
-        dissenter.operator
-    );
-    if dissenter.dissents > 0 {
-        let _ = write!(text, ": wrong on {}, corrected on {}", dissenter.dissents, dissenter.corrected);
+/// Says what a dissenter did, and where it first went wrong.
+fn dissenter_text(dissenter: &DissenterReport) -> String {
+    let DissenterReport { name, worker, operator, dissents, corrected, equivocations, .. } = dissenter;
+    let mut deeds = Vec::new();
+    if *dissents > 0 {
+        let correction = match *corrected {
+            0 => "has not taken the correction".to_owned(),
+            all if all == *dissents => "was corrected".to_owned(),
+            some => format!("was corrected on {}", with_commas(some)),
+        };
+        deeds.push(format!("was outvoted on {} and {correction}", counted(*dissents, "task")));
     }
-    if dissenter.equivocations > 0 {
-        let _ = write!(text, ": cast two different ballots {} times", dissenter.equivocations);
-    }
-    if let Some(domain) = dissenter.where_first.first().and_then(|dissent| dissent.domain.as_ref()) {
-        let _ = write!(text, ", by {} on {}", domain.engine, domain.device);
-    }
-    if let Some(location) = dissenter.where_first.first().and_then(|dissent| dissent.place.as_ref()) {
-        let _ = write!(text, ", first at {location}");
+    if *equivocations > 0 {
+        deeds.push(format!("signed two different ballots on {}", counted(*equivocations, "task")));
     }
     if let Some(reason) = &dissenter.quarantined {
-        let _ = write!(text, "; in quarantine ({reason})");
+        deeds.push(format!("is in quarantine ({reason})"));
     }
-    text.push('\n');
+    let key = &worker[..KEY_SHOWN_CHARS];
+    let mut text = format!("dissenter: {name} (key {key}, operator {operator}) {}", deeds.join(", and "));
+    if let Some(Dissent { domain, place, task_index, .. }) = dissenter.where_first.first() {
+        let unit = domain.as_ref().map(|domain| format!("its {} ({})", domain.engine, domain.device));
+        let place = place.clone().unwrap_or_else(|| format!("task {task_index}"));
+        let _ = write!(text, "; {} went wrong first at {place}", unit.as_deref().unwrap_or("it"));
+    }
+    text
 }

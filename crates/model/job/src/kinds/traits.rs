@@ -197,7 +197,7 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
         None
     }
 
-    /// Describes the whole job for display, if its number of tasks or its only task would say too little.
+    /// Describes the whole job for display, if its number of tasks would say too little.
     fn description(&self) -> Option<String> {
         None
     }
@@ -465,6 +465,17 @@ pub trait Assessment: Any + fmt::Debug + fmt::Display + Send + Sync {
 
     /// States in one sentence what the test proves, and what it does not.
     fn worth(&self) -> String;
+
+    /// Lists the steps of the test for people. [`Assessment::method`] may be a part of the job's value, which certificates
+    /// cover, so only this wording is free to change.
+    fn printed_method(&self) -> Vec<String> {
+        vec![self.method()]
+    }
+
+    /// Is to [`Assessment::worth`] what [`Assessment::printed_method`] is to the method.
+    fn printed_worth(&self) -> String {
+        self.worth()
+    }
 
     /// Returns whether a fault was found and narrowed down to its place.
     fn is_fault_located(&self) -> bool;

@@ -10,7 +10,7 @@ mod stages;
 
 use std::{any::Any, ops::Range, sync::Arc};
 
-use wire::{digest::Digest, identity::NodeId};
+use wire::{digest::Digest, identity::NodeId, thousands::counted};
 
 use crate::{
     answers::Version,
@@ -252,10 +252,7 @@ impl Plan {
     /// Describes the whole job for display.
     #[must_use]
     pub fn description(&self) -> String {
-        self.tasks.description().unwrap_or_else(|| match self.tasks() {
-            1 => self.summary(0),
-            count => format!("{count} tasks"),
-        })
+        self.tasks.description().unwrap_or_else(|| counted(self.tasks(), "task"))
     }
 
     /// Describes a task for display. Returns an empty string if `index` is past the last task.

@@ -3,13 +3,17 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use client::{headline::conclusion_text, summary};
+use client::{headline::conclusion_text, report::listed, summary};
 use job::policy::Mode;
 use record::certificate::{Cosigners, Findings, WorkerFindings};
 use serde::Serialize;
 use serde_json::json;
 use user_files::kinds::run_outputs::OUTPUTS_DIR;
-use wire::{identity::NodeId, thousands::counted};
+use wire::{
+    conclusion::Conclusion,
+    identity::NodeId,
+    thousands::{counted, with_commas},
+};
 
 use super::{CertificateCheck, Compared, OutputFiles, ProvenAssessment, SampleReport, VersionChanges};
 
@@ -73,18 +77,19 @@ impl CertificateCheck {
         } else {
             ""
         };
-        format!("{} holds: job {name} ({job}){caveat}", self.file.display())
+        format!("the certificate holds: {}, of job {name} ({job}){caveat}", self.file.display())
     }
 
     pub fn sections(&self) -> Vec<ExplanationSection> {
         let section = |title: &str, sentences| ExplanationSection { title: title.to_owned(), sentences };
         let verdict = |proven: &ProvenAssessment| {
-            section(&format!("the verdict on {}", proven.assessment.subject()), assessment_sentences(proven))
+            let sentences = assessment_sentences(proven, &self.conclusion);
+            section(&format!("the verdict on {}", proven.assessment.subject()), sentences)
         };
         let spot_check = self.sample.iter().map(|sample| section("spot check", sample.sentences()));
         let others = [
-            section("by", signers(&self.findings)),
-            section("if", assumptions(self)),
+            section("signed by", signers(&self.findings)),
+            section("assuming that", assumptions(self)),
             section("not proven", not_proven(self)),
         ];
         let verdict = self.assessment.iter().map(verdict);
@@ -143,15 +148,17 @@ fn assessment_to_json(proven: &ProvenAssessment) -> serde_json::Value {
     json
 }
 
-fn assessment_sentences(proven: &ProvenAssessment) -> Vec<String> {
+fn assessment_sentences(proven: &ProvenAssessment, conclusion: &Conclusion) -> Vec<String> {
     let identity = proven.data_noun.map(|content| match &proven.data {
         Some(path) => format!("{} has the {content} that were verified", path.display()),
         None => format!("--data FILE checks that a file has the {content} that were verified"),
     });
     let assessment = &proven.assessment;
-    let mut sentences = vec![assessment.sentence(), assessment.method()];
+    // The conclusion stands above, and as a rule it is this sentence.
+    let mut sentences = Vec::from_iter(Some(assessment.sentence()).filter(|it| *it != conclusion.sentence));
+    sentences.extend(assessment.printed_method());
     sentences.extend(proven.parts.iter().cloned());
-    sentences.push(assessment.worth());
+    sentences.push(assessment.printed_worth());
     sentences.extend(identity);
     sentences
 }
@@ -163,52 +170,46 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
         sentences.push("each report was signed by the worker that the job lists for it".to_owned());
     } else if let (Some(quorum), Some(together)) = (found.quorum_min, found.wrong_together_min) {
         let is_audited = found.policy.auditing.mode == Mode::Audited;
-        sentences.push(if is_audited {
-            format!(
-                "at least {quorum} workers signed each accepted value, as the policy asks: one computed it, and the others \
-                 tested it"
-            )
-        } else {
-            format!(
-                "at least {quorum} workers signed each accepted value, as the policy asks, and they were more \
-                 than half of its voters"
-            )
-        });
+        let who = if is_audited { "who computed or tested it" } else { "a majority of its voters" };
+        sentences.push(format!(
+            "each accepted value was signed by at least {}, {who}; the policy asks for {quorum}",
+            counted(together.into(), "worker")
+        ));
         sentences.extend(audits(found));
         sentences.push(match together {
             0 | 1 => {
                 "one worker's mistake would go undetected: no other worker checked its values".to_owned()
             }
-            _ => format!(
-                "a wrong value would need the same mistake, or the same lie, from at least {together} workers"
-            ),
+            _ => "a wrong value would need the same mistake, or the same lie, from all of these workers"
+                .to_owned(),
         });
         sentences.extend(differences(found));
     }
     if found.disputed > 0 || found.corrections > 0 {
         sentences.push(format!(
-            "disputed: {}; wrong answers that their workers have corrected: {}",
+            "the workers disagreed on {}, and have corrected {}",
             tasks(found.disputed),
-            found.corrections
+            counted(found.corrections, "wrong answer")
         ));
     }
     sentences.extend(verified.data.iter().cloned());
     if found.stages > 0 && found.unchecked_stages_from.is_none() {
         sentences.push(format!(
-            "stages that the job added, each derived here from the accepted outcomes: {}",
-            found.stages
+            "the job added {}, which this machine has derived again from the accepted outcomes",
+            counted(found.stages as u64, "stage")
         ));
     }
     let of_stage = verified.value_stage.map(|number| format!(" of stage {number}")).unwrap_or_default();
     match &verified.value {
-        Some((path, Compared::Same { bytes, is_exact: true })) => {
-            sentences
-                .push(format!("{} is the accepted value{of_stage}, all {bytes} bytes of it", path.display()));
-        }
-        Some((path, Compared::Same { bytes, is_exact: false })) => {
+        Some((path, Compared::Same { bytes, is_exact })) => {
+            let layout = if *is_exact {
+                ""
+            } else {
+                ", in another layout (line ends, blanks, a header, or digits without the integer part)"
+            };
+            let bytes = counted(*bytes, "byte");
             sentences.push(format!(
-                "{} is the accepted value{of_stage}, all {bytes} bytes of it, in another layout (line ends, blanks, a header, or digits \
-                 without the integer part)",
+                "{} is the accepted value{of_stage}, all {bytes} of it{layout}",
                 path.display()
             ));
         }
@@ -220,7 +221,8 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
     }
     if let Some(rechecked) = &verified.rechecked {
         let count = tasks(rechecked.tasks);
-        sentences.push(format!("computed again on this machine, {count} gave the same digests"));
+        let plural = if rechecked.tasks == 1 { "" } else { "s" };
+        sentences.push(format!("computed again on this machine, {count} gave the same digest{plural}"));
         sentences.extend(rechecked.version_changes.as_ref().map(VersionChanges::sentence));
     }
     sentences
@@ -243,14 +245,18 @@ fn audits(found: &Findings) -> Option<String> {
 }
 
 fn task_counts(found: &Findings) -> String {
-    let mut sentence = format!("accepted: {} of {}", found.accepted, tasks(found.tasks));
+    let mut sentence = match (found.accepted, found.tasks) {
+        (1, 1) => "the job's only task was accepted".to_owned(),
+        (accepted, all) if accepted == all => format!("all {} were accepted", tasks(all)),
+        (accepted, all) => format!("the vote accepted {} of {}", with_commas(accepted), tasks(all)),
+    };
     for (count, label) in [
         (found.undecided, "ended undecided"),
         (found.failed, "could be run by no worker"),
-        (found.open, "are open"),
+        (found.open, "remained open"),
     ] {
         if count > 0 {
-            let _ = write!(sentence, ", {count} {label}");
+            let _ = write!(sentence, ", {} {label}", with_commas(count));
         }
     }
     if found.over.is_none() {
@@ -260,24 +266,22 @@ fn task_counts(found: &Findings) -> String {
 }
 
 fn tasks(count: u64) -> String {
-    if count == 1 { "1 task".to_owned() } else { format!("{count} tasks") }
+    counted(count, "task")
 }
 
 fn differences(found: &Findings) -> Vec<String> {
     let different = found.spread.iter().filter(|spread| spread.values_min > 1);
-    let different: Vec<_> = different.map(|spread| counted(spread.values_min.into(), spread.axis)).collect();
+    let different = different.map(|spread| counted(spread.values_min.into(), spread.axis));
     let alike = found.spread.iter().filter(|spread| spread.values_min <= 1);
-    let alike = alike.map(|spread| spread.axis).collect::<Vec<_>>().join(", ");
+    let alike = alike.map(|spread| spread.axis.to_owned());
     let mut sentences = Vec::new();
-    if !different.is_empty() {
-        sentences.push(format!(
-            "the workers that agreed on a value have among them, by their own report, at least {}",
-            different.join(", ")
-        ));
+    if let Some(different) = listed(different.collect()) {
+        sentences.push(format!("by their own report, these workers have at least {different} among them"));
     }
-    if !alike.is_empty() {
+    if let Some(alike) = listed(alike.collect()) {
+        let scope = if found.accepted == 1 { "" } else { "for at least one value, " };
         sentences.push(format!(
-            "the workers that agreed on some value have the same {alike}: a fault there could have misled all of them"
+            "{scope}these workers have the same {alike}, so a fault there could have misled all of them"
         ));
     }
     sentences
@@ -292,7 +296,7 @@ fn signers(found: &Findings) -> Vec<String> {
         "coordinator {}{}: its ledger of {} entries, signed at {}, holds the job",
         found.coordinator,
         if found.trusted.coordinator { ", which you trust" } else { "" },
-        found.ledger.size,
+        with_commas(found.ledger.size),
         time(found.head_at_ms)
     ));
     sentences.extend(found.key_changes.iter().map(|change| format!("the cluster changed its key {change}")));
@@ -318,29 +322,24 @@ fn cosigners(found: &Cosigners) -> String {
 
 fn worker(found: &WorkerFindings) -> String {
     let operators: Vec<&str> = found.operators.iter().map(String::as_str).collect();
-    let mut sentence = format!("worker {} of {}", found.worker, operators.join(" and "));
+    let mut sentence = format!("worker {} of operator {}", found.worker, operators.join(" and "));
     if found.trusted {
         sentence.push_str(", which you trust");
     }
-    let agreed = found.agreed > 0 || found.audits == 0;
-    let first = if agreed { format!("agreed on {}", tasks(found.agreed)) } else { String::new() };
-    let _ = write!(sentence, ": {first}");
-    if found.audits > 0 {
-        let comma = if agreed { ", " } else { "" };
-        let plural = if found.audits == 1 { "" } else { "s" };
-        let _ = write!(sentence, "{comma}made {} audit{plural}", found.audits);
+    let deeds = [
+        (found.agreed, "agreed on", "task"),
+        (found.audits, "made", "audit"),
+        (found.dissented, "was outvoted on", "task"),
+        (found.corrected, "corrected", "answer"),
+        (found.undecided, "voted without a result on", "task"),
+        (found.equivocated, "signed two different answers on", "task"),
+    ];
+    let done = deeds.into_iter().filter(|(count, ..)| *count > 0);
+    let done = done.map(|(count, deed, noun)| format!("{deed} {}", counted(count, noun)));
+    match listed(done.collect()) {
+        Some(done) => format!("{sentence}: {done}"),
+        None => sentence,
     }
-    for (count, label) in [
-        (found.dissented, "outvoted on"),
-        (found.corrected, "corrected on"),
-        (found.undecided, "voted without a result on"),
-        (found.equivocated, "signed two different answers on"),
-    ] {
-        if count > 0 {
-            let _ = write!(sentence, ", {label} {count}");
-        }
-    }
-    sentence
 }
 
 /// Lists the claims that rest on the certificate alone, and how the user can confirm them.

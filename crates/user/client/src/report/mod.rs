@@ -28,10 +28,13 @@ use serde::Serialize;
 use wire::{ballot::SignedBallot, status::JobState};
 
 pub(crate) use self::stages::StageEntries;
-pub use self::undecided::{AxisSplit, SplitSide};
 use self::{
     sums::ReportSums,
     tasks::{FinishedTask, TaskWindow, UnmatchedEvents},
+};
+pub use self::{
+    undecided::{AxisSplit, SplitSide},
+    worth::listed,
 };
 
 /// Up to this number of tasks, the report is indented for reading.

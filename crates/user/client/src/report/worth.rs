@@ -86,7 +86,9 @@ fn distinct_values(axis: Axis, winners: &BTreeMap<NodeId, &FailureDomain>) -> us
     distinct.len()
 }
 
-fn listed(mut words: Vec<String>) -> Option<String> {
+/// Joins words as in `a, b and c`. Returns `None` if there are none.
+#[must_use]
+pub fn listed(mut words: Vec<String>) -> Option<String> {
     let last = words.pop()?;
     Some(if words.is_empty() { last } else { format!("{} and {last}", words.join(", ")) })
 }

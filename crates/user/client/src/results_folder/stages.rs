@@ -75,7 +75,7 @@ pub(super) fn write_votes(
         let failed = |source| CommandError::File { action: "write", path: dir.clone(), source };
         fs::create_dir_all(&dir).map_err(failed)?;
         let pending = PendingReport::of(report, brief)?;
-        let conclusion = super::conclude(reading, value, &pending.report);
+        let conclusion = super::conclude(reading, value, &pending.report.vote_ending());
         written.push(pending.write(&conclusion, create(&dir, REPORT_FILE)?).map_err(failed)?);
         if !ballots.is_empty() {
             let mut out = create(&dir, BALLOTS_FILE)?;

@@ -313,6 +313,37 @@ impl NumberVerdict {
         }
     }
 
+    /// Lists the steps of [`Self::method`]. It leaves out both windows, whose last digits differ even if the file is right.
+    pub(super) fn steps(&self) -> Vec<String> {
+        let ClaimProof::Window { formula, computed: Some(_), converted: Some(_), .. } = &self.proof else {
+            return vec![self.method()];
+        };
+        let decimals = with_commas(self.searched.unwrap_or(self.decimals));
+        vec![
+            format!("the first {} decimals were computed and compared", with_commas(HEAD_DECIMALS)),
+            format!(
+                "{decimals} decimals were converted to hexadecimal, where the last digits (the window) depend on all \
+                 of them"
+            ),
+            format!("the window of {} was computed by the formula {formula}, and compared", self.constant),
+        ]
+    }
+
+    /// Says what a window may have missed. Returns `None` if the verdict does not rest on a window.
+    pub(super) fn window_caveat(&self) -> Option<String> {
+        match (&self.finding, &self.proof) {
+            (ClaimFinding::Right, ClaimProof::Window { .. }) => Some(format!(
+                "an accidental error would pass with a probability of at most 2^-{AGREEING_BITS}. A forged file could \
+                 pass; to rule that out, verify with --method computation"
+            )),
+            (ClaimFinding::WrongAt { decimal, .. }, ClaimProof::Window { .. }) if *decimal > HEAD_DECIMALS => Some(
+                "the file is proven wrong. No earlier decimal is wrong by accident, but a forged one could have passed"
+                    .to_owned(),
+            ),
+            _ => None,
+        }
+    }
+
     /// States in one sentence what the verdict is worth. `is_all` tells whether the file has no unchecked digits.
     pub(super) fn worth(&self, is_all: bool) -> String {
         match (&self.finding, &self.proof) {

@@ -101,6 +101,18 @@ impl ClaimVerdict {
     pub fn remarks(&self) -> Vec<String> {
         self.remarks.clone()
     }
+
+    /// Says where in the file the digits were read, if that is known.
+    fn source(&self) -> Option<String> {
+        let lines: Vec<LineSpan> = self.numbers.iter().filter_map(|number| number.lines).collect();
+        let place = match self.account.blocks {
+            Some(BlocksRead { last: 0, .. }) => "block 0".to_owned(),
+            Some(BlocksRead { last, .. }) => format!("blocks 0 to {last}"),
+            None if lines.is_empty() => return None,
+            None => LineSpan::list(lines),
+        };
+        Some(format!("the digits were read from {place}"))
+    }
 }
 
 /// The reader may take the rest of a number for another number or a table. That one is then not wrong.
@@ -165,19 +177,22 @@ impl Assessment for ClaimVerdict {
     /// States in one sentence how the digits were checked, and where they were read.
     fn method(&self) -> String {
         let method = self.lead.method();
-        let lines: Vec<LineSpan> = self.numbers.iter().filter_map(|number| number.lines).collect();
-        match self.account.blocks {
-            Some(BlocksRead { last: 0, .. }) => format!("{method}; the digits were read from block 0"),
-            Some(BlocksRead { last, .. }) => {
-                format!("{method}; the digits were read from blocks 0 to {last}")
-            }
-            None if lines.is_empty() => method,
-            None => format!("{method}; the digits were read from {}", LineSpan::list(lines)),
+        match self.source() {
+            Some(source) => format!("{method}; {source}"),
+            None => method,
         }
     }
 
     fn worth(&self) -> String {
         self.lead.worth(!self.has_unchecked_digits && self.numbers.len() == 1)
+    }
+
+    fn printed_method(&self) -> Vec<String> {
+        self.source().into_iter().chain(self.lead.steps()).collect()
+    }
+
+    fn printed_worth(&self) -> String {
+        self.lead.window_caveat().unwrap_or_else(|| self.worth())
     }
 
     fn is_fault_located(&self) -> bool {
