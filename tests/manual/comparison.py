@@ -14,7 +14,7 @@ VARYING = [
     (r"\b\d[\d,]*(?:\.\d+)? ?(?:ns|us|µs|ms|s|min)\b", "TIME"),
     # Keys and the ids of jobs. Digits of constants have no small letters.
     (r"\b(?=\d*[a-f])(?:[0-9a-f]{64}|[0-9a-f]{32})\b", "KEY"),
-    (r"(?<=\()[0-9a-f]{8}(?=[,)])", "KEY"),
+    (r"(?<=\(key )[0-9a-f]{8}\b", "KEY"),
     (r"\bembedded-\d\b", "WORKER"),
     (r"\b(?:[Aa]t least )?[234] (workers|formulas)\b", r"SOME \1"),
     (r"\b(agrees|dissents), late\b", r"\1"),

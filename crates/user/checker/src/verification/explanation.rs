@@ -234,7 +234,7 @@ fn audits(found: &Findings) -> Option<String> {
     let count = if passed == 1 { "1 audit".to_owned() } else { format!("{passed} audits") };
     let guarantee = match found.audit_error_log2 {
         Some(log2) => format!(
-            "; wrong digits pass one by an honest auditor with a probability below 2^{log2}, as docs/concepts/vote.md explains"
+            "; wrong digits pass one by an honest auditor with a probability below 2^{log2}, as docs/concepts/audits.md explains"
         ),
         None => "; each audit recomputed some members and proves nothing about the others".to_owned(),
     };
