@@ -17,18 +17,19 @@ VARYING = [
     (r"(?<=\(key )[0-9a-f]{8}\b", "KEY"),
     (r"\bembedded-\d\b", "WORKER"),
     (r"\b(?:[Aa]t least )?[234] (workers|formulas)\b", r"SOME \1"),
-    (r"\b(agrees|dissents), late\b", r"\1"),
+    (r"\b(agrees|dissents|passes), late\b", r"\1"),
+    # The formulas are dealt out to the workers in the order in which these ask for work. Some tasks have no formula.
+    (r"(?<=[cg]pu, )[a-z][\w-]*(?=, TIME)", "FORMULA"),
+    # `check` estimates the time from a trial, which is slower on a busy machine.
+    (r"(?<=^time: ).*(?= for each replica)", "TIME"),
     (r"\s+", " "),
 ]
 #: The CPU on which the manual's examples were run.
 SHOWN_CPU = "AMD EPYC"
-#: The formulas are dealt out to the workers in the order in which these ask for work.
-FORMULA = re.compile(r"(?<=[cg]pu, )[\w-]+(?=,)")
-BALLOT = re.compile(r"  \S+ .*\b(?:agrees|dissents|not needed)\b.*")
+BALLOT = re.compile(r"  \S+ .*\b(?:agrees|dissents|passes|not needed)\b.*")
 
 
 def masked(line, figures_vary):
-    line = FORMULA.sub("FORMULA", line)
     for pattern, replacement in VARYING:
         line = re.sub(pattern, replacement, line)
     if figures_vary:
