@@ -153,6 +153,18 @@ fn a_question_on_a_members_machine_waits_for_the_next_leader() {
 }
 
 #[test]
+fn a_question_to_a_group_counts_only_the_connected_workers() {
+    let group = CoordinatorGroup::start(3);
+    let workers = group.workers(&["ada", "bea", "cid"]);
+    workers[2].terminate();
+    let connected =
+        || succeeds(&group.run_client(&["workers", "--json"])).matches("\"connected\":true").count();
+    until(connected, |count| *count == 2);
+    let asked = group.run_on_member(0, &["ask", "2 + 2 == 4"]);
+    assert!(String::from_utf8_lossy(&asked.stderr).contains("which has 2 workers"), "{asked:?}");
+}
+
+#[test]
 fn a_group_grows_and_shrinks_while_it_works() {
     let mut group = CoordinatorGroup::start(1);
     let _workers = group.workers(&["ada", "bea", "cid"]);

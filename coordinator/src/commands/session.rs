@@ -48,19 +48,19 @@ impl Destination {
         let workers = async {
             let client = Client::connect(&target).await?;
             let workers = client.workers().await?;
-            let count = workers.iter().filter(|worker| worker.connected || is_group).count();
-            Ok::<_, CommandError>((client, count))
+            Ok::<_, CommandError>((client, workers))
         };
         match tokio::time::timeout(timeout, workers).await {
-            Ok(Ok((client, 0))) => {
+            Ok(Ok((client, workers))) if !workers.iter().any(|worker| worker.connected || is_group) => {
                 client.close().await;
                 Ok(Self::Embedded(Some(format!("the coordinator at {address} has no workers"))))
             }
             Ok(Ok((client, workers))) => {
                 if !quiet {
+                    let connected = workers.iter().filter(|worker| worker.connected).count();
                     eprintln!(
                         "asking the coordinator at {address}, which has {}",
-                        number_of_workers(workers)
+                        number_of_workers(connected)
                     );
                 }
                 Ok(Self::Cluster(Box::new((target, Some(client)))))
