@@ -32,8 +32,9 @@ class Demonstration(unittest.TestCase):
             try:
                 browser.open(script.wait_for(r"^(http://\S+/jobs/live-vote#\S+)"))
                 browser.wait(says("#trouble", "liar was outvoted"))
+                # The warning can come before the job's results.
+                jobs.add(browser.wait("document.querySelector('#files a')?.pathname"))
                 self.assertEqual(browser.run("return document.querySelector('#circle svg').ariaLabel"), "3 of 4 workers agree; liar: dissents")
-                jobs.add(browser.run("return document.querySelector('#files a').pathname"))
             finally:
                 script.end()
         self.assertEqual(len(jobs), 2, "the second start has a vote of its own")
