@@ -1,4 +1,4 @@
-"""Compares the lines that a page shows with those that a command has printed.
+"""Compares a command's output with the output that a page of the manual shows.
 
 A page shows all of standard output, in order. `…` stands for any text, and on a line of its own for any lines. Lines of
 standard error may be shown or left out. Spacing does not count, and neither does what differs between two sound runs:

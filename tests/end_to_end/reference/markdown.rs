@@ -78,7 +78,8 @@ pub(super) fn default(argument: &Argument) -> String {
     }
 }
 
-/// Returns the cell with the default of an argument that several commands have. It names those that differ from the first.
+/// Formats the default of an argument that several commands share. Each further default is followed by the first command
+/// that has it.
 pub(super) fn defaults<'a>(uses: impl IntoIterator<Item = (&'a str, &'a Argument)>) -> String {
     let mut distinct: Vec<(&str, String)> = Vec::new();
     for (command, argument) in uses {

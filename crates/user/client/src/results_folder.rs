@@ -47,9 +47,9 @@ const VALUE_SHOWN_BYTES_MAX: u64 = 240;
 const OUTPUT_SHOWN_LINES_MAX: usize = 10;
 /// Stands for a tab in a printed value.
 pub(crate) const COLUMN_GAP: &str = "  ";
-/// Of a longer number, this many bytes from its beginning are printed: as a rule one digit, the point and 20 decimals.
+/// The number of bytes printed from the start of a long number: usually one digit, the point and 20 decimals.
 const FIRST_DIGITS_BYTES: usize = 22;
-/// And this many from its end.
+/// The number of bytes printed from the end of a long number.
 const LAST_DIGITS_BYTES: u8 = 10;
 /// A report contains its job's id within this number of bytes from the start, after the conclusion.
 const REPORT_HEAD_BYTES: u64 = 128 * 1024;
@@ -450,9 +450,9 @@ impl ValueSummary {
         let mut file = File::open(path)?;
         let mut first = [0; FIRST_DIGITS_BYTES];
         file.read_exact(&mut first)?;
-        let mut last = Vec::new();
+        let mut last = [0; LAST_DIGITS_BYTES as usize];
         file.seek(SeekFrom::End(-i64::from(LAST_DIGITS_BYTES)))?;
-        file.read_to_end(&mut last)?;
+        file.read_exact(&mut last)?;
         let text = |digits: &[u8]| digits.escape_ascii().to_string();
         Ok(Self::Ends { first: text(&first), last: text(&last) })
     }

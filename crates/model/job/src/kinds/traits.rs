@@ -472,7 +472,7 @@ pub trait Assessment: Any + fmt::Debug + fmt::Display + Send + Sync {
         vec![self.method()]
     }
 
-    /// Is to [`Assessment::worth`] what [`Assessment::printed_method`] is to the method.
+    /// States for people what the test proves. [`Assessment::worth`] may be a part of the job's value, and cannot change.
     fn printed_worth(&self) -> String {
         self.worth()
     }
