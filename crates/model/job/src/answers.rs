@@ -36,6 +36,9 @@ pub enum Version {
     /// values, and `%` of a fraction. A program runs under version 4 of the sandbox rules. A screening fails a machine
     /// whose units differ.
     Sixth,
+    /// Statements have the language of searches. A search ends once it is decided, a plan of expressions may grow, and
+    /// a checksum leaves out the points that a sieve rejects. Only expressions get this version.
+    Seventh,
 }
 
 /// A version that only a newer release supports.
@@ -45,9 +48,9 @@ pub struct UnknownVersion(u32);
 
 impl Version {
     /// The version of newly submitted expressions.
-    pub const NEWEST: Self = Self::Sixth;
+    pub const NEWEST: Self = Self::Seventh;
     /// The highest version that this release supports, for any kind of job.
-    pub const HIGHEST: Self = Self::Sixth;
+    pub const HIGHEST: Self = Self::Seventh;
 
     #[must_use]
     pub const fn number(self) -> u32 {
@@ -58,6 +61,7 @@ impl Version {
             Self::Fourth => 4,
             Self::Fifth => 5,
             Self::Sixth => 6,
+            Self::Seventh => 7,
         }
     }
 
@@ -85,6 +89,7 @@ impl TryFrom<u32> for Version {
             4 => Ok(Self::Fourth),
             5 => Ok(Self::Fifth),
             6 => Ok(Self::Sixth),
+            7 => Ok(Self::Seventh),
             _ => Err(UnknownVersion(number)),
         }
     }

@@ -27,6 +27,13 @@ impl Version {
         self >= Self::Sixth
     }
 
+    /// Versions 1 to 6 lack the language of searches, scan every task of a statement, and absorb every point into a
+    /// checksum.
+    #[must_use]
+    pub fn has_searches(self) -> bool {
+        self >= Self::Seventh
+    }
+
     /// In versions 1 to 5 a screening leaves a machine unknown whose units differ without a majority.
     pub(crate) fn fails_divided_machines(self) -> bool {
         self >= Self::Sixth
@@ -37,7 +44,8 @@ impl Version {
         match self {
             Self::First | Self::Second | Self::Third => Some(Self::BEFORE_SCANS),
             Self::Fourth | Self::Fifth => Some(Self::Fourth),
-            Self::Sixth => None,
+            Self::Sixth => Some(Self::Sixth),
+            Self::Seventh => None,
         }
     }
 
