@@ -52,7 +52,7 @@ pub use self::{
     error::{ErrorCause, ErrorKind, ParseError},
     headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
-    scan::{ComparedValue, Goal, Scan},
+    scan::{ComparedValue, Gate, Goal, Scan, Sieving},
     statement::{RangeStatement, Statement},
     syntax::{
         BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, LogicFormula,

@@ -33,6 +33,9 @@
 //! - For a variable and for an exact integer, the word is the value modulo 2^128 in two's complement.
 //! - For any other side, it is the first 16 bytes, little-endian, of the digest of the encoded side.
 //! - For `P` and `T` it is 1, for `C` and `F` 0, and for `Q` 2.
+//!
+//! From version 7 on, the checksum of a point is 0 if the argument of the scan's [gate](expression::Gate) is an integer
+//! below 2^64 that is not prime.
 
 mod history;
 
@@ -60,17 +63,26 @@ const SIDE_DIGITS: u32 = 32;
 /// Absorbs the sides of an answer in evaluation order.
 #[derive(Debug)]
 pub(super) enum Evidence {
-    /// For a value that is shown whole, a constant of a scan, and the bounds of its variables.
+    /// For a value that is shown whole, a constant of a scan, the bounds of its variables, and a point that its gate
+    /// rejects.
     Ignored,
     Digest(Box<DigestEvidence>),
     Folded(FoldedChecksum),
+    /// A folded checksum that has not yet seen the result of its gate.
+    BeforeGate {
+        checksum: FoldedChecksum,
+        /// Whether the last side is an integer below 2^64.
+        is_small: bool,
+    },
     Mixed(MixedEvidence),
 }
 
 impl Evidence {
     /// Returns the evidence of a scan that has absorbed the variables of `point`.
-    pub(super) fn of_point(version: Version, point: &[i128]) -> Self {
-        let mut evidence = if version.has_scans() {
+    pub(super) fn of_point(version: Version, point: &[i128], has_gate: bool) -> Self {
+        let mut evidence = if has_gate && version.has_searches() {
+            Self::BeforeGate { checksum: FoldedChecksum::default(), is_small: false }
+        } else if version.has_scans() {
             Self::Folded(FoldedChecksum::default())
         } else {
             Self::Mixed(MixedEvidence::default())
@@ -91,6 +103,12 @@ impl Evidence {
         arithmetic: &mut Arithmetic<'_>,
         value: &StackValue,
     ) -> Result<(), EvalStop> {
+        if let Self::BeforeGate { is_small, .. } = self {
+            *is_small = match value {
+                StackValue::Word(word) => *word <= i128::from(u64::MAX),
+                StackValue::General(_) => value.integer().is_some_and(|integer| *integer <= u64::MAX),
+            };
+        }
         match (&mut *self, value) {
             (Self::Ignored, _) => {}
             (Self::Digest(digest), StackValue::Word(integer)) => {
@@ -113,6 +131,10 @@ impl Evidence {
 
     /// Absorbs the result of `is_prime`.
     pub(super) fn primality(&mut self, primality: Primality) {
+        if let Self::BeforeGate { checksum, is_small } = *self {
+            let is_rejected = is_small && matches!(primality, Primality::Composite);
+            *self = if is_rejected { Self::Ignored } else { Self::Folded(checksum) };
+        }
         match primality {
             Primality::Prime => self.result(b'P', 1),
             Primality::Composite => self.result(b'C', 0),
@@ -139,7 +161,7 @@ impl Evidence {
 
     fn word(&mut self, word: u128) {
         match self {
-            Self::Folded(checksum) => checksum.absorb(word),
+            Self::Folded(checksum) | Self::BeforeGate { checksum, .. } => checksum.absorb(word),
             Self::Mixed(evidence) => evidence.word(word),
             Self::Ignored | Self::Digest(_) => {}
         }
@@ -153,7 +175,7 @@ impl Evidence {
     /// Returns the contribution of a point to the sum of its scan.
     pub(super) fn point_checksum(&self) -> u128 {
         match self {
-            Self::Folded(checksum) => checksum.0.into(),
+            Self::Folded(checksum) | Self::BeforeGate { checksum, .. } => checksum.0.into(),
             Self::Mixed(evidence) => evidence.term(),
             Self::Ignored | Self::Digest(_) => 0,
         }

@@ -39,6 +39,7 @@ pub(crate) struct PointEvaluator<'s> {
     /// The events of the scan's own header.
     events: HeaderCoverage,
     initial_coverage: Coverage,
+    has_gate: bool,
 }
 
 #[derive(Debug)]
@@ -107,6 +108,7 @@ impl<'s> PointEvaluator<'s> {
             body,
             events,
             initial_coverage,
+            has_gate: scan.gate().is_some(),
         })
     }
 
@@ -158,7 +160,8 @@ impl<'s> PointEvaluator<'s> {
     }
 
     fn evaluate_within(&self, point: &[i128], units: u64) -> Result<PointResult, EvalStop> {
-        let mut evaluator = self.evaluator(point, units, Evidence::of_point(self.rules.answers, point));
+        let mut evaluator =
+            self.evaluator(point, units, Evidence::of_point(self.rules.answers, point, self.has_gate));
         let value = self.value(&mut evaluator)?;
         Ok(PointResult {
             value,

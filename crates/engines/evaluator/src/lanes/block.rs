@@ -9,6 +9,7 @@ use super::{
     instruction_set::InstructionSet,
     memory::LaneBuffers,
     runner::FrameRunner,
+    scalar::two_limbs,
     wide::FourLimbs,
 };
 use crate::{
@@ -25,6 +26,19 @@ pub struct LaneResult {
     pub first_hits: Vec<u32>,
     /// The points that are deferred, and the counterexamples of a `for`, ascending.
     pub set_aside: Vec<u32>,
+    /// The number of points that have entered the lanes. A sieve has rejected the others.
+    pub evaluated: u32,
+}
+
+/// What a routine gets besides its points, and what it gives besides their totals. A column has a value for each point.
+#[derive(Debug, Default)]
+pub struct LaneRequest<'a> {
+    /// A column for each input of the routine.
+    pub inputs: &'a [&'a [i128]],
+    /// So many hits are listed.
+    pub hits_wanted: usize,
+    /// A column of zeros. It takes each settled term of a sum, and a 1 for each hit.
+    pub terms: Option<&'a mut [i128]>,
 }
 
 /// Returns memory for `code` that holds its constants. No run changes those, or relies on anything else in it.
@@ -43,12 +57,12 @@ pub(super) fn run_blocks<'a>(
     code: &'a BlockCode,
     runner: FrameRunner<'a>,
     runs: &[PointRun],
-    hits_wanted: usize,
+    request: LaneRequest<'_>,
 ) -> Result<LaneResult, Cancelled> {
     let mut block = PointBlock {
         code,
         runner,
-        hits_wanted,
+        request,
         first_point: 0,
         lanes: 0,
         result: LaneResult::default(),
@@ -71,10 +85,10 @@ pub(super) fn run_blocks<'a>(
 }
 
 /// The block that is being filled, and the results of the blocks before it.
-struct PointBlock<'a> {
+struct PointBlock<'a, 'r> {
     code: &'a BlockCode,
     runner: FrameRunner<'a>,
-    hits_wanted: usize,
+    request: LaneRequest<'r>,
     /// The index of the point in the first lane.
     first_point: u32,
     lanes: usize,
@@ -84,7 +98,7 @@ struct PointBlock<'a> {
     extremum: Option<FourLimbs>,
 }
 
-impl PointBlock<'_> {
+impl PointBlock<'_, '_> {
     /// Adds points of `run`, apart from the first `skipped`. Returns their number.
     fn pack(&mut self, run: &PointRun, skipped: usize) -> usize {
         let count = (run.length as usize - skipped).min(self.code.frame.capacity - self.lanes);
@@ -124,6 +138,7 @@ impl PointBlock<'_> {
         let code = self.code;
         let memory = self.runner.memory;
         let lanes = self.lanes;
+        self.result.evaluated += self.point(lanes) - self.point(0);
         if self.runner.has_given_up() {
             self.result.set_aside.extend(self.point(0)..self.point(lanes));
             return Ok(());
@@ -137,7 +152,9 @@ impl PointBlock<'_> {
             self.runner.mixed.clear();
             self.runner.mixed.resize(lanes, None);
         }
+        self.load_inputs();
         self.runner.run_once(&code.frame, lanes)?;
+        self.store_terms();
 
         memory.subtract(code.settled, code.frame.active, code.frame.deferred, lanes);
         if code.goal == Goal::Holds {
@@ -159,6 +176,35 @@ impl PointBlock<'_> {
         self.result.set_aside.extend(set_aside);
 
         Ok(())
+    }
+
+    #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
+    fn load_inputs(&self) {
+        for (limbs, column) in self.code.inputs.iter().zip(self.request.inputs) {
+            let [lows, highs] = [0, 1].map(|limb| self.runner.memory.words(limbs[limb], self.lanes));
+            for (lane, (low, high)) in lows.iter().zip(highs).enumerate() {
+                let value = column[self.point(lane) as usize];
+                low.set(value as i64);
+                high.set((value >> 64) as i64);
+            }
+        }
+    }
+
+    /// Defers the terms that exceed 128 bits.
+    fn store_terms(&mut self) {
+        let Some(terms) = self.request.terms.take() else { return };
+        let BlockCode { term, accepted, frame, .. } = self.code;
+        let memory = self.runner.memory;
+        let limbs: Vec<_> = term.iter().map(|limb| memory.column(*limb)).collect();
+        memory.for_each_lane(*accepted, Some(frame.deferred), self.lanes, |lane| {
+            let value = limbs.first_chunk().map_or(1, |lowest| two_limbs(lowest, lane));
+            if limbs.iter().skip(2).all(|limb| i128::from(limb.get(lane)) == value >> 127) {
+                terms[self.point(lane) as usize] = value;
+            } else {
+                memory.insert(frame.deferred, lane);
+            }
+        });
+        self.request.terms = Some(terms);
     }
 
     fn point(&self, lane: usize) -> u32 {
@@ -204,7 +250,7 @@ impl PointBlock<'_> {
 
     fn add_hits(&mut self, count: usize) {
         self.result.totals.hits += count as u64;
-        let missing = self.hits_wanted - self.result.first_hits.len();
+        let missing = self.request.hits_wanted - self.result.first_hits.len();
         if missing > 0 {
             let hits = self.points(self.code.accepted, None);
             self.result.first_hits.extend(hits.into_iter().take(missing));

@@ -228,6 +228,8 @@ pub(super) struct BlockCode {
     pub(super) checksum_kind: ChecksumKind,
     /// The limbs of each variable.
     pub(super) variables: Vec<Vec<Column>>,
+    /// The two limbs of each input.
+    pub(super) inputs: Vec<Vec<Column>>,
     /// The state of the checksum of the kind `Folded`.
     pub(super) checksum: Column,
     /// The lanes that have reached the body, and are true if it is boolean.

@@ -21,8 +21,12 @@ mod wide;
 
 use std::sync::{Mutex, PoisonError};
 
-pub use self::{block::LaneResult, instruction_set::InstructionSet};
+pub use self::{
+    block::{LaneRequest, LaneResult},
+    instruction_set::InstructionSet,
+};
 use arithmetic::control::{Cancelled, Control};
+use expression::Goal;
 
 use crate::routine::{PointRun, Routine};
 
@@ -31,6 +35,7 @@ use crate::routine::{PointRun, Routine};
 pub struct LaneCode {
     /// `None` if the routine needs too much memory, so that all points are deferred.
     code: Option<code::BlockCode>,
+    goal: Goal,
     instructions: InstructionSet,
     /// The memory of earlier runs. Clearing new memory would take as long as a thousand points.
     idle_buffers: Mutex<Vec<memory::LaneBuffers>>,
@@ -45,7 +50,16 @@ impl LaneCode {
 
     #[must_use]
     pub fn with_instructions(routine: &Routine, instructions: InstructionSet) -> Self {
-        Self { code: compile::compile(routine), instructions, idle_buffers: Mutex::default() }
+        Self {
+            code: compile::compile(routine),
+            goal: routine.goal,
+            instructions,
+            idle_buffers: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn goal(&self) -> Goal {
+        self.goal
     }
 
     /// Runs on the calling thread, and lists up to `hits_wanted` hits. The runs have at most 2^20 points together, all
@@ -59,6 +73,19 @@ impl LaneCode {
         hits_wanted: usize,
         control: &Control,
     ) -> Result<LaneResult, Cancelled> {
+        self.run_with(runs, LaneRequest { hits_wanted, ..LaneRequest::default() }, control)
+    }
+
+    /// Like [`LaneCode::run`], with inputs or for the terms.
+    ///
+    /// # Errors
+    /// Returns [`Cancelled`] if the task is cancelled.
+    pub fn run_with(
+        &self,
+        runs: &[PointRun],
+        request: LaneRequest<'_>,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
         let Some(code) = &self.code else {
             let points = runs.iter().map(|run| run.length).sum();
             return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
@@ -67,7 +94,7 @@ impl LaneCode {
         let reused = idle_buffers().pop();
         let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
         let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, control);
-        let result = block::run_blocks(code, runner, runs, hits_wanted);
+        let result = block::run_blocks(code, runner, runs, request);
         idle_buffers().push(buffers);
         result
     }

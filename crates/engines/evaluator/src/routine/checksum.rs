@@ -20,6 +20,9 @@
 //! ```
 //!
 //! Each step is a bijection of the state, and of each limb. The final state is the checksum of the point.
+//!
+//! From version 7 of answers on, a point that the scan's [gate](expression::Gate) rejects has the checksum 0. A routine
+//! gets that by absorbing only [`STATE_START`].
 
 /// All are odd.
 pub const FOLD_FACTORS: [u32; 4] = [1, 0x85eb_ca6b, 0xc2b2_ae35, 0x27d4_eb2f];

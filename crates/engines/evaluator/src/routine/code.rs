@@ -10,6 +10,8 @@ use super::{bounds::IntegerBounds, checksum::ChecksumKind};
 pub struct Routine {
     /// The first registers hold the point, and are never written.
     pub variables: usize,
+    /// So many further registers hold the running sums at the point. They fit 128 bits, and are never written.
+    pub inputs: usize,
     /// Each register keeps its bounds at every point that is not deferred.
     pub registers: Vec<IntegerBounds>,
     pub code: Vec<Instruction>,
@@ -18,6 +20,16 @@ pub struct Routine {
     pub checksum: ChecksumKind,
     /// An engine must defer a point before the `turn_units` of all its turns exceed this.
     pub loop_units_max: u64,
+    pub gate: Option<RoutineGate>,
+}
+
+/// The scan's [gate](expression::Gate). Where its result is false, the code gives the checksum 0, records `coverage`, and
+/// yields nothing. So an engine may leave out such points, or run them like any other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RoutineGate {
+    /// The target of an `IsPrime` in the outermost list.
+    pub result: Register,
+    pub coverage: Coverage,
 }
 
 /// An index into [`Routine::registers`].

@@ -6,10 +6,11 @@
 //! A method returns `None` if a routine cannot express the statement.
 
 mod coverage;
+mod gate;
 mod loops;
 
 use expression::{
-    BinaryOperator, Expression, Form, Function, Goal, LogicFormula, NamedHeader, PostfixStep, Scan,
+    BinaryOperator, Expression, Form, Function, Gate, Goal, LogicFormula, NamedHeader, PostfixStep, Scan,
 };
 use job::expressions::Coverage;
 use rug::{Integer, ops::Pow};
@@ -39,7 +40,11 @@ pub(crate) struct RoutineSource<'s> {
     /// The value of each of the scan's constants that is an integer.
     pub(crate) constants: &'s [Option<Integer>],
     pub(crate) variables: &'s [IntegerBounds],
+    /// The number of running sums. They take the slots after the variables.
+    pub(crate) inputs: usize,
     pub(crate) checksum: ChecksumKind,
+    /// Whether the checksum leaves out the points that a gate rejects.
+    pub(crate) uses_gate: bool,
     /// The headers whose coverage is recorded.
     pub(crate) headers: &'s [NamedHeader<'s>],
     /// The budget of exact arithmetic for one point.
@@ -49,16 +54,47 @@ pub(crate) struct RoutineSource<'s> {
 impl RoutineSource<'_> {
     /// Returns the routine that guesses 64 bits, and then one that guesses 128 bits if anything is guessed.
     pub(crate) fn routines(self) -> Vec<Routine> {
+        self.routines_of(RoutinePart::Whole)
+    }
+
+    /// Returns routines that settle only the points that the filter rejects, or else only those that the gate does.
+    /// Every other point is a counterexample to them, so it is set aside.
+    pub(crate) fn filter_routines(self) -> Vec<Routine> {
+        let filters = if self.scan.header.filter.is_some() {
+            self.routines_of(RoutinePart::Filter)
+        } else {
+            Vec::new()
+        };
+        if filters.is_empty() && self.gate().is_some() {
+            self.routines_of(RoutinePart::Gate)
+        } else {
+            filters
+        }
+    }
+
+    fn gate(&self) -> Option<Gate<'_>> {
+        self.scan.gate().filter(|_| self.uses_gate)
+    }
+
+    fn routines_of(self, part: RoutinePart) -> Vec<Routine> {
         let mut routines = Vec::new();
         for guessed_width in [RegisterWidth::I64, RegisterWidth::I128] {
             let mut lowering = Lowering::new(self, guessed_width);
-            routines.extend(lowering.routine(self));
+            routines.extend(lowering.routine(self, part));
             if !lowering.builder.has_guess {
                 break;
             }
         }
         routines
     }
+}
+
+/// How much of a scan a routine evaluates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum RoutinePart {
+    Gate,
+    Filter,
+    Whole,
 }
 
 struct Lowering<'s> {
@@ -68,6 +104,8 @@ struct Lowering<'s> {
     flags: Vec<(Coverage, Register)>,
     /// The variables in scope. `None` stands for a constant that is no wide integer.
     slots: Vec<Option<Bounded>>,
+    /// The argument of the gate, from the test that it has passed until the `is_prime` that it belongs to.
+    passed_gate: Option<Bounded>,
     /// The work so far, in this turn of the innermost loop or else outside all loops.
     units: u64,
     point_units: u64,
@@ -84,6 +122,7 @@ impl<'s> Lowering<'s> {
             headers: source.headers,
             flags: Vec::new(),
             slots: source.constants.iter().map(|value| wide(value).map(Bounded::constant)).collect(),
+            passed_gate: None,
             units: 0,
             point_units: source.point_units,
             is_in_loop: false,
@@ -91,38 +130,67 @@ impl<'s> Lowering<'s> {
         }
     }
 
-    fn routine(&mut self, source: RoutineSource<'_>) -> Option<Routine> {
-        let Scan { header, goal, body, .. } = source.scan;
-        if *goal == Goal::Product {
+    fn routine(&mut self, source: RoutineSource<'s>, part: RoutinePart) -> Option<Routine> {
+        let goal = if part == RoutinePart::Whole { source.scan.goal } else { Goal::Holds };
+        if goal == Goal::Product {
             return None;
         }
+        let mut variables = Vec::new();
         for bounds in source.variables {
-            let variable =
-                Bounded::register(self.builder.new_register(bounds.clone()), bounds.clone(), false);
-            self.observe(&variable)?;
-            self.slots.push(Some(variable));
+            variables.push(Bounded::register(
+                self.builder.new_register(bounds.clone()),
+                bounds.clone(),
+                false,
+            ));
+        }
+        self.slots.extend(variables.iter().cloned().map(Some));
+        let wide = RegisterWidth::I128.bounds();
+        let inputs: Vec<_> = (0..source.inputs).map(|_| self.builder.new_register(wide.clone())).collect();
+        let mut point = |lowering: &mut Self| {
+            for input in &inputs {
+                let guessed_width = lowering.builder.guessed_width;
+                lowering.builder.has_guess = true;
+                let value = Bounded::register(*input, wide.clone(), true);
+                lowering.slots.push(Some(lowering.builder.narrow(&value, guessed_width)?));
+            }
+            lowering.point(source.scan, &variables, part)
+        };
+        let gate = match source.gate() {
+            Some(gate) => self.behind_gate(gate, &source.scan.header, &mut point)?,
+            None => point(self).map(|()| None)?,
+        };
+        let cost_ratio = if source.checksum == ChecksumKind::Mixed { EARLIER_COST_RATIO } else { 1 };
+        (self.builder.registers.len() <= STEPS_MAX).then_some(())?;
+        Some(Routine {
+            variables: source.variables.len(),
+            inputs: source.inputs,
+            registers: std::mem::take(&mut self.builder.registers),
+            code: self.builder.close(),
+            goal,
+            gate,
+            checksum: source.checksum,
+            loop_units_max: source.point_units.checked_sub(self.units.saturating_mul(cost_ratio))?,
+        })
+    }
+
+    fn point(&mut self, scan: &Scan, variables: &[Bounded], part: RoutinePart) -> Option<()> {
+        let Scan { header, body, .. } = scan;
+        for variable in variables {
+            self.observe(variable)?;
         }
         self.clear_flags()?;
-        self.filtered(header.filter.as_ref(), &mut |lowering| {
+        self.filtered(header.filter.as_ref().filter(|_| part != RoutinePart::Gate), &mut |lowering| {
             lowering.cover_body(header);
-            let value = lowering.expression(body)?;
-            if body.is_value() {
+            let is_whole = part == RoutinePart::Whole;
+            let value = if is_whole { lowering.expression(body)? } else { Bounded::constant(false) };
+            if is_whole && body.is_value() {
                 lowering.observe(&value)?;
             }
             lowering.builder.push(Instruction::Yield(value.to_operand()?));
             Some(())
         })?;
         self.cover_flags();
-        let cost_ratio = if source.checksum == ChecksumKind::Mixed { EARLIER_COST_RATIO } else { 1 };
-        (self.builder.registers.len() <= STEPS_MAX).then_some(())?;
-        Some(Routine {
-            variables: source.variables.len(),
-            registers: std::mem::take(&mut self.builder.registers),
-            code: self.builder.close(),
-            goal: *goal,
-            checksum: source.checksum,
-            loop_units_max: source.point_units.checked_sub(self.units.saturating_mul(cost_ratio))?,
-        })
+        Some(())
     }
 
     /// Lowers `then` so that it runs only where the filter is true.
@@ -257,9 +325,19 @@ impl<'s> Lowering<'s> {
 
     /// Lowers `is_prime` or `is_square`.
     fn predicate(&mut self, operation: Operation, steps: &[PostfixStep]) -> Option<Bounded> {
+        let (argument, result) = match self.passed_gate.take() {
+            Some(argument) => (argument, Bounded::constant(true)),
+            None => self.test(operation, steps)?,
+        };
+        self.observe(&argument)?;
+        self.observe(&result)?;
+        Some(result)
+    }
+
+    /// Returns the argument and the result of `is_prime` or `is_square`.
+    fn test(&mut self, operation: Operation, steps: &[PostfixStep]) -> Option<(Bounded, Bounded)> {
         let argument = self.term(steps)?;
         let argument = self.builder.narrow(&argument, RegisterWidth::I128)?;
-        self.observe(&argument)?;
         let is_primality = operation == Operation::IsPrime;
         self.count_step(1)?;
         self.count_units(if is_primality {
@@ -272,8 +350,7 @@ impl<'s> Lowering<'s> {
             Some(constant) => Bounded::constant(words::is_square(constant)),
             None => self.builder.test(operation, &[&argument])?,
         };
-        self.observe(&result)?;
-        Some(result)
+        Some((argument, result))
     }
 
     /// Returns the value of `arm(true)` where `boolean` is true, and that of `arm(false)` elsewhere.

@@ -1,41 +1,24 @@
 //! Computes a chunk of points on one thread. Each routine in turn settles what it can, and exact arithmetic the rest.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
-
 use arithmetic::control::{Cancelled, Control};
 use expression::Goal;
 use job::expressions::{BlockEnd, Message, Point, Refusal, RefusalKind, UnsettledPoints, Words};
 use wire::limits::BLOCK_VALUE_BITS_MAX;
 
-use super::part::ScanPart;
+use super::{
+    part::ScanPart,
+    tiers::{RoutineTiers, selected},
+};
 use crate::{
     expression::{
         EvalStop,
         point::{PointEvaluator, PointValue},
     },
-    lanes::LaneCode,
-    routine::{PointRun, Routine},
+    routine::PointRun,
 };
 
 /// A sum of fewer than 2^64 terms of this size fits a block.
 const TERM_BITS_MAX: u32 = BLOCK_VALUE_BITS_MAX - 64;
-/// The narrow routine is dropped once the wide one settles more than one in this many points of a chunk.
-const WIDE_SHARE_MAX: u64 = 4;
-
-/// The routines for some bounds of the variables, the narrow one first.
-#[derive(Debug, Default)]
-pub(super) struct RoutineTiers {
-    pub(super) routines: Vec<Routine>,
-    lanes: Vec<LaneCode>,
-    /// The index of the routine that the CPU tries first.
-    first: AtomicUsize,
-}
-
-impl RoutineTiers {
-    pub(super) fn new(routines: Vec<Routine>) -> Self {
-        Self { lanes: routines.iter().map(LaneCode::new).collect(), routines, first: AtomicUsize::new(0) }
-    }
-}
 
 #[derive(Clone, Copy)]
 pub(super) struct ChunkScanner<'s> {
@@ -50,8 +33,7 @@ impl ChunkScanner<'_> {
     /// The runs have at most 2^20 points together.
     pub(super) fn scan(self, runs: &[PointRun]) -> Result<ScanPart, Cancelled> {
         let mut part = ScanPart::default();
-        let set_aside = self.run_routines(runs, &mut part)?;
-        let set_aside = set_aside.as_deref().unwrap_or(runs);
+        let set_aside = &self.run_routines(runs, &mut part)?;
         self.scan_exactly(set_aside, &mut part)?;
         if points_in(set_aside) < points_in(runs)
             && let Some(BlockEnd::Counterexample(point) | BlockEnd::Refused(point, _)) = &part.end
@@ -70,29 +52,12 @@ impl ChunkScanner<'_> {
         Ok(part)
     }
 
-    /// Returns the points that no routine settles, or `None` if there is no routine.
-    fn run_routines(
-        self,
-        runs: &[PointRun],
-        part: &mut ScanPart,
-    ) -> Result<Option<Vec<PointRun>>, Cancelled> {
-        let mut set_aside: Option<Vec<PointRun>> = None;
-        for (tier, code) in self.tiers.lanes.iter().enumerate().skip(self.tiers.first.load(Ordering::Relaxed))
-        {
-            let open = set_aside.as_deref().unwrap_or(runs);
-            if open.is_empty() {
-                break;
-            }
-            let result = code.run(open, self.listed_max, self.control)?;
-            let settled = points_in(open) - result.set_aside.len() as u64;
-            if tier > 0 && settled * WIDE_SHARE_MAX > points_in(runs) {
-                self.tiers.first.store(tier, Ordering::Relaxed);
-            }
-            part.add_totals(self.goal, result.totals);
-            part.listed.extend(selected(open, &result.first_hits).iter().flat_map(points));
-            set_aside = Some(selected(open, &result.set_aside));
-        }
-        Ok(set_aside)
+    /// Returns the points that no routine settles.
+    fn run_routines(self, runs: &[PointRun], part: &mut ScanPart) -> Result<Vec<PointRun>, Cancelled> {
+        let result = self.tiers.settle(runs, &[], self.listed_max, self.control)?;
+        part.add_totals(self.goal, result.totals);
+        part.listed.extend(selected(runs, &result.first_hits).iter().flat_map(points));
+        Ok(selected(runs, &result.set_aside))
     }
 
     /// Adds the points to `part`, up to the first that ends the scan.
@@ -153,29 +118,6 @@ pub(super) fn points_in(runs: &[PointRun]) -> u64 {
 
 fn points(run: &PointRun) -> impl Iterator<Item = Point> {
     (0..run.length).map(|offset| [run.outer.as_slice(), &[run.first + i128::from(offset)]].concat())
-}
-
-/// Returns the points with these ascending indices.
-fn selected(runs: &[PointRun], indices: &[u32]) -> Vec<PointRun> {
-    let mut selected = Vec::new();
-    let mut indices = indices.iter().peekable();
-    let mut start = 0;
-    for run in runs {
-        let end = start + run.length;
-        while let Some(index) = indices.next_if(|index| **index < end) {
-            let mut length = 1;
-            while indices.next_if(|next| **next == index + length && **next < end).is_some() {
-                length += 1;
-            }
-            selected.push(PointRun {
-                outer: run.outer.clone(),
-                first: run.first + i128::from(index - start),
-                length,
-            });
-        }
-        start = end;
-    }
-    selected
 }
 
 /// Returns the points before `end`, which is one of them.

@@ -6,6 +6,7 @@ mod chunk;
 mod history;
 mod part;
 mod scanner;
+mod tiers;
 mod walk;
 
 use std::ops::RangeInclusive;
@@ -131,7 +132,7 @@ pub fn routines(task: &ScanTask, positions: RangeInclusive<u128>) -> Vec<Routine
     let Ok(scanner) = scanner(task, positions.clone(), &control) else { return Vec::new() };
     let mut walk = scanner.walk(&positions);
     let Ok(Some(row)) = walk.row() else { return Vec::new() };
-    scanner.routines(&scanner.sides_with(row, &[]))
+    scanner.tiers(&scanner.sides_with(row, &[])).routines
 }
 
 fn block_on_cpu(

@@ -22,22 +22,11 @@ pub(super) struct ScanPart {
 
 impl ScanPart {
     pub(super) fn add_totals(&mut self, goal: Goal, other: PointTotals) {
-        self.totals.checksum = self.totals.checksum.wrapping_add(other.checksum);
-        self.totals.hits = self.totals.hits.saturating_add(other.hits);
-        self.totals.coverage |= other.coverage;
-        if let Some(value) = other.value {
-            self.add_term(goal, value);
-        }
+        self.totals.add(goal, other);
     }
 
     pub(super) fn add_term(&mut self, goal: Goal, term: Integer) {
-        self.totals.value = Some(match (self.totals.value.take(), goal) {
-            (None, _) => term,
-            (Some(value), Goal::Product) => value * term,
-            (Some(value), Goal::Min) => value.min(term),
-            (Some(value), Goal::Max) => value.max(term),
-            (Some(value), _) => value + term,
-        });
+        self.totals.add_term(goal, term);
     }
 
     /// Adds the points that follow, unless the scan has ended.

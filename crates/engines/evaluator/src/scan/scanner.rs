@@ -18,13 +18,14 @@ use rug::Integer;
 
 use super::{
     accelerator::{Accelerator, BatchShape, PointRunReport},
-    chunk::{ChunkScanner, RoutineTiers, points_in},
+    chunk::{ChunkScanner, points_in},
     part::ScanPart,
+    tiers::RoutineTiers,
     walk::{PointRow, PointWalk},
 };
 use crate::{
     expression::{AnswerRules, EvalStop, point::PointEvaluator},
-    routine::{ChecksumKind, IntegerBounds, PointRun, Routine, RoutineSource},
+    routine::{ChecksumKind, IntegerBounds, PointRun, RoutineSource},
 };
 
 /// A batch on the CPU has this many chunks for each thread, so that the threads end together.
@@ -48,6 +49,7 @@ pub(super) struct BlockScanner<'s> {
     scan: &'s Scan,
     evaluator: PointEvaluator<'s>,
     checksum: ChecksumKind,
+    uses_gate: bool,
     /// The headers whose coverage is recorded.
     headers: Vec<NamedHeader<'s>>,
     point_units: u64,
@@ -121,7 +123,8 @@ impl<'s> BlockScanner<'s> {
         let evaluator = PointEvaluator::new(scan, rules, point_units, control)?;
         let checksum = if rules.answers.has_scans() { ChecksumKind::Folded } else { ChecksumKind::Mixed };
         let headers = if rules.answers.has_coverage() { scan.headers() } else { Vec::new() };
-        Ok(Self { scan, evaluator, checksum, headers, point_units, positions, control })
+        let uses_gate = rules.answers.has_searches();
+        Ok(Self { scan, evaluator, checksum, uses_gate, headers, point_units, positions, control })
     }
 
     pub(super) fn walk(&self, positions: &RangeInclusive<u128>) -> PointWalk<'_> {
@@ -185,9 +188,8 @@ impl<'s> BlockScanner<'s> {
     fn prepare(&self, row: &PointRow, tuning: &mut ScanTuning) {
         let sides = self.sides_with(row, &tuning.sides);
         if sides != tuning.sides {
-            let routines = if tuning.uses_routines { self.routines(&sides) } else { Vec::new() };
-            tuning.accelerated = tuning.accelerated.min(routines.len().saturating_sub(1));
-            tuning.tiers = RoutineTiers::new(routines);
+            tuning.tiers = if tuning.uses_routines { self.tiers(&sides) } else { RoutineTiers::default() };
+            tuning.accelerated = tuning.accelerated.min(tuning.tiers.routines.len().saturating_sub(1));
             tuning.sides = sides;
         }
     }
@@ -213,18 +215,20 @@ impl<'s> BlockScanner<'s> {
         widened.collect()
     }
 
-    pub(super) fn routines(&self, sides: &[RangeInclusive<i128>]) -> Vec<Routine> {
+    pub(super) fn tiers(&self, sides: &[RangeInclusive<i128>]) -> RoutineTiers {
         let variables: Vec<IntegerBounds> =
             sides.iter().map(|side| IntegerBounds::new(*side.start(), *side.end())).collect();
         let source = RoutineSource {
             scan: self.scan,
             constants: &self.evaluator.integer_constants(),
             variables: &variables,
+            inputs: 0,
             checksum: self.checksum,
+            uses_gate: self.uses_gate,
             headers: &self.headers,
             point_units: self.point_units,
         };
-        source.routines()
+        RoutineTiers::of(source)
     }
 
     fn chunk_scanner<'t>(&'t self, tuning: &'t ScanTuning, listed_max: usize) -> ChunkScanner<'t> {

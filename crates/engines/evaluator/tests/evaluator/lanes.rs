@@ -119,7 +119,8 @@ impl PlainInterpreter<'_> {
 }
 
 fn expected(routine: &Routine, runs: &[PointRun]) -> LaneResult {
-    let mut result = LaneResult::default();
+    let mut result =
+        LaneResult { evaluated: runs.iter().map(|run| run.length).sum(), ..LaneResult::default() };
     let points = runs.iter().flat_map(|run| {
         (0..run.length).map(|offset| run.outer.iter().copied().chain(once(run.first + i128::from(offset))))
     });
@@ -201,6 +202,8 @@ impl RoutineSketch {
             code: Vec::new(),
             goal: Goal::Sum,
             checksum: ChecksumKind::Folded,
+            inputs: 0,
+            gate: None,
             loop_units_max: u64::MAX,
         };
         let mut sketch = Self { routine };
@@ -718,6 +721,7 @@ fn after_many_endless_points_all_later_ones_are_deferred_and_the_earlier_ones_ar
     let runs = [earlier.as_slice(), &[run_of(-100, 100), run_of(1, 10_000)]].concat();
     let mut expected = expected(&routine, &earlier);
     expected.set_aside.extend(1100..11_200);
+    expected.evaluated = 11_200;
     for instructions in InstructionSet::available() {
         let result = LaneCode::with_instructions(&routine, instructions).run(&runs, 0, &Control::default());
         assert!(result.as_ref() == Ok(&expected), "{}", instructions.name());

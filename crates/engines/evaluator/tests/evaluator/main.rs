@@ -11,4 +11,5 @@ mod expression_residues;
 mod lanes;
 mod random_statements;
 mod scans;
+mod sieves;
 mod words;

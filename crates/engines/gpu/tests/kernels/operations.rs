@@ -83,6 +83,8 @@ fn routine(
         code: Vec::new(),
         goal: Goal::Max,
         checksum: ChecksumKind::Folded,
+        inputs: 0,
+        gate: None,
         loop_units_max: 0,
     };
     let compute = |routine: &mut Routine, operation, operands: Vec<Operand>, bounds: IntegerBounds| {

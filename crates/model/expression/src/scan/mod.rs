@@ -4,13 +4,16 @@
 //! and a *position* is the index of a point of that box, in the order of the statement. Tasks and blocks are ranges of
 //! positions. All values of the remaining variables belong to the position of the leading ones.
 
+mod gate;
 mod integral;
 mod kernel;
 mod sharing;
+mod sieving;
 
 use std::ops::{Range, RangeInclusive};
 
 pub(crate) use self::sharing::PlainStatement;
+pub use self::{gate::Gate, sieving::Sieving};
 use crate::{
     Comparison, Expression, Header, Number, PostfixStep, RangeVariable,
     folding::{ConstantBounds, Folded},

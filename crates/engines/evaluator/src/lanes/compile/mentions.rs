@@ -36,7 +36,8 @@ pub(super) struct RegisterMentions {
 impl RegisterMentions {
     pub(super) fn of(routine: &Routine) -> Self {
         let mut registers = vec![RegisterUse::default(); routine.registers.len()];
-        registers[..routine.variables].fill(RegisterUse { first: Some(0), ..RegisterUse::default() });
+        registers[..routine.variables + routine.inputs]
+            .fill(RegisterUse { first: Some(0), ..RegisterUse::default() });
         let mut found = Self { mentions: Vec::new(), registers, ends: vec![0], last_loop: None };
         found.visit(&routine.code);
         found

@@ -50,11 +50,14 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
     planner.borrow_mut().layout.lane_indexes = lane_indexes;
     let mut values = HashMap::new();
     let mut variables = Vec::new();
-    for (register, bounds) in (0..).map(Register).zip(&routine.registers[..routine.variables]) {
+    for (register, bounds) in
+        (0..).map(Register).zip(&routine.registers[..routine.variables + routine.inputs])
+    {
         let limbs: Vec<_> = (0..limb_count(bounds)).map(|_| emitter.column()).collect();
         variables.push(columns(&limbs));
         values.insert(register, LaneValue::Number(LaneNumber { limbs, bounds: bounds.clone() }));
     }
+    let inputs = variables.split_off(routine.variables);
     let units = emitter.constant(0);
     let units = if mentions.last_loop.is_some() { emitter.unshared(units) } else { units };
     // A routine that begins by observing reads the start from a constant. Any other may skip its first observation.
@@ -86,6 +89,7 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
         goal: routine.goal,
         checksum_kind: routine.checksum,
         variables,
+        inputs,
         checksum: results.checksum.column,
         accepted: results.accepted,
         rejected: results.rejected,

@@ -1,0 +1,128 @@
+//! Runs the routines of a scan on the CPU. Each in turn settles what it can of the points that are still open.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use arithmetic::control::{Cancelled, Control};
+
+use crate::{
+    lanes::{LaneCode, LaneRequest, LaneResult},
+    routine::{PointRun, Routine, RoutineSource},
+};
+
+/// The narrow routine is dropped once the wide one settles more than one in this many points of a chunk.
+const WIDE_SHARE_MAX: u64 = 4;
+
+/// The routines for some bounds of the variables, the narrow one first.
+#[derive(Debug, Default)]
+pub(super) struct RoutineTiers {
+    /// Empty if no routine can express the body.
+    pub(super) routines: Vec<Routine>,
+    /// Those routines, or else the routines of the filter alone.
+    lanes: Vec<LaneCode>,
+    /// The index of the routine that the CPU tries first.
+    first: AtomicUsize,
+}
+
+impl RoutineTiers {
+    pub(super) fn of(source: RoutineSource<'_>) -> Self {
+        let routines = source.routines();
+        let filters = if routines.is_empty() { source.filter_routines() } else { Vec::new() };
+        let lanes = routines.iter().chain(&filters).map(LaneCode::new).collect();
+        Self { routines, lanes, first: AtomicUsize::new(0) }
+    }
+
+    /// Settles what it can. `inputs` has a column for each input of the routines, with a value for each point.
+    pub(super) fn settle(
+        &self,
+        runs: &[PointRun],
+        inputs: &[&[i128]],
+        hits_wanted: usize,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
+        self.run(runs, LaneRequest { inputs, hits_wanted, terms: None }, control)
+    }
+
+    /// Like [`RoutineTiers::settle`] for a sum or a count, and gives the term of each point. That is 0 if the point is
+    /// filtered or set aside.
+    #[allow(dead_code, reason = "running sums use it")]
+    pub(super) fn terms(
+        &self,
+        runs: &[PointRun],
+        terms: &mut Vec<i128>,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
+        terms.clear();
+        terms.resize(point_count(runs) as usize, 0);
+        self.run(runs, LaneRequest { inputs: &[], hits_wanted: 0, terms: Some(terms) }, control)
+    }
+
+    fn run(
+        &self,
+        runs: &[PointRun],
+        mut request: LaneRequest<'_>,
+        control: &Control,
+    ) -> Result<LaneResult, Cancelled> {
+        let points = point_count(runs);
+        let mut tiers = self.lanes.iter().enumerate().skip(self.first.load(Ordering::Relaxed));
+        let Some((_, first)) = tiers.next() else {
+            return Ok(LaneResult { set_aside: (0..points).collect(), ..LaneResult::default() });
+        };
+        let terms = request.terms.as_deref_mut();
+        let mut result = first.run_with(runs, LaneRequest { terms, ..request }, control)?;
+        for (tier, code) in tiers {
+            let open = std::mem::take(&mut result.set_aside);
+            if open.is_empty() {
+                break;
+            }
+            let inputs: Vec<Vec<i128>> = (request.inputs.iter())
+                .map(|column| open.iter().map(|index| column[*index as usize]).collect())
+                .collect();
+            let mut terms = request.terms.as_ref().map(|_| vec![0; open.len()]);
+            let again = LaneRequest {
+                inputs: &inputs.iter().map(Vec::as_slice).collect::<Vec<_>>(),
+                hits_wanted: request.hits_wanted,
+                terms: terms.as_deref_mut(),
+            };
+            let wide = code.run_with(&selected(runs, &open), again, control)?;
+            if (open.len() - wide.set_aside.len()) as u64 * WIDE_SHARE_MAX > u64::from(result.evaluated) {
+                self.first.store(tier, Ordering::Relaxed);
+            }
+            if let (Some(all), Some(terms)) = (&mut request.terms, terms) {
+                open.iter().zip(terms).for_each(|(index, term)| all[*index as usize] = term);
+            }
+            result.totals.add(code.goal(), wide.totals);
+            result.first_hits.extend(wide.first_hits.iter().map(|index| open[*index as usize]));
+            result.first_hits.sort_unstable();
+            result.first_hits.truncate(request.hits_wanted);
+            result.set_aside = wide.set_aside.iter().map(|index| open[*index as usize]).collect();
+        }
+        Ok(result)
+    }
+}
+
+fn point_count(runs: &[PointRun]) -> u32 {
+    runs.iter().map(|run| run.length).sum()
+}
+
+/// Returns the points with these ascending indices.
+pub(super) fn selected(runs: &[PointRun], indices: &[u32]) -> Vec<PointRun> {
+    let mut selected = Vec::new();
+    let mut indices = indices.iter().peekable();
+    let mut start = 0;
+    for run in runs {
+        let end = start + run.length;
+        while let Some(index) = indices.next_if(|index| **index < end) {
+            let mut length = 1;
+            while indices.next_if(|next| **next == index + length && **next < end).is_some() {
+                length += 1;
+            }
+            selected.push(PointRun {
+                outer: run.outer.clone(),
+                first: run.first + i128::from(index - start),
+                length,
+            });
+        }
+        start = end;
+    }
+    selected
+}
