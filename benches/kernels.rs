@@ -121,7 +121,7 @@ fn generated(statement: &str, variant: Variant) -> Result<SpecialisedKernel, Box
         hits: 1,
         answers: Version::NEWEST,
     };
-    task.last = task.statement.scan().and_then(expression::Scan::positions).ok_or("no scan")? - 1;
+    task.last = task.scan().and_then(expression::Scan::positions).ok_or("no scan")? - 1;
     let routines = scan::routines(&task, task.first..=task.last);
     let shader =
         routines.first().and_then(|routine| ScanShader::generate(routine, variant)).ok_or("no shader")?;

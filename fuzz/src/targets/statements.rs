@@ -3,8 +3,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use expression::{
-    Definitions, ErrorKind, Expression, Form, Header, LogicFormula, ParseError, PostfixStep, Scan, Statement,
-    is_expression, limits::EXPRESSION_DEPTH_MAX, parse, parse_basic, parse_body, parse_scan, typed,
+    Definitions, Dialect, DividendPart, ErrorKind, Expression, Form, Header, LogicFormula, ParseError,
+    PostfixStep, Scan, Statement, Values, is_expression,
+    limits::{EXPRESSION_DEPTH_MAX, REMAINDER_DEPTH_MAX},
+    needs_searches, parse, parse_basic, parse_body, parse_in, parse_scan, split_last_operand, typed,
 };
 use wire::limits::TEXT_BYTES_MAX;
 
@@ -41,22 +43,33 @@ fn statement(text: &str) -> FuzzResult {
     if let Some(ambiguity) = typed::find_ambiguity(&plain) {
         check_parse_error(&ambiguity, &plain);
     }
-    match parse(text) {
+    let is_earlier = in_dialect(text, Dialect::Forms) == FuzzResult::Valid;
+    let result = in_dialect(text, Dialect::Searches);
+    assert!(!is_earlier || result == FuzzResult::Valid, "a released statement is refused");
+    assert_eq!(needs_searches(text), !is_earlier && result == FuzzResult::Valid);
+    result
+}
+
+fn in_dialect(text: &str, dialect: Dialect) -> FuzzResult {
+    match parse_in(text, dialect) {
         Ok(Statement::Plain(expression)) => {
             FormChecker::default().check(&expression, 0);
         }
         Ok(Statement::Scan(_)) => assert!(parse_basic(text).is_err(), "an old plan would have a scan"),
+        Ok(Statement::Range(range)) if dialect == Dialect::Searches => {
+            FormChecker::default().check_typed(&range.body, 1, false);
+        }
         Ok(Statement::Range(range)) => {
             let body = &text[range.body_span.clone()];
             let reread = parse_body(body, &range.variable);
             assert_eq!(reread.as_ref(), Ok(&range.body), "a body parses differently on its own: {body:?}");
         }
         Err(error) => {
-            assert_eq!(is_expression(text), error.kind != ErrorKind::Syntax);
+            assert!(dialect != Dialect::Searches || is_expression(text) == (error.kind != ErrorKind::Syntax));
             return check_parse_error(&error, text);
         }
     }
-    if let Some(scan) = parse_scan(text).expect("the text has parsed") {
+    if let Some(scan) = parse_scan(text, dialect).expect("the text has parsed") {
         check_scan(&scan);
         if let Some(compared) = scan.compared {
             let value = format!("{}{}", &text[compared.definitions], &text[compared.value]);
@@ -72,7 +85,7 @@ fn check_scan(scan: &Scan) {
         checker.check_typed(constant, slots, true);
     }
     checker.check_header(&scan.header, scan.constants.len());
-    checker.check(&scan.body, scan.constants.len() + scan.header.variables.len());
+    checker.check(&scan.body, scan.constants.len() + bound_names(&scan.header));
     assert!(scan.box_sides.len() <= scan.header.variables.len());
     assert!(scan.box_sides.iter().all(|side| !side.is_empty()), "{:?}", scan.box_sides);
     let _ = scan.has_kernel();
@@ -134,11 +147,18 @@ impl FormChecker {
                 LogicFormula::IsPrime(term) | LogicFormula::IsSquare(term) => {
                     check_term(expression.term(term));
                 }
+                LogicFormula::IsPower(term) => {
+                    let (number, degree) = split_last_operand(expression.term(term));
+                    check_term(number);
+                    check_term(degree);
+                }
                 LogicFormula::Form(term) => {
                     assert!(matches!(expression.term(term), [PostfixStep::Form(form)] if !form.is_value()));
                 }
                 LogicFormula::Not(operand) => assert!(operand < index),
-                LogicFormula::And(left, right) | LogicFormula::Or(left, right) => {
+                LogicFormula::And(left, right)
+                | LogicFormula::Or(left, right)
+                | LogicFormula::Equivalent(left, right) => {
                     assert!(left.max(right) < index);
                 }
             }
@@ -151,7 +171,7 @@ impl FormChecker {
                 _ => {}
             }
         }
-        assert!(depth <= EXPRESSION_DEPTH_MAX, "forms nest {depth} deep");
+        assert!(depth <= EXPRESSION_DEPTH_MAX + REMAINDER_DEPTH_MAX, "forms nest {depth} deep");
         depth
     }
 
@@ -182,9 +202,16 @@ impl FormChecker {
                 .max(self.check_typed(otherwise, slots, then.is_value())),
             Form::Reduce { reducer, header, body } => self.check_header(header, slots).max(self.check_typed(
                 body,
-                slots + header.variables.len(),
+                slots + bound_names(header),
                 !reducer.has_boolean_body(),
             )),
+            Form::Remainder { dividend, divisor } => {
+                assert!(
+                    !matches!(dividend.dividend_parts()[..], [] | [DividendPart::Exact(_)]),
+                    "`%` reaches nothing"
+                );
+                self.check_typed(dividend, slots, true).max(self.check_typed(divisor, slots, true))
+            }
             Form::Iterate { start, condition, next, .. } => self
                 .check_typed(start, slots, true)
                 .max(self.check_typed(condition, slots + 1, false))
@@ -197,11 +224,28 @@ impl FormChecker {
         let inner = slots + header.variables.len();
         let mut depth = header.filter.as_ref().map_or(0, |filter| self.check_typed(filter, inner, false));
         for (slots, variable) in (slots..).zip(&header.variables) {
-            depth = depth.max(self.check_typed(&variable.first, slots, true));
-            depth = depth.max(self.check_typed(&variable.end, slots, true));
+            if let Some(guard) = &variable.guard {
+                depth = depth.max(self.check_typed(guard, slots, false));
+            }
+            for part in variable.values.parts() {
+                depth = depth.max(self.check_typed(part, slots, true));
+            }
+        }
+        assert!(header.variables[0].guard.is_none());
+        assert!(!header.variables[1..].iter().any(|variable| matches!(variable.values, Values::Open { .. })));
+        if let Some(recurrence) = &header.recurrence {
+            assert_eq!(recurrence.starts.len(), recurrence.nexts.len());
+            for (start, next) in recurrence.starts.iter().zip(&recurrence.nexts) {
+                depth = depth.max(self.check_typed(start, slots, true));
+                depth = depth.max(self.check_typed(next, slots + bound_names(header), true));
+            }
         }
         depth
     }
+}
+
+fn bound_names(header: &Header) -> usize {
+    header.variables.len() + header.recurrence.as_ref().map_or(0, |recurrence| recurrence.starts.len())
 }
 
 fn check_term(steps: &[PostfixStep]) {

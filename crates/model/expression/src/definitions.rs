@@ -10,7 +10,7 @@ use std::{
 };
 
 use crate::{
-    ErrorKind, ParseError,
+    Dialect, ErrorKind, ParseError,
     grammar::binding::definition,
     grammar::scope::{NameMeaning, NameScope, OuterNames},
     grammar::token::{expected, rest, starts_with_keyword},
@@ -24,6 +24,7 @@ const SEPARATOR: &str = ": ";
 /// The definitions of a list, in the order of their lines.
 #[derive(Debug, Clone, Default)]
 pub struct Definitions {
+    dialect: Dialect,
     lines: Vec<DefinitionLine>,
     /// The indices in `lines` that define each name, ascending.
     by_name: BTreeMap<Box<str>, Vec<usize>>,
@@ -78,6 +79,12 @@ impl OuterNames for EarlierDefinitions<'_> {
 }
 
 impl Definitions {
+    /// Returns no definitions yet, for a list in `dialect`.
+    #[must_use]
+    pub fn new(dialect: Dialect) -> Self {
+        Self { dialect, ..Self::default() }
+    }
+
     /// Returns the number of definitions that were taken.
     #[must_use]
     pub fn count(&self) -> usize {
@@ -93,7 +100,7 @@ impl Definitions {
             return Ok(false);
         }
         let earlier = EarlierDefinitions { all: self, count: self.count() };
-        let parsed = run_in(line, NameScope::within(&earlier), |input| {
+        let parsed = run_in(line, self.dialect, NameScope::within(&earlier), |input| {
             let (name, defined) = definition(input)?;
             if rest(input).starts_with(':') {
                 return Ok(None);
@@ -137,7 +144,7 @@ impl Definitions {
             return Ok(used);
         }
         let earlier = EarlierDefinitions { all: self, count };
-        let (_, state) = run_without_hints(line, NameScope::within(&earlier), statement);
+        let (_, state) = run_without_hints(line, self.dialect, NameScope::within(&earlier), statement);
         let mut pending = state.scope.used_outer;
         let mut bytes = line.len();
         while let Some(index) = pending.pop() {

@@ -5,7 +5,7 @@
 //! `isqrt`, `min` and `max`. Wherever it has a value here, exact arithmetic gives the same. Plans depend on this rule,
 //! so it must never change.
 
-use crate::{BinaryOperator, Expression, Function, PostfixStep, RangeVariable, Slot};
+use crate::{BinaryOperator, Expression, Form, Function, PostfixStep, RangeVariable, Slot};
 
 /// Why an expression has no constant value. Of several reasons, the greatest counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +39,14 @@ pub(crate) fn fold(expression: &Expression, known: &[Folded]) -> Folded {
             (PostfixStep::Binary(operator), [left, right]) => {
                 both(*left, *right, |left, right| binary(*operator, left, right))
             }
+            (PostfixStep::Form(form), []) => match &**form {
+                Form::Remainder { dividend, divisor } => {
+                    both(fold(dividend, known), fold(divisor, known), |left, right| {
+                        binary(BinaryOperator::Modulo, left, right)
+                    })
+                }
+                _ => Err(FoldFault::NotConstant),
+            },
             _ => Err(FoldFault::NotConstant),
         };
         stack.truncate(operands);
@@ -66,9 +74,10 @@ pub(crate) struct ConstantBounds {
 
 impl ConstantBounds {
     pub(crate) fn of(variable: &RangeVariable, known: &[Folded]) -> Option<Self> {
-        let first = fold(&variable.first, known).ok()?;
-        let end = fold(&variable.end, known).ok()?;
-        Some(Self { first, end, includes_end: variable.includes_end })
+        let (first, end, includes_end) = variable.values.range()?;
+        let first = fold(first, known).ok()?;
+        let end = fold(end, known).ok()?;
+        Some(Self { first, end, includes_end })
     }
 
     /// Returns `None` if the range is empty.

@@ -1,7 +1,7 @@
 //! Numbers the headers of a statement: that of a scan first, and then those of the reducers, breadth first. Outcomes
 //! depend on this order, so it must never change.
 
-use crate::{Expression, Form, Header, Scan, parts::with_inner};
+use crate::{Expression, Form, Header, Scan, parts::with_inner_by};
 
 /// A header, and the form that it belongs to.
 #[derive(Debug, Clone, Copy)]
@@ -30,8 +30,13 @@ impl Scan {
 }
 
 fn reducers(outermost: Vec<&Expression>) -> impl Iterator<Item = NamedHeader<'_>> {
-    with_inner(outermost).into_iter().flat_map(Expression::forms).filter_map(|form| match form {
-        Form::Reduce { reducer, header, body } => Some(NamedHeader { form: reducer.name(), header, body }),
-        _ => None,
-    })
+    with_inner_by(outermost, Expression::written_forms)
+        .into_iter()
+        .flat_map(Expression::written_forms)
+        .filter_map(|form| match form {
+            Form::Reduce { reducer, header, body } => {
+                Some(NamedHeader { form: reducer.name(), header, body })
+            }
+            _ => None,
+        })
 }

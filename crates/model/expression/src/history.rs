@@ -23,7 +23,10 @@ impl Expression {
                     is_supported(self.term(*left)) && is_supported(self.term(*right))
                 }
                 LogicFormula::IsPrime(term) => is_supported(self.term(*term)),
-                LogicFormula::IsSquare(_) | LogicFormula::Form(_) => false,
+                LogicFormula::IsSquare(_)
+                | LogicFormula::IsPower(_)
+                | LogicFormula::Equivalent(..)
+                | LogicFormula::Form(_) => false,
                 LogicFormula::Not(_) | LogicFormula::And(..) | LogicFormula::Or(..) => true,
             })
     }

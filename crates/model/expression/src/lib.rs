@@ -3,8 +3,12 @@
 //! ```text
 //! statement  = { definition ":" } ( ("for" | "find") header ":" expression | expression )
 //! definition = "let" name [ "(" name { "," name } ")" ] "=" expression
-//! header     = range { "," range }
-//! range      = name "in" expression (".." | "..=") expression [ "if" expression ]
+//! header     = range { "," range } [ "with" names "=" tuple "then" tuple ]
+//! range      = name "in" values [ "if" expression ]
+//! values     = expression (".." | "..=") expression | expression ".." | "[" expression { "," expression } "]"
+//!            | ("divisors" | "prime_factors" | "digits") "(" expression [ "," expression ] ")"
+//! names      = name | "(" name { "," name } ")"
+//! tuple      = expression | "(" expression "," expression { "," expression } ")"
 //! expression, from the loosest to the tightest:
 //!              or    and    not    == != < <= > >=    + -    * / // %    unary -    ^    !
 //! operand    = number | constant | variable | "(" expression ")" | definition ":" expression
@@ -14,7 +18,8 @@
 //! number     = 12 | 1_000_000 | 1.5 | 2.5e-9 | 0xFF | 0b11     decimals are exact rationals: 0.1 is one tenth
 //! ```
 //!
-//! [`NamedConstant`], [`Function`] and [`Reducer`] list the names. `is_prime` and `is_square` are true or false.
+//! [`NamedConstant`], [`Function`] and [`Reducer`] list the names. `is_prime`, `is_square` and `is_power` are true or
+//! false, and `==` and `!=` also compare two truths. [`Dialect`] says what earlier versions of answers lack.
 //!
 //! `^` is right-associative and binds tighter than a preceding minus: `-2^2` is `-4`, `2^-1` is one half,
 //! `2^3^2` is `2^9`. `//` rounds down and `%` has the sign of its right operand. `log(x)` is to base 10.
@@ -31,6 +36,8 @@
 #![forbid(unsafe_code)]
 
 mod definitions;
+mod dialect;
+mod dividend;
 mod error;
 mod folding;
 mod grammar;
@@ -49,6 +56,8 @@ pub mod typed;
 
 pub use self::{
     definitions::{CompletedLine, Definitions, is_definition},
+    dialect::Dialect,
+    dividend::DividendPart,
     error::{ErrorCause, ErrorKind, ParseError},
     headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
@@ -56,31 +65,48 @@ pub use self::{
     statement::{RangeStatement, Statement},
     syntax::{
         BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, LogicFormula,
-        NamedConstant, Number, PostfixStep, RangeVariable, Reducer, Slot, Term,
+        NamedConstant, Number, PostfixStep, RangeVariable, Recurrence, Reducer, Slot, Term, Values,
+        split_last_operand,
     },
 };
 use self::{
     grammar::{check_variable, complete_expression, scope::NameScope},
-    running::{run_basic, run_in, run_without_hints, to_parse_result},
+    running::{run_in, run_without_hints, to_parse_result},
     scan::PlainStatement,
     statement::{StatementParts, statement},
 };
 use crate::limits::EXPRESSION_BYTES_MAX;
 
-/// Parses a statement.
+/// Parses a statement in the newest dialect.
 ///
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`.
 pub fn parse(text: &str) -> Result<Statement, ParseError> {
-    run_in(text, NameScope::default(), statement).map(StatementParts::joined)
+    parse_in(text, Dialect::default())
+}
+
+/// Parses a statement in `dialect`.
+///
+/// # Errors
+/// Returns a [`ParseError`] for the first error in `text`.
+pub fn parse_in(text: &str, dialect: Dialect) -> Result<Statement, ParseError> {
+    run_in(text, dialect, NameScope::default(), statement).map(StatementParts::joined)
+}
+
+/// Returns whether `text` parses in [`Dialect::Searches`], and in no earlier dialect.
+#[must_use]
+pub fn needs_searches(text: &str) -> bool {
+    let parses = |dialect| run_without_hints(text, dialect, NameScope::default(), statement).0.is_ok();
+    text.len() <= EXPRESSION_BYTES_MAX && !parses(Dialect::Forms) && parses(Dialect::Searches)
 }
 
 /// Parses a statement, and returns it as a scan if a cluster shares it.
 ///
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`.
-pub fn parse_scan(text: &str) -> Result<Option<Scan>, ParseError> {
-    let StatementParts { constants, rest_start, rest } = run_in(text, NameScope::default(), statement)?;
+pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseError> {
+    let StatementParts { constants, rest_start, rest } =
+        run_in(text, dialect, NameScope::default(), statement)?;
     Ok(match rest {
         Statement::Range(range) => {
             Some(Scan::of_range(&range.variable, range.first..=range.last, range.body))
@@ -100,7 +126,7 @@ pub fn parse_scan(text: &str) -> Result<Option<Scan>, ParseError> {
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`.
 pub fn parse_basic(text: &str) -> Result<Statement, ParseError> {
-    run_basic(text, NameScope::default(), statement).map(StatementParts::joined)
+    parse_in(text, Dialect::Basic)
 }
 
 /// Returns whether [`parse`] would report no syntax error. Several times faster than [`parse`], because it
@@ -109,7 +135,7 @@ pub fn parse_basic(text: &str) -> Result<Statement, ParseError> {
 pub fn is_expression(text: &str) -> bool {
     let skips_grammar = text.len() > EXPRESSION_BYTES_MAX || is_integer_expression(text);
     skips_grammar
-        || !run_without_hints(text, NameScope::default(), statement)
+        || !run_without_hints(text, Dialect::default(), NameScope::default(), statement)
             .0
             .is_err_and(|error| error.kind == ErrorKind::Syntax)
 }
@@ -119,7 +145,7 @@ pub fn is_expression(text: &str) -> bool {
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`, or if `variable` is not a valid variable name.
 pub fn parse_body(text: &str, variable: &str) -> Result<Expression, ParseError> {
-    run_basic(text, scope_of(variable)?, |input| {
+    run_in(text, Dialect::Basic, scope_of(variable)?, |input| {
         complete_expression(input)?.boolean()?;
         Ok(input.state.take_expression())
     })
@@ -131,7 +157,7 @@ pub fn parse_body(text: &str, variable: &str) -> Result<Expression, ParseError> 
 /// Returns a [`ParseError`] for the first error in `text`, if `text` is boolean, or if `variable` is not a
 /// valid variable name.
 pub fn parse_value(text: &str, variable: &str) -> Result<Expression, ParseError> {
-    let expression = run_basic(text, scope_of(variable)?, |input| {
+    let expression = run_in(text, Dialect::Basic, scope_of(variable)?, |input| {
         complete_expression(input)?;
         Ok(input.state.take_expression())
     })?;

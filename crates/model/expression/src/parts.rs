@@ -8,11 +8,19 @@ use std::{collections::BTreeSet, sync::Arc};
 use crate::{Expression, Form, Header, LogicFormula, PostfixStep};
 
 /// Appends all expressions within these, breadth first. The body of a function comes once, however often it is called.
-pub(crate) fn with_inner(mut found: Vec<&Expression>) -> Vec<&Expression> {
+pub(crate) fn with_inner(found: Vec<&Expression>) -> Vec<&Expression> {
+    with_inner_by(found, |expression| expression.forms().collect())
+}
+
+/// Like [`with_inner`], for the forms of each expression that `forms` returns.
+pub(crate) fn with_inner_by(
+    mut found: Vec<&Expression>,
+    forms: fn(&Expression) -> Vec<&Form>,
+) -> Vec<&Expression> {
     let mut called = BTreeSet::new();
     let mut next = 0;
     while let Some(&expression) = found.get(next) {
-        for form in expression.forms() {
+        for form in forms(expression) {
             match form {
                 Form::Apply { arguments, body, .. } if !called.insert(Arc::as_ptr(body)) => {
                     found.extend(arguments);
@@ -26,21 +34,27 @@ pub(crate) fn with_inner(mut found: Vec<&Expression>) -> Vec<&Expression> {
 }
 
 impl Header {
-    /// Returns the bounds and the filter.
-    pub(crate) fn parts(&self) -> impl Iterator<Item = &Expression> {
-        self.variables.iter().flat_map(|variable| [&variable.first, &variable.end]).chain(&self.filter)
+    /// Returns the expressions directly within the header, in the order of the text.
+    pub fn parts(&self) -> impl Iterator<Item = &Expression> {
+        let ranges =
+            self.variables.iter().flat_map(|variable| variable.guard.iter().chain(variable.values.parts()));
+        let recurrence =
+            self.recurrence.iter().flat_map(|recurrence| recurrence.starts.iter().chain(&recurrence.nexts));
+        ranges.chain(&self.filter).chain(recurrence)
     }
 }
 
 impl Form {
     /// Returns the expressions directly within the form, which include the body of a called function.
-    pub(crate) fn parts(&self) -> Vec<&Expression> {
+    #[must_use]
+    pub fn parts(&self) -> Vec<&Expression> {
         match self {
             Self::Let { value, body } => vec![value, body],
             Self::Apply { arguments, body, .. } => arguments.iter().chain([&**body]).collect(),
             Self::If { condition, then, otherwise } => vec![condition, then, otherwise],
             Self::Reduce { header, body, .. } => header.parts().chain([body]).collect(),
             Self::Iterate { start, condition, next, .. } => vec![start, condition, next],
+            Self::Remainder { dividend, divisor } => vec![dividend, divisor],
         }
     }
 }
@@ -51,6 +65,20 @@ impl Expression {
             PostfixStep::Form(form) => Some(&**form),
             _ => None,
         })
+    }
+
+    /// Returns the forms that the text shows. Those within a remainder stand in its place.
+    pub(crate) fn written_forms(&self) -> Vec<&Form> {
+        let mut forms = Vec::new();
+        for form in self.forms() {
+            match form {
+                Form::Remainder { .. } => {
+                    forms.extend(form.parts().into_iter().flat_map(Self::written_forms))
+                }
+                _ => forms.push(form),
+            }
+        }
+        forms
     }
 
     /// Returns this expression, `others` and all expressions within them, with a function's body once for each call.

@@ -7,7 +7,7 @@ use winnow::{
 };
 
 use crate::{
-    ErrorKind, ParseError,
+    Dialect, ErrorKind, ParseError,
     grammar::ExpressionBuilder,
     grammar::scope::NameScope,
     grammar::token::{Parsed, ParserFailure, ParserInput, shortened, skip_space},
@@ -15,25 +15,16 @@ use crate::{
     limits::EXPRESSION_BYTES_MAX,
 };
 
+/// In the basic dialect, the first construct that it lacks is a syntax error.
 pub(crate) fn run_in<'t, T>(
     text: &'t str,
+    dialect: Dialect,
     scope: NameScope<'t>,
     parser: impl FnOnce(&mut ParserInput<'t>) -> Parsed<T>,
 ) -> Result<T, ParseError> {
     check_length(text)?;
-    let (outcome, state) = run_without_hints(text, scope, parser);
-    outcome.map_err(|error| hints::add_hint(text, &state.scope.names(), error))
-}
-
-/// Like [`run_in`], but the first construct that the basic grammar lacks is a syntax error.
-pub(crate) fn run_basic<'t, T>(
-    text: &'t str,
-    scope: NameScope<'t>,
-    parser: impl FnOnce(&mut ParserInput<'t>) -> Parsed<T>,
-) -> Result<T, ParseError> {
-    check_length(text)?;
-    let (outcome, state) = run_without_hints(text, scope, parser);
-    if let Some(span) = state.extension {
+    let (outcome, state) = run_without_hints(text, dialect, scope, parser);
+    if let Some(span) = state.extension.filter(|_| dialect == Dialect::Basic) {
         let message = format!("`{}` is not available here", shortened(&text[span.clone()]));
         return Err(ParseError::new(ErrorKind::Syntax, span, message));
     }
@@ -43,10 +34,12 @@ pub(crate) fn run_basic<'t, T>(
 /// Runs `parser` on `text`. Also returns the state in which the parser stopped.
 pub(crate) fn run_without_hints<'t, T>(
     text: &'t str,
+    dialect: Dialect,
     scope: NameScope<'t>,
     parser: impl FnOnce(&mut ParserInput<'t>) -> Parsed<T>,
 ) -> (Result<T, ParseError>, ExpressionBuilder<'t>) {
-    let mut input = Stateful { input: LocatingSlice::new(text), state: ExpressionBuilder::new(scope) };
+    let mut input =
+        Stateful { input: LocatingSlice::new(text), state: ExpressionBuilder::new(dialect, scope) };
     skip_space(&mut input);
     let parsed = parser(&mut input);
     (to_parse_result(parsed, input.current_token_start()), input.state)

@@ -5,7 +5,7 @@ use std::ops::Range;
 use winnow::stream::Location;
 
 use crate::{
-    BinaryOperator, ErrorKind, Expression, Form, LogicFormula, PostfixStep, Term,
+    BinaryOperator, ErrorKind, Expression, Form, LogicFormula, PostfixStep, Term, Values,
     folding::{ConstantBounds, FoldFault, Folded, fold, fold_constants},
     grammar::binding::binding,
     grammar::complete_expression,
@@ -19,7 +19,7 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Statement {
     Plain(Expression),
-    /// A `for` in the [basic grammar](crate::parse_basic).
+    /// A `for` whose text the [basic grammar](crate::parse_basic) accepts.
     Range(RangeStatement),
     /// Any other `for`, or a `find`.
     Scan(Box<Scan>),
@@ -95,7 +95,7 @@ pub(crate) fn statement(input: &mut ParserInput<'_>) -> Parsed<StatementParts> {
 
 /// Parses what follows `for` or `find`.
 fn search(input: &mut ParserInput<'_>, goal: Goal, constants: Vec<Expression>) -> Parsed<Statement> {
-    let located = header(input)?;
+    let located = header(input, true)?;
     let known = fold_constants(&constants);
     check_bounds(input, &located, &known)?;
     // The operand's own span would omit a leading `not`, sign or parenthesis, which is part of the body.
@@ -117,7 +117,10 @@ fn search(input: &mut ParserInput<'_>, goal: Goal, constants: Vec<Expression>) -
 /// Fails if a constant bound is too large, or if a constant range is empty.
 fn check_bounds(input: &mut ParserInput<'_>, located: &LocatedHeader, known: &[Folded]) -> Parsed<()> {
     for (variable, spans) in located.header.variables.iter().zip(&located.spans) {
-        for (bound, span) in [(&variable.first, &spans.first), (&variable.end, &spans.end)] {
+        if !matches!(variable.values, Values::Range { .. } | Values::Open { .. }) {
+            continue;
+        }
+        for (bound, span) in variable.values.parts().into_iter().zip([&spans.first, &spans.end]) {
             let value = fold(bound, known);
             if value == Err(FoldFault::Overflow) {
                 let message = "the bound of a range must lie between -2^127 and 2^127 - 1, and so must every step \

@@ -15,6 +15,10 @@ pub struct Expression {
 }
 
 impl Expression {
+    pub(crate) fn of_integer(value: u64) -> Self {
+        Self { steps: vec![PostfixStep::Integer(value)], formulas: Vec::new() }
+    }
+
     /// Returns the arithmetic steps in postfix order.
     #[must_use]
     pub fn steps(&self) -> &[PostfixStep] {
@@ -78,6 +82,17 @@ impl PostfixStep {
     }
 }
 
+/// Splits `steps` before the term that they end with.
+#[must_use]
+pub fn split_last_operand(steps: &[PostfixStep]) -> (&[PostfixStep], &[PostfixStep]) {
+    let mut missing = 1;
+    let first = steps.iter().rposition(|step| {
+        missing = missing + step.operands() - 1;
+        missing == 0
+    });
+    steps.split_at(first.unwrap_or(0))
+}
+
 /// Identifies a variable by the number of variables that were in scope where it was bound. An evaluator keeps their
 /// values on a stack, and the slot is the index there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,7 +106,8 @@ pub enum Form {
     /// A call of a function that the user has defined. The arguments are numbers, evaluated from the left. `body` sees
     /// the first `captured` variables of the caller, and then the arguments.
     ///
-    /// A filter that stands before a later variable is such a call, without arguments.
+    /// In [`Dialect::Forms`](crate::Dialect::Forms), a filter that stands before a later variable is such a call,
+    /// without arguments.
     Apply { captured: u32, arguments: Vec<Expression>, body: Arc<Expression> },
     /// `if(condition, then, otherwise)`. Both branches are numbers, or both are boolean.
     If { condition: Expression, then: Expression, otherwise: Expression },
@@ -99,6 +115,9 @@ pub enum Form {
     Reduce { reducer: Reducer, header: Header, body: Expression },
     /// `iterate(x = start, condition, next)` and `steps(…)`. `condition` and `next` see x in the next slot.
     Iterate { result: IterationResult, start: Expression, condition: Expression, next: Expression },
+    /// `dividend % divisor`, where `%` reaches a power, a `fib` or a `!` ([`Expression::dividend_parts`]). It means just
+    /// what `%` means, but the dividend need not fit the limits.
+    Remainder { dividend: Expression, divisor: Expression },
 }
 
 impl Form {
@@ -109,7 +128,7 @@ impl Form {
             Self::Let { body, .. } | Self::If { then: body, .. } => body.is_value(),
             Self::Apply { body, .. } => body.is_value(),
             Self::Reduce { reducer, .. } => !matches!(reducer, Reducer::Exists | Reducer::All),
-            Self::Iterate { .. } => true,
+            Self::Iterate { .. } | Self::Remainder { .. } => true,
         }
     }
 }
@@ -131,6 +150,9 @@ impl fmt::Debug for Form {
             Self::Iterate { result, start, condition, next } => {
                 f.debug_tuple("Iterate").field(result).field(start).field(condition).field(next).finish()
             }
+            Self::Remainder { dividend, divisor } => {
+                f.debug_tuple("Remainder").field(dividend).field(divisor).finish()
+            }
         }
     }
 }
@@ -140,17 +162,76 @@ impl fmt::Debug for Form {
 pub struct Header {
     /// Never empty. The last variable runs fastest.
     pub variables: Vec<RangeVariable>,
-    /// Boolean. It sees all variables.
+    /// Boolean. It sees all of `variables`, and none of the recurrence.
     pub filter: Option<Expression>,
+    pub recurrence: Option<Recurrence>,
 }
 
-/// `name in first..=end` or `name in first..end`. The bounds see the earlier variables of the header.
+impl Header {
+    /// Returns whether the header has only closed ranges, no guard and no recurrence.
+    #[must_use]
+    pub fn is_plain(&self) -> bool {
+        let is_plain =
+            |variable: &RangeVariable| variable.guard.is_none() && variable.values.range().is_some();
+        self.recurrence.is_none() && self.variables.iter().all(is_plain)
+    }
+}
+
+/// `with (a, b) = (starts) then (nexts)`. Its variables take the slots after those of the header. At each point that
+/// passes the filter they all change at once, and then the body is evaluated.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Recurrence {
+    /// Never empty. They see no variable of the header.
+    pub starts: Vec<Expression>,
+    /// One for each start. They see the variables of the header and of the recurrence.
+    pub nexts: Vec<Expression>,
+}
+
+/// `name in values`. The values see the earlier variables of the header.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RangeVariable {
     pub name: String,
-    pub first: Expression,
-    pub end: Expression,
-    pub includes_end: bool,
+    pub values: Values,
+    /// The filter that stands directly before this variable, and sees the earlier ones. Where it is false, `values` is
+    /// not evaluated. Only [`Dialect::Searches`](crate::Dialect::Searches) has guards.
+    pub guard: Option<Expression>,
+}
+
+/// The values that a variable takes, in order.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Values {
+    /// `first..=end` or `first..end`.
+    Range { first: Expression, end: Expression, includes_end: bool },
+    /// `first..`. Only the first variable of a form that may stop early has no end.
+    Open { first: Expression },
+    /// `divisors(n)`, ascending.
+    Divisors(Expression),
+    /// `prime_factors(n)`, ascending and each once.
+    PrimeFactors(Expression),
+    /// `digits(number, base)`, the most significant first. `digits(n)` becomes `digits(n, 10)`.
+    Digits { number: Expression, base: Expression },
+    /// `[a, b, c]`. Never empty.
+    List(Vec<Expression>),
+}
+
+impl Values {
+    /// Returns the bounds of a closed range, and whether it includes its end.
+    #[must_use]
+    pub fn range(&self) -> Option<(&Expression, &Expression, bool)> {
+        let Self::Range { first, end, includes_end } = self else { return None };
+        Some((first, end, *includes_end))
+    }
+
+    /// Returns the expressions from which the values follow, in the order of the text.
+    #[must_use]
+    pub fn parts(&self) -> Vec<&Expression> {
+        match self {
+            Self::Range { first, end, .. } => vec![first, end],
+            Self::Open { first: part } | Self::Divisors(part) | Self::PrimeFactors(part) => vec![part],
+            Self::Digits { number, base } => vec![number, base],
+            Self::List(items) => items.iter().collect(),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -162,11 +243,26 @@ pub enum Reducer {
     Max,
     Exists,
     All,
+    /// The value of the first variable, at the first point at which the body is true.
+    First,
+    /// The body at the last point.
+    Last,
+    CountDistinct,
 }
 
 impl Reducer {
-    pub const ALL: [Self; 7] =
-        [Self::Sum, Self::Product, Self::Count, Self::Min, Self::Max, Self::Exists, Self::All];
+    pub const ALL: [Self; 10] = [
+        Self::Sum,
+        Self::Product,
+        Self::Count,
+        Self::Min,
+        Self::Max,
+        Self::Exists,
+        Self::All,
+        Self::First,
+        Self::Last,
+        Self::CountDistinct,
+    ];
 
     /// Returns the name used in expressions.
     #[must_use]
@@ -179,12 +275,21 @@ impl Reducer {
             Self::Max => "max",
             Self::Exists => "exists",
             Self::All => "all",
+            Self::First => "first",
+            Self::Last => "last",
+            Self::CountDistinct => "count_distinct",
         }
     }
 
     #[must_use]
     pub fn has_boolean_body(self) -> bool {
-        matches!(self, Self::Count | Self::Exists | Self::All)
+        self == Self::Count || self.stops_early()
+    }
+
+    /// Returns whether a single point can decide the reducer.
+    #[must_use]
+    pub fn stops_early(self) -> bool {
+        matches!(self, Self::Exists | Self::All | Self::First)
     }
 }
 
@@ -361,10 +466,35 @@ pub enum Function {
     Li,
     /// `agm(a, b)`: the arithmetic-geometric mean.
     Agm,
+    /// `prime(n)`: the n-th prime. The first is 2.
+    Prime,
+    /// The largest prime below the argument.
+    PreviousPrime,
+    /// The number of distinct prime factors.
+    Omega,
+    /// The number of prime factors, each as often as it divides.
+    BigOmega,
+    /// `valuation(x, p)`: how often p divides the numerator of x, less how often it divides the denominator.
+    Valuation,
+    /// It has the sign of the fraction.
+    Numerator,
+    Denominator,
+    /// `multiplicative_order(a, m)`: the least positive k for which a^k is 1 modulo m.
+    MultiplicativeOrder,
+    /// `kronecker(a, n)`, for all integers.
+    Kronecker,
+    /// The number of partitions.
+    Partitions,
+    /// `iroot(n, k)`: the k-th root, rounded down.
+    Iroot,
+    /// `ilog(n, base)`: the logarithm, rounded down.
+    Ilog,
+    /// `digit_sum(n, base)`.
+    DigitSumBase,
 }
 
 impl Function {
-    pub const ALL: [Self; 46] = [
+    pub const ALL: [Self; 59] = [
         Self::Sqrt,
         Self::Root,
         Self::Exp,
@@ -411,6 +541,19 @@ impl Function {
         Self::Digamma,
         Self::Li,
         Self::Agm,
+        Self::Prime,
+        Self::PreviousPrime,
+        Self::Omega,
+        Self::BigOmega,
+        Self::Valuation,
+        Self::Numerator,
+        Self::Denominator,
+        Self::MultiplicativeOrder,
+        Self::Kronecker,
+        Self::Partitions,
+        Self::Iroot,
+        Self::Ilog,
+        Self::DigitSumBase,
     ];
 
     #[must_use]
@@ -429,7 +572,13 @@ impl Function {
             | Self::BitAnd
             | Self::BitOr
             | Self::BitXor
-            | Self::Agm => 2,
+            | Self::Agm
+            | Self::Valuation
+            | Self::MultiplicativeOrder
+            | Self::Kronecker
+            | Self::Iroot
+            | Self::Ilog
+            | Self::DigitSumBase => 2,
             _ => 1,
         }
     }
@@ -470,7 +619,7 @@ impl Function {
             Self::PrimePi => "prime_pi",
             Self::Isqrt => "isqrt",
             Self::Jacobi => "jacobi",
-            Self::DigitSum => "digit_sum",
+            Self::DigitSum | Self::DigitSumBase => "digit_sum",
             Self::Bernoulli => "bernoulli",
             Self::Round => "round",
             Self::Min => "min",
@@ -483,6 +632,18 @@ impl Function {
             Self::Digamma => "digamma",
             Self::Li => "li",
             Self::Agm => "agm",
+            Self::Prime => "prime",
+            Self::PreviousPrime => "previous_prime",
+            Self::Omega => "omega",
+            Self::BigOmega => "big_omega",
+            Self::Valuation => "valuation",
+            Self::Numerator => "numerator",
+            Self::Denominator => "denominator",
+            Self::MultiplicativeOrder => "multiplicative_order",
+            Self::Kronecker => "kronecker",
+            Self::Partitions => "partitions",
+            Self::Iroot => "iroot",
+            Self::Ilog => "ilog",
         }
     }
 }
@@ -497,6 +658,8 @@ pub enum LogicFormula {
     },
     IsPrime(Term),
     IsSquare(Term),
+    /// `is_power(n, k)`. Its steps leave two values, which [`split_last_operand`] tells apart.
+    IsPower(Term),
     /// A term of one [`PostfixStep::Form`] whose value is boolean.
     Form(Term),
     Not(u32),
@@ -504,6 +667,8 @@ pub enum LogicFormula {
     And(u32, u32),
     /// Short-circuits: the right operand is skipped if the left one is true.
     Or(u32, u32),
+    /// `==` of two truths, which are both evaluated. `!=` is its negation.
+    Equivalent(u32, u32),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

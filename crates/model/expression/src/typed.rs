@@ -140,10 +140,11 @@ fn ambiguous_columns(text: &str) -> Option<(Range<usize>, String)> {
 /// Returns whether an operator or a keyword at the gap joins the two sides. Then they are one line, even if it does not
 /// parse alone, because it is a definition or uses one.
 fn is_joined(left: &str, right: &str) -> bool {
-    const JOINING_WORDS: [&str; 4] = ["and", "or", "if", "in"];
+    const JOINING_WORDS: [&str; 6] = ["and", "or", "if", "in", "with", "then"];
     let last_word = &left[left.trim_end_matches(is_word).len()..];
-    left.ends_with(['+', '-', '*', '/', '%', '^', '<', '>', '=', ',', '('])
-        || (left.ends_with(':') && (left.contains("..") || starts_with_keyword(left, "let")))
+    left.ends_with(['+', '-', '*', '/', '%', '^', '<', '>', '=', ',', '(', '['])
+        || (left.ends_with(':')
+            && (left.contains("..") || left.contains(" in ") || starts_with_keyword(left, "let")))
         || JOINING_WORDS.iter().any(|word| *word == last_word || starts_with_keyword(right, word))
 }
 

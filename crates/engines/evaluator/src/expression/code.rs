@@ -93,6 +93,7 @@ pub(super) enum EvalOp {
         turn: CodeAddress,
     },
     EndIteration,
+    Unsupported,
 }
 
 /// A variable of a reducer's header.
@@ -264,6 +265,9 @@ impl<'e> CodeBuilder<'e> {
                         self.side(expression.term(term), scope);
                         self.emit(EvalOp::IsSquare);
                     }
+                    LogicFormula::IsPower(_) | LogicFormula::Equivalent(..) => {
+                        self.emit(EvalOp::Unsupported);
+                    }
                     LogicFormula::Form(term) => self.steps(expression.term(term), scope),
                     LogicFormula::Not(operand) => {
                         pending.extend([PendingFormula::Not, PendingFormula::Begin(operand)]);
@@ -346,6 +350,11 @@ impl<'e> CodeBuilder<'e> {
                 self.close_jump(jump);
             }
             Form::Reduce { reducer, header, body } => self.reduction(*reducer, header, body, scope.in_loop()),
+            Form::Remainder { dividend, divisor } => {
+                self.expression(dividend, scope);
+                self.expression(divisor, scope);
+                self.emit(EvalOp::Binary(BinaryOperator::Modulo));
+            }
             Form::Iterate { result, start, condition, next } => {
                 let scope = scope.in_loop();
                 let slot = scope.next_slot();
@@ -392,6 +401,12 @@ impl<'e> CodeBuilder<'e> {
         body: &'e Expression,
         mut scope: CodeScope,
     ) {
+        if header.recurrence.is_some()
+            || matches!(reducer, Reducer::First | Reducer::Last | Reducer::CountDistinct)
+        {
+            self.emit(EvalOp::Unsupported);
+        }
+        let mut filters = Vec::new();
         let events = HeaderCoverage::of(header, self.headers);
         self.emit(EvalOp::BeginReducer(reducer, events.reached));
         let is_box =
@@ -399,11 +414,16 @@ impl<'e> CodeBuilder<'e> {
         let mut outermost = None;
         let mut innermost = OPEN;
         for (index, variable) in header.variables.iter().enumerate() {
-            self.expression(&variable.first, scope);
-            self.expression(&variable.end, scope);
+            let Some((first, end, includes_end)) = variable.values.range() else {
+                self.emit(EvalOp::Unsupported);
+                return;
+            };
+            filters.extend(variable.guard.iter().map(|guard| (guard, scope)));
+            self.expression(first, scope);
+            self.expression(end, scope);
             self.emit(EvalOp::BeginRange(RangeShape {
                 slot: scope.next_slot(),
-                includes_end: variable.includes_end,
+                includes_end,
                 is_last: index + 1 == header.variables.len(),
                 is_box,
             }));
@@ -411,8 +431,15 @@ impl<'e> CodeBuilder<'e> {
             outermost.get_or_insert(innermost);
             scope = scope.with_variable();
         }
-        if let Some(filter) = &header.filter {
-            self.expression(filter, scope);
+        filters.extend(header.filter.iter().map(|filter| (filter, scope)));
+        if let Some(((filter, scope), later)) = filters.split_first() {
+            self.expression(filter, *scope);
+            for (filter, scope) in later {
+                let skip = self.emit(EvalOp::SkipIfFalse(OPEN));
+                self.expression(filter, *scope);
+                self.emit(EvalOp::And);
+                self.close_jump(skip);
+            }
             self.emit(EvalOp::Filter(innermost));
         }
         self.expression(body, scope);
@@ -426,7 +453,7 @@ impl<'e> CodeBuilder<'e> {
 
 /// Returns whether the bounds of `variable` surely use no slot from `first` on.
 fn is_independent(variable: &RangeVariable, first: Slot) -> bool {
-    variable.first.steps().iter().chain(variable.end.steps()).all(|step| match step {
+    variable.values.parts().into_iter().flat_map(Expression::steps).all(|step| match step {
         PostfixStep::Variable(slot) => *slot < first,
         PostfixStep::Form(_) => false,
         _ => true,

@@ -235,6 +235,7 @@ impl<'a> Evaluator<'a> {
                 self.rebind(*slot)?;
                 return Ok(*turn);
             }
+            EvalOp::Unsupported => return Err(malformed()),
             EvalOp::EndIteration => {
                 let ended = self.loops.end_iteration(&mut self.variables)?;
                 self.end_loop(ended)?;

@@ -10,7 +10,7 @@
 //!
 //! | in the versions 1 to 3 | function |
 //! |---|---|
-//! | the grammar has no forms, and fewer functions | [`parser`] |
+//! | the grammar has no forms, and fewer functions | [`Version::dialect`] |
 //! | small integers and literals cost what their sizes say | [`has_flat_costs`] |
 //! | an arithmetic step has a smaller base cost, and logic is free | [`step_units`], [`logic_units`] |
 //! | the budgets are constant, and a refusal gives no advice | [`takes_work_factor`] |
@@ -23,7 +23,7 @@
 //! | a side whose leading digits no precision shows is refused | [`refuses_open_digits`] |
 //! | an answer has no notes | [`recorded_coverage`] |
 
-use expression::{ParseError, Statement, parse_basic};
+use expression::ParseError;
 use job::{
     answers::Version,
     expressions::{Coverage, Message, Refusal, RefusalKind, Words},
@@ -88,13 +88,6 @@ pub(crate) fn canonical_refusal(version: Version, refusal: Refusal) -> Refusal {
 /// Returns the refusal of `version` for a text that does not parse.
 pub(crate) fn parse_refusal(version: Version, error: &ParseError) -> Refusal {
     Refusal::from_parse_error(error, version.is_first())
-}
-
-type StatementParser = fn(&str) -> Result<Statement, ParseError>;
-
-/// Returns the parser of `version`, unless that is the current one.
-pub(super) fn parser(version: Version) -> Option<StatementParser> {
-    (!version.has_scans()).then_some(parse_basic)
 }
 
 /// Returns whether `version` has the costs of [`crate::words`], and the shortcuts that go with them.

@@ -87,7 +87,7 @@ impl OpenLoops {
             Reducer::Product => terms(Combination::Product),
             Reducer::Min => terms(Combination::Min),
             Reducer::Max => terms(Combination::Max),
-            Reducer::Count => Reduced::Count(0),
+            Reducer::Count | Reducer::First | Reducer::Last | Reducer::CountDistinct => Reduced::Count(0),
             Reducer::Exists => Reduced::Exists(Truth::False(None)),
             Reducer::All => Reduced::All(Truth::True),
         };

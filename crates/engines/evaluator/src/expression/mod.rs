@@ -93,7 +93,7 @@ mod wide;
 mod work;
 
 use arithmetic::control::{Cancelled, Control};
-use expression::{Expression, Statement, parse};
+use expression::{Expression, Statement, parse_in};
 use job::expressions::{Answer, RefusalKind, Words};
 use wire::limits::WORK_UNITS_MAX;
 
@@ -133,7 +133,7 @@ pub fn answer(text: &str, rules: AnswerRules, control: &Control) -> Result<Answe
 /// # Errors
 /// If the computation is cancelled.
 pub fn answer_generally(text: &str, rules: AnswerRules, control: &Control) -> Result<Answer, Cancelled> {
-    let outcome = match history::parser(rules.answers).unwrap_or(parse)(text) {
+    let outcome = match parse_in(text, rules.answers.dialect()) {
         Ok(Statement::Plain(expression)) => match answer_plain(&expression, rules, control) {
             Err(EvalStop::Refused(first)) => {
                 residue::retry_modulo_primes(text, &expression, *first, rules, control)

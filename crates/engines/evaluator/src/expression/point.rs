@@ -34,7 +34,7 @@ pub(crate) struct PointEvaluator<'s> {
     code: EvalCode,
     constants: Vec<StackValue>,
     bounds: Vec<BoundAddresses>,
-    filter: Option<CodeAddress>,
+    filters: Vec<CodeAddress>,
     body: CodeAddress,
     /// The events of the scan's own header.
     events: HeaderCoverage,
@@ -46,6 +46,7 @@ pub(crate) struct PointEvaluator<'s> {
 struct BoundAddresses {
     first: CodeAddress,
     end: CodeAddress,
+    includes_end: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,12 +82,16 @@ impl<'s> PointEvaluator<'s> {
         let starts: Vec<CodeAddress> =
             scan.constants.iter().enumerate().map(|(seen, constant)| builder.add(constant, seen)).collect();
         let mut bounds = Vec::new();
+        let mut filters = Vec::new();
         for (seen, variable) in (starts.len()..).zip(&scan.header.variables) {
-            let first = builder.add(&variable.first, seen);
-            bounds.push(BoundAddresses { first, end: builder.add(&variable.end, seen) });
+            let (first, end, includes_end) =
+                variable.values.range().filter(|_| scan.header.recurrence.is_none()).ok_or_else(malformed)?;
+            filters.extend(variable.guard.as_ref().map(|guard| builder.add(guard, seen)));
+            let first = builder.add(first, seen);
+            bounds.push(BoundAddresses { first, end: builder.add(end, seen), includes_end });
         }
         let seen = starts.len() + bounds.len();
-        let filter = scan.header.filter.as_ref().map(|filter| builder.add(filter, seen));
+        filters.extend(scan.header.filter.as_ref().map(|filter| builder.add(filter, seen)));
         let body = builder.add(&scan.body, seen);
         let code = builder.finish();
 
@@ -104,7 +109,7 @@ impl<'s> PointEvaluator<'s> {
             code,
             constants,
             bounds,
-            filter,
+            filters,
             body,
             events,
             initial_coverage,
@@ -130,7 +135,7 @@ impl<'s> PointEvaluator<'s> {
         let first = evaluator.value(addresses.first)?;
         let end = evaluator.value(addresses.end)?;
         let first = bound(&first)?;
-        let last = bound(&end)? - u32::from(!variable.includes_end);
+        let last = bound(&end)? - u32::from(!addresses.includes_end);
         if last < first {
             return Ok(RangeInclusive::new(1, 0));
         }
@@ -176,9 +181,12 @@ impl<'s> PointEvaluator<'s> {
     }
 
     fn value(&self, evaluator: &mut Evaluator<'_>) -> Result<PointValue, EvalStop> {
-        let filter = self.filter.map_or(Ok(Truth::True), |filter| evaluator.truth(filter))?;
-        if filter.is_false() {
-            return Ok(PointValue::Filtered);
+        let mut filter = Truth::True;
+        for address in &self.filters {
+            filter = filter.and(evaluator.truth(*address)?);
+            if filter.is_false() {
+                return Ok(PointValue::Filtered);
+            }
         }
         evaluator.cover(self.events.evaluated);
         let reducer = match self.scan.goal {

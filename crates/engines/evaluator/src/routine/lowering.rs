@@ -132,7 +132,7 @@ impl<'s> Lowering<'s> {
 
     fn routine(&mut self, source: RoutineSource<'s>, part: RoutinePart) -> Option<Routine> {
         let goal = if part == RoutinePart::Whole { source.scan.goal } else { Goal::Holds };
-        if goal == Goal::Product {
+        if goal == Goal::Product || !source.scan.header.is_plain() {
             return None;
         }
         let mut variables = Vec::new();
@@ -319,7 +319,11 @@ impl<'s> Lowering<'s> {
             LogicFormula::IsPrime(term) => self.predicate(Operation::IsPrime, expression.term(term)),
             LogicFormula::IsSquare(term) => self.predicate(Operation::IsSquare, expression.term(term)),
             LogicFormula::Form(term) => self.term(expression.term(term)),
-            LogicFormula::Not(_) | LogicFormula::And(..) | LogicFormula::Or(..) => None,
+            LogicFormula::IsPower(_)
+            | LogicFormula::Equivalent(..)
+            | LogicFormula::Not(_)
+            | LogicFormula::And(..)
+            | LogicFormula::Or(..) => None,
         }
     }
 
@@ -411,6 +415,7 @@ impl<'s> Lowering<'s> {
             }
             Form::Reduce { reducer, header, body } => self.reduce(*reducer, header, body),
             Form::Iterate { result, start, condition, next } => self.iterate(*result, start, condition, next),
+            Form::Remainder { .. } => None,
         }
     }
 }

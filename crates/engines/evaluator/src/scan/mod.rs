@@ -186,6 +186,6 @@ fn refused_block(stop: EvalStop) -> Result<ScannedBlock, Cancelled> {
 }
 
 fn listed_max(task: &ScanTask, earlier_hits: u64) -> usize {
-    let listed_max = task.statement.scan().map_or(0, |scan| task.listed_max(scan.goal, earlier_hits));
+    let listed_max = task.scan().map_or(0, |scan| task.listed_max(scan.goal, earlier_hits));
     usize::try_from(listed_max).unwrap_or(usize::MAX)
 }

@@ -766,7 +766,7 @@ fn ordinary_statements_defer_no_point_and_agree_with_exact_arithmetic() {
         let block = scan::scan_block(&task, positions.clone(), 0, &control);
         assert_eq!(block, scan::scan_block_exactly(&task, positions.clone(), 0, &control), "{statement}");
 
-        let sides = &task.statement.scan().expect("it is a scan").box_sides;
+        let sides = &task.scan().expect("it is a scan").box_sides;
         let (last, outer) = sides.split_last().expect("it has a side");
         let length = u32::try_from(last.clone().count()).expect("it is short");
         let run =

@@ -16,7 +16,7 @@ pub(crate) fn whole_task(statement: &str) -> ScanTask {
         hits: 5,
         answers: Version::NEWEST,
     };
-    let positions = task.statement.scan().and_then(expression::Scan::positions);
+    let positions = task.scan().and_then(expression::Scan::positions);
     task.last = positions.unwrap_or_else(|| panic!("no scan: {statement}")) - 1;
     task
 }

@@ -101,12 +101,20 @@ fn function<'t>(input: &mut ParserInput<'t>, name: &'t str) -> Parsed<DeclaredFu
     equals_sign(input)?;
     let outer_deepest = std::mem::replace(&mut input.state.deepest, input.state.depth);
     let outer_function = input.state.defining.replace(name);
+    let body_start = input.current_token_start();
     let body = any_part(input)?;
+    let remainder_depth = input.state.remainders.take_since(body_start);
     let depth = input.state.deepest - input.state.depth;
     input.state.deepest = outer_deepest;
     input.state.defining = outer_function;
     input.state.scope.return_to(mark);
-    Ok(DeclaredFunction { captured: mark.variables, parameters, depth, body: Arc::new(body) })
+    Ok(DeclaredFunction {
+        captured: mark.variables,
+        parameters,
+        depth,
+        remainder_depth,
+        body: Arc::new(body),
+    })
 }
 
 pub(crate) fn equals_sign(input: &mut ParserInput<'_>) -> Parsed<()> {

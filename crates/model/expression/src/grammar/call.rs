@@ -2,10 +2,10 @@
 
 use super::token::{expected_because, fail_because};
 use crate::{
-    Function, LogicFormula, PostfixStep, Term,
+    Dialect, Function, LogicFormula, PostfixStep, Term,
     error::ErrorCause,
     grammar::{
-        OperandKind, PrattOperand, any_expression, enter, leave,
+        ChainTail, OperandKind, PrattOperand, any_expression, enter, leave,
         token::{Parsed, ParserInput, require, rest, take_token},
     },
 };
@@ -28,8 +28,8 @@ enum CalleeKind {
     Either(Function, Function),
     /// Takes two arguments, of which the second is 1 if it is left out.
     SecondIsOne(Function),
-    /// Takes one argument and yields a boolean.
-    Test(fn(Term) -> LogicFormula),
+    /// Takes this many arguments, and yields a boolean.
+    Test(usize, fn(Term) -> LogicFormula),
 }
 
 impl Callee {
@@ -38,7 +38,7 @@ impl Callee {
         use Function as F;
         let function = match name {
             "is_prime" => {
-                return Some(Self { name: "is_prime", kind: CalleeKind::Test(LogicFormula::IsPrime) });
+                return Some(Self { name: "is_prime", kind: CalleeKind::Test(1, LogicFormula::IsPrime) });
             }
             "log" => return Some(Self { name: "log", kind: CalleeKind::Either(F::Log10, F::LogBase) }),
             "gcd" => return Some(Self { name: "gcd", kind: CalleeKind::Folded(F::Gcd) }),
@@ -70,14 +70,22 @@ impl Callee {
     }
 
     /// Resolves a name that [`Self::basic`] does not.
-    pub(crate) fn extended(name: &str) -> Option<Self> {
+    pub(crate) fn extended(name: &str, dialect: Dialect) -> Option<Self> {
         if name == "is_square" {
-            return Some(Self { name: "is_square", kind: CalleeKind::Test(LogicFormula::IsSquare) });
+            return Some(Self { name: "is_square", kind: CalleeKind::Test(1, LogicFormula::IsSquare) });
         }
-        let function = Function::ALL.into_iter().find(|function| function.name() == name)?;
+        if name == "is_power" && dialect.has_searches() {
+            return Some(Self { name: "is_power", kind: CalleeKind::Test(2, LogicFormula::IsPower) });
+        }
+        let function = Function::ALL
+            .into_iter()
+            .find(|function| function.name() == name && dialect.resolves_function(*function))?;
         let kind = match function {
             Function::Min | Function::Max => CalleeKind::Folded(function),
             Function::Sigma => CalleeKind::SecondIsOne(function),
+            Function::DigitSum if dialect.has_searches() => {
+                CalleeKind::Either(function, Function::DigitSumBase)
+            }
             _ => CalleeKind::Fixed(function),
         };
         Some(Self { name: function.name(), kind })
@@ -150,12 +158,14 @@ pub(crate) fn call(input: &mut ParserInput<'_>, callee: &Callee, start: usize) -
             steps.extend((arguments == 1).then_some(PostfixStep::Integer(1)));
             steps.push(PostfixStep::Call(function));
         }
-        CalleeKind::Test(_) if arguments > 1 => return arity_error(1, "one argument"),
-        CalleeKind::Folded(_) | CalleeKind::Test(_) => {}
+        CalleeKind::Test(arity, _) if arguments != arity => {
+            return arity_error(arity, &arguments_in_words(arity));
+        }
+        CalleeKind::Folded(_) | CalleeKind::Test(..) => {}
     }
     let term = Term { first, end: input.state.steps_len() };
-    let kind = if let CalleeKind::Test(formula) = callee.kind {
-        OperandKind::Boolean { formula: input.state.push_formula(formula(term)), tail: None }
+    let kind = if let CalleeKind::Test(_, formula) = callee.kind {
+        OperandKind::Boolean { formula: input.state.push_formula(formula(term)), tail: ChainTail::Closed }
     } else {
         OperandKind::Number(term)
     };

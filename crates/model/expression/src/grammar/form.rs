@@ -8,15 +8,15 @@ use crate::{
     ErrorKind, Form, IterationResult, LogicFormula, PostfixStep, Reducer, Term,
     error::ErrorCause,
     grammar::{
-        OperandKind, PrattOperand, any_expression, any_part,
+        ChainTail, OperandKind, PrattOperand, any_expression, any_part,
         binding::{binding, equals_sign},
         boolean_part,
         call::{ANOTHER_ARGUMENT, arguments_in_words, open},
         enter,
         header::header,
-        leave, new_name, numeric_part, reach,
+        leave, new_name, numeric_part, numeric_parts, reach,
         scope::DeclaredFunction,
-        token::{Parsed, ParserInput, fail, is_at_range, is_at_start, require, rest, take_token},
+        token::{Parsed, ParserInput, fail, is_at_range, is_at_start, require, rest},
     },
 };
 
@@ -43,11 +43,8 @@ pub(crate) fn apply(
 ) -> Parsed<PrattOperand> {
     open(input, name)?;
     reach(input, input.state.depth + function.depth, start)?;
-    let mut arguments = vec![numeric_part(input)?.expression];
-    while rest(input).starts_with(',') {
-        take_token(input, 1);
-        arguments.push(numeric_part(input)?.expression);
-    }
+    input.state.remainders.record(start, function.remainder_depth);
+    let arguments = numeric_parts(input)?;
     require(input, ")", ANOTHER_ARGUMENT)?;
     leave(input);
     if arguments.len() != function.parameters {
@@ -89,7 +86,7 @@ pub(crate) fn reduce(input: &mut ParserInput<'_>, reducer: Reducer, start: usize
     }
     // The variable is a level of nesting too, because this form needs more stack than a call.
     enter(input)?;
-    let header = header(input)?.header;
+    let header = header(input, reducer.stops_early())?.header;
     let body =
         if reducer.has_boolean_body() { boolean_part(input)? } else { numeric_part(input)?.expression };
     close(input)?;
@@ -148,7 +145,10 @@ fn push(input: &mut ParserInput<'_>, form: Form, start: usize) -> PrattOperand {
     let kind = if form.is_value() {
         OperandKind::Number(term)
     } else {
-        OperandKind::Boolean { formula: input.state.push_formula(LogicFormula::Form(term)), tail: None }
+        OperandKind::Boolean {
+            formula: input.state.push_formula(LogicFormula::Form(term)),
+            tail: ChainTail::Closed,
+        }
     };
     input.state.steps.push(PostfixStep::Form(Box::new(form)));
     PrattOperand { kind, start, end: input.state.token_end }

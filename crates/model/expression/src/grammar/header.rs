@@ -1,6 +1,6 @@
 //! Parses the header of a `for`, a `find` or a reducer: `a in 1..=100, b in a..=100 if gcd(a, b) == 1:`.
 
-use std::{ops::Range, sync::Arc};
+use std::sync::Arc;
 
 use winnow::stream::Location;
 
@@ -9,8 +9,10 @@ use crate::{
     Expression, Form, Header, LogicFormula, PostfixStep, RangeVariable, Term,
     error::ErrorCause,
     grammar::{
-        boolean_part, distinct_name, enter, index, leave, numeric_part,
+        boolean_part, distinct_name, enter, index, leave,
+        recurrence::recurrence,
         token::{Parsed, ParserInput, at_keyword, is_at_range, rest, take_token},
+        values::{BoundSpans, values},
     },
     limits::BOUND_NAMES_MAX,
 };
@@ -23,12 +25,6 @@ pub(crate) struct LocatedHeader {
     pub(crate) spans: Vec<BoundSpans>,
 }
 
-#[derive(Debug)]
-pub(crate) struct BoundSpans {
-    pub(crate) first: Range<usize>,
-    pub(crate) end: Range<usize>,
-}
-
 /// A filter, and the number of variables that it sees.
 struct HeaderFilter {
     captured: u32,
@@ -36,16 +32,22 @@ struct HeaderFilter {
 }
 
 /// Parses a header with its `:`, and leaves its variables in scope. Each variable after the first is a level of
-/// nesting.
-pub(crate) fn header(input: &mut ParserInput<'_>) -> Parsed<LocatedHeader> {
+/// nesting. With `may_stop_early`, the first range needs no end.
+pub(crate) fn header(input: &mut ParserInput<'_>, may_stop_early: bool) -> Parsed<LocatedHeader> {
     let mark = input.state.scope.mark();
     let mut variables = Vec::new();
     let mut spans = Vec::new();
-    let mut filters = Vec::new();
+    let mut filters: Vec<HeaderFilter> = Vec::new();
+    let has_searches = input.state.dialect.has_searches();
     loop {
         let name = distinct_name(input, mark)?;
-        let (variable, bounds) = range(input, name)?;
-        variables.push(variable);
+        if !at_keyword(input, "in") {
+            return expected_because(input, ErrorCause::Explained, "`in`");
+        }
+        take_token(input, "in".len());
+        let (values, bounds) = values(input, may_stop_early && variables.is_empty())?;
+        let guard = filters.pop_if(|_| has_searches).map(|filter| filter.condition);
+        variables.push(RangeVariable { name: name.to_owned(), values, guard });
         spans.push(bounds);
         input.state.scope.bind_variable(name);
         if at_keyword(input, "if") {
@@ -56,6 +58,9 @@ pub(crate) fn header(input: &mut ParserInput<'_>) -> Parsed<LocatedHeader> {
         }
         next_variable(input, variables.len())?;
     }
+    let filter = conjunction(filters, input.state.scope.mark().variables);
+    let recurrence =
+        if has_searches && at_keyword(input, "with") { Some(recurrence(input, mark)?) } else { None };
     if at_keyword(input, "where") {
         return expected_because(input, ErrorCause::Explained, "`if` before a filter");
     }
@@ -63,24 +68,7 @@ pub(crate) fn header(input: &mut ParserInput<'_>) -> Parsed<LocatedHeader> {
         return expected_because(input, ErrorCause::Explained, "`:` and a body");
     }
     require_because(input, ":", ErrorCause::InHeader, "an operator or `:`")?;
-    let filter = conjunction(filters, input.state.scope.mark().variables);
-    Ok(LocatedHeader { header: Header { variables, filter }, spans })
-}
-
-/// Parses `in FIRST..END` or `in FIRST..=END`.
-fn range(input: &mut ParserInput<'_>, name: &str) -> Parsed<(RangeVariable, BoundSpans)> {
-    if !at_keyword(input, "in") {
-        return expected_because(input, ErrorCause::Explained, "`in`");
-    }
-    take_token(input, "in".len());
-    let first = numeric_part(input)?;
-    let includes_end = rest(input).starts_with("..=");
-    let dots = if includes_end { "..=" } else { ".." };
-    require_because(input, dots, ErrorCause::InHeader, "an operator, `..` or `..=`")?;
-    let end = numeric_part(input)?;
-    let variable =
-        RangeVariable { name: name.to_owned(), first: first.expression, end: end.expression, includes_end };
-    Ok((variable, BoundSpans { first: first.span, end: end.span }))
+    Ok(LocatedHeader { header: Header { variables, filter, recurrence }, spans })
 }
 
 fn filter(input: &mut ParserInput<'_>) -> Parsed<HeaderFilter> {
@@ -109,7 +97,7 @@ fn next_variable(input: &mut ParserInput<'_>, earlier: usize) -> Parsed<()> {
     Ok(())
 }
 
-/// Joins the filters with `and`, for evaluation with `variables` in scope.
+/// Joins the filters that are no guards with `and`, for evaluation with `variables` in scope.
 ///
 /// The forms in an early filter have taken the slots that later variables take too. So each filter becomes a call
 /// without arguments, which sees only the variables before it.

@@ -10,8 +10,11 @@ mod form;
 pub(crate) mod header;
 mod operator;
 mod radix;
+mod recurrence;
+mod remainder;
 pub(crate) mod scope;
 pub(crate) mod token;
+pub(crate) mod values;
 
 use std::ops::Range;
 
@@ -20,6 +23,7 @@ use winnow::{Parser, combinator::expression, stream::Location};
 use self::{
     call::{Callee, call},
     operator::{infix, postfix, prefix},
+    remainder::RemainderDepths,
     scope::{NameMeaning, NameScope, ScopeMark},
     token::{
         Parsed, ParserInput, at_keyword, expected, fail, fail_because, is_at_range, is_range_call, no_match,
@@ -27,7 +31,7 @@ use self::{
     },
 };
 use super::{
-    ErrorKind, Expression, IterationResult, LogicFormula, NamedConstant, PostfixStep, Reducer, Term,
+    Dialect, ErrorKind, Expression, IterationResult, LogicFormula, NamedConstant, PostfixStep, Reducer, Term,
 };
 use crate::{
     error::ErrorCause,
@@ -40,12 +44,14 @@ pub(super) const OPERAND: &str = "a number, a name, `(` or `-`";
 /// The parser state, which accumulates the expression.
 #[derive(Debug)]
 pub(super) struct ExpressionBuilder<'t> {
+    dialect: Dialect,
     pub(super) scope: NameScope<'t>,
     depth: usize,
     /// The greatest depth so far in the function that is being defined.
     deepest: usize,
     /// The name of that function.
     defining: Option<&'t str>,
+    remainders: RemainderDepths,
     /// The first construct that the basic grammar lacks.
     pub(super) extension: Option<Range<usize>>,
     /// The end offset of the last token, excluding trailing white space.
@@ -55,12 +61,14 @@ pub(super) struct ExpressionBuilder<'t> {
 }
 
 impl<'t> ExpressionBuilder<'t> {
-    pub(super) fn new(scope: NameScope<'t>) -> Self {
+    pub(super) fn new(dialect: Dialect, scope: NameScope<'t>) -> Self {
         Self {
+            dialect,
             scope,
             depth: 0,
             deepest: 0,
             defining: None,
+            remainders: RemainderDepths::default(),
             extension: None,
             token_end: 0,
             steps: Vec::new(),
@@ -105,12 +113,18 @@ pub(super) struct PrattOperand {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum OperandKind {
     Number(Term),
-    /// A boolean operand. `tail` is the right operand of the last comparison, as long as a chain can continue
-    /// from it.
-    Boolean {
-        formula: u32,
-        tail: Option<Term>,
-    },
+    Boolean { formula: u32, tail: ChainTail },
+}
+
+/// What a further comparison would continue from.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum ChainTail {
+    /// The operand is no comparison, or stands in parentheses.
+    Closed,
+    /// The right side of the last comparison.
+    Number(Term),
+    /// The operand is an equivalence, which forms no chain.
+    Truth,
 }
 
 impl PrattOperand {
@@ -121,7 +135,7 @@ impl PrattOperand {
     /// Returns the operand as a unit from `start` to the last token, from which no chain of comparisons continues.
     fn closed(mut self, start: usize, input: &ParserInput<'_>) -> Self {
         if let OperandKind::Boolean { tail, .. } = &mut self.kind {
-            *tail = None;
+            *tail = ChainTail::Closed;
         }
         Self { kind: self.kind, start, end: input.state.token_end }
     }
@@ -189,6 +203,16 @@ fn numeric_part(input: &mut ParserInput<'_>) -> Parsed<NumericPart> {
     let (expression, operand) = part(input)?;
     operand.number()?;
     Ok(NumericPart { expression, span: operand.span() })
+}
+
+/// Parses numeric parts with commas between them.
+fn numeric_parts(input: &mut ParserInput<'_>) -> Parsed<Vec<Expression>> {
+    let mut parts = vec![numeric_part(input)?.expression];
+    while rest(input).starts_with(',') {
+        take_token(input, 1);
+        parts.push(numeric_part(input)?.expression);
+    }
+    Ok(parts)
 }
 
 pub(super) fn enter(input: &mut ParserInput<'_>) -> Parsed<()> {
@@ -272,8 +296,10 @@ fn built_in(input: &mut ParserInput<'_>, name: &str, start: usize) -> Parsed<Pra
     if let Some(callee) = Callee::basic(name) {
         return call(input, &callee, start);
     }
-    let callee = Callee::extended(name);
-    let reducer = Reducer::ALL.into_iter().find(|reducer| reducer.name() == name);
+    let dialect = input.state.dialect;
+    let callee = Callee::extended(name, dialect);
+    let reducer =
+        Reducer::ALL.into_iter().find(|reducer| reducer.name() == name && dialect.resolves_reducer(*reducer));
     let iteration = IterationResult::ALL.into_iter().find(|result| result.name() == name);
     if callee.is_some() || reducer.is_some() || iteration.is_some() || name == "if" {
         input.state.note_extension(start, name.len());
@@ -295,6 +321,10 @@ fn unknown_name(input: &ParserInput<'_>, name: &str, start: usize) -> Parsed<Pra
         format!("`{shown}` cannot call itself; repeat with `iterate`, `sum` or `product`")
     } else if name == "find" && is_at_range(input) {
         "`find` may only stand at the start; within a statement write `exists(n in 1..=9: …)`".to_owned()
+    } else if input.state.dialect.has_searches() && values::LIST_WORDS.contains(&name) {
+        let message =
+            format!("`{name}` is no value, and may only follow `in`, as in `sum(d in {name}(12): d)`");
+        return fail_because(ErrorCause::Explained, start..start + name.len(), message);
     } else {
         let what = if rest(input).starts_with('(') { "function" } else { "constant or variable" };
         let message = format!("`{shown}` is no known {what}");

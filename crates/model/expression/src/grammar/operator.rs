@@ -6,9 +6,11 @@
 use winnow::combinator::{Infix, Postfix, Prefix};
 
 use crate::{
-    BinaryOperator, Comparison, Function, LogicFormula, PostfixStep, Term,
-    grammar::token::{Parsed, ParserFailure, ParserInput, at_keyword, expected, no_match, rest, take_token},
-    grammar::{OPERAND, OperandKind, PrattOperand, enter, leave},
+    BinaryOperator, Comparison, ErrorKind, Function, LogicFormula, PostfixStep, Term,
+    grammar::token::{
+        Parsed, ParserFailure, ParserInput, at_keyword, expected, fail, no_match, rest, take_token,
+    },
+    grammar::{ChainTail, OPERAND, OperandKind, PrattOperand, enter, leave, remainder},
 };
 
 type Error = winnow::error::ErrMode<ParserFailure>;
@@ -120,7 +122,11 @@ fn logic(
     right: &PrattOperand,
 ) -> PrattOperand {
     let formula = input.state.push_formula(formula);
-    PrattOperand { kind: OperandKind::Boolean { formula, tail: None }, start: left.start, end: right.end }
+    PrattOperand {
+        kind: OperandKind::Boolean { formula, tail: ChainTail::Closed },
+        start: left.start,
+        end: right.end,
+    }
 }
 
 fn binary(
@@ -131,7 +137,11 @@ fn binary(
 ) -> Parsed<PrattOperand> {
     let first = left.number()?;
     right.number()?;
-    input.state.steps.push(PostfixStep::Binary(operator));
+    if operator == BinaryOperator::Modulo {
+        remainder::emit(&mut input.state, first, left.start);
+    } else {
+        input.state.steps.push(PostfixStep::Binary(operator));
+    }
     Ok(arithmetic(input, first, left, right))
 }
 
@@ -160,8 +170,14 @@ fn compare(
     left: &PrattOperand,
     right: &PrattOperand,
 ) -> Parsed<PrattOperand> {
+    if input.state.dialect.has_searches()
+        && matches!(operator, Comparison::Equal | Comparison::NotEqual)
+        && matches!((left.kind, right.kind), (OperandKind::Boolean { .. }, OperandKind::Boolean { .. }))
+    {
+        return equivalence(input, operator, left, right);
+    }
     let right_term = right.number()?;
-    let formula = if let OperandKind::Boolean { formula, tail: Some(tail) } = left.kind {
+    let formula = if let OperandKind::Boolean { formula, tail: ChainTail::Number(tail) } = left.kind {
         let link =
             input.state.push_formula(LogicFormula::Compare { operator, left: tail, right: right_term });
         input.state.push_formula(LogicFormula::And(formula, link))
@@ -169,6 +185,26 @@ fn compare(
         let left_term = left.number()?;
         input.state.push_formula(LogicFormula::Compare { operator, left: left_term, right: right_term })
     };
-    let kind = OperandKind::Boolean { formula, tail: Some(right_term) };
+    let kind = OperandKind::Boolean { formula, tail: ChainTail::Number(right_term) };
+    Ok(PrattOperand { kind, start: left.start, end: right.end })
+}
+
+/// Emits `==` or `!=` of two truths.
+fn equivalence(
+    input: &mut ParserInput<'_>,
+    operator: Comparison,
+    left: &PrattOperand,
+    right: &PrattOperand,
+) -> Parsed<PrattOperand> {
+    if !matches!(left.kind, OperandKind::Boolean { tail: ChainTail::Closed, .. }) {
+        let message = "a comparison needs parentheses to be compared, as in `(x == 1) == is_prime(n)`";
+        return fail(ErrorKind::Type, left.span(), message.to_owned());
+    }
+    input.state.note_extension(left.start, right.end - left.start);
+    let mut formula = input.state.push_formula(LogicFormula::Equivalent(left.boolean()?, right.boolean()?));
+    if operator == Comparison::NotEqual {
+        formula = input.state.push_formula(LogicFormula::Not(formula));
+    }
+    let kind = OperandKind::Boolean { formula, tail: ChainTail::Truth };
     Ok(PrattOperand { kind, start: left.start, end: right.end })
 }

@@ -19,6 +19,8 @@ pub(crate) struct DeclaredFunction {
     pub(crate) parameters: usize,
     /// The levels of nesting that a call adds, through the functions that it calls in turn.
     pub(crate) depth: usize,
+    /// How deeply remainders nest in a call.
+    pub(crate) remainder_depth: usize,
     pub(crate) body: Arc<Expression>,
 }
 
@@ -66,6 +68,13 @@ impl<'t> NameScope<'t> {
     pub(crate) fn return_to(&mut self, mark: ScopeMark) {
         self.bindings.truncate(mark.bindings);
         self.variables = mark.variables;
+    }
+
+    /// Like [`Self::return_to`], and returns the names that were bound after `mark`.
+    pub(crate) fn hide_since(&mut self, mark: ScopeMark) -> Vec<&'t str> {
+        let names = self.bindings[mark.bindings..].iter().map(|(name, _)| *name).collect();
+        self.return_to(mark);
+        names
     }
 
     /// Returns whether `name` was bound after `mark`.

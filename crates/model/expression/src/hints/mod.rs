@@ -21,7 +21,7 @@ use super::{ErrorKind, ParseError, grammar::token::shortened};
 /// The maximum length of a remedy. Every fixed remedy in the catalogue fits, and a longer one is truncated.
 const REMEDY_BYTES_MAX: usize = 200;
 /// Words that are not operands.
-const KEYWORDS: [&str; 8] = ["and", "or", "not", "in", "for", "find", "let", "if"];
+const KEYWORDS: [&str; 9] = ["and", "or", "not", "in", "for", "find", "let", "if", "then"];
 
 const SUM: &str = "write `sum(k in 1..=n: k^2)`; for an infinite series, submit a job of kind `series`";
 const PRODUCT: &str = "write `product(k in 1..=n: k^2)`";
@@ -80,6 +80,6 @@ fn is_after_operand(text: &str, offset: usize) -> bool {
     let before = text[..offset].trim_end();
     let is_word = |character: char| character.is_alphanumeric() || character == '_';
     let word = &before[before.trim_end_matches(is_word).len()..];
-    let ends_operand = |character: char| is_word(character) || matches!(character, ')' | '!' | '.');
+    let ends_operand = |character: char| is_word(character) || matches!(character, ')' | ']' | '!' | '.');
     before.ends_with(ends_operand) && !before.ends_with("..") && !KEYWORDS.contains(&word)
 }

@@ -3,7 +3,10 @@
 use std::ops::Range;
 
 use super::{
-    super::{Function, IterationResult, NamedConstant, ParseError, Reducer, grammar::token::shortened},
+    super::{
+        Function, IterationResult, NamedConstant, ParseError, Reducer,
+        grammar::{token::shortened, values::LIST_WORDS},
+    },
     CALCULUS, Hint, KEYWORDS, PRODUCT, SUM, is_after_operand, is_header,
 };
 use crate::error::ErrorCause;
@@ -53,15 +56,22 @@ const NAMES: &[(&str, &str)] = &[
     ("primeq isprime ispseudoprime is_pseudoprime isprobableprime prime_test", "write `is_prime(n)`"),
     ("nsum fsum summation total vecsum suminf sumalt sumpos", SUM),
     ("prod nproduct vecprod", PRODUCT),
-    ("sumdiv divisorsum", "write `sum(d in 1..=n if n % d == 0: d^2)`"),
+    ("sumdiv divisorsum fordiv", "write `sum(d in divisors(n): d^2)`"),
+    ("proper_divisors", "write `sum(d in divisors(n) if d < n: d)`"),
     ("primorial prodeuler", "write `product(p in 2..=n if is_prime(p): p)`"),
     ("harmonic harmonicnumber", "write `sum(k in 1..=n: 1/k)`"),
     ("any anytrue", "write `exists(k in 1..=n: is_prime(k))`"),
     ("alltrue forall every", "write `all(k in 1..=n: k^2 >= k)`"),
     ("countif len length", "write `count(k in 1..=n: is_prime(k))`"),
-    ("forprime primerange primes", "write `for p in 2..=n if is_prime(p): p > 1`"),
+    ("forprime primerange primes forcomposite", "write `for p in 2..=n if is_prime(p): p > 1`"),
     ("forvec forstep do table", "write `for a in 1..=n, b in a..=n if b % 2 == 1: a <= b`"),
     ("select filter cases", "write `find k in 1..=n: is_prime(k)`"),
+    ("selectfirst next", "write `first(k in n..: is_prime(k))`"),
+    ("set union distinct unique countdistinct", "write `count_distinct(k in 1..=n: k^2 % n)`"),
+    (
+        "fold reduce accumulate nest foldlist",
+        "write `last(k in 1..=n with (a, b) = (0, 1) then (b, a + b): a)`",
+    ),
     ("while until nestwhile", "write `iterate(x = 100, x > 1, x // 2)`, or `steps` for the number of steps"),
     ("piecewise ifelse iif which", "write `if(n < 0, -n, n)`"),
     ("def lambda function my local with module", "write `let f(n) = n^2: f(3)`"),
@@ -72,15 +82,30 @@ const NAMES: &[(&str, &str)] = &[
     ("sinc", "write `sin(x) / x`"),
     ("average avg mean", "write the sum over the count, as in `(1 + 2 + 3) / 3`"),
     (
-        "factor factors factorint factorize factorise factorinteger ifactor divisors",
-        "write `find d in 1..=n: n % d == 0` for the divisors, and add `and is_prime(d)` for the prime ones",
+        "factor factors factorint factorize factorise factorinteger ifactor primefactors primedivisors",
+        "write `find p in prime_factors(n): p > 1` for the primes, and `valuation(n, p)` for an exponent",
     ),
     ("nextprime", "write `next_prime(n)`, which is the smallest prime above n"),
-    ("prevprime precprime", "write `iterate(p = n, not is_prime(p), p - 1)` for the largest prime up to n"),
-    (
-        "prime nthprime",
-        "write `next_prime(n)` for the prime after n, or `prime_pi(n)` for their number up to n",
-    ),
+    ("prevprime prev_prime previousprime", "write `previous_prime(n)`, which is the largest prime below n"),
+    ("precprime", "write `previous_prime(n + 1)` for the largest prime up to n"),
+    ("nthprime nth_prime ithprime", "write `prime(n)`"),
+    ("bigomega primeomega", "write `big_omega(n)`"),
+    ("primenu", "write `omega(n)`"),
+    ("liouville liouvillelambda", "write `(-1)^big_omega(n)`"),
+    ("mertens", "write `sum(k in 1..=n: moebius(k))`"),
+    ("rad radical", "write `product(p in prime_factors(n): p)`"),
+    ("znorder n_order multiplicativeorder", "write `multiplicative_order(a, m)`"),
+    ("numbpart npartitions partition partitionsp", "write `partitions(n)`"),
+    ("sqrtnint integer_nthroot", "write `iroot(n, k)`"),
+    ("logint integer_log", "write `ilog(n, b)`"),
+    ("ispower perfect_power is_perfect_power", "write `is_power(n, k)`, which tests for a k-th power"),
+    ("multiplicity integerexponent", "write `valuation(n, b)`, with the number before the prime"),
+    ("numer", "write `numerator(x)`"),
+    ("denom", "write `denominator(x)`"),
+    ("integerdigits", "write `sum(d in digits(n): d^2)`"),
+    ("fromdigits", "write `last(d in digits(n) with r = 0 then 10*r + d: r)`"),
+    ("hammingweight popcount bit_count", "write `digit_sum(n, 2)`"),
+    ("kroneckersymbol kronecker_symbol", "write `kronecker(a, n)`"),
     ("primepi", "write `prime_pi(n)`"),
     ("eulerphi euler_phi", "write `totient(n)`"),
     ("numdiv ndivisors number_of_divisors", "write `divisor_count(n)`"),
@@ -92,11 +117,8 @@ const NAMES: &[(&str, &str)] = &[
     ("oddq", "write `n % 2 == 1`"),
     ("coprimeq", "write `gcd(a, b) == 1`"),
     ("sqrtint integer_sqrt", "write `isqrt(n)`"),
-    (
-        "kronecker kroneckersymbol jacobisymbol jacobi_symbol legendre legendre_symbol",
-        "write `jacobi(a, n)`, for an odd positive n",
-    ),
-    ("sumdigits digitsum", "write `digit_sum(n)`"),
+    ("jacobisymbol jacobi_symbol legendre legendre_symbol", "write `jacobi(a, n)`, for an odd positive n"),
+    ("sumdigits digitsum", "write `digit_sum(n)`, or `digit_sum(n, b)` in base b"),
     ("bernfrac bernreal bernoullib", "write `bernoulli(n)`"),
     ("bitand", "write `bit_and(a, b)`"),
     ("bitor", "write `bit_or(a, b)`"),
@@ -129,6 +151,8 @@ const NAMES: &[(&str, &str)] = &[
 const CAPITALIZED: &[(&str, &str)] = &[
     ("sum", SUM),
     ("product", PRODUCT),
+    ("divisors", "write `sum(d in divisors(n): d^2)`"),
+    ("first", "write `first(k in n..: is_prime(k))`"),
     ("count", "write `count(k in 1..=n: is_prime(k))`"),
     ("if", "write `if(n < 0, -n, n)`"),
     ("for", "write `for k in 1..=n: k^2 >= k`"),
@@ -149,6 +173,7 @@ const OPERATORS: &[(&str, &str)] = &[
     ("xor", "write `bit_xor(a, b)`"),
     ("if else", "write `if(n < 0, -n, n)`, with the condition first"),
     ("is eq equals", "write `==`"),
+    ("iff", "write `==`, with each comparison beside it in parentheses"),
     ("ne neq", "write `!=`"),
     ("and", "write `and`"),
     ("or", "write `or`"),
@@ -199,7 +224,8 @@ fn listed(words: &[&str]) -> String {
 /// Returns the names of all functions, forms and constants, and the user's own names.
 fn known_names<'n>(bound: &[&'n str]) -> Vec<&'n str> {
     let mut names: Vec<&str> = Function::ALL.map(Function::name).into();
-    names.extend(["is_prime", "is_square"]);
+    names.extend(["is_prime", "is_square", "is_power"]);
+    names.extend(LIST_WORDS);
     names.extend(Reducer::ALL.map(Reducer::name));
     names.extend(IterationResult::ALL.map(IterationResult::name));
     names.extend(NamedConstant::ALL.map(NamedConstant::name));

@@ -42,7 +42,10 @@ impl SlotSets {
     /// Returns the set of `body`, which sees the variables of `header`.
     pub(super) fn of_body(mut self, header: &Header, body: &Expression) -> NumberSet {
         for variable in &header.variables {
-            let set = self.bounded(&variable.first).min(NumberSet::Integers);
+            let set = variable
+                .values
+                .range()
+                .map_or(NumberSet::Reals, |(first, ..)| self.bounded(first).min(NumberSet::Integers));
             self.0.push(set);
         }
         self.bounded(body)
@@ -93,9 +96,17 @@ impl SlotSets {
             Form::If { then, otherwise, .. } => self.of(then).max(self.of(otherwise)),
             Form::Reduce { reducer: Reducer::Count, .. }
             | Form::Iterate { result: IterationResult::Steps, .. } => NumberSet::Naturals,
+            Form::Remainder { dividend, divisor } => {
+                of_binary(BinaryOperator::Modulo, self.of(dividend), self.of(divisor))
+            }
+            Form::Reduce { reducer: Reducer::First, .. } => NumberSet::Reals,
+            Form::Reduce { header, .. } if header.recurrence.is_some() => NumberSet::Reals,
             Form::Reduce { header, body, .. } => {
                 for variable in &header.variables {
-                    let set = self.of(&variable.first).min(NumberSet::Integers);
+                    let set = variable
+                        .values
+                        .range()
+                        .map_or(NumberSet::Reals, |(first, ..)| self.of(first).min(NumberSet::Integers));
                     self.0.push(set);
                 }
                 self.of(body)

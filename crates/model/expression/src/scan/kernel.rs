@@ -8,7 +8,7 @@ use super::{
     Goal, Scan,
     integral::{NumberSet, SlotSets},
 };
-use crate::{Function, PostfixStep, folding::fold_constants};
+use crate::{Form, Function, LogicFormula, PostfixStep, Reducer, folding::fold_constants};
 
 /// The most steps of the filter and the body together, with their calls written out.
 const STEPS_MAX: usize = 512;
@@ -19,9 +19,15 @@ impl Scan {
     pub fn has_kernel(&self) -> bool {
         let constants = SlotSets::of_constants(&self.constants, &fold_constants(&self.constants));
         self.goal != Goal::Product
+            && self.header.is_plain()
             && !constants.0.contains(&NumberSet::Reals)
             && self.body.written_out(&self.header.filter, STEPS_MAX).is_some_and(|expressions| {
-                expressions.iter().all(|expression| expression.steps().iter().all(is_supported))
+                expressions.iter().all(|expression| {
+                    expression.steps().iter().all(is_supported)
+                        && !expression.formulas().iter().any(|formula| {
+                            matches!(formula, LogicFormula::IsPower(_) | LogicFormula::Equivalent(..))
+                        })
+                })
             })
     }
 }
@@ -29,11 +35,15 @@ impl Scan {
 fn is_supported(step: &PostfixStep) -> bool {
     use Function as F;
     match step {
-        PostfixStep::Integer(_)
-        | PostfixStep::Variable(_)
-        | PostfixStep::Negate
-        | PostfixStep::Binary(_)
-        | PostfixStep::Form(_) => true,
+        PostfixStep::Integer(_) | PostfixStep::Variable(_) | PostfixStep::Negate | PostfixStep::Binary(_) => {
+            true
+        }
+        PostfixStep::Form(form) => match &**form {
+            Form::Remainder { .. }
+            | Form::Reduce { reducer: Reducer::First | Reducer::Last | Reducer::CountDistinct, .. } => false,
+            Form::Reduce { header, .. } => header.is_plain(),
+            _ => true,
+        },
         PostfixStep::Number(number) => number.to_integer().is_some(),
         PostfixStep::Constant(_) => false,
         PostfixStep::Call(function) => matches!(

@@ -15,7 +15,7 @@ use std::ops::{Range, RangeInclusive};
 pub(crate) use self::sharing::PlainStatement;
 pub use self::{gate::Gate, sieving::Sieving};
 use crate::{
-    Comparison, Expression, Header, Number, PostfixStep, RangeVariable,
+    Comparison, Expression, Header, Number, PostfixStep, RangeVariable, Values,
     folding::{ConstantBounds, Folded},
 };
 
@@ -80,13 +80,16 @@ impl Scan {
     pub fn of_range(variable: &str, values: RangeInclusive<i128>, body: Expression) -> Self {
         let variable = RangeVariable {
             name: variable.to_owned(),
-            first: literal(*values.start()),
-            end: literal(*values.end()),
-            includes_end: true,
+            values: Values::Range {
+                first: literal(*values.start()),
+                end: literal(*values.end()),
+                includes_end: true,
+            },
+            guard: None,
         };
         Self {
             constants: Vec::new(),
-            header: Header { variables: vec![variable], filter: None },
+            header: Header { variables: vec![variable], filter: None, recurrence: None },
             box_sides: vec![values],
             goal: Goal::Holds,
             body,

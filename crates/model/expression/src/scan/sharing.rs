@@ -60,8 +60,15 @@ impl PlainStatement<'_> {
             Reducer::Min => (Goal::Min, POINTS_MIN),
             Reducer::Max => (Goal::Max, POINTS_MIN),
             Reducer::Product => (Goal::Product, PRODUCT_POINTS_MIN),
-            Reducer::Exists | Reducer::All => return None,
+            Reducer::Exists | Reducer::All | Reducer::First | Reducer::Last | Reducer::CountDistinct => {
+                return None;
+            }
         };
+        if header.recurrence.is_some()
+            || header.variables.iter().any(|variable| variable.values.range().is_none())
+        {
+            return None;
+        }
         let known = fold_constants(self.constants);
         let box_sides = box_sides(header, &known);
         let mut constant_bounds =

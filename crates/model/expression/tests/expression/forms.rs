@@ -2,9 +2,10 @@
 //! meaning beside them.
 
 use expression::{
-    ErrorKind, Expression, Form, Function, Header, LogicFormula, PostfixStep, Reducer, Statement,
+    Dialect, ErrorKind, Expression, Form, Function, Header, LogicFormula, PostfixStep, Reducer, Statement,
+    Values,
     limits::{BOUND_NAMES_MAX, EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX, RADIX_LITERAL_BITS_MAX},
-    parse, parse_basic, parse_body, parse_scan, parse_value,
+    parse, parse_basic, parse_body, parse_in, parse_scan, parse_value,
 };
 use proptest::prelude::*;
 
@@ -25,6 +26,8 @@ fn formula(expression: &Expression, node: LogicFormula) -> String {
         }
         LogicFormula::IsPrime(argument) => format!("{} is_prime", term(argument)),
         LogicFormula::IsSquare(argument) => format!("{} is_square", term(argument)),
+        LogicFormula::IsPower(arguments) => format!("{} is_power", term(arguments)),
+        LogicFormula::Equivalent(left, right) => format!("{} {} iff", earlier(left), earlier(right)),
         LogicFormula::Form(form) => format!("{}?", term(form)),
         LogicFormula::Not(operand) => format!("{} not", earlier(operand)),
         LogicFormula::And(left, right) => format!("{} {} and", earlier(left), earlier(right)),
@@ -46,8 +49,11 @@ fn steps(steps: &[PostfixStep]) -> String {
     steps.iter().map(step).collect::<Vec<_>>().join(" ")
 }
 
+fn list(parts: &[&Expression]) -> String {
+    parts.iter().map(|part| shown(part)).collect::<Vec<_>>().join("; ")
+}
+
 fn form(form: &Form) -> String {
-    let list = |parts: &[&Expression]| parts.iter().map(|part| shown(part)).collect::<Vec<_>>().join("; ");
     match form {
         Form::Let { value, body } => format!("let[{}]", list(&[value, body])),
         Form::Apply { captured, arguments, body } => {
@@ -57,6 +63,7 @@ fn form(form: &Form) -> String {
         Form::Reduce { reducer, header: ranges, body } => {
             format!("{}[{}: {}]", reducer.name(), header(ranges), shown(body))
         }
+        Form::Remainder { dividend, divisor } => format!("remainder[{}]", list(&[dividend, divisor])),
         Form::Iterate { result, start, condition, next } => {
             format!("{}[{}]", result.name(), list(&[start, condition, next]))
         }
@@ -65,15 +72,37 @@ fn form(form: &Form) -> String {
 
 fn header(header: &Header) -> String {
     let ranges = header.variables.iter().map(|variable| {
-        let sign = if variable.includes_end { "..=" } else { ".." };
-        format!("{}{sign}{}", shown(&variable.first), shown(&variable.end))
+        let guard = variable.guard.as_ref().map(|guard| format!("if {}, ", shown(guard))).unwrap_or_default();
+        let parts = list(&variable.values.parts());
+        guard
+            + &match &variable.values {
+                Values::Range { first, end, includes_end } => {
+                    format!("{}..{}{}", shown(first), if *includes_end { "=" } else { "" }, shown(end))
+                }
+                Values::Open { .. } => format!("{parts}.."),
+                Values::Divisors(_) => format!("divisors[{parts}]"),
+                Values::PrimeFactors(_) => format!("prime_factors[{parts}]"),
+                Values::Digits { .. } => format!("digits[{parts}]"),
+                Values::List(_) => format!("[{parts}]"),
+            }
     });
     let filter = header.filter.iter().map(|filter| format!("if {}", shown(filter)));
-    ranges.chain(filter).collect::<Vec<_>>().join(", ")
+    let recurrence = header.recurrence.iter().map(|recurrence| {
+        format!(
+            "with {} then {}",
+            list(&Vec::from_iter(&recurrence.starts)),
+            list(&Vec::from_iter(&recurrence.nexts))
+        )
+    });
+    ranges.chain(filter).chain(recurrence).collect::<Vec<_>>().join(", ")
 }
 
-fn parsed(text: &str) -> String {
-    match parse(text).unwrap_or_else(|error| panic!("{text}: {error}")) {
+pub(crate) fn parsed(text: &str) -> String {
+    parsed_in(text, Dialect::Searches)
+}
+
+pub(crate) fn parsed_in(text: &str, dialect: Dialect) -> String {
+    match parse_in(text, dialect).unwrap_or_else(|error| panic!("{text}: {error}")) {
         Statement::Plain(expression) => shown(&expression),
         Statement::Range(range) => format!("range: {}", shown(&range.body)),
         Statement::Scan(scan) => {
@@ -128,7 +157,10 @@ fn each_variable_takes_the_next_slot() {
 #[test]
 fn an_early_filter_sees_only_the_variables_before_it() {
     assert_eq!(
-        parsed("let b = 3: count(a in 1..9 if exists(k in 1..b: k == a), b in 1..9 if b > a: a < b)"),
+        parsed_in(
+            "let b = 3: count(a in 1..9 if exists(k in 1..b: k == a), b in 1..9 if b > a: a < b)",
+            Dialect::Forms
+        ),
         "let[3; count[1..9, 1..9, if call2[ => exists[1..$0: $2 $1 Equal]?]? call3[ => $2 $1 Greater]? and: $1 $2 Less]]"
     );
 }
@@ -145,7 +177,20 @@ fn every_function_parses_under_its_name() {
 #[test]
 fn a_variable_may_have_the_name_of_any_word_that_the_basic_grammar_lacks() {
     let functions = Function::ALL.into_iter().skip_while(|function| *function != Function::Totient);
-    let others = ["if", "let", "find", "iterate", "steps", "is_square"];
+    let others = [
+        "if",
+        "let",
+        "find",
+        "iterate",
+        "steps",
+        "is_square",
+        "is_power",
+        "with",
+        "then",
+        "digits",
+        "divisors",
+        "prime_factors",
+    ];
     for name in functions.map(Function::name).chain(Reducer::ALL.map(Reducer::name)).chain(others) {
         let body = format!("{name} * ({name} + 1) % 2 == 0 and not {name} < 0");
         let text = format!("for {name} in 1..=9: {body}");
@@ -286,7 +331,7 @@ fn walk(text: &str) {
     let statement = parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     assert!(format!("{:?}", statement.clone()).len() < 1000 * text.len());
     assert!(statement.expressions().len() <= text.len());
-    let _ = parse_scan(text).expect("it has parsed").map(|scan| scan.has_kernel());
+    let _ = parse_scan(text, Dialect::Searches).expect("it has parsed").map(|scan| scan.has_kernel());
 }
 
 #[test]

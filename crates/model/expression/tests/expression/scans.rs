@@ -1,10 +1,10 @@
 //! Tests which statements a cluster shares, their boxes, and which of them have a kernel. Plans depend on all three.
 
-use expression::{Comparison, Goal, Scan, parse_scan};
+use expression::{Comparison, Dialect, Goal, Scan, parse_scan};
 use proptest::prelude::*;
 
 fn shared(text: &str) -> Option<Scan> {
-    parse_scan(text).unwrap_or_else(|error| panic!("{text}: {error}"))
+    parse_scan(text, Dialect::Forms).unwrap_or_else(|error| panic!("{text}: {error}"))
 }
 
 fn scan(text: &str) -> Scan {

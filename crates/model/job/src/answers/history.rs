@@ -1,5 +1,7 @@
 //! Says what the earlier versions of answers lack. Jobs that were submitted under them are planned as they were then.
 
+use expression::Dialect;
+
 use super::Version;
 
 impl Version {
@@ -32,6 +34,18 @@ impl Version {
     #[must_use]
     pub fn has_searches(self) -> bool {
         self >= Self::Seventh
+    }
+
+    /// Returns the grammar in which the texts of this version are parsed.
+    #[must_use]
+    pub fn dialect(self) -> Dialect {
+        if self.has_searches() {
+            Dialect::Searches
+        } else if self.has_scans() {
+            Dialect::Forms
+        } else {
+            Dialect::Basic
+        }
     }
 
     /// In versions 1 to 5 a screening leaves a machine unknown whose units differ without a majority.

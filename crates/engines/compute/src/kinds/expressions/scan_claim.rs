@@ -114,7 +114,7 @@ impl ClaimedBlock {
     }
 
     fn scan(&self) -> &Scan {
-        self.task.statement.scan().expect("an outcome has the right shape only for a scan")
+        self.task.scan().expect("an outcome has the right shape only for a scan")
     }
 }
 

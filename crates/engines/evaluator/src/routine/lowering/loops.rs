@@ -82,6 +82,7 @@ impl Lowering<'_> {
     }
 
     pub(super) fn reduce(&mut self, reducer: Reducer, header: &Header, body: &Expression) -> Option<Bounded> {
+        header.is_plain().then_some(())?;
         let was_in_loop = std::mem::replace(&mut self.is_in_loop, true);
         let turns = if was_in_loop { None } else { Some(self.new_counter()?) };
         let initial = Bounded::constant(matches!(reducer, Reducer::Product | Reducer::Exists | Reducer::All));
@@ -147,15 +148,16 @@ impl Lowering<'_> {
                 lowering.add_term(lowered, outer_points)
             });
         };
-        let first = self.expression(&variable.first)?;
-        let end = self.expression(&variable.end)?;
+        let (first, end, includes_end) = variable.values.range()?;
+        let first = self.expression(first)?;
+        let end = self.expression(end)?;
         self.count_step(first.bounds.bits().max(end.bounds.bits()))?;
         let is_guessed = first.is_guessed || end.is_guessed;
-        let last_max = Integer::from(&end.bounds.max - u32::from(!variable.includes_end));
+        let last_max = Integer::from(&end.bounds.max - u32::from(!includes_end));
         let values = IntegerBounds::new(&first.bounds.min, last_max.max(first.bounds.min.clone()));
         let length = Integer::from(&values.max - &values.min) + 1_u32;
         let points = (length * outer_points).min(self.turns_max());
-        let comparison = if variable.includes_end { Comparison::LessOrEqual } else { Comparison::Less };
+        let comparison = if includes_end { Comparison::LessOrEqual } else { Comparison::Less };
         // Without a filter, the flag is set before the loop, and costs its turns nothing.
         if inner.is_empty() && lowered.header.filter.is_none() && !lowered.evaluated.is_empty() {
             let has_value = self.builder.compare(comparison, &first, &end)?;
@@ -226,6 +228,7 @@ impl Lowering<'_> {
                 self.builder.assign(state, &is_open)?;
                 is_open
             }
+            Reducer::First | Reducer::Last | Reducer::CountDistinct => return None,
         };
         lowered.is_guessed = new.is_guessed;
         self.count_step(new.bounds.bits().max(term.bounds.bits()))

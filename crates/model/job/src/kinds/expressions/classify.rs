@@ -70,7 +70,7 @@ pub(super) fn classify(
         return Ok(ExpressionClass::Batched);
     }
     let classified = if rules.answers.has_scans() {
-        parse_scan(text).map(|scan| match scan {
+        parse_scan(text, rules.answers.dialect()).map(|scan| match scan {
             Some(scan) => {
                 Ok(ScanCut::new(text, scan, rules, earlier_tasks)?.map_or(ExpressionClass::Batched, shared))
             }

@@ -5,7 +5,7 @@
 
 use std::ops::RangeInclusive;
 
-use expression::{ComparedValue, Goal, Scan};
+use expression::{ComparedValue, Dialect, Goal, Scan};
 use wire::limits::{TASK_SCAN_VALUES_MAX, TASKS_MAX};
 
 use super::{
@@ -64,14 +64,14 @@ impl ScanCut {
             return Err(too_long(positions.to_string()));
         }
         let roundings = scan.compared.as_ref().map(|compared| roundings(text, compared));
-        if roundings.iter().flatten().any(|rounding| rounding.scan().is_none()) {
+        if roundings.iter().flatten().any(|rounding| rounding.scan(rules.answers.dialect()).is_none()) {
             return Ok(None);
         }
-        let statement = ScanText::parsed(text, scan);
+        let statement = ScanText::parsed(text, rules.answers.dialect(), scan);
         let wanted = match rules.tasks {
             Some(tasks) => tasks.into(),
             None if earlier_tasks >= CROWDED_JOB_TASKS => 1,
-            None => default_tasks(positions * u128::from(rules.work), &statement),
+            None => default_tasks(positions * u128::from(rules.work), &statement, rules.answers.dialect()),
         };
         let task_positions = positions.div_ceil(wanted.max(tasks_min));
         let scanning_tasks = u64::try_from(positions.div_ceil(task_positions)).unwrap_or(u64::MAX);
@@ -79,7 +79,7 @@ impl ScanCut {
     }
 
     pub(super) fn scan(&self) -> &Scan {
-        self.statement.scan().expect("the statement was stored with its scan")
+        self.statement.scan(self.rules.answers.dialect()).expect("the statement was stored with its scan")
     }
 
     pub(super) fn task_count(&self) -> u64 {
@@ -124,8 +124,9 @@ fn roundings(text: &str, compared: &ComparedValue) -> [ScanText; 2] {
 }
 
 /// `weighted_positions` is the number of positions times the job's `work`.
-fn default_tasks(weighted_positions: u128, statement: &ScanText) -> u128 {
-    let task_positions = if statement.has_inner_ranges() { NESTED_TASK_POSITIONS } else { TASK_POSITIONS };
-    let least = if statement.has_loops() { LOOPING_TASKS_MIN } else { 1 };
+fn default_tasks(weighted_positions: u128, statement: &ScanText, dialect: Dialect) -> u128 {
+    let task_positions =
+        if statement.has_inner_ranges(dialect) { NESTED_TASK_POSITIONS } else { TASK_POSITIONS };
+    let least = if statement.has_loops(dialect) { LOOPING_TASKS_MIN } else { 1 };
     weighted_positions.div_ceil(task_positions).clamp(least, LONG_SCAN_TASKS)
 }

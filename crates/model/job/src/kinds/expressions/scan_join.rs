@@ -88,7 +88,7 @@ impl ScanJoin {
     fn rounding(&mut self, number: u64, block: &ScannedBlock) -> Option<BigInt> {
         self.rounding_gaps.add(block);
         if block.end.is_none()
-            && let Some(scan) = self.cut.scan_task(number).statement.scan()
+            && let Some(scan) = self.cut.scan_task(number).scan()
         {
             self.rounding_notes = block.coverage.notes(&scan.headers());
         }

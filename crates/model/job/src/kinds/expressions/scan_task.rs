@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use expression::{Goal, Scan, parse_scan};
+use expression::{Dialect, Goal, Scan, parse_scan};
 use serde::{Deserialize, Serialize};
 use wire::{
     domain::Engine,
@@ -45,37 +45,52 @@ pub struct ScanTask {
     pub answers: Version,
 }
 
-/// A whole statement. It is parsed on first use, and all clones share the result.
+/// A whole statement. It is parsed on first use in a dialect, and all clones share the result.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
-pub struct ScanText(Arc<(String, OnceLock<Option<Scan>>)>);
+pub struct ScanText(Arc<ParsedText>);
+
+#[derive(Debug)]
+struct ParsedText {
+    text: String,
+    in_forms: OnceLock<Option<Scan>>,
+    in_searches: OnceLock<Option<Scan>>,
+}
 
 impl ScanText {
     /// Keeps a statement with the result of parsing it.
-    pub(super) fn parsed(text: &str, scan: Scan) -> Self {
-        Self(Arc::new((text.to_owned(), OnceLock::from(Some(scan)))))
+    pub(super) fn parsed(text: &str, dialect: Dialect, scan: Scan) -> Self {
+        let statement = Self::from(text.to_owned());
+        statement.cached(dialect).get_or_init(|| Some(scan));
+        statement
+    }
+
+    fn cached(&self, dialect: Dialect) -> &OnceLock<Option<Scan>> {
+        if dialect == Dialect::Searches { &self.0.in_searches } else { &self.0.in_forms }
     }
 
     #[must_use]
     pub fn text(&self) -> &str {
-        &self.0.0
+        &self.0.text
     }
 
     /// Returns `None` if the text is no scan, which only a faulty coordinator sends.
     #[must_use]
-    pub fn scan(&self) -> Option<&Scan> {
-        self.0.1.get_or_init(|| parse_scan(self.text()).ok().flatten()).as_ref()
+    pub fn scan(&self, dialect: Dialect) -> Option<&Scan> {
+        self.cached(dialect)
+            .get_or_init(|| parse_scan(self.text(), dialect.max(Dialect::Forms)).ok().flatten())
+            .as_ref()
     }
 
     /// Returns whether a position may stand for many steps. The rule reads only words, so that a verifier can follow it
     /// easily.
-    pub(super) fn has_loops(&self) -> bool {
-        self.has_inner_ranges() || self.words().any(|word| word == b"iterate" || word == b"steps")
+    pub(super) fn has_loops(&self, dialect: Dialect) -> bool {
+        self.has_inner_ranges(dialect) || self.words().any(|word| word == b"iterate" || word == b"steps")
     }
 
     /// Returns whether the text has a range that is no side of the box.
-    pub(super) fn has_inner_ranges(&self) -> bool {
-        let sides = self.scan().map_or(0, |scan| scan.box_sides.len());
+    pub(super) fn has_inner_ranges(&self, dialect: Dialect) -> bool {
+        let sides = self.scan(dialect).map_or(0, |scan| scan.box_sides.len());
         self.words().filter(|word| *word == b"in").count() > sides
     }
 
@@ -86,7 +101,7 @@ impl ScanText {
 
 impl From<String> for ScanText {
     fn from(text: String) -> Self {
-        Self(Arc::new((text, OnceLock::new())))
+        Self(Arc::new(ParsedText { text, in_forms: OnceLock::new(), in_searches: OnceLock::new() }))
     }
 }
 
@@ -105,10 +120,16 @@ impl PartialEq for ScanText {
 impl Eq for ScanText {}
 
 impl ScanTask {
+    /// Returns the statement in the dialect of the task's version, or `None` if it is no scan.
+    #[must_use]
+    pub fn scan(&self) -> Option<&Scan> {
+        self.statement.scan(self.answers.dialect())
+    }
+
     /// Returns the statement, or `None` if no plan has such a task. Only a faulty coordinator sends one.
     #[must_use]
     pub fn checked_scan(&self) -> Option<&Scan> {
-        let scan = self.statement.scan()?;
+        let scan = self.scan()?;
         let is_planned = self.answers.has_scans()
             && self.last.checked_sub(self.first)? < u128::from(TASK_SCAN_VALUES_MAX)
             && self.last < scan.positions()?
@@ -153,7 +174,7 @@ impl ScanTask {
 
 impl TaskKind for ScanTask {
     fn engines(&self) -> &'static [Engine] {
-        let has_kernel = self.statement.scan().is_some_and(Scan::has_kernel);
+        let has_kernel = self.scan().is_some_and(Scan::has_kernel);
         if has_kernel { &[Engine::Cpu, Engine::Gpu] } else { &[Engine::Cpu] }
     }
 
@@ -193,7 +214,11 @@ impl TaskKind for ScanTask {
 
     fn weight(&self) -> Weight {
         let is_short = self.last.abs_diff(self.first) <= LIGHT_SCAN_SPAN_MAX;
-        if is_short && self.work == 1 && !self.statement.has_loops() { Weight::Light } else { Weight::Heavy }
+        if is_short && self.work == 1 && !self.statement.has_loops(self.answers.dialect()) {
+            Weight::Light
+        } else {
+            Weight::Heavy
+        }
     }
 }
 

@@ -92,7 +92,7 @@ impl ExpressionSplit {
             rules,
             units: Vec::new(),
             has_kernel: false,
-            definitions: Definitions::default(),
+            definitions: Definitions::new(rules.answers.dialect()),
             definition_cursors: Vec::new(),
             cached_lines: BTreeMap::new(),
         };

@@ -1,0 +1,49 @@
+//! Names the stages of the grammar. A text is parsed in the dialect of its answer version, because workers vote on some
+//! errors of parsing, and plans depend on the parsed form.
+
+use crate::{Function, Reducer};
+
+/// Each dialect accepts all texts of those before it, with the same meaning.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Dialect {
+    /// Answer versions 1 to 3: see [`parse_basic`](crate::parse_basic).
+    Basic,
+    /// Answer versions 4 to 6 add forms, `find`, several variables and filters.
+    Forms,
+    /// Adds ranges over lists and without an end, guards, recurrences, equivalence, and the functions for searches.
+    #[default]
+    Searches,
+}
+
+impl Dialect {
+    pub(crate) fn has_searches(self) -> bool {
+        self >= Self::Searches
+    }
+
+    /// Returns whether the parser resolves the name of `function`. The basic dialect does so to say that it lacks it.
+    pub(crate) fn resolves_function(self, function: Function) -> bool {
+        use Function as F;
+        self.has_searches()
+            || !matches!(
+                function,
+                F::Prime
+                    | F::PreviousPrime
+                    | F::Omega
+                    | F::BigOmega
+                    | F::Valuation
+                    | F::Numerator
+                    | F::Denominator
+                    | F::MultiplicativeOrder
+                    | F::Kronecker
+                    | F::Partitions
+                    | F::Iroot
+                    | F::Ilog
+                    | F::DigitSumBase
+            )
+    }
+
+    /// Like [`Self::resolves_function`], for a reducer.
+    pub(crate) fn resolves_reducer(self, reducer: Reducer) -> bool {
+        self.has_searches() || !matches!(reducer, Reducer::First | Reducer::Last | Reducer::CountDistinct)
+    }
+}
