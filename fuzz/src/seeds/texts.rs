@@ -145,6 +145,7 @@ pub fn report() -> JobReport {
         policy: Policy::default(),
         tasks: 1,
         accepted: 1,
+        superfluous: 0,
         disputes: 1,
         dissenters: vec![dissenter],
         corrections: 1,

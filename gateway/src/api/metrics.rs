@@ -62,13 +62,11 @@ pub(crate) fn text(view: &ClusterView, extra: &ExtraMetrics) -> String {
         "tasks_open",
         "gauge",
         "Tasks of these jobs that are not decided.",
-        sum(|progress| {
-            if progress.state.is_over() {
-                0
-            } else {
-                progress.tasks - progress.accepted - progress.unaccepted
-            }
-        }),
+        sum(
+            |progress| {
+                if progress.state.is_over() { 0 } else { progress.tasks.saturating_sub(progress.closed()) }
+            },
+        ),
     );
     metric(
         "disputes",

@@ -71,7 +71,7 @@ pub(crate) struct TaskRow {
     task: String,
     /// What it computes.
     summary: String,
-    /// `accepted`, `undecided` or `failed`.
+    /// `accepted`, `undecided`, `failed` or `superfluous`.
     verdict: String,
     /// The accepted digest.
     digest: Option<String>,
@@ -243,8 +243,10 @@ pub(crate) async fn summary(
         files: FILES.into_iter().filter(|file| result.folder.join(file).exists()).collect(),
         lists_tasks: head.tasks <= TASKS_INDEXED_MAX,
         voters: voters.into_values().cloned().collect(),
-        first_with_reason: first_tasks(|task| task.report.reason.is_some()),
-        first_unaccepted: first_tasks(|task| task.report.digest.is_none() && !task.ballots.is_empty()),
+        first_with_reason: first_tasks(|task| {
+            task.report.reason.is_some() && task.report.verdict != TaskReport::SUPERFLUOUS
+        }),
+        first_unaccepted: first_tasks(|task| task.report.is_unaccepted() && !task.ballots.is_empty()),
         screening: result.screening,
         other_report_fields,
     }))
@@ -277,7 +279,7 @@ fn page_of_tasks(index: &ReportIndex, query: &PageQuery) -> Result<RowPage<TaskR
     match &*query.show {
         "" => {}
         "disputed" => tasks.retain(|task| task.report.disputed || index.ballots_of(task).any(dissents)),
-        "not accepted" => tasks.retain(|task| task.report.verdict != "accepted"),
+        "not accepted" => tasks.retain(|task| task.report.is_unaccepted()),
         other => return Err(unknown("show", other, "`disputed` or `not accepted`")),
     }
     let wanted = query.search.trim().to_lowercase();

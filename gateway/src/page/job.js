@@ -51,9 +51,12 @@ const BALLOTS = {
 
 function showStatus(at, status) {
   const { progress, conclusion } = status;
-  const { accepted, tasks, disputes, corrections, waiting } = progress;
+  const { accepted, tasks, superfluous, search, disputes, corrections, waiting } = progress;
   const words = [`${accepted.toLocaleString()} of ${tasks.toLocaleString()} tasks accepted`];
   if (progress.state !== "reconciled") words.unshift(stateWord(progress));
+  if (superfluous) words.push(`${superfluous.toLocaleString()} not needed`);
+  if (search?.count) words.push(`hits so far: ${search.count.toLocaleString()}`);
+  if (search?.settled) words.push(`settled up to ${search.settled}`);
   if (disputes) words.push(`${disputes} disputed, ${corrections} corrected`);
   if (waiting) words.push(waiting);
   const { text, colour } = jobHeadline(status);

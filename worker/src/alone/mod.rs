@@ -152,6 +152,8 @@ struct ComputeReport {
     /// `None` unless a task has long arithmetic.
     measured: Option<MeasuredTasks>,
     counts: AnswerCounts,
+    /// The number of tasks that were skipped, because their search was decided.
+    superfluous: u64,
     digests: Vec<String>,
     first_refused: Vec<FailedItem>,
     assessment: Option<Box<dyn Assessment>>,
@@ -268,10 +270,14 @@ fn compute_all(
     let mut digests = Vec::new();
     let mut first_refused = Vec::new();
     let device = gpus.and_then(|gpus| gpus.introductions().pop()).map(|engine| engine.device);
+    let mut superfluous = 0;
     let mut gpu_tasks = 0;
     let mut percent_sum = 0_u64;
     let mut measured: Option<MeasuredTasks> = None;
     for index in 0..plan.tasks() {
+        if index < assembler.next_task() {
+            continue;
+        }
         let Some(task) = plan.task(index) else { break };
         let formulas = task.formulas();
         let formula = arguments.formula.or(formulas.first().copied()).unwrap_or(Formula::Direct);
@@ -308,6 +314,7 @@ fn compute_all(
         first_refused.truncate(REFUSED_RUNS_NAMED_MAX);
         let (written, writing) = parallel::measure(|| assembler.push(Some(&outcome), &mut out));
         written.map_err(failed)?;
+        superfluous += assembler.skip_superfluous(&mut out).map_err(failed)?;
         let is_listed = digests.len() < DIGESTS_LISTED_MAX;
         // Only long arithmetic has phases.
         if control.phases().is_empty() {
@@ -332,6 +339,7 @@ fn compute_all(
         elapsed: started.elapsed(),
         measured,
         counts,
+        superfluous,
         digests,
         first_refused,
         assessment,
@@ -404,12 +412,16 @@ fn print(spec: &JobSpec, plan: &Plan, report: &ComputeReport, out: Option<&Path>
     if let Some(measured) = &report.measured {
         measured.print(plan.tasks());
     }
+    if report.superfluous > 0 {
+        println!("  not needed: {} of the tasks, which follow the end of a search", report.superfluous);
+    }
     if let Some(GpuShare { device, tasks, card_percent }) = &report.gpu {
-        println!("  on the GPU: {tasks} of {} tasks ({device})", plan.tasks());
+        let computed = plan.tasks() - report.superfluous;
+        println!("  on the GPU: {tasks} of {computed} tasks ({device})");
         if let Some(percent) = card_percent {
             println!("  the card's share of their work: {percent} %");
         }
-        if *tasks < plan.tasks() {
+        if *tasks < computed {
             println!("  on the CPU: the others, which have no kernel or whose numbers do not suit it");
         }
     }
@@ -442,6 +454,7 @@ fn to_json(spec: &JobSpec, plan: &Plan, report: &ComputeReport, threads: usize) 
     let mut object = json!({
         "job": spec.name,
         "tasks": plan.tasks(),
+        "superfluous": report.superfluous,
         "threads": threads,
         "elapsed_s": report.elapsed.as_secs_f64(),
         "phases": phases,

@@ -11,6 +11,7 @@ from ._asyncio import AsyncCluster, AsyncJob, AsyncResult
 from ._blocking import Cluster, Job, Result
 from ._errors import CallError, CannotSendError, QuorateError
 from ._outcome import Conclusion, Dissenter, LongValue, Run
+from ._progress import Search
 from ._rules import Change, Deletion, Snapshot, Value
 
 __all__ = [
@@ -29,6 +30,7 @@ __all__ = [
     "QuorateError",
     "Result",
     "Run",
+    "Search",
     "Snapshot",
     "Value",
 ]

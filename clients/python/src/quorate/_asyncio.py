@@ -25,6 +25,7 @@ from urllib.request import Request
 from ._calls import Calls, Options
 from ._following import Ending, Follower, Wait
 from ._outcome import Outcome, Run
+from ._progress import Search
 from ._rules import (
     SILENCE_S,
     Answer,
@@ -160,6 +161,10 @@ class AsyncJob:
     async def status(self) -> dict[str, Any]:
         """How far it is."""
         return await self._follower.status()
+
+    async def search(self) -> Search | None:
+        """What its running search has found so far. None before the search's first verdict, and after its end."""
+        return await self._follower.search()
 
     async def done(self) -> bool:
         """Whether it is over, with a result or without."""

@@ -19,6 +19,7 @@ from typing import Any, TypeVar
 from ._calls import Calls, Options
 from ._following import Ending, Follower, Wait
 from ._outcome import Outcome, Run
+from ._progress import Search
 from ._rules import (
     Change,
     Deletion,
@@ -86,6 +87,10 @@ class Job:
     def status(self) -> dict[str, Any]:
         """How far it is."""
         return complete(self._follower.status())
+
+    def search(self) -> Search | None:
+        """What its running search has found so far. None before the search's first verdict, and after its end."""
+        return complete(self._follower.search())
 
     def done(self) -> bool:
         """Whether it is over, with a result or without."""

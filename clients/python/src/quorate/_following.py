@@ -20,7 +20,7 @@ from . import _history
 from ._calls import Calls
 from ._errors import QuorateError
 from ._outcome import Conclusion, LongValue, ProgramFacts, Returned, Run
-from ._progress import REDRAW_S, Bar, Progress, is_interactive
+from ._progress import REDRAW_S, Bar, Progress, Search, is_interactive
 from ._rules import FILES, OVER, SILENCE_S, Gateway, is_away, path_of
 from ._run_outputs import may_have_outputs, write_outputs, write_runs
 from ._warnings import JobWarnings, warn
@@ -91,6 +91,9 @@ class Follower:
         self._note(status["progress"])
         return status
 
+    async def search(self) -> Search | None:
+        return Search.of((await self.status())["progress"])
+
     async def is_done(self) -> bool:
         if not self.is_over:
             await self.status()
@@ -103,8 +106,9 @@ class Follower:
     def _note(self, progress: dict[str, Any]) -> None:
         self.is_over = progress["state"] in OVER
         self.progress.waiting = progress.get("waiting")
+        self.progress.search = Search.of(progress)
         if self.calls is None:
-            self.progress.total = progress["tasks"]
+            self.progress.total = progress["tasks"] - progress.get("superfluous", 0)
             self.progress.done = progress["accepted"] + progress["unaccepted"]
 
     async def stop(self) -> None:
@@ -245,7 +249,7 @@ class Follower:
         return Ending(values[0] if calls.is_single else values, report, Returned(values, calls.source))
 
     async def _report(self) -> dict[str, Any]:
-        """Waits for the job's end, and raises an error unless every task was accepted."""
+        """Waits for the job's end, and raises an error unless every needed task was accepted."""
         state = ""
         heard = time.monotonic()
         while True:
@@ -262,7 +266,8 @@ class Follower:
             await self._gateway.pause()
         report = dict(json.loads(await self.file("report.json")))
         if state != "reconciled":
-            reasons = (f"{task['summary']}: {task['reason']}" for task in report.get("verdicts", []) if task.get("reason"))
+            needed = (task for task in report.get("verdicts", []) if task.get("verdict") != "superfluous")
+            reasons = (f"{task['summary']}: {task['reason']}" for task in needed if task.get("reason"))
             answer = f"{Conclusion.of(report)}; " if "conclusion" in report else ""
             raise QuorateError(f"{answer}the job {self.id} is {state}: {next(reasons, report.get('worth', 'nothing was accepted'))}")
         return report

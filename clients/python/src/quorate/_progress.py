@@ -16,6 +16,40 @@ _DELAY_S = 0.5
 _CELLS = 20
 
 
+@dataclass(frozen=True)
+class Search:
+    """What the accepted tasks of a running search have found."""
+
+    #: The statement. A long one is shortened.
+    statement: str
+    #: The point up to which every point is settled, such as "n = 5000".
+    settled: str | None
+    #: The number of hits so far. None if the statement counts none.
+    count: int | None
+    #: The first hits of a `find`: integers, or tuples of them if it has several variables.
+    hits: tuple[int | tuple[int, ...], ...]
+
+    @classmethod
+    def of(cls, progress: dict[str, Any]) -> Search | None:
+        """Reads the search in a job's progress, if one is running."""
+        search = progress.get("search")
+        if not search:
+            return None
+        return cls(search["statement"], search["settled"], search["count"], tuple(map(_point, search["hits"])))
+
+    def __str__(self) -> str:
+        parts = [] if self.count is None else [f"hits so far: {self.count:,}"]
+        if self.settled:
+            parts.append(f"settled up to {self.settled}")
+        if self.hits:
+            parts.append(f"first hits: {', '.join(map(str, self.hits))}")
+        return "; ".join(parts)
+
+
+def _point(text: str) -> int | tuple[int, ...]:
+    return tuple(map(int, text.strip("()").split(","))) if text.startswith("(") else int(text)
+
+
 @dataclass
 class Progress:
     """How far a job is."""
@@ -26,6 +60,7 @@ class Progress:
     done: int = 0
     #: Why it waits, if it does.
     waiting: str | None = None
+    search: Search | None = None
 
 
 def _is_notebook() -> bool:
@@ -58,6 +93,8 @@ class Bar:
         text = f"{progress.done:,} of {progress.total:,} {progress.unit}, {elapsed_s:.0f} s"
         if progress.waiting:
             text += f"; waits: {progress.waiting}"
+        if progress.search and str(progress.search):
+            text += f"; {progress.search}"
         if _is_notebook():
             bar = f'<progress value="{progress.done}" max="{max(progress.total, 1)}"></progress>'
             self._show(f"{html.escape(progress.name)} {bar} {html.escape(text)}")

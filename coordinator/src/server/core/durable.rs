@@ -112,6 +112,9 @@ impl Core {
                 }
             }
         }
+        if let Record::Dropped(dropped) = entry.record {
+            self.release_dropped(dropped);
+        }
         let ended = if let Record::Over { job, .. } = entry.record { Some(job) } else { None };
         if let Some(job) = entry.record.job() {
             self.jobs.watch(job);

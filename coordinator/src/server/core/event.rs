@@ -87,12 +87,24 @@ pub enum CoreEvent {
         /// The plan with that stage, or `None` if no stage follows, or the reason why that is unknown.
         plan: Result<Option<Arc<Plan>>, NextStageError>,
     },
+    /// A reading of the accepted outcomes of a job's searches has finished.
+    SearchesRead {
+        job: JobId,
+        findings: Box<SearchFindings>,
+    },
     /// The findings of a screening have been derived.
     FindingsDerived {
         job: JobId,
         records: Result<Vec<UnitsScreened>, JoinError>,
     },
     Request(CoreRequest),
+}
+
+/// What a reading of accepted outcomes says about a job's searches.
+#[derive(Debug, Default)]
+pub struct SearchFindings {
+    pub view: job::SearchView,
+    pub drops: Vec<record::ledger::Dropped>,
 }
 
 /// The result of fetching the evidence for an audit.

@@ -88,6 +88,11 @@ impl PlannedTasks {
         }
     }
 
+    /// The tasks whose accepted digests were noted.
+    pub(super) fn accepted_tasks(&self) -> impl Iterator<Item = u64> {
+        self.accepted.keys().copied()
+    }
+
     fn keeps_digests(&self) -> bool {
         self.plan.names_inputs() || self.plan.is_screening()
     }
@@ -135,6 +140,10 @@ impl Tasks for PlannedTasks {
 
     fn may_grow(&self) -> bool {
         self.plan.may_grow()
+    }
+
+    fn may_have_searches(&self) -> bool {
+        self.plan.may_have_searches()
     }
 
     fn has_fallback(&self, index: u64) -> bool {

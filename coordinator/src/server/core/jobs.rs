@@ -2,9 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use job::SearchView;
 use record::ledger::Entry;
 use tokio::sync::{oneshot, watch};
-use wire::{digest::Digest, identity::NodeId, ids::JobId, status::JobProgress};
+use wire::{
+    digest::Digest,
+    identity::NodeId,
+    ids::JobId,
+    status::{JobProgress, SearchProgress},
+};
 
 use super::{event::JobResult, job_definition::JobDefinition};
 
@@ -14,6 +20,8 @@ pub(super) struct JobRecords {
     records: BTreeMap<JobId, JobRecord>,
     /// The jobs that have a watcher, or that have new entries since their last progress update.
     watched: BTreeSet<JobId>,
+    /// The jobs with searches that may have outcomes to read.
+    stirred: BTreeSet<JobId>,
 }
 
 impl JobRecords {
@@ -27,6 +35,7 @@ impl JobRecords {
 
     /// Adds a job, whose progress is then published.
     pub(super) fn insert(&mut self, job: JobId, record: JobRecord) {
+        self.stirred.extend(record.searches.is_some().then_some(job));
         self.records.insert(job, record);
         self.watch(job);
     }
@@ -49,6 +58,26 @@ impl JobRecords {
         self.records.values().filter_map(|record| record.definition.as_ref())
     }
 
+    /// Returns `None` unless the job is open and may have searches.
+    pub(super) fn searches_of(&mut self, job: JobId) -> Option<&mut JobSearches> {
+        self.records.get_mut(&job)?.searches.as_deref_mut()
+    }
+
+    /// Like [`JobRecords::searches_of`], and has the job's outcomes read at the end of this round.
+    pub(super) fn stir_searches(&mut self, job: JobId) -> Option<&mut JobSearches> {
+        let searches = self.records.get_mut(&job)?.searches.as_deref_mut()?;
+        self.stirred.insert(job);
+        Some(searches)
+    }
+
+    /// Returns the jobs whose outcomes are to be read now. A job that awaits an outcome is returned again.
+    pub(super) fn take_stirred_searches(&mut self) -> Vec<JobId> {
+        let due = self.stirred.iter().copied().collect();
+        let searches = |job: &JobId| self.records.get(job)?.searches.as_ref();
+        self.stirred.retain(|job| searches(job).is_some_and(|searches| !searches.unexamined.is_empty()));
+        due
+    }
+
     /// Has the job's progress published in the next round, and for as long as it has a watcher.
     pub(super) fn watch(&mut self, job: JobId) {
         self.watched.insert(job);
@@ -67,6 +96,8 @@ pub(super) struct JobRecord {
     /// The job's text and plan. `None` once the job is finished.
     pub(super) definition: Option<JobDefinition>,
     pub(super) progress: PublishedProgress,
+    /// `None` unless the job is open and may have searches.
+    pub(super) searches: Option<Box<JobSearches>>,
     pub(super) inline: InlineOutcomes,
     /// The standard error of failed runs in undecided tasks, by task, worker and run.
     pub(super) stderr: BTreeMap<u64, BTreeMap<NodeId, BTreeMap<u32, String>>>,
@@ -83,7 +114,11 @@ pub(super) struct JobRecord {
 
 impl JobRecord {
     pub(super) fn new(definition: Option<JobDefinition>, is_question: bool) -> Self {
+        let has_searches = definition.as_ref().is_some_and(|definition| definition.plan.may_have_searches());
+        let searches =
+            || Box::new(JobSearches { view: Some(SearchView::default()), ..JobSearches::default() });
         Self {
+            searches: has_searches.then(searches),
             definition,
             progress: PublishedProgress::default(),
             inline: InlineOutcomes::default(),
@@ -95,6 +130,21 @@ impl JobRecord {
             result_sender: None,
         }
     }
+}
+
+/// How far the accepted outcomes of a job's searches have been read.
+#[derive(Default)]
+pub(super) struct JobSearches {
+    /// The decided tasks whose outcomes may still end a search.
+    pub(super) unexamined: BTreeSet<u64>,
+    /// The number of leading tasks that the view covers.
+    pub(super) viewed: u64,
+    /// `None` while a reading has it.
+    pub(super) view: Option<SearchView>,
+    /// What the view said after the last reading.
+    pub(super) progress: Option<SearchProgress>,
+    /// Whether the vote has asked for the next stage.
+    pub(super) is_stage_due: bool,
 }
 
 /// The progress of a job as its watchers see it, which is committed.

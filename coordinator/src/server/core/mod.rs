@@ -25,6 +25,7 @@ mod requests;
 mod retention;
 mod scheduling;
 mod screening;
+mod searches;
 mod stages;
 mod stores;
 mod submission;
@@ -139,6 +140,7 @@ impl Core {
                     self.run_steps();
                 }
             }
+            self.read_searches();
             self.notify_watchers();
             self.flush_entries();
             self.send_orders();
@@ -192,6 +194,7 @@ impl Core {
             }
             CoreEvent::LookedUp(looked_up) => self.on_looked_up(*looked_up),
             CoreEvent::StagePlanned { job, plan } => self.on_stage_planned(job, plan),
+            CoreEvent::SearchesRead { job, findings } => self.on_searches_read(job, *findings),
             CoreEvent::FindingsDerived { job, records } => self.on_findings_derived(job, records),
             CoreEvent::Request(request) => self.on_request(request),
         }
@@ -394,12 +397,13 @@ impl Core {
             {
                 self.derive_findings(job);
             }
-            Output::PlanStage { job } => self.plan_stage(job),
+            Output::PlanStage { job } => self.plan_stage_after_searches(job),
             Output::JobOver { job, state } => {
                 info!(%job, ?state, "job over");
                 self.deliver_result(job);
                 let definition = self.jobs.get_mut(job).and_then(|record| {
                     record.inline.clear();
+                    record.searches = None;
                     record.definition.take()
                 });
                 self.stores.release_job(job, definition.as_ref().map(|definition| &*definition.plan));
@@ -412,6 +416,7 @@ impl Core {
         debug!(%job, index, ?verdict, "decided");
         self.stores.long_tasks.release(job, index);
         self.drop_witnesses(job, index);
+        self.note_search_verdict(job, index);
     }
 
     /// Publishes the progress of watched jobs. An update is published only when it is durable, so clients see

@@ -78,6 +78,7 @@ impl Core {
         core.on_agreed_committed();
         core.restore_settings();
         core.abandon_orphaned_questions();
+        core.read_searches();
         core.notify_watchers();
         core.flush_entries();
         Ok(core)
@@ -101,6 +102,9 @@ impl Core {
             if let Some(definition) = &record.definition {
                 let mut tasks = PlannedTasks::new(definition, submitter(&applied.state, job.submitter, 0));
                 tasks.restore_accepted(id, ledger)?;
+                if let Some(searches) = &mut record.searches {
+                    searches.unexamined.extend(tasks.accepted_tasks());
+                }
                 plans.insert(id, Box::new(tasks));
                 if definition.plan.prerequisites(definition.plan.tasks().saturating_sub(1)) > 0 {
                     // Later tasks fetch the outcomes of earlier ones by digest.

@@ -102,6 +102,7 @@ pub struct Draft {
     submitted: Option<Submitted>,
     pub verdicts: Verdicts,
     is_reconciled: bool,
+    has_dropped_tasks: bool,
     /// The number of tasks after the job's last stage, if it has added any.
     extended_tasks: Option<u64>,
 }
@@ -117,6 +118,7 @@ impl Draft {
             submitted: None,
             verdicts: Verdicts::default(),
             is_reconciled: false,
+            has_dropped_tasks: false,
             extended_tasks: None,
         }
     }
@@ -134,6 +136,7 @@ impl Draft {
             match entry.record {
                 Record::Submitted(submitted) => self.submitted = Some(submitted),
                 Record::Extended { tasks, .. } => self.extended_tasks = Some(tasks),
+                Record::Dropped(_) => self.has_dropped_tasks = true,
                 Record::Over { state, .. } => self.is_reconciled |= state == JobState::Reconciled,
                 _ => {}
             }
@@ -206,7 +209,8 @@ impl Draft {
             return Err(ledger.tree_error().into());
         }
         // If every task is accepted, the number of tasks is known without planning the job.
-        let known = self.is_reconciled.then_some(self.verdicts.accepted.len() as u64).or(self.extended_tasks);
+        let is_all_accepted = self.is_reconciled && !self.has_dropped_tasks;
+        let known = is_all_accepted.then_some(self.verdicts.accepted.len() as u64).or(self.extended_tasks);
         let outcomes = outcome_count(&submitted, file, known).ok_or(CertificateError::Unreadable(job))?;
         let mut next = 0;
         for (index, digest) in self.verdicts.accepted.range(..outcomes) {

@@ -8,7 +8,7 @@ use std::{
 use record::{
     agreed::Agreed,
     key_change::KeyChangeSummary,
-    ledger::{Decided, Enrolment, KeyChanged, NoteTopic, Record},
+    ledger::{Decided, Dropped, Enrolment, KeyChanged, NoteTopic, Record},
     report::AnswerExcerpts,
     standing::Quarantined,
     units::{UnitDissented, UnitQuarantined, UnitsScreened, UnitsVoted},
@@ -62,6 +62,9 @@ pub fn describe(record: &Record) -> String {
             format!("corrected   job {job} task {index}: worker {worker} now holds {accepted}")
         }
         Record::Extended { job, tasks, .. } => format!("extended    job {job} to {tasks} tasks"),
+        Record::Dropped(Dropped { job, index, end }) => {
+            format!("dropped     job {job}: task {index} has decided the search that ends before task {end}")
+        }
         Record::Over { job, state } => format!("over        job {job}: {state}"),
         Record::Revoked { node } => format!("revoked     key {node}"),
         Record::ClientEnrolled { client, operator } => {

@@ -12,7 +12,7 @@ use job::{
     task::{AuditMethod, Task, Weight},
 };
 use record::{
-    ledger::{Entry, Submitted},
+    ledger::{Dropped, Entry, Submitted},
     standing::QuarantineReason,
     verdict::Verdict,
 };
@@ -59,6 +59,11 @@ pub trait Tasks: Send {
     }
     /// Returns whether a stage may follow once these tasks are decided.
     fn may_grow(&self) -> bool {
+        false
+    }
+    /// Returns whether an accepted outcome may make later tasks superfluous. Such a job asks for a stage before it
+    /// ends, even if it cannot grow, so that the driver can first report each [`Input::SearchDecided`].
+    fn may_have_searches(&self) -> bool {
         false
     }
     /// Returns whether the job has another way if this task cannot be computed. Such a task waits for no better
@@ -190,6 +195,8 @@ pub enum Input {
     PlanCompleted {
         job: JobId,
     },
+    /// The accepted outcome of a task has decided a search, so the later tasks of that search are superfluous.
+    SearchDecided(Dropped),
     /// The job's result is not wanted any more.
     JobAbandoned {
         job: JobId,
@@ -385,6 +392,8 @@ pub enum Rejected {
     EmptyJob(JobId),
     #[error("job {0} does not wait for a stage")]
     UnexpectedStage(JobId),
+    #[error("task {index} of job {job} is no accepted task of a running search")]
+    NoSearch { job: JobId, index: u64 },
     #[error("job {0} is not a screening")]
     NoScreening(JobId),
     #[error("worker {} is in no quarantine", .0.short())]

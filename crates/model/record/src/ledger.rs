@@ -7,7 +7,7 @@
 
 mod history;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
 use job::{
     JobFileErrors, JobSpec, Stage,
@@ -156,6 +156,26 @@ pub enum Record {
     },
     /// The cluster replaced its key.
     KeyChanged(Box<KeyChanged>),
+    /// An accepted outcome has decided a search, so its later tasks need no verdict.
+    Dropped(Dropped),
+}
+
+/// The tasks that the outcome of one task has made superfluous.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Dropped {
+    pub job: JobId,
+    /// The accepted task that has decided the search.
+    pub index: u64,
+    /// The first task after the search.
+    pub end: u64,
+}
+
+impl Dropped {
+    /// The superfluous tasks. Some may have a verdict already.
+    #[must_use]
+    pub fn tasks(self) -> Range<u64> {
+        self.index.saturating_add(1)..self.end
+    }
 }
 
 /// A change of the cluster's key.
@@ -364,6 +384,7 @@ impl Record {
             | Self::Decided(Decided { job, .. })
             | Self::Corrected { job, .. }
             | Self::Extended { job, .. }
+            | Self::Dropped(Dropped { job, .. })
             | Self::Over { job, .. } => Some(*job),
             Self::Late(counted) => Some(counted.ballot.ballot.replica.job),
             Self::Tested(tested) => Some(tested.counted.ballot.ballot.replica.job),

@@ -15,6 +15,7 @@ pub mod segment;
 pub mod setting;
 pub mod standing;
 pub mod state;
+pub mod task_endings;
 pub mod turnout;
 pub mod units;
 pub mod verdict;

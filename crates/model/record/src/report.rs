@@ -32,7 +32,10 @@ pub struct JobReport {
     pub tasks: u64,
     /// The number of accepted tasks.
     pub accepted: u64,
-    /// The number of tasks that no worker could compute.
+    /// The number of tasks that were not needed, because an earlier task had decided their search.
+    #[serde(default)]
+    pub superfluous: u64,
+    /// The number of needed tasks that no worker could compute.
     #[serde(default)]
     pub failed: u64,
     /// The number of tasks that were disputed at any time.
@@ -71,11 +74,17 @@ impl JobReport {
         }
     }
 
+    /// Returns whether every task is accepted or superfluous.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.accepted.saturating_add(self.superfluous) == self.tasks
+    }
+
     /// Returns the unchecked workers if the job had no need of them: its policy asked only for a quorum, and every task
     /// had one.
     #[must_use]
     pub fn unneeded_workers(&self) -> &[UncheckedWorker] {
-        let has_sufficed = self.policy.electorate == Electorate::Sample && self.accepted == self.tasks;
+        let has_sufficed = self.policy.electorate == Electorate::Sample && self.is_complete();
         if has_sufficed { &self.unchecked_workers } else { &[] }
     }
 }
@@ -160,7 +169,7 @@ pub struct TaskReport {
     pub task: String,
     /// A description of the task.
     pub summary: String,
-    /// `accepted`, `undecided` or `failed`.
+    /// `accepted`, `undecided` or `failed`, or `superfluous` if the task was dropped after one of the last two.
     pub verdict: String,
     /// The accepted digest, in hexadecimal.
     pub digest: Option<String>,
@@ -172,6 +181,17 @@ pub struct TaskReport {
     /// The ballots and audits. In a job with very many tasks, they are listed only if the vote was not
     /// unanimous.
     pub ballots: Vec<BallotReport>,
+}
+
+impl TaskReport {
+    /// The verdict of a task that was dropped after its vote had ended without a winner.
+    pub const SUPERFLUOUS: &str = "superfluous";
+
+    /// Returns whether the job needs the task and has no value for it.
+    #[must_use]
+    pub fn is_unaccepted(&self) -> bool {
+        !["accepted", Self::SUPERFLUOUS].contains(&self.verdict.as_str())
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -12,7 +12,7 @@ use wire::{
     thousands::{counted, with_commas},
 };
 
-use crate::{ledger::Record, state::Members, verdict::Verdict};
+use crate::{ledger::Record, state::Members, task_endings::TaskEndings, verdict::Verdict};
 
 /// A remark names at most this many workers.
 const NAMED_MAX: usize = 8;
@@ -21,7 +21,7 @@ const NAMED_MAX: usize = 8;
 #[derive(Debug, Default)]
 pub struct Turnout {
     decided: u64,
-    failed: u64,
+    endings: TaskEndings,
     ballots: BTreeMap<NodeId, u64>,
     is_question: bool,
 }
@@ -41,15 +41,13 @@ pub struct UncheckedWorker {
 impl Turnout {
     /// Adds one of the job's entries.
     pub fn add(&mut self, record: &Record) {
+        self.endings.add(record);
         let ballots = match record {
             Record::Submitted(submitted) => {
                 self.is_question = submitted.is_question;
                 return;
             }
-            Record::Decided(decided) if matches!(decided.verdict, Verdict::Failed(_)) => {
-                self.failed += 1;
-                return;
-            }
+            Record::Decided(decided) if matches!(decided.verdict, Verdict::Failed(_)) => return,
             Record::Decided(decided) => {
                 self.decided += 1;
                 &decided.ballots[..]
@@ -62,10 +60,15 @@ impl Turnout {
         }
     }
 
-    /// The number of tasks that no worker could compute.
+    /// The number of needed tasks that no worker could compute.
     #[must_use]
     pub fn failed(&self) -> u64 {
-        self.failed
+        self.endings.failed()
+    }
+
+    #[must_use]
+    pub fn endings(&self) -> &TaskEndings {
+        &self.endings
     }
 
     /// Lists the unchecked workers of a finished job, those with the fewest ballots first.

@@ -125,6 +125,10 @@ pub const SCAN_TASKS_REQUESTED_MAX: u32 = 1_000_000;
 pub const DEFINITIONS_MAX: usize = 100_000;
 /// The maximum number of hits that the answer to a `find` lists.
 pub const HITS_LISTED_MAX: u32 = 100_000;
+/// The maximum number of hits in the progress of a search.
+pub const SEARCH_HITS_SHOWN_MAX: usize = 20;
+/// The maximum total size of these hits, as text.
+pub const SEARCH_HITS_SHOWN_BYTES_MAX: usize = 512;
 /// The maximum factor by which a job multiplies the budgets of work.
 pub const WORK_FACTOR_MAX: u32 = 1_000_000;
 

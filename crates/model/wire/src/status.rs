@@ -5,7 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    conclusion::Conclusion, domain::Engine, history, identity::NodeId, ids::JobId, unit::UnitStatus,
+    conclusion::Conclusion, domain::Engine, history, identity::NodeId, ids::JobId, thousands::counted,
+    unit::UnitStatus,
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,7 +17,7 @@ pub enum JobState {
     Running,
     /// Every task is decided and the result is available, but dissenters are still being corrected.
     Correcting,
-    /// Every task is accepted and every reachable dissenter is corrected.
+    /// Every needed task is accepted and every reachable dissenter is corrected.
     Reconciled,
     /// Finished, with at least one task undecided or failed.
     Incomplete,
@@ -54,6 +55,9 @@ pub struct JobProgress {
     pub accepted: u64,
     /// The number of tasks that ended undecided or failed.
     pub unaccepted: u64,
+    /// The number of tasks that are not needed, because an earlier task has decided their search.
+    #[serde(default)]
+    pub superfluous: u64,
     /// The number of tasks that were disputed at any time.
     pub disputes: u64,
     /// The number of ballots against an accepted digest.
@@ -67,6 +71,44 @@ pub struct JobProgress {
     /// Whether `coordinator pause` has paused the job. Its state stays `running`.
     #[serde(default)]
     pub paused: bool,
+    /// What the running search has found so far. Only the leader knows it.
+    #[serde(default)]
+    pub search: Option<Box<SearchProgress>>,
+}
+
+/// What the accepted outcomes of a search's first tasks say.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema), schemars(rename = "Search"))]
+pub struct SearchProgress {
+    /// The statement. A long one is shortened.
+    pub statement: String,
+    /// The point up to which every point is settled, such as `n = 5000`. Null if there is none.
+    pub settled: Option<String>,
+    /// The number of hits so far. Null if the statement counts none.
+    pub count: Option<u64>,
+    /// The first hits of a `find`, such as `1093` or `(3, 4)`.
+    pub hits: Vec<String>,
+}
+
+impl SearchProgress {
+    /// Says in one line what is found and settled, as in `2 hits so far: 1093, 3511; settled up to p = 5000`.
+    #[must_use]
+    pub fn describe(&self) -> String {
+        let found = self.count.map(|count| {
+            let more = if count > self.hits.len() as u64 { ", …" } else { "" };
+            match self.hits.join(", ") {
+                listed if listed.is_empty() => format!("{} so far", counted(count, "hit")),
+                listed => format!("{} so far: {listed}{more}", counted(count, "hit")),
+            }
+        });
+        let settled = match &self.settled {
+            Some(point) => format!("settled up to {point}"),
+            None => "the first values are not settled".to_owned(),
+        };
+        let parts: Vec<String> = found.into_iter().chain([settled]).collect();
+        // The texts come from the coordinator.
+        parts.join("; ").replace(char::is_control, "")
+    }
 }
 
 /// One line of `coordinator status`.
@@ -254,13 +296,21 @@ impl JobProgress {
             tasks: 0,
             accepted: 0,
             unaccepted: 0,
+            superfluous: 0,
             disputes: 0,
             dissenting_ballots: 0,
             corrections: 0,
             permille: 0,
             waiting: None,
             paused: false,
+            search: None,
         }
+    }
+
+    /// The number of tasks that have a verdict or need none.
+    #[must_use]
+    pub fn closed(&self) -> u64 {
+        self.accepted.saturating_add(self.unaccepted).saturating_add(self.superfluous)
     }
 }
 

@@ -57,6 +57,7 @@ impl Display {
                 let bar = bar.get_or_insert_with(|| new_bar(progress));
                 bar.set_position(u64::from(progress.permille));
                 bar.set_message(describe(progress));
+                bar.set_prefix(search_line(progress));
             }
             DisplayMode::Lines { last, next_line_at, running } => {
                 let now = Instant::now();
@@ -65,12 +66,12 @@ impl Display {
                     .filter(|_| progress.waiting.is_none());
                 let is_due = now >= *next_line_at && last.as_ref() != Some(progress);
                 // Every job waits for a moment after its last verdict, which is no news.
-                let has_open_tasks = progress.accepted + progress.unaccepted < progress.tasks;
+                let has_open_tasks = progress.closed() < progress.tasks;
                 let last_reason = last.as_ref().and_then(|last| last.waiting.as_ref());
                 let has_new_reason = has_open_tasks && progress.waiting.as_ref() != last_reason;
                 if (is_due || has_new_reason) && !progress.state.is_over() {
                     let left = running.and_then(|since| time_left(since, progress.permille));
-                    eprintln!("{}{}", describe(progress), left.unwrap_or_default());
+                    eprintln!("{}{}{}", describe(progress), left.unwrap_or_default(), search_line(progress));
                     *last = Some(progress.clone());
                     *next_line_at = now + LINE_INTERVAL;
                 }
@@ -120,8 +121,9 @@ fn time_left(since: RunningSince, permille: u16) -> Option<String> {
 
 fn new_bar(progress: &JobProgress) -> ProgressBar {
     let bar = ProgressBar::new(1000);
-    let style =
-        ProgressStyle::with_template("{bar:30} {percent:>3}%  {msg}  [{elapsed_precise}, {eta} left]");
+    let style = ProgressStyle::with_template(
+        "{bar:30} {percent:>3}%  {msg}  [{elapsed_precise}, {eta} left]{prefix}",
+    );
     if let Ok(style) = style {
         bar.set_style(style.progress_chars("=> "));
     }
@@ -132,9 +134,17 @@ fn new_bar(progress: &JobProgress) -> ProgressBar {
     bar
 }
 
+/// Returns a further line on what the running search has found, or nothing.
+fn search_line(progress: &JobProgress) -> String {
+    progress.search.as_ref().map(|search| format!("\n  {}", search.describe())).unwrap_or_default()
+}
+
 fn describe(progress: &JobProgress) -> String {
     let decided = with_commas(progress.accepted + progress.unaccepted);
     let mut parts = vec![format!("{decided} of {} decided", counted(progress.tasks, "task"))];
+    if progress.superfluous > 0 {
+        parts.push(format!("{} not needed", with_commas(progress.superfluous)));
+    }
     if progress.disputes > 0 {
         parts.push(format!("{} disputed", with_commas(progress.disputes)));
     }

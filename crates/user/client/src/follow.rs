@@ -9,7 +9,6 @@ use std::{
 };
 
 use job::{Assessment, GrowthWording};
-use record::report::JobReport;
 use transport::Backoff;
 use wire::{
     conclusion::Conclusion,
@@ -151,11 +150,10 @@ impl Follower {
             return Err(CommandError::Unjudged { subject: assessment.subject().to_owned(), reason });
         }
         let is_removed = matches!(written.value, ValueSummary::Removed(_));
-        let JobReport { accepted, tasks, status, .. } = &written.report;
         // The value is already final while dissenters are being corrected.
-        let is_accepted = match status {
+        let is_accepted = match written.report.status {
             JobState::Reconciled => !is_removed,
-            JobState::Correcting => accepted == tasks,
+            JobState::Correcting => written.report.is_complete(),
             JobState::Running | JobState::Incomplete | JobState::Abandoned => false,
         };
         Ok(ExitCode::from(match written.assessment.as_deref().map(Assessment::is_right) {
@@ -346,7 +344,7 @@ async fn update_within(
 
 /// Returns whether every task is decided and the job is waiting only for late ballots and corrections.
 fn is_decided(progress: &JobProgress) -> bool {
-    progress.state == JobState::Correcting && progress.accepted + progress.unaccepted == progress.tasks
+    progress.state == JobState::Correcting && progress.closed() == progress.tasks
 }
 
 /// Returns the default results directory of a job.

@@ -5,6 +5,7 @@ use std::{cmp::Reverse, fmt::Write as _};
 use wire::{
     conclusion::{Conclusion, ConclusionKind},
     status::{JobProgress, JobState, JobStatus},
+    thousands::counted,
 };
 
 use crate::{headline::in_colour, job_name::short};
@@ -26,6 +27,13 @@ pub fn jobs_text(mut jobs: Vec<JobStatus>, all: bool) -> String {
         for line in job.conclusion.iter().flat_map(details) {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "{:<14}{line}", "");
+        }
+        if let Some(search) = &job.progress.search {
+            let _ = writeln!(text, "{:<14}{}", "", search.describe());
+        }
+        if job.progress.superfluous > 0 {
+            let tasks = counted(job.progress.superfluous, "task");
+            let _ = writeln!(text, "{:<14}not needed: {tasks} after the end of a search", "");
         }
         if let Some(waiting) = &job.progress.waiting {
             let _ = writeln!(text, "{:<14}waiting: {waiting}", "");
@@ -79,7 +87,7 @@ pub fn job_cells(job: &JobStatus) -> [String; 9] {
             String::new()
         },
         left_ms(job).map(format_duration).unwrap_or_default(),
-        format!("{}/{}", progress.accepted, progress.tasks),
+        format!("{}/{}", progress.accepted, progress.tasks.saturating_sub(progress.superfluous)),
         progress.disputes.to_string(),
         format_duration(job.age_ms),
     ]

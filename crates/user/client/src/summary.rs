@@ -47,6 +47,7 @@ pub(crate) fn to_json(written: &WrittenResults, elapsed: Duration) -> Value {
         "status": report.status,
         "tasks": report.tasks,
         "accepted": report.accepted,
+        "superfluous": report.superfluous,
         "disputes": report.disputes,
         "dissenters": report.dissenters,
         "unchecked_workers": report.unchecked_workers,
@@ -108,9 +109,14 @@ pub fn vote_status(report: &JobReport) -> String {
         0 => report.status.to_string(),
         runs => format!("{} refused", counted(runs, "run")),
     };
-    if report.accepted < report.tasks && report.tasks > 1 {
-        let accepted = with_commas(report.accepted);
-        let _ = write!(status, ", with {accepted} of {} accepted", counted(report.tasks, "task"));
+    let tasks = counted(report.tasks, "task");
+    if !report.is_complete() && report.tasks > 1 {
+        let _ = write!(status, ", with {} of {tasks} accepted", with_commas(report.accepted));
+        if report.superfluous > 0 {
+            let _ = write!(status, " and {} not needed", with_commas(report.superfluous));
+        }
+    } else if report.superfluous > 0 {
+        let _ = write!(status, ", with {} of {tasks} not needed", with_commas(report.superfluous));
     }
     status
 }
@@ -142,8 +148,7 @@ pub(crate) fn to_text(written: &WrittenResults, told: Option<&Conclusion>, elaps
     if let Some(audits) = &report.audits {
         let _ = writeln!(text, "{}", audits_text(audits));
     }
-    for verdict in
-        report.verdicts.iter().filter(|verdict| verdict.verdict != "accepted").take(UNACCEPTED_SHOWN_MAX)
+    for verdict in report.verdicts.iter().filter(|verdict| verdict.is_unaccepted()).take(UNACCEPTED_SHOWN_MAX)
     {
         let reason = verdict.reason.as_deref().unwrap_or("no reason is known");
         let _ =

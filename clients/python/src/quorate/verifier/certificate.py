@@ -15,6 +15,7 @@ from .programs import inputs_of
 from .screening import addressee_of
 from .search import Outcome, Search, Stage, stage_tasks
 from .signatures import signed
+from .superfluous import continues, ends_search
 from .tasks import KNOWN_FORMULAS, searching_claim, tasks_of, ways_of
 from .values import Accepted, compare
 
@@ -87,7 +88,7 @@ class Job:
         """Begin with the submission. If workers are trusted, they alone must carry each verdict."""
         self.trusted_workers = trusted_workers
         self.id, nonce, _, self.policy, text, digest, *answers = submitted
-        demand(answers in ([], [2], [3], [4], [5], [6]), "the answers are of an unknown version")
+        demand(answers in ([], [2], [3], [4], [5], [6], [7]), "the answers are of an unknown version")
         of_file = None if file is None else derive("expression file", file)
         demand(of_file == digest, "the expression file is another")
         raw = text.encode()
@@ -111,6 +112,10 @@ class Job:
         self.stages: list[tuple[int, Stage]] = []
         """Each stage that was added, after the number of its first task."""
         self.decided: dict[int, Verdict] = {}
+        self.has_searches = answers >= [7]
+        self.deciding: set[int] = set()
+        """The tasks after which the rest of a search was dropped."""
+        self.dropped: set[int] = set()
         self.wrong: set[tuple[int, bytes]] = set()
         self.state: str | None = None
 
@@ -118,6 +123,16 @@ class Job:
     def accepted(self) -> int:
         """How many tasks have a value."""
         return sum(verdict.accepted is not None for verdict in self.decided.values())
+
+    @property
+    def superfluous(self) -> int:
+        """How many tasks were dropped and have no value."""
+        return sum(index not in self.decided or self.decided[index].accepted is None for index in self.dropped)
+
+    @property
+    def closed(self) -> int:
+        """How many tasks have a verdict, or were dropped."""
+        return len(self.decided.keys() | self.dropped)
 
     def entry(self, record: dict[str, Any]) -> None:
         """Take in what happened next."""
@@ -137,6 +152,8 @@ class Job:
                 self.wrong.remove((index, worker))
             case "Extended":
                 self._extend(*said)
+            case "Dropped":
+                self._drop(*said)
             case "Over":
                 self._end(*said)
             case _:
@@ -144,7 +161,7 @@ class Job:
 
     def _extend(self, job: bytes, stage: Stage, tasks: int) -> None:
         number = len(self.stages) + 1
-        is_due = len(self.decided) == len(self.tasks) and self.state is None
+        is_due = self.closed == len(self.tasks) and self.state is None
         demand(job == self.id and is_due, f"stage {number} is out of turn")
         may_grow = self.claim is not None and number <= STAGES_MAX
         demand(may_grow, f"stage {number} is another")
@@ -153,10 +170,26 @@ class Job:
         self.tasks = self.tasks + stage_tasks(self.claim, stage)
         demand(len(self.tasks) == tasks, f"stage {number} is another")
 
+    def _drop(self, job: bytes, index: int, end: int) -> None:
+        """Close the rest of a search. Only the outcomes show whether task `index` has decided it."""
+        is_accepted = index in self.decided and self.decided[index].accepted is not None
+        is_due = job == self.id and self.has_searches and is_accepted and self.state is None
+        demand(is_due and index + 1 < end == self._search_end(index), f"the tasks after task {index} are dropped without reason")
+        self.deciding.add(index)
+        self.dropped.update(range(index + 1, end))
+
+    def _search_end(self, index: int) -> int:
+        """Return the first task after `index` that does not continue its scan."""
+        stage_starts = {start for start, _ in self.stages}
+        end = index + 1
+        while end < len(self.tasks) and end not in stage_starts and continues(self.tasks[end - 1], self.tasks[end]):
+            end += 1
+        return end
+
     def _end(self, job: bytes, state: str) -> None:
         is_true = {
-            "reconciled": self.accepted == len(self.tasks),
-            "incomplete": len(self.decided) == len(self.tasks),
+            "reconciled": self.accepted + self.superfluous == len(self.tasks),
+            "incomplete": self.closed == len(self.tasks),
             "abandoned": True,
         }
         is_first = job == self.id and self.state is None
@@ -211,7 +244,7 @@ class Job:
         demand(job == self.id and index < len(self.tasks), f"there is no task {index}")
         own_task = self._task_id(index)
         demand(task == own_task, f"task {index} is another")
-        is_open = index not in self.decided and self.state is None
+        is_open = index not in self.decided and index not in self.dropped and self.state is None
         demand(is_open, f"task {index} is decided twice, or too late")
         demand(quorum >= self.policy[1], f"task {index}: the quorum was lowered")
         demand(len(more) <= 2, f"task {index}: more is told than there is")
@@ -378,6 +411,18 @@ def read_outcomes(source: Input, job: Job) -> dict[int, bytes]:
     return held
 
 
+def check_drops(job: Job, held: dict[int, bytes]) -> str:
+    """Check that an outcome that ends its search precedes each run of dropped tasks; say what came of it."""
+    if not job.deciding:
+        return ""
+    if not held:
+        return f"{job.superfluous} tasks dropped for reasons that no outcome shows, "
+    for index in sorted(job.deciding):
+        demand(index in held, f"the tasks after task {index} are dropped, and its outcome is missing")
+        demand(ends_search(decode(held[index])), f"the tasks after task {index} are dropped without reason")
+    return f"{job.superfluous} tasks not needed, "
+
+
 def check_stages(job: Job, held: dict[int, bytes]) -> str:
     """Derive each stage, and the job's end, from the outcomes; say what came of it."""
     if job.claim is None:
@@ -479,6 +524,7 @@ def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable
     is_signed = signed(coordinator, source.take(64), to_sign)
     demand(is_signed, "the coordinator has not signed the certificate")
     demand(source.at == len(data), "bytes trail the signature")
+    drops = check_drops(job, held)
     stages = check_stages(job, held)
     unchecked = "the answers are not derived from the outcomes; " if job.has_expressions else ""
     if job.kind == "screening":
@@ -493,6 +539,6 @@ def verify(data: bytes, value: str | bytes | mmap | None = None, trust: Iterable
         compared += "trusted workers carry every accepted task; "
     return (
         f"job {job.name} ({job.id.hex()}): {job.accepted} of {len(job.tasks)} tasks "
-        f"accepted, {len(held)} outcomes here, {stages}ended {job.state}; "
+        f"accepted, {len(held)} outcomes here, {drops}{stages}ended {job.state}; "
         f"{unchecked}{compared}{describe_signer(coordinator, retired, trusted)}"
     )

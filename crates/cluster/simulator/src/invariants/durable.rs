@@ -48,6 +48,7 @@ pub(super) fn synced(history: &mut WorldHistory, entries: &[Entry]) -> Result<()
             | Record::Enrolled(_)
             | Record::Corrected { .. }
             | Record::Extended { .. }
+            | Record::Dropped(_)
             | Record::Revoked { .. }
             | Record::KeyChanged(_)
             | Record::ClientEnrolled { .. }

@@ -1,6 +1,6 @@
 //! Holds the tallies and progress counters of one job, and opens its tasks in order as workers gain capacity.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::Range};
 
 use job::{
     Priority,
@@ -49,7 +49,8 @@ pub(crate) struct Search {
 /// Whether a job gets more tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Growth {
-    /// A stage may follow once all tasks are decided, or the findings of a screening are still to be recorded.
+    /// A stage may follow once all tasks are decided, or the driver may still have something to record: the findings of
+    /// a screening, or the end of a search.
     Possible,
     /// The driver is deriving the next stage.
     Planning,
@@ -70,7 +71,7 @@ pub struct Job {
     pub(crate) tallies: PagedMap<Box<Tally>>,
     /// The first task that was not opened yet.
     next_unopened: u64,
-    /// The settled tasks, whose tallies have been dropped.
+    /// The settled and the dropped tasks. They have no tallies.
     settled: TaskSet,
     /// How many tasks must be decided, and their outcomes held, before the next one is opened.
     prerequisites: u64,
@@ -86,7 +87,7 @@ pub struct Job {
     pub(crate) last_used_us: Option<u64>,
     /// When a worker was last known to be computing for this job.
     pub(crate) served_ms: u64,
-    /// How many tallies have ended.
+    /// How many tasks have a verdict or were dropped.
     pub(crate) decided: u64,
     /// How many open tallies are disputed.
     pub(crate) open_disputes: u64,
@@ -115,7 +116,7 @@ impl Job {
         let only_task = (tasks.is_question() && tasks.count() == 1).then(|| tasks.terms(0));
         let light_question = only_task.filter(|terms| terms.weight == Weight::Light);
         let screening_period = tasks.screening_period();
-        let has_sequel = tasks.may_grow() || screening_period.is_some();
+        let has_sequel = tasks.may_grow() || tasks.may_have_searches() || screening_period.is_some();
         Self {
             policy,
             screening_period,
@@ -308,6 +309,11 @@ impl Job {
         self.unheld.contains(&index) || self.tally(index).is_some_and(Tally::is_open)
     }
 
+    /// Returns whether a task has a verdict or was dropped, and no outcome of it is still to be fetched.
+    pub fn is_concluded(&self, index: u64) -> bool {
+        (self.is_settled(index) || self.tallies.contains_key(index)) && !self.awaits(index)
+    }
+
     /// The number of tasks that have no verdict, or whose accepted outcome is still to be fetched.
     pub(crate) fn awaited(&self) -> u64 {
         self.task_count - self.decided + self.unheld.len() as u64
@@ -429,6 +435,17 @@ impl Job {
     pub(crate) fn restore(&mut self, decided: TaskSet, count: u64) {
         self.settled = decided;
         self.decided = count;
+        self.skip_opened();
+    }
+
+    /// Settles the dropped tasks that have no tally, so that none of them is opened. `decided` is the number of the
+    /// job's tasks that have a verdict or were dropped.
+    pub(crate) fn pass_over(&mut self, dropped: Range<u64>, decided: u64) {
+        self.settled.insert_all(dropped.clone());
+        for (index, _) in self.tallies.iter().filter(|(index, _)| dropped.contains(index)) {
+            self.settled.remove(index);
+        }
+        self.decided = decided;
         self.skip_opened();
     }
 

@@ -9,11 +9,12 @@
 //! `voting` turns ballots into verdicts, `auditing` runs the audits before a verdict, `settling` does the
 //! work after it, `leasing` executes the schedule's assignments, and `presence` handles workers that join,
 //! leave or are quarantined. `faults` says when an engine is, and `units` keeps the records of cores and cards.
-//! `growing` adds stages to a job, and `screening` runs the jobs that test the workers.
-//! `takeover` starts a new leader's machine from the committed state.
+//! `growing` adds stages to a job, `dropping` ends a search that is decided, and `screening` runs the jobs that test
+//! the workers. `takeover` starts a new leader's machine from the committed state.
 
 mod auditing;
 mod charging;
+mod dropping;
 mod faults;
 mod growing;
 mod leasing;
@@ -117,6 +118,7 @@ fn sender_of(input: &Input) -> Option<NodeId> {
         | Input::JobSubmitted { .. }
         | Input::StagePlanned { .. }
         | Input::PlanCompleted { .. }
+        | Input::SearchDecided(_)
         | Input::JobAbandoned { .. }
         | Input::ScreeningFinished { .. }
         | Input::OutcomeHeld { .. }
@@ -282,6 +284,7 @@ impl Machine {
             }
             Input::StagePlanned { job, stage, tasks } => self.stage_planned(job, stage, tasks)?,
             Input::PlanCompleted { job } => self.plan_completed(job)?,
+            Input::SearchDecided(dropped) => self.search_decided(dropped)?,
             Input::JobAbandoned { job } => self.abandon(job)?,
             Input::ScreeningFinished { job } => self.finish_screening(job)?,
             Input::BallotCast { ballot, outcome_held, compute_us, unit } => {

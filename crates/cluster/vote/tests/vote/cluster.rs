@@ -5,16 +5,17 @@ use std::collections::{BTreeMap, VecDeque};
 
 use job::{
     Stage,
+    answers::Version,
     capability::Need,
     claims::SearchStage,
     digits::{Constant, Digits},
     policy::Policy,
-    task::Task,
+    task::{Task, Weight},
 };
 
 pub(crate) use crate::behaviour::{FakeAuditor, FakeBehaviour};
 use record::{
-    ledger::{Enrolment, Entry, Record},
+    ledger::{Dropped, Enrolment, Entry, Record},
     verdict::{TaskCertificate, Verdict},
 };
 use vote::{
@@ -90,6 +91,7 @@ struct ClusterTasks {
     /// The number of leading tasks on which all later tasks depend.
     first_stage: u64,
     grows_to: u64,
+    has_searches: bool,
 }
 
 impl Tasks for ClusterTasks {
@@ -97,13 +99,19 @@ impl Tasks for ClusterTasks {
         self.tasks
     }
     fn terms(&self, index: u64) -> TaskTerms {
-        TaskTerms { engines: self.engines, needs: self.needs.clone(), ..TaskTerms::of(&task(index)) }
+        let terms = TaskTerms::of(&task(index));
+        // Workers would take all light tasks at once.
+        let weight = if self.has_searches { Weight::Heavy } else { terms.weight };
+        TaskTerms { engines: self.engines, needs: self.needs.clone(), weight, ..terms }
     }
     fn prerequisites(&self, index: u64) -> u64 {
         if index < self.first_stage { 0 } else { self.first_stage }
     }
     fn may_grow(&self) -> bool {
         self.grows_to > 0
+    }
+    fn may_have_searches(&self) -> bool {
+        self.has_searches
     }
     fn has_fallback(&self, index: u64) -> bool {
         self.may_grow() && index == TASK_WITH_FALLBACK
@@ -164,6 +172,8 @@ pub(crate) struct VoteCluster {
     pub(crate) first_stage: u64,
     /// The number of tasks up to which the plan grows. 0 means that it cannot.
     pub(crate) grows_to: u64,
+    /// The tasks whose true outcome decides a search, each with the first task after that search.
+    pub(crate) deciding: BTreeMap<u64, u64>,
     /// Every liveness change, with its time.
     pub(crate) liveness_changes: Vec<(u64, NodeId, Liveness)>,
     /// The leases and corrections in the order in which they were sent.
@@ -202,6 +212,7 @@ impl VoteCluster {
             needs: Vec::new(),
             first_stage: 0,
             grows_to: 0,
+            deciding: BTreeMap::new(),
             liveness_changes: Vec::new(),
             sent: Vec::new(),
             liveness: detector_config,
@@ -291,6 +302,7 @@ impl VoteCluster {
         self.machine = Machine::new(config, [self.seed.to_le_bytes()[1]; 32]);
         let tasks = self.cluster_tasks();
         self.machine.take_over(takeover(&self.records, holds, |_| Box::new(tasks.clone())), self.now_ms);
+        self.queue.extend(self.decided_searches());
         self.drain_outputs();
         let connected: Vec<NodeId> = self
             .workers
@@ -315,12 +327,32 @@ impl VoteCluster {
     pub(crate) fn submit_as(&mut self, job: JobId, policy: Policy, tasks: u64) {
         self.tasks = tasks;
         let tasks = Box::new(self.cluster_tasks());
-        self.handle(Input::synthetic_job(job, policy, tasks)).expect("a new job is accepted");
+        let mut input = Input::synthetic_job(job, policy, tasks);
+        if let Input::JobSubmitted { submitted, .. } = &mut input
+            && !self.deciding.is_empty()
+        {
+            submitted.answers = Version::Seventh;
+        }
+        self.handle(input).expect("a new job is accepted");
+    }
+
+    /// Returns what a driver reports about the outcomes that are accepted so far.
+    fn decided_searches(&self) -> Vec<Input> {
+        let is_true = |index: u64| self.verdicts.get(&index) == Some(&Verdict::Accepted(truth(index)));
+        let decided = self.deciding.iter().filter(|(index, _)| is_true(**index));
+        decided.map(|(&index, &end)| Input::SearchDecided(Dropped { job: JOB, index, end })).collect()
     }
 
     fn cluster_tasks(&self) -> ClusterTasks {
         let Self { tasks, engines, first_stage, grows_to, .. } = *self;
-        ClusterTasks { tasks, engines, needs: self.needs.clone(), first_stage, grows_to }
+        ClusterTasks {
+            tasks,
+            engines,
+            needs: self.needs.clone(),
+            first_stage,
+            grows_to,
+            has_searches: !self.deciding.is_empty(),
+        }
     }
 
     pub(crate) fn handle(&mut self, input: Input) -> Result<(), Rejected> {
@@ -439,6 +471,7 @@ impl VoteCluster {
                     self.certificates.extend(self.machine.certificate(JOB, index).map(|it| (index, it)));
                     let before = self.verdicts.insert(index, verdict);
                     assert_eq!(before, None, "task {index} was decided twice");
+                    self.queue.extend(self.decided_searches());
                 }
                 Output::Fetch { worker, job, index, digest } => {
                     let holds = self.worker(worker).stored.get(&index) == Some(&digest);
@@ -472,11 +505,11 @@ impl VoteCluster {
                 | Output::Quarantine { .. }
                 | Output::Readmit { .. } => {}
                 Output::PlanStage { job } => {
-                    assert_eq!(
-                        self.verdicts.len() as u64,
-                        self.tasks,
-                        "a stage follows the verdicts on all tasks"
-                    );
+                    let closed = self.machine.progress(job).expect("the job is known").closed();
+                    assert_eq!(closed, self.tasks, "a stage follows the verdicts on all needed tasks");
+                    for decided in self.decided_searches() {
+                        self.machine.handle(decided, self.now_ms).expect("the task is accepted");
+                    }
                     let tasks =
                         Box::new(ClusterTasks { tasks: self.tasks + STAGE_TASKS, ..self.cluster_tasks() });
                     let stage = Stage::Search(SearchStage::Window { after: self.tasks });

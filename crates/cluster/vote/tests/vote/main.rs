@@ -19,6 +19,7 @@ mod randomness;
 mod restarts;
 mod retention;
 mod screening;
+mod searches;
 mod spread;
 mod stages;
 mod standing;

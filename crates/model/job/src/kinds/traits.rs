@@ -232,6 +232,17 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
         self.task(index)
     }
 
+    /// Returns the tasks that search one range together with task `index`, in the order of their points. An outcome
+    /// that [ends the search](OutcomeKind::ends_search) makes the later ones superfluous.
+    fn search_tasks(&self, _index: u64) -> Option<Range<u64>> {
+        None
+    }
+
+    /// Returns whether some task may have [`TaskList::search_tasks`] other than itself.
+    fn has_searches(&self) -> bool {
+        false
+    }
+
     /// Returns [`TaskKind::addressee`] of a task.
     fn addressee(&self, _index: u64) -> Option<NodeId> {
         None
@@ -403,6 +414,11 @@ pub(crate) trait OutcomeKind {
 
     /// Returns a well-formed outcome with different content, for drills.
     fn falsified(&self) -> Outcome;
+
+    /// Returns whether no later point can change the answer of the search that the task belongs to.
+    fn ends_search(&self) -> bool {
+        false
+    }
 
     /// The initial buffer capacity for encoding.
     fn capacity_hint(&self) -> usize {

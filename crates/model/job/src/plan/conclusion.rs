@@ -1,7 +1,8 @@
 //! Makes the conclusion of a job. Every command, the job list and the verifier of certificates get it here.
 //!
 //! The job's kind says what the outcomes mean (`Assembler::conclusion`). This module adds what the vote left
-//! open. A proven failure stands whatever else is missing, but good news needs the outcome of every task.
+//! open. A proven failure stands whatever else is missing, but good news needs the outcome of every task that is
+//! not superfluous.
 
 use wire::{
     conclusion::{Conclusion, ConclusionKind},
@@ -15,7 +16,7 @@ pub struct VoteEnding {
     pub state: JobState,
     /// The number of accepted tasks.
     pub accepted: u64,
-    /// The number of tasks that no worker could compute.
+    /// The number of needed tasks that no worker could compute.
     pub failed: u64,
     /// A sentence on the workers whose answers were not compared.
     pub unchecked: Option<String>,
@@ -30,6 +31,8 @@ pub struct OutcomeReading {
     pub(super) tasks: u64,
     /// The number of tasks whose outcome was read.
     pub(super) outcomes: u64,
+    /// The number of tasks that have no outcome and need none.
+    pub(super) superfluous: u64,
 }
 
 impl OutcomeReading {
@@ -69,7 +72,7 @@ impl OutcomeReading {
         if vote.failed > 0 && !self.explains_failed_tasks {
             causes.push(format!("no worker could compute {}", of_tasks(vote.failed)));
         }
-        let open = self.tasks.saturating_sub(vote.accepted + vote.failed);
+        let open = self.tasks.saturating_sub(vote.accepted + vote.failed + self.superfluous);
         if open > 0 {
             let open = of_tasks(open);
             causes.push(match vote.state {

@@ -6,6 +6,7 @@
 
 mod conclusion;
 mod result;
+mod searches;
 mod stages;
 
 use std::{any::Any, ops::Range, sync::Arc};

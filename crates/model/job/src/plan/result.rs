@@ -1,6 +1,9 @@
 //! Writes a job's value incrementally, from the outcomes of its tasks in plan order.
 
-use std::io::{self, Write};
+use std::{
+    io::{self, Write},
+    ops::Range,
+};
 
 use wire::codec::DecodeError;
 
@@ -23,10 +26,15 @@ pub enum PushError {
 /// Streams a job's result to a writer, one task at a time.
 #[derive(Debug)]
 pub struct ResultAssembler<'p> {
+    plan: &'p Plan,
     tasks: u64,
     next_task: u64,
     /// The number of tasks so far that have an outcome.
     outcomes: u64,
+    /// The tasks that the last needed outcome has made superfluous.
+    superfluous: Range<u64>,
+    /// The number of superfluous tasks so far that have no outcome.
+    dropped: u64,
     assembler: Box<dyn Assembler + Send + 'p>,
     counts: AnswerCounts,
     value_is_outcome: bool,
@@ -38,9 +46,12 @@ impl<'p> ResultAssembler<'p> {
     #[must_use]
     pub fn new(plan: &'p Plan) -> Self {
         Self {
+            plan,
             tasks: plan.tasks(),
             next_task: 0,
             outcomes: 0,
+            superfluous: 0..0,
+            dropped: 0,
             assembler: plan.assembler(),
             counts: AnswerCounts::default(),
             value_is_outcome: plan.value_is_outcome(),
@@ -55,7 +66,7 @@ impl<'p> ResultAssembler<'p> {
     }
 
     /// Consumes the accepted outcome of the next task, or `None` if the task has none. Ignores outcomes past
-    /// the last task.
+    /// the last task, and those of superfluous tasks.
     ///
     /// # Errors
     /// Any error from writing to `out`.
@@ -63,9 +74,16 @@ impl<'p> ResultAssembler<'p> {
         if self.next_task >= self.tasks {
             return Ok(());
         }
+        let index = self.next_task;
+        let is_superfluous = self.superfluous.contains(&index);
         self.next_task += 1;
         self.outcomes += u64::from(outcome.is_some());
-        self.assembler.push(outcome, &mut ValueWriter { out, counts: &mut self.counts })
+        self.dropped += u64::from(is_superfluous && outcome.is_none());
+        let needed = outcome.filter(|_| !is_superfluous);
+        if let Some(outcome) = needed {
+            self.superfluous = self.plan.superfluous_after(index, outcome);
+        }
+        self.assembler.push(needed, &mut ValueWriter { out, counts: &mut self.counts })
     }
 
     /// Like [`ResultAssembler::push`] for an encoded outcome. One that [is the value](Plan::value_is_outcome) can be
@@ -111,11 +129,25 @@ impl<'p> ResultAssembler<'p> {
         let mut left = count.min(self.tasks - self.next_task);
         while left > 0 {
             let covered = self.assembler.skip_missing(left);
+            self.dropped += self.superfluous_ahead().min(covered - 1);
             self.next_task += covered - 1;
             self.push(None, out)?;
             left -= covered;
         }
         Ok(())
+    }
+
+    /// Skips the tasks that the outcomes so far have made superfluous, and returns their number.
+    ///
+    /// # Errors
+    /// Any error from writing to `out`.
+    pub fn skip_superfluous(&mut self, out: &mut impl Write) -> io::Result<u64> {
+        let count = self.superfluous_ahead();
+        self.skip(count, out).map(|()| count)
+    }
+
+    fn superfluous_ahead(&self) -> u64 {
+        self.superfluous.end.saturating_sub(self.next_task)
     }
 
     /// Returns the assessment, if the job makes one and every task has been pushed or skipped.
@@ -132,7 +164,13 @@ impl<'p> ResultAssembler<'p> {
         self.skip(u64::MAX, out)?;
         let of_kind = self.assembler.conclusion(&self.counts);
         let explains_failed_tasks = self.assembler.explains_failed_tasks();
-        Ok(OutcomeReading { of_kind, explains_failed_tasks, tasks: self.tasks, outcomes: self.outcomes })
+        Ok(OutcomeReading {
+            of_kind,
+            explains_failed_tasks,
+            tasks: self.tasks,
+            outcomes: self.outcomes,
+            superfluous: self.dropped,
+        })
     }
 
     /// Completes the result. The remaining tasks count as undecided.

@@ -2,6 +2,7 @@
 
 mod bundled_jobs;
 mod conclusions;
+mod early_ends;
 mod hex_windows;
 mod job_files;
 mod job_messages;

@@ -132,7 +132,7 @@ fn a_for_names_its_smallest_counterexample_or_its_worst_gap() {
         (&[], "true"),
         (&[(&[150], Counterexample), (&[300], Counterexample)], "false (smallest counterexample 150)"),
         (&[(&[5], Counterexample), (&[300], Refused)], "false (smallest counterexample 5)"),
-        (&[(&[5], Refused), (&[300], Counterexample)], unproven),
+        (&[(&[5], Refused), (&[300], Counterexample)], "refused (at 5): no value"),
         (&[(&[299], PROBABLE), (&[300], Counterexample)], unproven),
         (&[(&[7], AGREES), (&[300], PROBABLE)], "agrees to 100 digits (at 7)"),
         (&[(&[400], PROBABLE)], "probably prime (at 400)"),

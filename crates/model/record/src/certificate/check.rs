@@ -27,8 +27,9 @@ use super::{
 };
 use crate::{
     audit::AuditTally,
-    ledger::{Decided, Entry, Record, Submitted},
+    ledger::{Decided, Dropped, Entry, Record, Submitted},
     rule::signers,
+    task_endings::TaskEndings,
     verdict::Verdict,
 };
 
@@ -55,6 +56,9 @@ pub(super) struct EntryVerifier {
     plan: Plan,
     pub(super) trust: BTreeSet<NodeId>,
     decided: BTreeMap<u64, DecidedTask>,
+    endings: TaskEndings,
+    /// The drops that no outcome has confirmed yet, by deciding task.
+    pub(super) unconfirmed_drops: BTreeMap<u64, Dropped>,
     /// The task index and worker of each dissent or equivocation that has not been corrected yet.
     uncorrected: BTreeSet<(u64, NodeId)>,
     /// Numbers the workers in order of first appearance.
@@ -103,6 +107,8 @@ impl EntryVerifier {
             policy: policy.clone(),
             tasks: plan.tasks(),
             accepted: 0,
+            superfluous: 0,
+            unchecked_drops: 0,
             undecided: 0,
             failed: 0,
             open: 0,
@@ -132,6 +138,8 @@ impl EntryVerifier {
             plan,
             trust,
             decided: BTreeMap::new(),
+            endings: TaskEndings::default(),
+            unconfirmed_drops: BTreeMap::new(),
             methods: BTreeSet::new(),
             uncorrected: BTreeSet::new(),
             numbers: BTreeMap::new(),
@@ -171,6 +179,7 @@ impl EntryVerifier {
                 self.check_corrected(index, worker, accepted)
             }
             Record::Extended { stage, tasks, .. } => self.check_extended(stage, tasks),
+            Record::Dropped(dropped) => self.check_dropped(dropped),
             Record::Over { state, .. } => self.check_over(state),
             Record::Submitted(_) => Err(CertificateFault::Submission { position, first: false }),
             // These records concern a worker and only mention the job. No rule applies to them.
@@ -195,7 +204,7 @@ impl EntryVerifier {
         if decided.task != task.id() {
             return Err(CertificateFault::TaskDiffers { index });
         }
-        if self.decided.contains_key(&index) {
+        if self.decided.contains_key(&index) || self.endings.is_dropped(index) {
             return Err(CertificateFault::DecidedTwice { index });
         }
         if self.findings.over.is_some() {
@@ -220,12 +229,10 @@ impl EntryVerifier {
         let accepted = match &decided.verdict {
             Verdict::Accepted(digest) => Some(*digest),
             Verdict::Undecided => {
-                self.findings.undecided += 1;
                 self.list_unaccepted(index, None);
                 None
             }
             Verdict::Failed(reason) => {
-                self.findings.failed += 1;
                 self.list_unaccepted(index, Some(reason.clone()));
                 None
             }
@@ -240,6 +247,7 @@ impl EntryVerifier {
             voters.push((self.number(ballot.worker), accepted == Some(ballot.digest)));
         }
         self.decided.insert(index, DecidedTask { accepted, voters: voters.into() });
+        self.endings.add_verdict(decided);
         Ok(())
     }
 
@@ -471,7 +479,7 @@ impl EntryVerifier {
     /// Adds a stage to the plan. Only the outcomes, which come later, show whether it is the right one.
     fn check_extended(&mut self, stage: Stage, tasks: u64) -> Result<(), CertificateFault> {
         let number = self.findings.stages + 1;
-        if self.findings.over.is_some() || self.decided.len() as u64 != self.plan.tasks() {
+        if self.findings.over.is_some() || self.endings.closed() != self.plan.tasks() {
             return Err(CertificateFault::StageOutOfTurn { number });
         }
         if self.plan.extend(stage).is_err() || self.plan.tasks() != tasks {
@@ -482,12 +490,27 @@ impl EntryVerifier {
         Ok(())
     }
 
+    /// Closes the tasks that follow an accepted one in its search. Only the outcomes, which come later, show whether
+    /// that task has decided the search.
+    fn check_dropped(&mut self, dropped: Dropped) -> Result<(), CertificateFault> {
+        let index = dropped.index;
+        let is_rest_of_search = self.plan.search_tasks(index).is_some_and(|search| search.end == dropped.end);
+        let is_in_turn = self.findings.over.is_none() && self.accepted(index).is_some();
+        if !is_rest_of_search || !is_in_turn || dropped.tasks().is_empty() {
+            return Err(CertificateFault::DroppedWithoutReason { index });
+        }
+        self.endings.add_dropped(dropped);
+        self.unconfirmed_drops.insert(index, dropped);
+        self.findings.unaccepted_first.retain(|task| !dropped.tasks().contains(&task.index));
+        Ok(())
+    }
+
     fn check_over(&mut self, state: JobState) -> Result<(), CertificateFault> {
-        let all_accepted = self.findings.accepted == self.plan.tasks();
+        let all_accepted = self.findings.accepted + self.endings.superfluous() == self.plan.tasks();
         let matches_entries = match state {
             JobState::Reconciled => all_accepted,
             // A job is also incomplete if the outcome of an accepted task was lost with its workers.
-            JobState::Incomplete => self.decided.len() as u64 == self.plan.tasks(),
+            JobState::Incomplete => self.endings.closed() == self.plan.tasks(),
             JobState::Abandoned => true,
             JobState::Running | JobState::Correcting => false,
         };
@@ -500,7 +523,10 @@ impl EntryVerifier {
 
     pub(super) fn finish(self) -> Findings {
         let mut findings = self.findings;
-        findings.open = findings.tasks.saturating_sub(self.decided.len() as u64);
+        findings.superfluous = self.endings.superfluous();
+        findings.undecided = self.endings.undecided();
+        findings.failed = self.endings.failed();
+        findings.open = findings.tasks.saturating_sub(self.endings.closed());
         findings.outcomes_elsewhere = findings.accepted.saturating_sub(findings.outcomes);
         let order = Axis::ALL.iter().map(|axis| axis.name()).chain([BUILD]);
         findings.spread =

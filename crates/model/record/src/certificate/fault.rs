@@ -104,6 +104,15 @@ pub enum CertificateFault {
         "the ledger ends the job early: stage {number} follows from the accepted outcomes, and is missing"
     )]
     StageMissing { number: usize },
+    #[error(
+        "the ledger drops the tasks after task {index}, but no accepted outcome of it makes them superfluous"
+    )]
+    DroppedWithoutReason { index: u64 },
+    #[error(
+        "the ledger drops the tasks after task {index}, but the certificate lacks the outcome that would show why"
+    )]
+    DecidingOutcomeMissing { index: u64 },
+    /// The task already had a verdict, or was dropped.
     #[error("task {index} is decided twice")]
     DecidedTwice { index: u64 },
     #[error("task {index} is decided after the job was over")]

@@ -34,11 +34,15 @@ pub struct Findings {
     pub tasks: u64,
     /// The number of tasks with an accepted digest.
     pub accepted: u64,
+    /// The number of other tasks that were dropped, because an earlier task had decided their search.
+    pub superfluous: u64,
+    /// The number of drops whose reason was not checked, because the certificate holds no outcomes.
+    pub unchecked_drops: u64,
     /// The number of tasks that ended undecided.
     pub undecided: u64,
     /// The number of tasks that no worker could run.
     pub failed: u64,
-    /// The number of tasks without a verdict.
+    /// The number of tasks that have no verdict and were not dropped.
     pub open: u64,
     /// The first few tasks that ended undecided or failed.
     pub unaccepted_first: Vec<UnacceptedTask>,

@@ -12,6 +12,7 @@
 mod audits;
 mod check;
 mod complete;
+mod drops;
 mod fault;
 mod findings;
 mod hashing_writer;

@@ -172,6 +172,7 @@ impl<R: Read> CertificateReader<R> {
             Err(_) if task.addressee().is_some() => return Ok(Some((index, None))),
             Err(source) => return Err(CertificateFault::Part { part, source }),
         };
+        self.verifier.confirm_drop(index, &outcome)?;
         if self.plan().may_grow() {
             self.outcomes.insert(index, outcome.clone());
         }
@@ -213,6 +214,7 @@ impl<R: Read> CertificateReader<R> {
         if !is_signed {
             return Err(CertificateFault::Signature { coordinator: self.coordinator });
         }
+        self.verifier.check_drops()?;
         if self.plan().may_grow() {
             let outcomes: Vec<_> =
                 (0..self.plan().tasks()).map(|index| self.outcomes.remove(&index)).collect();

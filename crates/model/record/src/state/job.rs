@@ -1,4 +1,4 @@
-//! Applies the entries about one job: verdicts, late ballots, corrections and notes.
+//! Applies the entries about one job: verdicts, late ballots, corrections, dropped tasks and notes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,12 +14,14 @@ use wire::{
 use super::{standings::EngineEvidence, task_set::TaskSet, violation::RuleViolation, voters::VoterRecords};
 use crate::{
     audit::AuditTally,
-    ledger::{Decided, NoteTopic, Submitted},
+    ledger::{Decided, Dropped, NoteTopic, Submitted},
 };
 
 /// Limits three lists in a job's notes: the differences of each dissenter, the failures and the outvoted
 /// workers.
 pub const NOTES_MAX: usize = 16;
+/// No plan comes near this number of tasks, and below it no count overflows.
+const JOB_TASKS_BOUND: u64 = 1 << 48;
 
 /// The state of one job, derived from its entries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,8 +68,12 @@ enum BallotWorth {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobVotes {
     pub policy: Policy,
+    /// The tasks that have a verdict or were dropped.
     pub decided: TaskSet,
     pub recent: BTreeMap<u64, RecentTask>,
+    /// The tasks that count as unaccepted. `None` unless the job's version of answers lets it drop tasks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    unaccepted: Option<TaskSet>,
 }
 
 /// A decided task that may still get a late ballot or a correction.
@@ -110,6 +116,15 @@ pub struct JobNotes {
     /// The standard error of failed runs, by task and position.
     pub stderr: BTreeMap<(u64, u32), String>,
     pub outvoted: BTreeSet<NodeId>,
+    /// The number of dropped tasks that were not accepted. Omitted if 0, so that earlier versions can read the rows
+    /// of other jobs.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub superfluous: u64,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl JobNotes {
@@ -171,6 +186,7 @@ impl JobFacts {
             policy: submitted.policy.clone(),
             decided: TaskSet::default(),
             recent: BTreeMap::new(),
+            unaccepted: submitted.answers.has_searches().then(TaskSet::default),
         };
         let heading = submitted.heading();
         let is_screening = heading.as_ref().is_some_and(|heading| heading.is_screening);
@@ -233,7 +249,40 @@ impl JobFacts {
         if let Some(votes) = &mut self.votes {
             votes.decided.insert(decided.index);
             votes.recent.insert(decided.index, task);
+            if let (None, Some(unaccepted)) = (accepted, &mut votes.unaccepted) {
+                unaccepted.insert(decided.index);
+            }
         }
+    }
+
+    /// Returns whether the job is open, its version of answers lets it drop tasks, and the deciding task is accepted.
+    pub fn may_drop(&self, dropped: Dropped) -> bool {
+        let Some(JobVotes { decided, unaccepted: Some(unaccepted), .. }) = self.votes.as_deref() else {
+            return false;
+        };
+        let is_accepted = decided.contains(dropped.index) && !unaccepted.contains(dropped.index);
+        self.end.is_none() && is_accepted && !dropped.tasks().is_empty() && dropped.end <= JOB_TASKS_BOUND
+    }
+
+    /// Returns whether some task of a drop is neither accepted nor dropped already.
+    pub fn gains_from(&self, dropped: Dropped) -> bool {
+        let Some(JobVotes { decided, unaccepted: Some(unaccepted), .. }) = self.votes.as_deref() else {
+            return false;
+        };
+        decided.first_gap(dropped.tasks().start) < dropped.end || unaccepted.contains_any(dropped.tasks())
+    }
+
+    /// Closes the superfluous tasks. One that has ended without a winner no longer counts against the job.
+    pub(super) fn drop_tasks(&mut self, dropped: Dropped) -> Result<(), RuleViolation> {
+        let may_drop = self.may_drop(dropped);
+        let votes = self.votes.as_deref_mut().filter(|_| may_drop);
+        let Some(JobVotes { decided, unaccepted: Some(unaccepted), .. }) = votes else {
+            return Err(RuleViolation::InvalidDrop(dropped.index));
+        };
+        let excused = unaccepted.remove_all(dropped.tasks());
+        self.unaccepted -= excused;
+        self.notes.superfluous += excused + decided.insert_all(dropped.tasks());
+        Ok(())
     }
 
     /// Records that the job's plan has grown to `tasks` tasks.
@@ -319,9 +368,9 @@ impl JobFacts {
         self.votes.as_mut()?.recent.get_mut(&index)
     }
 
-    /// The number of decided tasks.
+    /// The number of tasks that have a verdict or were dropped.
     pub fn decided(&self) -> u64 {
-        self.accepted + self.unaccepted
+        self.accepted + self.unaccepted + self.notes.superfluous
     }
 
     /// Returns the number of tasks if the job ended with all of them decided. Otherwise the number must be
@@ -338,12 +387,14 @@ impl JobFacts {
             tasks,
             accepted: self.accepted,
             unaccepted: self.unaccepted,
+            superfluous: self.notes.superfluous,
             disputes: self.disputes,
             dissenting_ballots: self.dissents,
             corrections: self.corrections,
             permille: u16::try_from(self.decided().min(tasks) * 1000 / tasks.max(1)).unwrap_or(1000),
             waiting: None,
             paused: false,
+            search: None,
         }
     }
 }

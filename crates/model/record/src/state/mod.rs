@@ -158,6 +158,10 @@ impl State {
             Record::Extended { job, tasks, .. } => {
                 violations.extend(self.jobs.get_mut(job).and_then(|job| job.extend(*tasks).err()));
             }
+            Record::Dropped(dropped) => {
+                let job = self.jobs.get_mut(&dropped.job);
+                violations.extend(job.and_then(|job| job.drop_tasks(*dropped).err()));
+            }
             Record::Over { job, state } => {
                 retired = self.end(*job, JobEnd { state: *state, at_ms, position }, &mut violations);
             }

@@ -27,6 +27,8 @@ pub enum RuleViolation {
     NonFinalState,
     #[error("a stage adds no task, or its job had ended")]
     InvalidExtension,
+    #[error("tasks are dropped after task {0}, which is not an accepted task of a running search")]
+    InvalidDrop(u64),
     #[error("the job had already ended")]
     EndedAgain,
     #[error("the value of job {0} is removed, but the job had not ended or the value was already removed")]

@@ -9,6 +9,7 @@ mod retired_records;
 mod scans;
 mod scenario;
 mod screenings;
+mod searches;
 mod size;
 mod stages;
 mod vectors;

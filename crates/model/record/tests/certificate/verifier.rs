@@ -388,6 +388,7 @@ fn name_in_a_certificate(record: &Record) -> Option<&'static str> {
         Record::Late(_) => "Late",
         Record::Corrected { .. } => "Corrected",
         Record::Extended { .. } => "Extended",
+        Record::Dropped(_) => "Dropped",
         Record::Over { .. } => "Over",
         Record::Quarantined(_) => "Quarantined",
         Record::Tested(_) => "Tested",
@@ -442,11 +443,12 @@ fn python_and_the_specification_know_every_record() {
     let end = scenario.records.len() - 1;
     scenario.records.splice(end..end, unchecked_records);
     let grown = crate::stages::searched();
-    let mut names: Vec<_> =
-        scenario.records.iter().chain(&grown.records).filter_map(name_in_a_certificate).collect();
+    let ended_early = crate::searches::ended_early();
+    let records = [&scenario, &grown, &ended_early].into_iter().flat_map(|scenario| &scenario.records);
+    let mut names: Vec<_> = records.filter_map(name_in_a_certificate).collect();
     names.sort_unstable();
     names.dedup();
-    assert_eq!(names.len(), 10, "the scenarios have one of each: {names:?}");
+    assert_eq!(names.len(), 11, "the scenarios have one of each: {names:?}");
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/internals/certificate.md");
     let page = fs::read_to_string(page).expect("the page");
     let missing: Vec<_> = names.into_iter().filter(|name| !page.contains(name)).collect();

@@ -137,7 +137,9 @@ fn not_proven(verified: &CertificateCheck) -> Vec<String> {
             "that any output file is the accepted one: no folder `{OUTPUTS_DIR}` is beside the certificate"
         )
     });
-    uncompared.into_iter().chain(verified.limits().map(str::to_owned)).collect()
+    let unchecked_drops = (verified.findings.unchecked_drops > 0)
+        .then(|| "that the dropped tasks were not needed: the certificate holds no outcomes".to_owned());
+    uncompared.into_iter().chain(unchecked_drops).chain(verified.limits().map(str::to_owned)).collect()
 }
 
 fn assessment_to_json(proven: &ProvenAssessment) -> serde_json::Value {
@@ -193,6 +195,11 @@ fn proven(verified: &CertificateCheck) -> Vec<String> {
         ));
     }
     sentences.extend(verified.data.iter().cloned());
+    if found.superfluous > 0 && found.unchecked_drops == 0 {
+        sentences.push(
+            "each task that was not needed follows an accepted outcome that decides its search".to_owned(),
+        );
+    }
     if found.stages > 0 && found.unchecked_stages_from.is_none() {
         sentences.push(format!(
             "the job added {}, which this machine has derived again from the accepted outcomes",
@@ -251,6 +258,7 @@ fn task_counts(found: &Findings) -> String {
         (accepted, all) => format!("the vote accepted {} of {}", with_commas(accepted), tasks(all)),
     };
     for (count, label) in [
+        (found.superfluous, "were not needed"),
         (found.undecided, "ended undecided"),
         (found.failed, "could be run by no worker"),
         (found.open, "remained open"),

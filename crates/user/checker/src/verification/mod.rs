@@ -199,7 +199,11 @@ impl CertificateCheck {
         if let Some(draw) = draw {
             sample::compare(&draw, &plan, &Recheck::of(&plan, pieces)?, options.is_quiet)?;
             let is_seed_given = matches!(options.recheck, Some(RecheckScope::Sample { seed: Some(_), .. }));
-            let report = SampleReport::of(&draw, is_seed_given, findings.tasks - findings.accepted);
+            let report = SampleReport::of(
+                &draw,
+                is_seed_given,
+                findings.tasks - findings.accepted - findings.superfluous,
+            );
             rechecked =
                 report.is_complete().then_some(Rechecked { tasks: findings.accepted, version_changes: None });
             sample = Some(report);

@@ -218,7 +218,10 @@ impl Reporter {
             Verdict::Failed(reason) => Some(reason.clone()),
             Verdict::Undecided => Some(self.why_undecided(&task)),
         };
-        let verdict = self.task_report(&task, reason, draft.ballots.is_some());
+        let mut verdict = self.task_report(&task, reason, draft.ballots.is_some());
+        if task.accepted().is_none() && draft.turnout.endings().is_dropped(verdict.index) {
+            TaskReport::SUPERFLUOUS.clone_into(&mut verdict.verdict);
+        }
         draft.first.offer(&verdict);
         draft.verdicts.push(verdict)?;
         draft.ballots.as_mut().map_or(Ok(()), |ballots| ballots.push(TaskBallots::of(task)))

@@ -6,6 +6,7 @@ use job::plan::{Plan, PlannedStage, UnplannableStage};
 use record::{
     ledger::{Entry, Record},
     report::ReportContext,
+    task_endings::TaskEndings,
 };
 use wire::status::JobState;
 
@@ -38,13 +39,10 @@ impl StageEntries {
         let is_of_stage =
             |entry: &&Entry| task_of(&entry.record).is_some_and(|it| stage.indices.contains(&it));
         let entries = || self.0.iter().filter(is_of_stage);
-        let verdicts = || {
-            entries().filter_map(|entry| match &entry.record {
-                Record::Decided(decided) => Some((entry.at_ms, decided.verdict.accepted())),
-                _ => None,
-            })
-        };
-        let is_accepted = verdicts().filter_map(|(_, digest)| digest).count() as u64 == stage.plan.tasks();
+        let verdicts = || entries().filter(|entry| matches!(entry.record, Record::Decided(_)));
+        let mut endings = TaskEndings::default();
+        entries().for_each(|entry| endings.add(&entry.record));
+        let is_accepted = endings.closed() - endings.undecided() - endings.failed() == stage.plan.tasks();
         let mut context = ReportContext {
             state: if is_accepted && job.context.state.is_over() {
                 JobState::Reconciled
@@ -52,7 +50,7 @@ impl StageEntries {
                 job.context.state
             },
             submitted_ms: began_ms,
-            over_ms: verdicts().next_back().map_or(began_ms, |(at_ms, _)| at_ms),
+            over_ms: verdicts().next_back().map_or(began_ms, |entry| entry.at_ms),
             ..job.context.clone()
         };
         // The job's report names the quarantines, which belong to no stage.
@@ -70,6 +68,7 @@ fn task_of(record: &Record) -> Option<u64> {
         Record::Decided(decided) => Some(decided.index),
         Record::Late(counted) => Some(counted.ballot.ballot.replica.index),
         Record::Corrected { index, .. } => Some(*index),
+        Record::Dropped(dropped) => Some(dropped.index),
         _ => None,
     }
 }

@@ -165,6 +165,7 @@ impl ReportSums {
             policy: job.policy.clone(),
             tasks,
             accepted: self.accepted,
+            superfluous: turnout.endings().superfluous(),
             failed: turnout.failed(),
             unchecked_workers,
             disputes: self.disputes,

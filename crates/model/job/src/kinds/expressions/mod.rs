@@ -20,6 +20,7 @@ mod scan_line;
 mod scan_shape;
 mod scan_task;
 mod scanned;
+mod search_view;
 mod shared_line;
 mod source;
 mod split;
@@ -43,6 +44,7 @@ pub use refusal::{Message, Refusal, RefusalKind, Words};
 pub use scan_shape::ShapeFault;
 pub use scan_task::{ScanTask, ScanText};
 pub use scanned::{BlockEnd, Point, ScannedBlock, ScannedBlocks, SignedBytes, UnsettledPoints};
+pub use search_view::SearchView;
 pub use shared_line::{AGREE_DIGITS_DEFAULT, HITS_DEFAULT, WORK_DEFAULT};
 pub use uncertainty::Uncertainty;
 

@@ -1,6 +1,6 @@
 //! Builds the tasks of an `expressions` job and writes one line of the result per expression.
 
-use std::{io, sync::Arc};
+use std::{io, ops::Range, sync::Arc};
 
 use wire::{
     conclusion::{AnswerCounts, Conclusion},
@@ -174,6 +174,17 @@ impl TaskList for ExpressionPlan {
         let other = other.to_string();
         // Answers may differ in a detail that is not printed.
         (one != other).then(|| around_first_difference(&one, &other))
+    }
+
+    fn search_tasks(&self, index: u64) -> Option<Range<u64>> {
+        let TaskLocation::Shared { unit, line, .. } = self.locate(index)? else { return None };
+        let first = u64::from(unit.first_task);
+        let tasks = first..first + line.search_tasks();
+        (self.split.rules.answers.has_searches() && tasks.contains(&index)).then_some(tasks)
+    }
+
+    fn has_searches(&self) -> bool {
+        self.split.rules.answers.has_searches() && self.split.units.iter().any(|unit| unit.tasks() > 1)
     }
 
     fn has_kernel(&self) -> bool {

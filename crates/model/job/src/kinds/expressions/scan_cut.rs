@@ -36,7 +36,7 @@ pub(super) struct ScanCut {
     positions: u128,
     /// The number of positions of each task but the last.
     task_positions: u128,
-    scanning_tasks: u64,
+    pub(super) scanning_tasks: u64,
     roundings: Option<[ScanText; 2]>,
 }
 

@@ -202,7 +202,10 @@ impl ScanJoin {
 
 impl LineJoin for ScanJoin {
     fn add(&mut self, number: u64, outcome: Option<&Outcome>) {
-        if self.counterexample.is_some() {
+        let is_superfluous = self.cut.rules.answers.has_searches()
+            && self.gaps.first_refusal.is_some()
+            && number < self.cut.scanning_tasks;
+        if self.counterexample.is_some() || is_superfluous {
             return;
         }
         let part = self.cut.part(number);

@@ -21,6 +21,10 @@ impl SharedLine for ScanCut {
         self.task_count()
     }
 
+    fn search_tasks(&self) -> u64 {
+        self.scanning_tasks
+    }
+
     fn has_kernel(&self) -> bool {
         self.scan().has_kernel()
     }

@@ -85,9 +85,16 @@ impl OutcomeKind for ScannedBlocks {
         "the blocks of a scan where none were asked for"
     }
 
-    /// Denies a listed hit if there is one. Otherwise changes the value or the checksum of the first block.
+    fn ends_search(&self) -> bool {
+        self.0.last().is_some_and(|block| block.end.is_some())
+    }
+
+    /// Hides an end, or else denies a listed hit. Otherwise changes the value or the checksum of the first block.
     fn falsified(&self) -> Outcome {
         let mut blocks = self.0.clone();
+        if blocks.last_mut().and_then(|block| block.end.take()).is_some() {
+            return Outcome::Scan(Self(blocks));
+        }
         let has_unlisted_hits = |block: &ScannedBlock| block.hits > block.listed.len() as u64;
         let is_cut = blocks.iter().any(has_unlisted_hits);
         let denies = |block: &ScannedBlock| !block.listed.is_empty() && has_unlisted_hits(block) == is_cut;

@@ -44,6 +44,11 @@ pub(super) trait SharedLine: fmt::Debug + Send + Sync {
     /// At least 1.
     fn tasks(&self) -> u64;
 
+    /// The number of leading tasks that scan the line's points, in order.
+    fn search_tasks(&self) -> u64 {
+        0
+    }
+
     /// Returns whether a GPU can compute some of the tasks.
     fn has_kernel(&self) -> bool;
 

@@ -1,0 +1,102 @@
+//! Sums up the accepted outcomes of a running search for those who watch it. No answer depends on this.
+
+use std::collections::VecDeque;
+
+use expression::{Goal, Scan};
+use wire::{
+    limits::{SEARCH_HITS_SHOWN_BYTES_MAX, SEARCH_HITS_SHOWN_MAX},
+    status::SearchProgress,
+};
+
+use super::{point_names, scan_task::ScanTask, scanned::ScannedBlock};
+use crate::{
+    file::quoted,
+    kinds::{Outcome, Task},
+};
+
+/// The stages of a job may continue several searches in turn. Of more than these, the oldest is no longer shown.
+const FOLLOWED_SEARCHES_MAX: usize = 64;
+
+/// What the unfinished searches of one job have found.
+#[derive(Debug, Default)]
+pub struct SearchView {
+    /// The search that has advanced most recently is last.
+    searches: VecDeque<FollowedSearch>,
+}
+
+#[derive(Debug)]
+struct FollowedSearch {
+    /// The last task that was added.
+    task: ScanTask,
+    progress: SearchProgress,
+    /// Whether a point so far is neither proven nor disproven.
+    has_gap: bool,
+    /// Whether the listed hits are all hits so far.
+    lists_all: bool,
+}
+
+impl SearchView {
+    /// Adds the accepted outcome of a task. The tasks come in the order of their numbers, and a search that lacks one
+    /// stays where it is.
+    pub fn add(&mut self, task: &Task, outcome: &Outcome) {
+        let (Task::Scan(task), Outcome::Scan(blocks)) = (task, outcome) else { return };
+        let Some(scan) = task.checked_scan().filter(|_| task.check_shape(blocks).is_ok()) else { return };
+        let continued = self.searches.iter().position(|search| search.is_continued_by(task));
+        let mut search = match continued.and_then(|position| self.searches.remove(position)) {
+            Some(search) => FollowedSearch { task: task.clone(), ..search },
+            None if task.first == 0 => FollowedSearch::begin(task, scan),
+            None => return,
+        };
+        if outcome.kind().ends_search() || scan.positions() == Some(task.last + 1) {
+            return;
+        }
+        for (block, positions) in blocks.0.iter().zip(task.blocks()) {
+            search.add_hits(block);
+            search.has_gap |= block.unsettled.is_some();
+            if !search.has_gap {
+                search.progress.settled = Some(point_names::named(scan, &scan.point_at(*positions.end())));
+            }
+        }
+        self.searches.push_back(search);
+        if self.searches.len() > FOLLOWED_SEARCHES_MAX {
+            self.searches.pop_front();
+        }
+    }
+
+    /// Returns the unfinished search that has advanced most recently.
+    #[must_use]
+    pub fn progress(&self) -> Option<&SearchProgress> {
+        self.searches.back().map(|search| &search.progress)
+    }
+}
+
+impl FollowedSearch {
+    fn begin(task: &ScanTask, scan: &Scan) -> Self {
+        let progress = SearchProgress {
+            statement: quoted(task.statement.text()),
+            settled: None,
+            count: matches!(scan.goal, Goal::Find | Goal::Count).then_some(0),
+            hits: Vec::new(),
+        };
+        Self { task: task.clone(), progress, has_gap: false, lists_all: scan.goal == Goal::Find }
+    }
+
+    fn is_continued_by(&self, task: &ScanTask) -> bool {
+        self.task.last + 1 == task.first && self.task.statement == task.statement
+    }
+
+    fn add_hits(&mut self, block: &ScannedBlock) {
+        let SearchProgress { count, hits, .. } = &mut self.progress;
+        *count = count.map(|count| count.saturating_add(block.hits));
+        for point in &block.listed {
+            let hit = point_names::bare(point);
+            let bytes = hit.len() + hits.iter().map(String::len).sum::<usize>();
+            self.lists_all &= hits.len() < SEARCH_HITS_SHOWN_MAX && bytes <= SEARCH_HITS_SHOWN_BYTES_MAX;
+            if !self.lists_all {
+                return;
+            }
+            hits.push(hit);
+        }
+        self.lists_all &= block.listed.len() as u64 == block.hits;
+    }
+}

@@ -1,0 +1,93 @@
+//! Tests searches that a cluster ends as soon as they are decided, and what it shows of a search that is running.
+
+use quorate_tests::{
+    cluster::{Cluster, WorkerSpec, last_json},
+    process::{command, run, succeeds, until},
+};
+use serde_json::{Value, json};
+
+/// Far too long to scan, and decided in its first task.
+const WIEFERICH: &str = "for p in 3..=10^12 if is_prime(p): powmod(2, p - 1, p^2) != 1";
+
+fn job_of(statements: &[&str], rest: &str) -> String {
+    format!("name = \"search\"\nkind = \"expressions\"\n[expressions]\ncheck = {statements:?}\n{rest}\n")
+}
+
+fn answers(value: &str) -> Vec<&str> {
+    value.lines().filter_map(|line| line.split('\t').next()).collect()
+}
+
+#[test]
+fn a_question_is_answered_at_its_first_counterexample() {
+    let asked = run(command("coordinator").args(["ask", "--embedded", "--no-gpu", WIEFERICH]));
+    let printed = String::from_utf8_lossy(&asked.stdout);
+    assert_eq!(printed.lines().next(), Some("false (smallest counterexample 1093)"), "{printed}");
+    assert!(printed.contains("vote: accepted, with 199 of 200 tasks not needed"), "{printed}");
+    assert_eq!(asked.status.code(), Some(1));
+}
+
+#[test]
+fn a_liar_who_hides_an_early_hit_is_outvoted_and_the_other_lines_go_on() {
+    let mut cluster = Cluster::start();
+    let spec =
+        |name, drill| WorkerSpec { name, operator: name, misbehave: Some(drill), ..WorkerSpec::default() };
+    let _honest = ["ada", "bea"].map(|name| cluster.worker(&spec(name, "slow=200ms")));
+    let _liar = cluster.worker(&spec("mallory", "wrong-always"));
+    let lines = [WIEFERICH, "2^10", "count(n in 1..=10^12: 1 // (n - 7) > 0)"];
+    let (code, printed) = cluster.submit(&cluster.job_file("search", &job_of(&lines, ""))).wait();
+    assert_eq!(code, Some(0), "{printed}");
+
+    let results = cluster.results();
+    let answers = answers(&results.value);
+    assert_eq!(answers[..2], ["false (smallest counterexample 1093)", "1024"]);
+    assert!(answers[2].starts_with("refused (at 7)"), "{answers:?}");
+    let counts = ["status", "tasks", "accepted", "superfluous"].map(|field| &results.report[field]);
+    assert_eq!(counts, [&json!("reconciled"), &json!(401), &json!(3), &json!(398)]);
+    let dissenters = results.report["dissenters"].as_array().expect("a list");
+    assert_eq!(dissenters.iter().map(|dissenter| &dissenter["name"]).collect::<Vec<_>>(), ["mallory"]);
+    let place = dissenters[0]["where_first"][0]["place"].as_str().expect("the place is named");
+    assert!(place.starts_with("p = 1093 of "), "{place}");
+
+    let certificate = cluster.folder().join("out/certificate.quorate");
+    let verified = succeeds(&run(command("coordinator").arg("verify").arg(certificate).arg("--recheck")));
+    assert!(verified.contains("the vote accepted 3 of 401 tasks, 398 were not needed"), "{verified}");
+    succeeds(&cluster.run_client(&["ledger", "verify"]));
+}
+
+#[test]
+fn one_machine_skips_the_superfluous_tasks() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let [job, out] = ["search.toml", "value.txt"].map(|name| folder.path().join(name));
+    std::fs::write(&job, job_of(&[WIEFERICH, "2^10"], "")).expect("writable");
+    let computed = run(command("worker").arg("compute").arg(job).arg("--json").arg("--out").arg(&out));
+    assert_eq!(last_json(&succeeds(&computed))["superfluous"], 199);
+    let value = std::fs::read_to_string(out).expect("the value");
+    assert_eq!(answers(&value), ["false (smallest counterexample 1093)", "1024"]);
+}
+
+#[test]
+fn the_status_shows_what_a_search_has_found_also_after_a_restart() {
+    let mut cluster = Cluster::start();
+    let spec =
+        WorkerSpec { name: "ada", operator: "ada", misbehave: Some("slow=100ms"), ..WorkerSpec::default() };
+    let mut worker = cluster.worker(&spec);
+    let text = job_of(&["find n in 1..=10^7: n^2 % 10^7 == n"], "tasks = 10000\n[policy]\ntolerate = 0");
+    succeeds(&cluster.run_client(&[
+        "submit",
+        "--detach",
+        &cluster.job_file("search", &text).to_string_lossy(),
+    ]));
+    let search = |cluster: &Cluster| -> Value {
+        last_json(&succeeds(&cluster.run_client(&["status", "--json"])))[0]["progress"]["search"].clone()
+    };
+    let found = until(|| search(&cluster), |search| !search.is_null());
+    assert_eq!((&found["count"], &found["hits"]), (&json!(1), &json!(["1"])));
+
+    worker.kill();
+    cluster.crash_coordinator();
+    let found = until(|| search(&cluster), |search| !search.is_null());
+    let settled = found["settled"].as_str().expect("the first task is accepted");
+    assert!(settled.starts_with("n = ") && settled.ends_with("000"), "{settled}");
+    let table = succeeds(&cluster.run_client(&["status"]));
+    assert!(table.contains(&format!("1 hit so far: 1; settled up to {settled}")), "{table}");
+}
