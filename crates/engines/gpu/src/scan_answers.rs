@@ -33,7 +33,16 @@ const RANGE_BODY: &str = "n^5 % 30 == n % 30 and n != 60";
 fn task(statement: &str) -> ScanTask {
     let statement = statement.to_owned().into();
     let last = (POINTS - 1).into();
-    ScanTask { agree_digits: 20, statement, first: 0, last, work: 1, hits: 1, answers: Version::Fourth }
+    ScanTask {
+        agree_digits: 20,
+        statement,
+        first: 0,
+        last,
+        work: 1,
+        hits: 1,
+        answers: Version::Fourth,
+        requested: None,
+    }
 }
 
 fn widest_routine(task: &ScanTask) -> Option<Routine> {

@@ -24,7 +24,7 @@ impl Scan {
     /// Returns its own header, and then the others as [`Expression::headers`] does.
     #[must_use]
     pub fn headers(&self) -> Vec<NamedHeader<'_>> {
-        let own = NamedHeader { form: self.goal.name(), header: &self.header, body: &self.body };
+        let own = NamedHeader { form: self.form(), header: &self.header, body: &self.body };
         std::iter::once(own).chain(reducers(self.parts())).collect()
     }
 }

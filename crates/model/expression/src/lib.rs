@@ -61,7 +61,10 @@ pub use self::{
     error::{ErrorCause, ErrorKind, ParseError},
     headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
-    scan::{ComparedValue, Gate, Goal, Scan, Sieving},
+    scan::{
+        Captured, ComparedValue, ExpectedScan, Gate, Goal, OPEN_SIDE_SPAN, Passes, ReducerSite, RunningSum,
+        RunningSums, Scan, ScanSource, Search, Sieving, StatementSharing, sharing_of,
+    },
     statement::{RangeStatement, Statement},
     syntax::{
         BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, LogicFormula,
@@ -100,7 +103,7 @@ pub fn needs_searches(text: &str) -> bool {
     text.len() <= EXPRESSION_BYTES_MAX && !parses(Dialect::Forms) && parses(Dialect::Searches)
 }
 
-/// Parses a statement, and returns it as a scan if a cluster shares it.
+/// Parses a statement, and returns it as a scan if a plan cuts it into tasks from its text alone.
 ///
 /// # Errors
 /// Returns a [`ParseError`] for the first error in `text`.
@@ -111,11 +114,15 @@ pub fn parse_scan(text: &str, dialect: Dialect) -> Result<Option<Scan>, ParseErr
         Statement::Range(range) => {
             Some(Scan::of_range(&range.variable, range.first..=range.last, range.body))
         }
-        Statement::Scan(scan) => Some(*scan),
-        Statement::Plain(expression) => {
-            PlainStatement { text, constants: &constants, expression: &expression, start: rest_start }
-                .shared()
+        Statement::Scan(scan) => (!dialect.has_searches() || scan.is_static()).then_some(*scan),
+        Statement::Plain(expression) => PlainStatement {
+            text,
+            dialect,
+            constants: &constants,
+            expression: &expression,
+            start: rest_start,
         }
+        .shared(),
     })
 }
 

@@ -119,6 +119,12 @@ pub const TASK_SCAN_VALUES_MAX: u64 = 1 << 40;
 pub const TASK_BLOCKS_MAX: u32 = 16;
 /// The maximum size of the sum, product, minimum or maximum of a block.
 pub const BLOCK_VALUE_BITS_MAX: u32 = 1 << 20;
+/// The maximum size of a product of integers that workers share within a larger expression.
+pub const KNOWN_PRODUCT_BITS_MAX: u64 = 1 << 23;
+/// The maximum total size of the values that pass from one block of a scan to the next.
+pub const CARRIED_BITS_MAX: u64 = 1 << 23;
+/// The maximum number of scans that one line may request.
+pub const LINE_REQUESTS_MAX: usize = 64;
 /// The maximum number of tasks that a job may request for each statement that is scanned.
 pub const SCAN_TASKS_REQUESTED_MAX: u32 = 1_000_000;
 /// The maximum number of lines of a job that only define a name.

@@ -260,6 +260,7 @@ fn range_task(first: u64, last: u64) -> ScanTask {
         work: WORK_DEFAULT,
         hits: 1,
         answers: Version::NEWEST,
+        requested: None,
     }
 }
 

@@ -30,6 +30,7 @@ fn expressions(texts: impl IntoIterator<Item = String>) -> Task {
         expressions: texts.iter().map(String::as_str).collect(),
         answers: Version::NEWEST,
         work: 1,
+        known: Vec::new(),
     })
 }
 

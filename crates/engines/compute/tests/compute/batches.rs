@@ -32,6 +32,7 @@ fn a_batch_of_both_kinds_is_answered_in_order() {
         expressions: texts.into_iter().collect(),
         answers: Version::NEWEST,
         work: 1,
+        known: Vec::new(),
     });
     let outcome = run_on_cpu(&task, Formula::Direct, &Control::default()).unwrap();
     assert_eq!(outcome, Outcome::Answers(texts.into_iter().map(ask).collect()));
@@ -44,6 +45,7 @@ fn a_cancelled_batch_has_no_outcome() {
         expressions: ["1 == 1"].into_iter().collect(),
         answers: Version::NEWEST,
         work: 1,
+        known: Vec::new(),
     });
     let control = Control::default();
     control.cancel();

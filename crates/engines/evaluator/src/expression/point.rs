@@ -196,7 +196,7 @@ impl<'s> PointEvaluator<'s> {
             Goal::Sum => Reducer::Sum,
             Goal::Product => Reducer::Product,
             Goal::Min => Reducer::Min,
-            Goal::Max => Reducer::Max,
+            Goal::Max | Goal::Last => Reducer::Max,
         };
         filter.settled(reducer.name())?;
         let term = evaluator.value(self.body)?;

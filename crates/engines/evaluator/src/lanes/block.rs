@@ -170,7 +170,7 @@ impl PointBlock<'_, '_> {
             Goal::Find | Goal::Count => self.add_hits(accepted),
             Goal::Sum => self.add_terms(),
             Goal::Min | Goal::Max => self.find_extremum(),
-            Goal::Product => unreachable!("no routine has this goal"),
+            Goal::Product | Goal::Last => unreachable!("no routine has this goal"),
         }
         let set_aside = self.points(code.frame.active, Some(code.settled));
         self.result.set_aside.extend(set_aside);

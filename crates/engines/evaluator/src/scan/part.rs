@@ -59,6 +59,7 @@ impl ScanPart {
             unsettled: self.unsettled.clone(),
             end: self.end.clone(),
             coverage,
+            ..ScannedBlock::default()
         }
     }
 }

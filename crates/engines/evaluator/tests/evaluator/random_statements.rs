@@ -15,6 +15,7 @@ pub(crate) fn whole_task(statement: &str) -> ScanTask {
         work: 1,
         hits: 5,
         answers: Version::NEWEST,
+        requested: None,
     };
     let positions = task.scan().and_then(expression::Scan::positions);
     task.last = positions.unwrap_or_else(|| panic!("no scan: {statement}")) - 1;

@@ -50,7 +50,7 @@ impl ScanLayout {
             Goal::Holds | Goal::Find | Goal::Count => zero.clone(),
             Goal::Min | Goal::Max => term(),
             Goal::Sum => IntegerBounds::new(term().min * RUN_POINTS_MAX, term().max * RUN_POINTS_MAX),
-            Goal::Product => return None,
+            Goal::Product | Goal::Last => return None,
         };
         let checksum = match routine.checksum {
             ChecksumKind::Folded => IntegerBounds::new(0, u64::MAX),

@@ -1,11 +1,13 @@
 //! Decides from its form alone whether an expression is an integer wherever it has a value.
 //!
 //! A quotient `/` never is. A power is if its base is an integer and its exponent is natural, so the rule also tracks
-//! which values cannot be negative.
+//! which values cannot be negative. In [`Dialect::Searches`], `(-1)^x` is an integer for each integer x.
 
 use crate::{
-    BinaryOperator, Expression, Form, Function, Header, IterationResult, PostfixStep, Reducer, Slot,
-    folding::Folded,
+    BinaryOperator, Dialect, Expression, Form, Function, Header, IterationResult, PostfixStep, Reducer, Slot,
+    Values,
+    folding::{Folded, fold_constants},
+    split_last_operand,
 };
 
 /// Each set lies within the next.
@@ -16,9 +18,9 @@ pub(super) enum NumberSet {
     Reals,
 }
 
-/// The set that is known to hold the value of each slot.
-#[derive(Debug, Clone, Default)]
-pub(super) struct SlotSets(pub(super) Vec<NumberSet>);
+/// The set that is known to hold the value of each slot, and the dialect whose rule applies.
+#[derive(Debug, Clone)]
+pub(super) struct SlotSets(pub(super) Vec<NumberSet>, Dialect);
 
 /// A longer expression, with its calls written out, counts as real unless it is a floor or a ceiling. This
 /// bounds the time of the analysis.
@@ -27,7 +29,16 @@ const STEPS_MAX: usize = 4096;
 impl SlotSets {
     /// Returns the sets of the leading `let`s, whose folded values are `known`.
     pub(super) fn of_constants(constants: &[Expression], known: &[Folded]) -> Self {
-        let mut sets = Self::default();
+        Self::of_folded(constants, known, Dialect::Forms)
+    }
+
+    /// Like [`SlotSets::of_constants`], by the rule of `dialect`.
+    pub(super) fn in_dialect(constants: &[Expression], dialect: Dialect) -> Self {
+        Self::of_folded(constants, &fold_constants(constants), dialect)
+    }
+
+    fn of_folded(constants: &[Expression], known: &[Folded], dialect: Dialect) -> Self {
+        let mut sets = Self(Vec::new(), dialect);
         for (constant, value) in constants.iter().zip(known) {
             let set = match value {
                 Ok(0..) => NumberSet::Naturals,
@@ -41,14 +52,26 @@ impl SlotSets {
 
     /// Returns the set of `body`, which sees the variables of `header`.
     pub(super) fn of_body(mut self, header: &Header, body: &Expression) -> NumberSet {
+        self.bind(header, Self::bounded);
+        self.bounded(body)
+    }
+
+    /// Adds the variables of a header. Those of a `with` count as real.
+    fn bind(&mut self, header: &Header, of: fn(&mut Self, &Expression) -> NumberSet) {
         for variable in &header.variables {
-            let set = variable
-                .values
-                .range()
-                .map_or(NumberSet::Reals, |(first, ..)| self.bounded(first).min(NumberSet::Integers));
+            let set = match &variable.values {
+                Values::Range { first, .. } | Values::Open { first } => {
+                    of(self, first).min(NumberSet::Integers)
+                }
+                Values::Divisors(_) | Values::PrimeFactors(_) | Values::Digits { .. } => NumberSet::Naturals,
+                Values::List(items) => {
+                    items.iter().map(|item| of(self, item)).max().unwrap_or(NumberSet::Reals)
+                }
+            };
             self.0.push(set);
         }
-        self.bounded(body)
+        let carried = header.recurrence.iter().flat_map(|recurrence| &recurrence.starts);
+        self.0.extend(carried.map(|_| NumberSet::Reals));
     }
 
     fn bounded(&mut self, expression: &Expression) -> NumberSet {
@@ -60,7 +83,7 @@ impl SlotSets {
 
     fn of(&mut self, expression: &Expression) -> NumberSet {
         let mut stack = Vec::new();
-        for step in expression.steps() {
+        for (index, step) in expression.steps().iter().enumerate() {
             let operands = stack.len().saturating_sub(step.operands());
             let set = match (step, &stack[operands..]) {
                 (PostfixStep::Integer(_), _) => NumberSet::Naturals,
@@ -69,6 +92,11 @@ impl SlotSets {
                     self.0.get(*slot as usize).copied().unwrap_or(NumberSet::Reals)
                 }
                 (PostfixStep::Negate, [operand]) => NumberSet::Integers.max(*operand),
+                (PostfixStep::Binary(BinaryOperator::Power), [_, NumberSet::Integers])
+                    if self.1.has_searches() && has_base_minus_one(&expression.steps()[..index]) =>
+                {
+                    NumberSet::Integers
+                }
                 (PostfixStep::Binary(operator), [left, right]) => of_binary(*operator, *left, *right),
                 (PostfixStep::Call(function), arguments) => of_call(*function, arguments),
                 (PostfixStep::Form(form), _) => self.of_form(form),
@@ -91,25 +119,17 @@ impl SlotSets {
             Form::Apply { captured, arguments, body } => {
                 let mut inner: Vec<NumberSet> = self.0.iter().copied().take(*captured as usize).collect();
                 inner.extend(arguments.iter().map(|argument| self.of(argument)));
-                Self(inner).of(body)
+                Self(inner, self.1).of(body)
             }
             Form::If { then, otherwise, .. } => self.of(then).max(self.of(otherwise)),
-            Form::Reduce { reducer: Reducer::Count, .. }
+            Form::Reduce { reducer: Reducer::Count | Reducer::CountDistinct, .. }
             | Form::Iterate { result: IterationResult::Steps, .. } => NumberSet::Naturals,
             Form::Remainder { dividend, divisor } => {
                 of_binary(BinaryOperator::Modulo, self.of(dividend), self.of(divisor))
             }
-            Form::Reduce { reducer: Reducer::First, .. } => NumberSet::Reals,
-            Form::Reduce { header, .. } if header.recurrence.is_some() => NumberSet::Reals,
-            Form::Reduce { header, body, .. } => {
-                for variable in &header.variables {
-                    let set = variable
-                        .values
-                        .range()
-                        .map_or(NumberSet::Reals, |(first, ..)| self.of(first).min(NumberSet::Integers));
-                    self.0.push(set);
-                }
-                self.of(body)
+            Form::Reduce { reducer, header, body } => {
+                self.bind(header, Self::of);
+                if *reducer == Reducer::First { self.0[outer] } else { self.of(body) }
             }
             // By induction: x is an integer at the start, and `next` makes an integer of an integer.
             Form::Iterate { start, next, .. } => {
@@ -121,6 +141,11 @@ impl SlotSets {
         self.0.truncate(outer);
         set
     }
+}
+
+/// `operands` end with the base and the exponent of a power.
+fn has_base_minus_one(operands: &[PostfixStep]) -> bool {
+    split_last_operand(operands).0.ends_with(&[PostfixStep::Integer(1), PostfixStep::Negate])
 }
 
 fn of_binary(operator: BinaryOperator, left: NumberSet, right: NumberSet) -> NumberSet {
@@ -147,7 +172,15 @@ fn of_call(function: Function, arguments: &[NumberSet]) -> NumberSet {
         | F::NextPrime
         | F::PrimePi
         | F::Isqrt
-        | F::DigitSum => NumberSet::Naturals,
+        | F::DigitSum
+        | F::Prime
+        | F::PreviousPrime
+        | F::Omega
+        | F::BigOmega
+        | F::Denominator
+        | F::MultiplicativeOrder
+        | F::Partitions
+        | F::DigitSumBase => NumberSet::Naturals,
         F::Sigma if arguments.last() == Some(&NumberSet::Naturals) => NumberSet::Naturals,
         F::Abs if widest != NumberSet::Reals => NumberSet::Naturals,
         F::Floor
@@ -159,7 +192,12 @@ fn of_call(function: Function, arguments: &[NumberSet]) -> NumberSet {
         | F::Jacobi
         | F::BitAnd
         | F::BitOr
-        | F::BitXor => NumberSet::Integers,
+        | F::BitXor
+        | F::Valuation
+        | F::Numerator
+        | F::Kronecker
+        | F::Iroot
+        | F::Ilog => NumberSet::Integers,
         F::Min | F::Max => widest,
         _ => NumberSet::Reals,
     }

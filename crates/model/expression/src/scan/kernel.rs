@@ -19,6 +19,7 @@ impl Scan {
     pub fn has_kernel(&self) -> bool {
         let constants = SlotSets::of_constants(&self.constants, &fold_constants(&self.constants));
         self.goal != Goal::Product
+            && self.is_pointwise()
             && self.header.is_plain()
             && !constants.0.contains(&NumberSet::Reals)
             && self.body.written_out(&self.header.filter, STEPS_MAX).is_some_and(|expressions| {

@@ -1,21 +1,33 @@
-//! Describes a statement that a cluster shares: a `for`, a `find`, or an integer reducer at the top.
+//! Describes a statement that a cluster shares: a `for`, a `find`, or a reducer.
 //!
 //! A *point* is a value for each variable of the header. The leading variables whose bounds are constant span a box,
 //! and a *position* is the index of a point of that box, in the order of the statement. Tasks and blocks are ranges of
 //! positions. All values of the remaining variables belong to the position of the leading ones.
 
+mod forecast;
 mod gate;
 mod integral;
 mod kernel;
+mod requested;
+mod running_sums;
+mod scopes;
 mod sharing;
 mod sieving;
 
 use std::ops::{Range, RangeInclusive};
 
+use self::integral::{NumberSet, SlotSets};
 pub(crate) use self::sharing::PlainStatement;
-pub use self::{gate::Gate, sieving::Sieving};
+pub use self::{
+    forecast::{ExpectedScan, OPEN_SIDE_SPAN, StatementSharing, sharing_of},
+    gate::Gate,
+    requested::{Captured, ReducerSite, ScanSource},
+    running_sums::{RunningSum, RunningSums},
+    sieving::Sieving,
+};
 use crate::{
-    Comparison, Expression, Header, Number, PostfixStep, RangeVariable, Values,
+    Comparison, Dialect, Expression, Header, LogicFormula, Number, PostfixStep, RangeVariable, Reducer,
+    Values,
     folding::{ConstantBounds, Folded},
 };
 
@@ -26,10 +38,37 @@ pub struct Scan {
     pub header: Header,
     /// The values of the leading variables with constant bounds. It may be empty, but none of its ranges is.
     pub box_sides: Vec<RangeInclusive<i128>>,
+    /// The number of final sides that are wider than the ranges of their variables. Only a requested scan has any.
+    pub hulls: usize,
     pub goal: Goal,
-    /// Boolean, or an integer wherever it has a value: see [`Goal`].
+    /// The reducer that the goal [`Goal::Holds`] stands for, unless that is a `for`.
+    pub search: Option<Search>,
+    /// Boolean, or a term: see [`Goal`].
     pub body: Expression,
+    /// Whether a term may be something other than an integer.
+    pub has_fractions: bool,
+    pub running: Option<RunningSums>,
     pub compared: Option<ComparedValue>,
+}
+
+/// A reducer that one point decides. Its scan has the goal [`Goal::Holds`], and that point is its counterexample.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Search {
+    /// The scan has the negated body.
+    First,
+    /// The scan has the negated body.
+    Exists,
+    All,
+}
+
+/// How the tasks of a scan depend on each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Passes {
+    Independent,
+    /// A first pass sums the integer terms of the running sums, so that each task of the second knows where they start.
+    RunningSums,
+    /// Each task needs the state in which the one before it ends: that of a `with`, or running sums of fractions.
+    InOrder,
 }
 
 /// What a scan makes of the values of its body.
@@ -45,6 +84,8 @@ pub enum Goal {
     Product,
     Min,
     Max,
+    /// The term at the last point.
+    Last,
 }
 
 impl Goal {
@@ -59,6 +100,7 @@ impl Goal {
             Self::Product => "product",
             Self::Min => "min",
             Self::Max => "max",
+            Self::Last => "last",
         }
     }
 }
@@ -87,14 +129,135 @@ impl Scan {
             },
             guard: None,
         };
+        let header = Header { variables: vec![variable], filter: None, recurrence: None };
+        Self::new(Vec::new(), header, vec![values], Goal::Holds, body)
+    }
+
+    pub(crate) fn new(
+        constants: Vec<Expression>,
+        header: Header,
+        box_sides: Vec<RangeInclusive<i128>>,
+        goal: Goal,
+        body: Expression,
+    ) -> Self {
         Self {
-            constants: Vec::new(),
-            header: Header { variables: vec![variable], filter: None, recurrence: None },
-            box_sides: vec![values],
-            goal: Goal::Holds,
+            constants,
+            header,
+            box_sides,
+            hulls: 0,
+            goal,
+            search: None,
             body,
+            has_fractions: false,
+            running: None,
             compared: None,
         }
+    }
+
+    /// Returns the scan of a reducer without sides, or `None` if no scan has such a goal.
+    fn of_reducer(
+        constants: Vec<Expression>,
+        reducer: Reducer,
+        header: &Header,
+        body: &Expression,
+        dialect: Dialect,
+    ) -> Option<Self> {
+        let (goal, search) = match reducer {
+            Reducer::Count => (Goal::Count, None),
+            Reducer::Sum => (Goal::Sum, None),
+            Reducer::Product => (Goal::Product, None),
+            Reducer::Min => (Goal::Min, None),
+            Reducer::Max => (Goal::Max, None),
+            Reducer::Last => (Goal::Last, None),
+            Reducer::First => (Goal::Holds, Some(Search::First)),
+            Reducer::Exists => (Goal::Holds, Some(Search::Exists)),
+            Reducer::All => (Goal::Holds, Some(Search::All)),
+            Reducer::CountDistinct => return None,
+        };
+        let has_fractions = body.is_value()
+            && (goal == Goal::Last
+                || SlotSets::in_dialect(&constants, dialect).of_body(header, body) == NumberSet::Reals);
+        let mut body = body.clone();
+        if let Some(Search::First | Search::Exists) = search {
+            body.formulas.push(LogicFormula::Not(u32::try_from(body.formulas.len()).ok()?.checked_sub(1)?));
+        }
+        Some(Self { search, has_fractions, ..Self::new(constants, header.clone(), Vec::new(), goal, body) })
+    }
+
+    /// Returns the scan that finds the points that pass the filter. The filter must read no running sum.
+    #[must_use]
+    pub fn filter_alone(&self) -> Option<Self> {
+        let filter = self.header.filter.as_ref()?;
+        let scope = self.constants.len() + self.header.variables.len();
+        let filter = self.without_running_sums(filter, scope)?;
+        let header = Header { variables: self.header.variables.clone(), filter: None, recurrence: None };
+        Some(Self::new(self.constants.clone(), header, self.box_sides.clone(), Goal::Find, filter))
+    }
+
+    /// Returns the word with which the statement or its reducer begins.
+    #[must_use]
+    pub fn form(&self) -> &'static str {
+        match self.search {
+            None => self.goal.name(),
+            Some(Search::First) => Reducer::First.name(),
+            Some(Search::Exists) => Reducer::Exists.name(),
+            Some(Search::All) => Reducer::All.name(),
+        }
+    }
+
+    #[must_use]
+    pub fn passes(&self) -> Passes {
+        match &self.running {
+            _ if self.carried_count() == 0 => Passes::Independent,
+            Some(running) if running.has_integer_terms() => Passes::RunningSums,
+            _ => Passes::InOrder,
+        }
+    }
+
+    /// Returns the number of values that pass from one position to the next. Running sums of a later variable than the
+    /// first start anew at each position.
+    #[must_use]
+    pub fn carried_count(&self) -> usize {
+        match (&self.header.recurrence, &self.running) {
+            (Some(recurrence), _) => recurrence.starts.len(),
+            (None, Some(running)) if running.variable == 0 => running.sums.len(),
+            (None, _) => 0,
+        }
+    }
+
+    /// Returns whether the body is a term that is an integer wherever it has a value.
+    #[must_use]
+    pub fn has_integer_terms(&self) -> bool {
+        self.body.is_value() && !self.has_fractions
+    }
+
+    /// Returns whether the points come in ascending order, each once. Digits and lists need not.
+    #[must_use]
+    pub fn is_ascending(&self) -> bool {
+        let is_unordered = |values: &Values| matches!(values, Values::Digits { .. } | Values::List(_));
+        !self.header.variables.iter().any(|variable| is_unordered(&variable.values))
+    }
+
+    /// Returns whether the points may be evaluated in any order, and their results combined in any order.
+    #[must_use]
+    pub fn is_pointwise(&self) -> bool {
+        self.header.recurrence.is_none()
+            && self.running.is_none()
+            && !self.has_fractions
+            && self.is_ascending()
+    }
+
+    /// Returns whether each position is a point that the header reaches.
+    #[must_use]
+    pub fn is_plain_box(&self) -> bool {
+        self.plain_sides() == self.header.variables.len()
+    }
+
+    /// Returns the number of first sides all of whose values the header reaches. They are no hulls, and have no guard.
+    #[must_use]
+    pub fn plain_sides(&self) -> usize {
+        let variables = self.header.variables.iter().take(self.box_sides.len().saturating_sub(self.hulls));
+        variables.take_while(|variable| variable.guard.is_none()).count()
     }
 
     /// Returns the constants, the bounds, the filter and the body.

@@ -1,31 +1,41 @@
-//! Decides whether a cluster shares the reducer at the top of a statement. Plans depend on this rule, so it must never
+//! Decides which statements a plan cuts into tasks from their text alone. Plans depend on this rule, so it must never
 //! change.
 //!
-//! The reducer is the whole statement after its leading `let`s, or a whole side of its only comparison. Its box has a
+//! A reducer must be the whole statement after its leading `let`s, or a whole side of its only comparison. Its box has a
 //! side, and none of its constant ranges is empty. Then a `count` is shared. A `sum`, `min`, `max` or `product` is
 //! shared if its body is an integer by its form and its header is large enough. So is a `sum` of one position: by
 //! such sums the plan asks for the floor and the ceiling of a compared value.
+//!
+//! [`Dialect::Searches`] adds a `first`, `exists` or `all` that is the whole statement and large enough. It leaves every
+//! statement to the workers' requests, also a `for` or a `find`, unless all of this holds:
+//!
+//! 1. Each variable has a closed range, and the header has no `with`.
+//! 2. The box has all variables. Or it has a side, and the estimated points are at most 2^20 for each position.
+//! 3. The values of the leading `let`s and the compared value reach no reducer.
+//! 4. The header and the body reach no `sum` or `count`. Or the box has all variables, and lies within -4096 to 4096.
 
 use std::ops::Range;
 
-use super::{
-    ComparedValue, Goal, Scan, box_sides,
-    integral::{NumberSet, SlotSets},
-};
+use super::{ComparedValue, Scan, box_sides, requested::has_reducer};
 use crate::{
-    Comparison, Expression, Form, Header, LogicFormula, PostfixStep, Reducer,
+    Comparison, Dialect, Expression, Form, Header, LogicFormula, PostfixStep, Reducer,
     folding::{ConstantBounds, Folded, fold_constants},
 };
 
 /// One worker evaluates fewer points in less time than the tasks of a scan would cost.
-const POINTS_MIN: u128 = 1 << 14;
+pub(super) const POINTS_MIN: u128 = 1 << 14;
 /// A shorter product may still fit the limit on an exact value, but its blocks would not fit theirs.
 const PRODUCT_POINTS_MIN: u128 = 1 << 22;
+/// A position with more points is worth cutting, which takes the hulls of a request.
+const POSITION_POINTS_MAX: u128 = 1 << 20;
+/// Up to this bound, a sum that depends on a variable is quick enough without being a running sum.
+const SMALL_VALUE_MAX: u128 = 1 << 12;
 
 /// A statement that is neither a `for` nor a `find`.
 #[derive(Debug)]
 pub(crate) struct PlainStatement<'s> {
     pub(crate) text: &'s str,
+    pub(crate) dialect: Dialect,
     /// The values of the leading `let`s.
     pub(crate) constants: &'s [Expression],
     /// What follows them, and its offset in `text`.
@@ -37,16 +47,22 @@ impl PlainStatement<'_> {
     pub(crate) fn shared(&self) -> Option<Scan> {
         let expression = self.expression;
         let [LogicFormula::Compare { operator, left, right }] = *expression.formulas() else {
-            return expression.is_value().then(|| self.reducer(expression.steps()))?;
+            let is_whole = matches!(expression.formulas(), [] | [LogicFormula::Form(_)]);
+            return is_whole.then(|| self.reducer(expression.steps()))?;
+        };
+        let side = |own, other| {
+            let other = Expression { steps: expression.term(other).to_vec(), formulas: Vec::new() };
+            let is_simple = !self.dialect.has_searches() || !has_reducer(vec![&other], |_| true);
+            self.reducer(expression.term(own)).filter(|scan| is_simple && scan.search.is_none())
         };
         let compared = |scan: Scan, operator: Comparison, value: Range<usize>| {
             let compared = ComparedValue { operator, definitions: 0..self.start, value: self.trimmed(value) };
             Some(Scan { compared: Some(compared), ..scan })
         };
-        if let Some(scan) = self.reducer(expression.term(left)) {
+        if let Some(scan) = side(left, right) {
             return compared(scan, operator, self.comparison_sign()?.end..self.text.len());
         }
-        let scan = self.reducer(expression.term(right))?;
+        let scan = side(right, left)?;
         compared(scan, operator.mirrored(), self.start..self.comparison_sign()?.start)
     }
 
@@ -54,41 +70,27 @@ impl PlainStatement<'_> {
     fn reducer(&self, steps: &[PostfixStep]) -> Option<Scan> {
         let [PostfixStep::Form(form)] = steps else { return None };
         let Form::Reduce { reducer, header, body } = &**form else { return None };
-        let (goal, points_min) = match reducer {
-            Reducer::Count => (Goal::Count, 1),
-            Reducer::Sum => (Goal::Sum, POINTS_MIN),
-            Reducer::Min => (Goal::Min, POINTS_MIN),
-            Reducer::Max => (Goal::Max, POINTS_MIN),
-            Reducer::Product => (Goal::Product, PRODUCT_POINTS_MIN),
-            Reducer::Exists | Reducer::All | Reducer::First | Reducer::Last | Reducer::CountDistinct => {
-                return None;
-            }
+        let points_min = match reducer {
+            Reducer::Count => 1,
+            Reducer::Sum | Reducer::Min | Reducer::Max => POINTS_MIN,
+            Reducer::Product => PRODUCT_POINTS_MIN,
+            Reducer::Exists | Reducer::All | Reducer::First if self.dialect.has_searches() => POINTS_MIN,
+            _ => return None,
         };
-        if header.recurrence.is_some()
-            || header.variables.iter().any(|variable| variable.values.range().is_none())
-        {
-            return None;
-        }
         let known = fold_constants(self.constants);
         let box_sides = box_sides(header, &known);
         let mut constant_bounds =
             header.variables.iter().filter_map(|variable| ConstantBounds::of(variable, &known));
-        let is_one_term = goal == Goal::Sum
+        let is_one_term = *reducer == Reducer::Sum
             && box_sides.len() == header.variables.len()
             && box_sides.iter().all(|side| side.start() == side.end());
         let is_shared = !box_sides.is_empty()
             && constant_bounds.all(|bounds| bounds.values().is_some())
-            && (is_one_term || estimated_points(header, known.clone()) >= points_min)
-            && (goal == Goal::Count
-                || SlotSets::of_constants(self.constants, &known).of_body(header, body) != NumberSet::Reals);
-        is_shared.then(|| Scan {
-            constants: self.constants.to_vec(),
-            header: header.clone(),
-            box_sides,
-            goal,
-            body: body.clone(),
-            compared: None,
-        })
+            && (is_one_term || estimated_points(header, known.clone()) >= points_min);
+        let scan = is_shared
+            .then(|| Scan::of_reducer(self.constants.to_vec(), *reducer, header, body, self.dialect))??;
+        Some(Scan { box_sides, ..scan })
+            .filter(|scan| !scan.has_fractions && (!self.dialect.has_searches() || scan.is_static()))
     }
 
     /// Finds the first comparison outside parentheses. There is none if they enclose the whole comparison.
@@ -116,9 +118,31 @@ impl PlainStatement<'_> {
     }
 }
 
+impl Scan {
+    /// Returns whether the scan meets the four conditions of [`Dialect::Searches`], apart from its compared value.
+    pub(crate) fn is_static(&self) -> bool {
+        let header = &self.header;
+        let is_closed = header.recurrence.is_none()
+            && header.variables.iter().all(|variable| variable.values.range().is_some());
+        let is_complete = self.box_sides.len() == header.variables.len();
+        let is_fine = || {
+            let points_max = self.positions().unwrap_or(u128::MAX).saturating_mul(POSITION_POINTS_MAX);
+            !self.box_sides.is_empty()
+                && estimated_points(header, fold_constants(&self.constants)) <= points_max
+        };
+        let mut ends = self.box_sides.iter().flat_map(|side| [side.start(), side.end()]);
+        let is_small = is_complete && ends.all(|end| end.unsigned_abs() <= SMALL_VALUE_MAX);
+        let is_sum = |reducer| matches!(reducer, Reducer::Sum | Reducer::Count);
+        is_closed
+            && (is_complete || is_fine())
+            && !has_reducer(self.constants.iter().collect(), |_| true)
+            && (is_small || !has_reducer(header.parts().chain([&self.body]).collect(), is_sum))
+    }
+}
+
 /// Multiplies the lengths of the ranges, with each earlier variable at the middle of its own. For a box that is the
 /// number of its positions. An empty range counts as its first value alone, and one that cannot be folded as endless.
-fn estimated_points(header: &Header, mut known: Vec<Folded>) -> u128 {
+pub(super) fn estimated_points(header: &Header, mut known: Vec<Folded>) -> u128 {
     let mut points = 1_u128;
     for variable in &header.variables {
         let Some(bounds) = ConstantBounds::of(variable, &known) else { return u128::MAX };

@@ -61,6 +61,7 @@ fn batch(expressions: &[&str]) -> Task {
         expressions: expressions.iter().copied().collect(),
         answers: Version::NEWEST,
         work: 1,
+        known: Vec::new(),
     })
 }
 
@@ -158,7 +159,13 @@ fn the_subranges_of_a_range_lie_between_the_adjacent_batches() {
     };
     let batch = |expressions: &[&str]| {
         let expressions = expressions.iter().copied().collect();
-        Task::Expressions(Batch { agree_digits: 100, expressions, answers: Version::BEFORE_SCANS, work: 1 })
+        Task::Expressions(Batch {
+            agree_digits: 100,
+            expressions,
+            answers: Version::BEFORE_SCANS,
+            work: 1,
+            known: Vec::new(),
+        })
     };
     let expected = [
         batch(&["1 == 1", "2 == 2"]),

@@ -239,7 +239,7 @@ impl RoutineTranslator<'_> {
                 writer.statement(format!("is_counterexample = {is_false};"));
             }
             Goal::Find | Goal::Count => writer.statement(format!("totals.count = {};", value.limbs[0])),
-            Goal::Sum | Goal::Product | Goal::Min | Goal::Max => {
+            Goal::Sum | Goal::Product | Goal::Last | Goal::Min | Goal::Max => {
                 writer.statement("totals.count = 1u;");
                 write_array(writer, "totals.value", value, &self.layout.value);
             }

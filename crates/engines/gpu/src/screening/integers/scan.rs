@@ -45,6 +45,7 @@ impl ScanRounds {
             work: 1,
             hits: 1,
             answers: Version::Fourth,
+            requested: None,
         };
         let routine = scan::routines(&task, task.first..=task.last).pop();
         Self { copies: (size.copies() as usize / RUNS).max(2), task, routine }

@@ -6,7 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wire::digest::Digest;
 
-use super::{Refusal, coverage::AnswerNote};
+use super::{Refusal, coverage::AnswerNote, scan_request::ScanRequest};
 use crate::{
     kinds::{Outcome, traits::OutcomeKind},
     value::AnswerClass,
@@ -70,6 +70,8 @@ pub enum Answer {
     },
     /// An answer other than a refusal, with at least one note.
     Noted { answer: Box<Self>, notes: Vec<AnswerNote> },
+    /// The line has no answer until this scan is done. From version 7 on.
+    Needs(Box<ScanRequest>),
 }
 
 impl Answer {
@@ -92,6 +94,7 @@ impl Answer {
             Self::Refused(_) => AnswerClass::Refused,
             Self::ProbablePrime { .. } => AnswerClass::ProbablePrime,
             Self::Noted { answer, .. } => answer.class(),
+            Self::Needs(_) => AnswerClass::Undecided,
         }
     }
 
@@ -102,7 +105,9 @@ impl Answer {
             | Self::Agrees { checksum, .. }
             | Self::NearZero { checksum, .. }
             | Self::ProbablePrime { checksum } => Self::False { equal_digits: None, checksum: *checksum },
-            Self::Value { .. } | Self::Refused(_) => Self::True { checksum: Checksum([0; 16]) },
+            Self::Value { .. } | Self::Refused(_) | Self::Needs(_) => {
+                Self::True { checksum: Checksum([0; 16]) }
+            }
             Self::Noted { answer, .. } => answer.inverted(),
         }
     }
@@ -180,6 +185,7 @@ impl fmt::Display for Answer {
             Self::ProbablePrime { .. } => f.write_str("probably prime"),
             Self::NearZero { exponent, .. } => write!(f, "both sides are within 1e{exponent} of zero"),
             Self::Noted { answer, .. } => answer.fmt(f),
+            Self::Needs(request) => write!(f, "needs the workers to share its `{}`", request.summary.form),
         }
     }
 }

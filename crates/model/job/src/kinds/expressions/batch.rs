@@ -1,11 +1,15 @@
 //! Defines the task that answers a batch of expressions. It can be encoded directly from the job's text, without
 //! first copying its expressions.
 
-use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
+use serde::{
+    Deserialize, Serialize, Serializer,
+    ser::{SerializeSeq, SerializeStruct},
+};
 use wire::{codec, limits::OUTCOME_OVERHEAD_BYTES_MAX};
 
 use super::{
     PackedStrings,
+    known_scan::KnownScan,
     shared_line::{PlanRules, WORK_DEFAULT},
     split::{ExpressionSplit, SplitUnit},
 };
@@ -23,18 +27,44 @@ use crate::{
 const LIGHT_EXPRESSIONS_MAX: usize = 64;
 
 /// A batch of independent expressions.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Batch {
     /// The number of significant digits to which two sides are compared before the answer is "agrees to D
     /// digits".
     pub agree_digits: u32,
     /// The expressions as submitted.
     pub expressions: PackedStrings,
-    #[serde(default, skip_serializing_if = "Version::is_first")]
+    #[serde(default)]
     pub answers: Version,
     /// Multiplies the budgets of work.
-    #[serde(default = "default_work", skip_serializing_if = "is_default_work")]
+    #[serde(default = "default_work")]
     pub work: u32,
+    /// The results of the scans that the batch's only expression has requested, in the order of the requests.
+    #[serde(default)]
+    pub known: Vec<KnownScan>,
+}
+
+/// Omits the fields that have their defaults. Fields are identified by position, so `work` stays if `known` follows.
+impl Serialize for Batch {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let has_known = !self.known.is_empty();
+        let has_work = has_known || !is_default_work(&self.work);
+        let has_answers = has_known || !self.answers.is_first();
+        let length = 2 + usize::from(has_answers) + usize::from(has_work) + usize::from(has_known);
+        let mut fields = serializer.serialize_struct("Batch", length)?;
+        fields.serialize_field("agree_digits", &self.agree_digits)?;
+        fields.serialize_field("expressions", &self.expressions)?;
+        if has_answers {
+            fields.serialize_field("answers", &self.answers)?;
+        }
+        if has_work {
+            fields.serialize_field("work", &self.work)?;
+        }
+        if has_known {
+            fields.serialize_field("known", &self.known)?;
+        }
+        fields.end()
+    }
 }
 
 const fn default_work() -> u32 {

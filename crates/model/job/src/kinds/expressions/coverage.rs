@@ -50,18 +50,16 @@ impl Coverage {
     /// Returns the notes on a statement with these headers, each once.
     #[must_use]
     pub fn notes(self, headers: &[NamedHeader<'_>]) -> Vec<AnswerNote> {
+        self.chosen_notes(headers.iter().map(AnswerNote::of_empty))
+    }
+
+    /// Like [`Coverage::notes`], given the note that each header would get.
+    #[must_use]
+    pub fn chosen_notes(self, candidates: impl Iterator<Item = AnswerNote>) -> Vec<AnswerNote> {
         let mut notes = Vec::new();
-        for (named, events) in headers.iter().zip(HeaderCoverage::all()) {
-            if self.has(events.reached) && !self.has(events.evaluated) {
-                let form = named.form.to_owned();
-                let note = if named.body.is_value() {
-                    AnswerNote::NoTerm(form)
-                } else {
-                    AnswerNote::NothingChecked(form)
-                };
-                if !notes.contains(&note) {
-                    notes.push(note);
-                }
+        for (note, events) in candidates.zip(HeaderCoverage::all()) {
+            if self.has(events.reached) && !self.has(events.evaluated) && !notes.contains(&note) {
+                notes.push(note);
             }
         }
         notes.extend(self.has(Self::FRACTION_REMAINDER).then_some(AnswerNote::FractionRemainder));
@@ -87,6 +85,14 @@ impl HeaderCoverage {
     pub fn of(header: &Header, headers: &[NamedHeader<'_>]) -> Self {
         let found = headers.iter().zip(Self::all()).find(|(named, _)| std::ptr::eq(named.header, header));
         found.map(|(_, events)| events).unwrap_or_default()
+    }
+}
+
+impl AnswerNote {
+    /// Returns the note on a header whose body is never evaluated.
+    pub(super) fn of_empty(named: &NamedHeader<'_>) -> Self {
+        let form = named.form.to_owned();
+        if named.body.is_value() { Self::NoTerm(form) } else { Self::NothingChecked(form) }
     }
 }
 

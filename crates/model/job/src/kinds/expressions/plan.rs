@@ -113,7 +113,7 @@ impl TaskList for ExpressionPlan {
                 for line in self.split.completed(unit) {
                     expressions.push(&line.statement);
                 }
-                Task::Expressions(Batch { agree_digits, expressions, answers, work })
+                Task::Expressions(Batch { agree_digits, expressions, answers, work, known: Vec::new() })
             }
             TaskLocation::Shared { line, number, .. } => line.task(number),
         })

@@ -126,6 +126,8 @@ words! {
                               prime; the key `work` or `ask --work` gives the proof more work",
     ScanInBatch = "a `for` or a `find` of this form cannot be answered as one expression; submit it as a job, which cuts \
                    it into tasks",
+    TooLargeProduct = "a shared product has more than the limit of {} bits; make the numbers smaller",
+    TooLargeState = "the variables of `with` need more than the limit of {} bits together; make the numbers smaller",
     // Fragments that name an operation or a value.
     Operation = "`{} {} {}`",
     PowerForPowmod = "{} (which powmod can take modulo a number)",

@@ -107,7 +107,16 @@ impl ScanCut {
         };
         let (first, last) = positions.into_inner();
         let hits = if self.scan().goal == Goal::Find { hits } else { 0 };
-        ScanTask { agree_digits, statement: statement.clone(), first, last, work, hits, answers }
+        ScanTask {
+            agree_digits,
+            statement: statement.clone(),
+            first,
+            last,
+            work,
+            hits,
+            answers,
+            requested: None,
+        }
     }
 }
 

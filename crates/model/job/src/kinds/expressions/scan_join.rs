@@ -232,7 +232,7 @@ impl LineJoin for ScanJoin {
         let answer = match self.cut.scan().goal {
             Goal::Holds => self.truth(),
             Goal::Find => self.found(),
-            Goal::Count | Goal::Sum | Goal::Product | Goal::Min | Goal::Max => self.reduced(),
+            Goal::Count | Goal::Sum | Goal::Product | Goal::Min | Goal::Max | Goal::Last => self.reduced(),
         };
         LineAnswer { note: note_column(answer.note, &notes), ..answer }
     }
@@ -271,6 +271,7 @@ fn noun(goal: Goal) -> &'static str {
         Goal::Product => "product",
         Goal::Min => "minimum",
         Goal::Max => "maximum",
+        Goal::Last => "last value",
         Goal::Holds | Goal::Find | Goal::Count => "count",
     }
 }

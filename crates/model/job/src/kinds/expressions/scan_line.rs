@@ -4,7 +4,8 @@ use super::{
     point_names,
     scan_cut::{ScanCut, StatementPart},
     scan_join::ScanJoin,
-    scanned::{BlockEnd, Point, ScannedBlock, SignedBytes},
+    scan_value::SignedBytes,
+    scanned::{BlockEnd, Point, ScannedBlock},
     shared_line::{LineJoin, SharedLine, WrittenLine},
     total::integer,
 };

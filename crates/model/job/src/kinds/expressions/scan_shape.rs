@@ -3,12 +3,13 @@
 
 use std::ops::RangeInclusive;
 
-use expression::{Goal, Scan};
+use expression::{Goal, Passes, Scan};
 use wire::limits::{BLOCK_VALUE_BITS_MAX, TASK_SCAN_VALUES_MAX};
 
 use super::{
-    scan_task::{ScanTask, is_arithmetic},
-    scanned::{BlockEnd, Point, ScannedBlock, ScannedBlocks, SignedBytes},
+    scan_task::{ENCLOSURE_BYTES_MAX, ScanTask, is_arithmetic},
+    scan_value::{CarriedValue, SignedBytes, ValueTotal},
+    scanned::{BlockEnd, BlockExtras, Point, ScannedBlock, ScannedBlocks},
 };
 
 /// Why an outcome cannot be that of its task. Blocks are numbered from 1.
@@ -50,11 +51,13 @@ impl ScanTask {
             if block.end.is_some() && number < found {
                 return Err(ShapeFault::EarlyEnd(number));
             }
-            if !self.answers.has_coverage() && !block.coverage.is_empty() {
+            if (!self.answers.has_coverage() && !block.coverage.is_empty())
+                || (!self.answers.has_searches() && block.extras != BlockExtras::default())
+            {
                 return Err(ShapeFault::ForeignField(number));
             }
             let listed_max = self.listed_max(scan.goal, earlier_hits);
-            BlockShape { scan, positions, listed_max, number }.check(block)?;
+            BlockShape { task: self, scan, positions, listed_max, number }.check(block)?;
             earlier_hits += block.hits;
         }
         Ok(())
@@ -63,6 +66,7 @@ impl ScanTask {
 
 /// What the task determines of one block.
 struct BlockShape<'s> {
+    task: &'s ScanTask,
     scan: &'s Scan,
     positions: RangeInclusive<u128>,
     listed_max: u64,
@@ -76,15 +80,49 @@ impl BlockShape<'_> {
         require(self.fits_goal(block), ShapeFault::ForeignField)?;
         require(self.has_possible_counts(block), ShapeFault::PointCount)?;
         require(block.listed.len() as u64 == block.hits.min(self.listed_max), ShapeFault::ListLength)?;
+        let probable = &block.extras.probable;
+        let probable_listed = probable.count.min(self.task.probable_listed_max(self.scan.goal));
+        require(probable.listed.len() as u64 == probable_listed, ShapeFault::ListLength)?;
+        require(self.has_sound_values(block), ShapeFault::Value)?;
         require(self.has_ordered_points(block), ShapeFault::StrayPoint)?;
         require(block.value.as_ref().is_none_or(is_canonical), ShapeFault::Value)
     }
 
     fn fits_goal(&self, block: &ScannedBlock) -> bool {
         let goal = self.scan.goal;
-        (block.hits == 0 || matches!(goal, Goal::Find | Goal::Count))
-            && (block.value.is_none() || is_arithmetic(goal))
+        let extras = &block.extras;
+        if self.task.sums_terms() {
+            let is_constant_refused =
+                matches!(&block.end, Some(BlockEnd::Refused(point, _)) if point.is_empty());
+            let has_points = block.hits > 0
+                || block.value.is_some()
+                || block.unsettled.is_some()
+                || extras.enclosure.is_some();
+            if has_points || (block.end.is_some() && !is_constant_refused) {
+                return false;
+            }
+        }
+        ((block.hits == 0 && extras.probable.count == 0) || matches!(goal, Goal::Find | Goal::Count))
+            && (block.value.is_none() || (is_arithmetic(goal) && !self.scan.has_fractions))
+            && (extras.enclosure.is_none() || self.scan.has_fractions)
+            && extras.carried.len() == if block.end.is_some() { 0 } else { self.scan.carried_count() }
             && (goal == Goal::Holds || !matches!(block.end, Some(BlockEnd::Counterexample(_))))
+    }
+
+    fn has_sound_values(&self, block: &ScannedBlock) -> bool {
+        let BlockExtras { enclosure, carried, .. } = &block.extras;
+        let is_enclosure_sound = enclosure.as_ref().is_none_or(|value| {
+            value.is_well_formed()
+                && value.bytes() <= ENCLOSURE_BYTES_MAX
+                && ValueTotal::new(self.scan.goal, self.task.agree_digits).accepts(value)
+        });
+        let is_carried_sound = |value: &CarriedValue| match value {
+            CarriedValue::Value(value) => {
+                self.scan.passes() == Passes::InOrder || value.as_integer().is_some()
+            }
+            CarriedValue::Refused(_) => self.scan.running.is_some(),
+        };
+        is_enclosure_sound && carried.iter().all(is_carried_sound) && CarriedValue::fit_together(carried)
     }
 
     fn has_possible_counts(&self, block: &ScannedBlock) -> bool {
@@ -92,7 +130,9 @@ impl BlockShape<'_> {
         let positions = self.positions.end() - self.positions.start() + 1;
         let points_max = if is_box { positions } else { TASK_SCAN_VALUES_MAX.into() };
         let unsettled = block.unsettled.as_ref().map(|unsettled| unsettled.count);
-        unsettled != Some(0) && u128::from(block.hits) + u128::from(unsettled.unwrap_or(0)) <= points_max
+        unsettled != Some(0)
+            && block.extras.probable.count <= unsettled.unwrap_or(0)
+            && u128::from(block.hits) + u128::from(unsettled.unwrap_or(0)) <= points_max
     }
 
     fn has_ordered_points(&self, block: &ScannedBlock) -> bool {
@@ -106,12 +146,15 @@ impl BlockShape<'_> {
             }
             Some(BlockEnd::Refused(point, _)) => point.len() <= variables && self.contains(&corners, point),
         };
+        let is_ascending = self.scan.is_ascending();
+        let is_sorted = |points: &[Point]| !is_ascending || points.is_sorted_by(|one, next| one < next);
         // A refused bound has fewer values than a point. The points that begin with them are not reached.
-        let precedes_end = |point: &Point| end.is_none_or(|end| point < end);
+        let precedes_end = |point: &Point| !is_ascending || end.is_none_or(|end| point < end);
         let unsettled = block.unsettled.as_ref().map(|unsettled| &unsettled.first);
-        let mut named = block.listed.iter().chain(unsettled);
+        let mut named = block.listed.iter().chain(&block.extras.probable.listed).chain(unsettled);
         is_end_inside
-            && block.listed.is_sorted_by(|one, next| one < next)
+            && is_sorted(&block.listed)
+            && is_sorted(&block.extras.probable.listed)
             && named.all(|point| {
                 point.len() == variables && self.contains(&corners, point) && precedes_end(point)
             })
@@ -127,5 +170,5 @@ impl BlockShape<'_> {
 
 fn is_canonical(value: &SignedBytes) -> bool {
     let is_short = value.magnitude.len() <= BLOCK_VALUE_BITS_MAX as usize / 8;
-    is_short && value.magnitude.last().map_or(!value.is_negative, |high| *high != 0)
+    is_short && value.is_canonical()
 }

@@ -5,17 +5,21 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use expression::{Dialect, Goal, Scan, parse_scan};
+use expression::{Dialect, Goal, Passes, Scan, parse_scan};
 use serde::{Deserialize, Serialize};
 use wire::{
     domain::Engine,
     formula::Formula,
     limits::{
-        BLOCK_VALUE_BITS_MAX, HITS_LISTED_MAX, OUTCOME_OVERHEAD_BYTES_MAX, RANGE_VALUE_WORK_UNITS_MAX,
-        TASK_BLOCKS_MAX, TASK_SCAN_VALUES_MAX, WORK_FACTOR_MAX, WORK_UNITS_MAX,
+        BLOCK_VALUE_BITS_MAX, CARRIED_BITS_MAX, HITS_LISTED_MAX, OUTCOME_OVERHEAD_BYTES_MAX,
+        RANGE_VALUE_WORK_UNITS_MAX, TASK_BLOCKS_MAX, TASK_SCAN_VALUES_MAX, WORK_FACTOR_MAX, WORK_UNITS_MAX,
     },
 };
 
+use super::{
+    scan_request::{RequestedPart, ScanPass},
+    scan_value::CarriedValue,
+};
 use crate::{
     answers::Version,
     capability::Need,
@@ -29,6 +33,8 @@ const LIGHT_SCAN_SPAN_MAX: u128 = 10_000;
 const COORDINATE_BYTES: u64 = 18;
 /// An upper bound on the encoded size of a block without its points, its value and its refusal.
 const BLOCK_FRAME_BYTES: u64 = 128;
+/// The most bytes of the three integers in the enclosure of a block.
+pub(super) const ENCLOSURE_BYTES_MAX: usize = 3 * (BLOCK_VALUE_BITS_MAX as usize / 8);
 
 /// The positions from `first` to `last` of one statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,6 +49,9 @@ pub struct ScanTask {
     /// The most hits that the blocks of a `find` list together.
     pub hits: u32,
     pub answers: Version,
+    /// `None` if the text alone determines the scan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requested: Option<RequestedPart>,
 }
 
 /// A whole statement. It is parsed on first use in a dialect, and all clones share the result.
@@ -120,10 +129,19 @@ impl PartialEq for ScanText {
 impl Eq for ScanText {}
 
 impl ScanTask {
-    /// Returns the statement in the dialect of the task's version, or `None` if it is no scan.
+    /// Returns the scan of the request, or else that of the text.
     #[must_use]
     pub fn scan(&self) -> Option<&Scan> {
-        self.statement.scan(self.answers.dialect())
+        match &self.requested {
+            Some(part) => part.request.scan(self.statement.text()).filter(|_| self.answers.has_searches()),
+            None => self.statement.scan(self.answers.dialect()),
+        }
+    }
+
+    /// Returns whether the task only sums the terms of running sums.
+    #[must_use]
+    pub fn sums_terms(&self) -> bool {
+        self.requested.as_ref().is_some_and(|part| part.pass == ScanPass::Terms)
     }
 
     /// Returns the statement, or `None` if no plan has such a task. Only a faulty coordinator sends one.
@@ -134,8 +152,47 @@ impl ScanTask {
             && self.last.checked_sub(self.first)? < u128::from(TASK_SCAN_VALUES_MAX)
             && self.last < scan.positions()?
             && (1..=WORK_FACTOR_MAX).contains(&self.work)
-            && self.hits <= HITS_LISTED_MAX;
+            && self.hits <= HITS_LISTED_MAX
+            && self.has_fitting_pass(scan);
         is_planned.then_some(scan)
+    }
+
+    fn has_fitting_pass(&self, scan: &Scan) -> bool {
+        match self.requested.as_ref().map(|part| &part.pass) {
+            None => true,
+            Some(ScanPass::Terms) => scan.passes() == Passes::RunningSums,
+            Some(ScanPass::Points(carried)) => {
+                carried.len() == if self.first == 0 { 0 } else { scan.carried_count() }
+                    && CarriedValue::fit_together(carried)
+            }
+        }
+    }
+
+    /// Returns the values before the task's first position.
+    #[must_use]
+    pub fn carried(&self) -> &[CarriedValue] {
+        match &self.requested {
+            Some(RequestedPart { pass: ScanPass::Points(carried), .. }) => carried,
+            _ => &[],
+        }
+    }
+
+    /// Bounds the probable hits and the carried values of a block.
+    fn extras_bytes_max(&self, scan: &Scan, point_bytes: u64) -> u64 {
+        if !self.answers.has_searches() {
+            return 0;
+        }
+        let carried = match scan.carried_count() as u64 {
+            0 => 0,
+            count => CARRIED_BITS_MAX / 8 + count * OUTCOME_OVERHEAD_BYTES_MAX,
+        };
+        BLOCK_FRAME_BYTES + self.probable_listed_max(scan.goal) * point_bytes + carried
+    }
+
+    /// Returns how many probable hits a block lists.
+    #[must_use]
+    pub fn probable_listed_max(&self, goal: Goal) -> u64 {
+        if goal == Goal::Find { self.hits.into() } else { 0 }
     }
 
     fn position_count(&self) -> u128 {
@@ -153,8 +210,14 @@ impl ScanTask {
     }
 
     /// Returns the budget for one point of `scan`. The points of a small box share that of a whole expression.
+    /// A point gets all of it if a single worker would have given it as much, or if it may hold long values.
     #[must_use]
     pub fn point_units(&self, scan: &Scan) -> u64 {
+        let is_reducer = scan.search.is_some() || !matches!(scan.goal, Goal::Holds | Goal::Find);
+        let is_special = is_reducer || !scan.is_pointwise() || scan.box_sides.is_empty();
+        if scan.search.is_some() || (self.requested.is_some() && is_special) {
+            return WORK_UNITS_MAX.saturating_mul(self.work.into());
+        }
         let is_box = scan.box_sides.len() == scan.header.variables.len();
         let points = scan.positions().filter(|_| is_box).and_then(|points| u64::try_from(points).ok());
         let share = points.map_or(0, |points| WORK_UNITS_MAX / points);
@@ -204,9 +267,14 @@ impl TaskKind for ScanTask {
         let overhead_bytes = 2 * OUTCOME_OVERHEAD_BYTES_MAX;
         let Some(scan) = self.checked_scan() else { return overhead_bytes };
         let point_bytes = COORDINATE_BYTES * (1 + scan.header.variables.len() as u64);
-        let value_bytes = if is_arithmetic(scan.goal) { u64::from(BLOCK_VALUE_BITS_MAX / 8) } else { 0 };
+        let value_bytes = match scan.goal {
+            _ if scan.has_fractions => ENCLOSURE_BYTES_MAX as u64,
+            goal if is_arithmetic(goal) => u64::from(BLOCK_VALUE_BITS_MAX / 8),
+            _ => 0,
+        };
         // A block names its first unsettled point, and its end. That of a `count` also names its first hit.
-        let block_bytes = BLOCK_FRAME_BYTES + 3 * point_bytes + value_bytes;
+        let block_bytes =
+            BLOCK_FRAME_BYTES + 3 * point_bytes + value_bytes + self.extras_bytes_max(scan, point_bytes);
         overhead_bytes
             + self.blocks().count() as u64 * block_bytes
             + self.listed_max(scan.goal, 0) * point_bytes
@@ -214,7 +282,11 @@ impl TaskKind for ScanTask {
 
     fn weight(&self) -> Weight {
         let is_short = self.last.abs_diff(self.first) <= LIGHT_SCAN_SPAN_MAX;
-        if is_short && self.work == 1 && !self.statement.has_loops(self.answers.dialect()) {
+        if is_short
+            && self.work == 1
+            && self.requested.is_none()
+            && !self.statement.has_loops(self.answers.dialect())
+        {
             Weight::Light
         } else {
             Weight::Heavy

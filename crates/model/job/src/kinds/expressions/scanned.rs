@@ -1,8 +1,13 @@
 //! Defines the outcome of a task that scans a statement: a result for each of its blocks.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct};
 
-use super::{Refusal, coverage::Coverage, uncertainty::Uncertainty};
+use super::{
+    Refusal,
+    coverage::Coverage,
+    scan_value::{CarriedValue, ScanValue, SignedBytes},
+    uncertainty::Uncertainty,
+};
 use crate::kinds::{Outcome, traits::OutcomeKind};
 
 /// A value for each variable. Where a bound is refused, only the variables before it have one.
@@ -13,7 +18,7 @@ pub type Point = Vec<i128>;
 pub struct ScannedBlocks(pub Vec<ScannedBlock>);
 
 /// The result of one block. If it has an end, the other fields cover the points before that.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub struct ScannedBlock {
     /// The sum of the points' checksums, modulo 2^64.
     pub checksum: u64,
@@ -26,17 +31,51 @@ pub struct ScannedBlock {
     pub unsettled: Option<UnsettledPoints>,
     pub end: Option<BlockEnd>,
     /// What the constants and the points have met, a counterexample included.
-    #[serde(default, skip_serializing_if = "Coverage::is_empty")]
+    #[serde(default)]
     pub coverage: Coverage,
+    #[serde(default)]
+    pub extras: BlockExtras,
 }
 
-/// An integer of any size.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SignedBytes {
-    pub is_negative: bool,
-    /// Little-endian, without high zero bytes.
-    #[serde(with = "serde_bytes")]
-    pub magnitude: Vec<u8>,
+/// The fields of a block that version 7 has added.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BlockExtras {
+    pub probable: ProbableHits,
+    /// Replaces `value` unless the scan has [integer terms](expression::Scan::has_integer_terms).
+    pub enclosure: Option<ScanValue>,
+    /// See [`ScanPass`](super::ScanPass).
+    pub carried: Vec<CarriedValue>,
+}
+
+/// The unsettled points of a `find` or a `count` that are hits if every probable prime is prime.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProbableHits {
+    pub count: u64,
+    /// The first of them, up to the task's `hits` in each block.
+    pub listed: Vec<Point>,
+}
+
+/// Omits the last fields while they are empty, so that the blocks of earlier versions keep their encoding.
+impl Serialize for ScannedBlock {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let has_extras = self.extras != BlockExtras::default();
+        let has_coverage = has_extras || !self.coverage.is_empty();
+        let length = 6 + usize::from(has_coverage) + usize::from(has_extras);
+        let mut fields = serializer.serialize_struct("ScannedBlock", length)?;
+        fields.serialize_field("checksum", &self.checksum)?;
+        fields.serialize_field("hits", &self.hits)?;
+        fields.serialize_field("listed", &self.listed)?;
+        fields.serialize_field("value", &self.value)?;
+        fields.serialize_field("unsettled", &self.unsettled)?;
+        fields.serialize_field("end", &self.end)?;
+        if has_coverage {
+            fields.serialize_field("coverage", &self.coverage)?;
+        }
+        if has_extras {
+            fields.serialize_field("extras", &self.extras)?;
+        }
+        fields.end()
+    }
 }
 
 /// The points at which the filter or the body is neither proven nor disproven, so that the answer is not either.
@@ -67,6 +106,7 @@ impl UnsettledPoints {
 /// The point at which a scan stops.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BlockEnd {
+    /// Also the first hit of a `first` or an `exists`, whose scan has the negated body.
     Counterexample(Point),
     Refused(Point, Refusal),
 }

@@ -7,7 +7,7 @@ use expression::Goal;
 use num_bigint::{BigInt, BigUint, Sign};
 use wire::limits::{EXACT_BITS_MAX, VALUE_DIGITS_MAX};
 
-use super::scanned::SignedBytes;
+use super::scan_value::SignedBytes;
 
 /// Why a reducer has no value, although all its terms have one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -34,7 +34,7 @@ impl RunningTotal {
             Goal::Product => Self::Product(RunningProduct::default()),
             Goal::Min => Self::Min(None),
             Goal::Max => Self::Max(None),
-            Goal::Holds | Goal::Find | Goal::Count | Goal::Sum => Self::Sum(BigInt::ZERO),
+            Goal::Holds | Goal::Find | Goal::Count | Goal::Sum | Goal::Last => Self::Sum(BigInt::ZERO),
         }
     }
 
@@ -92,7 +92,7 @@ impl RunningProduct {
 }
 
 pub(super) fn integer(value: &SignedBytes) -> BigInt {
-    BigInt::from_bytes_le(if value.is_negative { Sign::Minus } else { Sign::Plus }, &value.magnitude)
+    value.integer()
 }
 
 /// Formats an integer in full if it has at most [`VALUE_DIGITS_MAX`] digits. Otherwise formats its first
