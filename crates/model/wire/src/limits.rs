@@ -293,6 +293,10 @@ pub const ROOT_DEGREE_MAX: u32 = 1_000_000;
 pub const PRIME_BITS_MAX: u32 = 4096;
 /// `prime_pi` takes arguments up to ten to this power, for which it needs 80 MB.
 pub const PRIME_PI_DIGITS_MAX: u32 = 14;
+/// `prime` takes arguments up to ten to this power.
+pub const PRIME_INDEX_DIGITS_MAX: u32 = 12;
+/// The maximum memory for the divisors or the digits of one number. It holds 2^22 values below 2^64.
+pub const LIST_BITS_MAX: u64 = EVALUATION_HELD_BITS_MAX / 4;
 /// The work limit for one value of a special function, whatever the budget is. It bounds the memory for `zeta`, and the
 /// calls of MPFR, which nothing can cancel.
 pub const SPECIAL_CALL_UNITS_MAX: u64 = 8_000_000_000;

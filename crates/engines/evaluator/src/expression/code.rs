@@ -13,19 +13,23 @@
 //!        body, Accumulate, go to inner
 //! done:  EndReducer
 //! ```
+//!
+//! A guard stands between `BeginGuard` and `EndGuard` after the `NextValue` of the variable before it. A recurrence binds
+//! its variables before the first range, and assigns them between the filter and the body.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use expression::{
     BinaryOperator, Comparison, Expression, Form, Function, Header, IterationResult, LogicFormula,
-    NamedConstant, NamedHeader, Number, PostfixStep, RangeVariable, Reducer, Slot,
+    NamedConstant, NamedHeader, Number, PostfixStep, RangeVariable, Recurrence, Reducer, Slot, Values,
+    split_last_operand,
 };
 use job::{
     answers::Version,
     expressions::{Coverage, HeaderCoverage},
 };
 
-use super::{history, literal, value::StackValue};
+use super::{history, lists::ListKind, literal, remainder::DividendCode, value::StackValue};
 
 /// The index of an operation.
 pub(super) type CodeAddress = usize;
@@ -45,6 +49,8 @@ pub(super) enum EvalOp {
     Negate,
     Binary(BinaryOperator),
     Call(Function),
+    /// Replaces the terms of a dividend, which lie below the divisor, by a value with the same remainder.
+    Dividend(Box<DividendCode>),
     /// Adds the top value to the evidence, unless a loop is running.
     Side,
     /// With `is_negated`, includes the `not` in front of the comparison.
@@ -54,6 +60,7 @@ pub(super) enum EvalOp {
     },
     IsPrime,
     IsSquare,
+    IsPower,
     Not,
     /// Short-circuits an `and`: jumps if the top truth is false.
     SkipIfFalse(CodeAddress),
@@ -61,6 +68,7 @@ pub(super) enum EvalOp {
     /// Short-circuits an `or`: jumps if the top truth is true.
     SkipIfTrue(CodeAddress),
     Or,
+    Equivalent,
     /// Charges for entering a `let`, an `if` or a user's function.
     Enter,
     /// Pops the condition of an `if`, and jumps if it is false.
@@ -75,12 +83,22 @@ pub(super) enum EvalOp {
     Return,
     /// Records that the header is reached.
     BeginReducer(Reducer, Coverage),
-    /// Pops the bounds of a variable.
+    /// Pops the operands from which the values of a variable follow.
     BeginRange(RangeShape),
     /// Jumps if the innermost range is exhausted.
     NextValue(CodeAddress),
+    /// Jumps past the guard if that turns out to be undefined.
+    BeginGuard(CodeAddress),
+    /// Pops the guard, and jumps if it is false.
+    EndGuard(CodeAddress),
+    /// Pushes the conjunction of the guards, or refuses if one was undefined.
+    Guards,
     /// Pops the filter, and jumps if it is false.
     Filter(CodeAddress),
+    /// Refuses a filter that is unknown, since a recurrence depends on it.
+    SettleFilter,
+    /// Pops the next value of a variable of a recurrence.
+    Assign(Slot),
     /// Pops the body, records that it was evaluated, and jumps unless it decides the reducer.
     Accumulate(CodeAddress, Coverage),
     EndReducer,
@@ -93,17 +111,34 @@ pub(super) enum EvalOp {
         turn: CodeAddress,
     },
     EndIteration,
-    Unsupported,
 }
 
 /// A variable of a reducer's header.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct RangeShape {
     pub(super) slot: Slot,
-    pub(super) includes_end: bool,
+    pub(super) source: ValueSource,
     pub(super) is_last: bool,
-    /// Whether no bound of the header can depend on its variables.
+    /// Whether the header has no guard, and no bound of it can depend on its variables.
     pub(super) is_box: bool,
+}
+
+/// The kind of [`Values`].
+#[derive(Debug, Clone, Copy)]
+pub(super) enum ValueSource {
+    Range { includes_end: bool },
+    Open,
+    List(ListKind),
+}
+
+impl ValueSource {
+    fn of(values: &Values) -> Self {
+        match (values.range(), ListKind::of(values)) {
+            (Some((.., includes_end)), _) => Self::Range { includes_end },
+            (None, Some(kind)) => Self::List(kind),
+            (None, None) => Self::Open,
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -177,7 +212,9 @@ enum PendingFormula {
         operand: u32,
         is_and: bool,
     },
-    /// Both are.
+    /// Both operands of an equivalence are.
+    Equivalent,
+    /// Both operands of this connective are.
     Join {
         skip: CodeAddress,
         is_and: bool,
@@ -208,6 +245,17 @@ impl<'e> CodeBuilder<'e> {
         self.add_in(expression, CodeScope::outside_loops(variables))
     }
 
+    /// Like [`Self::add`], for the operands of [`Evaluator::list`](super::evaluator::Evaluator::list).
+    #[allow(dead_code, reason = "the walk of a scan is about to use it")]
+    pub(super) fn add_list(&mut self, values: &'e Values, variables: usize) -> CodeAddress {
+        let address = self.code.operations.len();
+        for part in values.parts() {
+            self.expression(part, CodeScope::outside_loops(variables));
+        }
+        self.emit(EvalOp::Return);
+        address
+    }
+
     pub(super) fn finish(mut self) -> EvalCode {
         while let Some(&CalledFunction { body, scope }) = self.functions.get(self.code.functions.len()) {
             let address = self.add_in(body, scope);
@@ -236,6 +284,7 @@ impl<'e> CodeBuilder<'e> {
         | EvalOp::Branch(target)
         | EvalOp::Jump(target)
         | EvalOp::NextValue(target)
+        | EvalOp::BeginGuard(target)
         | EvalOp::TestIteration(target) = &mut self.code.operations[address]
         {
             *target = here;
@@ -265,8 +314,18 @@ impl<'e> CodeBuilder<'e> {
                         self.side(expression.term(term), scope);
                         self.emit(EvalOp::IsSquare);
                     }
-                    LogicFormula::IsPower(_) | LogicFormula::Equivalent(..) => {
-                        self.emit(EvalOp::Unsupported);
+                    LogicFormula::IsPower(term) => {
+                        let (number, degree) = split_last_operand(expression.term(term));
+                        self.side(number, scope);
+                        self.side(degree, scope);
+                        self.emit(EvalOp::IsPower);
+                    }
+                    LogicFormula::Equivalent(left, right) => {
+                        pending.extend([
+                            PendingFormula::Equivalent,
+                            PendingFormula::Begin(right),
+                            PendingFormula::Begin(left),
+                        ]);
                     }
                     LogicFormula::Form(term) => self.steps(expression.term(term), scope),
                     LogicFormula::Not(operand) => {
@@ -280,6 +339,9 @@ impl<'e> CodeBuilder<'e> {
                 },
                 PendingFormula::Not => {
                     self.emit(EvalOp::Not);
+                }
+                PendingFormula::Equivalent => {
+                    self.emit(EvalOp::Equivalent);
                 }
                 PendingFormula::Right { operand, is_and } => {
                     let skip =
@@ -351,8 +413,12 @@ impl<'e> CodeBuilder<'e> {
             }
             Form::Reduce { reducer, header, body } => self.reduction(*reducer, header, body, scope.in_loop()),
             Form::Remainder { dividend, divisor } => {
-                self.expression(dividend, scope);
+                let (code, terms) = DividendCode::new(dividend);
+                for term in terms {
+                    self.steps(term, scope);
+                }
                 self.expression(divisor, scope);
+                self.emit(EvalOp::Dividend(Box::new(code)));
                 self.emit(EvalOp::Binary(BinaryOperator::Modulo));
             }
             Form::Iterate { result, start, condition, next } => {
@@ -401,29 +467,28 @@ impl<'e> CodeBuilder<'e> {
         body: &'e Expression,
         mut scope: CodeScope,
     ) {
-        if header.recurrence.is_some()
-            || matches!(reducer, Reducer::First | Reducer::Last | Reducer::CountDistinct)
-        {
-            self.emit(EvalOp::Unsupported);
-        }
-        let mut filters = Vec::new();
         let events = HeaderCoverage::of(header, self.headers);
         self.emit(EvalOp::BeginReducer(reducer, events.reached));
-        let is_box =
-            header.variables.iter().skip(1).all(|variable| is_independent(variable, scope.next_slot()));
+        let has_guards = header.variables.iter().any(|variable| variable.guard.is_some());
+        let is_box = !has_guards
+            && header.variables.iter().skip(1).all(|variable| is_independent(variable, scope.next_slot()));
+        let inner = header.variables.iter().fold(scope, |scope, _| scope.with_variable());
+        let carried = header.recurrence.as_ref().map(|recurrence| self.starts(recurrence, scope, inner));
         let mut outermost = None;
         let mut innermost = OPEN;
         for (index, variable) in header.variables.iter().enumerate() {
-            let Some((first, end, includes_end)) = variable.values.range() else {
-                self.emit(EvalOp::Unsupported);
-                return;
-            };
-            filters.extend(variable.guard.iter().map(|guard| (guard, scope)));
-            self.expression(first, scope);
-            self.expression(end, scope);
+            if let Some(guard) = &variable.guard {
+                let begin = self.emit(EvalOp::BeginGuard(OPEN));
+                self.expression(guard, scope);
+                self.emit(EvalOp::EndGuard(innermost));
+                self.close_jump(begin);
+            }
+            for part in variable.values.parts() {
+                self.expression(part, scope);
+            }
             self.emit(EvalOp::BeginRange(RangeShape {
                 slot: scope.next_slot(),
-                includes_end,
+                source: ValueSource::of(&variable.values),
                 is_last: index + 1 == header.variables.len(),
                 is_box,
             }));
@@ -431,16 +496,16 @@ impl<'e> CodeBuilder<'e> {
             outermost.get_or_insert(innermost);
             scope = scope.with_variable();
         }
-        filters.extend(header.filter.iter().map(|filter| (filter, scope)));
-        if let Some(((filter, scope), later)) = filters.split_first() {
-            self.expression(filter, *scope);
-            for (filter, scope) in later {
-                let skip = self.emit(EvalOp::SkipIfFalse(OPEN));
-                self.expression(filter, *scope);
-                self.emit(EvalOp::And);
-                self.close_jump(skip);
+        self.filter(header, has_guards, innermost, scope);
+        if let Some((recurrence, carried)) = header.recurrence.as_ref().zip(carried) {
+            self.emit(EvalOp::SettleFilter);
+            for next in &recurrence.nexts {
+                self.expression(next, carried);
             }
-            self.emit(EvalOp::Filter(innermost));
+            for slot in (inner.variables..carried.variables).rev() {
+                self.emit(EvalOp::Assign(Slot(slot)));
+            }
+            scope = carried;
         }
         self.expression(body, scope);
         self.emit(EvalOp::Accumulate(innermost, events.evaluated));
@@ -448,6 +513,38 @@ impl<'e> CodeBuilder<'e> {
             self.close_jump(outermost);
         }
         self.emit(EvalOp::EndReducer);
+        if let Some(recurrence) = &header.recurrence {
+            self.emit(EvalOp::Unbind(recurrence.starts.len()));
+        }
+    }
+
+    /// Binds the variables of a recurrence after those of `inner`, and returns the scope that sees them.
+    fn starts(&mut self, recurrence: &'e Recurrence, outer: CodeScope, inner: CodeScope) -> CodeScope {
+        let mut carried = inner;
+        for start in &recurrence.starts {
+            self.expression(start, outer);
+            carried = carried.with_variable();
+        }
+        for slot in (inner.variables..carried.variables).rev() {
+            self.emit(EvalOp::Bind(Slot(slot)));
+        }
+        carried
+    }
+
+    /// Goes to `next_value` unless the point passes.
+    fn filter(&mut self, header: &'e Header, has_guards: bool, next_value: CodeAddress, scope: CodeScope) {
+        if has_guards {
+            self.emit(EvalOp::Guards);
+        }
+        match &header.filter {
+            Some(filter) => self.expression(filter, scope),
+            None if has_guards => {}
+            None => return,
+        }
+        if has_guards && header.filter.is_some() {
+            self.emit(EvalOp::And);
+        }
+        self.emit(EvalOp::Filter(next_value));
     }
 }
 

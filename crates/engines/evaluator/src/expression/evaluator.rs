@@ -2,29 +2,34 @@
 //! path must agree. It does not recurse, so its use of the stack does not depend on the expression.
 
 use expression::{BinaryOperator, Comparison, Function, Slot};
-use job::expressions::{Coverage, Message, RefusalKind, Uncertainty, Words};
+use job::expressions::{Coverage, RefusalKind, Uncertainty};
 use wire::limits::EVALUATION_HELD_BITS_MAX;
 
 use super::{
     advice::WorkSituation,
-    code::{CodeAddress, EvalCode, EvalOp, RangeShape},
+    code::{CodeAddress, EvalCode, EvalOp, RangeShape, ValueSource},
     digits::{ValueText, value_text},
     enclosed::{EnclosedStep, EnclosedTerm},
     evidence::Evidence,
-    history, literal,
-    loops::{EndedLoop, LoopResult, OpenLoops, count_values},
+    history,
+    lists::{ListKind, ValueList},
+    literal,
+    loops::{EndedLoop, LoopDepths, LoopResult, OpenLoops, bound, count_values},
     predicate,
     prime::Primality,
+    remainder::DividendCode,
     term::Arithmetic,
     truth::Truth,
     value::{StackValue, TermValue},
     variables::Variables,
-    work::{EvalStop, malformed, refuse},
+    work::{EvalStop, check_held, malformed, refuse},
 };
 use crate::words::STEP_UNITS;
 
 /// The memory that an evaluation holds is measured whenever values of this total size have been computed.
 const UNMEASURED_BITS_MAX: u64 = EVALUATION_HELD_BITS_MAX / 16;
+/// The cost of wording a refusal that does not end the evaluation.
+const POSTPONED_UNITS: u64 = 500;
 
 /// Evaluates expressions that share their variables, their budget and their evidence. A refusal ends its use.
 pub(super) struct Evaluator<'a> {
@@ -38,7 +43,20 @@ pub(super) struct Evaluator<'a> {
     /// The address after each open call of a user's function.
     returns: Vec<CodeAddress>,
     loops: OpenLoops,
+    /// The guards that are being evaluated. The innermost comes last.
+    guards: Vec<OpenGuard>,
     unmeasured_bits: u64,
+}
+
+/// The state to which an evaluation returns if a guard is undefined. That is refused only at a point behind the guard.
+struct OpenGuard {
+    /// The address after the guard.
+    end: CodeAddress,
+    values: usize,
+    truths: usize,
+    returns: usize,
+    bindings: usize,
+    loops: LoopDepths,
 }
 
 impl<'a> Evaluator<'a> {
@@ -58,6 +76,7 @@ impl<'a> Evaluator<'a> {
             truths: Vec::new(),
             returns: Vec::new(),
             loops: OpenLoops::default(),
+            guards: Vec::new(),
             unmeasured_bits: 0,
         }
     }
@@ -72,6 +91,14 @@ impl<'a> Evaluator<'a> {
     pub(super) fn value(&mut self, start: CodeAddress) -> Result<StackValue, EvalStop> {
         self.run(start)?;
         self.pop()
+    }
+
+    /// Evaluates the values of a variable, whose operands [`CodeBuilder::add_list`](super::code::CodeBuilder::add_list)
+    /// has put at `start`.
+    #[allow(dead_code, reason = "the walk of a scan is about to use it")]
+    pub(super) fn list(&mut self, start: CodeAddress, kind: ListKind) -> Result<ValueList, EvalStop> {
+        self.run(start)?;
+        self.pop_list(kind).map_err(|stop| self.advise(stop, None))
     }
 
     /// Evaluates and formats the numeric expression at `start`.
@@ -126,9 +153,31 @@ impl<'a> Evaluator<'a> {
             }
             match self.execute(operation, address + 1) {
                 Ok(next) => address = next,
-                Err(stop) => return Err(self.advise(stop, Some(address))),
+                Err(stop) => {
+                    address = self.postpone(stop).map_err(|stop| self.advise(stop, Some(address)))?
+                }
             }
         }
+    }
+
+    /// Keeps the refusal of a guard for the points behind it, and returns the address at which to go on. Passes on any
+    /// other stop.
+    #[cold]
+    fn postpone(&mut self, stop: EvalStop) -> Result<CodeAddress, EvalStop> {
+        let EvalStop::Refused(refusal) = stop else { return Err(stop) };
+        let Some(guard) = self.guards.pop_if(|_| refusal.kind != RefusalKind::Work) else {
+            return Err(EvalStop::Refused(refusal));
+        };
+        self.arithmetic.work.charge(POSTPONED_UNITS)?;
+        self.values.truncate(guard.values);
+        self.truths.truncate(guard.truths);
+        self.returns.truncate(guard.returns);
+        while self.variables.bindings() > guard.bindings {
+            self.variables.unbind();
+        }
+        self.loops.return_to(guard.loops);
+        self.loops.set_guard(Err(refusal))?;
+        Ok(guard.end)
     }
 
     /// Returns the address of the operation that follows, which is `next` unless this one jumps.
@@ -161,10 +210,12 @@ impl<'a> Evaluator<'a> {
             }
             EvalOp::Binary(operator) => self.binary(*operator)?,
             EvalOp::Call(function) => self.call(*function)?,
+            EvalOp::Dividend(code) => self.dividend(code)?,
             EvalOp::Side => self.side()?,
             EvalOp::Compare { operator, is_negated } => self.compare(*operator, *is_negated)?,
             EvalOp::IsPrime => self.test_prime()?,
             EvalOp::IsSquare => self.test_square()?,
+            EvalOp::IsPower => self.test_power()?,
             EvalOp::Not => {
                 self.arithmetic.charge_logic()?;
                 let operand = self.pop_truth()?;
@@ -180,6 +231,10 @@ impl<'a> Evaluator<'a> {
                 return jump_if(self.truths.last() == Some(&Truth::True), target);
             }
             EvalOp::Or => self.join(Truth::or)?,
+            EvalOp::Equivalent => {
+                self.arithmetic.charge_logic()?;
+                self.join(Truth::equivalent)?;
+            }
             EvalOp::Enter => self.arithmetic.charge_step()?,
             EvalOp::Branch(target) => return jump_if(!self.pop_truth()?.settled("if")?, target),
             EvalOp::Jump(target) => return Ok(*target),
@@ -209,15 +264,18 @@ impl<'a> Evaluator<'a> {
                     target,
                 );
             }
+            EvalOp::BeginGuard(end) => self.begin_guard(*end),
+            EvalOp::EndGuard(target) => return jump_if(!self.end_guard()?, target),
+            EvalOp::Guards => self.truths.push(self.loops.guards()?),
+            EvalOp::SettleFilter => self.loops.settle_filter()?,
+            EvalOp::Assign(slot) => self.rebind(*slot)?,
             EvalOp::Filter(target) => {
                 let filter = self.pop_truth()?;
                 return jump_if(!self.loops.filter(filter)?, target);
             }
             EvalOp::Accumulate(target, evaluated) => {
                 self.cover(*evaluated);
-                let is_decided =
-                    self.loops.accumulate(&mut self.arithmetic, &mut self.values, &mut self.truths)?;
-                return jump_if(!is_decided, target);
+                return jump_if(!self.accumulate()?, target);
             }
             EvalOp::EndReducer => {
                 let ended = self.loops.end_reducer(&mut self.arithmetic, &mut self.variables)?;
@@ -235,7 +293,6 @@ impl<'a> Evaluator<'a> {
                 self.rebind(*slot)?;
                 return Ok(*turn);
             }
-            EvalOp::Unsupported => return Err(malformed()),
             EvalOp::EndIteration => {
                 let ended = self.loops.end_iteration(&mut self.variables)?;
                 self.end_loop(ended)?;
@@ -256,7 +313,12 @@ impl<'a> Evaluator<'a> {
 
     /// Pops the value for a variable.
     fn pop_bound(&mut self) -> Result<StackValue, EvalStop> {
-        match self.pop()? {
+        let value = self.pop()?;
+        self.bindable(value)
+    }
+
+    fn bindable(&mut self, value: StackValue) -> Result<StackValue, EvalStop> {
+        match value {
             StackValue::General(TermValue::Enclosed(term)) => {
                 let sharing = &mut self.arithmetic.sharing;
                 let bits_before = sharing.created_bits();
@@ -276,6 +338,11 @@ impl<'a> Evaluator<'a> {
         }
         self.unmeasured_bits += value.held_bits();
         self.values.push(value);
+        self.watch_memory()
+    }
+
+    #[inline]
+    fn watch_memory(&mut self) -> Result<(), EvalStop> {
         if self.unmeasured_bits > UNMEASURED_BITS_MAX { self.check_memory() } else { Ok(()) }
     }
 
@@ -291,13 +358,7 @@ impl<'a> Evaluator<'a> {
             self.arithmetic.work.charge(STEP_UNITS)?;
             held_bits += value.held_bits();
         }
-        if held_bits > EVALUATION_HELD_BITS_MAX {
-            return Err(refuse(
-                RefusalKind::Size,
-                Words::TooMuchHeld.of([Message::shown(EVALUATION_HELD_BITS_MAX)]),
-            ));
-        }
-        Ok(())
+        check_held(held_bits)
     }
 
     #[inline]
@@ -357,6 +418,15 @@ impl<'a> Evaluator<'a> {
         self.push(value)
     }
 
+    fn dividend(&mut self, code: &DividendCode) -> Result<(), EvalStop> {
+        let divisor = self.pop()?;
+        let first = self.values.len().checked_sub(code.terms()).ok_or_else(malformed)?;
+        let dividend = code.evaluate(&mut self.arithmetic, self.values.drain(first..), &divisor)?;
+        self.push(dividend)?;
+        self.values.push(divisor);
+        Ok(())
+    }
+
     fn side(&mut self) -> Result<(), EvalStop> {
         self.arithmetic.end_side();
         if !self.loops.is_empty() {
@@ -407,11 +477,23 @@ impl<'a> Evaluator<'a> {
     fn test_square(&mut self) -> Result<(), EvalStop> {
         let value = self.pop()?;
         let is_square = predicate::is_square(&mut self.arithmetic, &value)?;
-        if self.loops.is_empty() {
-            self.evidence.decision(is_square.into());
-        }
-        self.truths.push(is_square.into());
+        self.push_decision(is_square.into());
         Ok(())
+    }
+
+    fn test_power(&mut self) -> Result<(), EvalStop> {
+        let degree = self.pop()?;
+        let value = self.pop()?;
+        let is_power = predicate::is_power(&mut self.arithmetic, value, degree)?;
+        self.push_decision(is_power.into());
+        Ok(())
+    }
+
+    fn push_decision(&mut self, decision: Truth) {
+        if self.loops.is_empty() {
+            self.evidence.decision(decision);
+        }
+        self.truths.push(decision);
     }
 
     #[inline]
@@ -424,11 +506,75 @@ impl<'a> Evaluator<'a> {
 
     fn begin_range(&mut self, shape: RangeShape) -> Result<(), EvalStop> {
         self.arithmetic.charge_step()?;
-        let end = self.pop()?;
-        let first = self.pop()?;
-        let values = count_values(&first, &end, shape.includes_end)?;
+        let (first, values) = match shape.source {
+            ValueSource::Range { includes_end } => {
+                let end = self.pop()?;
+                let first = self.pop()?;
+                let values = count_values(&first, &end, includes_end)?;
+                (first, values)
+            }
+            ValueSource::Open => (bound(&self.pop()?)?.into(), u64::MAX),
+            ValueSource::List(kind) => return self.begin_list(shape, kind),
+        };
         self.variables.bind(shape.slot, first);
-        self.loops.begin_range(shape, values, &self.arithmetic.work)
+        self.loops.begin_range(shape, values, None, &self.arithmetic.work)
+    }
+
+    fn begin_list(&mut self, shape: RangeShape, kind: ListKind) -> Result<(), EvalStop> {
+        let list = self.pop_list(kind)?;
+        self.unmeasured_bits += list.held_bits();
+        self.variables.bind(shape.slot, StackValue::Word(0));
+        self.loops.begin_range(shape, list.len() as u64, Some(list), &self.arithmetic.work)?;
+        self.watch_memory()
+    }
+
+    fn pop_list(&mut self, kind: ListKind) -> Result<ValueList, EvalStop> {
+        let first = self.values.len().checked_sub(kind.operands()).ok_or_else(malformed)?;
+        if matches!(kind, ListKind::Written(_)) {
+            for item in self.values.split_off(first) {
+                let item = self.bindable(item)?;
+                self.values.push(item);
+            }
+        }
+        let list = ValueList::new(&mut self.arithmetic.work, kind, &self.values[first..]);
+        self.values.truncate(first);
+        list
+    }
+
+    fn begin_guard(&mut self, end: CodeAddress) {
+        self.guards.push(OpenGuard {
+            end,
+            values: self.values.len(),
+            truths: self.truths.len(),
+            returns: self.returns.len(),
+            bindings: self.variables.bindings(),
+            loops: self.loops.depths(),
+        });
+    }
+
+    /// Returns whether the ranges behind the guard must be evaluated.
+    fn end_guard(&mut self) -> Result<bool, EvalStop> {
+        self.guards.pop();
+        let guard = self.pop_truth()?;
+        self.loops.set_guard(Ok(guard))?;
+        Ok(!guard.is_false())
+    }
+
+    /// Returns whether the body decides its reducer.
+    #[inline]
+    fn accumulate(&mut self) -> Result<bool, EvalStop> {
+        let mut grown_bits = 0;
+        let is_decided = self.loops.accumulate(
+            &mut self.arithmetic,
+            &mut self.values,
+            &mut self.truths,
+            &mut grown_bits,
+        )?;
+        if grown_bits > 0 {
+            self.unmeasured_bits += grown_bits;
+            self.watch_memory()?;
+        }
+        Ok(is_decided)
     }
 
     fn end_loop(&mut self, ended: EndedLoop) -> Result<(), EvalStop> {

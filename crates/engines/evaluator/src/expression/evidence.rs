@@ -7,7 +7,8 @@
 //! right, each with its left side first. Comparisons that `and` and `or` skip are omitted: `and` skips its
 //! right operand if the left is false, and `or` if the left is true. A chain `a < b < c` is
 //! `a < b and b < c`. `is_prime(n)` has one side, n, followed by one byte: `P` if n is prime, `C` if not, and
-//! `Q` if it is only a probable prime. `is_square(n)` has the side n, followed by `T` or `F`.
+//! `Q` if it is only a probable prime. `is_square(n)` has the side n, followed by `T` or `F`, and
+//! `is_power(n, k)` the sides n and k, followed likewise. An equivalence has the sides of both its operands.
 //!
 //! Nothing inside a *loop* is a side. A loop is a reducer or an iteration, with its bounds or its start. At the end of a
 //! loop that stands in no other, the number of its turns is a side, and then its value. The value of `exists` or `all`

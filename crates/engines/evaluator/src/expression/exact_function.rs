@@ -13,11 +13,16 @@ use super::{
     bernoulli::bernoulli,
     exact::perfect_root,
     multiplicative,
-    prime::next_prime,
+    nth_prime::nth_prime,
+    number_theory,
+    partitions::partitions,
+    prime::{next_prime, previous_prime},
     prime_count::prime_count,
+    radix::for_each_digit,
+    value::StackValue,
     work::{
-        EvalStop, WorkBudget, bits, check_bits, gcd_units, integer_bits, linear_units, product_units, refuse,
-        shown,
+        EvalStop, WorkBudget, bits, check_bits, gcd_units, integer_bits, linear_units, modular_power_units,
+        product_units, refuse, shown,
     },
 };
 
@@ -27,6 +32,7 @@ pub(super) fn call(
     function: Function,
     arguments: &[Rational],
 ) -> Result<Option<Rational>, EvalStop> {
+    let name = function.name();
     match (function, arguments) {
         (Function::Abs, [x]) => Ok(Some(x.abs_ref().complete())),
         (Function::Floor, [x]) => {
@@ -46,19 +52,17 @@ pub(super) fn call(
             logarithm(work, function, x, base.first())
         }
         (Function::Gcd | Function::Lcm, [a, b]) => {
-            let a = integer(function, a)?;
-            let b = integer(function, b)?;
+            let a = integer(name, a)?;
+            let b = integer(name, b)?;
             if function == Function::Gcd { gcd(work, a, b) } else { lcm(work, a, b) }.map(exact)
         }
-        (Function::Factorial, [n]) => factorial(work, integer(function, n)?).map(exact),
-        (Function::Fib, [n]) => fibonacci(work, integer(function, n)?).map(exact),
-        (Function::Binomial, [n, k]) => {
-            binomial(work, integer(function, n)?, integer(function, k)?).map(exact)
-        }
+        (Function::Factorial, [n]) => factorial(work, integer(name, n)?).map(exact),
+        (Function::Fib, [n]) => fibonacci(work, integer(name, n)?).map(exact),
+        (Function::Binomial, [n, k]) => binomial(work, integer(name, n)?, integer(name, k)?).map(exact),
         (Function::PowMod, [base, exponent, modulus]) => {
-            let base = integer(function, base)?;
-            let exponent = integer(function, exponent)?;
-            power_modulo(work, base, exponent, integer(function, modulus)?).map(exact)
+            let base = integer(name, base)?;
+            let exponent = integer(name, exponent)?;
+            power_modulo(work, base, exponent, integer(name, modulus)?).map(exact)
         }
         (Function::Round, [x]) => {
             work.charge(product_units(bits(x)))?;
@@ -71,33 +75,29 @@ pub(super) fn call(
             Ok(Some(if function == Function::Min { a.min(b) } else { a.max(b) }.clone()))
         }
         (Function::BitAnd | Function::BitOr | Function::BitXor, [a, b]) => {
-            bitwise(work, function, integer(function, a)?, integer(function, b)?).map(exact)
+            bitwise(work, function, integer(name, a)?, integer(name, b)?).map(exact)
         }
         (Function::Isqrt, [n]) => {
-            let n = integer(function, not_negative(function, n)?)?;
+            let n = integer(name, not_negative(name, n)?)?;
             work.charge(3 * product_units(integer_bits(n)))?;
             Ok(exact(n.sqrt_ref().complete()))
         }
-        (Function::Jacobi, [a, n]) => jacobi(work, integer(function, a)?, integer(function, n)?).map(exact),
-        (Function::DigitSum, [n]) => digit_sum(work, integer(function, n)?).map(exact),
-        (Function::Totient, [n]) => multiplicative::totient(work, positive(function, n)?).map(exact),
-        (Function::DivisorCount, [n]) => {
-            multiplicative::divisor_count(work, positive(function, n)?).map(exact)
-        }
-        (Function::Moebius, [n]) => multiplicative::moebius(work, positive(function, n)?).map(exact),
+        (Function::Jacobi, [a, n]) => jacobi(work, integer(name, a)?, integer(name, n)?).map(exact),
+        (Function::DigitSum, [n]) => digit_sum(work, integer(name, n)?).map(exact),
+        (Function::Totient, [n]) => multiplicative::totient(work, positive(name, n)?).map(exact),
+        (Function::DivisorCount, [n]) => multiplicative::divisor_count(work, positive(name, n)?).map(exact),
+        (Function::Moebius, [n]) => multiplicative::moebius(work, positive(name, n)?).map(exact),
         (Function::Sigma, [n, k]) => {
-            multiplicative::sigma(work, positive(function, n)?, integer(function, k)?).map(Some)
+            multiplicative::sigma(work, positive(name, n)?, integer(name, k)?).map(Some)
         }
-        (Function::NextPrime, [n]) => next_prime(work, integer(function, n)?).map(exact),
+        (Function::NextPrime, [n]) => next_prime(work, integer(name, n)?).map(exact),
         (Function::PrimePi, [x]) => {
             work.charge(product_units(bits(x)))?;
             prime_count(work, &Integer::from(x.floor_ref())).map(exact)
         }
-        (Function::Bernoulli, [n]) => {
-            bernoulli(work, integer(function, not_negative(function, n)?)?).map(Some)
-        }
-        (Function::Gamma | Function::Digamma, [x]) if x.is_integer() && *x <= 0 => Err(pole(function, x)),
-        (Function::Zeta | Function::Li, [x]) if *x == 1 => Err(pole(function, x)),
+        (Function::Bernoulli, [n]) => bernoulli(work, integer(name, not_negative(name, n)?)?).map(Some),
+        (Function::Gamma | Function::Digamma, [x]) if x.is_integer() && *x <= 0 => Err(pole(name, x)),
+        (Function::Zeta | Function::Li, [x]) if *x == 1 => Err(pole(name, x)),
         (Function::Gamma, [n]) if n.is_integer() => {
             factorial(work, &Integer::from(n.numer() - 1_u32)).map(exact)
         }
@@ -107,16 +107,58 @@ pub(super) fn call(
             let quotient = bernoulli(work, &index)? / index;
             Ok(Some(if n.is_zero() { quotient } else { -quotient }))
         }
-        (Function::Li, [x]) => Ok(not_negative(function, x)?.is_zero().then(Rational::new)),
+        (Function::Li, [x]) => Ok(not_negative(name, x)?.is_zero().then(Rational::new)),
         (Function::Agm, [a, b]) => {
             work.charge(linear_units(bits(a)))?;
-            let zero =
-                [not_negative(function, a)?, not_negative(function, b)?].into_iter().find(|x| x.is_zero());
+            let zero = [not_negative(name, a)?, not_negative(name, b)?].into_iter().find(|x| x.is_zero());
             Ok(zero.or((a == b).then_some(a)).cloned())
+        }
+        _ => call_for_searches(work, function, arguments),
+    }
+}
+
+/// Continues [`call`].
+fn call_for_searches(
+    work: &mut WorkBudget<'_>,
+    function: Function,
+    arguments: &[Rational],
+) -> Result<Option<Rational>, EvalStop> {
+    let name = function.name();
+    match (function, arguments) {
+        (Function::Prime, [n]) => nth_prime(work, positive(name, n)?).map(exact),
+        (Function::PreviousPrime, [n]) => previous_prime(work, integer(name, n)?).map(exact),
+        (Function::Omega, [n]) => {
+            number_theory::count_factors(work, name, positive(name, n)?, |_| 1).map(exact)
+        }
+        (Function::BigOmega, [n]) => {
+            number_theory::count_factors(work, name, positive(name, n)?, |exponent| exponent).map(exact)
+        }
+        (Function::Valuation, [x, base]) => {
+            number_theory::valuation(work, x, at_least_two(name, base)?).map(exact)
+        }
+        (Function::Numerator, [x]) => Ok(exact(x.numer())),
+        (Function::Denominator, [x]) => Ok(exact(x.denom())),
+        (Function::MultiplicativeOrder, [base, modulus]) => {
+            number_theory::multiplicative_order(work, integer(name, base)?, positive(name, modulus)?)
+                .map(exact)
+        }
+        (Function::Kronecker, [a, n]) => {
+            work.charge(2 * gcd_units(bits(a).max(bits(n))))?;
+            Ok(exact(integer(name, a)?.kronecker(integer(name, n)?)))
+        }
+        (Function::Partitions, [n]) => partitions(work, integer(name, n)?).map(exact),
+        (Function::Iroot, [n, degree]) => {
+            number_theory::iroot(work, integer(name, n)?, positive(name, degree)?).map(exact)
+        }
+        (Function::Ilog, [n, base]) => {
+            number_theory::ilog(work, positive(name, n)?, at_least_two(name, base)?).map(exact)
+        }
+        (Function::DigitSumBase, [n, base]) => {
+            digit_sum_in(work, integer(name, n)?, at_least_two(name, base)?).map(exact)
         }
         (_, [x]) => special_value(function, x),
         // Unreachable in practice: the parser checks the number of arguments.
-        _ => Err(refuse(RefusalKind::Type, Words::WrongArguments.of([function.name().into()]))),
+        _ => Err(refuse(RefusalKind::Type, Words::WrongArguments.of([name.into()]))),
     }
 }
 
@@ -142,7 +184,22 @@ pub(super) fn needs_integers(function: Function) -> bool {
             | Function::BitAnd
             | Function::BitOr
             | Function::BitXor
+            | Function::Prime
+            | Function::PreviousPrime
+            | Function::Omega
+            | Function::BigOmega
+            | Function::MultiplicativeOrder
+            | Function::Kronecker
+            | Function::Partitions
+            | Function::Iroot
+            | Function::Ilog
+            | Function::DigitSumBase
     )
+}
+
+/// Returns whether `function` takes fractions, and refuses every argument that is not exact.
+pub(super) fn needs_exact(function: Function) -> bool {
+    matches!(function, Function::Valuation | Function::Numerator | Function::Denominator)
 }
 
 /// Returns whether `x` is the square of a rational number. An integer is that only if it is the square of an integer.
@@ -157,30 +214,38 @@ fn exact(value: impl Into<Rational>) -> Option<Rational> {
 }
 
 /// Returns the argument as an integer, or refuses with a type error.
-fn integer(function: Function, argument: &Rational) -> Result<&Integer, EvalStop> {
+pub(super) fn integer<'a>(name: &str, argument: &'a Rational) -> Result<&'a Integer, EvalStop> {
     if *argument.denom() == 1 {
         return Ok(argument.numer());
     }
-    let message = Words::NeedsIntegers.of([function.name().into(), shown(argument)]);
+    let message = Words::NeedsIntegers.of([name.into(), shown(argument)]);
     Err(refuse(RefusalKind::Type, message))
 }
 
-fn positive(function: Function, argument: &Rational) -> Result<&Integer, EvalStop> {
+pub(super) fn positive<'a>(name: &str, argument: &'a Rational) -> Result<&'a Integer, EvalStop> {
     if *argument <= 0 {
-        return Err(undefined(Words::NeedsPositive.of([function.name().into(), shown(argument)])));
+        return Err(undefined(Words::NeedsPositive.of([name.into(), shown(argument)])));
     }
-    integer(function, argument)
+    integer(name, argument)
 }
 
-fn not_negative(function: Function, argument: &Rational) -> Result<&Rational, EvalStop> {
+/// Returns a base of digits or of powers.
+pub(super) fn at_least_two<'a>(name: &str, argument: &'a Rational) -> Result<&'a Integer, EvalStop> {
+    if *argument < 2 {
+        return Err(undefined(Words::NeedsBase.of([name.into(), shown(argument)])));
+    }
+    integer(name, argument)
+}
+
+fn not_negative<'a>(name: &str, argument: &'a Rational) -> Result<&'a Rational, EvalStop> {
     if *argument < 0 {
-        return Err(undefined(Words::NeedsNotNegative.of([function.name().into(), shown(argument)])));
+        return Err(undefined(Words::NeedsNotNegative.of([name.into(), shown(argument)])));
     }
     Ok(argument)
 }
 
-fn pole(function: Function, argument: &Rational) -> EvalStop {
-    undefined(Words::Pole.of([function.name().into(), shown(argument)]))
+fn pole(name: &str, argument: &Rational) -> EvalStop {
+    undefined(Words::Pole.of([name.into(), shown(argument)]))
 }
 
 fn undefined(message: Message) -> EvalStop {
@@ -189,7 +254,7 @@ fn undefined(message: Message) -> EvalStop {
 
 /// Validates the degree of `root(x, n)`.
 pub(super) fn root_degree(degree: &Rational) -> Result<u32, EvalStop> {
-    let degree = integer(Function::Root, degree)?;
+    let degree = integer(Function::Root.name(), degree)?;
     match degree.to_u32() {
         Some(degree @ 1..=ROOT_DEGREE_MAX) => Ok(degree),
         _ => Err(undefined(Words::Degree.of([Message::shown(ROOT_DEGREE_MAX), shown(&degree.into())]))),
@@ -198,7 +263,7 @@ pub(super) fn root_degree(degree: &Rational) -> Result<u32, EvalStop> {
 
 /// Validates the argument of `zeta(n)`.
 pub(super) fn zeta_argument(n: &Rational) -> Result<u32, EvalStop> {
-    match integer(Function::Zeta, n)?.to_u32() {
+    match integer(Function::Zeta.name(), n)?.to_u32() {
         Some(n) if n >= 2 => Ok(n),
         _ => {
             let message = Words::ZetaArgument.of([Message::shown(u32::MAX), shown(n)]);
@@ -312,6 +377,19 @@ fn digit_sum(work: &mut WorkBudget<'_>, n: &Integer) -> Result<u64, EvalStop> {
     Ok(n.to_string().bytes().filter(u8::is_ascii_digit).map(|digit| u64::from(digit - b'0')).sum())
 }
 
+/// The base must be at least 2.
+fn digit_sum_in(work: &mut WorkBudget<'_>, n: &Integer, base: &Integer) -> Result<Integer, EvalStop> {
+    if *base == 2 {
+        return Ok(n.as_abs().count_ones().unwrap_or(0).into());
+    }
+    let mut sum = Integer::new();
+    for_each_digit(work, n, base, &mut |digit| match digit {
+        StackValue::Word(word) => sum += word,
+        StackValue::General(_) => sum += digit.into_integer().unwrap_or_default(),
+    })?;
+    Ok(sum)
+}
+
 fn factorial(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
     let name = || Words::FactorialOf.of([shown(&n.into())]);
     if *n < 0 {
@@ -343,13 +421,15 @@ fn fibonacci(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop
     Ok(Integer::fibonacci(n).complete())
 }
 
-/// Returns zero if `k` exceeds `n`.
+/// Returns zero if `k` is negative, and otherwise the polynomial n (n - 1) … (n - k + 1) / k!.
 fn binomial(work: &mut WorkBudget<'_>, n: &Integer, k: &Integer) -> Result<Integer, EvalStop> {
     let name = || Words::CallOfTwo.of(["binomial".into(), shown(&n.into()), shown(&k.into())]);
-    if *n < 0 || *k < 0 {
-        return Err(undefined(Words::NotDefinedOfNegatives.of([name()])));
+    if *n < 0 && *k >= 0 {
+        // The factors are the negatives of those from -n to k - n - 1.
+        let magnitude = binomial(work, &(Integer::from(k - n) - 1_u32), k)?;
+        return Ok(if k.is_even() { magnitude } else { -magnitude });
     }
-    if k > n {
+    if *k < 0 || k > n {
         return Ok(Integer::new());
     }
     let other = Integer::from(n - k);
@@ -392,7 +472,7 @@ fn power_modulo(
     }
     let size = integer_bits(modulus);
     work.charge(2 * product_units(integer_bits(base).max(size)) + gcd_units(size))?;
-    work.charge((integer_bits(exponent) + 1).saturating_mul(3 * product_units(size)))?;
+    work.charge(modular_power_units(integer_bits(exponent), size))?;
     match base.pow_mod_ref(exponent, modulus) {
         // A negative exponent may give the inverse with either sign.
         Some(power) => Ok(power.complete().modulo(modulus)),

@@ -22,6 +22,11 @@
 //! | zeros after the point count as agreeing digits where a side is zero, or no precision shows more | [`counts_leading_zeros`] |
 //! | a side whose leading digits no precision shows is refused | [`refuses_open_digits`] |
 //! | an answer has no notes | [`recorded_coverage`] |
+//!
+//! | in the versions 1 to 6 | function |
+//! |---|---|
+//! | the grammar lacks the language of searches, and `%` does not reach into its dividend | [`Version::dialect`] |
+//! | `binomial` takes no negative argument | [`check_binomial_arguments`] |
 
 use expression::ParseError;
 use job::{
@@ -38,7 +43,7 @@ use super::{
         history::{BAILLIE_PSW_REPETITIONS, power_units, quick_test},
         is_prime_u64,
     },
-    work::{EvalStop, WorkBudget, bits, integer_bits, refuse},
+    work::{EvalStop, WorkBudget, bits, integer_bits, refuse, shown},
 };
 
 /// The trial division bound for factoring n - 1 in Pocklington's criterion.
@@ -139,6 +144,15 @@ pub(super) fn check_zeta_argument(version: Version, exact: Option<&Rational>) ->
         Some(argument) => zeta_argument(argument).map(drop),
         None => Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of(["zeta".into()]))),
     }
+}
+
+/// Refuses the integer arguments of `binomial` that `version` does not take.
+pub(super) fn check_binomial_arguments(version: Version, n: &Rational, k: &Rational) -> Result<(), EvalStop> {
+    if version.has_searches() || !n.is_integer() || !k.is_integer() || (*n >= 0 && *k >= 0) {
+        return Ok(());
+    }
+    let call = Words::CallOfTwo.of(["binomial".into(), shown(n), shown(k)]);
+    Err(refuse(RefusalKind::Undefined, Words::NotDefinedOfNegatives.of([call])))
 }
 
 /// Tests `n` for primality, and refuses a number that it cannot prove.

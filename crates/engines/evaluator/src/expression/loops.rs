@@ -1,13 +1,15 @@
 //! Keeps the state of the reducers and iterations that are running.
 
 use expression::{IterationResult, Reducer, Slot};
-use job::expressions::{RefusalKind, Words};
+use job::expressions::{Refusal, RefusalKind, Words};
 use rug::Integer;
 
 use super::{
     accumulator::{Accumulator, Combination},
     advice::RangeProgress,
     code::RangeShape,
+    distinct::DistinctValues,
+    lists::ValueList,
     term::Arithmetic,
     truth::Truth,
     value::{StackValue, TermValue},
@@ -37,6 +39,10 @@ enum Reduced {
     Count(u64),
     Exists(Truth),
     All(Truth),
+    /// Whether the current point is a hit.
+    First(bool),
+    Last(Option<StackValue>),
+    Distinct(DistinctValues),
 }
 
 #[derive(Debug)]
@@ -55,6 +61,18 @@ struct OpenRange {
     slot: Slot,
     is_last: bool,
     progress: RangeProgress,
+    /// `None` if the variable counts up.
+    list: Option<ValueList>,
+    /// The guard after the variable, at its current value. It is true if there is none, and never false.
+    guard: Result<Truth, Box<Refusal>>,
+}
+
+/// How many loops of each kind are running.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LoopDepths {
+    reducers: usize,
+    ranges: usize,
+    iterations: usize,
 }
 
 #[derive(Debug)]
@@ -87,9 +105,12 @@ impl OpenLoops {
             Reducer::Product => terms(Combination::Product),
             Reducer::Min => terms(Combination::Min),
             Reducer::Max => terms(Combination::Max),
-            Reducer::Count | Reducer::First | Reducer::Last | Reducer::CountDistinct => Reduced::Count(0),
+            Reducer::Count => Reduced::Count(0),
             Reducer::Exists => Reduced::Exists(Truth::False(None)),
             Reducer::All => Reduced::All(Truth::True),
+            Reducer::First => Reduced::First(false),
+            Reducer::Last => Reduced::Last(None),
+            Reducer::CountDistinct => Reduced::Distinct(DistinctValues::default()),
         };
         let outer_ranges = self.ranges.len();
         self.reducers.push(OpenReducer {
@@ -101,15 +122,16 @@ impl OpenLoops {
         });
     }
 
-    /// Begins the loop over a range. The caller must bind the variable to the range's first value.
+    /// Begins the loop over a range. The caller must bind the variable: to its first value, unless it has a `list`.
     pub(super) fn begin_range(
         &mut self,
         shape: RangeShape,
         values: u64,
+        list: Option<ValueList>,
         work: &WorkBudget<'_>,
     ) -> Result<(), EvalStop> {
         let open = self.reducers.last().ok_or_else(malformed)?;
-        let may_stop_early = matches!(open.reducer, Reducer::Exists | Reducer::All);
+        let may_stop_early = open.reducer.stops_early();
         let mut units = values.saturating_mul(value_units(shape.is_last));
         if shape.is_last && shape.is_box && open.turns == 0 && values > 0 {
             for outer in &self.ranges[open.outer_ranges..] {
@@ -120,7 +142,13 @@ impl OpenLoops {
             self.sample_end.get_or_insert(work.spent().saturating_add(SAMPLE_UNITS));
         }
         let progress = RangeProgress::new(values, may_stop_early, work.spent());
-        self.ranges.push(OpenRange { slot: shape.slot, is_last: shape.is_last, progress });
+        self.ranges.push(OpenRange {
+            slot: shape.slot,
+            is_last: shape.is_last,
+            progress,
+            list,
+            guard: Ok(Truth::True),
+        });
         Ok(())
     }
 
@@ -137,11 +165,15 @@ impl OpenLoops {
             variables.unbind();
             return Ok(false);
         }
-        if range.progress.begun() > 0 {
-            if self.sample_end.is_some_and(|end| work.spent() > end) {
-                return Err(work.deny(0));
-            }
-            increment(variables.get_mut(range.slot).ok_or_else(malformed)?);
+        let has_begun = range.progress.begun() > 0;
+        if has_begun && self.sample_end.is_some_and(|end| work.spent() > end) {
+            return Err(work.deny(0));
+        }
+        let variable = variables.get_mut(range.slot).ok_or_else(malformed)?;
+        match &mut range.list {
+            Some(list) => *variable = list.next().ok_or_else(malformed)?,
+            None if has_begun => increment(variable),
+            None => {}
         }
         range.progress.begin_value(work.spent());
         work.charge(value_units(range.is_last))?;
@@ -149,24 +181,60 @@ impl OpenLoops {
         Ok(true)
     }
 
+    /// Keeps the guard after the innermost variable for the points within.
+    pub(super) fn set_guard(&mut self, guard: Result<Truth, Box<Refusal>>) -> Result<(), EvalStop> {
+        self.ranges.last_mut().ok_or_else(malformed)?.guard = guard;
+        Ok(())
+    }
+
+    /// Returns the conjunction of the guards of the innermost reducer.
+    pub(super) fn guards(&self) -> Result<Truth, EvalStop> {
+        let open = self.reducers.last().ok_or_else(malformed)?;
+        self.ranges[open.outer_ranges..].iter().try_fold(Truth::True, |passed, range| {
+            Ok(passed.and(range.guard.clone().map_err(EvalStop::Refused)?))
+        })
+    }
+
+    pub(super) fn depths(&self) -> LoopDepths {
+        LoopDepths {
+            reducers: self.reducers.len(),
+            ranges: self.ranges.len(),
+            iterations: self.iterations.len(),
+        }
+    }
+
+    /// Abandons the loops that began after `depths`. The caller must end their bindings.
+    pub(super) fn return_to(&mut self, depths: LoopDepths) {
+        self.reducers.truncate(depths.reducers);
+        self.ranges.truncate(depths.ranges);
+        self.iterations.truncate(depths.iterations);
+    }
+
+    /// Refuses the filter at the current point if it is unknown.
+    pub(super) fn settle_filter(&self) -> Result<(), EvalStop> {
+        self.reducers.last().ok_or_else(malformed)?.filter.settled("with").map(drop)
+    }
+
     /// Returns whether the body must be evaluated. A boolean body may make an unknown filter irrelevant.
     #[inline]
     pub(super) fn filter(&mut self, filter: Truth) -> Result<bool, EvalStop> {
         let open = self.reducers.last_mut().ok_or_else(malformed)?;
-        if matches!(open.reduced, Reduced::Terms(_)) {
+        if !open.reducer.has_boolean_body() {
             return filter.settled(open.reducer.name());
         }
         open.filter = filter;
         Ok(!filter.is_false())
     }
 
-    /// Pops the body from one of the stacks. Returns whether that decides the reducer.
+    /// Pops the body from one of the stacks. Returns whether that decides the reducer. Adds the memory that a set of
+    /// terms gains to `grown_bits`.
     #[inline]
     pub(super) fn accumulate(
         &mut self,
         arithmetic: &mut Arithmetic<'_>,
         values: &mut Vec<StackValue>,
         truths: &mut Vec<Truth>,
+        grown_bits: &mut u64,
     ) -> Result<bool, EvalStop> {
         let open = self.reducers.last_mut().ok_or_else(malformed)?;
         let mut body = || truths.pop().ok_or_else(malformed);
@@ -185,6 +253,14 @@ impl OpenLoops {
                 *truth = truth.and(open.filter.not().or(body()?));
                 return Ok(truth.is_false());
             }
+            Reduced::First(is_hit) => {
+                *is_hit = open.filter.and(body()?).settled(open.reducer.name())?;
+                return Ok(*is_hit);
+            }
+            Reduced::Last(last) => *last = values.pop(),
+            Reduced::Distinct(distinct) => {
+                *grown_bits += distinct.add(&mut arithmetic.work, values.pop().ok_or_else(malformed)?)?;
+            }
         }
         Ok(false)
     }
@@ -195,15 +271,19 @@ impl OpenLoops {
         variables: &mut Variables<'_>,
     ) -> Result<EndedLoop, EvalStop> {
         let open = self.reducers.pop().ok_or_else(malformed)?;
+        let mut first_variable = None;
         for _ in self.ranges.drain(open.outer_ranges..) {
-            variables.unbind();
+            first_variable = variables.unbind();
         }
+        let no_terms = || refuse(RefusalKind::Undefined, Words::NoTerms.of([open.reducer.name().into()]));
         let result = match open.reduced {
             Reduced::Terms(accumulator) => {
-                LoopResult::Value(accumulator.finish(arithmetic)?.ok_or_else(|| {
-                    refuse(RefusalKind::Undefined, Words::NoTerms.of([open.reducer.name().into()]))
-                })?)
+                LoopResult::Value(accumulator.finish(arithmetic)?.ok_or_else(no_terms)?)
             }
+            Reduced::First(true) => LoopResult::Value(first_variable.ok_or_else(malformed)?),
+            Reduced::First(false) => return Err(refuse(RefusalKind::Undefined, Words::NoHit)),
+            Reduced::Last(last) => LoopResult::Value(last.ok_or_else(no_terms)?),
+            Reduced::Distinct(distinct) => LoopResult::Value(StackValue::Word(distinct.count().into())),
             Reduced::Count(count) => LoopResult::Value(StackValue::Word(count.into())),
             Reduced::Exists(truth) | Reduced::All(truth) => LoopResult::Truth(truth),
         };
@@ -252,9 +332,12 @@ impl OpenLoops {
     pub(super) fn held_bits(&self) -> u64 {
         let held_bits = |open: &OpenReducer| match &open.reduced {
             Reduced::Terms(accumulator) => accumulator.held_bits(),
+            Reduced::Last(Some(last)) => last.held_bits(),
+            Reduced::Distinct(distinct) => distinct.held_bits(),
             _ => 0,
         };
-        self.reducers.iter().map(held_bits).sum()
+        let lists = self.ranges.iter().filter_map(|range| range.list.as_ref()).map(ValueList::held_bits);
+        self.reducers.iter().map(held_bits).chain(lists).sum()
     }
 }
 

@@ -33,6 +33,9 @@
 //! - `let` and a call of a user's function evaluate their values first, and refuse an undefined one even if it is unused.
 //! - The bounds of a range are exact integers. An empty range gives 0, 1, false or true, and `min` and `max` refuse it.
 //! - `exists` and `all` stop at the point that decides, and are unknown if only an unknown point could (`truth`).
+//! - A guard that is false skips the ranges after it. One that is unknown or undefined counts only at their points.
+//! - `first` and `last` refuse a header without a hit or a point. `count_distinct` refuses a term that is not exact.
+//! - `%` computes a large dividend only modulo its divisor (`remainder`).
 //! - Every other unknown condition is refused, except the filter of a `count` where the body is false.
 //! - A sum of thousands of enclosed terms and a long iteration of enclosed values keep only 28 digits more than are
 //!   compared (`sharing`).
@@ -42,7 +45,8 @@
 //! A work budget refuses an expensive operation before it runs, with the same refusal on every machine (`work`). The
 //! refusal estimates which factor of work would do (`advice`). Steps on small integers have the flat costs of
 //! [`crate::words`]. In addition, a reducer costs a step each time that the bounds of a variable are evaluated, for each
-//! value of a variable other than the last, and for each term that it combines.
+//! value of a variable other than the last, and for each term that it combines. A list also pays for its values when it
+//! begins (`lists`).
 //!
 //! # Evaluators
 //!
@@ -64,6 +68,7 @@ mod batched_range;
 mod bernoulli;
 mod code;
 mod digits;
+mod distinct;
 mod enclosed;
 mod evaluator;
 mod evidence;
@@ -73,14 +78,20 @@ pub(crate) mod history;
 mod integers;
 mod interval;
 mod interval_function;
+mod lists;
 mod literal;
 mod loops;
 mod multiplicative;
+mod nth_prime;
+mod number_theory;
+mod partitions;
 pub(crate) mod point;
 mod predicate;
 mod prime;
 mod prime_count;
+mod radix;
 mod relation;
+mod remainder;
 mod residue;
 mod rules;
 mod sharing;

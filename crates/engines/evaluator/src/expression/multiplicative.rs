@@ -62,7 +62,7 @@ fn product(
     at_prime_power: &dyn Fn(&Integer, u32) -> Integer,
 ) -> Result<Integer, EvalStop> {
     let mut product = Integer::from(1);
-    for_each_prime_power(work, function, n, &mut |work, prime, exponent| {
+    for_each_prime_power(work, function.name(), n, &mut |work, prime, exponent| {
         let size = integer_bits(prime) * u64::from(exponent) * u64::from(degree);
         let passes = integer_bits(&product) / size.max(1024) + 4;
         work.charge(passes * product_units(size) + linear_units(integer_bits(&product)))?;

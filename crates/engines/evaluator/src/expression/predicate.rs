@@ -1,4 +1,4 @@
-//! Decides the atoms of a formula: comparisons, `is_prime` and `is_square`.
+//! Decides the atoms of a formula: comparisons, `is_prime`, `is_square` and `is_power`.
 
 use expression::Comparison;
 use job::expressions::{RefusalKind, Uncertainty, Words};
@@ -6,7 +6,7 @@ use wire::limits::SEPARATION_BITS_MAX;
 
 use super::{
     enclosed::unsettled,
-    exact_function, history,
+    exact_function, history, number_theory,
     prime::{self, Primality},
     relation::{Relation, evident_order, exact_parts_after, is_zero, relate, sharpen, try_separate},
     term::Arithmetic,
@@ -121,4 +121,23 @@ pub(super) fn is_square(arithmetic: &mut Arithmetic<'_>, value: &StackValue) -> 
             Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of(["is_square".into()])))
         }
     }
+}
+
+pub(super) fn is_power(
+    arithmetic: &mut Arithmetic<'_>,
+    value: StackValue,
+    degree: StackValue,
+) -> Result<bool, EvalStop> {
+    const NAME: &str = "is_power";
+    if let (StackValue::Word(value), StackValue::Word(degree)) = (&value, &degree)
+        && let Some(is_power) = words::is_power(*value, *degree)
+    {
+        arithmetic.work.charge(words::is_power_units(word_bits(*value).max(word_bits(*degree))))?;
+        return Ok(is_power);
+    }
+    arithmetic.work.charge(words::STEP_UNITS + value.copy_units())?;
+    let (TermValue::Exact(value), TermValue::Exact(degree)) = (value.into_term(), degree.into_term()) else {
+        return Err(refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([NAME.into()])));
+    };
+    number_theory::is_power(&mut arithmetic.work, &value, exact_function::positive(NAME, &degree)?)
 }

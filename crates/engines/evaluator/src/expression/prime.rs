@@ -86,6 +86,25 @@ pub(super) fn next_prime(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integ
     }
 }
 
+/// Like [`next_prime`], for the largest prime below `n`.
+pub(super) fn previous_prime(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
+    if *n <= 2 {
+        return Err(refuse(RefusalKind::Undefined, Words::NoPreviousPrime.of([shown(&n.into())])));
+    }
+    let mut candidate = Integer::from(n - 1_u32);
+    loop {
+        match required_primality(work, &candidate)? {
+            Primality::Prime => return Ok(candidate),
+            Primality::Composite => candidate -= 1_u32,
+            Primality::Probable => {
+                let message =
+                    Words::UnprovenPreviousPrime.of([shown(&n.into()), Message::shown(n - candidate)]);
+                return Err(refuse(RefusalKind::Work, message));
+            }
+        }
+    }
+}
+
 /// Returns whether `n` is prime, or `None` if the quick tests prove neither answer.
 fn quick_test(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Option<bool>, EvalStop> {
     if *n < 2 {

@@ -25,9 +25,14 @@ pub(super) fn prime_count(work: &mut WorkBudget<'_>, x: &Integer) -> Result<u64,
         let message = Words::PrimePiHuge.of([shown(&x.into()), Message::shown(PRIME_PI_DIGITS_MAX)]);
         return Err(refuse(RefusalKind::Size, message));
     };
+    work.charge(count_units(x))?;
+    count_primes(work, x)
+}
+
+/// Returns the cost of [`count_primes`].
+pub(super) fn count_units(x: u64) -> u64 {
     let root = x.isqrt();
-    work.charge(200 + 60 * root + root * root.isqrt() / 4)?;
-    count(work, x, root)
+    200 + 60 * root + root * root.isqrt() / 4
 }
 
 /// Returns the position of the largest odd number up to `v` among the odd numbers. That is also S(v) at the start.
@@ -35,8 +40,10 @@ fn position(v: u64) -> usize {
     ((v - 1) / 2) as usize
 }
 
+/// `x` must be at least 3. The caller charges for it.
 #[expect(clippy::cast_possible_truncation, reason = "the root fits 32 bits")]
-fn count(work: &mut WorkBudget<'_>, x: u64, root: u64) -> Result<u64, EvalStop> {
+pub(super) fn count_primes(work: &mut WorkBudget<'_>, x: u64) -> Result<u64, EvalStop> {
+    let root = x.isqrt();
     let odd_numbers = || (1..=root as u32).step_by(2);
     // S(v) and S(x / k), at the positions of v and k.
     let mut small: Vec<u32> = odd_numbers().map(|v| v / 2).collect();

@@ -111,6 +111,21 @@ impl<'c> Arithmetic<'c> {
         Ok(None)
     }
 
+    /// Applies `operator` in the cheapest way.
+    pub(super) fn operator(
+        &mut self,
+        operator: BinaryOperator,
+        left: StackValue,
+        right: StackValue,
+    ) -> Result<StackValue, EvalStop> {
+        if let (StackValue::Word(left), StackValue::Word(right)) = (&left, &right)
+            && let Some(word) = self.binary_of_words(operator, *left, *right)?
+        {
+            return Ok(StackValue::Word(word));
+        }
+        self.binary(operator, left, right)
+    }
+
     pub(super) fn binary(
         &mut self,
         operator: BinaryOperator,
@@ -267,6 +282,9 @@ impl<'c> Arithmetic<'c> {
         }
         let exact: Option<Vec<Rational>> =
             arguments.iter().map(|argument| argument.exact().cloned()).collect();
+        if let (Function::Binomial, Some([n, k])) = (function, exact.as_deref()) {
+            history::check_binomial_arguments(self.rules.answers, n, k)?;
+        }
         if let Some(exact) = &exact
             && let Some(value) = exact_function::call(&mut self.work, function, exact)?
         {
@@ -276,6 +294,9 @@ impl<'c> Arithmetic<'c> {
             || refuse(RefusalKind::Type, Words::NeedsExactIntegers.of([function.name().into()]));
         if exact_function::needs_integers(function) {
             return Err(needs_integers());
+        }
+        if exact_function::needs_exact(function) {
+            return Err(refuse(RefusalKind::Type, Words::NeedsExact.of([function.name().into()])));
         }
         let last = arguments.pop().ok_or_else(malformed)?;
         let Some(first) = arguments.pop() else { return self.call_enclosed(function, last) };

@@ -54,6 +54,14 @@ impl Truth {
         }
     }
 
+    pub(super) fn equivalent(self, right: Self) -> Self {
+        match (self, right) {
+            (Self::Unknown(_), Self::Unknown(_)) => self.and(right),
+            (unknown @ Self::Unknown(_), _) | (_, unknown @ Self::Unknown(_)) => unknown,
+            _ => (self.is_false() == right.is_false()).into(),
+        }
+    }
+
     /// Returns a condition of the form `name`, or refuses it if it is unknown.
     #[inline]
     pub(super) fn settled(self, name: &str) -> Result<bool, EvalStop> {

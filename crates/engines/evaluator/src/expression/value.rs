@@ -62,6 +62,14 @@ impl StackValue {
         }
     }
 
+    /// Like [`Self::integer`], without a copy.
+    pub(super) fn into_integer(self) -> Option<Integer> {
+        match self.into_term() {
+            TermValue::Exact(value) if value.is_integer() => Some(value.into_numer_denom().0),
+            _ => None,
+        }
+    }
+
     /// Returns whether this is an integer of at most [`WIDE_BITS_MAX`] bits.
     pub(super) fn is_wide(&self) -> bool {
         match self {

@@ -54,6 +54,10 @@ impl<'s> Variables<'s> {
         std::mem::replace(&mut self.slots[index], value)
     }
 
+    pub(super) fn bindings(&self) -> usize {
+        self.hidden.len()
+    }
+
     /// Returns the values of all bindings, hidden or not.
     pub(super) fn values(&self) -> impl Iterator<Item = &StackValue> {
         self.slots.iter().chain(self.hidden.iter().map(|hidden| &hidden.value)).flatten()

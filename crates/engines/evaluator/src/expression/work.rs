@@ -8,7 +8,7 @@
 use arithmetic::control::{Cancelled, Control};
 use job::expressions::{Message, Refusal, RefusalKind, Words};
 use rug::{Integer, Rational};
-use wire::limits::EXACT_BITS_MAX;
+use wire::limits::{EVALUATION_HELD_BITS_MAX, EXACT_BITS_MAX};
 
 /// The reason that an evaluation ends without a value.
 #[derive(Debug)]
@@ -128,6 +128,14 @@ pub(super) fn check_bits(bits: u128, describe: impl FnOnce() -> Message) -> Resu
     Err(refuse(RefusalKind::Size, message))
 }
 
+/// Refuses values that hold more memory together than an evaluation may.
+pub(super) fn check_held(held_bits: u64) -> Result<(), EvalStop> {
+    if held_bits <= EVALUATION_HELD_BITS_MAX {
+        return Ok(());
+    }
+    Err(refuse(RefusalKind::Size, Words::TooMuchHeld.of([Message::shown(EVALUATION_HELD_BITS_MAX)])))
+}
+
 /// Formats a bit count for a message. Size estimates saturate at `u64::MAX`.
 fn rounded(bits: u128) -> Message {
     const SPELLED_OUT_END: u128 = 1_000_000_000_000;
@@ -168,6 +176,11 @@ pub(super) fn product_units(bits: u64) -> u64 {
 /// Returns the cost of a gcd of numbers of this size.
 pub(super) fn gcd_units(bits: u64) -> u64 {
     40 + product_units(bits).saturating_mul(u64::from(limbs(bits).ilog2() + 1))
+}
+
+/// Returns the cost of a power modulo a number, for an exponent and a modulus of these sizes.
+pub(super) fn modular_power_units(exponent_bits: u64, modulus_bits: u64) -> u64 {
+    (exponent_bits + 1).saturating_mul(3 * product_units(modulus_bits))
 }
 
 /// Returns the cost of an elementary function or a constant at this precision.

@@ -94,6 +94,45 @@ pub(super) fn digit_sum(n: u128) -> u32 {
     }
 }
 
+/// The base must be at least 2.
+pub(super) fn digit_sum_in(mut n: u128, base: u128) -> u128 {
+    if base == 2 {
+        return n.count_ones().into();
+    }
+    let mut sum = 0;
+    while n > 0 {
+        let (quotient, digit) = divide(n, base);
+        sum += digit;
+        n = quotient;
+    }
+    sum
+}
+
+/// Returns how often `base`, which must be at least 2, divides `n`. Returns `None` for 0.
+pub(super) fn valuation(mut n: u128, base: u128) -> Option<u32> {
+    if n == 0 {
+        return None;
+    }
+    if base == 2 {
+        return Some(n.trailing_zeros());
+    }
+    let mut exponent = 0;
+    while let (quotient, 0) = divide(n, base) {
+        n = quotient;
+        exponent += 1;
+    }
+    Some(exponent)
+}
+
+/// Returns the quotient and the remainder, by the faster division where both operands fit 64 bits.
+#[inline]
+fn divide(n: u128, divisor: u128) -> (u128, u128) {
+    match (u64::try_from(n), u64::try_from(divisor)) {
+        (Ok(n), Ok(divisor)) => ((n / divisor).into(), (n % divisor).into()),
+        _ => (n / divisor, n % divisor),
+    }
+}
+
 pub(super) fn factorial(n: i128) -> Option<i128> {
     (1..=u8::try_from(n).ok()?).try_fold(1_i128, |product, factor| product.checked_mul(i128::from(factor)))
 }

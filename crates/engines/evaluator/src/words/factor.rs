@@ -138,6 +138,20 @@ pub(super) fn moebius(n: u64) -> i32 {
     sign
 }
 
+/// `n` must be positive.
+pub(super) fn omega(n: u64) -> u32 {
+    let mut count = 0;
+    for_each_prime_power(n, &mut |_, _| count += 1);
+    count
+}
+
+/// `n` must be positive.
+pub(super) fn big_omega(n: u64) -> u32 {
+    let mut count = 0;
+    for_each_prime_power(n, &mut |_, exponent| count += exponent);
+    count
+}
+
 /// Returns the sum of the k-th powers of the divisors, if it fits. `n` must be positive.
 pub(super) fn sigma(n: u64, k: u32) -> Option<i128> {
     let of_prime_power = |prime: u64, exponent: u32| {

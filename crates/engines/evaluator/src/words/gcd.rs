@@ -79,6 +79,16 @@ pub(super) fn jacobi(a: i128, n: i128) -> Option<i32> {
     }
 }
 
+/// Extends the Jacobi symbol: (a/2) is (2/a) for an odd a, (a/-1) is the sign of a, and (a/0) is 1 for a = 1 and a = -1.
+pub(super) fn kronecker(a: i128, n: i128) -> Option<i32> {
+    if n == 0 || (a | n) & 1 == 0 {
+        return Some((a.unsigned_abs() == 1).into());
+    }
+    let twos = n.trailing_zeros();
+    let is_negative = twos_change_sign(twos, a.cast_unsigned()) ^ (a < 0 && n < 0);
+    jacobi(a, (n >> twos).abs()).map(|symbol| if is_negative { -symbol } else { symbol })
+}
+
 /// Returns whether (2^twos / n) is -1. (2/n) is -1 for n = 3 and n = 5 modulo 8.
 #[inline]
 fn twos_change_sign(twos: u32, n: u128) -> bool {

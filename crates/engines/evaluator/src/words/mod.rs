@@ -13,8 +13,12 @@
 mod arithmetic;
 mod factor;
 mod gcd;
+mod modular;
+mod order;
+mod partitions;
 mod power;
 mod prime;
+mod roots;
 mod sieve;
 mod units;
 mod wide_modulus;
@@ -23,27 +27,39 @@ use expression::Function;
 
 pub use self::{
     arithmetic::{binary, is_square},
+    modular::{FACTORIAL_MODULO_MAX, factorial_modulo, fibonacci_modulo, product_modulo},
     power::powmod_each,
     prime::{is_prime, is_prime_each, is_prime_u64},
+    roots::is_power,
     sieve::{SIEVE_END, sieve_again},
     units::{
-        IS_SQUARE_UNITS, STEP_UNITS, TURN_UNITS, WIDE_BITS_MAX, WIDE_STEP_UNITS, call_units, is_prime_units,
+        IS_SQUARE_UNITS, LISTED_VALUE_UNITS, MODULAR_STEP_UNITS, STEP_UNITS, TURN_UNITS, WIDE_BITS_MAX,
+        WIDE_STEP_UNITS, call_units, factorial_modulo_units, fibonacci_modulo_units, is_power_units,
+        is_prime_units,
     },
 };
-pub(crate) use self::{factor::for_each_prime_power, prime::primes, wide_modulus::WideModulus};
+pub(crate) use self::{
+    factor::for_each_prime_power,
+    modular::range_product_modulo,
+    prime::{next_prime_u64, previous_prime_u64, primes},
+    sieve::sievings,
+    wide_modulus::WideModulus,
+};
 
 /// The smallest prime above 2^64.
 const FIRST_WIDE_PRIME: i128 = (1 << 64) + 13;
 
-/// Applies `function`. Factoring and `next_prime` take arguments below 2^64, and `prime_pi` below [`SIEVE_END`].
+/// Applies `function`. Factoring and the neighbouring primes take arguments below 2^64. `prime_pi` and `prime` know the
+/// primes below [`SIEVE_END`].
 #[must_use]
 pub fn call(function: Function, arguments: &[i128]) -> Option<i128> {
     let first = *arguments.first()?;
     let second = || arguments.get(1).copied();
     let positive = || u64::try_from(first).ok().filter(|n| *n > 0);
+    let base = |base: i128| (base >= 2).then_some(base.cast_unsigned());
     match function {
         Function::Abs => first.checked_abs(),
-        Function::Floor | Function::Ceil | Function::Round => Some(first),
+        Function::Floor | Function::Ceil | Function::Round | Function::Numerator => Some(first),
         Function::Min => Some(first.min(second()?)),
         Function::Max => Some(first.max(second()?)),
         Function::BitAnd => Some(first & second()?),
@@ -70,6 +86,23 @@ pub fn call(function: Function, arguments: &[i128]) -> Option<i128> {
             prime::next_prime_u64(u64::try_from(first.max(0)).ok()?).map_or(FIRST_WIDE_PRIME, i128::from),
         ),
         Function::PrimePi => sieve::prime_count(u64::try_from(first.max(0)).ok()?).map(i128::from),
+        Function::Prime => sieve::nth_prime(u32::try_from(first).ok()?).map(i128::from),
+        Function::PreviousPrime => previous_prime_u64(positive()?).map(i128::from),
+        Function::Omega => Some(factor::omega(positive()?).into()),
+        Function::BigOmega => Some(factor::big_omega(positive()?).into()),
+        Function::Valuation => arithmetic::valuation(first.unsigned_abs(), base(second()?)?).map(i128::from),
+        Function::Denominator => Some(1),
+        Function::MultiplicativeOrder => {
+            let modulus = u64::try_from(second()?).ok().filter(|modulus| *modulus > 0)?;
+            order::multiplicative_order(first, modulus).map(i128::from)
+        }
+        Function::Kronecker => gcd::kronecker(first, second()?).map(i128::from),
+        Function::Partitions => partitions::partitions(first),
+        Function::Iroot => roots::iroot(first, second()?),
+        Function::Ilog => roots::ilog(first, second()?).map(i128::from),
+        Function::DigitSumBase => {
+            arithmetic::digit_sum_in(first.unsigned_abs(), base(second()?)?).try_into().ok()
+        }
         _ => None,
     }
 }
@@ -77,5 +110,5 @@ pub fn call(function: Function, arguments: &[i128]) -> Option<i128> {
 /// Returns whether [`call`] can return a value for `function`.
 #[must_use]
 pub fn has_function(function: Function) -> bool {
-    call(function, &[1, 1, 1]).is_some()
+    [[1, 1, 1], [3, 2, 1]].iter().any(|arguments| call(function, arguments).is_some())
 }

@@ -44,7 +44,7 @@ fn powmods<const N: usize>(bases: [u64; N], exponents: [u64; N], moduli: [u64; N
 }
 
 /// Returns `base^exponent` modulo `modulus`, or 0 if the modulus is 0.
-fn powmod_u64(base: u64, exponent: u64, modulus: u64) -> u64 {
+pub(super) fn powmod_u64(base: u64, exponent: u64, modulus: u64) -> u64 {
     powmods([base], [exponent], [modulus])[0]
 }
 
@@ -76,6 +76,9 @@ pub(super) fn powmod(base: i128, exponent: i128, modulus: i128) -> Option<i128> 
 /// Follows [`powmods`] with R = 2^128. The modulus must be positive.
 fn wide_powmod(base: u128, exponent: u128, modulus: u128) -> u128 {
     let twos = modulus.trailing_zeros();
+    if base == 2 && twos == 0 {
+        return WideModulus::power_of_two(modulus, exponent);
+    }
     let odd = WideModulus::of_odd(modulus >> twos);
     let form = odd.montgomery_form(base);
     let mut power = odd.one;

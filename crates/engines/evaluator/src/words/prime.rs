@@ -35,11 +35,19 @@ pub fn is_prime_u64(n: u64) -> bool {
 }
 
 /// Returns the smallest prime above `n`, or `None` if that exceeds a word.
-pub(super) fn next_prime_u64(n: u64) -> Option<u64> {
+pub(crate) fn next_prime_u64(n: u64) -> Option<u64> {
     if n < 2 {
         return Some(2);
     }
     (n.checked_add(1)? | 1..=u64::MAX).step_by(2).find(|candidate| is_prime_u64(*candidate))
+}
+
+/// Returns the largest prime below `n`, or `None` if there is none.
+pub(crate) fn previous_prime_u64(n: u64) -> Option<u64> {
+    if n <= 3 {
+        return (n == 3).then_some(2);
+    }
+    (3..=(n - 2) | 1).rev().step_by(2).find(|candidate| is_prime_u64(*candidate))
 }
 
 /// Returns the primes, ascending.

@@ -1,6 +1,7 @@
 //! Keeps tables of small primes: the divisors for trial division, and a sieve of Eratosthenes.
 //!
-//! A segment of the sieve is computed at its first use, in a fifth of a millisecond. All segments take 1.5 MiB.
+//! A segment of the sieve is computed at its first use, in a fifth of a millisecond. All segments take 1.5 MiB, and
+//! 4 MiB more where `prime(n)` has listed their primes.
 
 use std::sync::{
     OnceLock,
@@ -10,6 +11,8 @@ use std::sync::{
 pub(super) const SIEVE_BITS: u32 = 24;
 /// The sieve has the numbers below this.
 pub const SIEVE_END: u64 = 1 << SIEVE_BITS;
+/// The number of primes below [`SIEVE_END`].
+const SIEVE_PRIMES: u32 = 1_077_871;
 /// Every composite number of the sieve has a prime factor below this.
 pub(super) const TRIAL_END: u64 = SIEVE_END.isqrt();
 const SEGMENT_NUMBERS: usize = 1 << 18;
@@ -68,6 +71,13 @@ pub(super) static TRIAL_DIVISORS: [TrialDivisor; 563] = {
 // The entries are atomic only for `sieve_again`. A relaxed load is an ordinary one.
 static SIEVED: [OnceLock<Box<[AtomicU64; SEGMENT_WORDS]>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
 static COUNTED: [OnceLock<Vec<AtomicU32>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
+static LISTED: [OnceLock<Vec<AtomicU32>>; SEGMENTS] = [const { OnceLock::new() }; SEGMENTS];
+static SIEVINGS: AtomicU32 = AtomicU32::new(0);
+
+/// Returns how often [`sieve_again`] has run. Other memories of primes are stale once this changes.
+pub(crate) fn sievings() -> u32 {
+    SIEVINGS.load(Relaxed)
+}
 
 /// Computes the segments in use again, in case that a faulty core has computed them.
 pub fn sieve_again() {
@@ -78,7 +88,11 @@ pub fn sieve_again() {
         if let Some(counts) = COUNTED[index].get() {
             counts.iter().zip(count_segment(index)).for_each(|(kept, count)| kept.store(count, Relaxed));
         }
+        if let Some(primes) = LISTED[index].get() {
+            primes.iter().zip(list_segment(index)).for_each(|(kept, prime)| kept.store(prime, Relaxed));
+        }
     }
+    SIEVINGS.fetch_add(1, Relaxed);
 }
 
 /// Returns a bit for each odd number of a segment, which is set if the number is prime.
@@ -123,6 +137,26 @@ pub(super) fn prime_count(n: u64) -> Option<u32> {
     let odd_numbers = (n % WORD_NUMBERS).div_ceil(2);
     let word = u128::from(segment(n / SEGMENT_NUMBERS)[word_index].load(Relaxed)) & ((1 << odd_numbers) - 1);
     Some(counts(n / SEGMENT_NUMBERS)[word_index].load(Relaxed) + word.count_ones())
+}
+
+/// Returns the n-th prime, or `None` if it lies beyond the sieve. The first is 2.
+pub(super) fn nth_prime(n: u32) -> Option<u32> {
+    if !(2..=SIEVE_PRIMES).contains(&n) {
+        return (n == 1).then_some(2);
+    }
+    // By Rosser's theorem the prime exceeds n ln n, and ln 2 exceeds 11/16.
+    let lowest = (n * n.ilog2() / 16 * 11) as usize / SEGMENT_NUMBERS;
+    let index = (lowest..SEGMENTS).find(|index| counts(*index)[SEGMENT_WORDS].load(Relaxed) >= n)?;
+    let primes = LISTED[index].get_or_init(|| list_segment(index).map(AtomicU32::new).collect());
+    let rank = n.checked_sub(counts(index)[0].load(Relaxed) + 1)?;
+    Some(primes.get(rank as usize)?.load(Relaxed))
+}
+
+/// Returns the odd primes of a segment.
+#[expect(clippy::cast_possible_truncation, reason = "the numbers of the sieve have 24 bits")]
+fn list_segment(index: usize) -> impl Iterator<Item = u32> {
+    let odd_numbers = (index * SEGMENT_NUMBERS + 1..(index + 1) * SEGMENT_NUMBERS).step_by(2);
+    odd_numbers.filter(|n| lookup(*n as u64) == Some(true)).map(|prime| prime as u32)
 }
 
 #[inline]

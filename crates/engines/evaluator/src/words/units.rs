@@ -17,6 +17,11 @@ pub const WIDE_BITS_MAX: u32 = 1024;
 pub const WIDE_STEP_UNITS: u64 = 200;
 /// The cost of [`is_square`](super::is_square).
 pub const IS_SQUARE_UNITS: u64 = 40;
+/// The most that `%` charges for a part of its dividend, if that and the modulus fit 128 bits. A power, a `fib` and a `!`
+/// add their own costs.
+pub const MODULAR_STEP_UNITS: u64 = 100;
+/// The cost of putting a word on the list of a variable's values. Divisors and prime factors add the cost of `totient`.
+pub const LISTED_VALUE_UNITS: u64 = 30;
 
 /// Returns the cost of a [`call`](super::call) whose largest argument has a magnitude of `bits` bits. It never falls as
 /// `bits` grows.
@@ -26,17 +31,33 @@ pub fn call_units(function: Function, bits: u32) -> u64 {
     let word_bits = u64::from(bits.min(u64::BITS));
     let further_bits = u64::from(bits) - word_bits;
     let extra = match function {
-        Function::Sqrt | Function::Isqrt | Function::DigitSum | Function::PrimePi => 10 + further_bits / 2,
-        Function::Gcd | Function::Lcm | Function::Jacobi => 10 + 2 * word_bits + 8 * further_bits,
+        Function::Sqrt
+        | Function::Isqrt
+        | Function::DigitSum
+        | Function::PrimePi
+        | Function::Prime
+        | Function::Partitions => 10 + further_bits / 2,
+        Function::Gcd | Function::Lcm | Function::Jacobi | Function::Kronecker => {
+            10 + 2 * word_bits + 8 * further_bits
+        }
         // These loop up to their argument, and overflow within 200 turns.
         Function::Factorial | Function::Fib => 1 << word_bits.min(7),
         Function::Binomial => 4 << word_bits.min(7),
         Function::PowMod => 30 + 6 * word_bits + 40 * further_bits,
         // Pollard's method takes about the fourth root of the argument.
-        Function::Totient | Function::Sigma | Function::DivisorCount | Function::Moebius => {
-            20 + 4 * word_bits + (1 << (word_bits / 4))
+        Function::Totient
+        | Function::Sigma
+        | Function::DivisorCount
+        | Function::Moebius
+        | Function::Omega
+        | Function::BigOmega => 20 + 4 * word_bits + (1 << (word_bits / 4)),
+        Function::NextPrime | Function::PreviousPrime => 4 * is_prime_units(bits),
+        Function::MultiplicativeOrder => {
+            2 * call_units(Function::Totient, bits) + 6 * call_units(Function::PowMod, bits)
         }
-        Function::NextPrime => 4 * is_prime_units(bits),
+        Function::Iroot => 60 + further_bits,
+        Function::Ilog | Function::Valuation => 10 + word_bits / 2 + 2 * further_bits,
+        Function::DigitSumBase => 10 + 2 * word_bits + 8 * further_bits,
         _ => 0,
     };
     STEP_UNITS + extra
@@ -46,4 +67,23 @@ pub fn call_units(function: Function, bits: u32) -> u64 {
 #[must_use]
 pub fn is_prime_units(bits: u32) -> u64 {
     if bits <= super::sieve::SIEVE_BITS { 2 * STEP_UNITS } else { 8 * u64::from(bits.min(u64::BITS)) }
+}
+
+/// Like [`call_units`], for [`is_power`](super::is_power).
+#[must_use]
+pub fn is_power_units(bits: u32) -> u64 {
+    if bits <= u64::BITS { 3 * STEP_UNITS } else { call_units(Function::Iroot, bits) }
+}
+
+/// Like [`call_units`], for [`fibonacci_modulo`](super::fibonacci_modulo).
+#[must_use]
+pub fn fibonacci_modulo_units(bits: u32) -> u64 {
+    call_units(Function::Fib, bits) + call_units(Function::PowMod, bits)
+}
+
+/// Returns the cost of [`factorial_modulo`](super::factorial_modulo) of up to `n`, for a modulus of up to `bits` bits.
+#[must_use]
+pub fn factorial_modulo_units(n: u64, bits: u32) -> u64 {
+    let factor_units = if bits <= u64::BITS { 2 } else { 8 };
+    n.saturating_mul(factor_units).saturating_add(call_units(Function::Factorial, u64::BITS))
 }

@@ -14,15 +14,34 @@ pub(crate) struct WideModulus {
 }
 
 impl WideModulus {
-    pub(crate) fn of_odd(value: u128) -> Self {
+    /// Returns the inverse of an odd number modulo R.
+    pub(super) fn inverse_of(value: u128) -> u128 {
         // An odd number is its own inverse modulo 8, and each Newton iteration doubles the correct bits.
         let refine = |inverse: u128| inverse.wrapping_mul(2_u128.wrapping_sub(value.wrapping_mul(inverse)));
-        let inverse = (0..6).fold(value, |inverse, _| refine(inverse));
-        let one = value.wrapping_neg() % value;
-        let partial = Self { value, inverse, one, r_squared: 0 };
+        (0..6).fold(value, |inverse, _| refine(inverse))
+    }
+
+    fn without_r_squared(value: u128) -> Self {
+        Self { value, inverse: Self::inverse_of(value), one: value.wrapping_neg() % value, r_squared: 0 }
+    }
+
+    pub(crate) fn of_odd(value: u128) -> Self {
+        let partial = Self::without_r_squared(value);
+        let one = partial.one;
         // Seven squarings take the form of 2 to the form of 2^128, which is R^2.
         let r_squared = (0..7).fold(partial.sum(one, one), |power, _| partial.product(power, power));
         Self { r_squared, ..partial }
+    }
+
+    /// Returns `2^exponent`, not in Montgomery form. Doubling needs neither a product nor the form of R.
+    pub(super) fn power_of_two(value: u128, exponent: u128) -> u128 {
+        let partial = Self::without_r_squared(value);
+        let mut power = partial.one;
+        for bit in (0..u128::BITS - exponent.leading_zeros()).rev() {
+            power = partial.product(power, power);
+            power = partial.sum(power, select_unpredictable(exponent >> bit & 1 == 1, power, 0));
+        }
+        partial.product(power, 1)
     }
 
     /// Converts any number to Montgomery form.

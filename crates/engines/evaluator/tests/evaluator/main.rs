@@ -8,6 +8,7 @@ mod expression_functions;
 mod expression_integers;
 mod expression_range;
 mod expression_residues;
+mod expression_searches;
 mod lanes;
 mod random_statements;
 mod scans;

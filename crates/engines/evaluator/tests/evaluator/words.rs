@@ -268,6 +268,77 @@ fn multiplicative_functions_follow_from_the_primes_that_made_the_number() {
 }
 
 #[test]
+fn roots_logarithms_and_symbols_are_those_of_gmp() {
+    let mut numbers = Numbers(11);
+    for _ in 0..20_000 {
+        let degree = 1 + numbers.below(17) + 120 * u32::from(numbers.below(20) == 0);
+        let near_power =
+            Integer::from(numbers.signed()).root(degree | 1).pow(degree) + numbers.below(3) - 1_u32;
+        let n = near_power.to_i128().filter(|_| numbers.below(4) > 0).unwrap_or_else(|| numbers.signed());
+        let floor = (n >= 0 || degree % 2 == 1).then(|| {
+            let root = Integer::from(n).root(degree);
+            if root.clone().pow(degree) > n { root - 1_u32 } else { root }
+        });
+        assert_eq!(
+            words::call(Function::Iroot, &[n, degree.into()]).map(Integer::from),
+            floor,
+            "{n}, {degree}"
+        );
+        let is_power = floor.is_some_and(|root| root.pow(degree) == n);
+        assert_eq!(words::is_power(n, degree.into()), Some(is_power), "{n}, {degree}");
+
+        let other = numbers.signed();
+        let symbol = Integer::from(n).kronecker(&other.into());
+        assert_eq!(words::call(Function::Kronecker, &[n, other]), Some(symbol.into()), "{n}, {other}");
+        let logarithm = words::call(Function::Ilog, &[n, other]).map(|k| u32::try_from(k).unwrap());
+        assert_eq!(logarithm.is_some(), n > 0 && other > 1, "{n}, {other}");
+        let power = |k: u32| Integer::from(other).pow(k);
+        assert!(logarithm.is_none_or(|k| power(k) <= n && power(k + 1) > n), "{n}, {other}");
+        let valuation = (n != 0 && other > 1).then(|| Integer::from(n).remove_factor(&other.into()).1.into());
+        assert_eq!(words::call(Function::Valuation, &[n, other]), valuation, "{n}, {other}");
+    }
+}
+
+#[test]
+fn products_fibonacci_numbers_and_factorials_leave_the_remainders_of_gmp() {
+    let mut numbers = Numbers(12);
+    for _ in 0..10_000 {
+        let [a, b, modulus] = [(); 3].map(|()| numbers.signed());
+        let n = numbers.below(400);
+        let remainder =
+            |value: Integer| (modulus > 0).then(|| value.modulo(&modulus.into()).to_i128().unwrap());
+        assert_eq!(
+            words::product_modulo(a, b, modulus),
+            remainder(Integer::from(a) * b),
+            "{a}, {b}, {modulus}"
+        );
+        let fibonacci = remainder(Integer::fibonacci(n).into());
+        assert_eq!(words::fibonacci_modulo(n.into(), modulus), fibonacci, "{n}, {modulus}");
+        let factorial = remainder(Integer::factorial(n).into());
+        assert_eq!(words::factorial_modulo(n.into(), modulus), factorial, "{n}, {modulus}");
+        let power = words::call(Function::PowMod, &[2, n.into(), modulus]);
+        assert_eq!(power, remainder(Integer::from(1) << n), "{n}, {modulus}");
+    }
+    assert_eq!(words::factorial_modulo(i128::from(words::FACTORIAL_MODULO_MAX) + 1, 1 << 30), None);
+}
+
+#[test]
+fn the_multiplicative_order_is_the_first_power_that_is_1() {
+    for modulus in 1..300_i128 {
+        for base in -3..20 {
+            let powers = std::iter::successors(Some(base), |power: &i128| Some(power * base % modulus));
+            let order =
+                (1..=modulus).zip(powers).find(|(_, power)| (power - 1) % modulus == 0).map(|(k, _)| k);
+            assert_eq!(
+                words::call(Function::MultiplicativeOrder, &[base, modulus]),
+                order,
+                "{base}, {modulus}"
+            );
+        }
+    }
+}
+
+#[test]
 fn costs_never_fall_as_arguments_grow() {
     for bits in 0..200 {
         assert!(words::is_prime_units(bits) <= words::is_prime_units(bits + 1));
@@ -290,6 +361,7 @@ fn the_integer_functions_and_no_others_have_a_form_for_words() {
     assert_eq!(
         names.join(" "),
         "sqrt abs floor ceil gcd lcm factorial binomial powmod fib totient sigma divisor_count moebius next_prime \
-         prime_pi isqrt jacobi digit_sum round min max bit_and bit_or bit_xor"
+         prime_pi isqrt jacobi digit_sum round min max bit_and bit_or bit_xor prime previous_prime omega big_omega \
+         valuation numerator denominator multiplicative_order kronecker partitions iroot ilog digit_sum"
     );
 }

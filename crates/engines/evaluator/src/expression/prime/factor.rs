@@ -25,10 +25,10 @@ const TRIAL_END: u64 = 4096;
 type Visited = Result<ControlFlow<()>, EvalStop>;
 
 /// Calls `visit` once with each prime factor of the positive `n` and its exponent, in no fixed order, until it breaks.
-/// A refusal names `function`.
+/// A refusal names the function `name`.
 pub(in crate::expression) fn for_each_prime_power(
     work: &mut WorkBudget<'_>,
-    function: Function,
+    name: &str,
     n: &Integer,
     visit: &mut dyn FnMut(&mut WorkBudget<'_>, &Integer, u32) -> Visited,
 ) -> Result<(), EvalStop> {
@@ -65,7 +65,7 @@ pub(in crate::expression) fn for_each_prime_power(
                 Primality::Prime => primes.push(divisor),
                 Primality::Composite => divisors.extend(split(work, divisor, &mut curves)?),
                 Primality::Probable => {
-                    let message = Words::UnprovenFactor.of([function.name().into(), shown(&n.into())]);
+                    let message = Words::UnprovenFactor.of([name.into(), shown(&n.into())]);
                     return Err(refuse(RefusalKind::Work, message));
                 }
             }
@@ -81,8 +81,28 @@ pub(in crate::expression) fn for_each_prime_power(
     Ok(())
 }
 
-/// Divides `rest` by the full power of `prime`, and returns its exponent.
-fn remove(work: &mut WorkBudget<'_>, rest: &mut Integer, prime: &Integer) -> Result<u32, EvalStop> {
+/// Returns the prime factors of the positive `n` with their exponents, ascending.
+pub(in crate::expression) fn prime_powers(
+    work: &mut WorkBudget<'_>,
+    name: &str,
+    n: &Integer,
+) -> Result<Vec<(Integer, u32)>, EvalStop> {
+    let mut powers = Vec::new();
+    for_each_prime_power(work, name, n, &mut |_, prime, exponent| {
+        powers.push((prime.clone(), exponent));
+        Ok(ControlFlow::Continue(()))
+    })?;
+    powers.sort_unstable();
+    Ok(powers)
+}
+
+/// Divides the positive `rest` by the full power of `prime`, which may be any integer from 2 on, and returns its
+/// exponent.
+pub(in crate::expression) fn remove(
+    work: &mut WorkBudget<'_>,
+    rest: &mut Integer,
+    prime: &Integer,
+) -> Result<u32, EvalStop> {
     let mut exponent = 0;
     // The divisor is squared while it divides, and then the squares are tried again from the largest down.
     let mut squares = vec![prime.clone()];
