@@ -1,5 +1,7 @@
 //! Packs runs of points into blocks, and adds up the results of each block.
 
+use std::{cell::Cell, ops::Range};
+
 use arithmetic::control::Cancelled;
 use expression::Goal;
 use rug::Integer;
@@ -10,12 +12,16 @@ use super::{
     memory::LaneBuffers,
     runner::FrameRunner,
     scalar::two_limbs,
+    sieving::{GateCandidates, GateStretch, RunLanes, SIEVED_POINTS_MIN},
     wide::FourLimbs,
 };
 use crate::{
     expression::MixedEvidence,
     routine::{ChecksumKind, PointRun, PointTotals},
 };
+
+/// Takes a value to its second limb, and to its sign.
+const HIGHER_LIMB_SHIFTS: [u32; 3] = [64, 127, 127];
 
 /// Points are identified by their index among all points of the runs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -56,31 +62,24 @@ pub(super) fn new_buffers(code: &BlockCode, instructions: InstructionSet) -> Lan
 pub(super) fn run_blocks<'a>(
     code: &'a BlockCode,
     runner: FrameRunner<'a>,
-    runs: &[PointRun],
+    runs: &'a [PointRun],
     request: LaneRequest<'_>,
 ) -> Result<LaneResult, Cancelled> {
     let mut block = PointBlock {
         code,
         runner,
         request,
-        first_point: 0,
         lanes: 0,
         result: LaneResult::default(),
         limb_sums: None,
         extremum: None,
     };
+    let mut first_point = 0;
     for run in runs {
-        let mut packed = 0;
-        while packed < run.length as usize {
-            packed += block.pack(run, packed);
-            if block.lanes == code.frame.capacity {
-                block.finish()?;
-            }
-        }
+        block.add_run(PlacedRun { run, first_point })?;
+        first_point += run.length;
     }
-    if block.lanes > 0 {
-        block.finish()?;
-    }
+    block.finish()?;
     Ok(block.into_result())
 }
 
@@ -89,8 +88,6 @@ struct PointBlock<'a, 'r> {
     code: &'a BlockCode,
     runner: FrameRunner<'a>,
     request: LaneRequest<'r>,
-    /// The index of the point in the first lane.
-    first_point: u32,
     lanes: usize,
     result: LaneResult,
     /// The sum of each column of the terms, without a sign.
@@ -98,17 +95,106 @@ struct PointBlock<'a, 'r> {
     extremum: Option<FourLimbs>,
 }
 
-impl PointBlock<'_, '_> {
-    /// Adds points of `run`, apart from the first `skipped`. Returns their number.
-    fn pack(&mut self, run: &PointRun, skipped: usize) -> usize {
-        let count = (run.length as usize - skipped).min(self.code.frame.capacity - self.lanes);
-        let (last, outer) = self.code.variables.split_last().expect("a scan has a variable");
-        for (limbs, value) in outer.iter().zip(&run.outer) {
+/// A run, with the index of its first point.
+#[derive(Clone, Copy)]
+struct PlacedRun<'a> {
+    run: &'a PointRun,
+    first_point: u32,
+}
+
+impl<'a> PointBlock<'a, '_> {
+    fn add_run(&mut self, placed: PlacedRun<'a>) -> Result<(), Cancelled> {
+        let length = placed.run.length;
+        let gate = self.code.gate.as_ref().filter(|_| length >= SIEVED_POINTS_MIN);
+        let Some((argument, gate)) = gate.and_then(|gate| gate.argument.on_run(placed.run)).zip(gate) else {
+            return self.add_consecutive(placed, 0..length);
+        };
+        let mut offset = 0;
+        while offset < length {
+            self.runner.control.check()?;
+            let (stretch, points) = self.runner.sieves.next_stretch(argument, offset..length);
+            let passed = match stretch {
+                GateStretch::Unsieved => {
+                    self.add_consecutive(placed, offset..offset + points).map(|()| points)?
+                }
+                GateStretch::Rejected => 0,
+                GateStretch::Sieved(window, candidates) => {
+                    // The lanes so far still read the last window.
+                    self.finish()?;
+                    self.runner.sieves.set_gate_window(window);
+                    self.add_candidates(placed, candidates)?
+                }
+            };
+            if passed < points {
+                self.result.totals.coverage |= gate.coverage;
+            }
+            offset += points;
+        }
+        Ok(())
+    }
+
+    fn add_consecutive(&mut self, placed: PlacedRun<'a>, mut offsets: Range<u32>) -> Result<(), Cancelled> {
+        while !offsets.is_empty() {
+            let count = offsets.len().min(self.code.frame.capacity - self.lanes);
+            let packed = offsets.start..offsets.start + lane_count(count);
+            offsets.start = packed.end;
+            let last = self.code.variables.last().expect("a scan has a variable");
+            self.fill(last, count, placed.run.first + i128::from(packed.start), 1);
+            if self.code.gate.is_some() {
+                self.runner.sieves.points.extend(packed.clone().map(|offset| placed.first_point + offset));
+            }
+            self.occupy(placed, count, packed)?;
+        }
+        Ok(())
+    }
+
+    /// Returns their number.
+    #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
+    fn add_candidates(
+        &mut self,
+        placed: PlacedRun<'a>,
+        mut candidates: GateCandidates,
+    ) -> Result<u32, Cancelled> {
+        let last = self.code.variables.last().expect("a scan has a variable");
+        let mut offsets = Vec::new();
+        let mut added = 0;
+        while self.runner.sieves.list_candidates(&mut candidates, &mut offsets) {
+            added += lane_count(offsets.len());
+            let mut rest = offsets.as_slice();
+            while !rest.is_empty() {
+                let count = rest.len().min(self.code.frame.capacity - self.lanes);
+                let packed;
+                (packed, rest) = rest.split_at(count);
+                let words = |limb: &Column| {
+                    self.runner.memory.words(*limb, self.lanes + count)[self.lanes..].iter().zip(packed)
+                };
+                let first = placed.run.first;
+                words(&last[0])
+                    .for_each(|(word, offset)| word.set((first as i64).wrapping_add((*offset).into())));
+                for (limb, shift) in last[1..].iter().zip(HIGHER_LIMB_SHIFTS) {
+                    words(limb)
+                        .for_each(|(word, offset)| word.set(((first + i128::from(*offset)) >> shift) as i64));
+                }
+                self.runner.sieves.points.extend(packed.iter().map(|offset| placed.first_point + offset));
+                self.occupy(placed, count, packed[0]..packed[count - 1] + 1)?;
+            }
+        }
+        Ok(added)
+    }
+
+    /// Takes the next `count` lanes, which hold the last variable of points within `offsets`. Runs a full block.
+    #[inline]
+    fn occupy(&mut self, placed: PlacedRun<'a>, count: usize, offsets: Range<u32>) -> Result<(), Cancelled> {
+        let PlacedRun { run, first_point } = placed;
+        for (limbs, value) in self.code.variables.iter().zip(&run.outer) {
             self.fill(limbs, count, *value, 0);
         }
-        self.fill(last, count, run.first + skipped as i128, 1);
-        self.lanes += count;
-        count
+        let lanes = self.lanes..self.lanes + count;
+        self.lanes = lanes.end;
+        if run.length >= SIEVED_POINTS_MIN && !self.code.sieved_calls.is_empty() {
+            self.runner.sieves.add_part(RunLanes { run, first_point, lanes, offsets });
+        }
+        if self.lanes == self.code.frame.capacity { self.finish() } else { Ok(()) }
     }
 
     /// Writes `first`, `first + step` and so on to the next `count` lanes of a variable.
@@ -117,7 +203,7 @@ impl PointBlock<'_, '_> {
         let memory = self.runner.memory;
         let lanes = self.lanes..self.lanes + count;
         self.runner.instructions.fill(memory, limbs[0], lanes.clone(), first as i64, step);
-        for (limb, shift) in limbs[1..].iter().zip([64, 127, 127]) {
+        for (limb, shift) in limbs[1..].iter().zip(HIGHER_LIMB_SHIFTS) {
             let mut value = first;
             for word in &memory.words(*limb, lanes.end)[lanes.start..] {
                 word.set((value >> shift) as i64);
@@ -128,9 +214,13 @@ impl PointBlock<'_, '_> {
 
     /// Runs the block, and begins the next.
     fn finish(&mut self) -> Result<(), Cancelled> {
-        self.run()?;
-        self.first_point = self.point(self.lanes);
+        if self.lanes > 0 {
+            self.run()?;
+        }
+        self.result.evaluated += lane_count(self.lanes);
         self.lanes = 0;
+        self.runner.sieves.parts.clear();
+        self.runner.sieves.points.clear();
         Ok(())
     }
 
@@ -138,9 +228,9 @@ impl PointBlock<'_, '_> {
         let code = self.code;
         let memory = self.runner.memory;
         let lanes = self.lanes;
-        self.result.evaluated += self.point(lanes) - self.point(0);
         if self.runner.has_given_up() {
-            self.result.set_aside.extend(self.point(0)..self.point(lanes));
+            let points: Vec<u32> = (0..lanes).map(|lane| self.point(lane)).collect();
+            self.result.set_aside.extend(points);
             return Ok(());
         }
         memory.select_first(code.accepted, 0, lanes);
@@ -180,12 +270,18 @@ impl PointBlock<'_, '_> {
 
     #[expect(clippy::cast_possible_truncation, reason = "truncation extracts the limbs")]
     fn load_inputs(&self) {
+        let store = |((low, high), value): ((&Cell<i64>, &Cell<i64>), &i128)| {
+            low.set(*value as i64);
+            high.set((value >> 64) as i64);
+        };
+        let points = &self.runner.sieves.points;
         for (limbs, column) in self.code.inputs.iter().zip(self.request.inputs) {
             let [lows, highs] = [0, 1].map(|limb| self.runner.memory.words(limbs[limb], self.lanes));
-            for (lane, (low, high)) in lows.iter().zip(highs).enumerate() {
-                let value = column[self.point(lane) as usize];
-                low.set(value as i64);
-                high.set((value >> 64) as i64);
+            let words = lows.iter().zip(highs);
+            if points.is_empty() {
+                words.zip(&column[self.point(0) as usize..][..self.lanes]).for_each(store);
+            } else {
+                words.zip(points.iter().map(|point| &column[*point as usize])).for_each(store);
             }
         }
     }
@@ -196,19 +292,34 @@ impl PointBlock<'_, '_> {
         let BlockCode { term, accepted, frame, .. } = self.code;
         let memory = self.runner.memory;
         let limbs: Vec<_> = term.iter().map(|limb| memory.column(*limb)).collect();
-        memory.for_each_lane(*accepted, Some(frame.deferred), self.lanes, |lane| {
-            let value = limbs.first_chunk().map_or(1, |lowest| two_limbs(lowest, lane));
-            if limbs.iter().skip(2).all(|limb| i128::from(limb.get(lane)) == value >> 127) {
-                terms[self.point(lane) as usize] = value;
-            } else {
-                memory.insert(frame.deferred, lane);
-            }
-        });
+        let has_all = self.runner.sieves.points.is_empty()
+            && self.runner.count(*accepted, self.lanes) == self.lanes
+            && self.runner.count(frame.deferred, self.lanes) == 0;
+        if let [word, _sign] = term[..]
+            && word.stride == 1
+            && has_all
+        {
+            let words = memory.words(word, self.lanes);
+            terms[self.point(0) as usize..]
+                .iter_mut()
+                .zip(words)
+                .for_each(|(term, word)| *term = word.get().into());
+        } else {
+            memory.for_each_lane(*accepted, Some(frame.deferred), self.lanes, |lane| {
+                let value = limbs.first_chunk().map_or(1, |lowest| two_limbs(lowest, lane));
+                if limbs.iter().skip(2).all(|limb| i128::from(limb.get(lane)) == value >> 127) {
+                    terms[self.point(lane) as usize] = value;
+                } else {
+                    memory.insert(frame.deferred, lane);
+                }
+            });
+        }
         self.request.terms = Some(terms);
     }
 
     fn point(&self, lane: usize) -> u32 {
-        self.first_point + u32::try_from(lane).expect("a frame has some thousands of lanes")
+        // Without a gate, all earlier points have had a lane.
+        self.runner.sieves.points.get(lane).copied().unwrap_or(self.result.evaluated + lane_count(lane))
     }
 
     fn points(&self, mask: Mask, removed: Option<Mask>) -> Vec<u32> {
@@ -303,4 +414,9 @@ impl PointBlock<'_, '_> {
         self.result.totals.value = sum.or(self.extremum.map(FourLimbs::to_integer));
         self.result
     }
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "a frame has some thousands of lanes")]
+fn lane_count(lanes: usize) -> u32 {
+    lanes as u32
 }

@@ -10,7 +10,7 @@ use expression::{BinaryOperator, Function, Goal};
 use job::expressions::Coverage;
 
 use super::divisor::WordDivisor;
-use crate::routine::{ChecksumKind, RegisterWidth};
+use crate::routine::{ChecksumKind, LinearArgument, RegisterWidth, SievedCall};
 
 /// Vector steps process this many lanes at a time.
 pub(super) const GROUP_LANES: usize = 16;
@@ -168,6 +168,7 @@ pub(super) struct LaneFrame {
 #[derive(Debug)]
 pub(super) enum LaneCall {
     Scalar(ScalarStep),
+    Sieved(SievedStep),
     /// Absorbs two limbs into the checksum of the kind `Mixed`.
     Mix([Column; 2]),
     Loop(LaneLoop),
@@ -183,6 +184,16 @@ pub(super) struct ScalarStep {
     pub(super) width: RegisterWidth,
 }
 
+/// An operation that reads its results from a sieve where that pays.
+#[derive(Debug)]
+pub(super) struct SievedStep {
+    /// Its index in [`BlockCode::sieved_calls`].
+    pub(super) call: usize,
+    /// Takes the lanes for which `scalar` must run.
+    pub(super) unsieved: Mask,
+    pub(super) scalar: ScalarStep,
+}
+
 #[derive(Debug, Clone, Copy)]
 pub(super) enum ScalarOperation {
     Binary(BinaryOperator),
@@ -190,6 +201,9 @@ pub(super) enum ScalarOperation {
     ByConstant(BinaryOperator, WordDivisor),
     IsPrime,
     IsSquare,
+    IsPower,
+    FibonacciModulo,
+    FactorialModulo,
     Call(Function),
 }
 
@@ -242,6 +256,16 @@ pub(super) struct BlockCode {
     pub(super) covered: Vec<(Coverage, Mask)>,
     /// Takes the lanes that count.
     pub(super) settled: Mask,
+    pub(super) sieved_calls: Vec<SievedCall>,
+    pub(super) gate: Option<LaneGate>,
+}
+
+/// A gate that a sieve can answer.
+#[derive(Debug)]
+pub(super) struct LaneGate {
+    pub(super) argument: LinearArgument,
+    /// The coverage of a rejected point.
+    pub(super) coverage: Coverage,
 }
 
 #[derive(Debug, Default)]

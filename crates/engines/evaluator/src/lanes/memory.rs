@@ -175,6 +175,35 @@ impl<'a> LaneMemory<'a> {
         group.set(group.get() | 1 << (lane % GROUP_LANES));
     }
 
+    #[inline]
+    pub(super) fn remove_if(self, mask: Mask, lane: usize, removes: bool) {
+        let group = &self.masks[mask.0 as usize + lane / GROUP_LANES];
+        group.set(group.get() & !(u16::from(removes) << (lane % GROUP_LANES)));
+    }
+
+    #[inline]
+    pub(super) fn contains(self, mask: Mask, lane: usize) -> bool {
+        self.masks[mask.0 as usize + lane / GROUP_LANES].get() >> (lane % GROUP_LANES) & 1 == 1
+    }
+
+    /// Returns the words of a mask that cover `lanes`, each with the bits of those lanes.
+    fn words_within(self, mask: Mask, lanes: Range<usize>) -> impl Iterator<Item = (MaskWord<'a>, u64)> {
+        let words = self.mask_words(mask, lanes.end).enumerate().skip(lanes.start / MASK_WORD_LANES);
+        words.map(move |(index, word)| {
+            let start = index * MASK_WORD_LANES;
+            let from_start = u64::MAX << lanes.start.saturating_sub(start);
+            (word, from_start & u64::MAX >> (start + MASK_WORD_LANES).saturating_sub(lanes.end))
+        })
+    }
+
+    pub(super) fn count_within(self, mask: Mask, lanes: Range<usize>) -> usize {
+        self.words_within(mask, lanes).map(|(word, bits)| (word.get() & bits).count_ones() as usize).sum()
+    }
+
+    pub(super) fn remove_range(self, mask: Mask, lanes: Range<usize>) {
+        self.words_within(mask, lanes).for_each(|(word, bits)| word.set(word.get() & !bits));
+    }
+
     /// Checks that `groups` groups of a column lie within memory.
     #[inline(always)]
     pub(super) fn checked(self, column: Column, groups: u16) -> CheckedColumn<'a> {

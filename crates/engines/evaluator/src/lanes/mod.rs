@@ -6,6 +6,8 @@
 //!
 //! Both sides of a branch run under masks. Most functions, and operations on several limbs that divide or may overflow, run lane by lane, for the lanes
 //! that need them (`scalar`). A loop has lanes of its own, which it refills as points leave (`runner`).
+//!
+//! Primes and factors of linear arguments come from sieves, and only the points that may pass a gate get a lane (`sieving`).
 
 mod block;
 mod code;
@@ -16,10 +18,14 @@ mod kernels;
 mod memory;
 mod runner;
 mod scalar;
+mod sieving;
 mod vector;
 mod wide;
 
-use std::sync::{Mutex, PoisonError};
+use std::{
+    ops::RangeInclusive,
+    sync::{Mutex, PoisonError},
+};
 
 pub use self::{
     block::{LaneRequest, LaneResult},
@@ -28,7 +34,10 @@ pub use self::{
 use arithmetic::control::{Cancelled, Control};
 use expression::Goal;
 
-use crate::routine::{PointRun, Routine};
+use crate::{
+    routine::{PointRun, Routine},
+    sieve::BasePrimes,
+};
 
 /// A routine that is prepared for the CPU. Threads share it.
 #[derive(Debug)]
@@ -39,6 +48,7 @@ pub struct LaneCode {
     instructions: InstructionSet,
     /// The memory of earlier runs. Clearing new memory would take as long as a thousand points.
     idle_buffers: Mutex<Vec<memory::LaneBuffers>>,
+    base_primes: BasePrimes,
 }
 
 impl LaneCode {
@@ -55,6 +65,7 @@ impl LaneCode {
             goal: routine.goal,
             instructions,
             idle_buffers: Mutex::default(),
+            base_primes: BasePrimes::default(),
         }
     }
 
@@ -62,7 +73,14 @@ impl LaneCode {
         self.goal
     }
 
-    /// Runs on the calling thread, and lists up to `hits_wanted` hits. The runs have at most 2^20 points together, all
+    /// Returns the lengths of runs from which on its sieves are quick, and beyond which they gain nothing. Returns `None`
+    /// if it has no sieve.
+    pub(crate) fn sieved_points(&self) -> Option<RangeInclusive<u32>> {
+        let code = self.code.as_ref().filter(|code| !code.sieved_calls.is_empty())?;
+        Some(if code.gate.is_some() { 1 << 21..=1 << 23 } else { 1 << 16..=1 << 20 })
+    }
+
+    /// Runs on the calling thread, and lists up to `hits_wanted` hits. The runs have at most 2^24 points together, all
     /// within the bounds of the routine's variables.
     ///
     /// # Errors
@@ -93,7 +111,8 @@ impl LaneCode {
         let idle_buffers = || self.idle_buffers.lock().unwrap_or_else(PoisonError::into_inner);
         let reused = idle_buffers().pop();
         let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
-        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, control);
+        let sieves = sieving::BlockSieves::new(&self.base_primes, &code.sieved_calls);
+        let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, control);
         let result = block::run_blocks(code, runner, runs, request);
         idle_buffers().push(buffers);
         result

@@ -15,6 +15,7 @@ use super::{
     kernels::StepCursor,
     memory::LaneMemory,
     scalar::{PackedLanes, ScalarLanes, two_limbs},
+    sieving::BlockSieves,
 };
 use crate::expression::MixedEvidence;
 
@@ -29,17 +30,24 @@ pub(super) struct FrameRunner<'a> {
     pub(super) control: &'a Control,
     /// The checksum of the kind `Mixed` for each lane, once it has absorbed a value.
     pub(super) mixed: Vec<Option<MixedEvidence>>,
+    pub(super) sieves: BlockSieves<'a>,
     packed: PackedLanes,
     exhausted_points: usize,
 }
 
 impl<'a> FrameRunner<'a> {
-    pub(super) fn new(memory: LaneMemory<'a>, instructions: InstructionSet, control: &'a Control) -> Self {
+    pub(super) fn new(
+        memory: LaneMemory<'a>,
+        instructions: InstructionSet,
+        sieves: BlockSieves<'a>,
+        control: &'a Control,
+    ) -> Self {
         Self {
             memory,
             instructions,
             control,
             mixed: Vec::new(),
+            sieves,
             packed: PackedLanes::default(),
             exhausted_points: 0,
         }
@@ -67,6 +75,10 @@ impl<'a> FrameRunner<'a> {
             let selected = ScalarLanes { memory, mask, deferred: frame.deferred, lanes: cursor.lanes };
             match &frame.calls[call as usize] {
                 LaneCall::Scalar(step) => selected.run(step, &mut self.packed),
+                LaneCall::Sieved(step) => {
+                    let mask = self.sieves.answer(step, selected);
+                    ScalarLanes { mask, ..selected }.run(&step.scalar, &mut self.packed);
+                }
                 LaneCall::Mix(limbs) => self.mix(*limbs, selected),
                 LaneCall::Loop(inner) => self.run_loop(inner, selected)?,
             }

@@ -9,7 +9,10 @@ use super::{
     memory::{ColumnWords, LaneMemory},
     wide::FourLimbs,
 };
-use crate::{routine::RegisterWidth, words};
+use crate::{
+    routine::{FACTORIAL_ARGUMENT_MAX, RegisterWidth},
+    words,
+};
 
 const OPERANDS_MAX: usize = 3;
 
@@ -75,6 +78,15 @@ impl ScalarLanes<'_> {
                 }
             }
             ScalarOperation::IsSquare => self.map(step, |[value]| Some(i128::from(words::is_square(value)))),
+            ScalarOperation::IsPower => {
+                self.map(step, |[n, degree]| words::is_power(n, degree).map(i128::from))
+            }
+            ScalarOperation::FibonacciModulo => {
+                self.map(step, |[n, modulus]| words::fibonacci_modulo(n, modulus))
+            }
+            ScalarOperation::FactorialModulo => self.map(step, |[n, modulus]| {
+                (n <= i128::from(FACTORIAL_ARGUMENT_MAX)).then(|| words::factorial_modulo(n, modulus))?
+            }),
             ScalarOperation::Call(function) => self.map(step, |arguments: [i128; OPERANDS_MAX]| {
                 words::call(function, &arguments[..step.operands.len()])
             }),
@@ -94,7 +106,7 @@ impl ScalarLanes<'_> {
                 ScalarOperation::ByConstant(operator, divisor) => {
                     divide(operator, left.0, divisor).map(FourLimbs)
                 }
-                ScalarOperation::IsPrime | ScalarOperation::IsSquare | ScalarOperation::Call(_) => None,
+                _ => None,
             };
             let Some(result) = result.filter(|result| result.fits(step.width)) else {
                 return self.memory.insert(self.deferred, lane);

@@ -235,7 +235,9 @@ impl RoutineBuilder {
         if !words::has_function(function) {
             return None;
         }
-        if let (Function::Floor | Function::Ceil | Function::Round, [integer]) = (function, arguments) {
+        if let (Function::Floor | Function::Ceil | Function::Round | Function::Numerator, [integer]) =
+            (function, arguments)
+        {
             return Some(integer.clone());
         }
         let constants: Option<Vec<i128>> =

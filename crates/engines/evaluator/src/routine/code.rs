@@ -6,6 +6,9 @@ use rug::Integer;
 
 use super::{bounds::IntegerBounds, checksum::ChecksumKind};
 
+/// A longer factorial takes so long that a routine gains nothing, and a block of them would delay a cancellation.
+pub const FACTORIAL_ARGUMENT_MAX: u32 = 1 << 16;
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Routine {
     /// The first registers hold the point, and are never written.
@@ -96,6 +99,12 @@ pub enum Operation {
     IsPrime,
     /// Its operand fits 128 bits.
     IsSquare,
+    /// `is_power(n, k)`. Its operands fit 128 bits.
+    IsPower,
+    /// `fib(n) % m`. Its operands fit 128 bits. Defers at least where n is negative or m is not positive.
+    FibonacciModulo,
+    /// `n! % m`, likewise. Also defers where n exceeds [`FACTORIAL_ARGUMENT_MAX`].
+    FactorialModulo,
     /// Defers at least where [`crate::words::call`] returns `None`. Its operands and its target fit 128 bits.
     Call(Function),
 }

@@ -8,6 +8,7 @@ use rug::{
 };
 
 use super::bounds::{IntegerBounds, RegisterWidth};
+use crate::words::SIEVE_END;
 
 /// No integer below 2^128 has a larger sum of decimal digits.
 const DIGIT_SUM_MAX: u32 = 9 * 39;
@@ -107,7 +108,19 @@ pub(super) fn call(function: Function, arguments: &[&IntegerBounds]) -> Option<I
             natural(n.magnitude())
         }
         (Function::Sqrt | Function::Isqrt, [n]) => natural(n.magnitude().sqrt()),
-        (Function::Moebius | Function::Jacobi, _) => IntegerBounds::new(-1, 1),
+        (Function::Moebius | Function::Jacobi | Function::Kronecker, _) => IntegerBounds::new(-1, 1),
+        (Function::Omega | Function::BigOmega | Function::Valuation | Function::Ilog, [n, ..]) => {
+            IntegerBounds::new(0, n.bits())
+        }
+        (Function::PreviousPrime, [n])
+        | (Function::DigitSumBase, [n, _])
+        | (Function::MultiplicativeOrder, [_, n]) => natural(n.magnitude()),
+        (Function::Prime, _) => IntegerBounds::new(2, SIEVE_END),
+        (Function::Denominator, _) => IntegerBounds::new(0, 1),
+        (Function::Iroot, [n, degree]) => {
+            let degree = degree.min.to_u32().unwrap_or(1).max(1);
+            IntegerBounds::up_to(n.magnitude().root(degree) + u32::from(n.min < 0), n.min < 0)
+        }
         (Function::DigitSum, _) => IntegerBounds::new(0, DIGIT_SUM_MAX),
         // Bertrand's postulate.
         (Function::NextPrime, [n]) => IntegerBounds::new(2, 2 * n.magnitude() + 2),

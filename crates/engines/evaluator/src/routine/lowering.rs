@@ -8,9 +8,13 @@
 mod coverage;
 mod gate;
 mod loops;
+mod recurrence;
+mod remainder;
+mod values;
 
 use expression::{
-    BinaryOperator, Expression, Form, Function, Gate, Goal, LogicFormula, NamedHeader, PostfixStep, Scan,
+    BinaryOperator, Comparison, Expression, Form, Function, Gate, Goal, LogicFormula, NamedHeader,
+    PostfixStep, Scan, split_last_operand,
 };
 use job::expressions::Coverage;
 use rug::{Integer, ops::Pow};
@@ -132,7 +136,9 @@ impl<'s> Lowering<'s> {
 
     fn routine(&mut self, source: RoutineSource<'s>, part: RoutinePart) -> Option<Routine> {
         let goal = if part == RoutinePart::Whole { source.scan.goal } else { Goal::Holds };
-        if goal == Goal::Product || !source.scan.header.is_plain() {
+        if matches!(goal, Goal::Product | Goal::Last)
+            || (part == RoutinePart::Whole && source.scan.header.recurrence.is_some())
+        {
             return None;
         }
         let mut variables = Vec::new();
@@ -205,6 +211,9 @@ impl<'s> Lowering<'s> {
     }
 
     fn only_if(&mut self, boolean: &Bounded, then: &mut dyn FnMut(&mut Self) -> Option<()>) -> Option<()> {
+        if boolean.as_constant().is_some_and(|constant| !constant.is_zero()) {
+            return then(self);
+        }
         let condition = self.builder.condition(boolean)?;
         self.builder.open();
         then(self)?;
@@ -271,6 +280,12 @@ impl<'s> Lowering<'s> {
         stack.pop()?.value(&mut self.builder)
     }
 
+    /// Returns a term in at most 128 bits.
+    fn word_term(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
+        let value = self.term(steps)?;
+        self.builder.narrow(&value, RegisterWidth::I128)
+    }
+
     fn call(&mut self, function: Function, pending: Vec<PendingPolynomial>) -> Option<Bounded> {
         let mut arguments = Vec::new();
         for argument in pending {
@@ -319,11 +334,14 @@ impl<'s> Lowering<'s> {
             LogicFormula::IsPrime(term) => self.predicate(Operation::IsPrime, expression.term(term)),
             LogicFormula::IsSquare(term) => self.predicate(Operation::IsSquare, expression.term(term)),
             LogicFormula::Form(term) => self.term(expression.term(term)),
-            LogicFormula::IsPower(_)
-            | LogicFormula::Equivalent(..)
-            | LogicFormula::Not(_)
-            | LogicFormula::And(..)
-            | LogicFormula::Or(..) => None,
+            LogicFormula::IsPower(term) => self.power_test(expression.term(term)),
+            LogicFormula::Equivalent(left, right) => {
+                let left = self.formula(expression, left)?;
+                let right = self.formula(expression, right)?;
+                self.count_step(1)?;
+                self.builder.compare(Comparison::Equal, &left, &right)
+            }
+            LogicFormula::Not(_) | LogicFormula::And(..) | LogicFormula::Or(..) => None,
         }
     }
 
@@ -340,8 +358,7 @@ impl<'s> Lowering<'s> {
 
     /// Returns the argument and the result of `is_prime` or `is_square`.
     fn test(&mut self, operation: Operation, steps: &[PostfixStep]) -> Option<(Bounded, Bounded)> {
-        let argument = self.term(steps)?;
-        let argument = self.builder.narrow(&argument, RegisterWidth::I128)?;
+        let argument = self.word_term(steps)?;
         let is_primality = operation == Operation::IsPrime;
         self.count_step(1)?;
         self.count_units(if is_primality {
@@ -355,6 +372,24 @@ impl<'s> Lowering<'s> {
             None => self.builder.test(operation, &[&argument])?,
         };
         Some((argument, result))
+    }
+
+    /// Lowers `is_power`.
+    fn power_test(&mut self, steps: &[PostfixStep]) -> Option<Bounded> {
+        let (number, degree) = split_last_operand(steps);
+        let number = self.word_term(number)?;
+        self.observe(&number)?;
+        let degree = self.word_term(degree)?;
+        self.observe(&degree)?;
+        self.count_step(1)?;
+        self.count_units(words::is_power_units(number.bounds.bits().max(degree.bounds.bits())));
+        let result = if degree.as_constant().is_some_and(|degree| *degree == 2) {
+            self.builder.test(Operation::IsSquare, &[&number])?
+        } else {
+            self.builder.test(Operation::IsPower, &[&number, &degree])?
+        };
+        self.observe(&result)?;
+        Some(result)
     }
 
     /// Returns the value of `arm(true)` where `boolean` is true, and that of `arm(false)` elsewhere.
@@ -415,7 +450,7 @@ impl<'s> Lowering<'s> {
             }
             Form::Reduce { reducer, header, body } => self.reduce(*reducer, header, body),
             Form::Iterate { result, start, condition, next } => self.iterate(*result, start, condition, next),
-            Form::Remainder { .. } => None,
+            Form::Remainder { dividend, divisor } => self.remainder(dividend, divisor),
         }
     }
 }

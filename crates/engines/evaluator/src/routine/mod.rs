@@ -19,7 +19,7 @@ pub(crate) use self::lowering::RoutineSource;
 pub use self::{
     bounds::{IntegerBounds, RegisterWidth},
     checksum::{ChecksumKind, FOLD_FACTORS, FoldedChecksum, STATE_FACTOR, STATE_SHIFT, STATE_START},
-    code::{Instruction, Operand, Operation, Register, Routine, RoutineGate},
+    code::{FACTORIAL_ARGUMENT_MAX, Instruction, Operand, Operation, Register, Routine, RoutineGate},
     linear::{LinearArgument, Progression, SievedCall},
     points::{PointRun, PointTotals},
 };

@@ -53,6 +53,22 @@ impl PendingPolynomial {
         self.then(PolynomialStep::Negate, bounds)
     }
 
+    /// Returns the exponent if it is constant, and the power stays wide.
+    fn plain_exponent(&self, exponent: &IntegerBounds) -> Option<u32> {
+        let constant = exponent.min.to_u32().filter(|_| exponent.min == exponent.max)?;
+        (constant.saturating_mul(self.bounds.bits()) <= WIDE_BITS_MAX).then_some(constant)
+    }
+
+    /// Returns whether this is -1, and the exponent is a word.
+    fn is_sign_to(&self, exponent: &IntegerBounds) -> bool {
+        self.is_constant() && self.bounds.min == -1 && exponent.bits() <= u64::BITS
+    }
+
+    /// Returns whether the power takes only a few multiplications.
+    pub(super) fn has_cheap_power(&self, exponent: &IntegerBounds) -> bool {
+        self.is_sign_to(exponent) || self.plain_exponent(exponent).is_some()
+    }
+
     /// Returns `None` if the routine cannot express the operation.
     pub(super) fn combine(
         mut self,
@@ -72,10 +88,14 @@ impl PendingPolynomial {
                 }
             }
             BinaryOperator::Power => {
-                let exponent = right.bounds.min.to_u32().filter(|_| right.is_constant());
-                let exponent =
-                    exponent.filter(|exponent| exponent.saturating_mul(self.bounds.bits()) <= WIDE_BITS_MAX);
-                if let Some(exponent) = exponent {
+                if self.is_sign_to(&right.bounds) {
+                    let parity = right.remainder(&Bounded::constant(2), builder)?;
+                    let twice = builder.binary(BinaryOperator::Add, &parity, &parity)?;
+                    return builder
+                        .binary(BinaryOperator::Subtract, &Bounded::constant(1), &twice)
+                        .map(Self::from);
+                }
+                if let Some(exponent) = self.plain_exponent(&right.bounds) {
                     let bounds = self.bounds.power(exponent);
                     self.is_nonlinear |= exponent > 1;
                     return Some(self.then(PolynomialStep::Power(exponent), bounds));
@@ -98,7 +118,7 @@ impl PendingPolynomial {
         PolynomialWriter { builder, reduction: None }.write(self.steps)
     }
 
-    fn remainder(self, modulus: &Bounded, builder: &mut RoutineBuilder) -> Option<Bounded> {
+    pub(super) fn remainder(self, modulus: &Bounded, builder: &mut RoutineBuilder) -> Option<Bounded> {
         let width = modulus.bounds.power(2).width();
         let is_narrower = self.is_nonlinear && width < self.bounds.width();
         let must_reduce = !RegisterWidth::I256.bounds().contains(&self.bounds);

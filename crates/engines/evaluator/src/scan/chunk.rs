@@ -30,7 +30,7 @@ pub(super) struct ChunkScanner<'s> {
 }
 
 impl ChunkScanner<'_> {
-    /// The runs have at most 2^20 points together.
+    /// The runs have at most 2^24 points together.
     pub(super) fn scan(self, runs: &[PointRun]) -> Result<ScanPart, Cancelled> {
         let mut part = ScanPart::default();
         let set_aside = &self.run_routines(runs, &mut part)?;

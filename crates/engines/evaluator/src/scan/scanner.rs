@@ -98,7 +98,8 @@ impl ScanTuning {
     fn pace(&mut self, elapsed: Duration, was_full: bool) {
         let least = if self.tiers.routines.is_empty() { FIRST_CHUNK_POINTS } else { LANE_CHUNK_POINTS_MIN };
         if was_full && (elapsed < BATCH_TIME || self.chunk_points < least) {
-            self.chunk_points = (self.chunk_points * 4).min(CHUNK_POINTS_MAX);
+            let most = self.tiers.sieved_points().map_or(CHUNK_POINTS_MAX, |points| *points.end());
+            self.chunk_points = (self.chunk_points * 4).min(most);
         } else if elapsed > 4 * BATCH_TIME && self.chunk_points >= 2 * least {
             self.chunk_points /= 2;
         }
@@ -258,7 +259,8 @@ impl<'s> BlockScanner<'s> {
             // Where a product grows too large depends on all earlier terms.
             self.chunk_scanner(tuning, 0).scan_exactly(&runs, part)?;
         } else {
-            let unsplit = tuning.chunk_points.min(SPLIT_POINTS_MIN);
+            let split_min = tuning.tiers.sieved_points().map_or(SPLIT_POINTS_MIN, |points| *points.start());
+            let unsplit = tuning.chunk_points.min(split_min);
             let chunks = in_chunks(runs, taken.div_ceil(chunks as u64).max(unsplit.into()));
             let pieces = chunks.iter().map(|runs| BatchPiece::Open(runs)).collect();
             self.add_pieces(pieces, part, listed_max, tuning)?;

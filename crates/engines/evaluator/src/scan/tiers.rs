@@ -1,6 +1,9 @@
 //! Runs the routines of a scan on the CPU. Each in turn settles what it can of the points that are still open.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::{
+    ops::RangeInclusive,
+    sync::atomic::{AtomicUsize, Ordering},
+};
 
 use arithmetic::control::{Cancelled, Control};
 
@@ -29,6 +32,11 @@ impl RoutineTiers {
         let filters = if routines.is_empty() { source.filter_routines() } else { Vec::new() };
         let lanes = routines.iter().chain(&filters).map(LaneCode::new).collect();
         Self { routines, lanes, first: AtomicUsize::new(0) }
+    }
+
+    /// See [`LaneCode::sieved_points`].
+    pub(super) fn sieved_points(&self) -> Option<RangeInclusive<u32>> {
+        self.lanes.first()?.sieved_points()
     }
 
     /// Settles what it can. `inputs` has a column for each input of the routines, with a value for each point.

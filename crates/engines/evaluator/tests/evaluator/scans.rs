@@ -90,6 +90,9 @@ fn a_routine_answers_only_within_the_budget_of_exact_arithmetic() {
         "sum(j in 1..=n * 200, k in 1..=3 if gcd(j, k) == 1: (j + 10^30)^5 % 11) >= 0",
         "count(j in 1..=n * 10000, k in 1..=0: k > 0) == 0",
         "all(k in 1..=n * 400: is_prime(k + 2^40) or totient(k) > 0)",
+        "first(k in 1.. with s = 1 then (s + 3^k) % 1001: k == n * 300) > 0",
+        "max(j in 1..=n * 50 if j > 0, k in [1, j], d in digits(k * 2^70, 2): d) > 0",
+        "max(k in 1..=n * 90: (fib(k * 2^80) + (k % 512)!) % (2^100 + 1)) > 0",
         "steps(x = n * 3000, x > 0, let y = x - 1: if(y % 2 == 0, y, max(y, 0))) > 0",
     ] {
         let statement = format!("for n in 1..=127: {body}");
@@ -221,5 +224,62 @@ fn routines_settle_the_points_of_common_searches() {
         let code = LaneCode::new(&first_routine(&format!("for n in 2..=10^6: {body}")));
         let run = PointRun { outer: Vec::new(), first: 2, length: 1000 };
         assert_eq!(code.run(&[run], 0, &Control::default()).unwrap().set_aside, [0_u32; 0], "{body}");
+    }
+}
+
+#[test]
+fn routines_settle_the_constructs_of_searches_as_exact_arithmetic_does() {
+    let terms = [
+        "omega(m) + big_omega(m) + valuation(m, 6) + previous_prime(m + 2) + prime(m % 999 + 1)",
+        "kronecker(n, n - 7) + iroot(n, 3) + ilog(m, 7) + digit_sum(n, 3) + partitions(n % 99)",
+        "multiplicative_order(2, 2*(m % 9999) + 1) + numerator(n) * denominator(n)",
+        "if(is_power(n % 2^20 - 2^19 + 0, n % 5 + 1) or is_power(n, 2) or is_power((n % 99)^5, 5), 1, 0)",
+        "if((n % 2 == 0) == is_prime(m) and (n > 3) != (n % 3 == 1), 1, 0)",
+        "(-1)^n + (-1)^(m % 1000 * m % 77) + n * (n + 1) / 2",
+        "(3^m - n^13 * fib(m) + (-n)^(m % 9)) % (m + 5)",
+        "(-(fib(m)^2) + (m % 50)! * (-1)^m) % (m^2 + 2^70)",
+        "2^(m % 64) % 2^(n % 70) + (2^3^(n % 20) + if(n > 5, 1, 2)) % 1000 + n^11 % -7",
+        "sum(d in digits(n): d^3) + last(d in digits(n, m % 7 + 2) with r = 0 then (3*r + d) % 1001: r)",
+        "count(d in digits(n, 2), e in digits(d + 9): d < e) + if(all(d in digits(m, 3): d != 2), 1, 0)",
+        "sum(a in [n, 3, -m] if a != 3, b in 1..=6 // (3 - a) % 4: a * b)",
+        "first(k in m % 99.. if k % 2 == 1, j in 0..3: (k + j) % 17 == 0) + last(k in n..n + 9 if k % 4 == 1: k)",
+        "sum(k in 1..=9 if k != n % 9 with (a, b, c) = (n, 1, 2) then (b, a, (a + c * k) % 97): a - 2*b + c)",
+        "first(k in 1.. with (a, b) = (0, 1) then (b, (a + b) % (n % 30 + 2)): a == 0 and b == 1)",
+    ];
+    for first in ["-150", "2^32 - 150", "-2^40"] {
+        for term in terms {
+            let statement = format!(
+                "find n in {first}..={first} + 299: let m = abs(n) + 1: ({term}) % 3 == 0 and {term} != 5"
+            );
+            let task = whole_task(&statement);
+            assert_eq!(checked_block(&task).end, None, "{statement}");
+            let routine =
+                scan::routines(&task, 0..=299).pop().unwrap_or_else(|| panic!("no routine: {statement}"));
+            let run = PointRun {
+                outer: Vec::new(),
+                first: task.checked_scan().unwrap().point_at(0)[0],
+                length: 300,
+            };
+            let set_aside = LaneCode::new(&routine).run(&[run], 0, &Control::default()).unwrap().set_aside;
+            assert_eq!(set_aside, [0_u32; 0], "{statement}");
+        }
+    }
+}
+
+#[test]
+fn a_routine_leaves_undefined_constructs_of_searches_to_exact_arithmetic() {
+    for body in [
+        "2^n % (n - 9) >= 0",
+        "(n - 9)^(5 - n) % 7 >= 0",
+        "fib(9 - n) % 5 + (9 - n)! % 7 >= 0",
+        "is_power(n, 9 - n)",
+        "max(d in digits(77, 9 - n): d) > 0",
+        "first(k in n..=9: k > 0) > 0",
+        "last(k in n..=9: k) > 0",
+        "max(a in 1..=2 if 1 // (n - 9) < 9, b in 1..=a: b) > 0",
+        "last(k in 1..=n with x = 2 then x * x: x) > 0",
+        "previous_prime(20 - n) + omega(22 - n) > 0",
+    ] {
+        checked_block(&whole_task(&format!("find n in 1..=22: {body}")));
     }
 }

@@ -1,7 +1,11 @@
 //! Tests gates and sieves against exact arithmetic, at the edges of segments, wheels and widths.
 
 use arithmetic::control::Control;
-use evaluator::scan;
+use evaluator::{
+    lanes::{LaneCode, LaneResult},
+    routine::PointRun,
+    scan,
+};
 use job::{answers::Version, expressions::ScannedBlock};
 
 use crate::random_statements::whole_task;
@@ -59,5 +63,133 @@ fn a_user_is_told_what_is_sieved() {
         ),
     ] {
         assert_eq!(whole_task(statement).checked_scan().unwrap().sieving().to_string(), expected);
+    }
+}
+
+/// Draws by `SplitMix64`.
+struct Draws(u64);
+
+impl Draws {
+    fn below(&mut self, end: u64) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let word = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let word = (word ^ word >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        (word ^ word >> 31) % end
+    }
+
+    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[usize::try_from(self.below(choices.len() as u64)).unwrap()]
+    }
+}
+
+/// Runs the routine of a statement about one variable on a single run, as a long scan would.
+fn in_one_run(statement: &str, length: u32) -> LaneResult {
+    let task = whole_task(statement);
+    let run = PointRun { outer: Vec::new(), first: task.checked_scan().unwrap().point_at(0)[0], length };
+    let routine = scan::routines(&task, 0..=u128::from(length) - 1).pop().unwrap();
+    LaneCode::new(&routine).run(&[run], 0, &Control::default()).unwrap()
+}
+
+/// Checks a single run against exact arithmetic, and returns how many of its points have entered the lanes.
+fn check_one_run(statement: &str, length: u32) -> u32 {
+    let result = in_one_run(statement, length);
+    let positions = 0..=u128::from(length) - 1;
+    let exact = scan::scan_block_exactly(&whole_task(statement), positions, 0, &Control::default()).unwrap();
+    assert_eq!(result.set_aside, [0_u32; 0], "{statement}");
+    assert_eq!(
+        (result.totals.checksum, result.totals.hits),
+        (exact.checksum.into(), exact.hits),
+        "{statement}"
+    );
+    result.evaluated
+}
+
+const STEPS: [i128; 14] = [1, 1, 1, -1, 2, -2, 3, 4, 6, -7, 30, 131, -210, 65_537];
+
+#[test]
+fn sieved_primes_are_those_of_exact_arithmetic() {
+    // The smallest primes, the squares of the last prime with a pattern and of the first without, and the widths.
+    let edges = [0, 127 * 127, 131 * 131, 8191 * 8191, 8209 * 8209, 1 << 24, 1 << 32, 1 << 44, 1 << 63];
+    let mut draws = Draws(1);
+    let mut gated = 0;
+    for case in 0..150 {
+        let length = draws.pick(&[128, 700, 769, 3000, 6000]);
+        let step = draws.pick(&STEPS);
+        let first: i128 =
+            draws.pick(&edges) - step * i128::from(draws.below(length.into())) + i128::from(draws.below(4));
+        let start = draws.pick(&[0, -500, 1_i128 << 70]);
+        let x = format!("({step} * (n - ({start})) + ({first}))");
+        let body = match case % 5 {
+            0 => format!("is_prime({x})"),
+            1 => format!("is_prime({x}) and is_prime({x} + 2)"),
+            2 => format!("is_prime({x}) and next_prime({x}) - previous_prime({x} + 1) > 9"),
+            3 => format!("n % 3 > 0 and is_prime({x}) or is_prime(1 - {x})"),
+            _ => format!("next_prime({x}) - previous_prime(abs({first}) + 9999 + ({start}) - n) > 9"),
+        };
+        let statement = format!("find n in {start}..={start} + 10^6: {body}");
+        gated += usize::from(check_one_run(&statement, length) < length / 2);
+    }
+    assert!(gated > 50, "only {gated} gates have kept points out of the lanes");
+}
+
+#[test]
+fn sieved_factors_are_those_of_exact_arithmetic() {
+    let functions = [
+        "totient(X)",
+        "sigma(X)",
+        "sigma(X, 2)",
+        "divisor_count(X)",
+        "moebius(X)",
+        "omega(X)",
+        "big_omega(X)",
+    ];
+    let edges = [
+        0,
+        0,
+        5040,
+        509 * 509,
+        1 << 16,
+        3_i128.pow(13),
+        9_699_690,
+        1 << 24,
+        30_030 * 30_030,
+        1 << 30,
+        1 << 32,
+    ];
+    let mut draws = Draws(2);
+    for function in functions.into_iter().cycle().take(105) {
+        let length = draws.pick(&[128, 769, 3000, 5041]);
+        let step = draws.pick(&STEPS[..13]);
+        let span = step.abs() * i128::from(length - 1);
+        let lowest = (draws.pick(&edges) - step.abs() * i128::from(draws.below(length.into()))).max(1);
+        let term =
+            function.replace('X', &format!("{step} * n + {}", if step < 0 { lowest + span } else { lowest }));
+        let filter = draws.pick(&["", "", " if is_prime(n)", " if n % 3 == 1"]);
+        check_one_run(&format!("find n in 0..=10^6{filter}: {term} > 1"), length);
+    }
+}
+
+#[test]
+fn windows_join_without_a_gap() {
+    // These are the numbers of primes, of twin primes and of squarefree numbers, and the sum of Liouville's function.
+    let hits = |body: &str, length| in_one_run(&format!("find n in 1..=10^9: {body}"), length).totals.hits;
+    assert_eq!(hits("is_prime(n)", 10_000_000), 664_579);
+    assert_eq!(hits("is_prime(10^7 + 1 - n) and is_prime(10^7 + 3 - n)", 10_000_000), 58_980);
+    assert_eq!(hits("moebius(n) != 0", 1_000_000), 607_926);
+    assert_eq!(hits("big_omega(10^6 + 1 - n) % 2 == 1", 1_000_000), (1_000_000 + 530) / 2);
+    assert_eq!(hits("totient(n) == n - 1", 1_000_000), 78_498);
+}
+
+#[test]
+fn sieves_follow_the_rows_of_a_scan_across_2_to_the_64() {
+    for statement in [
+        "find n in 2^64 - 30000..=2^64 + 300: is_prime(n) and is_prime(n + 2)",
+        "find n in 0..=30000: is_prime(2^64 + 300 - n)",
+        "find n in 2^63 - 9000..=2^63 + 300 if is_prime(n): next_prime(n) - n > 200",
+        "find a in -3..=9, n in 0..=2500: is_prime(a * n + 2^(a + 20) - 1) and omega(n + a^2 + 1) > 3",
+        "for a in 1..=9, n in a..=3000 if is_prime(6*n - a): sigma(n + a) < 5 * n + 99 and sqrt(n) > 1/2",
+        "for n in 1..=30000: not is_prime(n) or n % 9973 > 0",
+    ] {
+        checked_block(statement, 40_000, Version::Seventh);
     }
 }

@@ -189,6 +189,9 @@ fn by_gmp(tested: &TestedOperation, case: &OperandCase) -> Option<Integer> {
         }
         Operation::Call(Function::NextPrime) => a.next_prime().to_u64()?.into(),
         // GMP does not factor.
+        Operation::IsPower => words::is_power(a.to_i128()?, b.to_i128()?)?.into(),
+        Operation::FibonacciModulo => words::fibonacci_modulo(a.to_i128()?, b.to_i128()?)?.into(),
+        Operation::FactorialModulo => words::factorial_modulo(a.to_u16()?.into(), b.to_i128()?)?.into(),
         Operation::Call(function) => words::call(function, &[a.to_i128()?, b.to_i128()?])?.into(),
         Operation::Not => unreachable!("the operand is no boolean"),
     })

@@ -45,6 +45,8 @@ impl Scan {
     pub fn gate(&self) -> Option<Gate<'_>> {
         let argument = match (&self.header.filter, self.goal) {
             (Some(filter), _) => first_test(filter, false),
+            // A point that fails the body still steps the recurrence.
+            (None, _) if self.header.recurrence.is_some() => None,
             (None, Goal::Holds) => first_test(&self.body, true),
             (None, _) => first_test(&self.body, false),
         }?;

@@ -12,7 +12,17 @@ impl Function {
     /// Returns whether a sieve gives its values for a linear argument.
     #[must_use]
     pub fn is_sieved(self) -> bool {
-        matches!(self, Self::NextPrime | Self::Totient | Self::Sigma | Self::DivisorCount | Self::Moebius)
+        matches!(
+            self,
+            Self::NextPrime
+                | Self::PreviousPrime
+                | Self::Totient
+                | Self::Sigma
+                | Self::DivisorCount
+                | Self::Moebius
+                | Self::Omega
+                | Self::BigOmega
+        )
     }
 }
 

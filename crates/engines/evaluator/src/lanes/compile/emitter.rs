@@ -5,7 +5,7 @@
 use std::{cell::RefCell, collections::HashMap, rc::Rc};
 
 use crate::lanes::code::{
-    Column, GROUP_LANES, LaneCall, LaneFrame, LaneKernel, LaneStep, Mask, MaskTest, MemoryLayout,
+    Column, GROUP_LANES, LaneCall, LaneFrame, LaneKernel, LaneStep, Mask, MaskTest, MemoryLayout, SievedStep,
     WordInterval,
 };
 
@@ -268,6 +268,15 @@ impl<'a> StepEmitter<'a> {
             self.frame.steps[branch.first_step - 1].kernel = LaneKernel::SkipIfEmpty(count);
         }
         self.straight_from = self.frame.steps.len();
+    }
+
+    /// Lets the scalar step that was emitted last read a sieve, for the sieved call with this index.
+    pub(super) fn sieve_last_call(&mut self, call: usize) {
+        let Some(LaneCall::Scalar(scalar)) = self.frame.calls.pop() else {
+            unreachable!("a sieved function has no vector form")
+        };
+        let unsieved = self.lasting_mask();
+        self.frame.calls.push(LaneCall::Sieved(SievedStep { call, unsieved, scalar }));
     }
 
     pub(super) fn call(&mut self, call: LaneCall) -> &mut LaneStep {

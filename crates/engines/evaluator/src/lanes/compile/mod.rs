@@ -16,10 +16,11 @@ use self::{
     operations::{LaneNumber, LaneValue, ResultShape, limb_count},
 };
 use super::code::{
-    BlockCode, Column, LaneCall, LaneKernel, LaneLoop, LaneStep, LoopColumn, MASK_WORD_LANES, Mask, MaskTest,
+    BlockCode, Column, LaneCall, LaneGate, LaneKernel, LaneLoop, LaneStep, LoopColumn, MASK_WORD_LANES, Mask,
+    MaskTest,
 };
 use crate::routine::{
-    ChecksumKind, Instruction, Operand, Operation, Register, RegisterWidth, Routine, STATE_START,
+    ChecksumKind, Instruction, Operand, Operation, Register, RegisterWidth, Routine, STATE_START, SievedCall,
 };
 
 /// The lanes of a frame that does the bulk of the work. Its busiest columns fit the first-level cache.
@@ -70,8 +71,10 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
         term: Vec::new(),
         covered: Vec::new(),
     };
+    let sieved_calls = routine.sieved_calls();
     let mut compiler = FrameCompiler {
         routine,
+        sieved_calls: &sieved_calls,
         mentions,
         emitter,
         values,
@@ -96,6 +99,9 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
         term: columns(&results.term),
         covered: results.covered,
         settled,
+        gate: (routine.gate_argument().zip(routine.gate))
+            .map(|(argument, gate)| LaneGate { argument, coverage: gate.coverage }),
+        sieved_calls,
     }
 }
 
@@ -115,6 +121,7 @@ struct BlockResults {
 /// Compiles the routine itself, or one of its loops.
 struct FrameCompiler<'a> {
     routine: &'a Routine,
+    sieved_calls: &'a [SievedCall],
     mentions: &'a RegisterMentions,
     emitter: StepEmitter<'a>,
     /// The registers that are mentioned later. One that is assigned has all limbs of its width, and shares none.
@@ -193,6 +200,12 @@ impl FrameCompiler<'_> {
         let operands = operands.iter().map(|operand| self.value(operand)).collect();
         self.release(&here);
         let mut value = self.emitter.operate(operation, operands, result);
+        // A sieve gives signed words, and does not check them.
+        if (!result.may_overflow || result.bounds.width() > RegisterWidth::U32)
+            && let Some(call) = self.sieved_calls.iter().position(|call| call.target == target)
+        {
+            self.emitter.sieve_last_call(call);
+        }
         // The result must share no limb with an operand that may be assigned later.
         if let LaneValue::Number(number) = &mut value
             && self
@@ -264,6 +277,7 @@ impl FrameCompiler<'_> {
         let units = emitter.column();
         let mut inner = FrameCompiler {
             routine: self.routine,
+            sieved_calls: &[],
             mentions: self.mentions,
             emitter,
             values: HashMap::new(),

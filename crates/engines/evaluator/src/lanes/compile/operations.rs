@@ -144,6 +144,13 @@ impl StepEmitter<'_> {
             }
             Operation::IsSquare => self.scalar(ScalarOperation::IsSquare, &operands, result.bounds),
             Operation::IsPrime => self.scalar(ScalarOperation::IsPrime, &operands, result.bounds),
+            Operation::IsPower => self.scalar(ScalarOperation::IsPower, &operands, result.bounds),
+            Operation::FibonacciModulo => {
+                self.scalar(ScalarOperation::FibonacciModulo, &operands, result.bounds)
+            }
+            Operation::FactorialModulo => {
+                self.scalar(ScalarOperation::FactorialModulo, &operands, result.bounds)
+            }
             Operation::Narrow => self.narrow(&operands[0], result),
             Operation::Negate => {
                 operands.insert(0, self.constant_number(&Integer::ZERO));

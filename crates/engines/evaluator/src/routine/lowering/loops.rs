@@ -3,18 +3,20 @@
 //! A register that a loop changes is assigned once before the loop, and then at the end of a turn. So everything that
 //! is computed from it within a turn stays valid for that turn.
 
-use expression::{BinaryOperator, Comparison, Expression, Header, IterationResult, RangeVariable, Reducer};
+use expression::{
+    BinaryOperator, Comparison, Expression, Header, IterationResult, RangeVariable, Reducer, Values,
+};
 use job::expressions::{Coverage, HeaderCoverage};
 use rug::Integer;
 
-use super::Lowering;
+use super::{Lowering, values::CountedValues};
 use crate::{
     routine::{
         bounds::{IntegerBounds, RegisterWidth},
         builder::Bounded,
         code::{Instruction, Operation, Register},
     },
-    words::TURN_UNITS,
+    words::{STEP_UNITS, TURN_UNITS},
 };
 
 /// A reducer that is being lowered.
@@ -22,16 +24,20 @@ struct LoweredReducer<'e> {
     reducer: Reducer,
     header: &'e Header,
     body: &'e Expression,
-    /// The sum, product, count, minimum or maximum so far. For `exists` and `all`, whether the answer is still open.
+    /// The sum, product, count or chosen value so far. For `exists` and `all`, whether the answer is still open.
     state: Register,
     /// The value of `state` before the first turn.
     initial: Bounded,
     is_guessed: bool,
-    /// For `min` and `max`, whether there has been a term.
+    /// For `min`, `max`, `first` and `last`, whether a value has been chosen.
     has_term: Register,
     /// The event that the body is evaluated.
     evaluated: Coverage,
     turns: Option<Register>,
+    /// The slot of the header's first variable.
+    first_slot: usize,
+    /// The variables of the recurrence.
+    carried: Vec<Register>,
 }
 
 impl Lowering<'_> {
@@ -82,7 +88,6 @@ impl Lowering<'_> {
     }
 
     pub(super) fn reduce(&mut self, reducer: Reducer, header: &Header, body: &Expression) -> Option<Bounded> {
-        header.is_plain().then_some(())?;
         let was_in_loop = std::mem::replace(&mut self.is_in_loop, true);
         let turns = if was_in_loop { None } else { Some(self.new_counter()?) };
         let initial = Bounded::constant(matches!(reducer, Reducer::Product | Reducer::Exists | Reducer::All));
@@ -90,6 +95,8 @@ impl Lowering<'_> {
         let has_term = self.builder.new_register(IntegerBounds::boolean());
         let HeaderCoverage { reached, evaluated } = HeaderCoverage::of(header, self.headers);
         self.set_flag(reached)?;
+        let carried =
+            header.recurrence.as_ref().map_or(Some(Vec::new()), |with| self.start_recurrence(with))?;
         let mut lowered = LoweredReducer {
             reducer,
             header,
@@ -100,14 +107,16 @@ impl Lowering<'_> {
             has_term,
             evaluated,
             turns,
+            first_slot: self.slots.len(),
+            carried,
         };
 
         self.builder.open();
         self.range_loop(&mut lowered, &header.variables, &Integer::from(1))?;
         let loops = self.builder.close();
         self.builder.assign(state, &lowered.initial)?;
-        let is_extreme = matches!(reducer, Reducer::Min | Reducer::Max);
-        if is_extreme {
+        let needs_term = matches!(reducer, Reducer::Min | Reducer::Max | Reducer::First | Reducer::Last);
+        if needs_term {
             self.builder.assign(has_term, &Bounded::constant(false))?;
         }
         for instruction in loops {
@@ -117,7 +126,7 @@ impl Lowering<'_> {
 
         let result =
             Bounded::register(state, self.builder.registers[state.0 as usize].clone(), lowered.is_guessed);
-        if is_extreme {
+        if needs_term {
             // Without a term this divides by zero, and so defers the point.
             let divisor = Bounded::register(has_term, IntegerBounds::boolean(), false);
             let division = Operation::Binary(BinaryOperator::FloorDivide);
@@ -139,52 +148,84 @@ impl Lowering<'_> {
         variables: &[RangeVariable],
         outer_points: &Integer,
     ) -> Option<()> {
+        let header = lowered.header;
         let Some((variable, inner)) = variables.split_first() else {
             self.count_turn(lowered.turns)?;
-            return self.filtered(lowered.header.filter.as_ref(), &mut |lowering| {
-                if lowered.header.filter.is_some() {
+            if header.variables.iter().any(|variable| variable.guard.is_some()) {
+                // Exact arithmetic joins the guards with the filter.
+                self.count_units(2 * STEP_UNITS);
+            }
+            return self.filtered(header.filter.as_ref(), &mut |lowering| {
+                if header.filter.is_some() {
                     lowering.set_flag(lowered.evaluated)?;
                 }
-                lowering.add_term(lowered, outer_points)
+                let Some(recurrence) = &header.recurrence else {
+                    return lowering.add_term(lowered, outer_points);
+                };
+                let carried = lowered.carried.clone();
+                lowering.step_recurrence(recurrence, &carried, &mut |lowering| {
+                    lowering.add_term(lowered, outer_points)
+                })
             });
         };
-        let (first, end, includes_end) = variable.values.range()?;
-        let first = self.expression(first)?;
-        let end = self.expression(end)?;
+        if variable.guard.is_some() {
+            self.count_step(1)?;
+        }
+        self.filtered(variable.guard.as_ref(), &mut |lowering| {
+            lowering.variable_loop(lowered, &variable.values, inner, outer_points)
+        })
+    }
+
+    /// Appends the loop over `values`, and within it those over the `inner` variables.
+    fn variable_loop(
+        &mut self,
+        lowered: &mut LoweredReducer<'_>,
+        values: &Values,
+        inner: &[RangeVariable],
+        outer_points: &Integer,
+    ) -> Option<()> {
+        let counted = self.counted_values(values, &self.turns_max())?;
+        let CountedValues { first, end, includes_end, .. } = &counted;
         self.count_step(first.bounds.bits().max(end.bounds.bits()))?;
         let is_guessed = first.is_guessed || end.is_guessed;
-        let last_max = Integer::from(&end.bounds.max - u32::from(!includes_end));
+        let last_max = Integer::from(&end.bounds.max - u32::from(!*includes_end));
         let values = IntegerBounds::new(&first.bounds.min, last_max.max(first.bounds.min.clone()));
         let length = Integer::from(&values.max - &values.min) + 1_u32;
         let points = (length * outer_points).min(self.turns_max());
-        let comparison = if includes_end { Comparison::LessOrEqual } else { Comparison::Less };
+        let comparison = if *includes_end { Comparison::LessOrEqual } else { Comparison::Less };
         // Without a filter, the flag is set before the loop, and costs its turns nothing.
         if inner.is_empty() && lowered.header.filter.is_none() && !lowered.evaluated.is_empty() {
-            let has_value = self.builder.compare(comparison, &first, &end)?;
+            let has_value = self.builder.compare(comparison, first, end)?;
             self.only_if(&has_value, &mut |lowering| lowering.set_flag(lowered.evaluated))?;
         }
 
         // The register also holds the value that ends the loop.
         let held = first.bounds.hull(&values.sum(&IntegerBounds::boolean()));
         let register = self.builder.new_register(held.clone());
-        self.builder.assign(register, &first)?;
+        self.builder.assign(register, first)?;
         self.builder.open();
         let mut goes_on =
-            self.builder.compare(comparison, &Bounded::register(register, held, is_guessed), &end)?;
-        if matches!(lowered.reducer, Reducer::Exists | Reducer::All) {
-            let is_open = Bounded::register(lowered.state, IntegerBounds::boolean(), false);
+            self.builder.compare(comparison, &Bounded::register(register, held, is_guessed), end)?;
+        if lowered.reducer.stops_early() {
+            let is_open = if lowered.reducer == Reducer::First {
+                self.builder.not(&Bounded::register(lowered.has_term, IntegerBounds::boolean(), false))?
+            } else {
+                Bounded::register(lowered.state, IntegerBounds::boolean(), false)
+            };
             goes_on = self.builder.binary(BinaryOperator::Multiply, &goes_on, &is_open)?;
         }
         let condition = self.builder.condition(&goes_on)?;
         let test = self.builder.close();
 
         let outer_units = std::mem::replace(&mut self.units, TURN_UNITS);
-        let value = Bounded::register(register, values, is_guessed);
+        let counter = Bounded::register(register, values, is_guessed);
         self.builder.open();
-        self.slots.push(Some(value.clone()));
+        let value = self.value_at(&counted, &counter)?;
+        self.slots.push(Some(value));
         self.range_loop(lowered, inner, &points)?;
         self.slots.pop();
-        let next = self.builder.binary(BinaryOperator::Add, &value, &Bounded::constant(1))?;
+        self.advance_values(&counted)?;
+        let next = self.builder.binary(BinaryOperator::Add, &counter, &Bounded::constant(1))?;
         self.builder.assign(register, &next)?;
         let body = self.builder.close();
         self.builder.set_bounds(register, first.bounds.hull(&next.bounds));
@@ -228,10 +269,24 @@ impl Lowering<'_> {
                 self.builder.assign(state, &is_open)?;
                 is_open
             }
-            Reducer::First | Reducer::Last | Reducer::CountDistinct => return None,
+            Reducer::First => {
+                let variable = self.slots.get(lowered.first_slot)?.clone()?;
+                self.only_if(&term, &mut |lowering| lowering.choose(lowered, &variable))?;
+                variable
+            }
+            Reducer::Last => self.choose(lowered, &term).map(|()| term.clone())?,
+            Reducer::CountDistinct => return None,
         };
         lowered.is_guessed = new.is_guessed;
         self.count_step(new.bounds.bits().max(term.bounds.bits()))
+    }
+
+    /// Makes `value` the result, unless a later turn chooses another.
+    fn choose(&mut self, lowered: &mut LoweredReducer<'_>, value: &Bounded) -> Option<()> {
+        lowered.initial = Bounded::constant(&value.bounds.min);
+        self.builder.set_bounds(lowered.state, value.bounds.clone());
+        self.builder.assign(lowered.state, value)?;
+        self.builder.assign(lowered.has_term, &Bounded::constant(true))
     }
 
     pub(super) fn iterate(

@@ -1,0 +1,325 @@
+//! Answers the [sieved calls](crate::routine::SievedCall) of a block from windows of a [sieve](crate::sieve).
+//!
+//! A window is made when a call is reached and enough lanes ask for it. It goes on along the run, so it also serves the
+//! next blocks. All tests of primality read each other's windows. The lanes that no window answers run one by one.
+#![expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "an index lies within a window, and an offset within a run"
+)]
+
+mod gate;
+mod windows;
+
+use std::{cell::Cell, ops::Range};
+
+use expression::Function;
+
+pub(super) use self::gate::{GateCandidates, GateStretch};
+use self::windows::{ArgumentSpan, Demand, FactorValues, FactorWindow, PRIME_ARGUMENTS, prime_window};
+use super::{
+    code::{Mask, SievedStep},
+    scalar::ScalarLanes,
+};
+use crate::{
+    routine::{Operation, PointRun, Progression, SievedCall},
+    sieve::{BasePrimes, FactorCount, Multiplicative, PrimeWindow, Terms},
+    words,
+};
+
+/// No window pays for a shorter run.
+pub(super) const SIEVED_POINTS_MIN: u32 = 128;
+/// `next_prime` of such an argument is a signed word.
+const NEIGHBOURED_MAX: u64 = (1 << 63) - (1 << 12);
+/// The search for a neighbour takes about as long as this many tests of consecutive numbers.
+const NEIGHBOUR_TESTS: u64 = 16;
+
+/// Consecutive lanes that hold points of one run.
+#[derive(Debug, Clone)]
+pub(super) struct RunLanes<'a> {
+    pub(super) run: &'a PointRun,
+    /// The index of the run's first point among all points.
+    pub(super) first_point: u32,
+    pub(super) lanes: Range<usize>,
+    /// From the offset in the run of the first lane's point, to beyond that of the last lane's.
+    pub(super) offsets: Range<u32>,
+}
+
+/// The windows for some runs, and where the points of those stand in the current block.
+pub(super) struct BlockSieves<'a> {
+    base: &'a BasePrimes,
+    calls: &'a [SievedCall],
+    /// The window that each call has made last. The first belongs to the gate, and the others follow.
+    prime_windows: Vec<Option<PrimeWindow>>,
+    factor_windows: Vec<Option<FactorWindow>>,
+    /// Lanes of short runs are not listed.
+    pub(super) parts: Vec<RunLanes<'a>>,
+    /// Behind a gate, the index of each lane's point. Otherwise empty.
+    pub(super) points: Vec<u32>,
+}
+
+/// What a call asks of a sieve.
+#[derive(Clone, Copy)]
+enum SieveQuestion {
+    IsPrime,
+    Neighbour { is_next: bool },
+    Factors(Multiplicative),
+}
+
+impl SieveQuestion {
+    fn of(call: &SievedCall) -> Option<Self> {
+        let Operation::Call(function) = call.operation else { return Some(Self::IsPrime) };
+        Some(Self::Factors(match function {
+            Function::NextPrime => return Some(Self::Neighbour { is_next: true }),
+            Function::PreviousPrime => return Some(Self::Neighbour { is_next: false }),
+            Function::Totient => Multiplicative::Totient,
+            Function::DivisorCount => Multiplicative::Sigma(0),
+            Function::Sigma => Multiplicative::Sigma(u32::try_from(call.parameter?).ok()?),
+            Function::Moebius => Multiplicative::Count(FactorCount::Moebius),
+            Function::Omega => Multiplicative::Count(FactorCount::Omega),
+            Function::BigOmega => Multiplicative::Count(FactorCount::BigOmega),
+            _ => return None,
+        }))
+    }
+}
+
+/// One call, for the lanes of one run.
+struct PartCall<'p> {
+    index: usize,
+    part: &'p RunLanes<'p>,
+    argument: Progression,
+    demand: Demand,
+    selected: ScalarLanes<'p>,
+    /// The result's lowest limb in the lanes of the part.
+    results: &'p [Cell<i64>],
+    unsieved: Mask,
+}
+
+/// The index in a window for the point at an offset is `origin + offset * factor`, modulo the size of a word.
+#[derive(Clone, Copy)]
+struct IndexMap {
+    origin: usize,
+    factor: usize,
+}
+
+impl IndexMap {
+    #[inline]
+    fn at(self, offset: u32) -> usize {
+        self.origin.wrapping_add((offset as usize).wrapping_mul(self.factor))
+    }
+}
+
+impl<'a> BlockSieves<'a> {
+    pub(super) fn new(base: &'a BasePrimes, calls: &'a [SievedCall]) -> Self {
+        Self {
+            base,
+            calls,
+            prime_windows: (0..=calls.len()).map(|_| None).collect(),
+            factor_windows: calls.iter().map(|_| None).collect(),
+            parts: Vec::new(),
+            points: Vec::new(),
+        }
+    }
+
+    /// Notes lanes that follow those of the earlier parts.
+    pub(super) fn add_part(&mut self, part: RunLanes<'a>) {
+        match self.parts.last_mut() {
+            Some(last) if last.first_point == part.first_point && last.lanes.end == part.lanes.start => {
+                last.lanes.end = part.lanes.end;
+                last.offsets.end = part.offsets.end;
+            }
+            _ => self.parts.push(part),
+        }
+    }
+
+    /// Returns what the gate does with the first points at `offsets`, and their number.
+    pub(super) fn next_stretch(&self, argument: Progression, offsets: Range<u32>) -> (GateStretch, u32) {
+        gate::next_stretch(self.base, argument, offsets)
+    }
+
+    pub(super) fn set_gate_window(&mut self, window: PrimeWindow) {
+        self.prime_windows[0] = Some(window);
+    }
+
+    /// See [`GateCandidates::list_next`].
+    pub(super) fn list_candidates(&self, candidates: &mut GateCandidates, offsets: &mut Vec<u32>) -> bool {
+        self.prime_windows[0].as_ref().is_some_and(|window| candidates.list_next(window, offsets))
+    }
+
+    /// Writes the results that windows give. Returns the selected lanes that still need theirs.
+    pub(super) fn answer(&mut self, step: &SievedStep, selected: ScalarLanes<'_>) -> Mask {
+        let ScalarLanes { memory, mask, deferred, lanes } = selected;
+        let call = &self.calls[step.call];
+        let Some(question) = SieveQuestion::of(call).filter(|_| !self.parts.is_empty()) else { return mask };
+        memory.subtract(step.unsieved, mask, deferred, lanes);
+        let parts = std::mem::take(&mut self.parts);
+        for part in &parts {
+            let asked = memory.count_within(step.unsieved, part.lanes.clone());
+            let Some(argument) = call.argument.on_run(part.run).filter(|_| asked > 0) else { continue };
+            let results = &memory.words(step.scalar.target[0], lanes)[part.lanes.clone()];
+            let demand = Demand { asked: asked as u64, points: part.offsets.len() as u64 };
+            let call = PartCall {
+                index: step.call,
+                part,
+                argument,
+                demand,
+                selected,
+                results,
+                unsieved: step.unsieved,
+            };
+            let is_answered = match question {
+                SieveQuestion::IsPrime => self.test_primes(&call),
+                SieveQuestion::Neighbour { is_next } => self.find_neighbours(&call, is_next),
+                SieveQuestion::Factors(function) => self.read_factors(&call, function),
+            };
+            if let (Some(()), Some(high)) = (is_answered, step.scalar.target.get(1)) {
+                let highs = &memory.words(*high, lanes)[part.lanes.clone()];
+                highs.iter().zip(results).for_each(|(high, low)| high.set(low.get() >> 63));
+            }
+        }
+        self.parts = parts;
+        step.unsieved
+    }
+
+    fn test_primes(&mut self, call: &PartCall<'_>) -> Option<()> {
+        // With an odd half of the window's step, the odd indices stand for the even numbers between its terms.
+        let shift = |window: &PrimeWindow| (window.terms.step / 2 % 2) as usize;
+        let map = |window: &PrimeWindow| call.index_map(window.terms, window.terms.step >> shift(window));
+        if !self.prime_windows.iter().flatten().any(|window| map(window).is_some()) {
+            let span = call.rest(&PRIME_ARGUMENTS)?;
+            let step = span.odd_step();
+            self.prime_windows[call.index + 1] =
+                Some(prime_window(self.base, span.for_primes(step), step, call.demand, 1)?);
+        }
+        let (window, map) =
+            self.prime_windows.iter().flatten().find_map(|window| Some((window, map(window)?)))?;
+        let shift = shift(window);
+        call.write(&self.points, |offset| {
+            let index = map.at(offset);
+            i64::from(window.has(index >> shift) & (index & shift == 0))
+        });
+        if window.is_complete {
+            call.selected.memory.remove_range(call.unsieved, call.part.lanes.clone());
+        } else {
+            for (lane, result) in call.part.lanes.clone().zip(call.results) {
+                call.selected.memory.remove_if(call.unsieved, lane, result.get() == 0);
+            }
+        }
+        Some(())
+    }
+
+    fn find_neighbours(&mut self, call: &PartCall<'_>, is_next: bool) -> Option<()> {
+        let map = |window: &PrimeWindow| {
+            let is_suitable = window.terms.step == 2 && window.terms.last() <= NEIGHBOURED_MAX;
+            call.index_map(window.terms, 1).filter(|_| is_suitable)
+        };
+        if !self.prime_windows.iter().flatten().any(|window| map(window).is_some()) {
+            let span = call.rest(&(3..=NEIGHBOURED_MAX / 2))?.for_primes(2);
+            self.prime_windows[call.index + 1] =
+                Some(prime_window(self.base, span, 2, call.demand, NEIGHBOUR_TESTS)?);
+        }
+        let (window, map) =
+            self.prime_windows.iter().flatten().find_map(|window| Some((window, map(window)?)))?;
+        let is_prime = |value: &u64| window.is_complete || words::is_prime_u64(*value);
+        let term = |index| window.terms.at(index);
+        for (position, result) in call.results.iter().enumerate() {
+            let lane = call.part.lanes.start + position;
+            if !call.selected.memory.contains(call.unsieved, lane) {
+                continue;
+            }
+            let distance = map.at(call.offset(&self.points, position));
+            let found = if is_next {
+                window.ascending(distance / 2 + 1..window.terms.length).map(term).find(is_prime)
+            } else {
+                window.descending(0..distance.div_ceil(2)).map(term).find(is_prime)
+            };
+            result.set(found.unwrap_or(0).cast_signed());
+            call.selected.memory.remove_if(call.unsieved, lane, found.is_some());
+        }
+        Some(())
+    }
+
+    fn read_factors(&mut self, call: &PartCall<'_>, function: Multiplicative) -> Option<()> {
+        let map = |window: &FactorWindow| call.index_map(window.terms, window.terms.step);
+        let slot = &mut self.factor_windows[call.index];
+        if slot.as_ref().and_then(map).is_none() {
+            let span =
+                FactorWindow::span(function, call.argument, call.part.offsets.start..call.part.run.length)?;
+            *slot = Some(FactorWindow::new(self.base, function, span, call.demand)?);
+        }
+        let window = slot.as_ref()?;
+        let map = map(window)?;
+        match &window.values {
+            FactorValues::Counts(values) => call.copy(&self.points, values, map),
+            FactorValues::Words(values) => call.copy(&self.points, values, map),
+        }
+        call.selected.memory.remove_range(call.unsieved, call.part.lanes.clone());
+        Some(())
+    }
+}
+
+impl PartCall<'_> {
+    /// Returns the arguments from the part's first point on, if at least its own lie within `domain`.
+    fn rest(&self, domain: &std::ops::RangeInclusive<u64>) -> Option<ArgumentSpan> {
+        let span = ArgumentSpan::of(self.argument, self.part.offsets.start..self.part.run.length, domain)?;
+        (span.points() >= self.demand.points).then_some(span)
+    }
+
+    /// Maps each offset to the distance of its argument from the first term, in multiples of `unit`. Returns `None`
+    /// unless all arguments of the part lie between the terms, at such distances.
+    fn index_map(&self, terms: Terms, unit: u64) -> Option<IndexMap> {
+        let distance = |offset| {
+            let argument =
+                u64::try_from(self.argument.at(offset)?).ok().filter(|argument| *argument <= terms.last())?;
+            argument.checked_sub(terms.first)
+        };
+        let Range { start, end } = self.part.offsets;
+        let first = distance(start).filter(|first| first.is_multiple_of(unit))? / unit;
+        distance(end - 1)?;
+        let step =
+            u64::try_from(self.argument.step.unsigned_abs()).ok().filter(|step| step.is_multiple_of(unit))?;
+        let factor = (step / unit) as usize;
+        let factor = if self.argument.step < 0 { factor.wrapping_neg() } else { factor };
+        Some(IndexMap {
+            origin: (first as usize).wrapping_sub((start as usize).wrapping_mul(factor)),
+            factor,
+        })
+    }
+
+    fn is_consecutive(&self) -> bool {
+        self.part.offsets.len() == self.results.len()
+    }
+
+    /// Returns the offset of the point in the part's lane at `position`.
+    #[inline]
+    fn offset(&self, points: &[u32], position: usize) -> u32 {
+        match points.get(self.part.lanes.start + position) {
+            Some(point) => point - self.part.first_point,
+            None => self.part.offsets.start + position as u32,
+        }
+    }
+
+    /// Writes the result for its offset to each lane, selected or not.
+    #[inline]
+    fn write(&self, points: &[u32], result_at: impl Fn(u32) -> i64) {
+        if self.is_consecutive() {
+            self.results
+                .iter()
+                .zip(self.part.offsets.clone())
+                .for_each(|(result, offset)| result.set(result_at(offset)));
+        } else {
+            for (result, point) in self.results.iter().zip(&points[self.part.lanes.clone()]) {
+                result.set(result_at(point - self.part.first_point));
+            }
+        }
+    }
+
+    fn copy<T: Copy + Into<i64>>(&self, points: &[u32], values: &[T], map: IndexMap) {
+        if self.is_consecutive() && map.factor == 1 {
+            let values = &values[map.at(self.part.offsets.start)..][..self.results.len()];
+            self.results.iter().zip(values).for_each(|(result, value)| result.set((*value).into()));
+        } else {
+            self.write(points, |offset| values[map.at(offset)].into());
+        }
+    }
+}

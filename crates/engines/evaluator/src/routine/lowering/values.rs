@@ -1,0 +1,131 @@
+//! Translates the values of a reducer's variable. Its loop always counts through a range, from which they follow.
+
+use expression::{BinaryOperator, Comparison, Expression, Function, Values};
+
+use super::Lowering;
+use crate::{
+    routine::{
+        bounds::{IntegerBounds, RegisterWidth},
+        builder::Bounded,
+        code::{Operation, Register},
+    },
+    words::{LISTED_VALUE_UNITS, WIDE_STEP_UNITS},
+};
+
+/// Each turn compares its index with that of every item, so exact arithmetic is quicker for a longer list.
+const LIST_ITEMS_MAX: usize = 64;
+
+/// The range that a loop counts through.
+pub(super) struct CountedValues {
+    pub(super) first: Bounded,
+    pub(super) end: Bounded,
+    pub(super) includes_end: bool,
+    kind: ValuesKind,
+}
+
+enum ValuesKind {
+    Counter,
+    /// The counter is an index.
+    List(Vec<Bounded>),
+    Digits {
+        magnitude: Bounded,
+        base: Bounded,
+        /// The power of the base for the current digit.
+        weight: Register,
+    },
+}
+
+impl Lowering<'_> {
+    pub(super) fn counted_values(
+        &mut self,
+        values: &Values,
+        turns_max: &rug::Integer,
+    ) -> Option<CountedValues> {
+        let kind = ValuesKind::Counter;
+        match values {
+            Values::Range { first, end, includes_end } => {
+                let first = self.expression(first)?;
+                Some(CountedValues { first, end: self.expression(end)?, includes_end: *includes_end, kind })
+            }
+            Values::Open { first } => {
+                let first = self.expression(first)?;
+                // The budget ends before this.
+                let end = Bounded::constant(&first.bounds.max + turns_max);
+                Some(CountedValues { first, end, includes_end: true, kind })
+            }
+            Values::List(items) if items.len() <= LIST_ITEMS_MAX => {
+                let items = items.iter().map(|item| self.expression(item)).collect::<Option<Vec<_>>>()?;
+                self.count_units(items.len() as u64 * (LISTED_VALUE_UNITS + WIDE_STEP_UNITS));
+                let end = Bounded::constant(items.len());
+                Some(CountedValues {
+                    first: Bounded::constant(0),
+                    end,
+                    includes_end: false,
+                    kind: ValuesKind::List(items),
+                })
+            }
+            Values::Digits { number, base } => self.digits(number, base),
+            Values::List(_) | Values::Divisors(_) | Values::PrimeFactors(_) => None,
+        }
+    }
+
+    fn digits(&mut self, number: &Expression, base: &Expression) -> Option<CountedValues> {
+        let number = self.word_term(number.steps())?;
+        let base = self.word_term(base.steps())?;
+        let magnitude =
+            if number.bounds.min < 0 { self.builder.call(Function::Abs, &[number])? } else { number };
+        self.count_units(u64::from(magnitude.bounds.bits() + 1) * LISTED_VALUE_UNITS);
+        // The number 0 has one digit.
+        let positive = self.builder.call(Function::Max, &[magnitude.clone(), Bounded::constant(1)])?;
+        let weights = IntegerBounds::new(0, &positive.bounds.max);
+        let logarithm = self.builder.call(Function::Ilog, &[positive, base.clone()])?;
+        let power = Operation::Binary(BinaryOperator::Power);
+        let highest =
+            self.builder.compute(power, &[&base, &logarithm], &weights, false, RegisterWidth::I128)?;
+        let weight = self.builder.new_register(weights.hull(&highest.bounds));
+        self.builder.assign(weight, &highest)?;
+        let kind = ValuesKind::Digits { magnitude, base, weight };
+        Some(CountedValues { first: Bounded::constant(0), end: logarithm, includes_end: true, kind })
+    }
+
+    /// Returns the value of the variable in the turn with this counter.
+    pub(super) fn value_at(&mut self, values: &CountedValues, counter: &Bounded) -> Option<Bounded> {
+        match &values.kind {
+            ValuesKind::Counter => Some(counter.clone()),
+            ValuesKind::List(items) => {
+                let (first, others) = items.split_first()?;
+                let bounds =
+                    others.iter().fold(first.bounds.clone(), |bounds, item| bounds.hull(&item.bounds));
+                let value = self.builder.new_register(bounds.clone());
+                self.builder.assign(value, first)?;
+                for (index, item) in (1..).zip(others) {
+                    let is_current =
+                        self.builder.compare(Comparison::Equal, counter, &Bounded::constant(index))?;
+                    self.only_if(&is_current, &mut |lowering| lowering.builder.assign(value, item))?;
+                }
+                Some(Bounded::register(value, bounds, items.iter().any(|item| item.is_guessed)))
+            }
+            ValuesKind::Digits { magnitude, base, weight } => {
+                let weight = self.weight(*weight);
+                let leading = self.builder.binary(BinaryOperator::FloorDivide, magnitude, &weight)?;
+                self.builder.binary(BinaryOperator::Modulo, &leading, base)
+            }
+        }
+    }
+
+    /// Prepares the values for the next turn.
+    pub(super) fn advance_values(&mut self, values: &CountedValues) -> Option<()> {
+        let ValuesKind::Digits { base, weight, .. } = &values.kind else { return Some(()) };
+        let current = self.weight(*weight);
+        let bounds = IntegerBounds::new(0, &current.bounds.max);
+        let division = Operation::Binary(BinaryOperator::FloorDivide);
+        let next = self.builder.compute(division, &[&current, base], &bounds, false, RegisterWidth::I128)?;
+        self.builder.assign(*weight, &next)
+    }
+
+    /// It is 0 only after the last turn.
+    fn weight(&self, register: Register) -> Bounded {
+        let bounds = IntegerBounds::new(1, &self.builder.registers[register.0 as usize].max);
+        Bounded::register(register, bounds, false)
+    }
+}

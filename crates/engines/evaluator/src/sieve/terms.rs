@@ -1,0 +1,68 @@
+//! Describes the terms of a window, and finds the multiples of a prime among them.
+#![expect(clippy::cast_possible_truncation, reason = "an index is below a prime, or within a window")]
+
+/// The words `first`, `first + step` and so on. All three numbers are positive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Terms {
+    pub(crate) first: u64,
+    pub(crate) step: u64,
+    pub(crate) length: usize,
+}
+
+/// The indices `first`, `first + stride` and so on.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Multiples {
+    pub(super) first: usize,
+    pub(super) stride: usize,
+}
+
+impl Terms {
+    #[inline]
+    pub(crate) fn at(self, index: usize) -> u64 {
+        self.first + self.step * index as u64
+    }
+
+    pub(crate) fn last(self) -> u64 {
+        self.at(self.length - 1)
+    }
+
+    pub(super) fn index_of(self, value: u64) -> Option<usize> {
+        let distance = value.checked_sub(self.first).filter(|_| value <= self.last())?;
+        distance.is_multiple_of(self.step).then_some((distance / self.step) as usize)
+    }
+
+    /// Returns the indices of the multiples of an odd prime. The first may lie beyond the window.
+    #[inline]
+    pub(super) fn multiples(self, prime: u32) -> Option<Multiples> {
+        let prime = u64::from(prime);
+        let lack = lack(self.first, prime);
+        let first = match self.step {
+            1 => lack,
+            2 => (lack + (lack & 1) * prime) >> 1,
+            step => match step % prime {
+                0 => return (lack == 0).then_some(Multiples { first: 0, stride: 1 }),
+                step => lack * inverse(step as u32, prime as u32) % prime,
+            },
+        };
+        Some(Multiples { first: first as usize, stride: prime as usize })
+    }
+}
+
+/// Returns the distance from a positive `value` up to the next multiple of `divisor`.
+#[inline]
+pub(super) fn lack(value: u64, divisor: u64) -> u64 {
+    divisor - 1 - (value - 1) % divisor
+}
+
+/// Inverts a unit by Euclid's algorithm. The cofactors alternate in sign, so only their magnitudes are kept.
+fn inverse(unit: u32, modulus: u32) -> u64 {
+    let mut remainders = [modulus, unit];
+    let mut cofactors = [0, 1];
+    let mut is_negative = false;
+    while remainders[1] > 1 {
+        cofactors = [cofactors[1], cofactors[0] + remainders[0] / remainders[1] * cofactors[1]];
+        remainders = [remainders[1], remainders[0] % remainders[1]];
+        is_negative = !is_negative;
+    }
+    u64::from(if is_negative { modulus - cofactors[1] } else { cofactors[1] })
+}
