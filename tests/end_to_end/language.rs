@@ -97,7 +97,7 @@ fn every_construct_and_function_gives_its_known_answer() {
     assert_answers(&KNOWN, &answers(lines));
 }
 
-/// Returns a line for each program: its value, or `refused` if it divides by zero or has an empty `min` or `max`.
+/// Returns a line for each program: its value, or `refused` if it divides by zero or has a reducer without a value.
 fn gp_answers<'p>(programs: impl Iterator<Item = &'p str>) -> String {
     let mut script = GP_PRELUDE.to_owned();
     for program in programs {

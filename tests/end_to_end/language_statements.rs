@@ -6,10 +6,11 @@
 
 use vote::rng::ScheduleRng;
 
-/// What the programs need. `hits` formats the answer of a `find`, and `total` refuses an empty `min` or `max`.
+/// What the programs need. `hits` formats the answer of a `find`, and `total` refuses a reducer without a value.
 pub(crate) const GP_PRELUDE: &str = r#"
 quotient(a, b) = floor(a / b);
 modulo(a, b) = a - b * floor(a / b);
+digitsof(n, b) = if(n, digits(n, b), [0]);
 truth(b) = if(b, "true", "false");
 total(r) = if(type(r) == "t_INFINITY", error("empty"), r);
 hits(r) = if(#r == 0, "none", #r <= 100, strjoin(Vec(r), ", "), Str(strjoin(Vec(r)[1..100], ", "), ", …"));
@@ -20,6 +21,8 @@ const TERM_BITS_MAX: u32 = 270;
 /// The arguments of functions that factor or prove a prime have at most so many bits: in a few points, in many.
 const FACTORED_BITS_MAX: u32 = 68;
 const LONG_RANGE_FACTORED_BITS_MAX: u32 = 34;
+/// The variables of `with` have at most so many bits.
+const CARRIED_BITS_MAX: u32 = 70;
 /// A sum is shared from 2^14 values on.
 const LONG_RANGE_VALUES: u64 = 17_000;
 const EDGE_BITS: [u32; 8] = [0, 0, 16, 31, 32, 63, 64, 127];
@@ -51,6 +54,8 @@ fn same(template: &str, parts: &[&Bilingual], bits: u32) -> Bilingual {
 struct RandomHeader {
     text: Bilingual,
     names: Vec<String>,
+    /// Declares the variables of `with` in GP, each after a comma.
+    gp_starts: String,
     open_parentheses: usize,
 }
 
@@ -58,7 +63,8 @@ impl RandomHeader {
     /// Returns a GP expression that sets `r` to `start`, runs `step` at each point, and has the value `result`.
     fn gp_loop(&self, start: &str, step: &str, result: &str) -> String {
         format!(
-            "(() -> my(r = {start}); {}{step}{}; {result})()",
+            "(() -> my(r = {start}{}); {}{step}{}; {result})()",
+            self.gp_starts,
             self.text.gp,
             ")".repeat(self.open_parentheses)
         )
@@ -161,18 +167,43 @@ impl StatementGenerator {
     /// Generates a header, and leaves its variables in scope.
     fn header(&mut self, is_top: bool) -> RandomHeader {
         let count = self.pick(if is_top { &[1, 1, 2, 2, 3][..] } else { &[1, 1, 1, 2] });
-        let mut header = RandomHeader { text: same("", &[], 0), names: Vec::new(), open_parentheses: 0 };
+        let mut header = RandomHeader {
+            text: same("", &[], 0),
+            names: Vec::new(),
+            gp_starts: String::new(),
+            open_parentheses: 0,
+        };
+        let starts =
+            (self.rng.below(6) == 0).then(|| [(); 2].map(|()| Self::within(self.term(1), CARRIED_BITS_MAX)));
         for index in 0..count {
+            if index > 0 && self.rng.below(4) == 0 {
+                // PARI/GP would refuse an undefined guard even before an empty range, so this one is always defined.
+                header.text =
+                    both("$0 if $1 % 3 != 0", "$0if($1 % 3 != 0, ", &[&header.text, &self.term(0)], 0);
+                header.open_parentheses += 1;
+            }
             let values = match (index, is_top) {
                 (0, true) if self.is_long => LONG_RANGE_VALUES / count / count,
                 (0, true) => 2 + self.rng.below(40 / count),
                 _ => 2 + self.rng.below(3),
             };
-            let (first, last) = self.bounds(values, index == 0 && is_top);
-            let name = self.bind(first.bits.max(last.bits));
             let comma = if index == 0 { "" } else { ", " };
-            let parts = [&header.text, &name, &first, &last];
-            header.text = both(&format!("$0{comma}$1 in $2..=$3"), "$0for($1 = $2, $3, ", &parts, 0);
+            let name;
+            if values < LONG_RANGE_VALUES / 100 && self.rng.below(4) == 0 {
+                let list = self.list();
+                name = self.bind(list.bits);
+                header.text = both(
+                    &format!("$0{comma}$1 in $2"),
+                    "$0foreach($2, $1, ",
+                    &[&header.text, &name, &list],
+                    0,
+                );
+            } else {
+                let (first, last) = self.bounds(values, index == 0 && is_top);
+                name = self.bind(first.bits.max(last.bits));
+                let parts = [&header.text, &name, &first, &last];
+                header.text = both(&format!("$0{comma}$1 in $2..=$3"), "$0for($1 = $2, $3, ", &parts, 0);
+            }
             header.names.push(name.ours);
             header.open_parentheses += 1;
         }
@@ -180,7 +211,49 @@ impl StatementGenerator {
             header.text = both("$0 if $1", "$0if($1, ", &[&header.text, &self.condition(1)], 0);
             header.open_parentheses += 1;
         }
+        if let Some(starts) = starts {
+            self.add_recurrence(&mut header, &starts);
+        }
         header
+    }
+
+    /// Ends `header` with a `with`, and leaves its variables in scope.
+    fn add_recurrence(&mut self, header: &mut RandomHeader, starts: &[Bilingual; 2]) {
+        let names = [(); 2].map(|()| self.bind(CARRIED_BITS_MAX));
+        let nexts = [(); 2].map(|()| Self::within(self.term(1), CARRIED_BITS_MAX));
+        header.gp_starts =
+            format!(", {} = {}, {} = {}", names[0].gp, starts[0].gp, names[1].gp, starts[1].gp);
+        let parts = [&header.text, &names[0], &names[1], &starts[0], &starts[1], &nexts[0], &nexts[1]];
+        header.text = both("$0 with ($1, $2) = ($3, $4) then ($5, $6)", "$0[$1, $2] = [$5, $6]; ", &parts, 0);
+    }
+
+    /// Returns at most 6 values that are no range.
+    fn list(&mut self) -> Bilingual {
+        let term = self.term(1);
+        match self.rng.below(4) {
+            0 => {
+                let number = Self::positive(&Self::within(term, 4));
+                same("divisors($0)", &[&number], number.bits)
+            }
+            1 => {
+                let number = Self::positive(&Self::within(term, 17));
+                both("prime_factors($0)", "factor($0)[, 1]~", &[&number], number.bits)
+            }
+            2 => {
+                let base = self.pick(&["10", "7", "2^31", "2^64 + 1"]);
+                let bits = if base.len() > 2 { 180 } else { 16 };
+                both(
+                    &format!("digits($0, {base})"),
+                    &format!("digitsof($0, {base})"),
+                    &[&Self::within(term, bits)],
+                    65,
+                )
+            }
+            _ => {
+                let items = [term, self.term(0), self.term(0)].map(|item| Self::within(item, 126));
+                same("[$0, $1, $2]", &items.each_ref(), 126)
+            }
+        }
     }
 
     /// Returns the first and the last of about `values` values. Unless they are constant, the range may be empty.
@@ -207,14 +280,19 @@ impl StatementGenerator {
     }
 
     fn reduced(&mut self, header: &RandomHeader, depth: u32) -> Bilingual {
-        let (name, start, step, body) = match self.rng.below(5) {
+        let first_hit = format!("if($1, return({}))", header.names[0]);
+        let (name, start, step, body) = match self.rng.below(8) {
             0 | 1 => ("sum", "0", "r += $1", self.term(depth)),
             2 => ("count", "0", "r += $1", self.condition(depth)),
             3 => ("min", "oo", "r = min(r, $1)", self.term(depth)),
-            _ => ("max", "-oo", "r = max(r, $1)", self.term(depth)),
+            4 => ("max", "-oo", "r = max(r, $1)", self.term(depth)),
+            5 => ("last", "oo", "r = $1", self.term(depth)),
+            6 => ("count_distinct", "List()", "listput(r, $1)", self.term(depth)),
+            _ => ("first", "oo", first_hit.as_str(), self.condition(depth)),
         };
-        let gp = header.gp_loop(start, step, "total(r)");
-        both(&format!("{name}($0: $1)"), &gp, &[&header.text, &body], body.bits + 16)
+        let gp = header.gp_loop(start, step, if name == "count_distinct" { "#Set(r)" } else { "total(r)" });
+        let bits = if name == "first" { TERM_BITS_MAX } else { body.bits + 16 };
+        both(&format!("{name}($0: $1)"), &gp, &[&header.text, &body], bits)
     }
 
     fn literal(&mut self) -> Bilingual {
@@ -254,11 +332,13 @@ impl StatementGenerator {
             return variable.filter(|_| self.rng.below(4) > 0).unwrap_or_else(|| self.literal());
         };
         let outer = self.variables.len();
-        let term = match self.rng.below(12) {
+        let term = match self.rng.below(15) {
             0 => self.term(0),
             1..=4 => self.operation(depth),
             5..=7 => self.call(depth),
             8 => self.factoring_call(depth),
+            9 | 10 => self.search_call(depth),
+            11 => self.remainder(depth),
             _ => self.form(depth),
         };
         self.variables.truncate(outer);
@@ -321,17 +401,68 @@ impl StatementGenerator {
         }
     }
 
+    fn search_call(&mut self, depth: u32) -> Bilingual {
+        let first = self.term(depth);
+        let second = self.term(depth);
+        let pair = [&first, &second];
+        let base = same(self.pick(&["(abs($0) + 2)", "($0 % 9 + 2)"]), &[&second], second.bits.max(3) + 1);
+        let in_base = [&first, &base];
+        match self.rng.below(9) {
+            0 => same("kronecker($0, $1)", &pair, 1),
+            1 => both("iroot(abs($0), $1 % 9 + 1)", "sqrtnint(abs($0), $1 % 9 + 1)", &pair, first.bits),
+            2 => both("ilog(abs($0) + 1, $1)", "logint(abs($0) + 1, $1)", &in_base, 9),
+            3 => both("digit_sum($0, $1)", "sumdigits($0, $1)", &in_base, first.bits),
+            4 => same("valuation((abs($0) + 1) * ($1)^2, $1)", &in_base, 9),
+            5 => {
+                let template = self.pick(&["numerator($0 / $1)", "denominator($0 / $1)"]);
+                same(template, &in_base, first.bits.max(base.bits))
+            }
+            6 => same("prime($0 % 3000 + 1)", &pair, 19),
+            7 if !self.is_long => both("partitions($0 % 2000)", "numbpart($0 % 2000)", &pair, 160),
+            _ => {
+                let gp = "if($1 % 30 < 3, 0, binomial($0 % 90 - 60, $1 % 30 - 3))";
+                both("binomial($0 % 90 - 60, $1 % 30 - 3)", gp, &pair, 90)
+            }
+        }
+    }
+
+    /// Returns a `%` that reaches into its dividend.
+    fn remainder(&mut self, depth: u32) -> Bilingual {
+        let first = self.term(depth);
+        let second = self.term(depth);
+        let modulus = Self::positive(&self.term(depth));
+        let (ours, gp) = self.pick(&[
+            ("(($0)^abs($1) - $1)", "Mod($0, $2)^abs($1) - $1"),
+            ("($0 * 2^abs($1) + 1)", "$0 * Mod(2, $2)^abs($1) + 1"),
+            ("3^2^($0 % 200)", "Mod(3, $2)^2^($0 % 200)"),
+            ("(fib(abs($0))^2 * $1)", "(Mod([1, 1; 1, 0], $2)^abs($0))[1, 2]^2 * $1"),
+            ("(($0 % 300)! + $1)", "($0 % 300)! + $1"),
+        ]);
+        let sign = self.pick(&["", "", "-"]);
+        let gp = format!("modulo(lift({gp}), {sign}$2)");
+        both(&format!("({ours} % {sign}$2)"), &gp, &[&first, &second, &modulus], modulus.bits)
+    }
+
     fn factoring_call(&mut self, depth: u32) -> Bilingual {
         let argument = self.term(depth);
         let positive = Self::positive(&self.factorable(argument));
         let parts = [&positive];
-        match self.rng.below(7) {
+        match self.rng.below(11) {
             0 => both("totient($0)", "eulerphi($0)", &parts, positive.bits),
             1 => same("sigma($0)", &parts, positive.bits + 4),
             2 => same("sigma($0, 2)", &parts, 2 * positive.bits + 1),
             3 => both("divisor_count($0)", "numdiv($0)", &parts, 24),
             4 => same("moebius($0)", &parts, 1),
             5 => both("next_prime($0)", "nextprime($0 + 1)", &parts, positive.bits + 1),
+            6 => both("previous_prime($0 + 2)", "precprime($0 + 1)", &parts, positive.bits + 1),
+            7 => same("omega($0)", &parts, 5),
+            8 => both("big_omega($0)", "bigomega($0)", &parts, 7),
+            9 => both(
+                "multiplicative_order(2, 2*$0 + 1)",
+                "znorder(Mod(2, 2*$0 + 1))",
+                &parts,
+                positive.bits + 2,
+            ),
             _ => both("prime_pi($0 % 5000)", "primepi($0 % 5000)", &parts, 10),
         }
     }
@@ -395,7 +526,7 @@ impl StatementGenerator {
     fn condition(&mut self, depth: u32) -> Bilingual {
         let inner = depth.saturating_sub(1);
         let outer = self.variables.len();
-        let condition = match self.rng.below(if depth > 1 { 12 } else { 8 }) {
+        let condition = match self.rng.below(if depth > 1 { 14 } else { 8 }) {
             0..=2 => {
                 let sign = self.pick(&["==", "!=", "<", "<=", ">", ">="]);
                 same(&format!("($0 {sign} $1)"), &[&self.term(depth), &self.term(inner)], 0)
@@ -404,6 +535,12 @@ impl StatementGenerator {
             6 => {
                 let argument = self.term(depth);
                 both("is_prime($0)", "isprime($0)", &[&self.factorable(argument)], 0)
+            }
+            7 if self.rng.below(2) == 0 => {
+                let degree = self.pick(&[3, 4, 5]);
+                let parts = [&Self::within(self.term(inner), 40), &self.term(0)];
+                let arguments = format!("(($0)^{degree} + $1 % 3 - 1, {degree})");
+                both(&format!("is_power{arguments}"), &format!("ispower{arguments}"), &parts, 0)
             }
             7 => {
                 let parts = [&self.term(inner), &self.term(0)];
@@ -418,6 +555,11 @@ impl StatementGenerator {
                 };
                 both(&format!("{name}($0: $1)"), &gp, &[&header.text, &self.condition(1)], 0)
             }
+            10 | 11 => same(
+                self.pick(&["($0 == $1)", "($0 != $1)"]),
+                &[&self.condition(inner), &self.condition(inner)],
+                0,
+            ),
             _ => both("(not $0 or $1)", "(!$0 || $1)", &[&self.condition(inner), &self.condition(inner)], 0),
         };
         self.variables.truncate(outer);

@@ -123,8 +123,8 @@ fn the_page_has_the_constants_with_their_formulas() {
 fn the_page_has_the_functions_and_named_constants_of_expressions() {
     let calls = first_column(EXPRESSIONS, "## Functions");
     let functions = calls.iter().map(|call| call.split('(').next().unwrap_or_default());
-    // These two return a boolean, so they are not among the numeric functions.
-    let known = Function::ALL.into_iter().map(Function::name).chain(["is_prime", "is_square"]);
+    // These return a boolean, so they are not among the numeric functions.
+    let known = Function::ALL.into_iter().map(Function::name).chain(["is_prime", "is_square", "is_power"]);
     assert_eq!(names(functions), names(known));
     assert_eq!(
         first_column(EXPRESSIONS, "## Named constants"),

@@ -37,7 +37,7 @@ pub const LINES: &str = "\u{feff}# first\n1 + 1 == 2\n\n  pi > 3  \r\nfor k in 0
                          in -10..=10^7: n*n >= 0\n1.5e-3 // 7 < 2 ^ -1 and not is_prime(9)\n";
 
 /// Statements with every construct.
-pub const EXPRESSIONS: [&str; 18] = [
+pub const EXPRESSIONS: [&str; 25] = [
     "2 * 2 * 2 * 2 == 16",
     "(1 + 2.5e-9) / -3 ^ 2 ^ 3 % 4 // 5!",
     "sin(pi)^2 + cos(pi)^2 == 1 and not (e < phi or ln2 >= catalan)",
@@ -56,10 +56,18 @@ pub const EXPRESSIONS: [&str; 18] = [
     "if(exists(k in 1..9: k == 3), product(k in 2..=9: 1 - 1/k^2) > 0, min(1, 2, 3) < min(k in 1..3: k))",
     "for count in 1..=9: count * (count + 1) > 0",
     "gamma(1/2)^2 == pi or agm(1, 2) < li(3) + bit_xor(5, round(erf(1)))",
+    "find n in [341, 561, 2^70] if n > 1, d in divisors(n), p in prime_factors(d): is_power(d, p)",
+    "first(n in 1.. if (n > 2) with (a, b) = (0, prime(3)) then (b, (a + b) % 10^5): a == 0 and b == 1)",
+    "last(d in digits(2^70, 3) with r = 0 then 3*r + d: r) != count_distinct(a in 1..9, b in digits(a): a * b)",
+    "for n in 2..: is_prime(n) == (2^n % n == 2 % n) or (n > 1) != is_square(digit_sum(n, 2))",
+    "let f(n) = -fib(n)^2 % 7: (f(9) * 2^(2^f(3)) - (5 + 40)!) % 11 * 3^99^2 % 13",
+    "for n in 2..=10^6: sum(k in 1..=n: moebius(k))^2 < n + count(k in 2..n: omega(k) == 1)",
+    "let with = 3: exists(n in 1..with with then = 0 then then + with: then > if(n > 1, 2, 3))",
 ];
 
 /// Lists whose lines define names for later ones.
-pub const DEFINING_LISTS: [&str; 2] = [
+pub const DEFINING_LISTS: [&str; 3] = [
+    "let digits = 2\nlet f(n) = last(d in divisors(n) with s = digits then s + d: s)\nfind n in [digits, 6]: f(n) > 9\n",
     "let a = 1\nlet f(n) = sigma(n) + a\nlet a = a + 1\nlet odd(n) = n % 2 == 1\nfind n in 1..=a: odd(f(n))\n",
     "let sum = 3\nlet g(a, b) = let c = a: c * b\nlet a = 2: g(a, sum)\ncount(k in 1..g(2, 9): k > sum) == 14\n",
 ];

@@ -421,7 +421,13 @@ impl<'a> Evaluator<'a> {
     fn dividend(&mut self, code: &DividendCode) -> Result<(), EvalStop> {
         let divisor = self.pop()?;
         let first = self.values.len().checked_sub(code.terms()).ok_or_else(malformed)?;
-        let dividend = code.evaluate(&mut self.arithmetic, self.values.drain(first..), &divisor)?;
+        let dividend = if let Some((word, units)) = code.of_words(&self.values[first..]) {
+            self.arithmetic.work.charge(units)?;
+            self.values.truncate(first);
+            StackValue::Word(word)
+        } else {
+            code.evaluate(&mut self.arithmetic, self.values.drain(first..), &divisor)?
+        };
         self.push(dividend)?;
         self.values.push(divisor);
         Ok(())

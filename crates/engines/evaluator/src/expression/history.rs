@@ -27,6 +27,7 @@
 //! |---|---|
 //! | the grammar lacks the language of searches, and `%` does not reach into its dividend | [`Version::dialect`] |
 //! | `binomial` takes no negative argument | [`check_binomial_arguments`] |
+//! | a product or a quotient of a long integer and a word costs as much as one of two long integers | [`has_linear_word_products`] |
 
 use expression::ParseError;
 use job::{
@@ -98,6 +99,11 @@ pub(crate) fn parse_refusal(version: Version, error: &ParseError) -> Refusal {
 /// Returns whether `version` has the costs of [`crate::words`], and the shortcuts that go with them.
 pub(super) fn has_flat_costs(version: Version) -> bool {
     version.has_scans()
+}
+
+/// Returns whether `version` has the costs of `long`.
+pub(super) fn has_linear_word_products(version: Version) -> bool {
+    version.has_searches()
 }
 
 /// Returns the cost of an arithmetic step in `version`, unless that is the current one.

@@ -16,6 +16,8 @@ use crate::words::{self, LISTED_VALUE_UNITS};
 
 /// The memory of a value that is no natural number below 2^64, apart from its digits.
 const LARGE_VALUE_BITS: u64 = 1024;
+/// Few words have more divisors or digits.
+const TYPICAL_VALUES: usize = 32;
 
 /// Where the values of a variable come from, if they are no range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,7 +82,7 @@ impl ValueList {
         kind: ListKind,
         operands: &[StackValue],
     ) -> Result<Self, EvalStop> {
-        let mut list = ListBuilder::default();
+        let mut list = ListBuilder { small: Vec::with_capacity(TYPICAL_VALUES), large: Vec::new() };
         match (kind, operands) {
             (ListKind::Divisors, [n]) => list.divisors(work, n)?,
             (ListKind::PrimeFactors, [n]) => list.prime_factors(work, n)?,
@@ -103,7 +105,7 @@ impl ValueList {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct ListBuilder {
     small: Vec<u64>,
     large: Vec<StackValue>,

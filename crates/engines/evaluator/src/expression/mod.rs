@@ -80,6 +80,7 @@ mod interval;
 mod interval_function;
 mod lists;
 mod literal;
+mod long;
 mod loops;
 mod multiplicative;
 mod nth_prime;

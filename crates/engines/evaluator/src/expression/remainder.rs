@@ -15,9 +15,12 @@ use super::{
     value::{StackValue, word_bits},
     work::{EvalStop, check_held, malformed},
 };
+use crate::words::{self, STEP_UNITS};
 
 /// A dividend of up to this many bits takes only steps on words.
 const WORD_DIVIDEND_BITS_MAX: u64 = 126;
+/// A dividend of words takes the general way if it holds more operands at once.
+const WORD_OPERANDS_MAX: usize = 8;
 /// An exponent that is itself a power of more bits than this is reduced by the totient of a modulus below 2^64.
 const WORD_TOWER_BITS_MIN: u64 = 1 << 12;
 /// The same for a larger modulus, which may be hard to factor.
@@ -83,6 +86,37 @@ impl DividendCode {
 
     pub(super) fn terms(&self) -> usize {
         self.terms
+    }
+
+    /// Returns the dividend and its cost, if every step gives a word. Unlike [`Self::evaluate`] it allocates nothing.
+    pub(super) fn of_words(&self, terms: &[StackValue]) -> Option<(i128, u64)> {
+        let mut terms =
+            terms.iter().map(|term| if let StackValue::Word(word) = term { Some(*word) } else { None });
+        let mut stack = [0_i128; WORD_OPERANDS_MAX];
+        let mut depth = 0;
+        let mut units = 0;
+        for step in &self.steps {
+            let (operands, value) = match (*step, &stack[..depth]) {
+                (DividendStep::Term, _) => (0, terms.next()??),
+                (DividendStep::Negate, [.., top]) => (1, top.checked_neg()?),
+                (DividendStep::Binary(operator), [.., left, right]) => {
+                    (2, words::binary(operator, *left, *right)?)
+                }
+                (DividendStep::Power(1), [.., base]) => {
+                    (1, words::binary(BinaryOperator::Power, *base, terms.next()??)?)
+                }
+                (DividendStep::Call(function), _) => {
+                    let n = terms.next()??;
+                    units += words::call_units(function, word_bits(n));
+                    (0, words::call(function, &[n])?)
+                }
+                _ => return None,
+            };
+            units += if operands > 0 { STEP_UNITS } else { 0 };
+            *stack.get_mut(depth - operands)? = value;
+            depth = depth - operands + 1;
+        }
+        Some((stack[0], units))
     }
 
     /// Returns a value that leaves the same remainder by `divisor` as the dividend.

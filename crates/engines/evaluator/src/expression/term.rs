@@ -18,6 +18,7 @@ use super::{
     exact,
     exact_function::{self, root_degree},
     history::{self, SideMemory},
+    long,
     relation::evident_order,
     rules::AnswerRules,
     sharing::Sharing,
@@ -136,6 +137,11 @@ impl<'c> Arithmetic<'c> {
             && let Some(value) = wide::binary(operator, &left, &right)
         {
             self.work.charge(WIDE_STEP_UNITS)?;
+            return Ok(value.into());
+        }
+        if history::has_linear_word_products(self.rules.answers)
+            && let Some(value) = long::binary(&mut self.work, operator, &left, &right)?
+        {
             return Ok(value.into());
         }
         self.charge_step()?;

@@ -311,7 +311,6 @@ fn undefined_and_ill_typed_expressions_are_refused() {
         "asin(pi)",
         "(-1)!",
         "fib(-1)",
-        "binomial(-1, 2)",
         "zeta(1)",
         "powmod(2, -1, 4)",
         "powmod(2, 3, 0)",

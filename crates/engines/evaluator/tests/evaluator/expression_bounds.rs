@@ -50,7 +50,7 @@ fn bombs_are_refused_by_their_size() {
         "lcm(2^30000000, 3^10000000)",
         "sinh(10^15)",
         "(3^(10^7))^(10^7)",
-        "10^(10^8) % 7",
+        "10^(10^8) // 7",
     ] {
         assert_eq!(refusal(text).kind, RefusalKind::Size, "{text}");
     }

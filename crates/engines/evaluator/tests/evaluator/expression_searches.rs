@@ -73,6 +73,10 @@ fn searches_have_their_known_answers() {
             "1807",
         ),
         ("sum(n in 1..=100: if(sum(d in divisors(n) if gcd(d, n // d) == 1: d) == 2*n, n, 0))", "156"),
+        (
+            "all(n in 4..=20000 with (a, b) = (3, 7) then (b, ((2*n - 1)*b + 3*(n - 1)*a) // n): (b % n^2 == 1) == is_prime(n))",
+            "true",
+        ),
         ("sum(n in 0..=300 if all(d in digits(2^n, 3): d != 2): n)", "10"),
         ("sum(n in [341, 561, 1105, 1387, 1729] if powmod(3, n - 1, n) == 1: n)", "2834"),
     ]);
@@ -304,6 +308,17 @@ proptest! {
             (Answer::Refused(_), Answer::Refused(_)) => {}
             (reached, in_full) => prop_assert_eq!(reached, in_full, "{}", text),
         }
+    }
+
+    #[test]
+    fn a_long_integer_and_a_word_give_what_they_give_in_version_6(
+        factor in edge_integer(),
+        sign in prop::sample::select(vec!["*", "/", "//", "%"]),
+        word in edge_integer(),
+        offset in -1..2,
+    ) {
+        let text = format!("({factor} * 7^400 * {word} + {offset}) {sign} {word}");
+        prop_assert_eq!(ask(&text), ask_in(&text, Version::Sixth), "{}", text);
     }
 
     #[test]

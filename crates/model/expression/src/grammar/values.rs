@@ -36,6 +36,8 @@ pub(crate) fn values(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(
         list(input)?
     } else if has_lists && LIST_WORDS.contains(&word) && input.state.scope.resolve(word).is_none() {
         named_list(input, word)?
+    } else if has_lists && rest(input).starts_with('{') {
+        return expected_because(input, ErrorCause::Explained, "a range, or a list as in `[1, 2, 3]`");
     } else {
         return range(input, may_be_open);
     };
@@ -50,8 +52,12 @@ fn range(input: &mut ParserInput<'_>, may_be_open: bool) -> Parsed<(Values, Boun
     let dots = if includes_end { "..=" } else { ".." };
     let dots_start = input.current_token_start();
     require_because(input, dots, ErrorCause::InHeader, "an operator, `..` or `..=`")?;
-    if input.state.dialect.has_searches() && !includes_end && is_at_open_end(input) {
+    if input.state.dialect.has_searches() && is_at_open_end(input) {
         let span = dots_start..dots_start + dots.len();
+        if includes_end {
+            let message = "`..=` needs an end; an open range is written without `=`, as in `1..`";
+            return fail_because(ErrorCause::Explained, span, message.to_owned());
+        }
         if !may_be_open {
             let message = "this range needs an end; only the first variable of `for`, `find`, `first`, `exists` and \
                            `all` may go without";
@@ -98,6 +104,9 @@ fn list(input: &mut ParserInput<'_>) -> Parsed<Values> {
         return expected_because(input, ErrorCause::Explained, "at least one value in the list");
     }
     let items = numeric_parts(input)?;
+    if rest(input).starts_with("..") {
+        return expected_because(input, ErrorCause::Explained, "`,` or `]`, because a range has no brackets");
+    }
     require_because(input, "]", ErrorCause::InHeader, "an operator, `,` or `]`")?;
     leave(input);
     Ok(Values::List(items))

@@ -62,7 +62,8 @@ const NAMES: &[(&str, &str)] = &[
     ("harmonic harmonicnumber", "write `sum(k in 1..=n: 1/k)`"),
     ("any anytrue", "write `exists(k in 1..=n: is_prime(k))`"),
     ("alltrue forall every", "write `all(k in 1..=n: k^2 >= k)`"),
-    ("countif len length", "write `count(k in 1..=n: is_prime(k))`"),
+    ("countif", "write `count(k in 1..=n: is_prime(k))`"),
+    ("len length", "write `count(k in 1..=n: is_prime(k))`, or `ilog(n, 10) + 1` for the number of digits"),
     ("forprime primerange primes forcomposite", "write `for p in 2..=n if is_prime(p): p > 1`"),
     ("forvec forstep do table", "write `for a in 1..=n, b in a..=n if b % 2 == 1: a <= b`"),
     ("select filter cases", "write `find k in 1..=n: is_prime(k)`"),
@@ -264,6 +265,10 @@ fn unknown_name_remedy(text: &str, bound: &[&str], span: &Range<usize>) -> Optio
     }
     if text[..span.start].trim_end().ends_with("//") {
         return Some("`//` divides, and a comment needs a line of its own that begins with `#`".to_owned());
+    }
+    let is_end = text[..span.start].trim_end().trim_end_matches('=').ends_with("..");
+    if is_end && ["oo", "inf", "infinity"].iter().any(|infinite| word.eq_ignore_ascii_case(infinite)) {
+        return Some("leave the end out, as in `first(n in 1..: n^2 > 50)`".to_owned());
     }
     let rest = &text[span.end..];
     if let Some(member) = rest.strip_prefix('.').filter(|member| word_at(member, 0).is_some()) {

@@ -4,4 +4,5 @@ mod definitions;
 mod forms;
 mod parsing;
 mod scans;
+mod searches;
 mod typed;
