@@ -73,7 +73,7 @@ impl Expression {
         for form in self.forms() {
             match form {
                 Form::Remainder { .. } => {
-                    forms.extend(form.parts().into_iter().flat_map(Self::written_forms))
+                    forms.extend(form.parts().into_iter().flat_map(Self::written_forms));
                 }
                 _ => forms.push(form),
             }

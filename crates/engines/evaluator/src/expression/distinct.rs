@@ -31,11 +31,11 @@ impl DistinctValues {
     pub(super) fn add(&mut self, work: &mut WorkBudget<'_>, value: StackValue) -> Result<u64, EvalStop> {
         let comparisons = |entries: usize| u64::from((entries + 2).ilog2());
         let grown_bits = match value {
-            StackValue::Word(word) => {
+            StackValue::Word(integer) => {
                 work.charge(STEP_UNITS * comparisons(self.pages.len()))?;
-                let page = self.pages.entry(word.div_euclid(u128::BITS.into())).or_default();
+                let page = self.pages.entry(integer.div_euclid(u128::BITS.into())).or_default();
                 let before = *page;
-                *page |= 1 << word.rem_euclid(u128::BITS.into());
+                *page |= 1 << integer.rem_euclid(u128::BITS.into());
                 self.count += u64::from(*page != before);
                 if before == 0 { PAGE_BITS } else { 0 }
             }

@@ -154,7 +154,7 @@ impl<'a> Evaluator<'a> {
             match self.execute(operation, address + 1) {
                 Ok(next) => address = next,
                 Err(stop) => {
-                    address = self.postpone(stop).map_err(|stop| self.advise(stop, Some(address)))?
+                    address = self.postpone(stop).map_err(|stop| self.advise(stop, Some(address)))?;
                 }
             }
         }

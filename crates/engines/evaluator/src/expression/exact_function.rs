@@ -384,7 +384,7 @@ fn digit_sum_in(work: &mut WorkBudget<'_>, n: &Integer, base: &Integer) -> Resul
     }
     let mut sum = Integer::new();
     for_each_digit(work, n, base, &mut |digit| match digit {
-        StackValue::Word(word) => sum += word,
+        StackValue::Word(small) => sum += small,
         StackValue::General(_) => sum += digit.into_integer().unwrap_or_default(),
     })?;
     Ok(sum)

@@ -209,9 +209,9 @@ fn natural_word(value: &StackValue) -> Option<u64> {
 
 /// Returns `n` if it is a positive word, and then charges for factoring it.
 fn factorable_word(work: &mut WorkBudget<'_>, n: &StackValue) -> Result<Option<u64>, EvalStop> {
-    let Some(word @ 1..) = natural_word(n) else { return Ok(None) };
-    work.charge(words::call_units(Function::Totient, word.ilog2() + 1))?;
-    Ok(Some(word))
+    let Some(small @ 1..) = natural_word(n) else { return Ok(None) };
+    work.charge(words::call_units(Function::Totient, small.ilog2() + 1))?;
+    Ok(Some(small))
 }
 
 /// Extends the divisors of a number to those of its product with a power of another prime.

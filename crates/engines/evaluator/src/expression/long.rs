@@ -24,29 +24,31 @@ pub(super) fn binary(
     right: &StackValue,
 ) -> Result<Option<Integer>, EvalStop> {
     use BinaryOperator as B;
-    let (long, word) = match (operator, left, right) {
+    let (long, short) = match (operator, left, right) {
         (
             B::Multiply | B::Divide | B::FloorDivide | B::Modulo,
             StackValue::General(TermValue::Exact(long)),
-            StackValue::Word(word),
+            StackValue::Word(short),
         )
-        | (B::Multiply, StackValue::Word(word), StackValue::General(TermValue::Exact(long))) => (long, *word),
+        | (B::Multiply, StackValue::Word(short), StackValue::General(TermValue::Exact(long))) => {
+            (long, *short)
+        }
         _ => return Ok(None),
     };
     let size = integer_bits(long.numer());
-    if !long.is_integer() || word == 0 || size + u64::from(u128::BITS) >= EXACT_BITS_MAX {
+    if !long.is_integer() || short == 0 || size + u64::from(u128::BITS) >= EXACT_BITS_MAX {
         return Ok(None);
     }
     let long = long.numer();
-    let word = &Integer::from(word);
+    let short = &Integer::from(short);
     let passes = if operator == B::Multiply { 1 } else { DIVISION_PASSES };
-    work.charge(WIDE_STEP_UNITS + passes * word.significant_digits::<u64>() as u64 * linear_units(size))?;
+    work.charge(WIDE_STEP_UNITS + passes * short.significant_digits::<u64>() as u64 * linear_units(size))?;
     Ok(match operator {
-        B::Multiply => Some((long * word).complete()),
-        B::FloorDivide => Some(long.div_floor(word).complete()),
-        B::Modulo => Some(long.rem_floor(word).complete()),
+        B::Multiply => Some((long * short).complete()),
+        B::FloorDivide => Some(long.div_floor(short).complete()),
+        B::Modulo => Some(long.rem_floor(short).complete()),
         _ => {
-            let (quotient, remainder) = long.div_rem_ref(word).complete();
+            let (quotient, remainder) = long.div_rem_ref(short).complete();
             remainder.is_zero().then_some(quotient)
         }
     })

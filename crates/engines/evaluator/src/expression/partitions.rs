@@ -24,15 +24,15 @@ use crate::words;
 const GUARD_BITS: u32 = 64;
 
 pub(super) fn partitions(work: &mut WorkBudget<'_>, n: &Integer) -> Result<Integer, EvalStop> {
-    let word = n.to_i128().unwrap_or(if *n < 0 { i128::MIN } else { i128::MAX });
-    if let Some(listed) = words::call(Function::Partitions, &[word]) {
+    let saturated = n.to_i128().unwrap_or(if *n < 0 { i128::MIN } else { i128::MAX });
+    if let Some(listed) = words::call(Function::Partitions, &[saturated]) {
         return Ok(listed.into());
     }
-    let terms = word.cast_unsigned().isqrt() + 1;
+    let terms = saturated.cast_unsigned().isqrt() + 1;
     // U(C) has fewer than 3.71 sqrt(n) bits.
     let size = terms * 371 / 100;
     check_bits(size, || Words::CallOf.of(["partitions".into(), shown(&n.into())]))?;
-    let (Ok(n), Ok(terms), Ok(size)) = (u64::try_from(word), u32::try_from(terms), u32::try_from(size))
+    let (Ok(n), Ok(terms), Ok(size)) = (u64::try_from(saturated), u32::try_from(terms), u32::try_from(size))
     else {
         return Err(malformed());
     };
