@@ -498,7 +498,7 @@ pub struct Example {
 
 #[derive(Debug, Args)]
 pub struct Check {
-    /// A job file, or the name of a ready-made job. `-` reads standard input
+    /// A job file, the name of a ready-made job, or one statement in quotes. `-` reads standard input
     pub job: PathBuf,
     /// Run the job's program only for its Nth run, counted from 1, and show what it writes to standard error
     #[arg(long, value_name = "N")]

@@ -51,7 +51,7 @@ fn a_liar_who_hides_an_early_hit_is_outvoted_and_the_other_lines_go_on() {
     let certificate = cluster.folder().join("out/certificate.quorate");
     let verified = succeeds(&run(command("coordinator").arg("verify").arg(certificate).arg("--recheck")));
     assert!(verified.contains("the vote accepted 3 of 401 tasks, 398 were not needed"), "{verified}");
-    succeeds(&cluster.run_client(&["ledger", "verify"]));
+    succeeds(&run(command("coordinator").args(["ledger", "verify", "--state-dir"]).arg(cluster.state_dir())));
 }
 
 #[test]
@@ -78,7 +78,8 @@ fn the_status_shows_what_a_search_has_found_also_after_a_restart() {
         &cluster.job_file("search", &text).to_string_lossy(),
     ]));
     let search = |cluster: &Cluster| -> Value {
-        last_json(&succeeds(&cluster.run_client(&["status", "--json"])))[0]["progress"]["search"].clone()
+        let printed = succeeds(&cluster.run_client(&["status", "--json"]));
+        serde_json::from_str::<Value>(&printed).expect("a list of jobs")[0]["progress"]["search"].clone()
     };
     let found = until(|| search(&cluster), |search| !search.is_null());
     assert_eq!((&found["count"], &found["hits"]), (&json!(1), &json!(["1"])));
@@ -90,4 +91,24 @@ fn the_status_shows_what_a_search_has_found_also_after_a_restart() {
     assert!(settled.starts_with("n = ") && settled.ends_with("000"), "{settled}");
     let table = succeeds(&cluster.run_client(&["status"]));
     assert!(table.contains(&format!("1 hit so far: 1; settled up to {settled}")), "{table}");
+}
+
+#[test]
+fn a_check_says_how_a_statement_is_computed_and_how_far_its_time_can_be_trusted() {
+    let check =
+        |statement| last_json(&succeeds(&run(command("coordinator").args(["check", "--json", statement]))));
+    let caveats = |check: &Value| ["may_end_early", "may_grow"].map(|field| check[field].as_bool());
+
+    let decided = check(WIEFERICH);
+    assert_eq!(caveats(&decided), [Some(false); 2], "{decided}");
+    let facts = ["shared", "sieved", "gpu"].map(|field| &decided["statements"][0][field]);
+    assert_eq!(facts, [true; 3], "{decided}");
+
+    let closed = check("last(n in 1..=10^12 with s = 0 then (s + n) % 7: s)");
+    assert_eq!((&closed["tasks"], caveats(&closed)), (&json!(1), [Some(false); 2]), "{closed}");
+    // Only the requested scan can take longer than the budget of the job's one task.
+    assert!(closed["estimated_s"].as_f64() > Some(60.0), "{closed}");
+
+    let open = check("first(n in 1..: n^2 == 2)");
+    assert_eq!((&open["estimated_s"], caveats(&open)), (&Value::Null, [Some(true); 2]), "{open}");
 }

@@ -8,7 +8,7 @@ use std::{
 
 use quorate_tests::{
     cluster::{ResultFiles, last_json},
-    process::{command, run},
+    process::{command, run, succeeds},
 };
 
 fn root() -> PathBuf {
@@ -233,6 +233,18 @@ fn the_goldbach_conjecture_holds_in_its_range() {
 #[test]
 fn the_two_known_wieferich_primes_are_found() {
     check_answers("wieferich-primes");
+}
+
+#[test]
+#[ignore = "long: some minutes"]
+fn the_smallest_counterexample_to_the_conjecture_of_polya_is_found_and_passes_a_spot_check() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let out = folder.path().join("out");
+    let mut submit = command("coordinator");
+    succeeds(&run(submit.args(["submit", "polya", "--embedded", "--no-gpu", "--out"]).arg(&out)));
+    let answer = ResultFiles::read(&out).value.split('\t').next().map(|answer| format!("value {answer}\n"));
+    assert_eq!(answer, Some(expected("polya")));
+    succeeds(&run(command("coordinator").arg("verify").arg(&out).args(["--recheck", "--sample", "16"])));
 }
 
 #[test]

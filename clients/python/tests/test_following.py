@@ -14,7 +14,15 @@ from unittest import mock
 
 import tomllib
 
-from quorate import AsyncCluster, CallError, CannotSendError, Cluster, Job, QuorateError
+from quorate import (
+    AsyncCluster,
+    CallError,
+    CannotSendError,
+    Cluster,
+    Job,
+    QuorateError,
+    Search,
+)
 
 REPORT = {"job": "j", "worth": "3 workers agree", "dissenters": [], "conclusion": {"kind": "value", "sentence": "done", "remarks": []}}
 
@@ -32,6 +40,7 @@ class Following(unittest.TestCase):
         self.runs = queue.SimpleQueue()
         self.posted = []
         self.total = None
+        self.search = None
         test = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -40,7 +49,7 @@ class Following(unittest.TestCase):
                 self.answer(json.dumps({"job": "7"}))
 
             def do_GET(self):
-                progress = {"state": "running", "tasks": 1, "accepted": 0, "unaccepted": 0}
+                progress = {"state": "running", "tasks": 1, "accepted": 0, "unaccepted": 0, "search": test.search}
                 if "/runs" in self.path:
                     number = int(self.path.rpartition("=")[2])
                     runs = [] if number > test.total else [{"run": number, **test.runs.get(timeout=120)}]
@@ -48,7 +57,7 @@ class Following(unittest.TestCase):
                 elif self.path.endswith("/events"):
                     self.answer(f"data: {json.dumps(progress | {'state': 'reconciled'})}\n")
                 else:
-                    self.answer(json.dumps({"report.json": REPORT, "workers": [{}] * 3, "7": {"progress": progress}}[self.path.split("/")[-1]]))
+                    self.answer(json.dumps({"report.json": REPORT, "workers": [{}] * 3, "7": {"job": "7", "progress": progress}}[self.path.split("/")[-1]]))
 
             def answer(self, text):
                 self.send_response(200)
@@ -72,6 +81,18 @@ class Following(unittest.TestCase):
     def submitted(self):
         body = self.posted[-1][1]
         return tomllib.loads(body["job"]), {path: base64.b64decode(content) for path, content in body["files"].items()}
+
+    def test_both_clients_show_what_a_search_has_found(self):
+        async def search():
+            async with AsyncCluster(self.address) as cluster:
+                return await (await cluster.job("7")).search()
+
+        job = self.cluster.job("7")
+        self.assertIsNone(job.search())
+        self.search = {"statement": "find a in 1..9, b in …", "settled": "a = 5", "count": 3, "hits": ["(3, -4)", "(4, 3)"]}
+        expected = Search("find a in 1..9, b in …", "a = 5", 3, ((3, -4), (4, 3)))
+        self.assertEqual([job.search(), asyncio.run(search())], [expected, expected])
+        self.assertEqual(str(expected), "hits so far: 3; settled up to a = 5; first hits: (3, -4), (4, 3)")
 
     def test_a_range_travels_as_its_ends_and_is_spread_over_runs(self):
         for inputs, step in ((range(5), 1), (range(-1, 999), 16), (range(10**9), 16384)):

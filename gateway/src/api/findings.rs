@@ -17,6 +17,15 @@ pub(crate) struct JobCheckAnswer {
     memory_bytes: u64,
     /// For one replica of every task, on the gateway's machine.
     estimated_s: Option<f64>,
+    /// Whether the estimate covers the whole range of a search that one point may decide.
+    #[serde(default)]
+    may_end_early: bool,
+    /// Whether the workers may request scans that the estimate does not cover.
+    #[serde(default)]
+    may_grow: bool,
+    /// For a job of expressions, how the workers will compute the first ten.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    statements: Option<Vec<StatementAnswer>>,
     /// The trial runs of the job's program.
     runs: Option<Vec<TrialRunAnswer>>,
     /// What may give the job a value that its user does not expect, although it is sound.
@@ -43,6 +52,22 @@ impl JobCheckAnswer {
     pub(super) fn unsound(text: String) -> Self {
         Self { text, ..Self::default() }
     }
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Statement")]
+struct StatementAnswer {
+    /// Its number among the job's expressions, from 1.
+    expression: u32,
+    /// A long one is shortened.
+    statement: String,
+    /// Null if that depends on how long the statement proves to be.
+    shared: Option<bool>,
+    sieved: bool,
+    /// Whether it has a kernel for a GPU.
+    gpu: bool,
+    /// The same in words, with the reasons.
+    notes: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]

@@ -95,8 +95,8 @@ export function openBox(at, closed, onShown) {
       throw error;
     });
     if (!isCurrent()) return [];
-    const { form, sound, warnings, estimated_s, notes, text } = found;
-    const isShort = sound && !warnings.length && estimated_s !== null && estimated_s < SHORT_JOB_S;
+    const { form, sound, warnings, estimated_s, may_grow, notes, text } = found;
+    const isShort = sound && !warnings.length && !may_grow && estimated_s !== null && estimated_s < SHORT_JOB_S;
     if (isRun && (own.isShown || isShort)) return submit(form, isCurrent, notes + text);
     own.isShown = true;
     const listForm = found.digits?.listForm;

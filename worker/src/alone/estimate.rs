@@ -2,7 +2,9 @@
 //! few seconds.
 
 use std::{
+    collections::BTreeSet,
     num::NonZeroUsize,
+    ops::Range,
     sync::mpsc,
     thread,
     time::{Duration, Instant},
@@ -14,7 +16,7 @@ use job::{
     outcome::Outcome,
     plan::Plan,
     policy::Policy,
-    task::{Task, TaskSample},
+    task::{RequestedWork, Task, TaskSample},
 };
 use wire::{domain::Axis, formula::Formula};
 
@@ -29,6 +31,8 @@ const SAMPLE_MAX: Duration = Duration::from_secs(1);
 const SAMPLES: u8 = 64;
 /// No further sample starts after this long, and none runs longer.
 const SAMPLING_MAX: Duration = Duration::from_secs(3);
+/// The same for the scans that a job requests, which are sampled afterwards.
+const REQUESTS_SAMPLING_MAX: Duration = Duration::from_secs(2);
 
 /// Returns the formulas that workers will use for a task.
 fn formulas(task: &Task, policy: &Policy) -> impl Iterator<Item = Formula> {
@@ -50,60 +54,229 @@ pub fn memory_bytes(plan: &Plan, policy: &Policy) -> u64 {
     largest.filter(|bytes| *bytes > 0).unwrap_or(engine::EXPRESSION_BYTES)
 }
 
-/// Estimates the seconds that this machine's CPU needs for all tasks of a job without a program. Returns
-/// `None` if a sample makes no progress.
-#[expect(clippy::cast_precision_loss, reason = "an estimate")]
-pub fn seconds(plan: &Plan, policy: &Policy) -> Option<f64> {
-    let sample_count = plan.tasks().min(SAMPLES.into());
-    let began = Instant::now();
-    let mut total_s = 0.0;
-    let mut samples = 0_u64;
-    // Bit-reversed order spreads even the first few samples over the job.
-    let order = (0..SAMPLES).map(|number| u64::from(number.reverse_bits() >> (8 - SAMPLES.ilog2())));
-    for position in
-        order.filter(|position| *position < sample_count).take_while(|_| began.elapsed() < SAMPLING_MAX)
-    {
-        let task = plan.task(position * plan.tasks() / sample_count)?;
-        samples += 1;
-        let time = |formula| match task.samples(formula) {
-            none if none.is_empty() => seconds_by_progress(task.clone(), formula, SAMPLE_MAX),
-            smaller => seconds_by_samples(smaller),
-        };
-        total_s +=
-            formulas(&task, policy).try_fold(0.0, |slowest, formula| Some(time(formula)?.max(slowest)))?;
-    }
-    Some(total_s * plan.tasks() as f64 / samples as f64)
+/// The time that this machine's CPU needs for one replica of a job.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct TimeEstimate {
+    pub seconds: f64,
+    pub caveats: TimeCaveats,
 }
 
-/// Extrapolates from the first sample that takes long enough, or else from the last that has a time.
-fn seconds_by_samples(samples: Vec<TaskSample>) -> Option<f64> {
-    let mut seconds = None;
+/// Why a job may take much less or more time than its estimate.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct TimeCaveats {
+    /// Whether the estimate covers the whole range of a search that one point may decide.
+    pub may_end_early: bool,
+    /// Whether the workers may request scans that the estimate does not cover.
+    pub may_grow: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum NoEstimate {
+    #[error("a short measurement showed no progress")]
+    NoProgress,
+    #[error("a search has no end, and runs until it is decided")]
+    OpenRange,
+}
+
+/// The measured or extrapolated time of a task.
+struct Timing {
+    seconds: f64,
+    /// The outcome of the task, or of the sample that was timed. `None` if that was cancelled.
+    outcome: Option<Outcome>,
+}
+
+impl Timing {
+    fn ends_search(&self) -> bool {
+        self.outcome.as_ref().is_some_and(Outcome::ends_search)
+    }
+}
+
+/// One sampled task of a job.
+struct SampledTask {
+    index: u64,
+    seconds: f64,
+    /// Whether it is part of a search that one point may decide, and its sample has not.
+    may_end_early: bool,
+}
+
+/// Samples the tasks of one job.
+struct JobTrial<'j> {
+    plan: &'j Plan,
+    policy: &'j Policy,
+    /// The tasks that the samples have shown to be superfluous.
+    superfluous: Vec<Range<u64>>,
+    /// The tasks whose requests are known.
+    answered: BTreeSet<u64>,
+    requested: Vec<RequestedWork>,
+}
+
+/// Estimates the time of all needed tasks of a job without a program, and of the scans that they request.
+///
+/// # Errors
+/// [`NoEstimate`] says why the time is unknown.
+#[expect(clippy::cast_precision_loss, reason = "an estimate")]
+pub fn time(plan: &Plan, policy: &Policy) -> Result<TimeEstimate, NoEstimate> {
+    let mut trial =
+        JobTrial { plan, policy, superfluous: Vec::new(), answered: BTreeSet::new(), requested: Vec::new() };
+    let mut samples = trial.sample_evenly()?;
+    let sample_count = samples.len();
+    samples.retain(|sample| !trial.is_superfluous(sample.index));
+    let sampled_s: f64 = samples.iter().map(|sample| sample.seconds).sum();
+    let mut estimate = TimeEstimate {
+        seconds: sampled_s * plan.tasks() as f64 / sample_count as f64,
+        caveats: TimeCaveats {
+            may_end_early: samples.iter().any(|sample| sample.may_end_early),
+            may_grow: false,
+        },
+    };
+    if plan.may_grow() && plan.may_have_searches() {
+        let deadline = Instant::now() + REQUESTS_SAMPLING_MAX;
+        estimate.caveats.may_grow = !trial.learn_all_requests(&samples, deadline);
+        // An open range changes the estimate most.
+        trial.requested.sort_by_key(|work| !work.is_open);
+        for (position, work) in trial.requested.iter().enumerate() {
+            if position == 0 || Instant::now() < deadline {
+                estimate.add_requested(work)?;
+            } else if work.is_open {
+                return Err(NoEstimate::OpenRange);
+            } else {
+                estimate.caveats.may_grow = true;
+            }
+        }
+    }
+    Ok(estimate)
+}
+
+impl JobTrial<'_> {
+    fn is_superfluous(&self, index: u64) -> bool {
+        self.superfluous.iter().any(|tasks| tasks.contains(&index))
+    }
+
+    /// Returns at least one sample. A task that is known to be superfluous takes no time.
+    fn sample_evenly(&mut self) -> Result<Vec<SampledTask>, NoEstimate> {
+        let sample_count = self.plan.tasks().min(SAMPLES.into());
+        let began = Instant::now();
+        let mut samples = Vec::new();
+        // Bit-reversed order spreads even the first few samples over the job.
+        let order = (0..SAMPLES).map(|number| u64::from(number.reverse_bits() >> (8 - SAMPLES.ilog2())));
+        for position in order.filter(|position| *position < sample_count) {
+            let index = position * self.plan.tasks() / sample_count;
+            samples.push(if self.is_superfluous(index) {
+                SampledTask { index, seconds: 0.0, may_end_early: false }
+            } else {
+                self.sample(index).ok_or(NoEstimate::NoProgress)?
+            });
+            if began.elapsed() >= SAMPLING_MAX {
+                break;
+            }
+        }
+        Ok(samples)
+    }
+
+    /// Times a task by its slowest formula, and notes what its outcome says about other tasks.
+    fn sample(&mut self, index: u64) -> Option<SampledTask> {
+        let task = self.plan.task(index)?;
+        let timings = formulas(&task, self.policy).map(|formula| time_task(&task, formula));
+        let timings = timings.collect::<Option<Vec<_>>>()?;
+        let slowest = timings.into_iter().max_by(|one, other| one.seconds.total_cmp(&other.seconds))?;
+        if let Some(outcome) = &slowest.outcome {
+            self.superfluous.push(self.plan.superfluous_after(index, outcome));
+            self.requested.extend(task.requested_work(outcome));
+            self.answered.insert(index);
+        }
+        let may_end_early = task.may_end_early() && !slowest.ends_search();
+        Some(SampledTask { index, seconds: slowest.seconds, may_end_early })
+    }
+
+    /// Runs the other tasks that may request scans. Returns whether the requests of all are known by the deadline.
+    fn learn_all_requests(&mut self, samples: &[SampledTask], deadline: Instant) -> bool {
+        let mut index = 0;
+        while index < self.plan.tasks() {
+            if Instant::now() >= deadline {
+                return false;
+            }
+            if let Some(search) = self.plan.search_tasks(index) {
+                index = search.end;
+                continue;
+            }
+            if samples.iter().all(|sample| sample.index != index) {
+                self.sample(index);
+            }
+            if !self.answered.contains(&index) {
+                return false;
+            }
+            index += 1;
+        }
+        true
+    }
+}
+
+impl TimeEstimate {
+    /// Adds the parts of a requested scan, up to the first whose sample decides it.
+    fn add_requested(&mut self, work: &RequestedWork) -> Result<(), NoEstimate> {
+        self.caveats.may_grow |= work.may_go_on;
+        for part in &work.parts {
+            let timing = time_task(&part.task, part.formula);
+            if let Some(deciding) = timing.as_ref().filter(|timing| timing.ends_search()) {
+                self.seconds += deciding.seconds;
+                return Ok(());
+            }
+            if work.is_open {
+                return Err(NoEstimate::OpenRange);
+            }
+            self.seconds += timing.ok_or(NoEstimate::NoProgress)?.seconds * part.time_factor;
+            self.caveats.may_end_early |= part.task.may_end_early();
+        }
+        Ok(())
+    }
+}
+
+/// Returns `None` if the task makes no progress.
+fn time_task(task: &Task, formula: Formula) -> Option<Timing> {
+    match task.samples(formula) {
+        none if none.is_empty() => time_by_progress(task.clone(), formula, SAMPLE_MAX),
+        smaller => time_by_samples(smaller),
+    }
+}
+
+/// Extrapolates from the first sample that takes long enough, or else from the last that has a time. A sample that
+/// ends its search takes as long as the whole task.
+fn time_by_samples(samples: Vec<TaskSample>) -> Option<Timing> {
+    let mut extrapolated = None;
     for TaskSample { task, formula, time_factor } in samples {
         // Even the smallest sample of a scan may take hours, because a position can hold a whole range.
-        let Some(elapsed_s) = seconds_by_progress(task, formula, SAMPLING_MAX) else { break };
-        seconds = Some(elapsed_s * time_factor);
-        if elapsed_s >= SAMPLE_MIN.as_secs_f64() {
+        let Some(timing) = time_by_progress(task, formula, SAMPLING_MAX) else { break };
+        if timing.ends_search() {
+            return Some(timing);
+        }
+        let is_long_enough = timing.seconds >= SAMPLE_MIN.as_secs_f64();
+        extrapolated = Some(Timing { seconds: timing.seconds * time_factor, ..timing });
+        if is_long_enough {
             break;
         }
     }
-    seconds
+    extrapolated
 }
 
 /// Times a task. If it takes longer than `deadline`, cancels it and extrapolates its progress.
-fn seconds_by_progress(task: Task, formula: Formula, deadline: Duration) -> Option<f64> {
+fn time_by_progress(task: Task, formula: Formula, deadline: Duration) -> Option<Timing> {
     let control = Control::default();
     let (done, ended) = mpsc::sync_channel(1);
     let running = control.clone();
     thread::spawn(move || {
         let began = Instant::now();
-        done.send(engine::run_on_cpu(&task, formula, &running).ok().map(|_| began.elapsed()))
+        let outcome = engine::run_on_cpu(&task, formula, &running).ok();
+        let seconds = began.elapsed().as_secs_f64();
+        // The send fails only if the task was cancelled.
+        let _ = done.send(outcome.map(|outcome| Timing { seconds, outcome: Some(outcome) }));
     });
-    if let Ok(elapsed) = ended.recv_timeout(deadline) {
-        return elapsed.as_ref().map(Duration::as_secs_f64);
+    if let Ok(timing) = ended.recv_timeout(deadline) {
+        return timing;
     }
     let permille = control.permille();
     control.cancel();
-    (permille > 0).then(|| deadline.as_secs_f64() * 1000.0 / f64::from(permille))
+    (permille > 0)
+        .then(|| Timing { seconds: deadline.as_secs_f64() * 1000.0 / f64::from(permille), outcome: None })
 }
 
 /// Describes where the first two formulas of the job's first task differ on its smallest sample. Returns `None` if they

@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use job::policy::{Auditing, Electorate, Mode, Policy};
+use record::ledger::Dropped;
 use vote::liveness::LivenessConfig;
 use wire::{
     domain::{Axis, Engine},
@@ -109,6 +110,7 @@ impl PlannedJob {
 
 /// The plan of one world.
 #[derive(Debug, Clone, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Scenario {
     pub seed: u64,
     /// The workers, in the order in which they join.
@@ -122,6 +124,8 @@ pub struct Scenario {
     /// Whether each job after the first is submitted when the previous one ends, instead of at its scheduled
     /// time.
     pub sequential: bool,
+    /// Whether jobs of independent tasks are searches that end early. See [`Scenario::search`].
+    pub has_searches: bool,
     /// Whether each task has two formulas.
     pub two_formulas: bool,
     /// Whether outcomes come with their ballots, instead of being fetched.
@@ -172,6 +176,7 @@ impl Scenario {
             slots: rng.in_range_u32(1..=4),
             jobs,
             sequential: false,
+            has_searches: false,
             two_formulas: rng.happens(300_000),
             inline_outcomes: !has_faults || rng.happens(500_000),
             compute_us: (shortest_us, longest_us),
@@ -227,6 +232,15 @@ impl Scenario {
     #[must_use]
     pub fn job(&self, id: JobId) -> PlannedJob {
         self.jobs.get(job_number(id) as usize).copied().unwrap_or(PlannedJob::independent(0, 0))
+    }
+
+    /// Returns what the true outcome of a job's deciding task drops, if the job is a search. Its last task is no part
+    /// of the search.
+    #[must_use]
+    pub fn search(&self, job: JobId) -> Option<Dropped> {
+        let PlannedJob { tasks, dependencies, .. } = self.job(job);
+        let is_search = self.has_searches && dependencies == Dependencies::None && tasks >= 4;
+        is_search.then(|| Dropped { job, index: tasks / 4, end: tasks - 1 })
     }
 
     /// Turns each task into its own job and runs the jobs one after another, as rounds.

@@ -298,7 +298,7 @@ impl Input {
             policy,
             text: String::new(),
             file: None,
-            answers: Version::First,
+            answers: if tasks.may_have_searches() { Version::Seventh } else { Version::First },
             is_question: tasks.is_question(),
         };
         Self::JobSubmitted { submitted: Box::new(submitted), tasks }

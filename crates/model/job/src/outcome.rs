@@ -99,6 +99,12 @@ impl Outcome {
         }
     }
 
+    /// Returns whether no later point can change the answer of the search that the task belongs to.
+    #[must_use]
+    pub fn ends_search(&self) -> bool {
+        self.kind().ends_search()
+    }
+
     /// Returns a well-formed but different outcome for the same task, for drills.
     #[must_use]
     pub fn falsified(&self) -> Self {

@@ -24,7 +24,7 @@ use crate::{
 pub use crate::{
     kinds::{
         Task,
-        traits::{Execution, TaskExtent, TaskSample, Weight},
+        traits::{Execution, RequestedWork, TaskExtent, TaskSample, Weight},
     },
     policy::AuditMethod,
 };
@@ -46,6 +46,18 @@ pub fn has_switch(worker: &Capabilities, switch: &Switch) -> bool {
 }
 
 impl Task {
+    /// Returns whether the task is part of a search that one point may decide.
+    #[must_use]
+    pub fn may_end_early(&self) -> bool {
+        self.kind().may_end_early()
+    }
+
+    /// Returns the work that the job adds if this is the task's outcome, for estimates.
+    #[must_use]
+    pub fn requested_work(&self, outcome: &crate::kinds::Outcome) -> Vec<RequestedWork> {
+        self.kind().requested_work(outcome)
+    }
+
     /// Returns the canonical encoding.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {

@@ -7,9 +7,12 @@ use client::exit::CommandError;
 use serde_json::{Value, json};
 use user_files::job_file::CheckedJob;
 use wire::{status::format_estimate, thousands::with_commas};
-use worker::{alone::estimate, programs::LocalPrograms};
+use worker::{
+    alone::estimate::{self, NoEstimate, TimeCaveats},
+    programs::LocalPrograms,
+};
 
-use crate::kinds::{self, Trial};
+use crate::kinds::{self, JobForecast, Trial};
 
 pub use crate::kinds::{JobWarning, SingleRun};
 
@@ -21,6 +24,8 @@ pub struct JobCheck {
     first_task: String,
     memory_bytes: u64,
     time: ReplicaTime,
+    caveats: TimeCaveats,
+    forecast: Option<JobForecast>,
     trial: Option<Box<dyn Trial>>,
     warnings: Vec<JobWarning>,
 }
@@ -52,7 +57,7 @@ impl JobCheck {
         if let Some(flaw) = job.spec.flaw().or_else(disagreement) {
             return Err(CommandError::Input(flaw));
         }
-        let mut check = Self::untimed(job, "a short measurement showed no progress");
+        let mut check = Self::untimed(job, "it is too long to express");
         check.warnings = warnings_without_trial(job);
         if let Some(trial) = kinds::of(&job.spec.work).trial(job)? {
             check.time = ReplicaTime::Estimated(
@@ -60,10 +65,26 @@ impl JobCheck {
             );
             check.warnings.extend(trial.warnings());
             check.trial = Some(trial);
-        } else if let Some(seconds) = estimate::seconds(&job.plan, &job.spec.policy) {
-            check.time = Duration::try_from_secs_f64(seconds).map_or(check.time, ReplicaTime::Estimated);
+        } else {
+            check.estimate_time(job);
         }
         Ok(check)
+    }
+
+    fn estimate_time(&mut self, job: &CheckedJob) {
+        match estimate::time(&job.plan, &job.spec.policy) {
+            Ok(estimate) => {
+                self.caveats = estimate.caveats;
+                if let Ok(time) = Duration::try_from_secs_f64(estimate.seconds) {
+                    self.time = ReplicaTime::Estimated(time);
+                }
+            }
+            Err(reason) => {
+                let is_open = reason == NoEstimate::OpenRange;
+                self.caveats = TimeCaveats { may_end_early: is_open, may_grow: is_open };
+                self.time = ReplicaTime::Unknown { reason: reason.to_string() };
+            }
+        }
     }
 
     /// Computes nothing. `reason` says why the time is unknown.
@@ -75,6 +96,8 @@ impl JobCheck {
             first_task: job.plan.summary(0),
             memory_bytes: estimate::memory_bytes(&job.plan, &job.spec.policy),
             time: ReplicaTime::Unknown { reason: reason.to_owned() },
+            caveats: TimeCaveats::default(),
+            forecast: kinds::of(&job.spec.work).forecast(&job.plan),
             trial: None,
             warnings: Vec::new(),
         }
@@ -98,11 +121,16 @@ impl JobCheck {
             "first_task": self.first_task,
             "memory_bytes": self.memory_bytes,
             "estimated_s": estimated_s,
+            "may_end_early": self.caveats.may_end_early,
+            "may_grow": self.caveats.may_grow,
             "runs": null,
             "proposed": null,
             "same_twice": null,
             "warnings": self.warnings,
         });
+        if let Some(forecast) = &self.forecast {
+            object[forecast.json_key] = forecast.json.clone();
+        }
         if let Some(trial) = &self.trial {
             trial.add_to_json(&mut object);
         }
@@ -115,20 +143,23 @@ impl JobCheck {
         let plural = if self.tasks == 1 { "" } else { "s" };
         let trial = self.trial.as_deref().map(Trial::to_text).unwrap_or_default();
         let on = if self.trial.is_some() { "one thread" } else { "the CPU" };
+        let less = if self.caveats.may_end_early { "; less if a search is decided early" } else { "" };
+        let more = if self.caveats.may_grow { "; more if the workers need further scans" } else { "" };
         let time = match &self.time {
             ReplicaTime::Unknown { reason } => format!("unknown, as {reason}"),
             ReplicaTime::Estimated(time) if time.as_secs() == 0 => {
-                format!("under a second for each replica, on {on} of this machine")
+                format!("under a second for each replica, on {on} of this machine{more}")
             }
             ReplicaTime::Estimated(time) => {
                 let estimate = format_estimate(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-                format!("{estimate} for each replica, on {on} of this machine")
+                format!("{estimate} for each replica, on {on} of this machine{less}{more}")
             }
         };
         let warnings = JobWarning::lines(&self.warnings);
+        let forecast = self.forecast.as_ref().map_or("", |forecast| &forecast.text);
         let memory = ByteSize(self.memory_bytes);
         format!(
-            "{name}: {tasks} task{plural}, the first is {first_task}\n{trial}memory: up to {memory} for a task\ntime: {time}\n{warnings}"
+            "{name}: {tasks} task{plural}, the first is {first_task}\n{forecast}{trial}memory: up to {memory} for a task\ntime: {time}\n{warnings}"
         )
     }
 }

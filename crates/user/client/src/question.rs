@@ -1,5 +1,7 @@
 //! Submits a single expression as a question, and returns its answer and ballots.
 
+use std::sync::Arc;
+
 use expression::{ErrorKind, spelling::Respeller, typed};
 use job::{
     JobSpec, ask_job_text, ask_job_text_with_work,
@@ -8,6 +10,7 @@ use job::{
 };
 use record::report::{BallotReport, JobReport};
 use serde_json::{Value, json};
+use user_files::job_file::CheckedJob;
 use wire::{conclusion::Conclusion, status::JobProgress};
 
 use super::{Attendance, Client};
@@ -39,6 +42,15 @@ impl PosedQuestion<'_> {
             JobSpec::parse(&self.job_text()).map_err(|errors| CommandError::Input(errors.to_string()))?;
         let plan = Plan::new(&spec, None).map_err(|errors| CommandError::Input(errors.to_string()))?;
         Ok((spec, plan))
+    }
+
+    /// Like [`PosedQuestion::plan`], in the form of a job that was read from a file.
+    ///
+    /// # Errors
+    /// As [`PosedQuestion::plan`].
+    pub fn checked_job(self) -> Result<CheckedJob, CommandError> {
+        let (spec, plan) = self.plan()?;
+        Ok(CheckedJob { text: self.job_text(), spec, file: None, plan, pieces: Arc::default() })
     }
 }
 

@@ -18,8 +18,8 @@ pub const FILES: &[(&str, &str)] = files! {
     "euler-gamma-digits.toml" "expressions-from-file.toml" "expressions.txt" "gamma-quarter-digits.toml"
     "gamma-third-digits.toml" "goldbach.toml" "golden-ratio-digits.toml" "identities.toml" "lemniscate-digits.toml"
     "ln10-digits.toml" "ln2-digits.toml" "ln3-series.toml" "pi-audited.toml" "pi-digits.toml" "pi-hex-digits.toml"
-    "pi-series.toml" "planets.toml" "prime-count.toml" "programs.wat" "range-conjectures.toml" "sqrt2-digits.toml"
-    "twin-primes.toml" "wieferich-primes.toml" "zeta3-digits.toml"
+    "pi-series.toml" "planets.toml" "polya.toml" "prime-count.toml" "programs.wat" "range-conjectures.toml"
+    "sqrt2-digits.toml" "twin-primes.toml" "wieferich-primes.toml" "zeta3-digits.toml"
 };
 
 /// Returns the content of an embedded file.

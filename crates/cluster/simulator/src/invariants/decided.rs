@@ -19,7 +19,7 @@ pub(super) fn check(history: &WorldHistory, machine: &Machine, scenario: &Scenar
         }
         let progress = machine.progress(job);
         let waiting = progress.as_ref().and_then(|progress| progress.waiting.clone()).unwrap_or_default();
-        let open = progress.map_or(0, |progress| progress.tasks - progress.accepted - progress.unaccepted);
+        let open = progress.map_or(0, |progress| progress.tasks - progress.closed());
         let state = state.state();
         let detail = match state {
             JobState::Running => format!("job {job} is stuck with {open} tasks open: {waiting}"),

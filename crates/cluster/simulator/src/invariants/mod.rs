@@ -15,6 +15,7 @@
 //! | `durable.rs` | Every announcement is synced beforehand and still holds after each crash. |
 //! | `replayable.rs` | A follower that applies the log reaches the leader's state. |
 //! | `no_rerun.rs` | A decided task is not leased again, unless its outcome is lost. |
+//! | `superfluous.rs` | Only a decided search drops tasks. They get no lease, and no other task is left out. |
 //! | `corrected.rs` | Every dissenter of a decided task is corrected or on standby. |
 //! | `refused.rs` | A ballot is refused only for its own content, never for the rest of its bundle. |
 //! | `presence.rs` | A worker on standby gets no lease, and a returning worker gets its corrections first. |
@@ -38,10 +39,11 @@ mod presence;
 mod refused;
 pub(crate) mod replayable;
 mod standing;
+mod superfluous;
 mod truth;
 
 use record::{
-    ledger::{Decided, Entry, Record},
+    ledger::{Decided, Dropped, Entry, Record},
     verdict::Verdict,
 };
 use vote::Machine;
@@ -60,6 +62,7 @@ use history::ObservedAudit;
 pub use history::{ObservedTask, WorldHistory};
 use presence::Presence;
 use standing::ExpectedStandings;
+use superfluous::Drops;
 pub use truth::is_wrong;
 
 use crate::{scenario::Scenario, values::worker_number};
@@ -101,6 +104,7 @@ pub trait WorkerStates {
 #[derive(Debug)]
 pub struct Invariants {
     bounds: SizeBounds,
+    drops: Drops,
     history: WorldHistory,
     presence: Presence,
     standings: ExpectedStandings,
@@ -112,6 +116,7 @@ impl Invariants {
     pub fn new(scenario: &Scenario) -> Self {
         Self {
             bounds: SizeBounds::of(scenario),
+            drops: Drops::default(),
             history: WorldHistory::default(),
             presence: Presence::default(),
             standings: ExpectedStandings::default(),
@@ -192,6 +197,7 @@ impl Invariants {
     ) -> Result<(), Violation> {
         self.standings.check_lease(worker_number(worker), engine, replica)?;
         no_rerun::check(&self.history, replica)?;
+        self.drops.check_lease(&self.history, replica)?;
         inputs::check(&self.history, SimTaskKey::of(replica), replica.task, &self.scenario)?;
         self.presence.check(worker_number(worker), replica.index, &self.history, machine)
     }
@@ -221,8 +227,9 @@ impl Invariants {
     /// Checks a record that is written at `at_ms` on the coordinator's clock.
     ///
     /// # Errors
-    /// Fails on an unjustified quarantine or readmission.
+    /// Fails on an unjustified quarantine, readmission or drop.
     pub fn written(&mut self, record: &Record, at_ms: u64) -> Result<(), Violation> {
+        self.drops.written(record, &self.history, &self.scenario)?;
         self.standings.written(record, at_ms, &self.scenario)
     }
 
@@ -299,6 +306,7 @@ impl Invariants {
     ) -> Result<(), Violation> {
         durable::synced(&mut self.history, unsynced)?;
         self.presence.reset();
+        self.drops.rebuild(entries);
         self.history.rebuild(entries, survived);
         self.standings.rebuild(entries, &self.scenario)
     }
@@ -342,6 +350,12 @@ impl Invariants {
         decided::check(&self.history, machine, scenario)?;
         self.standings.check(machine, scenario)?;
         corrected::check(&self.history, machine, members)
+    }
+
+    /// Returns whether the true outcome of the task that decides a search is accepted.
+    #[must_use]
+    pub fn is_decided(&self, search: Dropped) -> bool {
+        superfluous::is_decided(&self.history, search)
     }
 
     pub fn history(&self) -> &WorldHistory {

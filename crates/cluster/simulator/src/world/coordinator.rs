@@ -329,7 +329,11 @@ impl<D: SimDecider> World<D> {
                 }
             }
             // No simulated plan grows, and none is a screening.
-            Output::PlanStage { .. } | Output::Screening { .. } => {}
+            Output::PlanStage { job } => {
+                self.report_search(job)?;
+                self.handle_input(Input::PlanCompleted { job })?;
+            }
+            Output::Screening { .. } => {}
             Output::Readmit { .. } => self.counts.readmissions += 1,
             Output::LivenessChanged { worker, liveness } => {
                 self.counts.standbys += u64::from(liveness == Liveness::Standby);
@@ -337,6 +341,7 @@ impl<D: SimDecider> World<D> {
             }
             Output::Announce { job, index, verdict } => {
                 self.invariants.announced(SimTaskKey { job, index }, &verdict)?;
+                self.report_search(job)?;
             }
             Output::JobOver { job, state } => {
                 self.invariants.job_finished(job, state)?;
@@ -344,6 +349,15 @@ impl<D: SimDecider> World<D> {
             }
         }
         Ok(())
+    }
+
+    /// Tells the vote if the true outcome of a search's deciding task is accepted. A lie hides the end.
+    fn report_search(&mut self, job: JobId) -> Result<(), Stopped> {
+        let is_open = self.driver.machine().state().end_of(job).is_none();
+        match self.scenario.search(job).filter(|search| is_open && self.invariants.is_decided(*search)) {
+            Some(search) => self.handle_input(Input::SearchDecided(search)),
+            None => Ok(()),
+        }
     }
 
     /// Schedules the next job if jobs run one after another.

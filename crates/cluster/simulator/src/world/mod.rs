@@ -54,7 +54,7 @@ pub struct WorldCounts {
     pub wrong: u64,
     /// Tasks that ended undecided or failed.
     pub undecided: u64,
-    /// Tasks that were open when the world ended.
+    /// Tasks that had no verdict when the world ended.
     pub unfinished: u64,
     /// Tasks that ever had two different digests.
     pub disputes: u64,

@@ -24,6 +24,7 @@ struct SimulatedTasks {
     accepted: BTreeMap<u64, Digest>,
     formulas: &'static [Formula],
     audits: AuditMethod,
+    is_search: bool,
 }
 
 impl Tasks for SimulatedTasks {
@@ -57,6 +58,10 @@ impl Tasks for SimulatedTasks {
         self.accepted.get(&index).copied()
     }
 
+    fn may_have_searches(&self) -> bool {
+        self.is_search
+    }
+
     fn prerequisites(&self, index: u64) -> u64 {
         self.planned.dependencies.prerequisites(index, self.planned.tasks)
     }
@@ -70,8 +75,14 @@ pub(super) fn of(scenario: &Scenario, job: JobId, log: &[Entry]) -> Box<dyn Task
     } else {
         (ONE_FORMULA, AuditMethod::SampledItems)
     };
-    let mut tasks =
-        SimulatedTasks { job, planned: scenario.job(job), accepted: BTreeMap::new(), formulas, audits };
+    let mut tasks = SimulatedTasks {
+        job,
+        planned: scenario.job(job),
+        accepted: BTreeMap::new(),
+        formulas,
+        audits,
+        is_search: scenario.search(job).is_some(),
+    };
     for entry in log {
         if let Record::Decided(decided) = &entry.record
             && let Some(digest) = decided.verdict.accepted().filter(|_| decided.job == job)

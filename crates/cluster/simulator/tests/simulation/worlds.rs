@@ -118,3 +118,18 @@ fn invalid_options_are_refused_with_a_remedy() {
     assert!(refused(Options { collude: Some(0.1), faulty: Some(1), ..options() }).contains("--collude"));
     assert!(refused(Options { replicas: Some(3), everybody: true, ..options() }).contains("every node"));
 }
+
+#[test]
+fn searches_end_early_and_keep_every_invariant_under_all_faults() {
+    let options = Options { faults: FaultLevel::All, ..Options::default() };
+    let mut dropped = 0;
+    for seed in 0..40 {
+        let scenario = Scenario { has_searches: true, ..Scenario::draw(&options, seed, 32) };
+        let is_live = scenario.has_enough_honest();
+        let (report, _) = World::new(scenario).run();
+        assert_eq!(report.violation, None, "seed {seed}");
+        // With enough honest workers, only a dropped task ends without a verdict.
+        dropped += if is_live { report.counts.unfinished } else { 0 };
+    }
+    assert!(dropped > 10, "only {dropped} tasks were dropped");
+}

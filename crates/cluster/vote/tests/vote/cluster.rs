@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 use job::{
     Stage,
-    answers::Version,
     capability::Need,
     claims::SearchStage,
     digits::{Constant, Digits},
@@ -327,13 +326,7 @@ impl VoteCluster {
     pub(crate) fn submit_as(&mut self, job: JobId, policy: Policy, tasks: u64) {
         self.tasks = tasks;
         let tasks = Box::new(self.cluster_tasks());
-        let mut input = Input::synthetic_job(job, policy, tasks);
-        if let Input::JobSubmitted { submitted, .. } = &mut input
-            && !self.deciding.is_empty()
-        {
-            submitted.answers = Version::Seventh;
-        }
-        self.handle(input).expect("a new job is accepted");
+        self.handle(Input::synthetic_job(job, policy, tasks)).expect("a new job is accepted");
     }
 
     /// Returns what a driver reports about the outcomes that are accepted so far.

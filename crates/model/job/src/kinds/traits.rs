@@ -309,6 +309,16 @@ pub(crate) trait TaskKind {
         Vec::new()
     }
 
+    /// Returns whether the task is part of a search that one point may decide.
+    fn may_end_early(&self) -> bool {
+        false
+    }
+
+    /// Returns the work that the job adds if this is the task's outcome, for estimates.
+    fn requested_work(&self, _outcome: &Outcome) -> Vec<RequestedWork> {
+        Vec::new()
+    }
+
     /// Returns `None` if no other task's time says anything about this one's.
     fn extent(&self) -> Option<TaskExtent> {
         None
@@ -393,6 +403,17 @@ pub struct TaskSample {
     pub formula: Formula,
     /// The time of the large task divided by the time of this one.
     pub time_factor: f64,
+}
+
+/// Stands for a scan that an outcome has requested.
+#[derive(Debug, Clone)]
+pub struct RequestedWork {
+    /// Tasks that stand for successive parts of the scan.
+    pub parts: Vec<TaskSample>,
+    /// Whether only a hit ends the scan.
+    pub is_open: bool,
+    /// Whether its line may request further scans.
+    pub may_go_on: bool,
 }
 
 impl TaskSample {

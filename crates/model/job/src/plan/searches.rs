@@ -28,7 +28,7 @@ impl Plan {
     #[must_use]
     pub fn superfluous_after(&self, index: u64, outcome: &Outcome) -> Range<u64> {
         let next = index.saturating_add(1);
-        let search = outcome.kind().ends_search().then(|| self.search_tasks(index)).flatten();
+        let search = outcome.ends_search().then(|| self.search_tasks(index)).flatten();
         next..search.map_or(next, |search| search.end)
     }
 }

@@ -3,6 +3,7 @@
 mod bundled_jobs;
 mod conclusions;
 mod early_ends;
+mod forecasts;
 mod hex_windows;
 mod job_files;
 mod job_messages;

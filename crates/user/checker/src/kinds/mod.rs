@@ -3,6 +3,7 @@
 
 mod claims;
 mod digits;
+mod expressions;
 mod programs;
 mod traits;
 
@@ -10,7 +11,7 @@ use job::Work;
 
 pub use programs::SingleRun;
 pub use traits::JobWarning;
-pub(crate) use traits::{JobPart, LocalChecks, Trial, WorkerRoom};
+pub(crate) use traits::{JobForecast, JobPart, LocalChecks, Trial, WorkerRoom};
 
 /// Returns the checks of a job's kind.
 pub(crate) fn of(work: &Work) -> &dyn LocalChecks {
@@ -18,6 +19,7 @@ pub(crate) fn of(work: &Work) -> &dyn LocalChecks {
         Work::Digits(digits) => digits,
         Work::Series(series) => series,
         Work::Claim(claim) => claim,
+        Work::Expressions(expressions) => expressions,
         Work::Program(program) => program,
         _ => &NoChecks,
     }

@@ -26,6 +26,11 @@ pub(crate) trait LocalChecks {
         Ok(None)
     }
 
+    /// Says how the workers will compute the job. It computes nothing.
+    fn forecast(&self, _plan: &Plan) -> Option<JobForecast> {
+        None
+    }
+
     /// Returns what the job's files show to be amiss. It must be quick, because a submission waits for it.
     fn warnings(&self, _plan: &Plan) -> Vec<JobWarning> {
         Vec::new()
@@ -97,6 +102,15 @@ pub(crate) trait LocalChecks {
     fn compare_loosely(&self, _file: &mut File, _accepted: Digest) -> io::Result<Option<Compared>> {
         Ok(None)
     }
+}
+
+/// How the workers will compute a job.
+pub(crate) struct JobForecast {
+    /// Whole lines.
+    pub(crate) text: String,
+    /// The field of the check's JSON object that holds `json`.
+    pub(crate) json_key: &'static str,
+    pub(crate) json: Value,
 }
 
 /// Something that leaves a job valid, but may give it a value that its user does not expect.

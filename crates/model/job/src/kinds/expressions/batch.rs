@@ -10,6 +10,7 @@ use wire::{codec, limits::OUTCOME_OVERHEAD_BYTES_MAX};
 use super::{
     PackedStrings,
     known_scan::KnownScan,
+    request_samples::RequestingLine,
     shared_line::{PlanRules, WORK_DEFAULT},
     split::{ExpressionSplit, SplitUnit},
 };
@@ -17,8 +18,8 @@ use crate::{
     answers::Version,
     capability::Need,
     kinds::{
-        Task,
-        traits::{TaskKind, Weight},
+        Outcome, Task,
+        traits::{RequestedWork, TaskKind, Weight},
     },
     policy::AuditMethod,
 };
@@ -77,6 +78,16 @@ const fn is_default_work(work: &u32) -> bool {
 }
 
 impl TaskKind for Batch {
+    fn requested_work(&self, outcome: &Outcome) -> Vec<RequestedWork> {
+        let Outcome::Answers(answers) = outcome else { return Vec::new() };
+        let line = RequestingLine { agree_digits: self.agree_digits, work: self.work, answers: self.answers };
+        self.expressions
+            .iter()
+            .zip(answers)
+            .filter_map(|(text, answer)| line.requested_work(text, answer))
+            .collect()
+    }
+
     fn needs(&self) -> Vec<Need> {
         self.answers.need().into_iter().collect()
     }

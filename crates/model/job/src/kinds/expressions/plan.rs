@@ -32,7 +32,7 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct ExpressionPlan {
     work: Expressions,
-    split: ExpressionSplit,
+    pub(super) split: ExpressionSplit,
 }
 
 /// The unit that contains a task and, for a shared line, the task's index within it.

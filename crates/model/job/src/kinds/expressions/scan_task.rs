@@ -254,6 +254,10 @@ impl TaskKind for ScanTask {
         TaskSample::prefixes(self.position_count(), formula, prefix)
     }
 
+    fn may_end_early(&self) -> bool {
+        self.scan().is_some_and(|scan| scan.goal == Goal::Holds)
+    }
+
     fn extent(&self) -> Option<TaskExtent> {
         Some(TaskExtent { routine: self.statement.text().to_owned(), steps: self.position_count() })
     }

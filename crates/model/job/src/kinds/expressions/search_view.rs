@@ -8,7 +8,7 @@ use wire::{
     status::SearchProgress,
 };
 
-use super::{point_names, scan_task::ScanTask, scanned::ScannedBlock};
+use super::{point_names, scan_request::ScanRequest, scan_task::ScanTask, scanned::ScannedBlock};
 use crate::{
     file::quoted,
     kinds::{Outcome, Task},
@@ -40,20 +40,22 @@ impl SearchView {
     /// stays where it is.
     pub fn add(&mut self, task: &Task, outcome: &Outcome) {
         let (Task::Scan(task), Outcome::Scan(blocks)) = (task, outcome) else { return };
-        let Some(scan) = task.checked_scan().filter(|_| task.check_shape(blocks).is_ok()) else { return };
+        let has_points = !task.sums_terms() && task.check_shape(blocks).is_ok();
+        let Some(scan) = task.checked_scan().filter(|_| has_points) else { return };
+        let lead_in = request_of(task).map_or(0, |request| request.lead_in);
         let continued = self.searches.iter().position(|search| search.is_continued_by(task));
         let mut search = match continued.and_then(|position| self.searches.remove(position)) {
             Some(search) => FollowedSearch { task: task.clone(), ..search },
-            None if task.first == 0 => FollowedSearch::begin(task, scan),
+            None if task.first <= lead_in => FollowedSearch::begin(task, scan),
             None => return,
         };
-        if outcome.kind().ends_search() || scan.positions() == Some(task.last + 1) {
+        if outcome.ends_search() || scan.positions() == Some(task.last + 1) {
             return;
         }
         for (block, positions) in blocks.0.iter().zip(task.blocks()) {
             search.add_hits(block);
             search.has_gap |= block.unsettled.is_some();
-            if !search.has_gap {
+            if !search.has_gap && *positions.end() >= lead_in {
                 search.progress.settled = Some(point_names::named(scan, &scan.point_at(*positions.end())));
             }
         }
@@ -70,6 +72,10 @@ impl SearchView {
     }
 }
 
+fn request_of(task: &ScanTask) -> Option<&ScanRequest> {
+    task.requested.as_ref().map(|part| part.request.request())
+}
+
 impl FollowedSearch {
     fn begin(task: &ScanTask, scan: &Scan) -> Self {
         let progress = SearchProgress {
@@ -82,7 +88,9 @@ impl FollowedSearch {
     }
 
     fn is_continued_by(&self, task: &ScanTask) -> bool {
-        self.task.last + 1 == task.first && self.task.statement == task.statement
+        self.task.last + 1 == task.first
+            && self.task.statement == task.statement
+            && request_of(&self.task) == request_of(task)
     }
 
     fn add_hits(&mut self, block: &ScannedBlock) {

@@ -1,0 +1,123 @@
+//! Tells a user, before a job runs, whether each statement is shared, sieved and run on a GPU, and if not, why.
+
+use expression::{ExpectedScan, Passes, Scan, Sieving, sharing_of};
+use serde::Serialize;
+use wire::thousands::with_commas;
+
+use super::{
+    plan::ExpressionPlan,
+    split::{SplitUnit, UnitKind},
+};
+use crate::{file::quoted, plan::Plan};
+
+/// How the workers will compute one statement.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct StatementForecast {
+    /// The statement's number among the job's expressions, from 1.
+    pub expression: u32,
+    /// The statement as it was written. A long one is shortened.
+    pub statement: String,
+    /// `None` if that depends on how long the statement proves to be.
+    pub shared: Option<bool>,
+    pub sieved: bool,
+    pub gpu: bool,
+    /// The same in words, with the reasons.
+    pub notes: Vec<String>,
+}
+
+/// Returns the forecasts for the first `count` statements of a job of expressions, and the number of the others.
+#[must_use]
+pub fn forecasts(plan: &Plan, count: usize) -> (Vec<StatementForecast>, u64) {
+    let Some(split) = plan.task_list::<ExpressionPlan>().map(|tasks| &tasks.split) else {
+        return (Vec::new(), 0);
+    };
+    let lines = split.units.iter().flat_map(|unit| {
+        let texts = split.written(unit).zip(split.completed(unit));
+        (unit.first_expression + 1..).zip(texts).map(move |(number, texts)| (unit, number, texts))
+    });
+    let first: Vec<_> = lines
+        .take(count)
+        .map(|(unit, number, (written, completed))| forecast(unit, number, written, &completed.statement))
+        .collect();
+    let all = split.units.last().map_or(0, |last| last.first_expression + last.expressions());
+    let others = u64::from(all).saturating_sub(first.len() as u64);
+    (first, others)
+}
+
+/// `completed` is the statement with the definitions that it uses.
+fn forecast(unit: &SplitUnit, expression: u32, written: &str, completed: &str) -> StatementForecast {
+    let statement = quoted(written);
+    let mut forecast = StatementForecast {
+        expression,
+        statement,
+        shared: Some(false),
+        sieved: false,
+        gpu: false,
+        notes: Vec::new(),
+    };
+    let scans = match expected_scans(unit, completed) {
+        Ok(scans) => scans,
+        Err(obstacle) => {
+            forecast.notes.push(format!("not shared, not sieved and not run on a GPU, since {obstacle}"));
+            return forecast;
+        }
+    };
+    forecast.shared = scans.iter().any(|expected| expected.is_certain).then_some(true);
+    for expected in &scans {
+        let sieving = sieving(&expected.scan);
+        let obstacle = (!expected.scan.has_kernel()).then_some("no kernel computes it");
+        forecast.sieved |= matches!(sieving, Sieving::Sieved(_));
+        forecast.gpu |= obstacle.is_none();
+        let gpu = obstacle.map_or_else(
+            || "run on a GPU, where a worker has one".to_owned(),
+            |obstacle| format!("not run on a GPU, since {obstacle}"),
+        );
+        let subject =
+            if scans.len() > 1 { format!("a `{}` is ", expected.scan.form()) } else { String::new() };
+        forecast
+            .notes
+            .extend([sharing(expected, unit), sieving.to_string(), gpu].map(|note| subject.clone() + &note));
+    }
+    forecast
+}
+
+/// Returns at least one scan, or why the statement has none.
+fn expected_scans(unit: &SplitUnit, completed: &str) -> Result<Vec<ExpectedScan>, String> {
+    let sharing = sharing_of(completed).map_err(|_| "it is refused as it stands".to_owned())?;
+    if let Some(obstacle) = sharing.obstacle {
+        return Err(obstacle);
+    }
+    if matches!(unit.kind, UnitKind::Batch(_)) && sharing.scans.iter().any(|expected| expected.is_static) {
+        return Err("no task can compute the value that it is compared with".to_owned());
+    }
+    Ok(sharing.scans)
+}
+
+fn sharing(expected: &ExpectedScan, unit: &SplitUnit) -> String {
+    let how = match (expected.is_static, unit.tasks(), expected.scan.passes()) {
+        (true, 1, _) => return "shared, but so short that it is one task".to_owned(),
+        (true, tasks, _) => return format!("shared in {} tasks", with_commas(tasks.into())),
+        (false, _, Passes::Independent) => "shared in tasks that the workers plan",
+        (false, _, Passes::RunningSums) => "shared in two passes, the first for its running sums",
+        (false, _, Passes::InOrder) if expected.scan.header.recurrence.is_some() => {
+            "run one task after another, since each step of a `with` needs the last"
+        }
+        (false, _, Passes::InOrder) => "run one task after another, since its running sums are no integers",
+    };
+    let growth = if expected.is_open { "; it grows by stages until it is decided" } else { "" };
+    let condition = if expected.is_certain { "" } else { ", if it proves too long for one worker" };
+    format!("{how}{condition}{growth}")
+}
+
+/// Includes the terms of the running sums.
+fn sieving(scan: &Scan) -> Sieving {
+    let terms = scan.running.iter().flat_map(|running| &running.sums).map(|sum| sum.terms.sieving());
+    terms.fold(scan.sieving(), |all, of_terms| match (all, of_terms) {
+        (Sieving::Sieved(mut functions), Sieving::Sieved(mut more)) => {
+            more.retain(|function| !functions.contains(function));
+            functions.extend(more);
+            Sieving::Sieved(functions)
+        }
+        (Sieving::NoFunction, better) | (_, better @ Sieving::Sieved(_)) | (better, _) => better,
+    })
+}
