@@ -76,7 +76,7 @@ pub(super) fn run_blocks<'a>(
     };
     let mut first_point = 0;
     for run in runs {
-        block.add_run(PlacedRun { run, first_point })?;
+        block.add_run(PlacedRun { run, first_point, is_sieved: false })?;
         first_point += run.length;
     }
     block.finish()?;
@@ -100,13 +100,16 @@ struct PointBlock<'a, 'r> {
 struct PlacedRun<'a> {
     run: &'a PointRun,
     first_point: u32,
+    /// Whether the gate's window chooses the points that are being added.
+    is_sieved: bool,
 }
 
 impl<'a> PointBlock<'a, '_> {
     fn add_run(&mut self, placed: PlacedRun<'a>) -> Result<(), Cancelled> {
         let length = placed.run.length;
         let gate = self.code.gate.as_ref().filter(|_| length >= SIEVED_POINTS_MIN);
-        let Some((argument, gate)) = gate.and_then(|gate| gate.argument.on_run(placed.run)).zip(gate) else {
+        let argument = gate.and_then(|gate| self.code.sieved_calls[gate.call].argument.on_run(placed.run));
+let Some((argument, gate)) = argument.zip(gate) else {
             return self.add_consecutive(placed, 0..length);
         };
         let mut offset = 0;
@@ -122,7 +125,7 @@ impl<'a> PointBlock<'a, '_> {
                     // The lanes so far still read the last window.
                     self.finish()?;
                     self.runner.sieves.set_gate_window(window);
-                    self.add_candidates(placed, candidates)?
+                    self.add_candidates(PlacedRun { is_sieved: true, ..placed }, candidates)?
                 }
             };
             if passed < points {
@@ -185,14 +188,14 @@ impl<'a> PointBlock<'a, '_> {
     /// Takes the next `count` lanes, which hold the last variable of points within `offsets`. Runs a full block.
     #[inline]
     fn occupy(&mut self, placed: PlacedRun<'a>, count: usize, offsets: Range<u32>) -> Result<(), Cancelled> {
-        let PlacedRun { run, first_point } = placed;
+        let PlacedRun { run, first_point, is_sieved } = placed;
         for (limbs, value) in self.code.variables.iter().zip(&run.outer) {
             self.fill(limbs, count, *value, 0);
         }
         let lanes = self.lanes..self.lanes + count;
         self.lanes = lanes.end;
         if run.length >= SIEVED_POINTS_MIN && !self.code.sieved_calls.is_empty() {
-            self.runner.sieves.add_part(RunLanes { run, first_point, lanes, offsets });
+            self.runner.sieves.add_part(RunLanes { run, first_point, lanes, offsets, are_candidates: is_sieved });
         }
         if self.lanes == self.code.frame.capacity { self.finish() } else { Ok(()) }
     }

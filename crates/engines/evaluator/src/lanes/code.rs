@@ -10,7 +10,7 @@ use expression::{BinaryOperator, Function, Goal};
 use job::expressions::Coverage;
 
 use super::divisor::WordDivisor;
-use crate::routine::{ChecksumKind, LinearArgument, RegisterWidth, SievedCall};
+use crate::routine::{ChecksumKind, RegisterWidth, SievedCall};
 
 /// Vector steps process this many lanes at a time.
 pub(super) const GROUP_LANES: usize = 16;
@@ -263,7 +263,8 @@ pub(super) struct BlockCode {
 /// A gate that a sieve can answer.
 #[derive(Debug)]
 pub(super) struct LaneGate {
-    pub(super) argument: LinearArgument,
+    /// Its index in [`BlockCode::sieved_calls`].
+    pub(super) call: usize,
     /// The coverage of a rejected point.
     pub(super) coverage: Coverage,
 }

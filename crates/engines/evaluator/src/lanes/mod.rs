@@ -111,7 +111,7 @@ impl LaneCode {
         let idle_buffers = || self.idle_buffers.lock().unwrap_or_else(PoisonError::into_inner);
         let reused = idle_buffers().pop();
         let mut buffers = reused.unwrap_or_else(|| block::new_buffers(code, self.instructions));
-        let sieves = sieving::BlockSieves::new(&self.base_primes, &code.sieved_calls);
+        let sieves = sieving::BlockSieves::new(&self.base_primes, code);
         let runner = runner::FrameRunner::new(buffers.memory(), self.instructions, sieves, control);
         let result = block::run_blocks(code, runner, runs, request);
         idle_buffers().push(buffers);

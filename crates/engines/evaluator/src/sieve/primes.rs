@@ -1,7 +1,7 @@
 //! Finds the primes among odd terms, by the sieve of Eratosthenes with a bit for each.
 //!
 //! The smallest primes clear their multiples a word at a time, with a pattern that repeats. The next ones go through
-//! the window in segments that fit the first-level cache. The largest have few multiples, and go through it at once.
+//! the window in segments that fit the first-level cache, and skip the multiples of 3 and 5. The largest have few multiples, and go through it at once.
 
 use std::ops::Range;
 
@@ -13,8 +13,13 @@ const PATTERN_END: u32 = 128;
 /// A pattern is repeated to at least this many words, so that its loop runs on vectors.
 const PATTERN_WORDS_MIN: usize = 64;
 const SEGMENT_WORDS: usize = 3 << 10;
-/// The primes below this go through the window segment by segment.
-const SEGMENTED_END: u32 = 1 << 13;
+/// The primes below this go through a long window segment by segment, with the wheel.
+const WHEELED_END: u32 = 1 << 14;
+/// Of so many consecutive multiples, from one that this number divides, only the [`SPOKES`] are prime to it.
+const WHEEL: usize = 3 * 5;
+const SPOKES: [usize; 8] = [1, 2, 4, 7, 8, 11, 13, 14];
+/// The primes that have few multiples are taken in groups of this size.
+const GROUP_PRIMES: usize = 384;
 
 /// A bit for each term, which is set unless a sieving prime is a proper divisor of it.
 #[derive(Debug)]
@@ -29,22 +34,38 @@ pub(crate) struct PrimeWindow {
 impl PrimeWindow {
     /// Sieves with the first odd `primes`. They are complete if they reach the square root of the last term.
     pub(crate) fn new(terms: Terms, primes: &[u32], is_complete: bool) -> Self {
-        let mut words = vec![u64::MAX; terms.length.div_ceil(WORD_BITS)];
+        let length = terms.length.div_ceil(WORD_BITS);
+        let wheel = Wheel::of(terms);
+        let wheeled_end = wheel.map_or(0, |_| WHEELED_END.min(u32::try_from(terms.length / 64).unwrap_or(u32::MAX)));
         let (smallest, others) = primes.split_at(primes.partition_point(|prime| *prime < PATTERN_END));
-        let (segmented, largest) = others.split_at(others.partition_point(|prime| *prime < SEGMENTED_END));
-        let patterns: Vec<_> =
-            smallest.iter().filter_map(|prime| terms.multiples(*prime)).map(pattern).collect();
-        let mut pending: Vec<_> = segmented.iter().filter_map(|prime| terms.multiples(*prime)).collect();
-        for (index, segment) in words.chunks_mut(SEGMENT_WORDS).enumerate() {
-            for pattern in &patterns {
-                apply(pattern, index * SEGMENT_WORDS % pattern.len(), segment);
-            }
-            for multiples in &mut pending {
-                multiples.first = clear(segment, *multiples) - segment.len() * WORD_BITS;
+        let (wheeled, largest) = others.split_at(others.partition_point(|prime| *prime < wheeled_end));
+        // A turn of the wheel may begin before the window, and end behind it.
+        let padding = wheeled.last().map_or(0, |prime| (WHEEL * *prime as usize).div_ceil(WORD_BITS));
+        let mut words = vec![u64::MAX; length + 2 * padding];
+
+        let patterns: Vec<_> = smallest.iter().filter_map(|prime| terms.multiples(*prime)).map(pattern).collect();
+        let mut turns = Vec::with_capacity(wheeled.len());
+        for multiples in wheeled.iter().filter_map(|prime| terms.multiples(*prime)) {
+            match wheel.filter(|_| multiples.stride > 1) {
+                Some(wheel) => turns.push(wheel.first_turn(multiples, padding * WORD_BITS)),
+                // The prime divides all terms.
+                None => words.fill(0),
             }
         }
+        for start in (0..length).step_by(SEGMENT_WORDS) {
+            let end = padding + length.min(start + SEGMENT_WORDS);
+            for pattern in &patterns {
+                apply(pattern, start % pattern.len(), &mut words[padding + start..end]);
+            }
+            for turn in &mut turns {
+                turn.first = clear_turns(&mut words, *turn, end * WORD_BITS);
+            }
+        }
+        words.truncate(padding + length);
+        words.drain(..padding);
+        let mut pending = Vec::new();
         // The divisions of a group overlap, since no mispredicted branch stands between them.
-        for group in largest.chunks(SEGMENT_WORDS / 8) {
+        for group in largest.chunks(GROUP_PRIMES) {
             pending.clear();
             pending.extend(group.iter().filter_map(|prime| terms.multiples(*prime)));
             for multiples in &pending {
@@ -126,15 +147,48 @@ impl PrimeWindow {
     }
 }
 
-/// Clears the bits of `multiples`, and returns the first index beyond the words.
+/// The index of a term that 3 and 5 divide.
+#[derive(Clone, Copy)]
+struct Wheel(usize);
+
+impl Wheel {
+    /// Returns `None` if the step is not prime to [`WHEEL`].
+    fn of(terms: Terms) -> Option<Self> {
+        let [three, five] = [terms.multiples(3)?, terms.multiples(5)?];
+        let is_common = |index: &usize| index % 3 == three.first && index % 5 == five.first;
+        (0..WHEEL).find(is_common).filter(|_| three.stride * five.stride == WHEEL).map(Self)
+    }
+
+    /// Steps back to a multiple that 3 and 5 divide too. Its index counts the `padding` bits before the window.
+    fn first_turn(self, multiples: Multiples, padding: usize) -> Multiples {
+        let Multiples { first, stride } = multiples;
+        // The cube of a unit modulo 15 is its inverse.
+        let steps = (first + WHEEL - self.0) * (stride % WHEEL).pow(3) % WHEEL;
+        Multiples { first: padding + first - steps * stride, stride }
+    }
+}
+
+/// Clears the spokes of all turns that begin before `end`, and returns the beginning of the next.
 #[inline]
-fn clear(words: &mut [u64], multiples: Multiples) -> usize {
+fn clear_turns(words: &mut [u64], multiples: Multiples, end: usize) -> usize {
+    let mut start = multiples.first;
+    while start < end {
+        for spoke in SPOKES {
+            let index = start + spoke * multiples.stride;
+            words[index / WORD_BITS] &= !(1 << (index % WORD_BITS));
+        }
+        start += WHEEL * multiples.stride;
+    }
+    start
+}
+
+#[inline]
+fn clear(words: &mut [u64], multiples: Multiples) {
     let mut index = multiples.first;
     while let Some(word) = words.get_mut(index / WORD_BITS) {
         *word &= !(1 << (index % WORD_BITS));
         index += multiples.stride;
     }
-    index
 }
 
 /// Returns whole periods of the words that lack `multiples`.

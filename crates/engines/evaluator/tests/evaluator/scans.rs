@@ -233,14 +233,14 @@ fn routines_settle_the_constructs_of_searches_as_exact_arithmetic_does() {
         "omega(m) + big_omega(m) + valuation(m, 6) + previous_prime(m + 2) + prime(m % 999 + 1)",
         "kronecker(n, n - 7) + iroot(n, 3) + ilog(m, 7) + digit_sum(n, 3) + partitions(n % 99)",
         "multiplicative_order(2, 2*(m % 9999) + 1) + numerator(n) * denominator(n)",
-        "if(is_power(n % 2^20 - 2^19 + 0, n % 5 + 1) or is_power(n, 2) or is_power((n % 99)^5, 5), 1, 0)",
+        "if(is_power(n % 2^20 - 2^19, n % 5 + 1) or is_power(n, 2) or is_power((n % 99)^5, 5), 1, 0)",
         "if((n % 2 == 0) == is_prime(m) and (n > 3) != (n % 3 == 1), 1, 0)",
         "(-1)^n + (-1)^(m % 1000 * m % 77) + n * (n + 1) / 2",
         "(3^m - n^13 * fib(m) + (-n)^(m % 9)) % (m + 5)",
         "(-(fib(m)^2) + (m % 50)! * (-1)^m) % (m^2 + 2^70)",
         "2^(m % 64) % 2^(n % 70) + (2^3^(n % 20) + if(n > 5, 1, 2)) % 1000 + n^11 % -7",
         "sum(d in digits(n): d^3) + last(d in digits(n, m % 7 + 2) with r = 0 then (3*r + d) % 1001: r)",
-        "count(d in digits(n, 2), e in digits(d + 9): d < e) + if(all(d in digits(m, 3): d != 2), 1, 0)",
+        "count(d in digits(n, 2), f in digits(d + 9): d < f) + if(all(d in digits(m, 3): d != 2), 1, 0)",
         "sum(a in [n, 3, -m] if a != 3, b in 1..=6 // (3 - a) % 4: a * b)",
         "first(k in m % 99.. if k % 2 == 1, j in 0..3: (k + j) % 17 == 0) + last(k in n..n + 9 if k % 4 == 1: k)",
         "sum(k in 1..=9 if k != n % 9 with (a, b, c) = (n, 1, 2) then (b, a, (a + c * k) % 97): a - 2*b + c)",
@@ -249,17 +249,13 @@ fn routines_settle_the_constructs_of_searches_as_exact_arithmetic_does() {
     for first in ["-150", "2^32 - 150", "-2^40"] {
         for term in terms {
             let statement = format!(
-                "find n in {first}..={first} + 299: let m = abs(n) + 1: ({term}) % 3 == 0 and {term} != 5"
+                "find i in 0..=299: let n = {first} + i: let m = abs(n) + 1: ({term}) % 3 == 0 and {term} != 5"
             );
             let task = whole_task(&statement);
             assert_eq!(checked_block(&task).end, None, "{statement}");
             let routine =
                 scan::routines(&task, 0..=299).pop().unwrap_or_else(|| panic!("no routine: {statement}"));
-            let run = PointRun {
-                outer: Vec::new(),
-                first: task.checked_scan().unwrap().point_at(0)[0],
-                length: 300,
-            };
+            let run = PointRun { outer: Vec::new(), first: 0, length: 300 };
             let set_aside = LaneCode::new(&routine).run(&[run], 0, &Control::default()).unwrap().set_aside;
             assert_eq!(set_aside, [0_u32; 0], "{statement}");
         }

@@ -4,7 +4,7 @@ use arithmetic::control::Control;
 use evaluator::{
     lanes::{LaneCode, LaneResult},
     routine::PointRun,
-    scan,
+    scan, words,
 };
 use job::{answers::Version, expressions::ScannedBlock};
 
@@ -178,6 +178,18 @@ fn windows_join_without_a_gap() {
     assert_eq!(hits("moebius(n) != 0", 1_000_000), 607_926);
     assert_eq!(hits("big_omega(10^6 + 1 - n) % 2 == 1", 1_000_000), (1_000_000 + 530) / 2);
     assert_eq!(hits("totient(n) == n - 1", 1_000_000), 78_498);
+}
+
+#[test]
+fn long_windows_have_the_primes_of_single_tests() {
+    let mut draws = Draws(3);
+    for step in [1, -2, 4, 6, 7, 10, 131, 262] {
+        let length = 150_000 + u32::try_from(draws.below(300_000)).unwrap();
+        let first = i128::from(draws.pick(&[1_u64, 131, 1 << 27]) + 131 * draws.below(4)) - step.min(0) * i128::from(length);
+        let primes = (0..length).filter(|n| words::is_prime(first + step * i128::from(*n)) == Some(true));
+        let statement = format!("find n in 0..=10^6: is_prime({first} + {step} * n)");
+        assert_eq!(in_one_run(&statement, length).totals.hits, primes.count() as u64, "{statement}");
+    }
 }
 
 #[test]

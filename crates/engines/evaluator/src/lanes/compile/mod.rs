@@ -99,8 +99,10 @@ fn compile_for(routine: &Routine, mentions: &RegisterMentions, lanes: usize) -> 
         term: columns(&results.term),
         covered: results.covered,
         settled,
-        gate: (routine.gate_argument().zip(routine.gate))
-            .map(|(argument, gate)| LaneGate { argument, coverage: gate.coverage }),
+        gate: routine.gate.and_then(|gate| {
+            let call = sieved_calls.iter().position(|call| call.target == gate.result)?;
+            Some(LaneGate { call, coverage: gate.coverage })
+        }),
         sieved_calls,
     }
 }

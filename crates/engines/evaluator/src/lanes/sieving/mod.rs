@@ -18,7 +18,7 @@ use expression::Function;
 pub(super) use self::gate::{GateCandidates, GateStretch};
 use self::windows::{ArgumentSpan, Demand, FactorValues, FactorWindow, PRIME_ARGUMENTS, prime_window};
 use super::{
-    code::{Mask, SievedStep},
+    code::{BlockCode, Mask, SievedStep},
     scalar::ScalarLanes,
 };
 use crate::{
@@ -43,12 +43,16 @@ pub(super) struct RunLanes<'a> {
     pub(super) lanes: Range<usize>,
     /// From the offset in the run of the first lane's point, to beyond that of the last lane's.
     pub(super) offsets: Range<u32>,
+    /// Whether the gate's window has chosen these points.
+    pub(super) are_candidates: bool,
 }
 
 /// The windows for some runs, and where the points of those stand in the current block.
 pub(super) struct BlockSieves<'a> {
     base: &'a BasePrimes,
     calls: &'a [SievedCall],
+    /// The index of the gate's call.
+    gate: Option<usize>,
     /// The window that each call has made last. The first belongs to the gate, and the others follow.
     prime_windows: Vec<Option<PrimeWindow>>,
     factor_windows: Vec<Option<FactorWindow>>,
@@ -110,10 +114,12 @@ impl IndexMap {
 }
 
 impl<'a> BlockSieves<'a> {
-    pub(super) fn new(base: &'a BasePrimes, calls: &'a [SievedCall]) -> Self {
+    pub(super) fn new(base: &'a BasePrimes, code: &'a BlockCode) -> Self {
+        let calls = &code.sieved_calls;
         Self {
             base,
             calls,
+            gate: code.gate.as_ref().map(|gate| gate.call),
             prime_windows: (0..=calls.len()).map(|_| None).collect(),
             factor_windows: calls.iter().map(|_| None).collect(),
             parts: Vec::new(),
@@ -124,7 +130,7 @@ impl<'a> BlockSieves<'a> {
     /// Notes lanes that follow those of the earlier parts.
     pub(super) fn add_part(&mut self, part: RunLanes<'a>) {
         match self.parts.last_mut() {
-            Some(last) if last.first_point == part.first_point && last.lanes.end == part.lanes.start => {
+            Some(last) if last.first_point == part.first_point && last.are_candidates == part.are_candidates => {
                 last.lanes.end = part.lanes.end;
                 last.offsets.end = part.offsets.end;
             }
@@ -182,6 +188,12 @@ impl<'a> BlockSieves<'a> {
     }
 
     fn test_primes(&mut self, call: &PartCall<'_>) -> Option<()> {
+        let is_complete = self.prime_windows[0].as_ref().is_some_and(|window| window.is_complete);
+        if self.gate == Some(call.index) && call.part.are_candidates && is_complete {
+            call.results.iter().for_each(|result| result.set(1));
+            call.selected.memory.remove_range(call.unsieved, call.part.lanes.clone());
+            return Some(());
+        }
         // With an odd half of the window's step, the odd indices stand for the even numbers between its terms.
         let shift = |window: &PrimeWindow| (window.terms.step / 2 % 2) as usize;
         let map = |window: &PrimeWindow| call.index_map(window.terms, window.terms.step >> shift(window));
