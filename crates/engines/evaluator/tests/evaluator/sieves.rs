@@ -56,13 +56,16 @@ fn a_user_is_told_what_is_sieved() {
             "sieved for `is_prime`, `next_prime`, `sigma`",
         ),
         ("let f(x) = totient(x + 1): for a in 1..=9, b in 1..=9: f(a * b) > 0", "sieved for `totient`"),
+        ("for n in 1..=10^6: sum(k in 1..=n: moebius(k))^2 <= n", "sieved for `moebius`"),
+        ("for n in 3..=99 if is_prime(n): sigma(n) > ln(n)", "sieved for `is_prime`"),
+        ("for n in 3..=99: sigma(n) > ln(n)", "not sieved, since `sigma` stands in a part that only exact arithmetic evaluates"),
         ("for n in 1..=99: n > 0", "not sieved, since it tests no primes and does not factor"),
         (
             "find n in 1..=99: is_prime(n^2 + 1) and exists(k in 1..=n: moebius(k) == 0)",
             "not sieved, since `is_prime` stands in a loop, or its argument is not linear in n",
         ),
     ] {
-        assert_eq!(whole_task(statement).checked_scan().unwrap().sieving().to_string(), expected);
+        assert_eq!(expression::sharing_of(statement).unwrap().scans[0].scan.sieving().to_string(), expected);
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use super::{Scan, gate::Dependence};
-use crate::{Expression, Form, Function, LogicFormula, PostfixStep};
+use super::{Goal, Scan, gate::Dependence};
+use crate::{Expression, Form, Function, Header, LogicFormula, PostfixStep, RangeVariable, Reducer, Values};
 
 /// A longer statement, with its calls written out, is not examined.
 const STEPS_MAX: usize = 1 << 16;
@@ -32,17 +32,22 @@ pub enum Sieving {
     /// The names of the sieved functions.
     Sieved(Vec<&'static str>),
     NoFunction,
-    /// Every argument is in a loop, or not linear in the last variable. This names the first such function.
+    /// The function stands in a loop, or its argument is not linear in the last variable.
     NotLinear {
         function: &'static str,
         variable: String,
     },
+    /// The function stands in a filter or a body that no routine expresses.
+    Exact { function: &'static str },
 }
 
 impl fmt::Display for Sieving {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Sieved(functions) => write!(f, "sieved for `{}`", functions.join("`, `")),
+            Self::Exact { function } => {
+                write!(f, "not sieved, since `{function}` stands in a part that only exact arithmetic evaluates")
+            }
             Self::NoFunction => write!(f, "not sieved, since it tests no primes and does not factor"),
             Self::NotLinear { function, variable } => write!(
                 f,
@@ -56,35 +61,75 @@ impl Scan {
     #[must_use]
     pub fn sieving(&self) -> Sieving {
         let mut search = SieveSearch::default();
-        if self.body.written_out(&self.header.filter, STEPS_MAX).is_some() {
-            let earlier = (self.constants.len() + self.header.variables.len()).saturating_sub(1);
-            search.slots = vec![Dependence::Constant; earlier];
-            search.slots.push(Dependence::Linear);
-            for expression in self.header.filter.iter().chain([&self.body]) {
-                search.expression(expression);
-            }
+        search.scan(self);
+        for sum in self.running.iter().flat_map(|running| &running.sums) {
+            search.scan(&sum.terms);
         }
-        match (search.unsieved, self.header.variables.last()) {
-            _ if !search.sieved.is_empty() => Sieving::Sieved(search.sieved),
-            (Some(function), Some(last)) => Sieving::NotLinear { function, variable: last.name.clone() },
-            _ => Sieving::NoFunction,
-        }
+        if search.sieved.is_empty() { search.unsieved.unwrap_or(Sieving::NoFunction) } else { Sieving::Sieved(search.sieved) }
     }
+}
+
+/// Returns whether only exact arithmetic can evaluate a step.
+fn needs_exact_arithmetic(step: &PostfixStep) -> bool {
+    use Function as F;
+    match step {
+        PostfixStep::Constant(_) => true,
+        PostfixStep::Number(number) => number.exponent < 0,
+        PostfixStep::Call(function) => matches!(
+            function,
+            F::Root | F::Exp | F::Ln | F::Log10 | F::LogBase | F::Sin | F::Cos | F::Tan | F::Asin | F::Acos | F::Atan | F::Sinh | F::Cosh
+                | F::Tanh | F::Zeta | F::Bernoulli | F::Gamma | F::Erf | F::Digamma | F::Li | F::Agm
+        ),
+        PostfixStep::Form(form) => matches!(&**form, Form::Reduce { reducer, header, .. } if needs_list(*reducer, header)),
+        _ => false,
+    }
+}
+
+fn needs_list(reducer: Reducer, header: &Header) -> bool {
+    let factors = |variable: &RangeVariable| matches!(variable.values, Values::Divisors(_) | Values::PrimeFactors(_));
+    reducer == Reducer::CountDistinct || header.variables.iter().any(factors)
 }
 
 #[derive(Default)]
 struct SieveSearch {
-    /// A slot beyond these is not linear. In a loop there are none.
+    /// The name of the last variable.
+    variable: String,
+    /// A slot beyond these is not linear.
     slots: Vec<Dependence>,
     is_in_loop: bool,
+    /// Whether exact arithmetic evaluates the current expression.
+    is_exact: bool,
     sieved: Vec<&'static str>,
-    unsieved: Option<&'static str>,
+    /// The reason for the first call that is not sieved.
+    unsieved: Option<Sieving>,
 }
 
 impl SieveSearch {
+    fn scan(&mut self, scan: &Scan) {
+        let Some(last) = scan.header.variables.last() else { return };
+        self.variable.clone_from(&last.name);
+        self.slots = vec![Dependence::Constant; scan.constants.len() + scan.header.variables.len() - 1];
+        let is_consecutive = matches!(last.values, Values::Range { .. } | Values::Open { .. });
+        self.slots.push(if is_consecutive { Dependence::Linear } else { Dependence::Other });
+        self.is_exact = false;
+        if scan.gate().is_some() {
+            self.note("is_prime", self.slots[self.slots.len() - 1]);
+        }
+        let has_exact_body = scan.header.recurrence.is_some() || matches!(scan.goal, Goal::Product | Goal::Last);
+        let parts = scan.header.filter.iter().map(|filter| (filter, false)).chain([(&scan.body, has_exact_body)]);
+        for (part, is_exact) in parts {
+            let Some(expressions) = part.written_out([], STEPS_MAX) else { return };
+            let mut steps = expressions.iter().flat_map(|expression| expression.steps());
+            self.is_exact |= is_exact || steps.any(needs_exact_arithmetic);
+            self.expression(part);
+        }
+    }
+
     fn note(&mut self, function: &'static str, argument: Dependence) {
         if argument != Dependence::Linear || self.is_in_loop {
-            self.unsieved.get_or_insert(function);
+            self.unsieved.get_or_insert(Sieving::NotLinear { function, variable: self.variable.clone() });
+        } else if self.is_exact {
+            self.unsieved.get_or_insert(Sieving::Exact { function });
         } else if !self.sieved.contains(&function) {
             self.sieved.push(function);
         }
