@@ -109,7 +109,7 @@ impl<'a> PointBlock<'a, '_> {
         let length = placed.run.length;
         let gate = self.code.gate.as_ref().filter(|_| length >= SIEVED_POINTS_MIN);
         let argument = gate.and_then(|gate| self.code.sieved_calls[gate.call].argument.on_run(placed.run));
-let Some((argument, gate)) = argument.zip(gate) else {
+        let Some((argument, gate)) = argument.zip(gate) else {
             return self.add_consecutive(placed, 0..length);
         };
         let mut offset = 0;
@@ -195,7 +195,13 @@ let Some((argument, gate)) = argument.zip(gate) else {
         let lanes = self.lanes..self.lanes + count;
         self.lanes = lanes.end;
         if run.length >= SIEVED_POINTS_MIN && !self.code.sieved_calls.is_empty() {
-            self.runner.sieves.add_part(RunLanes { run, first_point, lanes, offsets, are_candidates: is_sieved });
+            self.runner.sieves.add_part(RunLanes {
+                run,
+                first_point,
+                lanes,
+                offsets,
+                are_candidates: is_sieved,
+            });
         }
         if self.lanes == self.code.frame.capacity { self.finish() } else { Ok(()) }
     }

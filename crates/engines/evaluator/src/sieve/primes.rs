@@ -36,14 +36,16 @@ impl PrimeWindow {
     pub(crate) fn new(terms: Terms, primes: &[u32], is_complete: bool) -> Self {
         let length = terms.length.div_ceil(WORD_BITS);
         let wheel = Wheel::of(terms);
-        let wheeled_end = wheel.map_or(0, |_| WHEELED_END.min(u32::try_from(terms.length / 64).unwrap_or(u32::MAX)));
+        let wheeled_end =
+            wheel.map_or(0, |_| WHEELED_END.min(u32::try_from(terms.length / 64).unwrap_or(u32::MAX)));
         let (smallest, others) = primes.split_at(primes.partition_point(|prime| *prime < PATTERN_END));
         let (wheeled, largest) = others.split_at(others.partition_point(|prime| *prime < wheeled_end));
         // A turn of the wheel may begin before the window, and end behind it.
         let padding = wheeled.last().map_or(0, |prime| (WHEEL * *prime as usize).div_ceil(WORD_BITS));
         let mut words = vec![u64::MAX; length + 2 * padding];
 
-        let patterns: Vec<_> = smallest.iter().filter_map(|prime| terms.multiples(*prime)).map(pattern).collect();
+        let patterns: Vec<_> =
+            smallest.iter().filter_map(|prime| terms.multiples(*prime)).map(pattern).collect();
         let mut turns = Vec::with_capacity(wheeled.len());
         for multiples in wheeled.iter().filter_map(|prime| terms.multiples(*prime)) {
             match wheel.filter(|_| multiples.stride > 1) {

@@ -238,7 +238,7 @@ fn routines_settle_the_constructs_of_searches_as_exact_arithmetic_does() {
         "(-1)^n + (-1)^(m % 1000 * m % 77) + n * (n + 1) / 2",
         "(3^m - n^13 * fib(m) + (-n)^(m % 9)) % (m + 5)",
         "(-(fib(m)^2) + (m % 50)! * (-1)^m) % (m^2 + 2^70)",
-        "2^(m % 64) % 2^(n % 70) + (2^3^(n % 20) + if(n > 5, 1, 2)) % 1000 + n^11 % -7",
+        "2^(m % 64) % 2^(n % 70) + (2^3^(n % 20) + if(n > 5, 1, 2)) % 1000 + n^11 % 7 + (n % 99)^9 % -7",
         "sum(d in digits(n): d^3) + last(d in digits(n, m % 7 + 2) with r = 0 then (3*r + d) % 1001: r)",
         "count(d in digits(n, 2), f in digits(d + 9): d < f) + if(all(d in digits(m, 3): d != 2), 1, 0)",
         "sum(a in [n, 3, -m] if a != 3, b in 1..=6 // (3 - a) % 4: a * b)",

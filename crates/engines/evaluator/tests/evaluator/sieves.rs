@@ -58,7 +58,10 @@ fn a_user_is_told_what_is_sieved() {
         ("let f(x) = totient(x + 1): for a in 1..=9, b in 1..=9: f(a * b) > 0", "sieved for `totient`"),
         ("for n in 1..=10^6: sum(k in 1..=n: moebius(k))^2 <= n", "sieved for `moebius`"),
         ("for n in 3..=99 if is_prime(n): sigma(n) > ln(n)", "sieved for `is_prime`"),
-        ("for n in 3..=99: sigma(n) > ln(n)", "not sieved, since `sigma` stands in a part that only exact arithmetic evaluates"),
+        (
+            "for n in 3..=99: sigma(n) > ln(n)",
+            "not sieved, since `sigma` stands in a part that only exact arithmetic evaluates",
+        ),
         ("for n in 1..=99: n > 0", "not sieved, since it tests no primes and does not factor"),
         (
             "find n in 1..=99: is_prime(n^2 + 1) and exists(k in 1..=n: moebius(k) == 0)",
@@ -188,7 +191,8 @@ fn long_windows_have_the_primes_of_single_tests() {
     let mut draws = Draws(3);
     for step in [1, -2, 4, 6, 7, 10, 131, 262] {
         let length = 150_000 + u32::try_from(draws.below(300_000)).unwrap();
-        let first = i128::from(draws.pick(&[1_u64, 131, 1 << 27]) + 131 * draws.below(4)) - step.min(0) * i128::from(length);
+        let first = i128::from(draws.pick(&[1_u64, 131, 1 << 27]) + 131 * draws.below(4))
+            - step.min(0) * i128::from(length);
         let primes = (0..length).filter(|n| words::is_prime(first + step * i128::from(*n)) == Some(true));
         let statement = format!("find n in 0..=10^6: is_prime({first} + {step} * n)");
         assert_eq!(in_one_run(&statement, length).totals.hits, primes.count() as u64, "{statement}");

@@ -38,7 +38,9 @@ pub enum Sieving {
         variable: String,
     },
     /// The function stands in a filter or a body that no routine expresses.
-    Exact { function: &'static str },
+    Exact {
+        function: &'static str,
+    },
 }
 
 impl fmt::Display for Sieving {
@@ -46,7 +48,10 @@ impl fmt::Display for Sieving {
         match self {
             Self::Sieved(functions) => write!(f, "sieved for `{}`", functions.join("`, `")),
             Self::Exact { function } => {
-                write!(f, "not sieved, since `{function}` stands in a part that only exact arithmetic evaluates")
+                write!(
+                    f,
+                    "not sieved, since `{function}` stands in a part that only exact arithmetic evaluates"
+                )
             }
             Self::NoFunction => write!(f, "not sieved, since it tests no primes and does not factor"),
             Self::NotLinear { function, variable } => write!(
@@ -65,7 +70,11 @@ impl Scan {
         for sum in self.running.iter().flat_map(|running| &running.sums) {
             search.scan(&sum.terms);
         }
-        if search.sieved.is_empty() { search.unsieved.unwrap_or(Sieving::NoFunction) } else { Sieving::Sieved(search.sieved) }
+        if search.sieved.is_empty() {
+            search.unsieved.unwrap_or(Sieving::NoFunction)
+        } else {
+            Sieving::Sieved(search.sieved)
+        }
     }
 }
 
@@ -77,16 +86,38 @@ fn needs_exact_arithmetic(step: &PostfixStep) -> bool {
         PostfixStep::Number(number) => number.exponent < 0,
         PostfixStep::Call(function) => matches!(
             function,
-            F::Root | F::Exp | F::Ln | F::Log10 | F::LogBase | F::Sin | F::Cos | F::Tan | F::Asin | F::Acos | F::Atan | F::Sinh | F::Cosh
-                | F::Tanh | F::Zeta | F::Bernoulli | F::Gamma | F::Erf | F::Digamma | F::Li | F::Agm
+            F::Root
+                | F::Exp
+                | F::Ln
+                | F::Log10
+                | F::LogBase
+                | F::Sin
+                | F::Cos
+                | F::Tan
+                | F::Asin
+                | F::Acos
+                | F::Atan
+                | F::Sinh
+                | F::Cosh
+                | F::Tanh
+                | F::Zeta
+                | F::Bernoulli
+                | F::Gamma
+                | F::Erf
+                | F::Digamma
+                | F::Li
+                | F::Agm
         ),
-        PostfixStep::Form(form) => matches!(&**form, Form::Reduce { reducer, header, .. } if needs_list(*reducer, header)),
+        PostfixStep::Form(form) => {
+            matches!(&**form, Form::Reduce { reducer, header, .. } if needs_list(*reducer, header))
+        }
         _ => false,
     }
 }
 
 fn needs_list(reducer: Reducer, header: &Header) -> bool {
-    let factors = |variable: &RangeVariable| matches!(variable.values, Values::Divisors(_) | Values::PrimeFactors(_));
+    let factors =
+        |variable: &RangeVariable| matches!(variable.values, Values::Divisors(_) | Values::PrimeFactors(_));
     reducer == Reducer::CountDistinct || header.variables.iter().any(factors)
 }
 
@@ -115,8 +146,10 @@ impl SieveSearch {
         if scan.gate().is_some() {
             self.note("is_prime", self.slots[self.slots.len() - 1]);
         }
-        let has_exact_body = scan.header.recurrence.is_some() || matches!(scan.goal, Goal::Product | Goal::Last);
-        let parts = scan.header.filter.iter().map(|filter| (filter, false)).chain([(&scan.body, has_exact_body)]);
+        let has_exact_body =
+            scan.header.recurrence.is_some() || matches!(scan.goal, Goal::Product | Goal::Last);
+        let parts =
+            scan.header.filter.iter().map(|filter| (filter, false)).chain([(&scan.body, has_exact_body)]);
         for (part, is_exact) in parts {
             let Some(expressions) = part.written_out([], STEPS_MAX) else { return };
             let mut steps = expressions.iter().flat_map(|expression| expression.steps());

@@ -130,7 +130,9 @@ impl<'a> BlockSieves<'a> {
     /// Notes lanes that follow those of the earlier parts.
     pub(super) fn add_part(&mut self, part: RunLanes<'a>) {
         match self.parts.last_mut() {
-            Some(last) if last.first_point == part.first_point && last.are_candidates == part.are_candidates => {
+            Some(last)
+                if last.first_point == part.first_point && last.are_candidates == part.are_candidates =>
+            {
                 last.lanes.end = part.lanes.end;
                 last.offsets.end = part.offsets.end;
             }
