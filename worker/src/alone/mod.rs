@@ -147,6 +147,8 @@ const DIGESTS_LISTED_MAX: usize = 1000;
 
 /// The timings and the summary of a computed job.
 struct ComputeReport {
+    /// The number of tasks, with those that stages have added.
+    tasks: u64,
     phases: Vec<(&'static str, Duration)>,
     elapsed: Duration,
     /// `None` unless a task has long arithmetic.
@@ -180,7 +182,8 @@ struct GpuShare {
 pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, AloneError> {
     let CheckedJob { spec, plan, pieces, .. } = CheckedJob::read(&arguments.job, cli::output::tell)?;
     let mut tasks = (0..plan.tasks()).filter_map(|index| plan.task(index));
-    if gpus.is_some() && !tasks.any(|task| task.engines().contains(&Engine::Gpu)) {
+    let may_get_kernel = plan.may_grow() && plan.has_kernel();
+    if gpus.is_some() && !may_get_kernel && !tasks.any(|task| task.engines().contains(&Engine::Gpu)) {
         return Err(AloneError::NoKernel);
     }
     let threads = arguments.threads.unwrap_or_else(config::threads_available);
@@ -274,11 +277,9 @@ fn compute_all(
     let mut gpu_tasks = 0;
     let mut percent_sum = 0_u64;
     let mut measured: Option<MeasuredTasks> = None;
-    for index in 0..plan.tasks() {
-        if index < assembler.next_task() {
-            continue;
-        }
-        let Some(task) = plan.task(index) else { break };
+    while assembler.has_next_task() {
+        let index = assembler.next_task();
+        let Some(task) = assembler.plan().task(index) else { break };
         let formulas = task.formulas();
         let formula = arguments.formula.or(formulas.first().copied()).unwrap_or(Formula::Direct);
         // The window and the conversion of a claim have no choice of formula.
@@ -328,6 +329,7 @@ fn compute_all(
             measured.get_or_insert_default().add(task_started.elapsed(), [computing, writing, hashing]);
         }
     }
+    let tasks = assembler.plan().tasks();
     let assessment = assembler.assessment();
     let counts = assembler.finish(&mut out).map_err(failed)?;
     out.flush().map_err(failed)?;
@@ -335,6 +337,7 @@ fn compute_all(
     let gpu = device.map(|device| GpuShare { device, tasks: gpu_tasks, card_percent });
     let outputs = outputs.map(OutputWriter::finish);
     Ok(ComputeReport {
+        tasks,
         phases,
         elapsed: started.elapsed(),
         measured,
@@ -403,20 +406,20 @@ fn open_checkpoints(arguments: &Compute) -> Result<Option<Arc<CheckpointStore>>,
 }
 
 fn print(spec: &JobSpec, plan: &Plan, report: &ComputeReport, out: Option<&Path>) {
-    let summary = if plan.tasks() == 1 { plan.summary(0) } else { format!("{} tasks", plan.tasks()) };
+    let summary = if report.tasks == 1 { plan.summary(0) } else { format!("{} tasks", report.tasks) };
     println!("{}: {summary}, computed alone (no replicas, no vote)", spec.name);
     for (name, elapsed) in &report.phases {
         println!("  {name:<24}{:>10.3} s", elapsed.as_secs_f64());
     }
     println!("  {:<24}{:>10.3} s", "total", report.elapsed.as_secs_f64());
     if let Some(measured) = &report.measured {
-        measured.print(plan.tasks());
+        measured.print(report.tasks);
     }
     if report.superfluous > 0 {
         println!("  not needed: {} of the tasks, which follow the end of a search", report.superfluous);
     }
     if let Some(GpuShare { device, tasks, card_percent }) = &report.gpu {
-        let computed = plan.tasks() - report.superfluous;
+        let computed = report.tasks - report.superfluous;
         println!("  on the GPU: {tasks} of {computed} tasks ({device})");
         if let Some(percent) = card_percent {
             println!("  the card's share of their work: {percent} %");
@@ -453,7 +456,7 @@ fn to_json(spec: &JobSpec, plan: &Plan, report: &ComputeReport, threads: usize) 
         .collect();
     let mut object = json!({
         "job": spec.name,
-        "tasks": plan.tasks(),
+        "tasks": report.tasks,
         "superfluous": report.superfluous,
         "threads": threads,
         "elapsed_s": report.elapsed.as_secs_f64(),

@@ -32,7 +32,7 @@ use wire::{
 };
 
 use super::{
-    job_definition::JobDefinition,
+    job_definition::{GrownPlan, JobDefinition},
     task_error::{NextStageError, WorkerFetchError},
 };
 use crate::server::refusal::RequestRefusal;
@@ -85,7 +85,7 @@ pub enum CoreEvent {
     StagePlanned {
         job: JobId,
         /// The plan with that stage, or `None` if no stage follows, or the reason why that is unknown.
-        plan: Result<Option<Arc<Plan>>, NextStageError>,
+        plan: Result<Option<GrownPlan>, NextStageError>,
     },
     /// A reading of the accepted outcomes of a job's searches has finished.
     SearchesRead {

@@ -3,7 +3,11 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use job::{Priority, plan::Plan, screening::ScreeningPeriod};
+use job::{
+    Priority,
+    plan::{Plan, StageReplay},
+    screening::ScreeningPeriod,
+};
 use ledger::{LedgerError, LedgerReader};
 use record::ledger::{Record, Submitted};
 use vote::{Submitter, TaskTerms, Tasks};
@@ -57,6 +61,14 @@ impl JobDefinition {
         }
         Ok(Some(definition))
     }
+}
+
+/// A plan with the stage that was just derived.
+#[derive(Debug)]
+pub struct GrownPlan {
+    pub(super) plan: Arc<Plan>,
+    /// Has read the outcomes before that stage.
+    pub(super) replay: StageReplay,
 }
 
 /// Reads a job's submission from the ledger. Returns `None` if the job is unknown.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use job::SearchView;
+use job::{SearchView, plan::StageReplay};
 use record::ledger::Entry;
 use tokio::sync::{oneshot, watch};
 use wire::{
@@ -95,6 +95,8 @@ impl JobRecords {
 pub(super) struct JobRecord {
     /// The job's text and plan. `None` once the job is finished.
     pub(super) definition: Option<JobDefinition>,
+    /// Has read the outcomes before the plan's last stage, if this leader has derived that stage.
+    pub(super) replay: Option<StageReplay>,
     pub(super) progress: PublishedProgress,
     /// `None` unless the job is open and may have searches.
     pub(super) searches: Option<Box<JobSearches>>,
@@ -120,6 +122,7 @@ impl JobRecord {
         Self {
             searches: has_searches.then(searches),
             definition,
+            replay: None,
             progress: PublishedProgress::default(),
             inline: InlineOutcomes::default(),
             stderr: BTreeMap::new(),

@@ -404,6 +404,7 @@ impl Core {
                 let definition = self.jobs.get_mut(job).and_then(|record| {
                     record.inline.clear();
                     record.searches = None;
+                    record.replay = None;
                     record.definition.take()
                 });
                 self.stores.release_job(job, definition.as_ref().map(|definition| &*definition.plan));

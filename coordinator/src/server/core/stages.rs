@@ -2,17 +2,25 @@
 
 use std::sync::Arc;
 
-use job::{outcome::Outcome, plan::Plan};
+use job::{
+    outcome::Outcome,
+    plan::{Plan, StageReplay},
+};
 use tracing::{info, warn};
 use transport::task;
 use vote::Input;
 use wire::{digest::Digest, ids::JobId};
 
-use super::{Core, CoreEvent, job_definition::PlannedTasks, task_error::NextStageError};
+use super::{
+    Core, CoreEvent,
+    job_definition::{GrownPlan, PlannedTasks},
+    task_error::NextStageError,
+};
 use crate::server::outcomes::AcceptedOutcomes;
 
 impl Core {
-    pub(super) fn plan_stage(&self, job: JobId) {
+    pub(super) fn plan_stage(&mut self, job: JobId) {
+        let replayed = self.jobs.get_mut(job).and_then(|record| record.replay.take());
         let definition = self.jobs.definition(job);
         let (Some(background), Some(definition), Some(voted)) =
             (self.inbox.background(), definition, self.driver.machine().job(job))
@@ -20,25 +28,29 @@ impl Core {
             return;
         };
         let plan = Plan::clone(&definition.plan);
-        let accepted: Vec<_> = (0..plan.tasks()).map(|index| voted.accepted_input(index)).collect();
+        // A leader that has derived the last stage has read all outcomes before it.
+        let last_stage = plan.stages().last().filter(|_| replayed.is_some());
+        let unread = last_stage.map_or(0, |planned| planned.indices.start)..plan.tasks();
+        let accepted: Vec<_> = unread.filter_map(|index| Some((index, voted.accepted_input(index)?))).collect();
         let outcomes = Arc::clone(&self.stores.outcomes);
         background.spawn(async move {
-            let derived = task::spawn_blocking(move || grown(job, plan, &accepted, &outcomes)).await;
+            let derived = task::spawn_blocking(move || grown(job, plan, replayed, &accepted, &outcomes)).await;
             let plan = derived.map_err(NextStageError::from).flatten();
             Some(CoreEvent::StagePlanned { job, plan })
         });
     }
 
-    pub(super) fn on_stage_planned(&mut self, job: JobId, plan: Result<Option<Arc<Plan>>, NextStageError>) {
-        let definition = self.jobs.get_mut(job).and_then(|record| record.definition.as_mut());
+    pub(super) fn on_stage_planned(&mut self, job: JobId, plan: Result<Option<GrownPlan>, NextStageError>) {
+        let Some(record) = self.jobs.get_mut(job) else { return };
         // The job may have been abandoned meanwhile.
         let voted = self.driver.machine().job(job).filter(|voted| !voted.has_result());
-        let (Some(definition), Some(voted)) = (definition, voted) else { return };
+        let (Some(definition), Some(voted)) = (&mut record.definition, voted) else { return };
         let input = match plan {
             Ok(None) => Input::PlanCompleted { job },
-            Ok(Some(plan)) => {
-                let Some(stage) = plan.stages().last().map(|planned| planned.stage) else { return };
-                info!(%job, ?stage, tasks = plan.tasks(), "job extended");
+            Ok(Some(GrownPlan { plan, replay })) => {
+                let Some(stage) = plan.stages().last().map(|planned| planned.stage.clone()) else { return };
+                info!(%job, stages = plan.stages().len(), tasks = plan.tasks(), "job extended");
+                record.replay = Some(replay);
                 definition.plan = plan;
                 let tasks = Box::new(PlannedTasks::new(definition, voted.submitter()));
                 Input::StagePlanned { job, stage, tasks }
@@ -53,20 +65,24 @@ impl Core {
     }
 }
 
-/// Returns the plan with its next stage, or `None` if none follows. `accepted` has an entry for each task. Blocks on
-/// the disk.
+/// Returns the plan with its next stage, or `None` if none follows. `accepted` has the digest of each accepted task that
+/// `replayed` has not read. Blocks on the disk.
 fn grown(
     job: JobId,
     mut plan: Plan,
-    accepted: &[Option<Digest>],
+    replayed: Option<StageReplay>,
+    accepted: &[(u64, Digest)],
     stored: &AcceptedOutcomes,
-) -> Result<Option<Arc<Plan>>, NextStageError> {
-    let read = |digest| read_accepted(job, digest, stored);
-    let outcomes: Vec<_> =
-        accepted.iter().map(|digest| digest.map(read).transpose()).collect::<Result<_, _>>()?;
-    let Some(stage) = plan.stage_after(plan.stages().len(), &outcomes) else { return Ok(None) };
+) -> Result<Option<GrownPlan>, NextStageError> {
+    let Some(mut replay) = replayed.or_else(|| plan.replay()) else { return Ok(None) };
+    for (index, digest) in accepted {
+        if replay.reads(&plan, *index) {
+            replay.add(&plan, *index, &read_accepted(job, *digest, stored)?);
+        }
+    }
+    let Some(stage) = replay.next_stage(&plan) else { return Ok(None) };
     plan.extend(stage)?;
-    Ok(Some(Arc::new(plan)))
+    Ok(Some(GrownPlan { plan: Arc::new(plan), replay }))
 }
 
 /// Reads an accepted outcome, and checks its digest. Blocks on the disk.

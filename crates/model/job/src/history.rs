@@ -23,10 +23,11 @@ pub fn unlike_a_question(text: String) -> String {
 }
 
 /// Plans a new job for peers that know no later version of answers than `known`. Returns `None` if they plan it as
-/// this release does, or refuse it.
+/// this release does, or refuse it or a part of it that this release takes.
 #[must_use]
 pub fn plan_for_version(spec: &JobSpec, file: Option<Arc<str>>, known: Version) -> Option<Plan> {
-    Plan::with_version(spec, file, spec.work.kind().earlier_version(known)?).ok()
+    let plan = Plan::with_version(spec, file, spec.work.kind().earlier_version(known)?).ok()?;
+    (!plan.needs_later_version()).then_some(plan)
 }
 
 impl JobSpec {

@@ -125,6 +125,16 @@ pub const KNOWN_PRODUCT_BITS_MAX: u64 = 1 << 23;
 pub const CARRIED_BITS_MAX: u64 = 1 << 23;
 /// The maximum number of scans that one line may request.
 pub const LINE_REQUESTS_MAX: usize = 64;
+/// The maximum number of positions that a plan scans of a requested scan. An open search is refused after them.
+pub const REQUESTED_POSITIONS_MAX: u64 = 1 << 60;
+/// The maximum number of stages that a list of expressions adds.
+pub const LINE_STAGES_MAX: usize = 4096;
+/// The maximum number of tasks of one such stage.
+pub const STAGE_TASKS_MAX: u64 = 1 << 20;
+/// The maximum total size of the encoded steps of such a stage, unless it has only one.
+pub const STAGE_BYTES_MAX: usize = 1024 * 1024;
+/// The maximum size of one encoded step. Its task and its entry in the ledger then stay within their limits.
+pub const STEP_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// The maximum number of tasks that a job may request for each statement that is scanned.
 pub const SCAN_TASKS_REQUESTED_MAX: u32 = 1_000_000;
 /// The maximum number of lines of a job that only define a name.

@@ -136,8 +136,8 @@ pub async fn ask(
     let plan = stream.take_plan(&plan)?;
     let mut assembler = ResultAssembler::new(&plan);
     let mut line = Vec::new();
-    for index in 0..stream.tasks {
-        let limit_bytes = plan.outcome_bytes_max(index);
+    while assembler.next_task() < stream.tasks && assembler.has_next_task() {
+        let limit_bytes = assembler.plan().outcome_bytes_max(assembler.next_task());
         let bytes = stream.next_outcome(limit_bytes).await?;
         let outcome = bytes.and_then(|bytes| Outcome::from_bytes(&bytes, bytes.len()).ok());
         let pushed = assembler.push(outcome.as_ref(), &mut line);

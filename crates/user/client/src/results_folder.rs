@@ -273,7 +273,7 @@ pub async fn collect(
 #[derive(Default)]
 struct ReceivedOutcomes {
     is_anything_accepted: bool,
-    /// The outcomes by task, if the job has added stages.
+    /// The outcomes by task, if the job has reported stages.
     of_stages: BTreeMap<u64, Outcome>,
 }
 
@@ -299,10 +299,10 @@ async fn receive_outcomes(
         damaged @ PushError::Damaged(_) => CommandError::Broken(damaged.to_string()),
     };
     let mut received = ReceivedOutcomes::default();
-    // Without the entries of a certificate, the plan lacks the job's stages.
-    while assembler.next_task() < stream.tasks.min(plan.tasks()) {
+    // Without the entries of a certificate, the plan lacks the job's stages, and the assembler derives what it needs.
+    while assembler.next_task() < stream.tasks && assembler.has_next_task() {
         let index = assembler.next_task();
-        let limit_bytes = plan.outcome_bytes_max(index);
+        let limit_bytes = assembler.plan().outcome_bytes_max(index);
         let bytes = if plan.value_is_outcome() {
             match stream.next_listed(limit_bytes).await? {
                 None => None,
@@ -329,7 +329,7 @@ async fn receive_outcomes(
         let decode = |bytes: &[u8]| {
             Outcome::decode_for_display(bytes, bytes.len()).map_err(|error| not_pushed(error.into()))
         };
-        if let Some(bytes) = bytes.as_deref().filter(|_| !plan.stages().is_empty()) {
+        if let Some(bytes) = bytes.as_deref().filter(|_| !plan.reported_stages().is_empty()) {
             received.of_stages.insert(index, decode(bytes)?);
         }
         if let (Some(outputs), Some(bytes)) = (&mut outputs, &bytes) {
@@ -339,7 +339,11 @@ async fn receive_outcomes(
             Some(bytes) => assembler.push_encoded(bytes, value).map_err(not_pushed)?,
             None => assembler.push(None, value).map_err(failed)?,
         }
-        assembler.skip(absent, value).map_err(failed)?;
+        // A run of tasks without an outcome may reach into the next stage.
+        let next = assembler.next_task().saturating_add(absent);
+        while assembler.next_task() < next && assembler.has_next_task() {
+            assembler.skip(next - assembler.next_task(), value).map_err(failed)?;
+        }
     }
     Ok(received)
 }

@@ -9,9 +9,12 @@ from typing import Any, NamedTuple
 
 from .digests import derive, in_bundle, root_of
 from .encoding import decode, demand, encode
+from .expressions import plan_lines
 from .key_changes import describe_signer, retired_keys
+from .line_stages import LINE_STAGES_MAX, WaitingLines, step_tasks
 from .policy import as_run_today, lead_of, policy_of
 from .programs import inputs_of
+from .scans import TASKS_MAX
 from .screening import addressee_of
 from .search import Outcome, Search, Stage, stage_tasks
 from .signatures import signed
@@ -105,12 +108,15 @@ class Job:
         demand(self.policy in (own_policy, as_run_today(own_policy)), "the policy is not that of the text")
         is_one_ballot = (self.policy[2], self.policy[5]) == (1, "sample")
         demand(self.kind != "screening" or is_one_ballot, "the job is a screening with more than one ballot for a report")
-        self.tasks = tasks_of(spec, file, answers)
+        self.lines = plan_lines(self.table, file, answers) if self.kind == "expressions" else None
+        self.tasks = self.lines.tasks if self.lines else tasks_of(spec, file, answers)
         self.names_inputs = answers >= [3]
         self.has_expressions = spec["kind"] == "expressions"
         self.claim = searching_claim(spec, file, answers)
         self.stages: list[tuple[int, Stage]] = []
         """Each stage that was added, after the number of its first task."""
+        self.step_starts: set[int] = set()
+        """The number of the first task of each step of those stages. It continues no earlier scan."""
         self.decided: dict[int, Verdict] = {}
         self.has_searches = answers >= [7]
         self.deciding: set[int] = set()
@@ -163,12 +169,23 @@ class Job:
         number = len(self.stages) + 1
         is_due = self.closed == len(self.tasks) and self.state is None
         demand(job == self.id and is_due, f"stage {number} is out of turn")
-        may_grow = self.claim is not None and number <= STAGES_MAX
-        demand(may_grow, f"stage {number} is another")
-        assert self.claim is not None
         self.stages.append((len(self.tasks), stage))
-        self.tasks = self.tasks + stage_tasks(self.claim, stage)
+        if self.claim is not None and number <= STAGES_MAX:
+            self.tasks = self.tasks + stage_tasks(self.claim, stage)
+        else:
+            may_grow = self.lines is not None and self.lines.requesting and number <= LINE_STAGES_MAX
+            demand(may_grow and tasks <= TASKS_MAX, f"stage {number} is another")
+            self._add_steps(stage["Lines"], tasks)
         demand(len(self.tasks) == tasks, f"stage {number} is another")
+
+    def _add_steps(self, steps: Any, tasks_max: int) -> None:
+        assert self.lines is not None
+        self.tasks = [*self.tasks]
+        for line, action in steps:
+            is_possible = 0 <= line < len(self.lines.texts) and len(self.tasks) < tasks_max
+            demand(is_possible, f"stage {len(self.stages)} is another")
+            self.step_starts.add(len(self.tasks))
+            self.tasks += step_tasks(action, self.lines.texts[line], self.lines.keys)
 
     def _drop(self, job: bytes, index: int, end: int) -> None:
         """Close the rest of a search. Only the outcomes show whether task `index` has decided it."""
@@ -180,9 +197,8 @@ class Job:
 
     def _search_end(self, index: int) -> int:
         """Return the first task after `index` that does not continue its scan."""
-        stage_starts = {start for start, _ in self.stages}
         end = index + 1
-        while end < len(self.tasks) and end not in stage_starts and continues(self.tasks[end - 1], self.tasks[end]):
+        while end < len(self.tasks) and end not in self.step_starts and continues(self.tasks[end - 1], self.tasks[end]):
             end += 1
         return end
 
@@ -425,29 +441,35 @@ def check_drops(job: Job, held: dict[int, bytes]) -> str:
 
 def check_stages(job: Job, held: dict[int, bytes]) -> str:
     """Derive each stage, and the job's end, from the outcomes; say what came of it."""
-    if job.claim is None:
+    if job.claim is None and not (job.lines and job.lines.requesting):
         return ""
     recorded: list[tuple[int, Stage | None]] = [*job.stages]
     if job.state in ("reconciled", "incomplete"):
         recorded.append((len(job.tasks), None))
     search: Search | None = None
+    lines = WaitingLines(job.lines.keys, job.lines.requesting) if job.lines else None
     before: Stage | None = None
     start = 0
     for number, (end, stage) in enumerate(recorded, 1):
-        indices = range(start, end)
-        if any(job.decided[index].accepted and index not in held for index in indices):
+        is_read = [not job.lines or before is not None or index in job.lines.requesting for index in range(start, end)]
+        needed = [index for index, read in enumerate(is_read, start) if read and index not in job.dropped]
+        if any(job.decided[index].accepted and index not in held for index in needed):
             return f"an outcome is missing, so stages from {number} on are unchecked, "
         outcomes: list[Outcome] = [
-            decode(held[index]) if index in held else None for index in indices
+            decode(held[index]) if read and index in held else None for index, read in enumerate(is_read, start)
         ]
-        results = list(zip(job.tasks[start:end], outcomes, strict=True))
-        if before is None:
-            search = Search.begin(job.claim, results)
-        elif search is not None and not search.goes_on(before, results):
-            search = None
-        derived = None if search is None else search.next_stage()
+        if lines is not None:
+            derived = lines.stage_after(before, outcomes)
+        else:
+            assert job.claim is not None
+            results = list(zip(job.tasks[start:end], outcomes, strict=True))
+            if before is None:
+                search = Search.begin(job.claim, results)
+            elif search is not None and not search.goes_on(before, results):
+                search = None
+            derived = None if search is None else search.next_stage()
         fault = "is missing" if stage is None else "is another"
-        demand(stage == derived, f"stage {number} {fault}")
+        demand(encode(stage) == encode(derived), f"stage {number} {fault}")
         before = stage
         start = end
     return f"{len(job.stages)} stages derived, " if job.stages else ""

@@ -1,17 +1,24 @@
 """What is known of a term without an engine: its value if it is constant, and whether it is an integer."""
 
 import math
+from collections.abc import Callable
 from enum import Enum, IntEnum
 
-from .grammar import Step, Term, Variable
+from .grammar import SIGN_POWER, Reducer, Step, Term, Variable
 
 _STEPS_MAX = 4096
 _LIMIT = 1 << 127
 _EXPONENT_MAX = 38
 _FACTORIAL_MAX = 33
 _FOLDED = {"negate", "factorial", "isqrt", "min", "max", "+", "-", "*", "^", "//", "%", "/"}
-_NATURAL_CALLS = {"gcd", "lcm", "factorial", "powmod", "totient", "divisor_count", "next_prime", "prime_pi", "isqrt", "digit_sum"}
-_INTEGER_CALLS = {"floor", "ceil", "round", "binomial", "fib", "moebius", "jacobi", "bit_and", "bit_or", "bit_xor"}
+_NATURAL_CALLS = {
+    *("gcd", "lcm", "factorial", "powmod", "totient", "divisor_count", "next_prime", "prime_pi", "isqrt", "digit_sum"),
+    *("prime", "previous_prime", "omega", "big_omega", "denominator", "multiplicative_order", "partitions"),
+}
+_INTEGER_CALLS = {
+    *("floor", "ceil", "round", "binomial", "fib", "moebius", "jacobi", "bit_and", "bit_or", "bit_xor"),
+    *("valuation", "numerator", "kronecker", "iroot", "ilog"),
+}
 
 
 class Unknown(Enum):
@@ -37,7 +44,7 @@ def fold(term: Term, known: list[Folded]) -> Folded:
 
 def _folded_step(step: Step, operands: list[Folded], known: list[Folded]) -> Folded:
     if step.name == "number" and step.detail.exponent >= 0:
-        digits, exponent = step.detail
+        digits, exponent, _ = step.detail
         return Unknown.OVERFLOW if exponent > _EXPONENT_MAX else int(digits * 10**exponent)
     if step.name == "variable" and step.detail < len(known):
         return known[int(step.detail)]
@@ -75,6 +82,8 @@ def _binary(name: str, left: int, right: int) -> Folded:
 
 def values_of(variable: Variable, known: list[Folded]) -> range | None:
     """Return the values of a variable, if its bounds are constant."""
+    if variable.first is None or variable.end is None:
+        return None
     first = fold(variable.first, known)
     end = fold(variable.end, known)
     if isinstance(first, Unknown) or isinstance(end, Unknown):
@@ -94,30 +103,41 @@ def is_integer(body: Term, header: list[Variable], constants: list[Term], known:
     """Say whether the body of a reducer is an integer by its form. `known` has the values of the `constants`."""
     slots: list[Class] = []
 
-    def bounded(term: Term) -> Class:
+    def bounded(term: Term, slots: list[Class]) -> Class:
         if term.steps[-1].name in ("floor", "ceil"):
             return Class.INTEGER
         return _class_of(term, slots) if term.size <= _STEPS_MAX else Class.REAL
 
     for constant, value in zip(constants, known, strict=True):
         if isinstance(value, Unknown):
-            slots.append(bounded(constant))
+            slots.append(bounded(constant, slots))
         else:
             slots.append(Class.NATURAL if value >= 0 else Class.INTEGER)
+    return bounded(body, _with_variables(header, slots, bounded)) != Class.REAL
+
+
+def _with_variables(header: list[Variable], slots: list[Class], class_of: Callable[[Term, list[Class]], Class]) -> list[Class]:
     for variable in header:
-        slots.append(min(bounded(variable.first), Class.INTEGER))
-    return bounded(body) != Class.REAL
+        if variable.first is not None:
+            own = min(class_of(variable.first, slots), Class.INTEGER)
+        elif variable.is_carried:
+            own = Class.REAL
+        else:
+            own = max((class_of(item, slots) for item in variable.items), default=Class.NATURAL)
+        slots = [*slots, own]
+    return slots
 
 
 def _class_of(term: Term, slots: list[Class]) -> Class:
     stack: list[Class] = []
     for step in term.steps:
         rest = len(stack) - step.operands
-        stack[rest:] = [_class_of_call(step.name, stack[rest:]) if step.operands else _class_of_leaf(step, slots)]
+        stack[rest:] = [_class_of_call(step, stack[rest:]) if step.operands else _class_of_leaf(step, slots)]
     return stack[0]
 
 
-def _class_of_call(name: str, operands: list[Class]) -> Class:
+def _class_of_call(step: Step, operands: list[Class]) -> Class:
+    name = step.name
     widest = max(operands)
     if name in _NATURAL_CALLS or (name, operands[-1]) == ("sigma", Class.NATURAL) or (name == "abs" and widest != Class.REAL):
         return Class.NATURAL
@@ -132,14 +152,16 @@ def _class_of_call(name: str, operands: list[Class]) -> Class:
             return min(widest, Class.INTEGER)
         case "^" if operands[1] == Class.NATURAL:
             return operands[0]
+        case "^" if operands[1] == Class.INTEGER and step.detail == SIGN_POWER:
+            return Class.INTEGER
     return Class.REAL
 
 
 def _class_of_leaf(step: Step, slots: list[Class]) -> Class:
     match step.name, step.detail:
-        case ("number", (_, exponent)) if exponent >= 0:
+        case ("number", (_, exponent, _)) if exponent >= 0:
             return Class.NATURAL
-        case ("steps", _) | ("reducer", ("count", *_)):
+        case ("steps", _) | ("reducer", ("count" | "count_distinct", *_)):
             return Class.NATURAL
         case ("variable", int(slot)):
             return slots[slot]
@@ -149,10 +171,9 @@ def _class_of_leaf(step: Step, slots: list[Class]) -> Class:
             return _class_of(function.body, slots[: function.captured] + [_class_of(argument, slots) for argument in arguments])
         case ("if", branches):
             return max(_class_of(branch, slots) for branch in branches)
-        case ("reducer", (_, header, body)):
-            for variable in header:
-                slots = [*slots, min(_class_of(variable.first, slots), Class.INTEGER)]
-            return _class_of(body, slots)
+        case ("reducer", Reducer(name, header, body)):
+            inner = _with_variables(header, slots, _class_of)
+            return inner[len(slots)] if name == "first" else _class_of(body, inner)
         case ("iterate", (start, following)):
             return max(Class.INTEGER, _class_of(start, slots), _class_of(following, [*slots, Class.INTEGER]))
     return Class.REAL

@@ -3,7 +3,15 @@
 from contextlib import suppress
 
 from .encoding import Fault, demand
-from .grammar import DEPTH_MAX, TEXT_BYTES_MAX, Function, Meaning, Parser, Unanswerable
+from .grammar import (
+    DEPTH_MAX,
+    TEXT_BYTES_MAX,
+    Dialect,
+    Function,
+    Meaning,
+    Parser,
+    Unanswerable,
+)
 from .tokens import BLANKS, require
 
 _DEFINITIONS_MAX = 100_000
@@ -12,8 +20,9 @@ _DEFINITIONS_MAX = 100_000
 class Definitions:
     """The definitions so far."""
 
-    def __init__(self, copies_bytes_max: int) -> None:
+    def __init__(self, copies_bytes_max: int, dialect: Dialect) -> None:
         """Begin with none. The lines together may get copies of this length."""
+        self._dialect = dialect
         self._texts: list[str] = []
         self._uses: list[set[int]] = []
         """The numbers of the definitions that each uses directly."""
@@ -25,7 +34,7 @@ class Definitions:
         """Take a line if it is a definition, and say whether it is."""
         if len(line.encode()) > TEXT_BYTES_MAX:
             return False
-        parser = Parser(line, self._meanings)
+        parser = Parser(line, self._meanings, self._dialect)
         if not parser.tokens.takes_word("let"):
             return False
         try:
@@ -47,7 +56,7 @@ class Definitions:
         """Put the definitions that a line uses before it."""
         if not self._texts or len(line.encode()) > TEXT_BYTES_MAX:
             return line
-        parser = Parser(line, self._meanings)
+        parser = Parser(line, self._meanings, self._dialect)
         with suppress(Unanswerable):
             parser.body(parser.head())
         pending = [self._numbers[name] for name in parser.used]

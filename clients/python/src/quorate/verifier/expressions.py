@@ -1,12 +1,14 @@
 """From the lines of a job of the kind `expressions` to its tasks."""
 
 import re
+from dataclasses import dataclass
 from typing import Any
 
 from .definitions import Definitions
 from .encoding import demand
-from .grammar import Unanswerable
+from .grammar import Dialect, Unanswerable
 from .history import range_tasks
+from .line_stages import has_header
 from .scans import Keys, scan_of, scan_tasks
 from .series import Task
 from .tokens import require
@@ -21,13 +23,29 @@ _SCAN_KEYS_MAX = {"work": 10**6, "hits": 10**5, "tasks": 10**6}
 _WHITE_SPACE = " \t\n\v\f\r\x85\xa0\u1680\u2028\u2029\u202f\u205f\u3000" + "".join(map(chr, range(0x2000, 0x200B)))
 
 
-def expression_tasks(table: dict[str, Any], file: bytes | None, answers: list[int]) -> list[Task]:
-    """Make the tasks, in order."""
+@dataclass(frozen=True)
+class Lines:
+    """What follows from the text of a list of expressions."""
+
+    keys: Keys
+    tasks: list[Task]
+    """The tasks before any stage, in order."""
+    texts: list[str]
+    """Each expression, with its definitions."""
+    requesting: dict[int, list[tuple[int, int]]]
+    """By task, the place in that batch and the number in the job of each line that may request a scan."""
+
+
+def plan_lines(table: dict[str, Any], file: bytes | None, answers: list[int]) -> Lines:
+    """Make the tasks."""
     has_scans = answers >= [4]
     _check_keys(table, _KEYS_MAX | _SCAN_KEYS_MAX if has_scans else _KEYS_MAX)
-    keys = Keys(table.get("agree_digits", 100), table.get("work", 1), table.get("hits", 100), table.get("tasks"))
-    definitions = Definitions(_FILE_BYTES_MAX if "file" in table else _JOB_BYTES_MAX)
+    dialect = Dialect.SEARCHES if answers >= [7] else Dialect.FORMS
+    keys = Keys(table.get("agree_digits", 100), table.get("work", 1), table.get("hits", 100), table.get("tasks"), dialect)
+    definitions = Definitions(_FILE_BYTES_MAX if "file" in table else _JOB_BYTES_MAX, dialect)
     tasks: list[Task] = []
+    texts: list[str] = []
+    requesting: dict[int, list[tuple[int, int]]] = {}
     # Of what the last task has room for, in eighths of a text and of a byte.
     texts_left = bytes_left = 0
     for line in _lines_of(table, file):
@@ -36,12 +54,15 @@ def expression_tasks(table: dict[str, Any], file: bytes | None, answers: list[in
         text = definitions.complete(line)
         size = len(text.encode())
         require(size <= _LINE_BYTES_MAX)
+        texts.append(text)
+        may_request = dialect == Dialect.SEARCHES and has_header(text)
         try:
             own = _scan_tasks(text, keys, len(tasks)) if has_scans else range_tasks(text, keys.agree_digits, len(tasks))
         except Unanswerable:
             # With definitions, that is an error of the job.
             require(text == line)
             own = []
+            may_request = False
         if own:
             tasks += own
             texts_left = 0
@@ -52,7 +73,10 @@ def expression_tasks(table: dict[str, Any], file: bytes | None, answers: list[in
             tasks.append({"Expressions": [keys.agree_digits, []]})
             texts_left = 8 * table.get("batch", 1024)
             bytes_left = 8 * _TASK_TEXT_BYTES
-        tasks[-1]["Expressions"][1].append(text)
+        batch = tasks[-1]["Expressions"][1]
+        if may_request:
+            requesting.setdefault(len(tasks) - 1, []).append((len(batch), len(texts) - 1))
+        batch.append(text)
         texts_left -= parts
         bytes_left -= size * parts
     demand(tasks, "the job has no expressions")
@@ -61,7 +85,7 @@ def expression_tasks(table: dict[str, Any], file: bytes | None, answers: list[in
         fields.extend(answers)
         if kind == "Expressions" and keys.work != 1:
             fields.append(keys.work)
-    return tasks
+    return Lines(keys, tasks, texts, requesting)
 
 
 def _check_keys(table: dict[str, Any], limits: dict[str, int]) -> None:
@@ -86,5 +110,5 @@ def _lines_of(table: dict[str, Any], file: bytes | None) -> list[str]:
 
 def _scan_tasks(text: str, keys: Keys, earlier_tasks: int) -> list[Task]:
     """Make the tasks of a statement. It has none if it belongs in a batch."""
-    scan = scan_of(text)
+    scan = scan_of(text, keys.dialect)
     return scan_tasks(text, scan, keys, earlier_tasks) if scan else []

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from enum import IntEnum
 from typing import Any, NamedTuple
 
 from .tokens import BLANKS, Literal, Tokens, require
 
 TEXT_BYTES_MAX = 64 * 1024
 DEPTH_MAX = 128
+SIGN_POWER = "(-1)^x"
+"""The detail of a power of -1, in the dialect of searches."""
 _NAMES_MAX = 16
 _NAME_BYTES_MAX = 64
 _CONSTANTS = {"pi", "e", "phi", "ln2", "catalan", "euler_gamma"}
@@ -28,10 +31,20 @@ _CALLS = {
     "sigma": (1, 2),
 }
 """The numbers of arguments that each function takes."""
+_SEARCH_CALLS = {
+    **_CALLS,
+    **dict.fromkeys(["prime", "previous_prime", "omega", "big_omega", "numerator", "denominator", "partitions"], (1,)),
+    **dict.fromkeys(["valuation", "multiplicative_order", "kronecker", "iroot", "ilog", "is_power"], (2,)),
+    "digit_sum": (1, 2),
+}
+_LISTS = {"divisors": (1,), "prime_factors": (1,), "digits": (1, 2)}
+"""The numbers of arguments of the words that name a variable's values."""
 _FOLDED = {"gcd", "lcm", "min", "max"}
 """These also take more arguments, from the left."""
 _RESERVED = {"and", "or", "not", "for", "in", *_CONSTANTS, *_RESERVED_CALLS}
 _REDUCERS = {"sum", "product", "count", "min", "max", "exists", "all"}
+_SEARCH_REDUCERS = {*_REDUCERS, "first", "last", "count_distinct"}
+STOPPING_REDUCERS = {"first", "exists", "all"}
 _COMPARISON = 40
 _BINDING = {
     **dict.fromkeys(["==", "!=", "<=", ">=", "<", ">"], _COMPARISON),
@@ -40,6 +53,14 @@ _BINDING = {
     "^": 80,
 }
 _CONNECTIVES = {"or": 10, "and": 20}
+
+
+class Dialect(IntEnum):
+    """The grammars, by the first version of answers that has each."""
+
+    BASIC = 1
+    FORMS = 4
+    SEARCHES = 7
 
 
 class Unanswerable(Exception):
@@ -64,6 +85,8 @@ class Term:
     is_truth: bool = False
     is_chain: bool = False
     """Whether another comparison may follow."""
+    is_equivalence: bool = False
+    """Whether it compares two truths, without parentheses around it."""
     sides: tuple[Side, Side] | None = None
     """Set if it is one comparison without parentheses around it."""
 
@@ -73,15 +96,31 @@ class Side(NamedTuple):
 
     term: Term
     text: str
+    reducers: frozenset[str]
+    """The names of the reducers in it, and in the functions that it calls."""
 
 
 class Variable(NamedTuple):
-    """A variable of a header."""
+    """A variable of a header. An open range has no end. A variable over a list, or of a `with`, has neither bound."""
 
     name: str
-    first: Term
-    end: Term
-    includes_end: bool
+    first: Term | None = None
+    end: Term | None = None
+    includes_end: bool = False
+    items: tuple[Term, ...] = ()
+    """The values, if they are written out in brackets."""
+    is_carried: bool = False
+    """Whether it belongs to a `with`."""
+
+
+class Reducer(NamedTuple):
+    """The detail of a reducer's step."""
+
+    name: str
+    header: list[Variable]
+    body: Term
+    inner: frozenset[str]
+    """The names of the reducers within it."""
 
 
 class Function(NamedTuple):
@@ -92,6 +131,7 @@ class Function(NamedTuple):
     parameters: int
     depth: int
     body: Term
+    reducers: frozenset[str]
 
 
 Meaning = int | Function
@@ -108,20 +148,26 @@ class Head(NamedTuple):
     search: str | None
     """`for` or `find`."""
     header: list[Variable]
+    reducers: frozenset[str]
+    """The names of the reducers in the `constants`."""
 
 
 class Parser:
     """Reads one text, up to its first error."""
 
-    def __init__(self, text: str, outer: Mapping[str, Meaning], *, is_basic: bool = False) -> None:
-        """Begin a text that may use the names in `outer`. The basic grammar is that of the versions 1 to 3 of answers."""
+    def __init__(self, text: str, outer: Mapping[str, Meaning], dialect: Dialect) -> None:
+        """Begin a text that may use the names in `outer`."""
         if len(text.encode()) > TEXT_BYTES_MAX:
             raise Unanswerable
         self.tokens = Tokens(text)
         self.used: set[str] = set()
         """The names in `outer` that the text has used."""
         self._outer = outer
-        self._is_basic = is_basic
+        self._is_basic = dialect == Dialect.BASIC
+        self._has_searches = dialect == Dialect.SEARCHES
+        self._calls = _SEARCH_CALLS if self._has_searches else _CALLS
+        self._reached: list[str] = []
+        """The names of the reducers so far. Those of a function count where it is called."""
         self._scope: list[tuple[str, Meaning]] = []
         self._depth = 0
         self._deepest = 0
@@ -131,6 +177,10 @@ class Parser:
         """Whether the whole text is read."""
         return self.tokens.at == len(self.tokens.text)
 
+    def reducers(self, since: int = 0) -> frozenset[str]:
+        """Return the names of the reducers so far, without the first `since`. `head` forgets those of the leading `let`s."""
+        return frozenset(self._reached[since:])
+
     def head(self) -> Head:
         """Read a statement up to its body."""
         constants = []
@@ -138,12 +188,14 @@ class Parser:
             if value := self._binding():
                 constants.append(value)
         definitions = self.tokens.text[: self.tokens.at]
+        reducers = self.reducers()
+        self._reached.clear()
         search = self.tokens.word()
         if search not in ("for", "find"):
-            return Head(constants, definitions, None, [])
+            return Head(constants, definitions, None, [], reducers)
         require(search == "for" or not self._is_basic)
         self.tokens.takes(search)
-        return Head(constants, definitions, search, self._header()[0])
+        return Head(constants, definitions, search, self._header(may_be_open=True)[0], reducers)
 
     def body(self, head: Head) -> Term:
         """Read the rest of a statement."""
@@ -169,8 +221,10 @@ class Parser:
         self._equals_sign()
         deepest = self._deepest
         self._deepest = self._depth
+        reached = len(self._reached)
         body = self._expression()
-        function = Function(captured, len(self._scope) - mark, self._deepest - self._depth, body)
+        function = Function(captured, len(self._scope) - mark, self._deepest - self._depth, body, self.reducers(reached))
+        del self._reached[reached:]
         self._deepest = deepest
         del self._scope[mark:]
         return name, function
@@ -198,10 +252,10 @@ class Parser:
         require(name not in _RESERVED and len(name) <= _NAME_BYTES_MAX)
         return name
 
-    def _distinct_name(self, mark: int) -> str:
+    def _distinct_name(self, mark: int, names_max: int = _NAMES_MAX) -> str:
         name = self._new_name()
         names = [bound for bound, _ in self._scope[mark:]]
-        require(name not in names and len(names) < _NAMES_MAX)
+        require(name not in names and len(names) < names_max)
         return name
 
     def _meaning(self, name: str) -> Meaning | None:
@@ -238,20 +292,17 @@ class Parser:
     def _truth(self, least: int = 0) -> Term:
         return _typed(self._expression(least), is_truth=True)
 
-    def _header(self) -> tuple[list[Variable], int]:
-        """Read a header with its colon. Return its variables, and the size of its bounds and filters."""
+    def _header(self, *, may_be_open: bool) -> tuple[list[Variable], int]:
+        """Read a header with its colon. Return its variables, and the size of its terms."""
         mark = len(self._scope)
-        variables = []
+        variables: list[Variable] = []
         size = 0
         while True:
             name = self._distinct_name(mark)
             require(self.tokens.takes_word("in"))
-            first = self._number()
-            includes_end = self.tokens.takes("..=")
-            require(includes_end or self.tokens.takes(".."))
-            end = self._number()
-            variables.append(Variable(name, first, end, includes_end))
-            size += first.size + end.size
+            variable, values_size = self._values(name, may_be_open=may_be_open and not variables)
+            variables.append(variable)
+            size += values_size
             self._bind(name)
             if self.tokens.takes_word("if"):
                 require(not self._is_basic)
@@ -259,10 +310,75 @@ class Parser:
                 size += self._truth().size
                 self._depth -= 1
             if not self.tokens.takes(","):
-                require(self.tokens.takes(":"))
-                return variables, size
+                break
             require(not self._is_basic)
             self._enter()
+        if self._has_searches and self.tokens.takes_word("with"):
+            size += self._recurrence(mark)
+            variables += (Variable(name, is_carried=True) for name, _ in self._scope[mark + len(variables) :])
+        require(self.tokens.takes(":"))
+        return variables, size
+
+    def _values(self, name: str, *, may_be_open: bool) -> tuple[Variable, int]:
+        """Read what follows `in`. Return the variable, and the size of the terms."""
+        tokens = self.tokens
+        word = tokens.word()
+        if self._has_searches and tokens.takes("["):
+            self._enter()
+            items = self._numbers()
+            require(tokens.takes("]"))
+            self._depth -= 1
+            return Variable(name, items=tuple(items)), sum(item.size for item in items)
+        if self._has_searches and word in _LISTS and self._meaning(word) is None:
+            tokens.takes(word)
+            self._open()
+            items = self._arguments()
+            require(len(items) in _LISTS[word])
+            # A base that is left out counts as a step.
+            return Variable(name), sum(item.size for item in items) + max(_LISTS[word]) - len(items)
+        first = self._number()
+        includes_end = tokens.takes("..=")
+        require(includes_end or tokens.takes(".."))
+        if self._has_searches and not includes_end and self._sees_open_end():
+            require(may_be_open)
+            return Variable(name, first), first.size
+        end = self._number()
+        return Variable(name, first, end, includes_end), first.size + end.size
+
+    def _sees_open_end(self) -> bool:
+        """Say whether the header goes on without a bound. `if` and `with` may also begin one."""
+        word = self.tokens.word()
+        if word in ("if", "with"):
+            return not (word == "if" and self.tokens.sees_several_arguments()) and self._meaning(word) is None
+        return self.tokens.sees(":") or self.tokens.sees(",")
+
+    def _recurrence(self, mark: int) -> int:
+        """Read what follows `with`, bind its variables, and return the size of its terms."""
+        self._enter()
+        earlier = len(self._scope)
+        is_tuple = self.tokens.takes("(")
+        while len(self._scope) == earlier or (is_tuple and self.tokens.takes(",")):
+            self._bind(self._distinct_name(mark, earlier - mark + _NAMES_MAX))
+        require(not is_tuple or self.tokens.takes(")"))
+        self._equals_sign()
+        count = len(self._scope) - earlier
+        # The values before the first point see no name of the header.
+        hidden = self._scope[mark:]
+        del self._scope[mark:]
+        starts = self._tuple(count)
+        self._scope += hidden
+        require(self.tokens.takes_word("then"))
+        size = sum(term.size for term in starts + self._tuple(count))
+        self._depth -= 1
+        return size
+
+    def _tuple(self, count: int) -> list[Term]:
+        if count == 1:
+            return [self._number()]
+        require(self.tokens.takes("("))
+        values = self._numbers()
+        require(self.tokens.takes(")") and len(values) == count)
+        return values
 
     def _operator(self) -> tuple[str, int]:
         """Return the infix operator that follows and how tightly it binds, or -1."""
@@ -275,6 +391,7 @@ class Parser:
     def _expression(self, least: int = 0) -> Term:
         tokens = self.tokens
         start = tokens.at
+        reached = len(self._reached)
         left = self._operand()
         while True:
             if tokens.sees("!") and (tokens.sees("!==") or not tokens.sees("!=")):
@@ -288,7 +405,7 @@ class Parser:
             tokens.takes(sign)
             if sign == "^":
                 self._enter()
-                left = self._applied(sign, [left, self._expression(binding)])
+                left = self._power(left, self._expression(binding))
                 self._depth -= 1
             elif binding > _COMPARISON:
                 left = self._applied(sign, [left, self._expression(binding + 1)])
@@ -296,20 +413,35 @@ class Parser:
                 size = self._truth(binding + 1).size + _typed(left, is_truth=True).size
                 left = Term([Step("truth")], size, is_truth=True)
             else:
-                right = self._number(binding + 1)
-                _typed(left, is_truth=left.is_chain)
-                left_side = Side(left, tokens.text[start:middle].strip(BLANKS))
-                right_side = Side(right, tokens.text[middle + len(sign) : tokens.at].strip(BLANKS))
-                sides = None if left.is_truth else (left_side, right_side)
-                left = Term([Step("truth")], left.size + right.size + 1, is_truth=True, is_chain=True, sides=sides)
+                left_side = Side(left, tokens.text[start:middle].strip(BLANKS), self.reducers(reached))
+                reached = len(self._reached)
+                right = self._expression(binding + 1)
+                right_side = Side(right, tokens.text[middle + len(sign) : tokens.at].strip(BLANKS), self.reducers(reached))
+                left = self._compared(sign, left_side, right_side)
 
-    def _applied(self, name: str, operands: list[Term]) -> Term:
+    def _compared(self, sign: str, left_side: Side, right_side: Side) -> Term:
+        left = left_side.term
+        right = right_side.term
+        size = left.size + right.size + 1
+        if self._has_searches and sign in ("==", "!=") and left.is_truth and right.is_truth:
+            if left.is_chain or left.is_equivalence:
+                raise Unanswerable
+            return Term([Step("truth")], size + (sign == "!="), is_truth=True, is_equivalence=True)
+        _typed(right, is_truth=False)
+        _typed(left, is_truth=left.is_chain)
+        return Term([Step("truth")], size, is_truth=True, is_chain=True, sides=None if left.is_truth else (left_side, right_side))
+
+    def _power(self, base: Term, exponent: Term) -> Term:
+        is_sign = self._has_searches and base.steps == [Step("number", detail=Literal(1, 0)), Step("negate", 1)]
+        return self._applied("^", [base, exponent], SIGN_POWER if is_sign else None)
+
+    def _applied(self, name: str, operands: list[Term], detail: object = None) -> Term:
         steps = operands[0].steps
         for operand in operands[1:]:
             steps.extend(operand.steps)
-        steps.append(Step(name, len(operands)))
+        steps.append(Step(name, len(operands), detail))
         size = sum(_typed(operand, is_truth=False).size for operand in operands) + 1
-        return Term(steps, size, is_truth=name in ("is_prime", "is_square"))
+        return Term(steps, size, is_truth=name in ("is_prime", "is_square", "is_power"))
 
     def _operand(self) -> Term:
         tokens = self.tokens
@@ -341,7 +473,7 @@ class Parser:
         if name in _CONSTANTS:
             return Term([Step("constant")], 1)
         require(name in _RESERVED_CALLS or not self._is_basic)
-        if name in _REDUCERS and (name not in _CALLS or self.tokens.sees_range_call()):
+        if name in (_SEARCH_REDUCERS if self._has_searches else _REDUCERS) and (name not in _CALLS or self.tokens.sees_range_call()):
             return self._reducer(name)
         match name:
             case "let":
@@ -350,13 +482,17 @@ class Parser:
                 return self._if()
             case "iterate" | "steps":
                 return self._iteration(name)
-        require(name in _CALLS)
+        require(name in self._calls)
         return self._call(name)
 
-    def _arguments(self) -> list[Term]:
-        arguments = [self._number()]
+    def _numbers(self) -> list[Term]:
+        numbers = [self._number()]
         while self.tokens.takes(","):
-            arguments.append(self._number())
+            numbers.append(self._number())
+        return numbers
+
+    def _arguments(self) -> list[Term]:
+        arguments = self._numbers()
         self._close()
         return arguments
 
@@ -365,7 +501,7 @@ class Parser:
         arguments = self._arguments()
         while name in _FOLDED and len(arguments) > 2:
             arguments[:2] = [self._applied(name, arguments[:2])]
-        require(len(arguments) in _CALLS[name])
+        require(len(arguments) in self._calls[name])
         if name == "sigma" and len(arguments) == 1:
             arguments.append(Term([Step("number", detail=Literal(1, 0))], 1))
         return self._applied(name, arguments)
@@ -375,6 +511,7 @@ class Parser:
         self._reach(self._depth + function.depth)
         arguments = self._arguments()
         require(len(arguments) == function.parameters)
+        self._reached += function.reducers
         return _form("call", (function, arguments), [*arguments, function.body], is_truth=function.body.is_truth)
 
     def _let(self) -> Term:
@@ -403,12 +540,14 @@ class Parser:
         require(self.tokens.sees_range_call())
         self._open()
         self._enter()
-        header, header_size = self._header()
-        body = _typed(self._expression(), is_truth=name in ("count", "exists", "all"))
+        self._reached.append(name)
+        reached = len(self._reached)
+        header, header_size = self._header(may_be_open=name in STOPPING_REDUCERS)
+        body = _typed(self._expression(), is_truth=name == "count" or name in STOPPING_REDUCERS)
         self._close()
         self._depth = depth
         del self._scope[mark:]
-        term = _form("reducer", (name, header, body), [body], is_truth=name in ("exists", "all"))
+        term = _form("reducer", Reducer(name, header, body, self.reducers(reached)), [body], is_truth=name in ("exists", "all"))
         term.size += header_size
         return term
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from .constants import values_of
 from .encoding import demand
-from .grammar import Parser
+from .grammar import Dialect, Parser
 from .kernels import has_kernel
 from .scans import TASKS_MAX, check_bounds
 from .series import Task, wide
@@ -18,7 +18,7 @@ _STEPS_OF_BOUNDS = {"number", "negate", "+", "-", "*", "^"}
 
 def range_tasks(text: str, agree: int, earlier_tasks: int) -> list[Task]:
     """Make the tasks of a range, without their version. Any other statement has none."""
-    parser = Parser(text, {}, is_basic=True)
+    parser = Parser(text, {}, Dialect.BASIC)
     head = parser.head()
     if not head.search:
         parser.body(head)
@@ -26,6 +26,8 @@ def range_tasks(text: str, agree: int, earlier_tasks: int) -> list[Task]:
     (variable,) = head.header
     check_bounds(head.header, [])
     values = values_of(variable, [])
+    assert variable.first
+    assert variable.end
     require(values and all(step.name in _STEPS_OF_BOUNDS for step in variable.first.steps + variable.end.steps))
     assert values
     body = text[parser.tokens.at :].rstrip()

@@ -6,15 +6,26 @@ from typing import NamedTuple
 
 from .constants import Folded, Unknown, fold, is_integer, values_of
 from .encoding import Fault, demand
-from .grammar import Head, Parser, Term, Unanswerable, Variable
+from .grammar import (
+    STOPPING_REDUCERS,
+    Dialect,
+    Head,
+    Parser,
+    Reducer,
+    Term,
+    Unanswerable,
+    Variable,
+)
 from .series import Task, wide
 from .tokens import require
 
 TASKS_MAX = 10**7
 """This verifier holds all tasks in memory."""
-_SIZES_MIN = {"count": 1, "sum": 1 << 14, "min": 1 << 14, "max": 1 << 14, "product": 1 << 22}
-_TASK_POSITIONS_MAX = 1 << 40
-_LONG_SCAN_TASKS = 200
+TASK_POSITIONS_MAX = 1 << 40
+LONG_SCAN_TASKS = 200
+_SIZES_MIN = {"count": 1, "product": 1 << 22, **dict.fromkeys(["sum", "min", "max", *STOPPING_REDUCERS], 1 << 14)}
+_POSITION_POINTS_MAX = 1 << 20
+_SMALL_VALUE_MAX = 1 << 12
 _CROWDED_JOB_TASKS = 1 << 20
 
 
@@ -25,10 +36,11 @@ class Keys(NamedTuple):
     work: int
     hits: int
     tasks: int | None
+    dialect: Dialect
 
 
 class Scan(NamedTuple):
-    """A statement that a cluster shares."""
+    """A statement that is cut into tasks from its text alone."""
 
     sides: list[range]
     is_find: bool = False
@@ -36,23 +48,29 @@ class Scan(NamedTuple):
     """The statements for the floor and the ceiling of the value that it is compared with."""
 
 
-def scan_of(text: str) -> Scan | None:
+def scan_of(text: str, dialect: Dialect) -> Scan | None:
     """Read a statement, and return it as a scan if it is one."""
-    parser = Parser(text, {})
+    parser = Parser(text, {}, dialect)
     head = parser.head()
     known: list[Folded] = []
     for constant in head.constants:
         known.append(fold(constant, known))
     check_bounds(head.header, known)
     body = parser.body(head)
+    has_searches = dialect == Dialect.SEARCHES
+    if has_searches and head.reducers:
+        return None
     if head.search:
-        return Scan(_box(head.header, known), is_find=head.search == "find")
+        is_static = not has_searches or _is_static(head.header, parser.reducers(), known)
+        return Scan(_box(head.header, known), is_find=head.search == "find") if is_static else None
     if body.sides is None:
-        sides = _shared_box(body, head, known)
+        sides = _shared_box(body, head, known, has_searches=has_searches)
         return Scan(sides) if sides else None
     left, right = body.sides
     for reducer, value in ((left, right), (right, left)):
-        if sides := _shared_box(reducer.term, head, known):
+        if (has_searches and value.reducers) or _reducer_of(reducer.term, "first"):
+            continue
+        if sides := _shared_box(reducer.term, head, known, has_searches=has_searches):
             name = "_" * (1 + max(map(len, re.findall("_*", value.text))))
             texts = (f"{head.definitions}sum({name} in 0..=0: {rounding}({value.text}))" for rounding in ("floor", "ceil"))
             return Scan(sides, roundings=tuple(texts))
@@ -61,7 +79,7 @@ def scan_of(text: str) -> Scan | None:
 
 def check_bounds(header: list[Variable], known: list[Folded]) -> None:
     """Refuse a `for` or a `find` with a constant bound that is too large, or with an empty constant range."""
-    bounds = [bound for variable in header for bound in (variable.first, variable.end)]
+    bounds = [bound for variable in header for bound in (variable.first, variable.end) if bound]
     require(all(fold(bound, known) != Unknown.OVERFLOW for bound in bounds))
     require(not _has_empty_range(header, known))
 
@@ -80,17 +98,45 @@ def _box(header: list[Variable], known: list[Folded]) -> list[range]:
     return sides
 
 
-def _shared_box(term: Term, head: Head, known: list[Folded]) -> list[range]:
-    """Return the sides of the box if the term is a reducer that a cluster shares, and none otherwise."""
-    if term.is_truth or len(term.steps) != 1 or term.steps[0].name != "reducer":
+def _positions(sides: list[range]) -> int:
+    return math.prod(side.stop - side.start for side in sides)
+
+
+def _reducer_of(term: Term, *names: str) -> Reducer | None:
+    """Return the reducer that is the whole term, if it has one of these names."""
+    detail = term.steps[0].detail if len(term.steps) == 1 else None
+    return detail if isinstance(detail, Reducer) and detail.name in names else None
+
+
+def _shared_box(term: Term, head: Head, known: list[Folded], *, has_searches: bool) -> list[range]:
+    """Return the sides of the box if the term is a reducer that is cut from the text, and none otherwise."""
+    reducer = _reducer_of(term, *_SIZES_MIN)
+    if reducer is None or (reducer.name in STOPPING_REDUCERS and not has_searches):
         return []
-    name, header, body = term.steps[0].detail
+    name, header, body, inner = reducer
     sides = _box(header, known)
     size = _size(header, known)
     is_one_term = name == "sum" and size == 1 and len(sides) == len(header)
-    is_large = size >= _SIZES_MIN[name] or is_one_term
-    is_integral = name == "count" or is_integer(body, header, head.constants, known)
-    return sides if is_large and is_integral and not _has_empty_range(header, known) else []
+    is_shared = (
+        (size >= _SIZES_MIN[name] or is_one_term)
+        and not _has_empty_range(header, known)
+        and (not has_searches or _is_static(header, inner, known))
+        and (name not in STOPPING_REDUCERS or _positions(sides) <= LONG_SCAN_TASKS * TASK_POSITIONS_MAX)
+        and (body.is_truth or is_integer(body, header, head.constants, known))
+    )
+    return sides if is_shared else []
+
+
+def _is_static(header: list[Variable], inner: frozenset[str], known: list[Folded]) -> bool:
+    """Say whether version 7 cuts a statement from its text. `inner` names the reducers in its header and body."""
+    sides = _box(header, known)
+    is_complete = len(sides) == len(header)
+    # An estimate stops at the greatest number of 128 bits.
+    size = min(_size(header, known), (1 << 128) - 1)
+    is_fine = bool(sides) and size <= _positions(sides) * _POSITION_POINTS_MAX
+    is_small = is_complete and all(max(-side.start, side.stop - 1) <= _SMALL_VALUE_MAX for side in sides)
+    is_closed = all(variable.end for variable in header)
+    return is_closed and (is_complete or is_fine) and (is_small or inner.isdisjoint({"sum", "count"}))
 
 
 def _size(header: list[Variable], known: list[Folded]) -> float:
@@ -106,30 +152,39 @@ def _size(header: list[Variable], known: list[Folded]) -> float:
     return size
 
 
-def _is_scan(text: str) -> bool:
+def _is_scan(text: str, dialect: Dialect) -> bool:
     try:
-        return scan_of(text) is not None
+        return scan_of(text, dialect) is not None
     except (Unanswerable, Fault):
         return False
 
 
+def _wanted_tasks(text: str, scan: Scan, weighted_positions: int, dialect: Dialect) -> int:
+    def tasks_of(length: int) -> int:
+        return -(-weighted_positions // length)
+
+    words = re.findall(r"\w+", text, re.ASCII)
+    if words.count("in") > len(scan.sides):
+        return max(tasks_of(1 << 10), 16)
+    if "iterate" in words or "steps" in words:
+        return max(tasks_of(1 << 18), 16)
+    if dialect == Dialect.SEARCHES:
+        return max(min(tasks_of(1 << 18), 16), tasks_of(1 << 26 if "is_prime" in words else 1 << 22))
+    return tasks_of(1 << 18)
+
+
 def scan_tasks(text: str, scan: Scan, keys: Keys, earlier_tasks: int) -> list[Task]:
     """Make the tasks of a scan, without their version. There are none if its compared value cannot be rounded."""
-    positions = math.prod(side.stop - side.start for side in scan.sides)
-    words = re.findall(r"\w+", text, re.ASCII)
-    has_inner_ranges = words.count("in") > len(scan.sides)
-    has_loops = has_inner_ranges or "iterate" in words or "steps" in words
+    positions = _positions(scan.sides)
     if keys.tasks is not None:
         wanted = keys.tasks
     elif earlier_tasks >= _CROWDED_JOB_TASKS:
         wanted = 1
     else:
-        length = 1 << 10 if has_inner_ranges else 1 << 18
-        least = 16 if has_loops else 1
-        wanted = min(max(-(-positions * keys.work // length), least), _LONG_SCAN_TASKS)
-    wanted = max(wanted, -(-positions // _TASK_POSITIONS_MAX))
+        wanted = min(_wanted_tasks(text, scan, positions * keys.work, keys.dialect), LONG_SCAN_TASKS)
+    wanted = max(wanted, -(-positions // TASK_POSITIONS_MAX))
     demand(earlier_tasks + min(wanted, positions) <= TASKS_MAX, f"this verifier takes at most {TASKS_MAX} tasks")
-    if not all(map(_is_scan, scan.roundings)):
+    if not all(_is_scan(rounding, keys.dialect) for rounding in scan.roundings):
         return []
     length = -(-positions // wanted)
     parts = [(text, first, min(first + length, positions) - 1) for first in range(0, positions, length)]

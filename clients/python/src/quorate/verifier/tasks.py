@@ -5,7 +5,7 @@ from typing import Any
 
 from .claims import Claim
 from .encoding import Fault, demand
-from .expressions import expression_tasks
+from .expressions import plan_lines
 from .kernels import has_kernel
 from .programs import program_tasks
 from .screening import screening_tasks
@@ -62,7 +62,7 @@ def tasks_of(
         case "hex-digits":
             return hex_tasks(table)
         case "expressions":
-            return expression_tasks(table, file, answers)
+            return plan_lines(table, file, answers).tasks
         case "program":
             return program_tasks(table, file, answers[0] if answers else 1)
         case "screening":

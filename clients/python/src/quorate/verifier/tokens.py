@@ -20,6 +20,7 @@ class Literal(NamedTuple):
 
     digits: int
     exponent: int
+    has_fraction: bool = False
 
 
 def require(condition: object) -> None:
@@ -81,6 +82,16 @@ class Tokens:
         self.at = start
         return is_range
 
+    def sees_several_arguments(self) -> bool:
+        """Say whether a word follows, and then a parenthesis that directly holds a comma."""
+        rest = self.text[self.at + len(self.word()) :].lstrip(BLANKS)
+        depth = 0
+        for sign in rest if rest.startswith("(") else "":
+            depth += (sign == "(") - (sign == ")")
+            if depth == 0 or (depth, sign) == (1, ","):
+                return depth == 1
+        return False
+
     def literal(self) -> Literal:
         """Take a number."""
         if _RADIX.match(self.text, self.at):
@@ -95,7 +106,7 @@ class Tokens:
             written = found[0]
             whole, fraction, sign, power = found.groups("")
             exponent = -_small(power) if sign == "-" else _small(power)
-            literal = Literal(_small(whole + fraction), exponent - len(fraction.replace("_", "")))
+            literal = Literal(_small(whole + fraction), exponent - len(fraction.replace("_", "")), bool(fraction))
         self.at += len(written)
         has_point = self.sees(".") and not self.sees("..")
         require(not self.word() and not written.endswith("_") and not has_point)

@@ -78,6 +78,11 @@ impl RuleChecker {
                     faults.push(format!("a late ballot is not about task {}", replica.index));
                 }
             }
+            (Record::Extended { stage, .. }, Some(job)) => {
+                if let Some(Err(error)) = job.plan.as_mut().map(|plan| plan.extend(stage.clone())) {
+                    faults.push(error.to_string());
+                }
+            }
             (Record::Over { .. }, Some(job)) => job.plan = None,
             _ => {}
         }

@@ -419,6 +419,7 @@ impl Job {
         self.task_count = tasks.count();
         self.tasks = Some(tasks);
         self.growth = Growth::Possible;
+        self.is_light_question = false;
         // The durations of earlier tasks say nothing about those of this stage.
         self.typical_ms = None;
         self.skip_opened();

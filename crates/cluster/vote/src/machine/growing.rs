@@ -27,7 +27,11 @@ impl Machine {
         if count <= job.task_count() {
             return Err(Rejected::EmptyJob(id));
         }
-        job.extend(tasks);
+        // A question that grows is no longer light, and changes its queue.
+        if job.is_light_question() {
+            self.schedule.remove(id, &self.jobs);
+        }
+        self.awaiting_stage(id)?.extend(tasks);
         self.append(Record::Extended { job: id, stage, tasks: count });
         self.schedule.add(id, &self.jobs);
         Ok(())

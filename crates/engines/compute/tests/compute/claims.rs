@@ -115,7 +115,7 @@ impl PackedFile {
                     outcome
                 }));
             }
-            let Some(Stage::Search(stage)) = plan.stage_after(stages.len(), &outcomes) else { break };
+            let Some(Stage::Search(stage)) = plan.next_stage(&outcomes) else { break };
             plan.extend(Stage::Search(stage)).expect("a plan takes its own stages");
             stages.push(stage);
         }

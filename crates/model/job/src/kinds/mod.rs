@@ -143,10 +143,12 @@ registry! {
 }
 
 /// Describes tasks that a job adds to its plan, because they follow from the accepted outcomes of all earlier ones.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
     /// A step of the search for a claim's first wrong decimal.
     Search(claims::SearchStage),
+    /// The next steps of the lines that have asked for a scan.
+    Lines(expressions::LineStage),
 }
 
 /// The format of an [`Attachment::Formatted`]. The package `user_files` has a reader for each.

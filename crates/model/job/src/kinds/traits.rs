@@ -10,8 +10,9 @@
 //! | [`Assembler`] | a reader of the outcomes | what the value and the conclusion are |
 //! | [`Assessment`] | the result of a job that tests something | whether it is right, and on which grounds |
 //! | [`GrowthRule`] | a job that adds tasks as it goes | which tasks follow from accepted outcomes |
+//! | [`StageDeriver`] | a reader of the outcomes of such a job | which stage is next |
 //!
-//! The last two are optional, and so is every method with a body.
+//! The last three are optional, and so is every method with a body.
 //!
 //! Three rules hold for all of them:
 //!
@@ -156,8 +157,8 @@ pub(crate) trait WorkKind {
         false
     }
 
-    /// Returns the rule by which the plan grows, or `None` if it cannot.
-    fn growth_rule(&self, _file: Option<&str>) -> Option<Arc<dyn GrowthRule>> {
+    /// Returns the rule by which the plan grows, or `None` if it cannot. `tasks` come from [`WorkKind::plan`].
+    fn growth_rule(&self, _tasks: &dyn TaskList) -> Option<Arc<dyn GrowthRule>> {
         None
     }
 }
@@ -185,6 +186,11 @@ pub(crate) trait TaskList: Any + fmt::Debug + Send + Sync {
     /// version.
     fn with_version(&self, _answers: Version) -> Option<Result<Arc<dyn TaskList>, JobFileErrors>> {
         None
+    }
+
+    /// Returns whether a part of the job is refused only because its version of answers is not the newest.
+    fn needs_later_version(&self) -> bool {
+        false
     }
 
     /// Returns the same tasks, which call their items by these names. Returns `None` if items have no names.
@@ -454,6 +460,17 @@ pub(crate) trait Assembler: fmt::Debug {
     /// Consumes the accepted outcome of the next task, or `None` if the task has none.
     fn push(&mut self, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()>;
 
+    /// After the last task so far, derives the next stage, and expects the outcomes of its tasks. Returns `None` if the
+    /// value is complete without a further stage.
+    fn grow(&mut self) -> Option<Stage> {
+        None
+    }
+
+    /// Writes what has waited for later stages. It may be called more than once after the last task.
+    fn flush(&mut self, _value: &mut ValueWriter<'_>) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Says what the outcomes mean, after the last task. `counts` is what was written to the value. The caller
     /// explains why any outcomes are missing, and withholds good news then.
     fn conclusion(&self, counts: &AnswerCounts) -> Conclusion;
@@ -528,28 +545,54 @@ pub trait Assessment: Any + fmt::Debug + fmt::Display + Send + Sync {
     }
 }
 
-/// Derives a job's further stages from its accepted outcomes.
+/// Plans the stages that a job adds.
 ///
-/// The coordinator and every verifier derive the same stages. The rule must end after finitely many. All of them hold
-/// every outcome in memory, so a job that grows needs few and short outcomes. A stage's tasks read no outcome: their
-/// own bytes hold whatever the rule derived, so their ids cover it.
-///
-/// `stages` are the stages so far. `outcomes` has an entry for each task so far, which is `None` if the task has no
-/// outcome.
+/// The coordinator and every verifier derive the same stages. A stage's tasks read no outcome: their own bytes hold
+/// whatever the rule derived, so their ids cover it.
 pub(crate) trait GrowthRule: fmt::Debug + Send + Sync {
-    fn wording(&self) -> &'static GrowthWording;
+    /// Returns `None` if the stages are only a means to the job's value, of which the commands do not speak.
+    fn wording(&self) -> Option<&'static GrowthWording>;
 
-    /// Returns the stage that follows, or `None` if the job is complete.
-    fn next_stage(&self, stages: &[Stage], outcomes: &[Option<Outcome>]) -> Option<Stage>;
+    /// Bounds the stages that a ledger or a certificate can make a reader plan. The rule derives no more.
+    fn stages_max(&self) -> usize;
 
-    /// Returns the work of a stage and its tasks, or `None` if no outcomes can lead to that stage.
-    fn plan(&self, stage: Stage) -> Option<(Work, Arc<dyn TaskList>)>;
+    fn deriver(self: Arc<Self>) -> Box<dyn StageDeriver>;
+
+    /// Returns the tasks of a stage, or `None` if no outcomes can lead to that stage.
+    fn plan(&self, stage: &Stage) -> Option<StageTasks>;
 
     /// Returns whether the rule has another way if the tasks of this stage cannot be computed.
-    fn has_fallback(&self, stage: Stage) -> bool;
+    fn has_fallback(&self, _stage: &Stage) -> bool {
+        false
+    }
 
     /// Returns the assembler of all `tasks` tasks. It must ignore a stage that does not follow from its outcomes.
     fn assembler(&self, stages: Vec<Stage>, tasks: u64) -> Box<dyn Assembler + Send + '_>;
+}
+
+/// The tasks of one stage, numbered from 0.
+pub(crate) struct StageTasks {
+    pub(crate) tasks: Arc<dyn TaskList>,
+    /// The work of a job that has the same tasks. A rule with a [wording](GrowthRule::wording) must give it.
+    pub(crate) work: Option<Work>,
+}
+
+/// Derives a job's stages from its accepted outcomes. Tasks have their numbers in the whole job.
+pub(crate) trait StageDeriver: fmt::Debug + Send {
+    /// Returns whether a stage may depend on the outcome of a task that has not been added yet.
+    fn reads(&self, _index: u64) -> bool {
+        true
+    }
+
+    /// Takes the accepted outcome of a task of the current stage. The numbers ascend, and a task that is left out has
+    /// no outcome.
+    fn add(&mut self, index: u64, outcome: &Outcome);
+
+    /// Ends the current stage. Returns the one that follows, or `None` if the job is complete.
+    fn next_stage(&mut self) -> Option<Stage>;
+
+    /// Begins the stage that the plan has after the one that has ended. Its tasks have the numbers `indices`.
+    fn begin(&mut self, stage: &Stage, indices: Range<u64>);
 }
 
 /// The words in which the commands speak of the stages that a job adds.

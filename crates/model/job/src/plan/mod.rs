@@ -5,6 +5,7 @@
 //! demand. Some plans grow by stages that follow from accepted outcomes (`stages.rs`).
 
 mod conclusion;
+mod replay;
 mod result;
 mod searches;
 mod stages;
@@ -29,6 +30,7 @@ use crate::{
 
 pub use crate::value::{AnswerCounts, ValueForm};
 pub use conclusion::{OutcomeReading, VoteEnding, unknown_conclusion};
+pub use replay::{StageCheck, StageReplay};
 pub use result::{PushError, ResultAssembler};
 pub use stages::{PlannedStage, UnplannableStage};
 
@@ -53,9 +55,10 @@ impl Plan {
     /// many tasks. Never fails for a job from [`JobSpec::parse`] that names no file.
     pub fn new(spec: &JobSpec, expression_file: Option<Arc<str>>) -> Result<Self, JobFileErrors> {
         let kind = spec.work.kind();
-        let growth_rule = kind.growth_rule(expression_file.as_deref());
-        let answer_version = if growth_rule.is_some() { Version::Third } else { kind.answer_version() };
-        let tasks = kind.plan(expression_file, answer_version)?;
+        let tasks = kind.plan(expression_file, kind.answer_version())?;
+        let growth_rule = kind.growth_rule(&*tasks);
+        let least = if growth_rule.is_some() { Version::Third } else { Version::First };
+        let answer_version = kind.answer_version().max(least);
         Ok(Self { growth_rule, ..Self::of(&spec.work, tasks, answer_version) })
     }
 
@@ -69,8 +72,8 @@ impl Plan {
         answer_version: Version,
     ) -> Result<Self, JobFileErrors> {
         let kind = spec.work.kind();
-        let growth_rule = kind.growth_rule(expression_file.as_deref());
         let tasks = kind.plan(expression_file, answer_version)?;
+        let growth_rule = kind.growth_rule(&*tasks);
         Ok(Self { growth_rule, ..Self::of(&spec.work, tasks, answer_version) }.without_stages(answer_version))
     }
 
@@ -84,7 +87,8 @@ impl Plan {
             return Ok(plan);
         }
         Ok(match self.tasks.with_version(answer_version) {
-            Some(tasks) => Self { tasks: tasks?, answer_version, ..plan },
+            // A coordinator chooses only an earlier version, under which no such plan grows.
+            Some(tasks) => Self { tasks: tasks?, growth_rule: None, answer_version, ..plan },
             None => plan,
         })
     }
@@ -108,6 +112,11 @@ impl Plan {
     #[must_use]
     pub fn answer_version(&self) -> Version {
         self.answer_version
+    }
+
+    /// Returns whether a part of the job is refused only because its version of answers is not the newest.
+    pub(crate) fn needs_later_version(&self) -> bool {
+        self.tasks.needs_later_version()
     }
 
     /// The number of tasks so far, at least 1.
@@ -244,7 +253,7 @@ impl Plan {
         tasks.describe_item(index, position)
     }
 
-    /// Returns whether a GPU kernel can compute some of the tasks.
+    /// Returns whether a GPU kernel can compute some of the tasks, or of those that stages may add.
     #[must_use]
     pub fn has_kernel(&self) -> bool {
         self.tasks.has_kernel()

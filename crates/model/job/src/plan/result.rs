@@ -1,6 +1,7 @@
 //! Writes a job's value incrementally, from the outcomes of its tasks in plan order.
 
 use std::{
+    borrow::Cow,
     io::{self, Write},
     ops::Range,
 };
@@ -26,7 +27,7 @@ pub enum PushError {
 /// Streams a job's result to a writer, one task at a time.
 #[derive(Debug)]
 pub struct ResultAssembler<'p> {
-    plan: &'p Plan,
+    plan: Cow<'p, Plan>,
     tasks: u64,
     next_task: u64,
     /// The number of tasks so far that have an outcome.
@@ -46,7 +47,7 @@ impl<'p> ResultAssembler<'p> {
     #[must_use]
     pub fn new(plan: &'p Plan) -> Self {
         Self {
-            plan,
+            plan: Cow::Borrowed(plan),
             tasks: plan.tasks(),
             next_task: 0,
             outcomes: 0,
@@ -150,6 +151,25 @@ impl<'p> ResultAssembler<'p> {
         self.superfluous.end.saturating_sub(self.next_task)
     }
 
+    /// Returns whether there is a further task to push. After the last one it adds the next stage to its own
+    /// [plan](ResultAssembler::plan), if the value needs one. That serves a caller with no ledger to read stages from.
+    pub fn has_next_task(&mut self) -> bool {
+        // An outcome that is lost may have led to another stage.
+        if self.outcomes + self.dropped == self.tasks
+            && let Some(stage) = self.assembler.grow()
+            && self.plan.to_mut().extend(stage).is_ok()
+        {
+            self.tasks = self.plan.tasks();
+        }
+        self.next_task < self.tasks
+    }
+
+    /// The plan, with the stages that [`ResultAssembler::has_next_task`] has added.
+    #[must_use]
+    pub fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
     /// Returns the assessment, if the job makes one and every task has been pushed or skipped.
     #[must_use]
     pub fn assessment(&self) -> Option<Box<dyn Assessment>> {
@@ -161,7 +181,7 @@ impl<'p> ResultAssembler<'p> {
     /// # Errors
     /// Any error from writing to `out`.
     pub fn reading(&mut self, out: &mut impl Write) -> io::Result<OutcomeReading> {
-        self.skip(u64::MAX, out)?;
+        self.write_rest(out)?;
         let of_kind = self.assembler.conclusion(&self.counts);
         let explains_failed_tasks = self.assembler.explains_failed_tasks();
         Ok(OutcomeReading {
@@ -178,8 +198,13 @@ impl<'p> ResultAssembler<'p> {
     /// # Errors
     /// Any error from writing to `out`.
     pub fn finish(mut self, out: &mut impl Write) -> io::Result<AnswerCounts> {
-        self.skip(u64::MAX, out)?;
+        self.write_rest(out)?;
         out.flush()?;
         Ok(self.counts)
+    }
+
+    fn write_rest(&mut self, out: &mut impl Write) -> io::Result<()> {
+        self.skip(u64::MAX, out)?;
+        self.assembler.flush(&mut ValueWriter { out, counts: &mut self.counts })
     }
 }

@@ -2,7 +2,7 @@
 //! kind, and its tasks are numbered after theirs.
 //!
 //! The coordinator records each stage, so a plan is restored without its outcomes ([`Plan::extend`]). A verifier has
-//! the outcomes, and derives each stage again ([`Plan::stage_after`]).
+//! the outcomes, and derives each stage again ([`Plan::replay`]).
 
 use std::{io, ops::Range};
 
@@ -11,13 +11,10 @@ use crate::{
     answers::Version,
     kinds::{
         Stage, Work,
-        traits::{GrowthWording, TaskList},
+        traits::{GrowthWording, StageTasks, TaskList},
     },
     outcome::Outcome,
 };
-
-/// Bounds the stages that a ledger or a certificate can make a reader plan. A search has fewer than 40.
-const STAGES_MAX: usize = 128;
 
 /// A stage that was added to a plan.
 #[derive(Debug, Clone)]
@@ -25,9 +22,9 @@ pub struct PlannedStage {
     pub stage: Stage,
     /// The numbers of its tasks in the job.
     pub indices: Range<u64>,
-    /// The work of a job that has the same tasks.
-    pub work: Work,
-    /// The plan of that job.
+    /// The work of a job that has the same tasks, if the stage is [reported](Plan::reported_stages).
+    pub work: Option<Work>,
+    /// The plan of these tasks alone.
     pub plan: Plan,
 }
 
@@ -63,10 +60,10 @@ impl Plan {
         self.growth_rule.is_some()
     }
 
-    /// The words for the stages, or `None` if the plan cannot grow.
+    /// The words for the stages, or `None` if the commands do not speak of them.
     #[must_use]
     pub fn growth_wording(&self) -> Option<&'static GrowthWording> {
-        self.growth_rule.as_ref().map(|rule| rule.wording())
+        self.growth_rule.as_ref()?.wording()
     }
 
     /// The stages that were added so far.
@@ -75,11 +72,10 @@ impl Plan {
         &self.stages
     }
 
-    /// Returns the stage that follows the first `stages` ones, or `None` if the job is complete there. `outcomes`
-    /// has an entry for each task at least up to there, which is `None` unless the task was accepted.
+    /// The stages that have a report and a value of their own. Those that are only a means to the job's value have none.
     #[must_use]
-    pub fn stage_after(&self, stages: usize, outcomes: &[Option<Outcome>]) -> Option<Stage> {
-        self.growth_rule.as_ref()?.next_stage(self.stage_list().get(..stages)?, outcomes)
+    pub fn reported_stages(&self) -> &[PlannedStage] {
+        if self.growth_wording().is_some() { &self.stages } else { &[] }
     }
 
     /// Adds the tasks of a stage.
@@ -87,11 +83,14 @@ impl Plan {
     /// # Errors
     /// [`UnplannableStage`] if the plan cannot grow by this stage. The plan is then unchanged.
     pub fn extend(&mut self, stage: Stage) -> Result<(), UnplannableStage> {
-        let rule = self.growth_rule.as_ref().filter(|_| self.stages.len() < STAGES_MAX);
+        let rule = self.growth_rule.as_ref().filter(|rule| self.stages.len() < rule.stages_max());
         let unplannable = UnplannableStage { number: self.stages.len() + 1 };
-        let (work, tasks) = rule.and_then(|rule| rule.plan(stage)).ok_or(unplannable)?;
-        let indices = self.tasks()..self.tasks() + tasks.count();
-        let plan = Self::of(&work, tasks, work.kind().answer_version());
+        let StageTasks { tasks, work } = rule.and_then(|rule| rule.plan(&stage)).ok_or(unplannable)?;
+        let indices = self.tasks()..self.tasks().checked_add(tasks.count()).ok_or(unplannable)?;
+        let plan = match &work {
+            Some(work) => Self::of(work, tasks, work.kind().answer_version()),
+            None => Self { tasks, growth_rule: None, stages: Vec::new(), ..*self },
+        };
         self.stages.push(PlannedStage { stage, indices, work, plan });
         Ok(())
     }
@@ -107,15 +106,16 @@ impl Plan {
     #[must_use]
     pub fn has_fallback(&self, index: u64) -> bool {
         let rule = self.growth_rule.as_ref();
-        rule.zip(self.stage_of(index)).is_some_and(|(rule, planned)| rule.has_fallback(planned.stage))
+        rule.zip(self.stage_of(index)).is_some_and(|(rule, planned)| rule.has_fallback(&planned.stage))
     }
 
     pub(super) fn stage_list(&self) -> Vec<Stage> {
-        self.stages.iter().map(|planned| planned.stage).collect()
+        self.stages.iter().map(|planned| planned.stage.clone()).collect()
     }
 
     fn stage_of(&self, index: u64) -> Option<&PlannedStage> {
-        self.stages.iter().find(|planned| planned.indices.contains(&index))
+        let ended = self.stages.partition_point(|planned| planned.indices.end <= index);
+        self.stages.get(ended).filter(|planned| planned.indices.contains(&index))
     }
 
     /// Returns the list that holds task `index`, and the task's number in that list.

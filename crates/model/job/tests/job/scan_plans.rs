@@ -51,11 +51,15 @@ fn a_long_scan_has_hundreds_of_tasks_and_a_short_one_few() {
         ("", "for n in 1..=10^6: n > 0", 4),
         ("", "for n in 1..=10^12: n > 0", 200),
         ("", "for n in 1..=1000 * 2^40: n > 0", 1000),
-        ("", "for a in 1..=100, b in a..=10^9: a < b", 15),
+        ("", "for n in 1..=10^8: n > 0", 24),
+        ("", "for n in 1..=10^10 if is_prime(n): n > 0", 150),
+        ("", "exists(n in 1..=10^12: n < 0)", 200),
+        ("", "exists(n in 1..=10^30: n < 0)", 1),
+        ("", "for a in 1..=100, b in a..=10^5: a < b", 15),
         ("", "for a in 1..=3: sum(k in 1..=10^6: k) > a", 3),
         ("", "for n in 1..=10^5: steps(x = n, x > 1, x // 2) < 99", 16),
         ("", "for n in 1..=10^7: steps(x = n, x > 1, x // 2) < 99", 39),
-        ("", "for n in 1..=10^5: sum(k in 1..=n: k) > 0", 98),
+        ("", "for n in 1..=10^5: max(k in 1..=n: k) > 0", 98),
         ("", "for n in 1..=prime_pi(100): n > 0", 1),
         ("work = 1000", "for n in 1..=1000: n > 0", 4),
         ("tasks = 7", "for n in 1..=10^12: n > 0", 7),
@@ -64,6 +68,47 @@ fn a_long_scan_has_hundreds_of_tasks_and_a_short_one_few() {
         ("tasks = 5", "count(n in 1..=100: n > 0) > pi", 7),
     ] {
         assert_eq!(plan(keys, line).tasks(), tasks, "{keys} {line}");
+    }
+}
+
+#[test]
+fn version_6_cuts_every_range_from_its_text() {
+    for (line, tasks) in [
+        ("for n in 1..=10^8: n > 0", 200),
+        ("for n in 1..=10^7: n > 0", 39),
+        ("for a in 1..=100, b in a..=10^9: a < b", 15),
+        ("for n in 1..=10^5: sum(k in 1..=n: k) > 0", 98),
+        ("exists(n in 1..=10^12: n < 0)", 1),
+    ] {
+        let plan = Plan::with_version(&file_job(""), Some(Arc::from(line)), Version::Sixth).expect("valid");
+        assert_eq!((plan.tasks(), plan.may_grow()), (tasks, false), "{line}");
+    }
+}
+
+#[test]
+fn only_a_job_with_a_header_in_a_batch_may_grow() {
+    for (lines, may_grow) in [
+        ("1 + 1 == 2\nsin(1) < min(1, 2)\nlet inner = 3: inner", false),
+        ("for n in 1..=10^6: n > 0\ncount(n in 1..9: n > 0)", false),
+        ("let f(n) = sum(k in 1..=n: k)\n2 + 2", false),
+        ("let f(n) = sum(k in 1..=n: k)\nf(2)", true),
+        ("1\nfirst(n in 1..: n > 5)", true),
+        ("for n in 1..=9 with s = 0 then s + n: s > 0", true),
+    ] {
+        let plan = plan("", lines);
+        assert_eq!((plan.may_grow(), plan.answer_version()), (may_grow, Version::Seventh), "{lines}");
+        assert!(plan.growth_wording().is_none() && (plan.has_kernel() || !may_grow), "{lines}");
+    }
+}
+
+#[test]
+fn a_line_that_needs_version_7_is_never_planned_for_an_earlier_one() {
+    let earlier = |lines: &str, known| plan_for_version(&file_job(""), Some(Arc::from(lines)), known);
+    for known in [Version::Third, Version::Fifth, Version::Sixth] {
+        for lines in ["1\nis_prime(5) == (1 < 2)", "omega(12)", "first(n in 1..: n > 5)"] {
+            assert!(earlier(lines, known).is_none(), "{lines} {known:?}");
+        }
+        assert!(earlier("(1 < 2) + 3", known).is_some(), "every version refuses it");
     }
 }
 
@@ -93,7 +138,7 @@ fn a_scan_needs_the_newest_version_and_names_the_gpu_if_it_has_a_kernel() {
     for (line, engines) in [("count(n in 1..9: is_prime(n))", 2), ("for n in 1..9: sin(n) < 1", 1)] {
         let plan = plan("", line);
         let task = plan.task(0).expect("a task");
-        assert_eq!(task.needs(), Vec::from_iter(Version::Sixth.need()));
+        assert_eq!(task.needs(), Vec::from_iter(Version::Seventh.need()));
         assert_eq!((task.engines().len(), plan.has_kernel()), (engines, engines == 2), "{line}");
     }
 }

@@ -23,6 +23,7 @@ enum AtPoint {
     Hit,
     Term(BigInt),
     Unsettled(Uncertainty),
+    ProbableHit,
     Counterexample,
     Refused,
 }
@@ -51,6 +52,13 @@ fn scanned(plan: &Plan, index: u64, at: &dyn Fn(&[i128]) -> AtPoint) -> ScannedB
                         .unsettled
                         .get_or_insert(UnsettledPoints { count: 0, first: point, reason })
                         .count += 1;
+                }
+                AtPoint::ProbableHit => {
+                    let first = UnsettledPoints { count: 0, first: point.clone(), reason: Uncertainty::ProbablePrime };
+                    block.unsettled.get_or_insert(first).count += 1;
+                    let probable = &mut block.extras.probable;
+                    probable.count += 1;
+                    probable.listed.extend((probable.count <= task.hits.into()).then_some(point));
                 }
                 AtPoint::Counterexample => block.end = Some(BlockEnd::Counterexample(point)),
                 AtPoint::Refused => {
@@ -367,4 +375,56 @@ fn a_liar_is_named_by_its_first_wrong_value_or_else_by_its_block() {
     assert_eq!(difference(FOR, &[(&[9], AtPoint::Refused)], &[(&[8], PROBABLE)]), "n = 8 of `…`");
     let two: NamedPoints<'_> = &[(&[30], AtPoint::Hit), (&[31], AtPoint::Hit)];
     assert_eq!(difference(COUNT, two, &two[..1]), "n = 26 to 50 of `…` (hits: 2 against 1)");
+}
+
+#[test]
+fn one_point_decides_a_first_an_exists_and_an_all() {
+    let none: NamedPoints<'_> = &[];
+    let decided: NamedPoints<'_> = &[(&[7000], AtPoint::Counterexample), (&[19_000], AtPoint::Refused)];
+    let doubted: NamedPoints<'_> = &[(&[5], AtPoint::Unsettled(Uncertainty::SidesAgree)), (&[7000], AtPoint::Counterexample)];
+    let refused: NamedPoints<'_> = &[(&[5], AtPoint::Refused), (&[7000], AtPoint::Counterexample)];
+    for (form, points, expected) in [
+        ("first", decided, "7000"),
+        ("first", doubted, "agrees to 100 digits (at 5) | the first proven hit is 7000"),
+        ("first", refused, "refused (at 5): no value"),
+        ("exists", none, "false"),
+        ("exists", decided, "true"),
+        ("exists", doubted, "true"),
+        ("exists", &doubted[..1], "agrees to 100 digits (at 5)"),
+        ("exists", refused, "refused (at 5): no value"),
+        ("all", none, "true"),
+        ("all", decided, "false | the smallest counterexample to `all` is n = 7000"),
+        ("all", doubted, "false | a counterexample to `all` is n = 7000; not every smaller value is settled"),
+    ] {
+        assert_eq!(answer("", &format!("{form}(n in 1..=20000: n > 0)"), points), expected, "{form}");
+    }
+    assert!(answer("", "first(n in 1..=20000: n < 0)", none).starts_with("refused: `first`"));
+}
+
+#[test]
+fn probable_primes_are_listed_and_counted_as_such() {
+    let hits = [(&[3][..], AtPoint::Hit), (&[40], AtPoint::ProbableHit), (&[90], AtPoint::ProbableHit)];
+    let doubted = [&hits[..], &[(&[95], AtPoint::Unsettled(Uncertainty::SidesAgree))]].concat();
+    let find = "find n in 1..=100: is_prime(n)";
+    for (keys, line, points, expected) in [
+        ("", find, &hits[..], "3; probably also 40, 90 | 3 hits in all (1 proven, 2 probable)"),
+        ("", find, &hits[1..], "probably 40, 90 | 2 hits in all (0 proven, 2 probable)"),
+        (
+            "hits = 1",
+            find,
+            &hits,
+            "3; probably also 40, … | 3 hits in all (1 proven, 2 probable); the answer lists 2, and the key `hits` \
+             allows more",
+        ),
+        (
+            "",
+            find,
+            &doubted,
+            "probably prime (at 40); proven hits: 3, …; probable hits: 40, 90, … | 1 hit proven, 2 probable, and \
+             there may be more; 3 values not settled",
+        ),
+        ("", "count(n in 1..=100: is_prime(n))", &hits, "probably 3 (1 proven, 2 probable)"),
+    ] {
+        assert_eq!(answer(keys, line, points), expected);
+    }
 }

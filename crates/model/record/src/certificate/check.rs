@@ -1,7 +1,10 @@
 //! Verifies a job's ledger entries one by one against the rules of the vote, to detect a dishonest
 //! coordinator.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use job::{
     Stage,
@@ -157,6 +160,10 @@ impl EntryVerifier {
 
     pub(super) fn accepted(&self, index: u64) -> Option<Digest> {
         self.decided.get(&index)?.accepted
+    }
+
+    pub(super) fn accepted_among(&self, indices: Range<u64>) -> impl Iterator<Item = u64> {
+        self.decided.range(indices).filter(|(_, task)| task.accepted.is_some()).map(|(index, _)| *index)
     }
 
     pub(super) fn count_outcome(&mut self) {

@@ -1,8 +1,12 @@
 //! Reads a certificate as a stream and verifies each part as it arrives.
 
-use std::{collections::BTreeMap, io::Read, sync::Arc};
+use std::{io::Read, sync::Arc};
 
-use job::{JobSpec, outcome::Outcome, plan::Plan};
+use job::{
+    JobSpec,
+    outcome::Outcome,
+    plan::{Plan, StageReplay},
+};
 use serde::{Serialize, de::DeserializeOwned};
 use wire::{
     codec,
@@ -34,8 +38,8 @@ pub struct CertificateReader<R> {
     next_outcome: u64,
     /// The number of tasks left in the current run without outcomes.
     absent: u64,
-    /// The outcomes so far by task, if stages may follow from them.
-    outcomes: BTreeMap<u64, Outcome>,
+    /// Derives the stages from the outcomes so far. `None` if the plan cannot grow.
+    replay: Option<StageReplay>,
 }
 
 /// Verifies a whole certificate. `trust` lists coordinator or worker keys that the caller knows
@@ -97,8 +101,8 @@ impl<R: Read> CertificateReader<R> {
         };
         let digest = file.as_ref().map(|bytes| Digest::of(Domain::AttachedFile, bytes));
         let (spec, verifier) = input.entries(&preamble, file, trust)?;
-        let outcomes = BTreeMap::new();
-        Ok(Self { input, coordinator, spec, file: digest, verifier, next_outcome: 0, absent: 0, outcomes })
+        let replay = verifier.plan().replay();
+        Ok(Self { input, coordinator, spec, file: digest, verifier, next_outcome: 0, absent: 0, replay })
     }
 
     pub fn spec(&self) -> &JobSpec {
@@ -151,6 +155,9 @@ impl<R: Read> CertificateReader<R> {
             length = self.input.number(part)?;
             if length == NO_OUTCOME {
                 self.absent = self.read_absent_count(index)?;
+                if let Some(replay) = &mut self.replay {
+                    self.verifier.replay_absent(replay, index..index + self.absent);
+                }
             }
         }
         self.next_outcome += 1;
@@ -173,8 +180,8 @@ impl<R: Read> CertificateReader<R> {
             Err(source) => return Err(CertificateFault::Part { part, source }),
         };
         self.verifier.confirm_drop(index, &outcome)?;
-        if self.plan().may_grow() {
-            self.outcomes.insert(index, outcome.clone());
+        if let Some(replay) = &mut self.replay {
+            replay.add(self.verifier.plan(), index, &outcome);
         }
         Ok(Some((index, Some(outcome))))
     }
@@ -215,10 +222,8 @@ impl<R: Read> CertificateReader<R> {
             return Err(CertificateFault::Signature { coordinator: self.coordinator });
         }
         self.verifier.check_drops()?;
-        if self.plan().may_grow() {
-            let outcomes: Vec<_> =
-                (0..self.plan().tasks()).map(|index| self.outcomes.remove(&index)).collect();
-            self.verifier.check_stages(&outcomes)?;
+        if let Some(replay) = self.replay.take() {
+            self.verifier.check_stages(replay)?;
         }
         match self.input.bytes("the end", 1) {
             Err(CertificateFault::CutShort { .. }) => Ok(self.verifier.finish()),

@@ -4,6 +4,7 @@ mod audits;
 mod falsified;
 mod inputs;
 mod key_changes;
+mod line_stages;
 mod retired;
 mod retired_records;
 mod scans;

@@ -30,6 +30,18 @@ const LISTS: &[&str] = &[
     "let N = 10 ^ 6 \n let f ( n , m ) = n * m + N \n let p ( n ) = n > 2 \n f ( 1 , 2 ) \n sum ( k in 1 .. N : f ( k , k ) )",
     "let a = 1 \n let b = a + 1 \n let a = 5 \n a + b \n for a in 1 ..= b : a > 0 \n let c = 3 : c + a",
     "let h ( n ) = n / 2 \n sum ( k in 1 ..= 10 ^ 5 : h ( k ) ) \n max ( k in 1 ..= 10 ^ 5 : round ( h ( k ) ) ) != h ( 7 )",
+    "first ( n in 1 ..= 10 ^ 7 : is_power ( n , 3 ) ) \n exists ( n in 1 .. 16384 : n < 0 ) \n all ( n in 1 ..= 16384 : n > 0 )",
+    "first ( n in 1 ..= 10 ^ 5 : n > 7 ) == 8 \n exists ( n in 1 ..= 10 ^ 15 : n < 0 ) \n not all ( n in 1 .. 10 ^ 5 : n > 0 )",
+    "for n in 1 .. if is_prime ( n ) : n > 0 \n find n in 1 .. if ( 1 < 2 , 9 , 8 ) : n > 0 \n first ( n in 2 .. , m in 1 .. n : m > 3 )",
+    "for n in 2 ..= 10 ^ 9 : is_prime ( n ) == ( omega ( n ) == 1 ) \n for n in 1 .. 9 : n < 2 == ( n < 3 ) \n ( 1 < 2 ) != ( 2 < 3 )",
+    "find n in [ 341 , 561 ] : n > 0 \n count ( n in 1 .. 99 , d in divisors ( n ) : d > 1 ) \n let digits = 3 : max ( d in digits .. 9 : d )",
+    "last ( n in 1 ..= 9 with ( a , b ) = ( 2 , 1 ) then ( b , a + b ) : a ) \n for n in 1 .. 9 if n > 1 with s = 0 then s + n : s > 0",
+    "for n in 1 ..= 4096 : sum ( k in 1 ..= n : k ) > 0 \n for n in 1 ..= 4097 : count ( k in 1 .. n : k > 1 ) < n",
+    "let f ( n ) = count ( d in prime_factors ( n ) : d > 2 ) \n let g ( n ) = min ( d in digits ( n , 3 ) : d ) \n for n in 1 .. 9999 : f ( n ) < 9 \n for n in 1 .. 9999 : g ( n ) < 9",
+    "let m = max ( k in 1 .. 9 : k ) : for n in 1 .. 9 : n <= m \n count ( n in 1 .. 9 : n > 1 ) < max ( k in 1 .. 9 : k )",
+    "for a in 1 ..= 9 , b in a ..= 2 ^ 20 : a > 0 \n for a in 1 ..= 9 , b in a ..= 2 ^ 21 : a > 0 \n count_distinct ( a in 1 .. 10 ^ 5 : a )",
+    "sum ( n in 1 ..= 10 ^ 5 : ( - 1 ) ^ ( n - 9 ) ) \n sum ( n in 1 ..= 10 ^ 5 : ( - 2 ) ^ valuation ( n , 2 ) ) \n sum ( n in 1 ..= 10 ^ 5 : 2 ^ big_omega ( n ) % 7 )",
+    "max ( n in 1 ..= 10 ^ 5 : 2 ^ first ( k in n .. : k > 9 ) + last ( d in [ n , - 1 ] : d ) ) \n min ( n in 1 ..= 10 ^ 5 : last ( k in 1 .. 3 with s = 0 then s : s ) )",
     "( 1 < 2 ) + 3 \n for n in 1 .. 9 : n \n 5 !== 120 \n sum ( k in 1 .. 9 : k < 2 )",
 ];
 
@@ -98,6 +110,7 @@ fn python_derives_the_tasks_of_scans() {
         for keys in ["", "work = 7\nhits = 3\nagree_digits = 9", "tasks = 3\nbatch = 1"] {
             assert!(assert_judged_alike(keys, lines, Version::NEWEST), "{lines}");
         }
+        assert_judged_alike("", lines, Version::Sixth);
         assert_judged_alike("", lines, Version::BEFORE_SCANS);
     }
 }
@@ -161,8 +174,10 @@ fn altered_list() -> impl Strategy<Value = String> {
 
 fn judge_altered_lists(cases: u32) {
     let config = Config { cases, failure_persistence: None, ..Config::default() };
-    proptest!(config, |(lines in altered_list(), is_newest in prop::bool::weighted(0.9))| {
-        assert_judged_alike("", &lines, if is_newest { Version::NEWEST } else { Version::BEFORE_SCANS });
+    let answers =
+        prop_oneof![7 => Just(Version::NEWEST), 2 => Just(Version::Sixth), 1 => Just(Version::BEFORE_SCANS)];
+    proptest!(config, |(lines in altered_list(), answers in answers)| {
+        assert_judged_alike("", &lines, answers);
     });
 }
 

@@ -107,14 +107,14 @@ impl WrongClaim {
     }
 
     fn next_stage(&self) -> Option<SearchStage> {
-        let plan = &self.scenario.plan;
-        plan.stage_after(plan.stages().len(), &self.outcomes).map(|Stage::Search(stage)| stage)
+        let Stage::Search(stage) = self.scenario.plan.next_stage(&self.outcomes)? else { panic!("no search") };
+        Some(stage)
     }
 
     /// Records any stage, and has honest workers compute it.
     fn with_stage(mut self, stage: SearchStage) -> Self {
         let stage = Stage::Search(stage);
-        self.scenario.plan.extend(stage).expect("a stage within the file");
+        self.scenario.plan.extend(stage.clone()).expect("a stage within the file");
         let JobScenario { job, plan, records, .. } = &mut self.scenario;
         records.push(Record::Extended { job: *job, stage, tasks: plan.tasks() });
         self.vote();
@@ -221,9 +221,9 @@ fn a_search_in_pi_takes_a_few_windows_and_computes_little_beyond_the_error() {
             [(end / 2, 3, decimals * 51 / 100), (end - 100, 2, decimals)]
         {
             let claim = WrongClaim::begin("constant = \"pi\"", decimals, wrong_from).with_stages(usize::MAX);
-            let stages: Vec<_> = claim.scenario.plan.stages().iter().map(|planned| planned.stage).collect();
+            let stages: Vec<_> = claim.scenario.plan.stages().iter().map(|planned| planned.stage.clone()).collect();
             let is_short = |stage| matches!(stage, Stage::Search(SearchStage::Comparison { decimals }) if decimals <= computed_max);
-            assert!(stages.len() == windows + 1 && is_short(stages[windows]), "{stages:?}");
+            assert!(stages.len() == windows + 1 && is_short(stages[windows].clone()), "{stages:?}");
         }
     }
 }

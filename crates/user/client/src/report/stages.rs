@@ -12,17 +12,17 @@ use wire::status::JobState;
 
 use super::{Reporter, WrittenReport};
 
-/// The entries of a job from its first stage on. A job that grows has few.
+/// The entries of a job from its first reported stage on. Such a job has few.
 #[derive(Debug, Default)]
 pub(crate) struct StageEntries(Vec<Entry>);
 
 impl StageEntries {
     /// Takes the job's next entry, and extends `plan` if the entry adds a stage.
     pub(crate) fn add(&mut self, entry: &Entry, plan: &mut Plan) -> Result<(), UnplannableStage> {
-        if let Record::Extended { stage, .. } = entry.record {
-            plan.extend(stage)?;
+        if let Record::Extended { stage, .. } = &entry.record {
+            plan.extend(stage.clone())?;
         }
-        if !plan.stages().is_empty() {
+        if !plan.reported_stages().is_empty() {
             self.0.push(entry.clone());
         }
         Ok(())
@@ -31,7 +31,7 @@ impl StageEntries {
     /// `job` reports on the whole job.
     pub(crate) fn reports(&self, job: &Reporter) -> io::Result<Vec<WrittenReport>> {
         let beginnings = self.0.iter().filter(|entry| matches!(entry.record, Record::Extended { .. }));
-        let stages = job.plan.stages().iter().zip(beginnings);
+        let stages = job.plan.reported_stages().iter().zip(beginnings);
         stages.map(|(stage, beginning)| self.report(job, stage, beginning.at_ms)).collect()
     }
 

@@ -26,7 +26,7 @@ pub(crate) fn stage_dir(folder: &Path, wording: &GrowthWording, number: usize) -
     folder.join(wording.noun).join(number.to_string())
 }
 
-/// Returns the directories of the first stage, the second and so on, without end. Empty if the plan cannot grow.
+/// Returns the directories of the first stage, the second and so on, without end. Empty if no stage is reported.
 pub(super) fn dirs(folder: &Path, plan: &Plan) -> impl Iterator<Item = PathBuf> {
     let numbered = move |wording| (1..).map(move |number| stage_dir(folder, wording, number));
     plan.growth_wording().into_iter().flat_map(numbered)
@@ -40,16 +40,18 @@ pub(super) fn write_values(
     plan: &Plan,
     outcomes: &BTreeMap<u64, Outcome>,
 ) -> Result<Vec<OutcomeReading>, CommandError> {
-    if plan.stages().is_empty() {
+    if plan.reported_stages().is_empty() {
         return Ok(Vec::new());
     }
     let spec = JobSpec::parse_recorded(text).map_err(|errors| CommandError::Broken(errors.to_string()))?;
 
     let mut readings = Vec::new();
-    for ((number, stage), dir) in (1..).zip(plan.stages()).zip(dirs(folder, plan)) {
+    for ((number, stage), dir) in (1..).zip(plan.reported_stages()).zip(dirs(folder, plan)) {
         let failed = |source| CommandError::File { action: "write", path: dir.clone(), source };
         fs::create_dir_all(&dir).map_err(failed)?;
-        fs::write(dir.join(JOB_FILE), spec.of_stage(stage.work.clone(), number).to_toml()).map_err(failed)?;
+        if let Some(work) = &stage.work {
+            fs::write(dir.join(JOB_FILE), spec.of_stage(work.clone(), number).to_toml()).map_err(failed)?;
+        }
         let mut value = Vec::new();
         readings.push(stage.write_value(|index| outcomes.get(&index), &mut value).map_err(failed)?);
         if outcomes.range(stage.indices.clone()).next().is_some() {

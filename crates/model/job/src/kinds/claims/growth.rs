@@ -2,7 +2,7 @@
 //!
 //! The search keeps no state between stages. Each question replays it from the outcomes of the first task on.
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 use wire::conclusion::Conclusion;
 
@@ -15,10 +15,13 @@ use super::{
     window::{self, WINDOW_DIGITS},
 };
 use crate::kinds::{
-    Outcome, Stage, Work,
+    Outcome, Stage,
     hex_digits::{HexConstant, HexDigits},
-    traits::{Assembler, GrowthRule, GrowthWording, TaskList},
+    traits::{Assembler, GrowthRule, GrowthWording, StageDeriver, StageTasks, TaskList},
 };
+
+/// A search has fewer than 40 stages.
+const STAGES_MAX: usize = 128;
 
 /// The rule of a claim that uses a window.
 #[derive(Debug)]
@@ -82,7 +85,8 @@ impl SearchRule {
     fn replay(&self, stages: &[Stage], outcomes: &[Option<Outcome>]) -> Replayed {
         let (first, mut rest) = split_outcomes(outcomes, self.first.count());
         let mut replayed = Replayed { search: self.begin(first), found: None };
-        for Stage::Search(stage) in stages {
+        for stage in stages {
+            let Stage::Search(stage) = stage else { break };
             let Some(search) = replayed.search.take().filter(|search| search.next_stage() == Some(*stage))
             else {
                 break;
@@ -116,35 +120,68 @@ impl SearchRule {
 }
 
 impl GrowthRule for SearchRule {
-    fn wording(&self) -> &'static GrowthWording {
-        &GrowthWording {
+    fn wording(&self) -> Option<&'static GrowthWording> {
+        Some(&GrowthWording {
             noun: "search",
             past_tense: "searched",
             beginning: "the file is wrong; searching for its first wrong decimal",
             interruption: "the file is wrong, and the search for its first wrong decimal has stopped",
-        }
+        })
     }
 
-    fn next_stage(&self, stages: &[Stage], outcomes: &[Option<Outcome>]) -> Option<Stage> {
-        self.replay(stages, outcomes).search?.next_stage().map(Stage::Search)
+    fn stages_max(&self) -> usize {
+        STAGES_MAX
     }
 
-    fn plan(&self, Stage::Search(stage): Stage) -> Option<(Work, Arc<dyn TaskList>)> {
+    fn deriver(self: Arc<Self>) -> Box<dyn StageDeriver> {
+        let outcomes = (0..self.first.count()).map(|_| None).collect();
+        Box::new(SearchDeriver { rule: self, stages: Vec::new(), outcomes })
+    }
+
+    fn plan(&self, stage: &Stage) -> Option<StageTasks> {
+        let Stage::Search(stage) = *stage else { return None };
         if let SearchStage::Window { after } = stage {
             let window = self.window(after);
-            return (after < window::position(self.decimals)).then(|| (window.into(), window.tasks()));
+            let is_within = after < window::position(self.decimals);
+            return is_within.then(|| StageTasks { work: Some(window.into()), tasks: window.tasks() });
         }
         let tasks = self.shortened(stage)?;
-        Some((tasks.claim.clone().into(), Arc::new(tasks)))
+        Some(StageTasks { work: Some(tasks.claim.clone().into()), tasks: Arc::new(tasks) })
     }
 
     /// A computation takes far more memory than halving.
-    fn has_fallback(&self, stage: Stage) -> bool {
+    fn has_fallback(&self, stage: &Stage) -> bool {
         matches!(stage, Stage::Search(SearchStage::Comparison { .. }))
     }
 
     fn assembler(&self, stages: Vec<Stage>, tasks: u64) -> Box<dyn Assembler + Send + '_> {
         Box::new(VerdictAssembler::new(SearchedClaim { rule: self, stages }, tasks))
+    }
+}
+
+/// Holds all outcomes of a claim, which are few and short.
+#[derive(Debug)]
+struct SearchDeriver {
+    rule: Arc<SearchRule>,
+    stages: Vec<Stage>,
+    /// Has an entry for each task so far.
+    outcomes: Vec<Option<Outcome>>,
+}
+
+impl StageDeriver for SearchDeriver {
+    fn add(&mut self, index: u64, outcome: &Outcome) {
+        if let Some(entry) = usize::try_from(index).ok().and_then(|index| self.outcomes.get_mut(index)) {
+            *entry = Some(outcome.clone());
+        }
+    }
+
+    fn next_stage(&mut self) -> Option<Stage> {
+        self.rule.replay(&self.stages, &self.outcomes).search?.next_stage().map(Stage::Search)
+    }
+
+    fn begin(&mut self, stage: &Stage, indices: Range<u64>) {
+        self.stages.push(stage.clone());
+        self.outcomes.extend(indices.map(|_| None));
     }
 }
 

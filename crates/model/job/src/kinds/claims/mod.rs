@@ -28,7 +28,7 @@ mod task;
 mod verdict;
 mod window;
 
-use std::{str::FromStr, sync::Arc};
+use std::{any::Any, str::FromStr, sync::Arc};
 
 use wire::limits::{DECIMALS_MAX, EARLIER_DECIMALS_MAX};
 
@@ -298,7 +298,8 @@ impl WorkKind for Claim {
         Ok(Arc::new(self.tasks(file.as_deref()).map_err(|fault| self.error(fault))?))
     }
 
-    fn growth_rule(&self, file: Option<&str>) -> Option<Arc<dyn GrowthRule>> {
-        Some(Arc::new(growth::SearchRule::of(self.tasks(file).ok()?)?))
+    fn growth_rule(&self, tasks: &dyn TaskList) -> Option<Arc<dyn GrowthRule>> {
+        let first: &ClaimTasks = (tasks as &dyn Any).downcast_ref()?;
+        Some(Arc::new(growth::SearchRule::of(first.with_claim(self)?)?))
     }
 }

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use expression::{
-    CompletedLine, ErrorKind, ParseError, Statement, is_integer_expression, parse_basic, parse_scan,
+    CompletedLine, ErrorKind, ParseError, Statement, is_integer_expression, needs_searches, parse_basic, parse_scan,
 };
 use wire::limits::{QUICK_EXPRESSION_BYTES_MAX, TASK_BYTES_MAX};
 
@@ -27,6 +27,10 @@ const TASK_FRAME_BYTES: usize = 1024;
 pub(super) enum ExpressionClass {
     /// It shares a batch with adjacent expressions.
     Batched,
+    /// It shares a batch, whose outcome may request a scan for it.
+    Requesting,
+    /// It shares a batch, and is refused there. The newest version of answers would take it.
+    OfLaterVersion,
     /// It has tasks of its own.
     Shared(Arc<dyn SharedLine>),
 }
@@ -42,6 +46,16 @@ pub(super) fn is_quick(text: &str) -> bool {
     // only together with a name.
     let is_plain = |byte: &u8| matches!(byte, b' ' | b'%' | b'('..=b'>');
     text.len() <= QUICK_EXPRESSION_BYTES_MAX && text.as_bytes().iter().all(is_plain)
+}
+
+/// Returns whether `text` has the word `in`. Only such a line may request a scan.
+pub(super) fn has_header(text: &str) -> bool {
+    let bytes = text.as_bytes();
+    let is_in_word = |at: Option<usize>| {
+        at.and_then(|at| bytes.get(at)).is_some_and(|byte| byte.is_ascii_alphanumeric() || *byte == b'_')
+    };
+    memchr::memchr_iter(b'i', bytes)
+        .any(|at| bytes.get(at + 1) == Some(&b'n') && !is_in_word(at.checked_sub(1)) && !is_in_word(Some(at + 2)))
 }
 
 /// Renders the expression with the error marked, for display under the message.
@@ -83,11 +97,15 @@ pub(super) fn classify(
         })
     };
     match classified {
+        Ok(Ok(ExpressionClass::Batched)) if rules.answers.has_searches() && has_header(text) => {
+            Ok(ExpressionClass::Requesting)
+        }
         Ok(class) => class.map_err(|fault| (0, fault)),
         Err(error) if error.kind == ErrorKind::Syntax || line.line_start > 0 => {
             let span = line.offset_in_line(error.span.start)..line.offset_in_line(error.span.end);
             Err(syntax_fault(ParseError { span, ..error }, &text[line.line_start..]))
         }
+        Err(_) if !rules.answers.has_searches() && needs_searches(text) => Ok(ExpressionClass::OfLaterVersion),
         Err(_) => Ok(ExpressionClass::Batched),
     }
 }

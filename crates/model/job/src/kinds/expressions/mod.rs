@@ -1,5 +1,8 @@
 //! Implements the job kind `expressions`. Plain expressions are grouped into batches. A `for`, a `find` or a long
 //! reducer is cut into tasks that scan it (`scan_cut.rs`), and their blocks are joined into its answer (`scan_join.rs`).
+//!
+//! If the text alone does not determine such a scan, the line's batch requests it, and the plan grows by stages
+//! (`waiting_lines.rs`).
 
 mod answer;
 mod batch;
@@ -8,16 +11,21 @@ mod conclusion;
 mod coverage;
 mod fault;
 mod forecast;
+mod growth;
 mod history;
 mod inline;
 mod known_scan;
+mod line_assembler;
+mod line_stage;
 mod normalize;
 mod packed_strings;
 mod plan;
 pub mod point_names;
 mod refusal;
 mod request_samples;
+mod requested_scan;
 mod scan_cut;
+mod scan_description;
 mod scan_join;
 mod scan_line;
 mod scan_request;
@@ -29,10 +37,13 @@ mod search_view;
 mod shared_line;
 mod source;
 mod split;
+mod stage_tasks;
+mod stretches;
 mod total;
 mod uncertainty;
+mod waiting_lines;
 
-use std::sync::Arc;
+use std::{any::Any, sync::Arc};
 
 use wire::limits::{
     AGREE_DIGITS_MAX, HITS_LISTED_MAX, SCAN_TASKS_REQUESTED_MAX, TASK_EXPRESSIONS_MAX, WORK_FACTOR_MAX,
@@ -46,6 +57,7 @@ pub use forecast::{StatementForecast, forecasts};
 pub use history::{RangeAnswer, RangeBody, RangeTask};
 pub use inline::InlineChecks;
 pub use known_scan::{KnownScan, KnownScanJoin};
+pub use line_stage::{LineAction, LineStage, LineStep, ScanSpan};
 pub use packed_strings::PackedStrings;
 pub use refusal::{Message, Refusal, RefusalKind, Words};
 pub use scan_request::{RequestedPart, ScanPass, ScanPasses, ScanRequest, ScanSummary, SharedRequest};
@@ -62,7 +74,7 @@ use crate::{
     file::{JobFaults, JobFileErrors, JobKeys, Section, TableWriter},
     kinds::{
         Attachment, AttachmentData, NormalizedInput,
-        traits::{BareFileJob, RepairedJob, Table, TaskList, WorkKind},
+        traits::{BareFileJob, GrowthRule, RepairedJob, Table, TaskList, WorkKind},
     },
     policy::TaskMethods,
     value::ValueForm,
@@ -240,5 +252,10 @@ impl WorkKind for Expressions {
 
     fn plan(&self, file: Option<Arc<str>>, answers: Version) -> Result<Arc<dyn TaskList>, JobFileErrors> {
         Ok(Arc::new(plan::ExpressionPlan::new(self, file, answers)?))
+    }
+
+    fn growth_rule(&self, tasks: &dyn TaskList) -> Option<Arc<dyn GrowthRule>> {
+        let plan: &plan::ExpressionPlan = (tasks as &dyn Any).downcast_ref()?;
+        plan.split.may_grow().then(|| Arc::new(growth::RequestRule(Arc::clone(&plan.split))) as _)
     }
 }

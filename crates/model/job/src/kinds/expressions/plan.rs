@@ -1,20 +1,16 @@
-//! Builds the tasks of an `expressions` job and writes one line of the result per expression.
+//! Builds the tasks of an `expressions` job that follow from its text alone.
 
-use std::{io, ops::Range, sync::Arc};
+use std::{ops::Range, sync::Arc};
 
-use wire::{
-    conclusion::{AnswerCounts, Conclusion},
-    limits::ATTACHED_FILE_BYTES_MAX,
-};
+use wire::limits::ATTACHED_FILE_BYTES_MAX;
 
 use super::{
     Answer, Batch, ExpressionSource, Expressions,
     batch::{answers_bytes_max, batch_bytes},
-    conclusion::LineGroups,
-    coverage::note_column,
     fault::ExpressionsFault,
+    line_assembler::LineAssembler,
     packed_strings::PackedStrings,
-    shared_line::{LineJoin, PlanRules, SharedLine, WrittenLine},
+    shared_line::{PlanRules, SharedLine, WrittenLine},
     source::{ExpressionStore, SourceExpression},
     split::{ExpressionSplit, SplitUnit, UnitKind},
 };
@@ -26,13 +22,12 @@ use crate::{
         excerpts::around_first_difference,
         traits::{Assembler, TaskList},
     },
-    value::ValueWriter,
 };
 
 #[derive(Debug)]
 pub(super) struct ExpressionPlan {
     work: Expressions,
-    pub(super) split: ExpressionSplit,
+    pub(super) split: Arc<ExpressionSplit>,
 }
 
 /// The unit that contains a task and, for a shared line, the task's index within it.
@@ -75,17 +70,15 @@ impl ExpressionPlan {
         if !faults.is_empty() {
             return Err(faults.into_errors(&text, path));
         }
-        Ok(Self { work: work.clone(), split })
+        Ok(Self { work: work.clone(), split: Arc::new(split) })
     }
 
     fn locate(&self, index: u64) -> Option<TaskLocation<'_>> {
-        let units = &self.split.units;
-        let index = u32::try_from(index).ok().filter(|index| u64::from(*index) < self.count())?;
-        let unit = &units[units.partition_point(|unit| unit.first_task <= index).checked_sub(1)?];
+        let unit = self.split.unit_of_task(index)?;
         Some(match unit.kind {
             UnitKind::Batch(_) => TaskLocation::Batch(unit),
             UnitKind::Shared(_) => {
-                let number = u64::from(index - unit.first_task);
+                let number = index - u64::from(unit.first_task);
                 TaskLocation::Shared { unit, line: self.split.shared_line(unit)?, number }
             }
         })
@@ -102,7 +95,7 @@ impl ExpressionPlan {
 
 impl TaskList for ExpressionPlan {
     fn count(&self) -> u64 {
-        self.split.units.last().map_or(0, |last| u64::from(last.first_task) + u64::from(last.tasks()))
+        self.split.tasks()
     }
 
     fn task(&self, index: u64) -> Option<Task> {
@@ -132,6 +125,10 @@ impl TaskList for ExpressionPlan {
             ExpressionStore::File(text) => Some(Arc::clone(text)),
         };
         Some(Self::new(&self.work, file, answers).map(|plan| Arc::new(plan) as _))
+    }
+
+    fn needs_later_version(&self) -> bool {
+        self.split.needs_later_version
     }
 
     fn outcome_bytes_max(&self, index: u64) -> u64 {
@@ -192,13 +189,7 @@ impl TaskList for ExpressionPlan {
     }
 
     fn assembler(&self) -> Box<dyn Assembler + Send + '_> {
-        Box::new(LineAssembler {
-            plan: self,
-            unit: 0,
-            received: 0,
-            join: None,
-            groups: LineGroups::default(),
-        })
+        Box::new(LineAssembler::new(&self.split, Vec::new()))
     }
 }
 
@@ -211,73 +202,5 @@ impl ExpressionPlan {
             }
             _ => format!("{} answers instead of {}", other.len(), accepted.len()),
         }
-    }
-}
-
-/// Writes one line per expression. A shared line is written after the outcome of its last task.
-#[derive(Debug)]
-struct LineAssembler<'p> {
-    plan: &'p ExpressionPlan,
-    /// The index of the unit that the next outcome belongs to.
-    unit: usize,
-    /// The number of outcomes received for that unit.
-    received: u32,
-    /// Combines those outcomes, if the unit is a shared line.
-    join: Option<Box<dyn LineJoin>>,
-    groups: LineGroups,
-}
-
-impl Assembler for LineAssembler<'_> {
-    fn push(&mut self, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()> {
-        let split = &self.plan.split;
-        let Some(unit) = split.units.get(self.unit) else { return Ok(()) };
-        match unit.kind {
-            UnitKind::Batch(_) => {
-                let answers = match outcome {
-                    Some(Outcome::Answers(answers)) => answers.as_slice(),
-                    _ => &[],
-                };
-                for (number, text) in split.written(unit).enumerate() {
-                    let answer = answers.get(number);
-                    let note = answer.and_then(|answer| note_column(None, answer.notes()));
-                    let answer = answer.map(|answer| (answer.class(), answer as _));
-                    self.groups.add(answer, text, note.as_deref());
-                    value.line(answer, text, note.as_deref())?;
-                }
-            }
-            UnitKind::Shared(tasks) => {
-                let begin = || split.shared_line(unit).expect("the line was shared during splitting").join();
-                let mut join = self.join.take().unwrap_or_else(begin);
-                join.add(self.received.into(), outcome);
-                self.received += 1;
-                if self.received < tasks {
-                    self.join = Some(join);
-                    return Ok(());
-                }
-                let answer = join.answer();
-                let text = self.plan.first_line(unit).text;
-                self.groups.add_shared(&answer, text);
-                value.line(Some((answer.class, &answer.text)), text, answer.note.as_deref())?;
-                self.received = 0;
-            }
-        }
-        self.unit += 1;
-        Ok(())
-    }
-
-    fn skip_missing(&mut self, absent: u64) -> u64 {
-        match self.plan.split.units.get(self.unit).map(|unit| unit.kind) {
-            // One missing task of a line changes its answer as much as several do.
-            Some(UnitKind::Shared(tasks)) => {
-                let covered = u32::try_from(absent).unwrap_or(u32::MAX).min(tasks - self.received);
-                self.received += covered - 1;
-                covered.into()
-            }
-            Some(UnitKind::Batch(_)) | None => 1,
-        }
-    }
-
-    fn conclusion(&self, counts: &AnswerCounts) -> Conclusion {
-        self.groups.conclusion(counts)
     }
 }

@@ -1,6 +1,6 @@
 //! Names the points of a statement in answers and in reports.
 
-use std::ops::RangeInclusive;
+use std::{fmt::Display, ops::RangeInclusive};
 
 use expression::Scan;
 
@@ -14,8 +14,22 @@ pub(super) fn bare(point: &[i128]) -> String {
 /// Formats a point with the names of its variables: `n = 1093`, or `a = 3, b = 4`.
 #[must_use]
 pub fn named(scan: &Scan, point: &[i128]) -> String {
-    let pairs = names(scan).zip(point).map(|(name, value)| format!("{name} = {value}"));
+    with_names(names(scan), point)
+}
+
+fn with_names(names: impl Iterator<Item = impl Display>, point: &[i128]) -> String {
+    let pairs = names.zip(point).map(|(name, value)| format!("{name} = {value}"));
     pairs.collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the note beside a false `all`. `is_smallest` says whether every earlier point is settled.
+pub(super) fn counterexample_of_all(names: &[String], point: &[i128], is_smallest: bool) -> String {
+    let point = with_names(names.iter(), point);
+    if is_smallest {
+        format!("the smallest counterexample to `all` is {point}")
+    } else {
+        format!("a counterexample to `all` is {point}; not every smaller value is settled")
+    }
 }
 
 /// Formats a point as an answer names it: `1093` if the statement has one variable, and otherwise `a = 3, b = 4`.
@@ -38,7 +52,7 @@ pub fn span(scan: &Scan, positions: &RangeInclusive<u128>) -> String {
     format!("{variables} = {first} to {last}")
 }
 
-fn names(scan: &Scan) -> impl Iterator<Item = String> {
+pub(super) fn names(scan: &Scan) -> impl Iterator<Item = String> {
     scan.header.variables.iter().map(|variable| quoted(&variable.name))
 }
 

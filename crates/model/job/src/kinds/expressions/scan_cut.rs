@@ -11,16 +11,21 @@ use wire::limits::{TASK_SCAN_VALUES_MAX, TASKS_MAX};
 use super::{
     fault::ExpressionsFault,
     scan_task::{ScanTask, ScanText},
-    shared_line::PlanRules,
+    shared_line::{LONG_SCAN_TASKS, PlanRules},
 };
 
-/// The number of tasks of a long scan. They keep a large cluster busy, and their certificate stays below a megabyte.
-const LONG_SCAN_TASKS: u128 = 200;
 /// A short scan has a task for this many positions, divided by the job's `work`.
 const TASK_POSITIONS: u128 = 1 << 18;
 /// Replaces [`TASK_POSITIONS`] for a statement with inner ranges. An iteration alone keeps the longer blocks, since
 /// each block ends with mostly idle lanes.
 const NESTED_TASK_POSITIONS: u128 = 1 << 10;
+/// From version 7 on, a statement without loops has only this many tasks of [`TASK_POSITIONS`]. A sieve takes about a
+/// nanosecond for a point, and far longer to begin a block.
+const SHORT_TASKS_MAX: u128 = 16;
+/// Such a statement gets a further task for this many positions.
+const SIEVED_TASK_POSITIONS: u128 = 1 << 22;
+/// Replaces [`SIEVED_TASK_POSITIONS`] if the statement has the word `is_prime`, so that a sieve may reject most points.
+const GATED_TASK_POSITIONS: u128 = 1 << 26;
 /// A statement with loops has at least this many tasks, if it has so many positions.
 const LOOPING_TASKS_MIN: u128 = 16;
 /// Once a job has this many tasks, it is spread well enough, and each further scan gets as few as possible. A list of
@@ -50,13 +55,18 @@ pub(super) enum StatementPart {
 
 impl ScanCut {
     /// Cuts the statement `text`, which has been parsed as `scan`. `earlier_tasks` is the number of the job's tasks
-    /// before it. Returns `None` if no task can round its compared value, so that one worker must answer it whole.
+    /// before it. Returns `None` if no task can round its compared value, so that it belongs in a batch. So does a
+    /// `first`, `exists` or `all` that is too long for [`LONG_SCAN_TASKS`] tasks, since it may well end early.
     pub(super) fn new(
         text: &str,
         scan: Scan,
         rules: PlanRules,
         earlier_tasks: u32,
     ) -> Result<Option<Self>, ExpressionsFault> {
+        let is_short = |positions| positions <= LONG_SCAN_TASKS * u128::from(TASK_SCAN_VALUES_MAX);
+        if scan.search.is_some() && !scan.positions().is_some_and(is_short) {
+            return Ok(None);
+        }
         let too_long = |values| ExpressionsFault::RangeTooLong { values, values_max: TASK_SCAN_VALUES_MAX };
         let positions = scan.positions().ok_or_else(|| too_long("at least 2^128".to_owned()))?;
         let tasks_min = positions.div_ceil(TASK_SCAN_VALUES_MAX.into());
@@ -134,8 +144,17 @@ fn roundings(text: &str, compared: &ComparedValue) -> [ScanText; 2] {
 
 /// `weighted_positions` is the number of positions times the job's `work`.
 fn default_tasks(weighted_positions: u128, statement: &ScanText, dialect: Dialect) -> u128 {
-    let task_positions =
-        if statement.has_inner_ranges(dialect) { NESTED_TASK_POSITIONS } else { TASK_POSITIONS };
-    let least = if statement.has_loops(dialect) { LOOPING_TASKS_MIN } else { 1 };
-    weighted_positions.div_ceil(task_positions).clamp(least, LONG_SCAN_TASKS)
+    let tasks_of = |task_positions| weighted_positions.div_ceil(task_positions);
+    let wanted = if statement.has_inner_ranges(dialect) {
+        tasks_of(NESTED_TASK_POSITIONS).max(LOOPING_TASKS_MIN)
+    } else if statement.has_loops(dialect) {
+        tasks_of(TASK_POSITIONS).max(LOOPING_TASKS_MIN)
+    } else if dialect == Dialect::Searches {
+        let is_gated = statement.words().any(|word| word == b"is_prime");
+        let long_tasks = tasks_of(if is_gated { GATED_TASK_POSITIONS } else { SIEVED_TASK_POSITIONS });
+        tasks_of(TASK_POSITIONS).min(SHORT_TASKS_MAX).max(long_tasks)
+    } else {
+        tasks_of(TASK_POSITIONS)
+    };
+    wanted.min(LONG_SCAN_TASKS)
 }

@@ -103,7 +103,7 @@ impl ScanText {
         self.words().filter(|word| *word == b"in").count() > sides
     }
 
-    fn words(&self) -> impl Iterator<Item = &[u8]> {
+    pub(super) fn words(&self) -> impl Iterator<Item = &[u8]> {
         self.text().as_bytes().split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_')
     }
 }

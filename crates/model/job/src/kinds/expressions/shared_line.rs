@@ -14,6 +14,8 @@ pub const AGREE_DIGITS_DEFAULT: u32 = 100;
 pub const WORK_DEFAULT: u32 = 1;
 /// The number of hits that a `find` lists unless the job says otherwise.
 pub const HITS_DEFAULT: u32 = 100;
+/// The number of tasks of a long scan. They keep a large cluster busy, and their certificate stays below a megabyte.
+pub(super) const LONG_SCAN_TASKS: u128 = 200;
 
 /// The keys of a job and its version of answers, which together with its lines determine its tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,5 +95,13 @@ pub(super) struct LineAnswer {
 impl LineAnswer {
     pub(super) fn new(class: AnswerClass, text: String) -> Self {
         Self { class, text, note: None, hits: None }
+    }
+
+    pub(super) fn undecided() -> Self {
+        Self::new(AnswerClass::Undecided, "undecided".to_owned())
+    }
+
+    pub(super) fn refused(reason: &dyn fmt::Display) -> Self {
+        Self::new(AnswerClass::Refused, format!("refused: {reason}"))
     }
 }

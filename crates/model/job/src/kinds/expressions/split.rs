@@ -51,6 +51,11 @@ impl SplitUnit {
         }
     }
 
+    /// The index of the first task after the unit.
+    pub(super) fn end_task(&self) -> u64 {
+        u64::from(self.first_task) + u64::from(self.tasks())
+    }
+
     pub(super) fn expressions(&self) -> u32 {
         match self.kind {
             UnitKind::Batch(count) => u32::from(count),
@@ -69,8 +74,12 @@ pub(super) struct ExpressionSplit {
     pub(super) source: ExpressionStore,
     pub(super) rules: PlanRules,
     pub(super) units: Vec<SplitUnit>,
-    /// Whether a GPU kernel can compute any task.
+    /// Whether a GPU kernel can compute any task, or may compute one of a requested scan.
     pub(super) has_kernel: bool,
+    /// Whether a line is refused only because the version of answers is not the newest.
+    pub(super) needs_later_version: bool,
+    /// The batches with a line that may request a scan, by their tasks, ascending.
+    requesting_tasks: Vec<u32>,
     definitions: Definitions,
     /// The cursor of each definition, ascending.
     definition_cursors: Vec<u32>,
@@ -92,6 +101,8 @@ impl ExpressionSplit {
             rules,
             units: Vec::new(),
             has_kernel: false,
+            needs_later_version: false,
+            requesting_tasks: Vec::new(),
             definitions: Definitions::new(rules.answers.dialect()),
             definition_cursors: Vec::new(),
             cached_lines: BTreeMap::new(),
@@ -110,6 +121,49 @@ impl ExpressionSplit {
         splitter.split
     }
 
+    /// The number of tasks before any stage.
+    pub(super) fn tasks(&self) -> u64 {
+        self.units.last().map_or(0, SplitUnit::end_task)
+    }
+
+    pub(super) fn expressions(&self) -> u32 {
+        self.units.last().map_or(0, |last| last.first_expression + last.expressions())
+    }
+
+    /// Returns whether some line may request a scan.
+    pub(super) fn may_grow(&self) -> bool {
+        !self.requesting_tasks.is_empty()
+    }
+
+    /// Returns whether task `index` has a line that may request a scan.
+    pub(super) fn may_request(&self, index: u64) -> bool {
+        u32::try_from(index).is_ok_and(|index| self.requesting_tasks.binary_search(&index).is_ok())
+    }
+
+    pub(super) fn unit_of_task(&self, index: u64) -> Option<&SplitUnit> {
+        self.units.get(self.units.partition_point(|unit| unit.end_task() <= index))
+    }
+
+    /// Returns the units from the one with expression `number` on, and the number of its expressions before that one.
+    fn units_from(&self, number: u32) -> (&[SplitUnit], usize) {
+        let ended = self.units.partition_point(|unit| unit.first_expression + unit.expressions() <= number);
+        let units = &self.units[ended..];
+        (units, units.first().map_or(0, |unit| (number - unit.first_expression) as usize))
+    }
+
+    /// Returns the expressions from `number` on as the user wrote them.
+    pub(super) fn written_from(&self, number: u32) -> impl Iterator<Item = &str> {
+        let (units, before) = self.units_from(number);
+        units.iter().flat_map(|unit| self.written(unit)).skip(before)
+    }
+
+    /// Returns expression `number` as the user wrote it, and with the definitions that it uses.
+    pub(super) fn line(&self, number: u32) -> Option<(&str, Cow<'_, str>)> {
+        let (units, before) = self.units_from(number);
+        let (text, earlier) = self.lines(units.first()?).nth(before)?;
+        Some((text, self.complete(text, earlier).statement))
+    }
+
     /// Returns the expressions of a unit as the user wrote them.
     pub(super) fn written<'s>(&'s self, unit: &SplitUnit) -> impl Iterator<Item = &'s str> {
         self.lines(unit).map(|(text, _)| text)
@@ -117,11 +171,14 @@ impl ExpressionSplit {
 
     /// Returns the expressions of a unit, each with the definitions that it uses.
     pub(super) fn completed<'s>(&'s self, unit: &SplitUnit) -> impl Iterator<Item = CompletedLine<'s>> {
+        self.lines(unit).map(|(text, earlier)| self.complete(text, earlier))
+    }
+
+    /// `earlier` is the number of definitions before the line.
+    fn complete<'s>(&'s self, text: &'s str, earlier: usize) -> CompletedLine<'s> {
+        let alone = CompletedLine { statement: Cow::Borrowed(text), line_start: 0 };
         // Each line was completed during splitting, so this does not fail.
-        self.lines(unit).map(|(text, earlier)| {
-            let alone = CompletedLine { statement: Cow::Borrowed(text), line_start: 0 };
-            if earlier == 0 { alone } else { self.definitions.complete(text, earlier).unwrap_or(alone) }
-        })
+        if earlier == 0 { alone } else { self.definitions.complete(text, earlier).unwrap_or(alone) }
     }
 
     /// Returns the line of a unit, if the cluster shares it.
@@ -131,7 +188,7 @@ impl ExpressionSplit {
         }
         match classify(&self.completed(unit).next()?, self.rules, unit.first_task) {
             Ok(ExpressionClass::Shared(line)) => Some(line),
-            Ok(ExpressionClass::Batched) | Err(_) => None,
+            Ok(_) | Err(_) => None,
         }
     }
 
@@ -203,6 +260,14 @@ impl ExpressionSplitter {
         }
         match classify(&line, *rules, self.tasks)? {
             ExpressionClass::Batched => self.push_batched(found.cursor, &line.statement),
+            ExpressionClass::Requesting => {
+                self.push_batched(found.cursor, &line.statement);
+                self.note_requesting_task();
+            }
+            ExpressionClass::OfLaterVersion => {
+                self.push_batched(found.cursor, &line.statement);
+                self.split.needs_later_version = true;
+            }
             ExpressionClass::Shared(shared) => self.push_shared(found.cursor, shared),
         }
         self.expressions += 1;
@@ -221,6 +286,15 @@ impl ExpressionSplitter {
             // The copies then take no longer to parse than the longest such file does.
             let bytes_max = self.split.source.bytes_max();
             (self.copied_bytes > bytes_max).then_some(ExpressionsFault::DefinitionCopiesTooLong { bytes_max })
+        }
+    }
+
+    /// Notes that the last batch has a line that may request a scan.
+    fn note_requesting_task(&mut self) {
+        let task = self.tasks - 1;
+        self.split.has_kernel = true;
+        if self.split.requesting_tasks.last() != Some(&task) {
+            self.split.requesting_tasks.push(task);
         }
     }
 

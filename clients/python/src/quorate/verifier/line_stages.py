@@ -1,0 +1,287 @@
+"""The stages by which a list of expressions gets the scans that its lines request."""
+
+import math
+import re
+from collections.abc import Generator
+from typing import Any, NamedTuple
+
+from .encoding import Fault, demand, encode
+from .scans import LONG_SCAN_TASKS, TASK_POSITIONS_MAX, Keys
+from .search import Outcome
+from .series import Task, wide
+from .totals import Block, added_sums, known_scan
+
+LINE_STAGES_MAX = 4096
+_ANSWERS = 7
+_STAGE_BYTES_MAX = 1 << 20
+_STAGE_TASKS_MAX = 1 << 20
+_STEP_BYTES_MAX = 2 << 20
+_REQUESTS_MAX = 64
+_POSITIONS_MAX = 1 << 60
+_TASK_UNITS = 1 << 30
+_FIRST_SEARCH_UNITS = 1 << 24
+_SEARCH_TASKS_MIN = 8
+_FIRST_FIND_POSITIONS = 64
+_BLOCKS_MAX = 16
+
+Action = dict[str, Any]
+Steps = Generator[Action, list[Outcome], list[Block] | None]
+"""Yields each step of a line, and gets the outcomes of that step's tasks."""
+
+
+class Request(NamedTuple):
+    """A scan that a line needs."""
+
+    header: int | None
+    captured: list[Any]
+    sides: list[list[bytes]]
+    hulls: int
+    is_open: bool
+    lead_in: bytes
+    position_units: int
+    summary: list[Any]
+
+    @property
+    def form(self) -> str:
+        """The word with which the statement or the reducer begins."""
+        return str(self.summary[0])
+
+    @property
+    def passes(self) -> str:
+        """`Independent`, `RunningSums` or `InOrder`."""
+        return str(self.summary[2])
+
+    @property
+    def positions(self) -> int:
+        """The number of positions of its box."""
+        return math.prod(_number(last) - _number(first) + 1 for first, last in self.sides)
+
+    @property
+    def may_end_early(self) -> bool:
+        """Whether it ends at a counterexample, at its first hit, or once it has enough hits."""
+        return self.form in ("for", "first", "exists", "all") or (self.form == "find" and self.is_open)
+
+
+class Span(NamedTuple):
+    """The positions of some tasks of a scan, which all have one length except the last."""
+
+    request: Request
+    first: int
+    last: int
+    length: int
+
+    @classmethod
+    def read(cls, fields: list[Any]) -> "Span":
+        """Decode one."""
+        request, first, last, length = fields
+        span = cls(Request(*request), _number(first), _number(last), length)
+        demand(span.first <= span.last < span.first + _STAGE_TASKS_MAX * length, "a stage has no tasks, or too many")
+        return span
+
+    def written(self) -> list[Any]:
+        """Encode it."""
+        return [list(self.request), wide(self.first), wide(self.last), self.length]
+
+    def parts(self) -> list[range]:
+        """Return the positions of each task."""
+        return [range(start, min(start + self.length, self.last + 1)) for start in range(self.first, self.last + 1, self.length)]
+
+
+def _number(encoded: bytes) -> int:
+    return int.from_bytes(encoded, "big", signed=True)
+
+
+def has_header(text: str) -> bool:
+    """Say whether a text has the word `in`. No other may request a scan."""
+    return re.search(r"\bin\b", text, re.ASCII) is not None
+
+
+def step_tasks(action: Action, text: str, keys: Keys) -> list[Task]:
+    """Make the tasks of one step of the line `text`."""
+    match action:
+        case {"Resume": known}:
+            return [{"Expressions": [keys.agree_digits, [text], _ANSWERS, keys.work, known]}]
+        case {"Terms": fields}:
+            span = Span.read(fields)
+            passes: list[Any] = ["Terms" for _ in span.parts()]
+        case {"Points": [fields, starts]}:
+            span = Span.read(fields)
+            passes = [{"Points": start} for start in starts or [[] for _ in span.parts()]]
+        case _:
+            raise Fault("a stage has a step of an unknown kind")
+    hits = keys.hits if span.request.form == "find" else 0
+    return [
+        {"Scan": [keys.agree_digits, text, wide(part[0]), wide(part[-1]), keys.work, hits, _ANSWERS, [list(span.request), own]]}
+        for part, own in zip(span.parts(), passes, strict=True)
+    ]
+
+
+def _task_count(action: Action) -> int:
+    if "Resume" in action:
+        return 1
+    span = Span.read(action["Terms"] if "Terms" in action else action["Points"][0])
+    return (span.last - span.first) // span.length + 1
+
+
+class WaitingLines:
+    """The lines that have requested a scan and have no answer yet."""
+
+    def __init__(self, keys: Keys, requesting: dict[int, list[tuple[int, int]]]) -> None:
+        """`requesting` has, by task, the place in that batch and the number in the job of each line that may request."""
+        self._keys = keys
+        self._requesting = requesting
+        self._lines: dict[int, Steps] = {}
+        self._actions: dict[int, Action] = {}
+        """The next step of each line, by the lines' ascending numbers."""
+        self._stages = 0
+
+    def stage_after(self, stage: dict[str, Any] | None, outcomes: list[Outcome]) -> dict[str, Any] | None:
+        """Take the outcomes of the last stage that was returned, or at first of the job's first tasks. Return the next."""
+        if stage is None:
+            self._take_batches(outcomes)
+        start = 0
+        for line, action in stage["Lines"] if stage else []:
+            end = start + _task_count(action)
+            self._advance(line, outcomes[start:end])
+            start = end
+        self._stages += 1
+        return self._next_stage() if self._stages <= LINE_STAGES_MAX else None
+
+    def _take_batches(self, outcomes: list[Outcome]) -> None:
+        for index, lines in self._requesting.items():
+            answers = (outcomes[index] or {}).get("Answers", [])
+            for place, line in lines:
+                if place < len(answers) and "Needs" in answers[place]:
+                    self._lines[line] = _line_steps(answers[place]["Needs"], self._keys)
+                    self._advance(line, None)
+
+    def _next_stage(self) -> dict[str, Any] | None:
+        """Take the steps of the first lines, as many as a stage has room for."""
+        steps: list[list[Any]] = []
+        size = tasks = 0
+        for line, action in self._actions.items():
+            size += len(encode([line, action]))
+            tasks += _task_count(action)
+            if steps and (size > _STAGE_BYTES_MAX or tasks > _STAGE_TASKS_MAX):
+                break
+            steps.append([line, action])
+        return {"Lines": steps} if steps else None
+
+    def _advance(self, line: int, outcomes: list[Outcome] | None) -> None:
+        steps = self._lines[line]
+        try:
+            action = next(steps) if outcomes is None else steps.send(outcomes)
+        except StopIteration:
+            action = None
+        if action is None or len(encode([line, action])) > _STEP_BYTES_MAX:
+            self._actions.pop(line, None)
+        else:
+            self._actions[line] = action
+
+
+def _line_steps(first_request: list[Any], keys: Keys) -> Steps:
+    request = Request(*first_request)
+    known: list[Any] = []
+    while len(known) < _REQUESTS_MAX:
+        blocks = yield from _scan_steps(request, keys)
+        if blocks is None or request.header is None:
+            break
+        known = [*known, known_scan(list(request), request.form, blocks, keys.agree_digits)]
+        match (yield {"Resume": known}):
+            case [{"Answers": [{"Needs": list(fields)}, *_]}]:
+                request = Request(*fields)
+            case _:
+                break
+    return None
+
+
+def _scan_steps(request: Request, keys: Keys) -> Steps:
+    """Yield the steps of one scan. Return the blocks of its points, or None if they give no result."""
+    positions = request.positions
+    if positions > _POSITIONS_MAX and not request.may_end_early:
+        return None
+    blocks: list[Block] = []
+    carried: list[Any] = []
+    first = 0
+    while first < min(positions, _POSITIONS_MAX):
+        stretch = _stretch(request, first, keys)
+        parts = stretch.parts()
+        starts = [carried]
+        if request.passes == "RunningSums" and len(parts) > 1:
+            terms = _blocks_of(parts[:-1], (yield {"Terms": stretch._replace(last=parts[-2][-1]).written()}))
+            if terms is None or terms[-1][-1].end is not None:
+                return None if terms is None else [*blocks, terms[-1][-1]]
+            for of_task in terms:
+                for block in of_task:
+                    carried = added_sums(carried, block)
+                starts.append(carried)
+            skipped = sum(part[-1] < _number(request.lead_in) for part in parts[:-1])
+            del parts[:skipped], starts[:skipped]
+        while parts:
+            is_independent = request.passes == "Independent"
+            count = len(parts) if is_independent else _fitting(starts)
+            span = stretch._replace(first=parts[0][0], last=parts[count - 1][-1])
+            points = _blocks_of(parts[:count], (yield {"Points": [span.written(), [] if is_independent else starts[:count]]}))
+            if points is None:
+                return None
+            blocks += (block for of_task in points for block in of_task)
+            hits = sum(block.hits + block.probable_hits for block in blocks)
+            if blocks[-1].end is not None or (request.form == "find" and request.is_open and hits >= keys.hits):
+                return blocks
+            carried = blocks[-1].carried
+            del parts[:count], starts[:count]
+        first = stretch.last + 1
+    return blocks if first == positions and not request.is_open else None
+
+
+def _stretch(request: Request, first: int, keys: Keys) -> Span:
+    """Return the positions from `first` on that are scanned before any later one, and cut them into tasks."""
+    units = max(request.position_units, 1)
+    task_positions = -(-_TASK_UNITS // units)
+    is_endless = request.is_open or request.positions > _POSITIONS_MAX
+    growth = tasks_min = 1
+    if request.may_end_early and request.form == "find":
+        least = _FIRST_FIND_POSITIONS
+    elif request.may_end_early and request.passes == "Independent" and is_endless:
+        least = -(-_FIRST_SEARCH_UNITS // units)
+        growth = 3
+        tasks_min = _SEARCH_TASKS_MIN
+    elif request.passes == "InOrder" or (request.may_end_early and request.passes == "RunningSums"):
+        least = task_positions
+    else:
+        least = _POSITIONS_MAX
+    lead_in = _number(request.lead_in)
+    counted = max(first - lead_in, 0)
+    length = min(lead_in + counted + max(least, growth * counted), request.positions, _POSITIONS_MAX) - first
+    if request.passes == "InOrder":
+        length = min(length, TASK_POSITIONS_MAX)
+        wanted = 1
+    else:
+        wanted = keys.tasks or min(max(-(-length // task_positions), tasks_min), LONG_SCAN_TASKS)
+    return Span(request, first, first + length - 1, min(-(-length // wanted), TASK_POSITIONS_MAX))
+
+
+def _fitting(starts: list[Any]) -> int:
+    """Count the first starts that a stage has room for. It takes at least one."""
+    size = 0
+    for count, start in enumerate(starts):
+        size += len(encode(start))
+        if size > _STAGE_BYTES_MAX:
+            return max(count, 1)
+    return len(starts)
+
+
+def _blocks_of(parts: list[range], outcomes: list[Outcome]) -> list[list[Block]] | None:
+    """Return the blocks of each task, up to the first that has an end. Return None if one before that is missing."""
+    found = []
+    for part, outcome in zip(parts, outcomes, strict=True):
+        blocks = [Block(*fields) for fields in (outcome or {}).get("Scan", [])]
+        expected = len(part[:: (len(part) - 1) // _BLOCKS_MAX + 1])
+        if not blocks or len(blocks) > expected or any(block.end for block in blocks[:-1]):
+            return None
+        found.append(blocks)
+        if blocks[-1].end is not None:
+            break
+        if len(blocks) < expected:
+            return None
+    return found
