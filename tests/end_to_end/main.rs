@@ -61,6 +61,7 @@ mod reconnects;
 mod recovery;
 mod reference;
 mod released;
+mod requested_scans;
 mod resources;
 mod retention;
 mod retired;

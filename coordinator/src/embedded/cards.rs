@@ -28,8 +28,11 @@ pub enum GpuUse {
 impl GpuUse {
     #[must_use]
     pub fn for_job(plan: &Plan, policy: &Policy, prefers_gpu: bool) -> Self {
-        let is_light =
-            || plan.tasks() == 1 && !plan.may_grow() && plan.task(0).is_some_and(|task| task.weight() != Weight::Heavy);
+        let is_light = || {
+            plan.tasks() == 1
+                && !plan.may_grow()
+                && plan.task(0).is_some_and(|task| task.weight() != Weight::Heavy)
+        };
         match () {
             () if !plan.has_kernel() => Self::None,
             () if prefers_gpu => Self::Preferred,

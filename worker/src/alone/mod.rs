@@ -190,7 +190,7 @@ pub fn run(arguments: &Compute, gpus: Option<&dyn Gpus>) -> Result<ExitCode, Alo
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads.get()).build()?;
     let report = compute_all(&plan, &pieces, arguments, &pool, threads, gpus)?;
     if arguments.json {
-        println!("{}", to_json(&spec, &plan, &report, threads.get()));
+        println!("{}", to_json(&spec, &report, threads.get()));
     } else {
         print(&spec, &plan, &report, arguments.out.as_deref());
     }
@@ -448,7 +448,7 @@ fn print(spec: &JobSpec, plan: &Plan, report: &ComputeReport, out: Option<&Path>
     }
 }
 
-fn to_json(spec: &JobSpec, plan: &Plan, report: &ComputeReport, threads: usize) -> serde_json::Value {
+fn to_json(spec: &JobSpec, report: &ComputeReport, threads: usize) -> serde_json::Value {
     let phases: Vec<_> = report
         .phases
         .iter()

@@ -31,10 +31,12 @@ impl Core {
         // A leader that has derived the last stage has read all outcomes before it.
         let last_stage = plan.stages().last().filter(|_| replayed.is_some());
         let unread = last_stage.map_or(0, |planned| planned.indices.start)..plan.tasks();
-        let accepted: Vec<_> = unread.filter_map(|index| Some((index, voted.accepted_input(index)?))).collect();
+        let accepted: Vec<_> =
+            unread.filter_map(|index| Some((index, voted.accepted_input(index)?))).collect();
         let outcomes = Arc::clone(&self.stores.outcomes);
         background.spawn(async move {
-            let derived = task::spawn_blocking(move || grown(job, plan, replayed, &accepted, &outcomes)).await;
+            let derived =
+                task::spawn_blocking(move || grown(job, plan, replayed, &accepted, &outcomes)).await;
             let plan = derived.map_err(NextStageError::from).flatten();
             Some(CoreEvent::StagePlanned { job, plan })
         });

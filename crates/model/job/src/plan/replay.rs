@@ -84,7 +84,8 @@ impl StageReplay {
     }
 
     fn begin_stages_up_to(&mut self, plan: &Plan, index: u64) {
-        while let Some(planned) = plan.stages.get(self.begun).filter(|planned| planned.indices.start <= index) {
+        while let Some(planned) = plan.stages.get(self.begun).filter(|planned| planned.indices.start <= index)
+        {
             self.begun += 1;
             let is_derived = self.deriver.next_stage().as_ref() == Some(&planned.stage);
             if !is_derived && self.check == StageCheck::Derived {

@@ -54,7 +54,11 @@ fn scanned(plan: &Plan, index: u64, at: &dyn Fn(&[i128]) -> AtPoint) -> ScannedB
                         .count += 1;
                 }
                 AtPoint::ProbableHit => {
-                    let first = UnsettledPoints { count: 0, first: point.clone(), reason: Uncertainty::ProbablePrime };
+                    let first = UnsettledPoints {
+                        count: 0,
+                        first: point.clone(),
+                        reason: Uncertainty::ProbablePrime,
+                    };
                     block.unsettled.get_or_insert(first).count += 1;
                     let probable = &mut block.extras.probable;
                     probable.count += 1;
@@ -381,7 +385,8 @@ fn a_liar_is_named_by_its_first_wrong_value_or_else_by_its_block() {
 fn one_point_decides_a_first_an_exists_and_an_all() {
     let none: NamedPoints<'_> = &[];
     let decided: NamedPoints<'_> = &[(&[7000], AtPoint::Counterexample), (&[19_000], AtPoint::Refused)];
-    let doubted: NamedPoints<'_> = &[(&[5], AtPoint::Unsettled(Uncertainty::SidesAgree)), (&[7000], AtPoint::Counterexample)];
+    let doubted: NamedPoints<'_> =
+        &[(&[5], AtPoint::Unsettled(Uncertainty::SidesAgree)), (&[7000], AtPoint::Counterexample)];
     let refused: NamedPoints<'_> = &[(&[5], AtPoint::Refused), (&[7000], AtPoint::Counterexample)];
     for (form, points, expected) in [
         ("first", decided, "7000"),

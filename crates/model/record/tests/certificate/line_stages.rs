@@ -10,9 +10,9 @@ use job::{
     Stage,
     answers::Version,
     expressions::{
-        Answer, Batch, BlockEnd, CarriedValue, Checksum, KnownScan, LineAction, LineStage, LineStep, ScanPass,
-        ScanRequest, ScanSummary, ScanTask, ScanValue, ScannedBlock, ScannedBlocks, SignedBytes, Uncertainty,
-        UnsettledPoints, ValueTotal,
+        Answer, Batch, BlockEnd, CarriedValue, Checksum, KnownScan, LineAction, LineStage, LineStep,
+        ScanPass, ScanRequest, ScanSummary, ScanTask, ScanValue, ScannedBlock, ScannedBlocks, SignedBytes,
+        Uncertainty, UnsettledPoints, ValueTotal,
     },
     outcome::Outcome,
     plan::{Plan, ResultAssembler},
@@ -113,7 +113,8 @@ impl Workers {
                 (Goal::Holds | Goal::Find | Goal::Count, None) => {}
                 (goal, _) if scan.has_fractions => {
                     block.extras.enclosure = Some(enclosure(goal, low));
-                    let reason = if low % 2 == 0 { Uncertainty::FewerDigits(7) } else { Uncertainty::SidesAgree };
+                    let reason =
+                        if low % 2 == 0 { Uncertainty::FewerDigits(7) } else { Uncertainty::SidesAgree };
                     block.unsettled = Some(UnsettledPoints { count: 1, first: vec![low], reason });
                 }
                 _ => block.value = Some(self.padded(low % 7 * 2 - 7)),
@@ -134,7 +135,12 @@ fn enclosure(goal: Goal, seed: i128) -> ScanValue {
         Goal::Product => (signed(1), -40),
         _ => (signed(seed % 5 + 3), 0),
     };
-    ScanValue { low: signed((seed * 7919 % 101 - 50) << 40), width: signed(seed << 31), denominator, exponent }
+    ScanValue {
+        low: signed((seed * 7919 % 101 - 50) << 40),
+        width: signed(seed << 31),
+        denominator,
+        exponent,
+    }
 }
 
 /// Requests each outermost scan of a line in turn. The answer after them shows where the last one has ended.
@@ -156,7 +162,13 @@ fn answer(text: &str, batch: &Batch) -> Answer {
         };
     };
     let is_open = text.contains("..:");
-    let last = if is_open { 1 + i128::from(OPEN_SIDE_SPAN) } else if text.contains("10^30") { 1 << 100 } else { LAST_VALUE };
+    let last = if is_open {
+        1 + i128::from(OPEN_SIDE_SPAN)
+    } else if text.contains("10^30") {
+        1 << 100
+    } else {
+        LAST_VALUE
+    };
     let scan = ScanRequest::scan_without_sides(&source, header, &[]).expect("a scan");
     let summary = ScanSummary::of(&scan.with_sides(vec![1..=last], 0).expect("a box"));
     Answer::Needs(Box::new(ScanRequest {
@@ -200,10 +212,13 @@ impl GrowingJob {
             && let Some(task) = self.scenario.plan.task(index)
         {
             let outcome = self.workers.outcome(&task);
-            let ballots = outcome.iter().map(|outcome| self.scenario.ballot(index, 1, outcome).sign(&worker(1)));
+            let ballots =
+                outcome.iter().map(|outcome| self.scenario.ballot(index, 1, outcome).sign(&worker(1)));
             let decided = self.scenario.decided(index, outcome.as_ref(), ballots.collect());
             self.scenario.records.push(Record::Decided(Decided { quorum: 1, ..decided }));
-            let end = outcome.as_ref().map_or(0, |outcome| self.scenario.plan.superfluous_after(index, outcome).end);
+            let end = outcome
+                .as_ref()
+                .map_or(0, |outcome| self.scenario.plan.superfluous_after(index, outcome).end);
             if end > index + 1 {
                 self.scenario.records.push(Record::Dropped(Dropped { job: self.scenario.job, index, end }));
             }
@@ -251,7 +266,8 @@ impl GrowingJob {
 fn verified_answers(scenario: &JobScenario) -> Vec<String> {
     let certificate = scenario.certificate();
     let stages = scenario.plan.stages().len();
-    let said = verify_in_python(&certificate).unwrap_or_else(|reason| panic!("{:?}: {reason}", scenario.file));
+    let said =
+        verify_in_python(&certificate).unwrap_or_else(|reason| panic!("{:?}: {reason}", scenario.file));
     assert!(stages == 0 || said.contains(&format!(" {stages} stages derived")), "{said}");
     let mut reader = CertificateReader::open(&certificate[..], &[]).expect("a good certificate");
     let plan = reader.plan().clone();
@@ -337,7 +353,8 @@ fn an_assembler_without_a_ledger_derives_the_same_stages() {
 #[test]
 fn both_verifiers_combine_the_blocks_of_each_reducer_alike() {
     let forms = ["sum", "product", "min", "max", "last"];
-    let lines = forms.iter().flat_map(|form| ["1/n", "n"].map(|term| format!("1 + {form}(n in 1..=10^4: {term})")));
+    let lines =
+        forms.iter().flat_map(|form| ["1/n", "n"].map(|term| format!("1 + {form}(n in 1..=10^4: {term})")));
     let lines = lines.chain(["1 + count(n in 1..=10^4: n > 1)".to_owned()]).collect::<Vec<_>>().join("\n");
     let job = GrowingJob::begin("tasks = 2", &lines, Workers::default());
     assert_eq!(job.answers(JobState::Reconciled), ["None"; 11]);
@@ -351,7 +368,10 @@ fn an_open_search_doubles_and_a_closed_one_skips_its_lead_in() {
             LineAction::Points(span, _) => format!("points {}..={}", span.first, span.last),
             LineAction::Resume(known) => format!("resume {}", known.len()),
         };
-        actions(&GrowingJob::of(line).until(|_| false).scenario.plan).map(describe).collect::<Vec<_>>().join(", ")
+        actions(&GrowingJob::of(line).until(|_| false).scenario.plan)
+            .map(describe)
+            .collect::<Vec<_>>()
+            .join(", ")
     };
     assert_eq!(
         spans(POLYA),
@@ -398,7 +418,10 @@ fn a_scan_with_a_missing_outcome_ends_without_an_answer() {
 fn a_job_that_is_stopped_between_stages_shows_what_it_has_found() {
     let is_late = |action: &LineAction| matches!(action, LineAction::Points(span, _) if span.first > 6000);
     let scenario = GrowingJob::of(&[OPEN_FIND, POLYA].join("\n")).until(is_late).ended(JobState::Abandoned);
-    assert_eq!(verified_answers(&scenario)[0], "undecided; proven hits: 5000, … | 1 hit proven, and there may be more");
+    assert_eq!(
+        verified_answers(&scenario)[0],
+        "undecided; proven hits: 5000, … | 1 hit proven, and there may be more"
+    );
 }
 
 /// Asserts that both verifiers refuse a job whose first step that `forge` changes is recorded as changed.
@@ -419,7 +442,9 @@ fn a_certificate_with_a_wrong_start_does_not_hold() {
     for line in [POLYA, MERTENS, RECURRENCE] {
         assert_forgery_is_refused(line, |action| {
             let LineAction::Points(_, starts) = action else { return false };
-            let Some([CarriedValue::Value(value)]) = starts.last_mut().map(Vec::as_mut_slice) else { return false };
+            let Some([CarriedValue::Value(value)]) = starts.last_mut().map(Vec::as_mut_slice) else {
+                return false;
+            };
             value.low.is_negative = true;
             true
         });
@@ -458,7 +483,9 @@ fn a_job_that_ends_before_its_last_stage_does_not_hold() {
     let job = GrowingJob::of(POLYA).until(|action| matches!(action, LineAction::Resume(_)));
     let number = job.scenario.plan.stages().len() + 1;
     let certificate = job.ended(JobState::Reconciled).certificate();
-    assert!(matches!(check(&certificate), Err(CertificateFault::StageMissing { number: found }) if found == number));
+    assert!(
+        matches!(check(&certificate), Err(CertificateFault::StageMissing { number: found }) if found == number)
+    );
     assert_eq!(verify_in_python(&certificate), Err(format!("stage {number} is missing")));
 }
 
@@ -468,11 +495,14 @@ fn a_line_gets_no_answer_from_stages_that_follow_a_lost_outcome() {
     scenario.outcomes[2] = None;
     let certificate = scenario.certificate();
     assert_eq!(check(&certificate).expect("outcomes may be missing").unchecked_stages_from, Some(3));
-    assert!(verify_in_python(&certificate).expect("outcomes may be missing").contains("from 3 on are unchecked"));
+    assert!(
+        verify_in_python(&certificate).expect("outcomes may be missing").contains("from 3 on are unchecked")
+    );
     let mut assembler = ResultAssembler::new(&scenario.plan);
     let mut value = Vec::new();
     for bytes in &scenario.outcomes {
-        let outcome = bytes.as_ref().map(|bytes| Outcome::from_bytes(bytes, bytes.len()).expect("an outcome"));
+        let outcome =
+            bytes.as_ref().map(|bytes| Outcome::from_bytes(bytes, bytes.len()).expect("an outcome"));
         assembler.push(outcome.as_ref(), &mut value).expect("writing to memory succeeds");
     }
     assembler.finish(&mut value).expect("writing to memory succeeds");

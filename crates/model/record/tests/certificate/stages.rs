@@ -107,7 +107,9 @@ impl WrongClaim {
     }
 
     fn next_stage(&self) -> Option<SearchStage> {
-        let Stage::Search(stage) = self.scenario.plan.next_stage(&self.outcomes)? else { panic!("no search") };
+        let Stage::Search(stage) = self.scenario.plan.next_stage(&self.outcomes)? else {
+            panic!("no search")
+        };
         Some(stage)
     }
 
@@ -221,7 +223,8 @@ fn a_search_in_pi_takes_a_few_windows_and_computes_little_beyond_the_error() {
             [(end / 2, 3, decimals * 51 / 100), (end - 100, 2, decimals)]
         {
             let claim = WrongClaim::begin("constant = \"pi\"", decimals, wrong_from).with_stages(usize::MAX);
-            let stages: Vec<_> = claim.scenario.plan.stages().iter().map(|planned| planned.stage.clone()).collect();
+            let stages: Vec<_> =
+                claim.scenario.plan.stages().iter().map(|planned| planned.stage.clone()).collect();
             let is_short = |stage| matches!(stage, Stage::Search(SearchStage::Comparison { decimals }) if decimals <= computed_max);
             assert!(stages.len() == windows + 1 && is_short(stages[windows].clone()), "{stages:?}");
         }

@@ -8,7 +8,8 @@
 use std::sync::Arc;
 
 use expression::{
-    CompletedLine, ErrorKind, ParseError, Statement, is_integer_expression, needs_searches, parse_basic, parse_scan,
+    CompletedLine, ErrorKind, ParseError, Statement, is_integer_expression, needs_searches, parse_basic,
+    parse_scan,
 };
 use wire::limits::{QUICK_EXPRESSION_BYTES_MAX, TASK_BYTES_MAX};
 
@@ -54,8 +55,9 @@ pub(super) fn has_header(text: &str) -> bool {
     let is_in_word = |at: Option<usize>| {
         at.and_then(|at| bytes.get(at)).is_some_and(|byte| byte.is_ascii_alphanumeric() || *byte == b'_')
     };
-    memchr::memchr_iter(b'i', bytes)
-        .any(|at| bytes.get(at + 1) == Some(&b'n') && !is_in_word(at.checked_sub(1)) && !is_in_word(Some(at + 2)))
+    memchr::memchr_iter(b'i', bytes).any(|at| {
+        bytes.get(at + 1) == Some(&b'n') && !is_in_word(at.checked_sub(1)) && !is_in_word(Some(at + 2))
+    })
 }
 
 /// Renders the expression with the error marked, for display under the message.
@@ -105,7 +107,9 @@ pub(super) fn classify(
             let span = line.offset_in_line(error.span.start)..line.offset_in_line(error.span.end);
             Err(syntax_fault(ParseError { span, ..error }, &text[line.line_start..]))
         }
-        Err(_) if !rules.answers.has_searches() && needs_searches(text) => Ok(ExpressionClass::OfLaterVersion),
+        Err(_) if !rules.answers.has_searches() && needs_searches(text) => {
+            Ok(ExpressionClass::OfLaterVersion)
+        }
         Err(_) => Ok(ExpressionClass::Batched),
     }
 }

@@ -76,7 +76,12 @@ impl<'p> LineAssembler<'p> {
         Self { unit: split.units.len(), ..Self::new(split, Vec::new()) }
     }
 
-    fn push_batch(&mut self, unit: &SplitUnit, answers: &[Answer], value: &mut ValueWriter<'_>) -> io::Result<()> {
+    fn push_batch(
+        &mut self,
+        unit: &SplitUnit,
+        answers: &[Answer],
+        value: &mut ValueWriter<'_>,
+    ) -> io::Result<()> {
         for (number, text) in self.split.written(unit).enumerate() {
             let answer = answers.get(number);
             let note = answer.and_then(|answer| note_column(None, answer.notes()));
@@ -98,7 +103,12 @@ impl<'p> LineAssembler<'p> {
     }
 
     /// Writes a shared line after the outcome of its last task.
-    fn push_shared(&mut self, unit: &SplitUnit, outcome: Option<&Outcome>, value: &mut ValueWriter<'_>) -> io::Result<()> {
+    fn push_shared(
+        &mut self,
+        unit: &SplitUnit,
+        outcome: Option<&Outcome>,
+        value: &mut ValueWriter<'_>,
+    ) -> io::Result<()> {
         let begin = || self.split.shared_line(unit).expect("the line was shared during splitting").join();
         let mut join = self.join.take().unwrap_or_else(begin);
         join.add(self.index - u64::from(unit.first_task), outcome);
@@ -143,7 +153,9 @@ impl Assembler for LineAssembler<'_> {
             self.waiting.add(self.index, outcome);
         }
         match (self.split.units.get(self.unit), outcome) {
-            (Some(unit @ SplitUnit { kind: UnitKind::Shared(_), .. }), _) => self.push_shared(unit, outcome, value)?,
+            (Some(unit @ SplitUnit { kind: UnitKind::Shared(_), .. }), _) => {
+                self.push_shared(unit, outcome, value)?
+            }
             (Some(unit), Some(Outcome::Answers(answers))) => self.push_batch(unit, answers, value)?,
             (Some(unit), _) => self.push_batch(unit, &[], value)?,
             (None, _) => {}
@@ -176,9 +188,13 @@ impl Assembler for LineAssembler<'_> {
         self.waiting.next_stage();
         let first = self.split.expressions() - u32::try_from(classes.len()).unwrap_or(0);
         let lines = (first..).zip(self.split.written_from(first));
-        for (position, ((number, written), (class, text))) in lines.zip(classes.into_iter().zip(texts.iter())).enumerate() {
+        for (position, ((number, written), (class, text))) in
+            lines.zip(classes.into_iter().zip(texts.iter())).enumerate()
+        {
             let answer = match class {
-                Some(class) => LineAnswer { note: notes.remove(&position), ..LineAnswer::new(class, text.to_owned()) },
+                Some(class) => {
+                    LineAnswer { note: notes.remove(&position), ..LineAnswer::new(class, text.to_owned()) }
+                }
                 None => self.waiting.take_answer(number),
             };
             self.write(&answer, written, value)?;

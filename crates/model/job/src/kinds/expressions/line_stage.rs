@@ -52,7 +52,8 @@ impl ScanSpan {
     /// Returns 0 if no plan has such a span.
     pub(super) fn tasks(&self) -> u64 {
         let length = Some(self.task_positions).filter(|length| (1..=TASK_SCAN_VALUES_MAX).contains(length));
-        let later_tasks = self.last.checked_sub(self.first).zip(length).map(|(width, length)| width / u128::from(length));
+        let later_tasks =
+            self.last.checked_sub(self.first).zip(length).map(|(width, length)| width / u128::from(length));
         let later_tasks = later_tasks.and_then(|tasks| u64::try_from(tasks).ok());
         later_tasks.filter(|tasks| *tasks < STAGE_TASKS_MAX).map_or(0, |tasks| tasks + 1)
     }

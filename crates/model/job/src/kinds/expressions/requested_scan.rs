@@ -63,14 +63,16 @@ impl RequestedScan {
     /// `statement` is the line with its definitions.
     pub(super) fn begin(request: &ScanRequest, statement: ScanText, rules: PlanRules) -> ScanState {
         let shared = SharedRequest::from(request.clone());
-        let Some((scan, positions)) = shared.scan(statement.text()).and_then(|scan| Some((scan, scan.positions()?)))
+        let Some((scan, positions)) =
+            shared.scan(statement.text()).and_then(|scan| Some((scan, scan.positions()?)))
         else {
             return ScanState::Answered(LineAnswer::undecided());
         };
         if positions > REQUESTED_POSITIONS_MAX.into() && !request.may_end_early() {
             let limit = with_commas(REQUESTED_POSITIONS_MAX);
             let form = scan.form();
-            let reason = format!("the ranges of `{form}` hold more than the limit of {limit} values; narrow them");
+            let reason =
+                format!("the ranges of `{form}` hold more than the limit of {limit} values; narrow them");
             return ScanState::Answered(LineAnswer::refused(&reason));
         }
         let join = match request.header {

@@ -108,7 +108,9 @@ impl ScanJoin {
         }
         let probable = &block.extras.probable;
         self.probable.count = self.probable.count.saturating_add(probable.count);
-        for (listed, more) in [(&mut self.listed, &block.listed), (&mut self.probable.listed, &probable.listed)] {
+        for (listed, more) in
+            [(&mut self.listed, &block.listed), (&mut self.probable.listed, &probable.listed)]
+        {
             let room = (self.rules.hits as usize).saturating_sub(listed.len());
             listed.extend(more.iter().take(room).cloned());
         }
@@ -132,7 +134,11 @@ impl ScanJoin {
         self.gaps.first_refusal = None;
         if is_only_probable {
             let count = self.probable.count;
-            let unsettled = |first: &Point| UnsettledPoints { count, first: first.clone(), reason: Uncertainty::ProbablePrime };
+            let unsettled = |first: &Point| UnsettledPoints {
+                count,
+                first: first.clone(),
+                reason: Uncertainty::ProbablePrime,
+            };
             self.gaps.unsettled = self.probable.listed.first().map(unsettled);
         }
     }
@@ -163,7 +169,9 @@ impl ScanJoin {
             (Goal::Holds, None) => self.truth(),
             (Goal::Holds, Some(search)) => self.searched(search),
             (Goal::Find, _) => self.found(),
-            (Goal::Count | Goal::Sum | Goal::Product | Goal::Min | Goal::Max | Goal::Last, _) => self.reduced(),
+            (Goal::Count | Goal::Sum | Goal::Product | Goal::Min | Goal::Max | Goal::Last, _) => {
+                self.reduced()
+            }
         };
         LineAnswer { note: note_column(answer.note, &notes), ..answer }
     }
@@ -272,7 +280,9 @@ impl ScanJoin {
     }
 
     fn found(&self) -> LineAnswer {
-        let list = |points: &[Point]| points.iter().map(|point| point_names::bare(point)).collect::<Vec<_>>().join(", ");
+        let list = |points: &[Point]| {
+            points.iter().map(|point| point_names::bare(point)).collect::<Vec<_>>().join(", ")
+        };
         let proven = list(&self.listed);
         let probable = list(&self.probable.listed);
         if let Some(mut answer) = self.gap_answer().filter(|_| !self.lacks_only_proofs()) {
@@ -302,11 +312,18 @@ impl ScanJoin {
         let count = self.hits.saturating_add(self.probable.count);
         let listed = (self.listed.len() + self.probable.listed.len()) as u64;
         let hits = counted(count, "hit");
-        let parts = if self.probable.count > 0 { format!(" ({})", self.proven_and_probable()) } else { String::new() };
+        let parts = if self.probable.count > 0 {
+            format!(" ({})", self.proven_and_probable())
+        } else {
+            String::new()
+        };
         if self.ends_at_last_hit {
             format!("the search has ended after {hits}{parts}, and the key `hits` allows more")
         } else if listed < count {
-            format!("{hits} in all{parts}; the answer lists {}, and the key `hits` allows more", with_commas(listed))
+            format!(
+                "{hits} in all{parts}; the answer lists {}, and the key `hits` allows more",
+                with_commas(listed)
+            )
         } else {
             format!("{hits} in all{parts}")
         }

@@ -36,7 +36,12 @@ impl SharedLine for ScanCut {
     }
 
     fn difference(&self, number: u64, outcomes: [&Outcome; 2], line: WrittenLine<'_>) -> Option<String> {
-        scan_description::difference(&self.scan_task(number), outcomes, line.text, rounding_name(&self.part(number)))
+        scan_description::difference(
+            &self.scan_task(number),
+            outcomes,
+            line.text,
+            rounding_name(&self.part(number)),
+        )
     }
 
     fn join(&self) -> Box<dyn LineJoin> {

@@ -57,7 +57,9 @@ impl Stretches {
         let is_endless = request.is_open || positions > REQUESTED_POSITIONS_MAX.into();
         let (first_length, growth, tasks_min) = match (request.summary.passes, request.may_end_early()) {
             (_, true) if request.summary.form == "find" => (FIRST_FIND_POSITIONS, 1, 1),
-            (ScanPasses::Independent, true) if is_endless => (lasting(FIRST_SEARCH_UNITS), 3, SEARCH_TASKS_MIN),
+            (ScanPasses::Independent, true) if is_endless => {
+                (lasting(FIRST_SEARCH_UNITS), 3, SEARCH_TASKS_MIN)
+            }
             (ScanPasses::RunningSums, true) | (ScanPasses::InOrder, _) => (lasting(TASK_UNITS), 1, 1),
             (ScanPasses::Independent | ScanPasses::RunningSums, _) => (WHOLE, 1, 1),
         };

@@ -8,7 +8,9 @@ use std::{collections::BTreeMap, mem, ops::Range, sync::Arc};
 
 use wire::{
     codec,
-    limits::{LINE_REQUESTS_MAX, LINE_STAGES_MAX, STAGE_BYTES_MAX, STAGE_TASKS_MAX, STEP_BYTES_MAX, TASKS_MAX},
+    limits::{
+        LINE_REQUESTS_MAX, LINE_STAGES_MAX, STAGE_BYTES_MAX, STAGE_TASKS_MAX, STEP_BYTES_MAX, TASKS_MAX,
+    },
     thousands::with_commas,
 };
 
@@ -98,7 +100,10 @@ impl WaitingLines {
             Answer::Needs(_) => ScanState::Answered(LineAnswer::undecided()),
             answer => {
                 let note = note_column(known.iter().find_map(counterexample_note), answer.notes());
-                ScanState::Answered(LineAnswer { note, ..LineAnswer::new(answer.class(), answer.to_string()) })
+                ScanState::Answered(LineAnswer {
+                    note,
+                    ..LineAnswer::new(answer.class(), answer.to_string())
+                })
             }
         };
         self.settle(number, statement, known, state);
@@ -121,7 +126,8 @@ impl WaitingLines {
             self.waiting.insert(number, line);
         } else {
             let limit = with_commas(STEP_BYTES_MAX as u64);
-            let reason = format!("the results of its scans need more than the limit of {limit} bytes; split it");
+            let reason =
+                format!("the results of its scans need more than the limit of {limit} bytes; split it");
             self.answered.insert(number, LineAnswer::refused(&reason));
         }
     }
@@ -129,7 +135,9 @@ impl WaitingLines {
     /// Gives each line of the current stage its next step or its answer.
     fn end_stage(&mut self) {
         for (_, number) in mem::take(&mut self.running) {
-            let Some(WaitingLine { statement, known, phase }) = self.waiting.remove(&number) else { continue };
+            let Some(WaitingLine { statement, known, phase }) = self.waiting.remove(&number) else {
+                continue;
+            };
             match phase {
                 LinePhase::Scanning(scan) => self.settle(number, statement, known, scan.end_step()),
                 LinePhase::Resuming(Some(answer)) => self.take_batched(number, statement, known, &answer),
@@ -140,15 +148,18 @@ impl WaitingLines {
 
     /// Returns the line that task `index` of the current stage is for, and the task's number in the line's step.
     fn locate(&self, index: u64) -> Option<(u32, u64)> {
-        let (tasks, number) = self.running.get(self.running.partition_point(|(tasks, _)| tasks.end <= index))?;
+        let (tasks, number) =
+            self.running.get(self.running.partition_point(|(tasks, _)| tasks.end <= index))?;
         Some((*number, index.checked_sub(tasks.start)?))
     }
 
     fn refuse_all(&mut self) {
         let stages = with_commas(LINE_STAGES_MAX as u64);
         let tasks = with_commas(TASKS_MAX);
-        let reason = format!("the job's scans need more than {stages} stages or {tasks} tasks; split the job");
-        let refusals = mem::take(&mut self.waiting).into_keys().map(|number| (number, LineAnswer::refused(&reason)));
+        let reason =
+            format!("the job's scans need more than {stages} stages or {tasks} tasks; split the job");
+        let refusals =
+            mem::take(&mut self.waiting).into_keys().map(|number| (number, LineAnswer::refused(&reason)));
         self.answered.extend(refusals);
     }
 }
@@ -184,7 +195,9 @@ impl StageDeriver for WaitingLines {
         let Some((number, task)) = self.locate(index) else { return };
         match (self.waiting.get_mut(&number).map(|line| &mut line.phase), outcome) {
             (Some(LinePhase::Scanning(scan)), _) => scan.add(task, outcome),
-            (Some(LinePhase::Resuming(answer)), Outcome::Answers(answers)) => *answer = answers.first().cloned(),
+            (Some(LinePhase::Resuming(answer)), Outcome::Answers(answers)) => {
+                *answer = answers.first().cloned()
+            }
             _ => {}
         }
     }
