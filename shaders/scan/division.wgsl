@@ -83,6 +83,31 @@ fn word_power_modulo(base: Word, exponent: Word, modulus: Word) -> Word {
     return word_shift_right(power, divisor.shift);
 }
 
+// `a` must be below the modulus, and `b` at most the modulus.
+fn word_add_modulo(a: Word, b: Word, modulus: Word) -> Word {
+    let complement = word_subtract(modulus, b);
+    return select(word_subtract(a, complement), word_add(a, b), word_less(a, complement));
+}
+
+// Doubles the index for each bit of n, by F(2k) = 2 F(k) F(k + 1) - F(k)^2 and F(2k + 1) = F(k)^2 + F(k + 1)^2.
+fn word_fibonacci_modulo(n: Word, modulus: Word) -> Word {
+    let divisor = divisor_of(modulus);
+    var current = word(0u, 0u);
+    var next = word_shift_left(word(u32(!word_equal(modulus, word(1u, 0u))), 0u), divisor.shift);
+    for (var position = word_bits(n); position > 0u; position -= 1u) {
+        turns_taken += 1u;
+        let plain = word_shift_right(current, divisor.shift);
+        let square = word_multiply_modulo(current, plain, divisor);
+        let product = word_multiply_modulo(next, plain, divisor);
+        let odd = word_add_modulo(square, word_multiply_modulo(next, word_shift_right(next, divisor.shift), divisor), divisor.normal);
+        let even = word_add_modulo(word_add_modulo(product, product, divisor.normal), word_subtract(divisor.normal, square), divisor.normal);
+        let is_odd = word_bit(n, position - 1u);
+        current = select(even, odd, is_odd);
+        next = select(odd, word_add_modulo(even, odd, divisor.normal), is_odd);
+    }
+    return word_shift_right(current, divisor.shift);
+}
+
 // Like `word_multiply_modulo`.
 fn limb_multiply_modulo(a: u32, b: u32, normal: u32, reciprocal: u32) -> u32 {
     let low = a * b;

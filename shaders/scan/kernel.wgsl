@@ -1,7 +1,11 @@
 // Evaluates a routine at the points of many pieces. A piece is a run of points, or a part of one. A team of 1 to 64
 // invocations takes one piece, so short pieces share a workgroup.
 //
-// The module `scan::generate` of crates/engines/gpu adds the constants that this file lacks, and two functions:
+// One of `strided.wgsl`, `refilled.wgsl` and `queued.wgsl` deals the points of a piece to its team:
+//
+//     fn evaluate_piece(piece: Piece, member: u32) -> Report
+//
+// The module `scan::generate` of crates/engines/gpu adds the constants that these files lack, and two functions:
 //
 //     fn evaluate(first: array<u32, POINT_LIMBS>, offset: u32) -> PointTotals
 //     fn merged(left: PointTotals, right: PointTotals) -> PointTotals
@@ -14,6 +18,8 @@ struct Piece {
     length: u32,
     // The limbs of each variable at the first point.
     first: array<u32, POINT_LIMBS>,
+    // The index of the piece's further words in `Work::words`.
+    rest: u32,
 }
 
 struct Work {
@@ -22,7 +28,12 @@ struct Work {
     team_shift: u32,
     // The budget of each workgroup.
     steps_max: u32,
-    pieces: array<Piece>,
+    // For `refilled.wgsl`.
+    slice_turns: u32,
+    // For `queued.wgsl`: 1 if the points are screened, or else 0.
+    screens: u32,
+    // PIECE_WORDS for each piece: its length, its first point, and the lines of `sieve.wgsl`. Their primes follow.
+    words: array<u32>,
 }
 
 struct PointTotals {
@@ -44,6 +55,8 @@ struct Report {
     totals: PointTotals,
     // The steps of the whole workgroup. If they exceed its budget, `stop` and `totals` do not count.
     steps: u32,
+    // It is negative, in two's complement, if the screen of `queued.wgsl` has postponed too many points to pay.
+    screen_gain: u32,
 }
 
 @group(0) @binding(0) var<storage, read> work: Work;
@@ -65,6 +78,19 @@ var<private> units_left: u32;
 var<private> steps_taken: u32;
 var<private> steps_max: u32;
 
+// Begins a stretch of code that counts its steps.
+fn load_steps() {
+    if COUNTS_STEPS {
+        steps_taken = atomicLoad(&workgroup_steps);
+    }
+}
+
+fn store_steps() {
+    if COUNTS_STEPS {
+        atomicMax(&workgroup_steps, steps_taken);
+    }
+}
+
 // Pays for a block of code. Returns false if the budget is used up, and the block must be skipped.
 fn take_steps(steps: u32) -> bool {
     steps_taken += steps;
@@ -79,16 +105,35 @@ fn take_turn(units: u32) -> bool {
     return is_deferred == 0u;
 }
 
+// Pays for the point that has just been evaluated. Returns its `Report::stop`.
+fn point_stop(offset: u32, steps: u32) -> u32 {
+    if COUNTS_STEPS {
+        let is_within_budget = take_steps(steps);
+        is_deferred |= u32(!is_within_budget);
+    }
+    is_deferred |= u32(turns_taken > TURNS_MAX);
+    return select(NO_STOP, 2u * offset + is_deferred, (is_deferred | is_counterexample) != 0u);
+}
+
+fn piece_at(index: u32) -> Piece {
+    let start = index * PIECE_WORDS;
+    var piece: Piece;
+    piece.length = work.words[start];
+    for (var limb = 0u; limb < POINT_LIMBS; limb += 1u) {
+        piece.first[limb] = work.words[start + 1u + limb];
+    }
+    piece.rest = start + 1u + POINT_LIMBS;
+    return piece;
+}
+
 @compute @workgroup_size(WORKGROUP)
 fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) group: vec3<u32>) {
     let team_size = 1u << work.team_shift;
     let member = local & (team_size - 1u);
     let index = (group.x * WORKGROUP + local) >> work.team_shift;
     let has_piece = index < work.count;
-    let piece = work.pieces[select(0u, index, has_piece)];
-    let length = select(0u, piece.length, has_piece);
-    var report: Report;
-    report.stop = NO_STOP;
+    var piece = piece_at(select(0u, index, has_piece));
+    piece.length = select(0u, piece.length, has_piece);
     if COUNTS_STEPS {
         steps_max = work.steps_max;
         if local == 0u {
@@ -96,21 +141,7 @@ fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) grou
         }
         workgroupBarrier();
     }
-    for (var offset = member; offset < length && report.stop == NO_STOP; offset += team_size) {
-        turns_taken += 1u;
-        units_left = LOOP_UNITS_MAX;
-        if COUNTS_STEPS {
-            steps_taken = atomicLoad(&workgroup_steps);
-        }
-        report.totals = merged(report.totals, evaluate(piece.first, offset));
-        if COUNTS_STEPS {
-            let is_within_budget = take_steps(POINT_STEPS);
-            is_deferred |= u32(!is_within_budget);
-            atomicMax(&workgroup_steps, steps_taken);
-        }
-        is_deferred |= u32(turns_taken > TURNS_MAX);
-        report.stop = select(NO_STOP, 2u * offset + is_deferred, (is_deferred | is_counterexample) != 0u);
-    }
+    var report = evaluate_piece(piece, member);
     // Invocations that share a vector register share their turns, so the driver's count may exceed `turns_taken`.
     report.turns = select(CUT_SHORT, turns_taken, loops_are_whole());
     partial_reports[local] = report;
@@ -121,6 +152,7 @@ fn main(@builtin(local_invocation_index) local: u32, @builtin(workgroup_id) grou
             report.stop = min(report.stop, partial.stop);
             report.turns = max(report.turns, partial.turns);
             report.totals = merged(report.totals, partial.totals);
+            report.screen_gain += partial.screen_gain;
         }
         report.turns = select(CUT_SHORT, report.turns, loops_are_whole());
         if COUNTS_STEPS {

@@ -33,6 +33,31 @@ fn limb_is_prime(n: u32) -> bool {
 }
 
 fn word_is_prime(n: Word) -> bool {
+    return word_passes_bases(n, 0u);
+}
+
+// Returns whether n is 2, or odd and passes the test to the base 2. That needs no product but the squares.
+fn word_passes_base_two(n: Word) -> bool {
+    let inverse = inverse_of_odd(word_low(n));
+    // These are in Montgomery form.
+    let one = divide_pair(word(1u, 0u), word(0u, 0u), divisor_of(n)).remainder;
+    let minus_one = word_subtract(n, one);
+    let even = word_subtract(n, word(1u, 0u));
+    let twos = word_trailing_zeros(even);
+    var power = one;
+    let is_odd = (word_low(n) & 1u) == 1u;
+    var is_witness = true;
+    for (var position = select(0u, word_bits(n) - 1u, is_odd); position > 0u && is_witness; position -= 1u) {
+        turns_taken += 1u;
+        power = montgomery_square(power, n, inverse);
+        power = select(power, double_modulo(power, n), word_bit(even, position));
+        is_witness = !(position <= twos && word_equal(power, minus_one)) && !(position == twos && word_equal(power, one));
+    }
+    return !is_witness || word_equal(n, word(2u, 0u));
+}
+
+// Returns whether n is prime, given that it has passed the first `passed` bases. The first is 2.
+fn word_passes_bases(n: Word, passed: u32) -> bool {
     let zero = word(0u, 0u);
     let inverse = inverse_of_odd(word_low(n));
     let divisor = divisor_of(n);
@@ -45,7 +70,7 @@ fn word_is_prime(n: Word) -> bool {
     var bases = array<u32, 10>(2u, 7u, 61u, 2u, 325u, 9375u, 28178u, 450775u, 9780504u, 1795265022u);
     let is_limb = word_high(n) == 0u;
     var is_prime = (word_low(n) & 1u) == 1u && !word_is_zero(even);
-    for (var index = select(3u, 0u, is_limb); index < select(10u, 3u, is_limb) && is_prime; index += 1u) {
+    for (var index = select(3u, 0u, is_limb) + passed; index < select(10u, 3u, is_limb) && is_prime; index += 1u) {
         let factor = montgomery_multiply(word(bases[index], 0u), radix, n, inverse);
         var power = one;
         var is_witness = !word_is_zero(factor);

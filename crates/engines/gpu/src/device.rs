@@ -36,9 +36,9 @@ const DISPATCH_TIMEOUT: Duration = Duration::from_mins(2);
 pub(super) const WORKGROUPS_MIN: u32 = 1024;
 /// The maximum number of buffer sets cached for reuse.
 const FREE_BUFFERS_MAX: usize = 16;
-/// The workgroup memory that an adapter must offer to be opened. The long product kernels need more and check
-/// that limit themselves.
-const WORKGROUP_STORAGE_BYTES: u32 = 64 * 64;
+/// The workgroup memory that an adapter must offer to be opened, which is the baseline of WebGPU and Vulkan. The sieve of
+/// a scan needs all of it.
+const WORKGROUP_STORAGE_BYTES: u32 = 16 << 10;
 /// The binding of [`DispatchSetup::memory`].
 const MEMORY_BINDING: u32 = 2;
 

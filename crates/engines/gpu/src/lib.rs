@@ -104,7 +104,7 @@ pub use peak::{
     IntegerPeak, multiplications_per_long_product, multiplications_per_product, multiplications_per_term,
 };
 pub use receipt::ReceiptFault;
-pub use scan::{GpuAccelerator, ScanShader};
+pub use scan::{GpuAccelerator, LaneSchedule, RunForm, ScanShader};
 pub use shader::{Shader, Variant, WORKGROUP_INVOCATIONS};
 pub use slurm::SlurmCardsError;
 

@@ -1,5 +1,5 @@
 //! Runs the known-answer tests of generated kernels. Together the statements call every function of `shaders/scan/`, and
-//! use both checksums. The expected sums come from exact arithmetic.
+//! use each schedule and both checksums. The expected sums come from exact arithmetic.
 
 use arithmetic::control::Control;
 use evaluator::{
@@ -16,16 +16,28 @@ use super::{
     scan::{KERNEL_NAME, answer_range},
 };
 
-/// The first has arguments of 32 bits. The second has negative ones, and ones of 64 and of up to 256 bits.
-const SUMS: [&str; 2] = [
-    "sum(n in 1..=2^22: let a = n * 2654435761 % (2^32 - 1) + 1: \
-     gcd(a, n) + powmod(n, a, a) + if(is_prime(a), a // n, totient(n)) + steps(x = a, x > n, x // 3))",
-    "sum(n in -64..=2^22: let a = n * 11400714819323198485 % (2^64 - 1) + 1: \
-     gcd(a, 6469693230) + gcd(a * n, 10^25) + powmod(3, a, a) + jacobi(n^2, 2^64 - 59) \
-     + if(is_prime(a), 1, a^3 * n // (a // 5 + 1) % 1000003))",
+/// The first has arguments of 32 bits, and lists of factors. The second has negative ones, and ones of 64 and of up to 256
+/// bits. The third has a gate and a screen, and the fourth a refilled loop. Each comes with its first point.
+const SUMS: [(&str, i128); 4] = [
+    (
+        "sum(n in 2^21..=2^22: let a = n * 2654435761 % (2^32 - 1) + 1: \
+         gcd(a, n) + powmod(n, a, a) + if(is_prime(a), a // n, totient(3*n)))",
+        1 << 21,
+    ),
+    (
+        "sum(n in -64..=2^22: let a = n * 11400714819323198485 % (2^64 - 1) + 1: \
+         gcd(a, 6469693230) + gcd(a * n, 10^25) + powmod(3, a, a) + jacobi(n^2, 2^64 - 59) \
+         + a^3 * n // (a // 5 + 1) % (a * 1000003))",
+        -64,
+    ),
+    (
+        "sum(n in 10^15..=10^15 + 2^22 if is_prime(n): \
+         powmod(2, n - 1, n^2) + fib(n) % n^2 + if(n % 3 == 1, next_prime(n), 0))",
+        1_000_000_000_000_000,
+    ),
+    ("sum(n in 2..=2^22: steps(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)))", 2),
 ];
-const FIRSTS: [i128; 2] = [1, -64];
-const POINTS: u32 = 130;
+const POINTS: u32 = 330;
 /// It is false near the end of its range.
 const RANGE_BODY: &str = "n^5 % 30 == n % 30 and n != 60";
 
@@ -40,7 +52,7 @@ fn task(statement: &str) -> ScanTask {
         last,
         work: 1,
         hits: 1,
-        answers: Version::Fourth,
+        answers: Version::Seventh,
         requested: None,
     }
 }
@@ -51,7 +63,7 @@ fn widest_routine(task: &ScanTask) -> Option<Routine> {
 
 impl GpuEngine {
     pub(super) fn check_scan_kernels(&self) -> Result<(), GpuError> {
-        SUMS.into_iter().zip(FIRSTS).try_for_each(|pair| self.check_sum(pair.0, pair.1))?;
+        SUMS.into_iter().try_for_each(|pair| self.check_sum(pair.0, pair.1))?;
         let body = RangeBody::new("n", RANGE_BODY);
         let range = RangeTask { agree_digits: 20, body, first: -64, last: 65, answers: Version::Third };
         let expected = scan::answer_range(&range, &CpuOnly, &Control::default())?;
@@ -69,7 +81,8 @@ impl GpuEngine {
         let expected = scan::scan_block_exactly(&task, task.first..=task.last, 0, &Control::default())?;
         let routine =
             widest_routine(&task).ok_or_else(|| self.wrong_sum(format!("`{statement}` has no routine")))?;
-        let reports = self.run_routine(&routine, &[PointRun { outer: Vec::new(), first, length: POINTS }])?;
+        let reports =
+            self.run_long_pieces(&routine, &[PointRun { outer: Vec::new(), first, length: POINTS }])?;
         if let [PointRunReport::Settled(totals)] = &reports[..]
             && totals.checksum == u128::from(expected.checksum)
             && totals.value.as_ref().map(|sum| (*sum < 0, sum.to_digits(rug::integer::Order::Lsf)))
@@ -92,14 +105,19 @@ mod tests {
 
     #[test]
     fn the_sums_call_every_function_of_the_templates() {
-        let source = |statement| {
+        let source = |(statement, _)| {
             let routine = widest_routine(&task(statement)).expect("a routine");
             ScanShader::generate(&routine, Variant::Base).expect("a shader").source().to_owned()
         };
         let sources = SUMS.map(source).concat();
         let templates = [
             include_str!("../../../../shaders/scan/division.wgsl"),
+            include_str!("../../../../shaders/scan/double_division.wgsl"),
             include_str!("../../../../shaders/scan/gcd.wgsl"),
+            include_str!("../../../../shaders/scan/queue.wgsl"),
+            include_str!("../../../../shaders/scan/queued.wgsl"),
+            include_str!("../../../../shaders/scan/refilled.wgsl"),
+            include_str!("../../../../shaders/scan/sieve.wgsl"),
             include_str!("../../../../shaders/scan/primes.wgsl"),
         ];
         for line in

@@ -62,8 +62,9 @@ pub use self::{
     headers::NamedHeader,
     integers::{Connective, IntegerAlgebra, IntegerReading, is_integer_expression, read_integers},
     scan::{
-        Captured, ComparedValue, ExpectedScan, Gate, Goal, OPEN_SIDE_SPAN, Passes, ReducerSite, RunningSum,
-        RunningSums, Scan, ScanSource, Search, Sieving, StatementSharing, sharing_of,
+        Captured, ComparedValue, ExpectedScan, Gate, Goal, KernelObstacle, OPEN_SIDE_SPAN, Passes,
+        ReducerSite, RunningSum, RunningSums, Scan, ScanSource, Search, Sieving, StatementSharing,
+        sharing_of,
     },
     statement::{RangeStatement, Statement},
     syntax::{

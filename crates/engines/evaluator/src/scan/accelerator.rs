@@ -2,11 +2,17 @@
 
 use arithmetic::control::Cancelled;
 
+use super::wrapped::WrappedRows;
 use crate::routine::{PointRun, PointTotals, Routine};
 
 /// A device that runs routines, and leaves the rest to the CPU.
 pub trait Accelerator {
     type Error: From<Cancelled>;
+
+    /// Is called for a box of several variables. Returns whether all further runs of the task shall be wrapped.
+    fn wrap_rows(&self, _routine: &Routine, _rows: &WrappedRows) -> bool {
+        false
+    }
 
     /// Prepares `routine` for about `points` points. Returns `None` if the CPU should compute them.
     ///

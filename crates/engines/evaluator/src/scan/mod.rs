@@ -8,6 +8,7 @@ mod part;
 mod scanner;
 mod tiers;
 mod walk;
+mod wrapped;
 
 use std::ops::RangeInclusive;
 
@@ -16,6 +17,7 @@ use job::expressions::{BlockEnd, Refusal, RefusalKind, ScanTask, ScannedBlock, W
 pub use self::{
     accelerator::{Accelerator, BatchShape, CpuOnly, PointRunReport},
     history::answer_range,
+    wrapped::WrappedRows,
 };
 use arithmetic::control::{Cancelled, Control};
 

@@ -22,6 +22,7 @@ use super::{
     part::ScanPart,
     tiers::RoutineTiers,
     walk::{PointRow, PointWalk},
+    wrapped::WrappedRows,
 };
 use crate::{
     expression::{AnswerRules, EvalStop, point::PointEvaluator},
@@ -71,6 +72,8 @@ pub(super) struct ScanTuning {
     pub(super) later_blocks: Vec<RangeInclusive<u128>>,
     /// The next blocks, if an accelerator has run them together with an earlier one.
     ahead: VecDeque<AcceleratedBatch>,
+    /// It is set once the accelerator takes wrapped runs.
+    wrapped: Option<WrappedRows>,
 }
 
 /// The runs that a walk gives for `shape`, and an accelerator's reports on them.
@@ -91,7 +94,23 @@ impl ScanTuning {
             chunk_points: FIRST_CHUNK_POINTS,
             later_blocks: Vec::new(),
             ahead: VecDeque::new(),
+            wrapped: None,
         }
+    }
+
+    /// Lets the accelerator choose wrapped runs, unless it has run some ahead.
+    fn offer_rows(&mut self, scan: &Scan, accelerator: &impl Accelerator) {
+        if self.wrapped.is_none()
+            && self.ahead.is_empty()
+            && let Some(routine) = self.tiers.routines.get(self.accelerated)
+        {
+            self.wrapped = WrappedRows::of(scan).filter(|rows| accelerator.wrap_rows(routine, rows));
+        }
+    }
+
+    /// Returns the points of an accelerator's run as runs within their rows.
+    fn rows_of(&self, run: &PointRun) -> Vec<PointRun> {
+        self.wrapped.as_ref().map_or_else(|| vec![run.clone()], |wrapped| wrapped.rows(run))
     }
 
     /// Sizes the chunks of the next batch by the time of the last.
@@ -110,6 +129,8 @@ impl ScanTuning {
 enum BatchPiece<'r> {
     Settled(ScanPart),
     Open(&'r [PointRun]),
+    /// A run of an accelerator, which may be wrapped.
+    Returned(&'r PointRun),
 }
 
 impl<'s> BlockScanner<'s> {
@@ -133,9 +154,9 @@ impl<'s> BlockScanner<'s> {
     }
 
     /// Adds the remaining points of `walk` to `part`. Calls `after_batch` while points are left.
-    pub(super) fn scan<A: Accelerator>(
-        &self,
-        walk: &mut PointWalk<'_>,
+    pub(super) fn scan<'w, A: Accelerator>(
+        &'w self,
+        walk: &mut PointWalk<'w>,
         part: &mut ScanPart,
         listed_max: usize,
         tuning: &mut ScanTuning,
@@ -149,6 +170,7 @@ impl<'s> BlockScanner<'s> {
                 break;
             };
             self.prepare(row, tuning);
+            tuning.offer_rows(self.scan, accelerator);
             let shape = match tuning.tiers.routines.get(tuning.accelerated) {
                 Some(routine) => accelerator.batch_shape(routine, self.estimated_points(&tuning.sides))?,
                 None => accelerator.allow_cpu().map(|()| None)?,
@@ -269,24 +291,49 @@ impl<'s> BlockScanner<'s> {
         Ok(())
     }
 
+    /// Takes the next runs of `walk` for an accelerator.
+    fn take_runs<'w>(
+        &'w self,
+        walk: &mut PointWalk<'w>,
+        shape: BatchShape,
+        tuning: &ScanTuning,
+    ) -> Result<Vec<PointRun>, Cancelled> {
+        let Some(mut position) = walk.position().filter(|_| tuning.wrapped.is_some()) else {
+            return walk.take(shape, &tuning.sides);
+        };
+        let last = walk.last_position().min(position.saturating_add(shape.points.saturating_sub(1).into()));
+        let mut runs = Vec::new();
+        while position <= last && runs.len() < shape.runs.max(1) {
+            let left = u32::try_from(last - position + 1).unwrap_or(u32::MAX);
+            let length = left.min(shape.run_length.max(1));
+            let mut outer = self.scan.point_at(position);
+            let first = outer.pop().expect("a box with rows has sides");
+            runs.push(PointRun { outer, first, length });
+            // A box has fewer than 2^128 positions.
+            position += u128::from(length);
+        }
+        *walk = self.walk(&(position..=walk.last_position()));
+        Ok(runs)
+    }
+
     /// Takes the next batch of `walk`. A call of an accelerator has a fixed cost, so it also gets the later blocks of a
     /// box that fit `shape`.
-    fn next_accelerated<A: Accelerator>(
-        &self,
-        walk: &mut PointWalk<'_>,
+    fn next_accelerated<'w, A: Accelerator>(
+        &'w self,
+        walk: &mut PointWalk<'w>,
         shape: BatchShape,
         tuning: &mut ScanTuning,
         accelerator: &A,
     ) -> Result<AcceleratedBatch, A::Error> {
         if let Some(batch) = tuning.ahead.pop_front() {
             assert_eq!(
-                walk.take(batch.shape, &tuning.sides)?,
+                self.take_runs(walk, batch.shape, tuning)?,
                 batch.runs,
                 "a block has the same runs in each walk"
             );
             return Ok(batch);
         }
-        let mut runs = walk.take(shape, &tuning.sides)?;
+        let mut runs = self.take_runs(walk, shape, tuning)?;
         let own_runs = runs.len();
         let mut ahead = VecDeque::new();
         let may_look_ahead = walk.position().is_none() && walk.is_box();
@@ -297,7 +344,7 @@ impl<'s> BlockScanner<'s> {
                 break;
             }
             let mut later = self.walk(positions);
-            let later_runs = later.take(shape, &tuning.sides)?;
+            let later_runs = self.take_runs(&mut later, shape, tuning)?;
             if later.position().is_some() {
                 break;
             }
@@ -321,7 +368,7 @@ impl<'s> BlockScanner<'s> {
         accelerator: &A,
     ) -> Result<Vec<PointRunReport>, A::Error> {
         let chunks = self.chunk_scanner(tuning, 0);
-        let on_cpu = |run: &PointRun| report_on_cpu(chunks, run);
+        let on_cpu = |run: &PointRun| report_on_cpu(chunks, &tuning.rows_of(run));
         let routines = &tuning.tiers.routines;
         let mut reports = accelerator.run(&routines[tuning.accelerated], runs, &on_cpu)?;
         assert_eq!(reports.len(), runs.len(), "an accelerator reports on every run");
@@ -356,9 +403,9 @@ impl<'s> BlockScanner<'s> {
             }
             PointRunReport::Settled(totals) => {
                 hits_wanted = hits_wanted.saturating_sub(totals.hits);
-                BatchPiece::Open(std::slice::from_ref(run))
+                BatchPiece::Returned(run)
             }
-            PointRunReport::Ends | PointRunReport::Deferred => BatchPiece::Open(std::slice::from_ref(run)),
+            PointRunReport::Ends | PointRunReport::Deferred => BatchPiece::Returned(run),
         });
         self.add_pieces(pieces.collect(), part, listed_max, tuning)
     }
@@ -372,15 +419,19 @@ impl<'s> BlockScanner<'s> {
     ) -> Result<(), Cancelled> {
         let chunks = self.chunk_scanner(tuning, listed_max.saturating_sub(part.listed.len()));
         let first_end = AtomicUsize::new(usize::MAX);
-        let compute = |(index, piece)| match piece {
-            BatchPiece::Settled(settled) => Ok(settled),
-            // An earlier piece has ended the scan.
-            BatchPiece::Open(_) if index > first_end.load(Ordering::Relaxed) => Ok(ScanPart::default()),
-            BatchPiece::Open(runs) => chunks.scan(runs).inspect(|computed| {
+        let scan = |index, runs: &[PointRun]| {
+            chunks.scan(runs).inspect(|computed| {
                 if computed.end.is_some() {
                     first_end.fetch_min(index, Ordering::Relaxed);
                 }
-            }),
+            })
+        };
+        let compute = |(index, piece)| match piece {
+            BatchPiece::Settled(settled) => Ok(settled),
+            // An earlier piece has ended the scan.
+            _ if index > first_end.load(Ordering::Relaxed) => Ok(ScanPart::default()),
+            BatchPiece::Open(runs) => scan(index, runs),
+            BatchPiece::Returned(run) => scan(index, &tuning.rows_of(run)),
         };
         let computed: Vec<Result<ScanPart, Cancelled>> =
             pieces.into_par_iter().inspect(note_helpers()).enumerate().map(compute).collect();
@@ -391,8 +442,8 @@ impl<'s> BlockScanner<'s> {
     }
 }
 
-fn report_on_cpu(chunks: ChunkScanner<'_>, run: &PointRun) -> Result<PointRunReport, Cancelled> {
-    let part = chunks.scan(std::slice::from_ref(run))?;
+fn report_on_cpu(chunks: ChunkScanner<'_>, rows: &[PointRun]) -> Result<PointRunReport, Cancelled> {
+    let part = chunks.scan(rows)?;
     let is_settled = part.end.is_none() && part.unsettled.is_none();
     Ok(if is_settled { PointRunReport::Settled(part.totals) } else { PointRunReport::Ends })
 }

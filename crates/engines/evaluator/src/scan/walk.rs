@@ -83,6 +83,10 @@ impl<'s> PointWalk<'s> {
         self.position
     }
 
+    pub(super) fn last_position(&self) -> u128 {
+        self.last_position
+    }
+
     /// Returns whether a new walk from [`PointWalk::position`] would go on in the same way.
     pub(super) fn is_between_positions(&self) -> bool {
         self.outer.is_none()

@@ -2,7 +2,7 @@
 
 use std::{
     sync::{
-        Arc,
+        Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
     time::{Duration, Instant},
@@ -11,13 +11,14 @@ use std::{
 use arithmetic::control::{Cancelled, Control};
 use evaluator::{
     routine::{PointRun, Routine},
-    scan::{Accelerator, BatchShape, PointRunReport},
+    scan::{Accelerator, BatchShape, PointRunReport, WrappedRows},
 };
 use wire::domain::Engine;
 
 use super::{
     cache::ScanKernel,
     dispatch::{dispatch, mismatch},
+    layout::RunForm,
     sizing::{DispatchMeasures, points_of},
 };
 use crate::{GpuEngine, fault::GpuError};
@@ -37,6 +38,8 @@ pub struct GpuAccelerator<'a> {
     settled: AtomicU64,
     deferred: AtomicU64,
     returned: AtomicU64,
+    /// The form of the next runs, once it is known.
+    form: Mutex<Option<RunForm>>,
 }
 
 impl<'a> GpuAccelerator<'a> {
@@ -47,6 +50,7 @@ impl<'a> GpuAccelerator<'a> {
             settled: AtomicU64::new(0),
             deferred: AtomicU64::new(0),
             returned: AtomicU64::new(0),
+            form: Mutex::new(None),
         }
     }
 
@@ -63,6 +67,23 @@ impl<'a> GpuAccelerator<'a> {
     /// Returns how often a piece of a run was too costly for its dispatch, and went into a later one.
     pub fn returned_pieces(&self) -> u64 {
         self.returned.load(Ordering::Relaxed)
+    }
+
+    fn form(&self) -> MutexGuard<'_, Option<RunForm>> {
+        self.form.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn kernel(&self, routine: &Routine) -> Result<Arc<ScanKernel>, GpuError> {
+        let form = self.form().clone().unwrap_or_else(|| RunForm::usual(routine));
+        self.engine.scan_kernel(routine, &form)
+    }
+
+    /// The next rows are probably about as long as those of `runs`.
+    fn note_rows(&self, runs: &[PointRun]) {
+        let mut form = self.form();
+        if !matches!(*form, Some(RunForm::Wrapped(_))) {
+            *form = RunForm::of_rows(runs).or(form.take());
+        }
     }
 
     /// Returns [`GpuError::NoKernel`] if the CPU has done too much for a ballot to name the GPU.
@@ -115,13 +136,20 @@ impl<'a> GpuAccelerator<'a> {
 impl Accelerator for GpuAccelerator<'_> {
     type Error = GpuError;
 
+    fn wrap_rows(&self, routine: &Routine, rows: &WrappedRows) -> bool {
+        let wrapped = RunForm::of_box(routine, rows);
+        let wraps = wrapped.is_some();
+        *self.form() = wrapped.or(Some(RunForm::Long));
+        wraps
+    }
+
     fn batch_shape(&self, routine: &Routine, points: u128) -> Result<Option<BatchShape>, GpuError> {
         self.control.check()?;
         if self.deferred_points() > DEFERRED_POINTS_GRACE {
             self.check_share()?;
         }
         // `None` would mix the engines in one ballot, so the worker's CPU gets the whole task instead.
-        let kernel = self.engine.scan_kernel(routine)?;
+        let kernel = self.kernel(routine)?;
         let shape = kernel.sizing().shape(points);
         Ok(Some(shape))
     }
@@ -133,9 +161,10 @@ impl Accelerator for GpuAccelerator<'_> {
         on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
     ) -> Result<Vec<PointRunReport>, GpuError> {
         self.control.check()?;
-        let kernel = self.engine.scan_kernel(routine)?;
+        let kernel = self.kernel(routine)?;
+        let size = kernel.sizing().size(runs);
         let start = Instant::now();
-        let dispatched = dispatch(&self.engine.device, &kernel, runs, Some(self.control))?;
+        let dispatched = dispatch(&self.engine.device, &kernel, runs, size, Some(self.control))?;
         let elapsed = start.elapsed();
         let mut reports = dispatched.reports;
         kernel.sizing().record(DispatchMeasures {
@@ -148,6 +177,7 @@ impl Accelerator for GpuAccelerator<'_> {
         self.returned.fetch_add(dispatched.costs.returned_pieces, Ordering::Relaxed);
         self.check(runs, &reports, elapsed, on_cpu)?;
         self.count(runs, &reports);
+        self.note_rows(runs);
         if self.engine.bit_flip {
             for report in &mut reports {
                 if let PointRunReport::Settled(totals) = report {
@@ -166,7 +196,7 @@ impl Accelerator for GpuAccelerator<'_> {
         on_cpu: &dyn Fn(&PointRun) -> Result<PointRunReport, Cancelled>,
     ) -> Result<Vec<PointRunReport>, GpuError> {
         self.deferred.fetch_sub(points_of(runs), Ordering::Relaxed);
-        let kernel = self.engine.scan_kernel(routine)?;
+        let kernel = self.kernel(routine)?;
         let mut reports = Vec::with_capacity(runs.len());
         while reports.len() < runs.len() && !reports.contains(&PointRunReport::Ends) {
             let rest = &runs[reports.len()..];
@@ -196,19 +226,38 @@ impl GpuEngine {
     /// # Errors
     /// Returns [`GpuError::NoKernel`] if the routine has no kernel, and another [`GpuError`] if the device fails.
     pub fn run_routine(&self, routine: &Routine, runs: &[PointRun]) -> Result<Vec<PointRunReport>, GpuError> {
-        let kernel = self.scan_kernel(routine)?;
-        Ok(dispatch(&self.device, &kernel, runs, None)?.reports)
+        let form = RunForm::of_rows(runs).unwrap_or_else(|| RunForm::usual(routine));
+        let kernel = self.scan_kernel(routine, &form)?;
+        let size = kernel.sizing().size(runs);
+        Ok(dispatch(&self.device, &kernel, runs, size, None)?.reports)
     }
 
-    fn scan_kernel(&self, routine: &Routine) -> Result<Arc<ScanKernel>, GpuError> {
-        self.scan_kernels.kernel(&self.device, routine)?.ok_or(GpuError::NoKernel)
+    /// Like [`GpuEngine::run_routine`], with the kernel for long rows and the long pieces that it gets late in a task.
+    ///
+    /// # Errors
+    /// Fails as [`GpuEngine::run_routine`] does.
+    pub fn run_long_pieces(
+        &self,
+        routine: &Routine,
+        runs: &[PointRun],
+    ) -> Result<Vec<PointRunReport>, GpuError> {
+        let kernel = self.scan_kernel(routine, &RunForm::Long)?;
+        let size = kernel.sizing().longest(runs);
+        Ok(dispatch(&self.device, &kernel, runs, size, None)?.reports)
+    }
+
+    fn scan_kernel(&self, routine: &Routine, form: &RunForm) -> Result<Arc<ScanKernel>, GpuError> {
+        self.scan_kernels.kernel(&self.device, routine, form)?.ok_or(GpuError::NoKernel)
     }
 }
 
 fn difference(run: &PointRun, found: &PointRunReport, expected: &PointRunReport) -> String {
     let PointRun { outer, first, length } = run;
-    let after = if outer.is_empty() { String::new() } else { format!(" after {outer:?}") };
-    let values = format!("the values {first} to {}{after}", first + i128::from(length - 1));
+    let values = if outer.is_empty() {
+        format!("the values {first} to {}", first + i128::from(length - 1))
+    } else {
+        format!("the {length} points from {first} after {outer:?}")
+    };
     match (found, expected) {
         (PointRunReport::Ends, _) => {
             format!("it gave a counterexample among {values}, and the CPU finds none there")

@@ -16,7 +16,9 @@ use expression::Goal;
 use super::{
     budget::{StepBudget, WORKGROUP_STEPS_MAX},
     cache::{KERNEL_NAME, ScanKernel},
+    generate::LaneSchedule,
     layout::{CUT_SHORT, NO_STOP, PieceReport},
+    primes::PrimeTable,
     sizing::{BatchCosts, DispatchSize},
 };
 use crate::{
@@ -93,9 +95,10 @@ pub(super) fn dispatch(
     device: &Device,
     kernel: &ScanKernel,
     runs: &[PointRun],
+    size: DispatchSize,
     task: Option<&Control>,
 ) -> Result<DispatchedRuns, GpuError> {
-    let mut batch = OpenBatch::new(device, kernel, runs);
+    let mut batch = OpenBatch::new(device, kernel, runs, size);
     while !batch.waiting.is_empty() {
         batch.dispatch_next()?;
         if let Some(control) = task {
@@ -107,14 +110,24 @@ pub(super) fn dispatch(
 }
 
 impl<'a> OpenBatch<'a> {
-    fn new(device: &'a Device, kernel: &'a ScanKernel, runs: &'a [PointRun]) -> Self {
-        let size = kernel.sizing().size(runs);
+    fn new(device: &'a Device, kernel: &'a ScanKernel, runs: &'a [PointRun], size: DispatchSize) -> Self {
         let mut reports = vec![PointRunReport::Deferred; runs.len()];
         let mut waiting = VecDeque::with_capacity(runs.len());
         for (index, run) in runs.iter().enumerate().filter(|(_, run)| kernel.shader.layout.holds(run)) {
             reports[index] = PointRunReport::Settled(PointTotals::default());
-            let whole = RunPiece { run: index, offset: 0, length: run.length, wanted_steps: 0 };
-            waiting.extend(whole.parts(size.team * size.invocation_points));
+            let mut points = size.team * size.invocation_points;
+            let mut edges = Vec::new();
+            if kernel.shader.schedule() == LaneSchedule::Queued {
+                points = points.min(kernel.shader.sieve.segment_points(run));
+                edges = kernel.shader.sieve.edges(run);
+            }
+            let mut offset = 0;
+            for end in edges.into_iter().chain([run.length]) {
+                waiting.extend(
+                    RunPiece { run: index, offset, length: end - offset, wanted_steps: 0 }.parts(points),
+                );
+                offset = end;
+            }
         }
         let longest = waiting.iter().map(|piece| piece.length).max().unwrap_or(1);
         Self {
@@ -146,10 +159,7 @@ impl<'a> OpenBatch<'a> {
         let pieces: Vec<RunPiece> = self.waiting.drain(..count as usize).collect();
 
         let layout = &self.kernel.shader.layout;
-        let mut input = [count, self.size.team.ilog2(), steps_max].map(u32::to_le_bytes).concat();
-        for piece in &pieces {
-            layout.write_piece(&self.runs[piece.run], piece.offset, piece.length, &mut input);
-        }
+        let input = self.input(&pieces, count, steps_max);
         let output_bytes = 4 * (pieces.len() * layout.report_words()) as u64;
         let start = Instant::now();
         let pending = self.device.launch_pipeline(
@@ -162,6 +172,7 @@ impl<'a> OpenBatch<'a> {
         let words = self.device.read_output(pending)?;
         let elapsed = start.elapsed();
 
+        let has_long_piece = teams > 1 && pieces.iter().any(|piece| piece.length > self.size.team);
         let mut steps = 0;
         let mut returned = Vec::new();
         for (index, (piece, words)) in
@@ -176,7 +187,12 @@ impl<'a> OpenBatch<'a> {
                 // Steps beyond the budget are counted but skipped.
                 steps += u64::from(report.steps.min(steps_max));
             }
-            self.take_report(*piece, report, steps_max, &mut returned);
+            // The turns of a longer piece in the same vector register may have cut this one short.
+            if report.turns == CUT_SHORT && piece.length <= self.size.team && has_long_piece {
+                returned.push(*piece);
+            } else {
+                self.take_report(*piece, report, steps_max, &mut returned);
+            }
         }
         self.kernel.sizing().budget.record(steps, elapsed);
         self.costs.steps += steps;
@@ -191,6 +207,25 @@ impl<'a> OpenBatch<'a> {
         Ok(())
     }
 
+    /// Returns the shader's `Work`.
+    fn input(&self, pieces: &[RunPiece], count: u32, steps_max: u32) -> Vec<u8> {
+        let shader = &self.kernel.shader;
+        let header =
+            [count, self.size.team.ilog2(), steps_max, self.size.slice_turns, self.size.screens.into()];
+        let mut input = header.map(u32::to_le_bytes).concat();
+        let mut primes = 0;
+        for piece in pieces {
+            let points = shader.layout.part(&self.runs[piece.run], piece.offset, piece.length);
+            let points = points.expect("the kernel's variables hold the run");
+            shader.layout.write_piece(&points, &mut input);
+            primes = primes.max(shader.sieve.write_lines(&points, &mut input));
+        }
+        if primes > 0 {
+            input.extend_from_slice(PrimeTable::bytes(primes));
+        }
+        input
+    }
+
     fn take_report(
         &mut self,
         piece: RunPiece,
@@ -200,6 +235,7 @@ impl<'a> OpenBatch<'a> {
     ) {
         self.costs.turns = self.costs.turns.max(report.turns);
         self.costs.workgroup_steps = self.costs.workgroup_steps.max(report.steps);
+        self.costs.screen_gain += i64::from(report.screen_gain);
         let is_over_budget = report.steps > steps_max;
         let is_void = is_over_budget || report.turns == CUT_SHORT;
         let invocation_points = piece.length.div_ceil(self.size.team);

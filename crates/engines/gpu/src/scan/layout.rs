@@ -1,6 +1,11 @@
 //! Defines how points and their totals lie in the buffers of `shaders/scan/kernel.wgsl`.
 
-use evaluator::routine::{ChecksumKind, Instruction, IntegerBounds, PointRun, RegisterWidth, Routine};
+use std::ops::RangeInclusive;
+
+use evaluator::{
+    routine::{ChecksumKind, Instruction, IntegerBounds, PointRun, RegisterWidth, Routine},
+    scan::WrappedRows,
+};
 use expression::Goal;
 use job::expressions::Coverage;
 use rug::{Integer, integer::Order};
@@ -14,11 +19,55 @@ pub(super) const CUT_SHORT: u32 = u32::MAX;
 /// The words of a `Report` before its checksum.
 const REPORT_HEADER_WORDS: usize = 4;
 
+/// The words behind its value.
+const REPORT_TRAILER_WORDS: usize = 2;
+/// Rows of this mean length give a workgroup enough points to sieve and gather.
+const LONG_ROW_POINTS_MIN: u64 = 1 << 10;
+/// The host's work for a longer row is negligible.
+const WRAPPED_ROW_POINTS_MAX: u64 = 1 << 18;
+
+/// What a kernel may assume about its runs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RunForm {
+    /// Each lies within a row, and most are too short for a workgroup.
+    Short,
+    /// Each lies within a row.
+    Long,
+    /// They go on over the ends of the rows of a box.
+    Wrapped(WrappedRows),
+}
+
+impl RunForm {
+    /// Returns the form to assume before any run is known.
+    pub(super) fn usual(routine: &Routine) -> Self {
+        if routine.variables == 1 { Self::Long } else { Self::Short }
+    }
+
+    /// Returns the form for a box with these rows if its runs should wrap. A sieve needs runs within a row.
+    pub(super) fn of_box(routine: &Routine, rows: &WrappedRows) -> Option<Self> {
+        let limit =
+            if routine.sieved_calls().is_empty() { WRAPPED_ROW_POINTS_MAX } else { LONG_ROW_POINTS_MIN };
+        (rows.row_points() < u128::from(limit)).then(|| Self::Wrapped(rows.clone()))
+    }
+
+    /// Returns the form that suits the rows of `runs`, or `None` if they are too few to tell.
+    pub(super) fn of_rows(runs: &[PointRun]) -> Option<Self> {
+        let points: u64 = runs.iter().map(|run| u64::from(run.length)).sum();
+        let row_ends = runs.windows(2).filter(|pair| pair[0].outer != pair[1].outer).count() as u64;
+        if points >= LONG_ROW_POINTS_MIN * row_ends.max(1) {
+            return Some(Self::Long);
+        }
+        // The gap between the two bounds keeps rows near them from changing the form with each batch.
+        (2 * points < LONG_ROW_POINTS_MIN * row_ends.saturating_sub(1)).then_some(Self::Short)
+    }
+}
+
 /// The bounds of the integers in the buffers. Each takes [`limb_count`] limbs.
 #[derive(Debug, Clone)]
 pub(super) struct ScanLayout {
     pub(super) goal: Goal,
     pub(super) variables: Vec<IntegerBounds>,
+    wrapped: Option<WrappedRows>,
     /// A sum of checksums wraps at the end of these.
     pub(super) checksum: IntegerBounds,
     /// These hold the sum, minimum or maximum of a run's terms, and zero.
@@ -35,11 +84,12 @@ pub(super) struct PieceReport {
     pub(super) checksum: u128,
     pub(super) value: Integer,
     pub(super) steps: u32,
+    pub(super) screen_gain: i32,
 }
 
 impl ScanLayout {
     /// Returns `None` for a routine that no shader can run.
-    pub(super) fn of(routine: &Routine) -> Option<Self> {
+    pub(super) fn of(routine: &Routine, form: &RunForm) -> Option<Self> {
         let widest = RegisterWidth::I256.bounds();
         if routine.variables == 0 || !routine.registers.iter().all(|bounds| widest.contains(bounds)) {
             return None;
@@ -59,6 +109,7 @@ impl ScanLayout {
         Some(Self {
             goal: routine.goal,
             variables: routine.registers[..routine.variables].to_vec(),
+            wrapped: if let RunForm::Wrapped(rows) = form { Some(rows.clone()) } else { None },
             checksum,
             value,
         })
@@ -69,34 +120,60 @@ impl ScanLayout {
     }
 
     pub(super) fn report_words(&self) -> usize {
-        REPORT_HEADER_WORDS + limb_count(&self.checksum) + limb_count(&self.value) + 1
+        REPORT_HEADER_WORDS + limb_count(&self.checksum) + limb_count(&self.value) + REPORT_TRAILER_WORDS
+    }
+
+    /// Returns the sides of all variables but the first if runs wrap, and else none.
+    pub(super) fn wrapped_sides(&self) -> &[RangeInclusive<i128>] {
+        self.wrapped.as_ref().map_or(&[], WrappedRows::sides)
     }
 
     /// Returns whether the shader's variables can hold all points of `run`.
     pub(super) fn holds(&self, run: &PointRun) -> bool {
-        let Some((inner, outer)) = self.variables.split_last() else { return false };
-        let is_within = |bounds: &IntegerBounds, value: i128| bounds.min <= value && bounds.max >= value;
-        let last = run.first.checked_add(i128::from(run.length) - 1);
+        let is_within = |bounds: &IntegerBounds, value: &i128| bounds.min <= *value && bounds.max >= *value;
+        let holds_first = |run: &PointRun| {
+            self.variables
+                .iter()
+                .zip(run.outer.iter().chain([&run.first]))
+                .all(|pair| is_within(pair.0, pair.1))
+        };
+        let holds_sides = self
+            .variables
+            .iter()
+            .skip(1)
+            .zip(self.wrapped_sides())
+            .all(|(bounds, side)| is_within(bounds, side.start()) && is_within(bounds, side.end()));
         run.length <= RUN_POINTS_MAX
-            && outer.len() == run.outer.len()
-            && outer.iter().zip(&run.outer).all(|(bounds, value)| is_within(bounds, *value))
-            && is_within(inner, run.first)
-            && last.is_some_and(|last| is_within(inner, last))
+            && self.variables.len() == run.outer.len() + 1
+            && holds_sides
+            && holds_first(run)
+            && self.part(run, run.length - 1, 1).is_some_and(|last| holds_first(&last))
     }
 
-    /// Appends the shader's `Piece` for `length` points of `run`, from the one at `offset`.
-    pub(super) fn write_piece(&self, run: &PointRun, offset: u32, length: u32, input: &mut Vec<u8>) {
-        input.extend(length.to_le_bytes());
-        let point = run.outer.iter().copied().chain([run.first + i128::from(offset)]);
-        for (value, bounds) in point.zip(&self.variables) {
-            let fill = std::iter::repeat(if value < 0 { u8::MAX } else { 0 });
+    /// Returns `length` points of `run`, from the one at `offset`. Returns `None` if that exceeds 128 bits.
+    pub(super) fn part(&self, run: &PointRun, offset: u32, length: u32) -> Option<PointRun> {
+        match &self.wrapped {
+            Some(rows) => rows.part(run, offset, length),
+            None => Some(PointRun {
+                outer: run.outer.clone(),
+                first: run.first.checked_add(offset.into())?,
+                length,
+            }),
+        }
+    }
+
+    /// Appends the length and the first point of a piece.
+    pub(super) fn write_piece(&self, piece: &PointRun, input: &mut Vec<u8>) {
+        input.extend(piece.length.to_le_bytes());
+        for (value, bounds) in piece.outer.iter().chain([&piece.first]).zip(&self.variables) {
+            let fill = std::iter::repeat(if *value < 0 { u8::MAX } else { 0 });
             input.extend(value.to_le_bytes().into_iter().chain(fill).take(4 * limb_count(bounds)));
         }
     }
 
     pub(super) fn read_report(&self, words: &[u32]) -> PieceReport {
-        let last = words.len() - 1;
-        let (checksum, limbs) = words[REPORT_HEADER_WORDS..last].split_at(limb_count(&self.checksum));
+        let trailer = words.len() - REPORT_TRAILER_WORDS;
+        let (checksum, limbs) = words[REPORT_HEADER_WORDS..trailer].split_at(limb_count(&self.checksum));
         let mut value = Integer::from_digits(limbs, Order::Lsf);
         if self.value.min < 0 {
             value.keep_signed_bits_mut(bits_of(limbs.len()));
@@ -109,7 +186,8 @@ impl ScanLayout {
             coverage: Coverage(words[3]),
             checksum,
             value,
-            steps: words[last],
+            steps: words[trailer],
+            screen_gain: words[trailer + 1].cast_signed(),
         }
     }
 }

@@ -10,6 +10,19 @@
 //! [`GpuError::NoKernel`] as early as it can, the worker computes the task on the CPU, and the ballot says `cpu`. That
 //! is also the way of a shader that is too large or misses its deadline.
 //!
+//! # Full lanes
+//!
+//! The invocations of a vector register wait for the slowest. So a routine gets the [`LaneSchedule`] that keeps them busy:
+//!
+//! | routine | its kernel |
+//! |---|---|
+//! | `is_prime` or a function that factors, of a linear argument | sieves each piece in workgroup memory (`sieve.rs`), and evaluates only the points that pass the gate |
+//! | a costly branch, such as the body behind a filter | finishes the points that do not enter it, and gathers the others |
+//! | one loop of uneven length | runs it in slices, and gives an invocation the next point after each |
+//!
+//! The first two need long runs, so a routine may have a kernel for each [`RunForm`]. In a box with short rows a run goes
+//! on over their ends, and the kernel derives each point from its offset.
+//!
 //! # The bound on loops
 //!
 //! An invocation counts its turns, and defers its point once they exceed the bound of every kernel (`receipt.rs`).
@@ -29,6 +42,8 @@ mod cache;
 mod dispatch;
 mod generate;
 mod layout;
+mod primes;
+mod sieve;
 mod sizing;
 
 use arithmetic::control::Control;
@@ -38,7 +53,11 @@ use job::expressions::{RangeAnswer, RangeTask, ScanTask, ScannedBlocks};
 use wire::domain::Engine;
 
 pub(crate) use self::cache::{KERNEL_NAME, ScanKernels};
-pub use self::{accelerator::GpuAccelerator, generate::ScanShader};
+pub use self::{
+    accelerator::GpuAccelerator,
+    generate::{LaneSchedule, ScanShader},
+    layout::RunForm,
+};
 use crate::{GpuEngine, fault::GpuError};
 
 /// Answers a range of the answer versions 1 to 3.

@@ -6,17 +6,24 @@ use evaluator::{routine::PointRun, scan::BatchShape};
 
 use super::{
     budget::{StepBudget, WORKGROUP_STEPS_MAX},
+    generate::LaneSchedule,
     layout::CUT_SHORT,
+    sieve::SEGMENT_POINTS_MAX,
 };
 use crate::{pace::Pace, receipt::WORK_TURNS_MAX, shader::WORKGROUP_INVOCATIONS};
 
 /// The number of workgroups to fill before an invocation takes more points. Enough for the largest GPU.
 const WORKGROUPS_TARGET: u32 = 8192;
-/// The fewest points of an invocation that make the merging within its team negligible, for a kernel without loops.
-const STRAIGHT_POINTS_MIN: u32 = 64;
-/// The same for a kernel with loops, whose points take longer.
+/// The fewest points of an invocation that make the merging within its team negligible, for a kernel with loops.
 const LOOPING_POINTS_MIN: u32 = 8;
+/// The fewest points with which the invocations of a refilled kernel end at about the same time.
+const REFILLED_POINTS_MIN: u32 = 256;
 const INVOCATION_POINTS_MAX: u32 = 1024;
+/// The code around the loop of a refilled kernel takes about half as long as this many turns. A slice is cheapest if its
+/// turns are the geometric mean of this and the turns of a point.
+const SLICE_OVERHEAD_TURNS: u32 = 4;
+/// A screen that does not pay is tried again after this many batches.
+const UNSCREENED_BATCHES: u32 = 16;
 /// The factor by which a run and the points of an invocation may grow from one dispatch to the next.
 const GROWTH_MAX: u32 = 4;
 /// The turns that an invocation should take. The rest of the bound is for costlier points, and for the turns that it
@@ -29,10 +36,11 @@ const STEPS_TARGET: u32 = WORKGROUP_STEPS_MAX / 8;
 const OUTLIER_RATIO: u64 = 32;
 /// The number of runs that a batch should have. The CPU repeats a whole run for one deferred point.
 const RUNS_TARGET: u64 = 128;
+/// The same for a queued kernel, whose work for a piece is mostly the same whatever its length.
+const QUEUED_RUNS_TARGET: u64 = 32;
 const RUNS_MAX: usize = 1 << 16;
 /// The length of the first runs, and of those of small batches.
 const RUN_LENGTH_MIN: u32 = 64;
-const RUN_LENGTH_MAX: u32 = WORKGROUP_INVOCATIONS * INVOCATION_POINTS_MAX;
 /// Runs get shorter while more than one in this many is deferred.
 const DEFERRED_RUNS_RATIO: usize = 64;
 /// They get no shorter than this, since the host has work for each.
@@ -46,6 +54,8 @@ pub(super) struct DispatchSize {
     pub(super) invocation_points: u32,
     /// The least budget of a workgroup.
     pub(super) wanted_steps: u32,
+    pub(super) slice_turns: u32,
+    pub(super) screens: bool,
 }
 
 /// What a batch has shown.
@@ -70,12 +80,15 @@ pub(super) struct BatchCosts {
     pub(super) turns: u32,
     /// The most points of an invocation.
     pub(super) invocation_points: u32,
+    /// Negative if the screen has cost more than it spared.
+    pub(super) screen_gain: i64,
 }
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ScanSizing {
     /// The loops of the kernel. Mesa's software driver counts a turn for each, whether a point enters it or not.
     loops: u32,
+    schedule: LaneSchedule,
     pace: Pace,
     pub(super) budget: StepBudget,
     /// The least budget of a workgroup, for each point of an invocation.
@@ -87,20 +100,26 @@ pub(super) struct ScanSizing {
     invocation_points: u32,
     /// Falls whenever the driver cuts loops short, and never rises.
     invocation_points_max: u32,
+    slice_turns: u32,
+    /// The batches that are left before the screen is used again.
+    unscreened_batches: u32,
 }
 
 impl ScanSizing {
     /// A kernel with loops starts small, since a single point may take all the turns of an invocation.
-    pub(super) fn new(loops: u32) -> Self {
+    pub(super) fn new(loops: u32, schedule: LaneSchedule) -> Self {
         Self {
             loops,
+            schedule,
             pace: if loops == 0 { Pace::default() } else { Pace::slowest() },
             budget: StepBudget::default(),
             wanted_point_steps: 0,
             is_warm: false,
             run_length_max: RUN_LENGTH_MIN,
             invocation_points: if loops == 0 { INVOCATION_POINTS_MAX } else { 1 },
-            invocation_points_max: INVOCATION_POINTS_MAX,
+            invocation_points_max: piece_points_max(schedule) / WORKGROUP_INVOCATIONS,
+            slice_turns: SLICE_OVERHEAD_TURNS,
+            unscreened_batches: 0,
         }
     }
 
@@ -108,7 +127,8 @@ impl ScanSizing {
     pub(super) fn shape(&self, points: u128) -> BatchShape {
         let paced = u64::from(self.pace.items());
         let points = u64::try_from(points).unwrap_or(u64::MAX).min(paced);
-        let length = u32::try_from(points / RUNS_TARGET).unwrap_or(u32::MAX).next_power_of_two();
+        let runs = if self.schedule == LaneSchedule::Queued { QUEUED_RUNS_TARGET } else { RUNS_TARGET };
+        let length = u32::try_from(points / runs).unwrap_or(u32::MAX).next_power_of_two();
         // A few points get runs so short that one deferral is a small share of them.
         let length_min =
             u32::try_from(points / u64::from(RUN_LENGTH_MIN)).unwrap_or(u32::MAX).clamp(1, RUN_LENGTH_MIN);
@@ -132,15 +152,34 @@ impl ScanSizing {
 
     pub(super) fn size(&self, runs: &[PointRun]) -> DispatchSize {
         let points = u32::try_from(points_of(runs)).unwrap_or(u32::MAX);
-        let points_min = if self.loops == 0 { STRAIGHT_POINTS_MIN } else { LOOPING_POINTS_MIN };
+        let points_min = match self.schedule {
+            LaneSchedule::Strided if self.loops > 0 => LOOPING_POINTS_MIN,
+            LaneSchedule::Refilled => REFILLED_POINTS_MIN,
+            // A launch takes longer than a full piece without loops, and the host has work for each piece.
+            LaneSchedule::Strided | LaneSchedule::Queued => self.invocation_points,
+        };
         let filling = (points / (WORKGROUP_INVOCATIONS * WORKGROUPS_TARGET)).next_power_of_two();
         let invocation_points = filling.max(points_min).min(self.invocation_points);
         let mean_length = points / u32::try_from(runs.len()).unwrap_or(u32::MAX).max(1);
-        let team = mean_length.div_ceil(invocation_points).min(WORKGROUP_INVOCATIONS).next_power_of_two();
+        let team = match self.schedule {
+            LaneSchedule::Queued => WORKGROUP_INVOCATIONS,
+            _ => mean_length.div_ceil(invocation_points).min(WORKGROUP_INVOCATIONS).next_power_of_two(),
+        };
         let longest = runs.iter().map(|run| run.length).max().unwrap_or(1);
         let wanted_steps =
             self.wanted_point_steps.saturating_mul(invocation_points.min(longest.div_ceil(team)));
-        DispatchSize { team, invocation_points, wanted_steps }
+        DispatchSize {
+            team,
+            invocation_points,
+            wanted_steps,
+            slice_turns: self.slice_turns,
+            screens: self.unscreened_batches == 0,
+        }
+    }
+
+    /// Like [`ScanSizing::size`], as if all earlier points had been cheap.
+    pub(super) fn longest(&self, runs: &[PointRun]) -> DispatchSize {
+        Self { invocation_points: self.invocation_points_max, unscreened_batches: 0, ..*self }.size(runs)
     }
 
     pub(super) fn record(&mut self, measures: DispatchMeasures) {
@@ -148,19 +187,28 @@ impl ScanSizing {
             self.pace.record(u32::try_from(measures.points).unwrap_or(u32::MAX), measures.elapsed);
         }
         self.is_warm = true;
+        let length_max = piece_points_max(self.schedule);
         if measures.deferred_runs * DEFERRED_RUNS_RATIO > measures.runs {
             let mean_length = measures.points / measures.runs as u64;
             self.run_length_max = u32::try_from(mean_length / 4)
                 .unwrap_or(u32::MAX)
-                .clamp(DEFERRING_RUN_LENGTH_MIN, RUN_LENGTH_MAX);
+                .clamp(DEFERRING_RUN_LENGTH_MIN, length_max);
         } else if measures.deferred_runs == 0 {
-            self.run_length_max = (GROWTH_MAX * self.run_length_max).min(RUN_LENGTH_MAX);
+            self.run_length_max = (GROWTH_MAX * self.run_length_max).min(length_max);
         }
         let costs = measures.costs;
         if costs.turns == CUT_SHORT && costs.invocation_points > 1 {
             self.invocation_points_max = self.invocation_points_max.min(costs.invocation_points / 2);
         }
-        let point_turns = costs.turns.div_ceil(costs.invocation_points).saturating_add(self.loops);
+        self.unscreened_batches = if costs.screen_gain < 0 {
+            UNSCREENED_BATCHES
+        } else {
+            self.unscreened_batches.saturating_sub(1)
+        };
+        // A queued kernel counts the loops itself, at the points that it evaluates.
+        let idle_turns = if self.schedule == LaneSchedule::Queued { 0 } else { self.loops };
+        let point_turns = costs.turns.div_ceil(costs.invocation_points).saturating_add(idle_turns);
+        self.slice_turns = (SLICE_OVERHEAD_TURNS * point_turns.clamp(1, WORK_TURNS_MAX)).isqrt();
         let point_steps = costs.workgroup_steps.div_ceil(costs.invocation_points);
         let is_outlier = u64::from(costs.workgroup_steps) * costs.workgroups > OUTLIER_RATIO * costs.steps;
         self.wanted_point_steps = if is_outlier { 0 } else { point_steps.saturating_add(point_steps / 4) };
@@ -169,6 +217,15 @@ impl ScanSizing {
             .min(GROWTH_MAX * self.invocation_points);
         // A power of two divides the length of a run, so that its last piece is full.
         self.invocation_points = 1 << allowed.clamp(1, self.invocation_points_max).ilog2();
+    }
+}
+
+/// Returns the most points of a piece, and so of a run.
+fn piece_points_max(schedule: LaneSchedule) -> u32 {
+    if schedule == LaneSchedule::Queued {
+        SEGMENT_POINTS_MAX
+    } else {
+        WORKGROUP_INVOCATIONS * INVOCATION_POINTS_MAX
     }
 }
 

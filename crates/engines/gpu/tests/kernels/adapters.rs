@@ -12,7 +12,7 @@ pub(crate) fn engines() -> &'static [GpuEngine] {
     &ENGINES
 }
 
-/// Like [`engines`], for long integers. These need none of the kernels that the known-answer tests compile.
+/// Like [`engines`], for long integers and searches. These need none of the kernels that the known-answer tests compile.
 pub(crate) fn long_engines() -> &'static [Arc<GpuEngine>] {
     static ENGINES: LazyLock<Vec<Arc<GpuEngine>>> = LazyLock::new(|| {
         let open = |adapter: GpuAdapter| {

@@ -96,7 +96,7 @@ fn a_shader_that_misses_its_deadline_leaves_the_task_to_the_cpu_and_the_gpu_in_s
 
 /// Sets one word in each report of a range's kernel. The first word is twice the offset of a counterexample.
 fn set_in_each_report<const INDEX: usize, const VALUE: u32>(words: &mut [u32]) {
-    const REPORT_WORDS: usize = 10;
+    const REPORT_WORDS: usize = 11;
     words.iter_mut().skip(INDEX).step_by(REPORT_WORDS).for_each(|word| *word = VALUE);
 }
 

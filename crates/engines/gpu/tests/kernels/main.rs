@@ -24,6 +24,7 @@ mod resets;
 mod residues;
 mod scans;
 mod screening;
+mod searches;
 mod service;
 mod shaders;
 mod shares;

@@ -52,7 +52,7 @@ fn power_of_two(bits: u32) -> Integer {
 
 fn arity(operation: Operation) -> usize {
     match operation {
-        Operation::Binary(_) | Operation::Compare(_) => 2,
+        Operation::Binary(_) | Operation::Compare(_) | Operation::IsPower | Operation::FibonacciModulo => 2,
         Operation::Call(function) => function.arity(),
         _ => 1,
     }
@@ -185,10 +185,11 @@ fn by_gmp(tested: &TestedOperation, case: &OperandCase) -> Option<Integer> {
         }
         Operation::Call(Function::Jacobi) => a.jacobi(&positive_word(b).filter(Integer::is_odd)?).into(),
         Operation::Call(Function::PowMod) => {
-            a.pow_mod(&b.to_u64()?.into(), &positive_word(&case[2])?).ok()?
+            a.pow_mod(&b.to_u128()?.into(), &case[2].to_u128().filter(|modulus| *modulus > 0)?.into()).ok()?
         }
+        Operation::Call(Function::Kronecker) => (b.significant_bits() <= 64).then(|| a.kronecker(b))?.into(),
         Operation::Call(Function::NextPrime) => a.next_prime().to_u64()?.into(),
-        // GMP does not factor.
+        // The CPU's own tests compare these with exact arithmetic.
         Operation::IsPower => words::is_power(a.to_i128()?, b.to_i128()?)?.into(),
         Operation::FibonacciModulo => words::fibonacci_modulo(a.to_i128()?, b.to_i128()?)?.into(),
         Operation::FactorialModulo => words::factorial_modulo(a.to_u16()?.into(), b.to_i128()?)?.into(),
@@ -271,7 +272,8 @@ fn cases(bounds: &IntegerBounds, count: usize) -> Vec<OperandCase> {
     let word = IntegerBounds::new(0, (&bounds.max).min(&u64::MAX.into()));
     let mut cases = Vec::new();
     for a in &edges {
-        cases.extend(edges.iter().map(|b| [a.clone(), b.clone(), random_integer(&mut rng, &word)]));
+        let mut third = || edges[rng.next_u32() as usize % edges.len()].clone().abs();
+        cases.extend(edges.iter().map(|b| [a.clone(), b.clone(), third()]));
     }
     while cases.len() > count {
         cases.swap_remove(rng.next_u32() as usize % cases.len());
@@ -286,7 +288,7 @@ fn cases(bounds: &IntegerBounds, count: usize) -> Vec<OperandCase> {
             _ => random_integer(&mut rng, bounds),
         };
         let a = if index % 3 == 0 && b != 0 { a / &b * &b } else { a };
-        cases.push([a, b, random_integer(&mut rng, &word)]);
+        cases.push([a, b, random_integer(&mut rng, if index % 5 < 2 { bounds } else { &word })]);
     }
     cases
 }
@@ -313,6 +315,18 @@ fn other_functions() -> Vec<TestedOperation> {
     let functions =
         [Abs, Floor, Ceil, Round, Min, Max, BitAnd, BitOr, BitXor, Lcm, Isqrt, Sqrt, DigitSum, Jacobi];
     functions.map(call).into_iter().chain([plain(Operation::IsSquare)]).collect()
+}
+
+fn search_functions() -> Vec<TestedOperation> {
+    use Function::{Denominator, DigitSumBase, Ilog, Iroot, Kronecker, Numerator, Valuation};
+    let mut operations: Vec<_> =
+        [Numerator, Denominator, Kronecker, Iroot, Ilog, Valuation, DigitSumBase].map(call).into();
+    operations.extend([Operation::IsPower, Operation::FibonacciModulo].map(plain));
+    operations.extend(
+        [call(Iroot), plain(Operation::IsPower)]
+            .map(|tested| TestedOperation { constant: Some(5.into()), ..tested }),
+    );
+    operations
 }
 
 fn by_constants(constants: &[Integer]) -> Vec<TestedOperation> {
@@ -371,6 +385,19 @@ fn the_other_functions_match_gmp() {
 }
 
 #[test]
+fn roots_logarithms_and_symbols_match_the_cpu() {
+    let bounds = RegisterWidth::I128.bounds();
+    let mut cases = cases(&bounds, 300);
+    for (root, degree) in
+        [(3_i128, 80_u32), (-2, 127), (144, 5), (-7, 5), (-7, 4), (1, 200), (0, 3), (1 << 25, 5)]
+    {
+        let power = Integer::from(root).pow(degree);
+        cases.extend([-1, 0, 1].map(|offset| [power.clone() + offset, degree.into(), 97.into()]));
+    }
+    compare(&search_functions(), &bounds, &bounds, &cases);
+}
+
+#[test]
 fn constant_factors_and_divisors_match_gmp() {
     let constants = [7, -30, 4097, 1 << 33, (1 << 64) + 13_i128].map(Integer::from);
     for bounds in [RegisterWidth::U32, RegisterWidth::I128].map(RegisterWidth::bounds) {
@@ -382,11 +409,12 @@ fn constant_factors_and_divisors_match_gmp() {
 
 #[test]
 fn the_functions_that_factor_or_search_match_the_cpu() {
-    use Function::{DivisorCount, Moebius, NextPrime, Sigma, Totient};
+    use Function::{BigOmega, DivisorCount, Moebius, NextPrime, Omega, PreviousPrime, Sigma, Totient};
     let smooth = [1 << 63, 3_u64.pow(40), 614_889_782_588_491_410, 16_381 * 16_381, 268_435_399, 7919 << 50];
     let numbers = (-3..600).chain(999_999_900..1_000_000_100).chain(smooth.map(i128::from));
     let cases: Vec<OperandCase> = numbers.map(|n| [n, n.rem_euclid(5), 0].map(Integer::from)).collect();
-    let operations = [Totient, Moebius, DivisorCount, Sigma, NextPrime].map(call);
+    let operations =
+        [Totient, Moebius, DivisorCount, Sigma, NextPrime, PreviousPrime, Omega, BigOmega].map(call);
     let widest = RegisterWidth::I128.bounds();
     compare(&operations, &widest, &widest, &cases);
 }
@@ -404,6 +432,7 @@ fn every_operation_matches_gmp_for_all_bounds_and_many_constants() {
         compare(&number_theory(), &bounds, &bounds, &cases);
         if bounds.bits() <= 128 {
             compare(&other_functions(), &bounds, &result_bounds, &cases);
+            compare(&search_functions(), &bounds, &result_bounds, &cases);
         }
         for constants in constants.chunks(4) {
             compare(&by_constants(constants), &bounds, &result_bounds, &cases);

@@ -21,7 +21,7 @@ use crate::{
     random_statements::{random_task, whole_task},
 };
 
-fn exact_blocks(task: &ScanTask) -> Vec<ScannedBlock> {
+pub(crate) fn exact_blocks(task: &ScanTask) -> Vec<ScannedBlock> {
     let mut blocks: Vec<ScannedBlock> = Vec::new();
     for positions in task.blocks() {
         if blocks.last().is_some_and(|block| block.end.is_some()) {

@@ -36,9 +36,11 @@ fn parsed(shader: Shader, variant: Variant) -> Module {
 pub(crate) fn generated_sources(random: u64) -> Vec<NamedSource> {
     let statements = [
         "for n in -9..=2^40 if is_square(n): gcd(n, n^3) + gcd(n, 6) + jacobi(n, 7) > powmod(n, 5, n^2) or is_prime(n)",
-        "find a in 1..=10^7, b in a..=10^7: is_prime(a) and powmod(2, a, b) == gcd(a, b) + digit_sum(a // b)",
+        "find a in 1..=10^7, b in a..=a + 9999: is_prime(a) and powmod(2, a, b) == gcd(a, b) + digit_sum(a // b)",
         "max(n in 1..=10^9: totient(n) + sigma(n, 2) * moebius(n) - next_prime(n) + 2^(n % 99) // (n^3 + 1))",
         "sum(n in 1..=10^9: steps(x = n, x != 1, if(x % 2 == 0, x / 2, 3*x + 1)))",
+        "count(n in 1..=2^50: is_prime(n) and is_prime(6*n + 1) and (2^n + fib(n)) % n^2 < next_prime(n))",
+        "sum(n in -2^70..=2^70: omega(3*n) + kronecker(n, n + 9) * iroot(n, 3) + valuation(n, 6) + ilog(n, 7) + n^3)",
     ];
     let tasks = statements.map(whole_task).into_iter().chain((0..random).map(|seed| random_task(seed, 40)));
     let widest = |task: job::expressions::ScanTask| scan::routines(&task, task.first..=task.last).pop();
@@ -138,6 +140,20 @@ fn no_shader_has_a_signed_remainder_or_a_division_of_64_bits() {
         let source = format!("fn f(a: {kind}, b: {kind}) {{ var c = a / b; c %= b; }}");
         assert_eq!(unportable_divisions(&parse(kind, &source)), count, "{kind}");
     }
+}
+
+#[test]
+fn the_largest_reports_and_a_sieve_fit_the_workgroup_memory_of_every_adapter() {
+    let primes = "is_prime(n) and is_prime(3*n + 2) and is_prime(5*n + 2) and is_prime(7*n + 2)";
+    let task = whole_task(&format!("sum(n in 1..=2^31 if {primes}: n^8 - n^7 * 99)"));
+    let mut routine = scan::routines(&task, task.first..=task.last).pop().expect("a routine");
+    routine.checksum = evaluator::routine::ChecksumKind::Mixed;
+    let module = parse("scan", ScanShader::generate(&routine, Variant::Base).expect("a shader").source());
+    let shared =
+        module.global_variables.iter().filter(|(_, variable)| variable.space == AddressSpace::WorkGroup);
+    let sizes = shared
+        .map(|(_, variable)| module.types[variable.ty].inner.size(module.to_ctx()).next_multiple_of(16));
+    assert!((15_900..=16_384).contains(&sizes.sum::<u32>()));
 }
 
 #[test]
@@ -241,12 +257,18 @@ fn struct_layouts_match_the_host() {
         let scan = parse("scan", shader.expect("a shader").source());
         assert_eq!(
             layout(&scan, "Work").1,
-            offsets(&[("count", 0), ("team_shift", 4), ("steps_max", 8), ("pieces", 12)])
+            offsets(&[
+                ("count", 0),
+                ("team_shift", 4),
+                ("steps_max", 8),
+                ("slice_turns", 12),
+                ("screens", 16),
+                ("words", 20)
+            ])
         );
-        assert_eq!(layout(&scan, "Piece"), (16, offsets(&[("length", 0), ("first", 4)])));
         assert_eq!(
             layout(&scan, "Report"),
-            (36, offsets(&[("stop", 0), ("turns", 4), ("totals", 8), ("steps", 32)]))
+            (40, offsets(&[("stop", 0), ("turns", 4), ("totals", 8), ("steps", 32), ("screen_gain", 36)]))
         );
         assert_eq!(
             layout(&scan, "PointTotals").1,

@@ -21,6 +21,7 @@ pub(crate) use self::sharing::PlainStatement;
 pub use self::{
     forecast::{ExpectedScan, OPEN_SIDE_SPAN, StatementSharing, sharing_of},
     gate::Gate,
+    kernel::KernelObstacle,
     requested::{Captured, ReducerSite, ScanSource},
     running_sums::{RunningSum, RunningSums},
     sieving::Sieving,

@@ -183,3 +183,35 @@ fn a_scan_of_integers_has_a_kernel() {
         assert_eq!(scan(text).has_kernel(), has_kernel, "{text}");
     }
 }
+
+#[test]
+fn a_search_has_a_kernel_or_says_why_not() {
+    let powers = vec!["2^n % 7"; 5].join(" + ");
+    for (text, obstacle) in [
+        ("first(n in 1..: is_power(omega(n) + iroot(n, 3), 5) == ((2^n + fib(n)) % n^2 == 1))", None),
+        ("for p in 1..10^6 if is_prime(p), k in 1..9: all(d in digits(p * k): d != kronecker(k, p))", None),
+        ("find n in 1..10^6 with s = 0 then s + n: s == 9", Some("its `with` takes the points in order")),
+        (
+            "for n in 1..10^6: sum(k in 1..=n: moebius(k)) < n",
+            Some("its running sums take the points in order"),
+        ),
+        ("sum(n in 1..10^9: 1/n)", Some("its terms may be no integers")),
+        (
+            "for n in 1..10^6, d in divisors(n): d > 0",
+            Some("one of its variables has no range of consecutive integers"),
+        ),
+        ("for n in 1..10^6: all(d in divisors(n): d > 0)", Some("no kernel computes `divisors`")),
+        ("for n in 1..10^6: (n! + 1) % (n + 1) > 0", Some("no kernel computes `factorial`")),
+        ("for n in 1..10^6: 2^fib(n) % 7 > 0", Some("no kernel computes `fib`")),
+        ("for n in 1..10^6: n > pi", Some("no kernel computes `pi`")),
+        (&format!("for n in 1..10^6: {powers} > 0"), Some("it is too long for a kernel")),
+    ] {
+        let scan = expression::sharing_of(text).expect("a statement").scans.remove(0).scan;
+        assert_eq!(
+            scan.kernel_obstacle().map(|obstacle| obstacle.to_string()).as_deref(),
+            obstacle,
+            "{text}"
+        );
+        assert_eq!(scan.has_kernel(), obstacle.is_none());
+    }
+}

@@ -130,9 +130,29 @@ impl ShaderWriter {
         }
     }
 
+    /// `b` has more than 64 bits, so the highest word of `a` is its first remainder.
+    fn divide_by_double(&mut self, a: &ShaderInteger, b: &ShaderInteger) -> ShaderQuotient {
+        let divisor = self.name(&format!("double_divisor_of({})", b.double()));
+        let top = a.limbs.len().div_ceil(2) - 1;
+        let mut remainder = format!("Double({}, word(0u, 0u))", a.word(top));
+        let mut quotient = Vec::new();
+        for index in (0..top).rev() {
+            let step = self.name(&format!("divide_by_double({remainder}, {}, {divisor})", a.word(index)));
+            quotient.splice(..0, self.limbs_of_word(&format!("{step}.quotient")));
+            remainder = format!("{step}.remainder");
+        }
+        ShaderQuotient {
+            quotient: ShaderInteger::new(quotient, quotient_bounds(a, b)),
+            remainder: ShaderInteger::new(self.limbs_of_double(&remainder), remainder_bounds(b)),
+        }
+    }
+
     /// Divides by a number that may exceed a word.
     fn divide_by_wide(&mut self, a: &ShaderInteger, b: &ShaderInteger) -> ShaderQuotient {
         let word = unsigned(WORD_BITS);
+        if b.bounds.min > word.max && b.bounds.bits() <= 2 * WORD_BITS {
+            return self.divide_by_double(a, b);
+        }
         if b.bounds.min > word.max {
             return self.divide_bit_by_bit(a, b);
         }

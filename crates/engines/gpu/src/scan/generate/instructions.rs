@@ -1,22 +1,31 @@
-//! Translates a routine to the functions `evaluate` and `merged` of `shaders/scan/kernel.wgsl`.
+//! Translates a routine to the functions `evaluate`, `screen` and `merged` of the kernels in `shaders/scan/`.
+
+use std::collections::BTreeSet;
 
 use evaluator::routine::{
     ChecksumKind, FOLD_FACTORS, Instruction, IntegerBounds, Operand, Operation, Register, Routine,
     STATE_FACTOR, STATE_SHIFT, STATE_START,
 };
-use expression::{BinaryOperator, Comparison, Goal};
+use expression::{BinaryOperator, Comparison, Function, Goal};
+use rug::Integer;
 
 use super::{
     integers::{ShaderInteger, ShaderVariable, unsigned},
     limbs::{LIMB_BITS, Limb, ShaderWriter},
+    words::{EVALUATE, SCREEN},
 };
-use crate::scan::layout::{ScanLayout, limb_count};
+use crate::scan::{
+    layout::{RUN_POINTS_MAX, ScanLayout, limb_count},
+    sieve::{LineKind, SievePlan, SievedSite},
+};
 
 /// The deepest nesting of branches and loops. WGSL allows 127 levels of braces. A long branch takes two, and
 /// operations add some.
 const DEPTH_MAX: usize = 48;
 /// The most lines that are written before the unused ones are dropped.
 const DRAFT_LINES_MAX: usize = 200_000;
+
+const PARAMETERS: &str = "(first: array<u32, POINT_LIMBS>, offset: u32) -> PointTotals";
 
 #[derive(Debug, Clone)]
 enum RegisterState {
@@ -25,17 +34,53 @@ enum RegisterState {
     Assigned(ShaderVariable),
 }
 
+/// What a function does with a point.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PointFunction {
+    Whole,
+    /// Pauses the routine's only loop, as `refilled.wgsl` describes.
+    Slice,
+    /// Postpones the point in place of a costly branch, as `queued.wgsl` describes.
+    Screen,
+}
+
+#[derive(Debug)]
+pub(super) struct PointCode {
+    pub(super) text: String,
+    /// The limbs that a slice keeps for the next.
+    pub(super) saved_limbs: usize,
+    /// Whether a screen spares the points that it finishes some costly code.
+    pub(super) postpones: bool,
+}
+
+impl PointCode {
+    /// Returns the screen of a kernel that never calls it.
+    pub(super) fn idle_screen() -> Self {
+        let text = format!("fn {SCREEN}{PARAMETERS} {{\n    return PointTotals();\n}}\n");
+        Self { text, saved_limbs: 0, postpones: false }
+    }
+}
+
 struct RoutineTranslator<'a> {
     routine: &'a Routine,
     layout: &'a ScanLayout,
+    sieve: &'a SievePlan,
+    function: PointFunction,
     writer: ShaderWriter,
     registers: Vec<RegisterState>,
     /// The state of the point's checksum.
     state: ShaderVariable,
+    saved_limbs: usize,
+    postpones: bool,
 }
 
 /// Returns `None` if the routine is too long or too deep, or has a function that no shader computes.
-pub(super) fn evaluate_function(routine: &Routine, layout: &ScanLayout) -> Option<String> {
+pub(super) fn point_function(
+    routine: &Routine,
+    layout: &ScanLayout,
+    sieve: &SievePlan,
+    function: PointFunction,
+) -> Option<PointCode> {
     let mut writer = ShaderWriter::default();
     writer.statement("var totals: PointTotals;");
     let state = match routine.checksum {
@@ -45,12 +90,27 @@ pub(super) fn evaluate_function(routine: &Routine, layout: &ScanLayout) -> Optio
         ChecksumKind::Mixed => writer.variable_with(unsigned(u64::BITS), &ShaderInteger::constant(0)),
     };
     let registers = vec![RegisterState::Unwritten; routine.registers.len()];
-    let mut translator = RoutineTranslator { routine, layout, writer, registers, state };
+    let mut translator = RoutineTranslator {
+        routine,
+        layout,
+        sieve,
+        function,
+        writer,
+        registers,
+        state,
+        saved_limbs: 0,
+        postpones: false,
+    };
     translator.read_point();
     translator.block(&routine.code, 0)?;
     translator.write_checksum();
     translator.writer.statement("return totals;");
-    Some(translator.writer.finish("evaluate(first: array<u32, POINT_LIMBS>, offset: u32) -> PointTotals"))
+    let name = if function == PointFunction::Screen { SCREEN } else { EVALUATE };
+    Some(PointCode {
+        text: translator.writer.finish(&format!("{name}{PARAMETERS}")),
+        saved_limbs: translator.saved_limbs,
+        postpones: translator.postpones,
+    })
 }
 
 pub(super) fn merged_function(layout: &ScanLayout) -> String {
@@ -94,18 +154,54 @@ fn write_array(writer: &mut ShaderWriter, array: &str, value: &ShaderInteger, bo
     }
 }
 
-impl RoutineTranslator<'_> {
-    fn read_point(&mut self) {
-        let mut start = 0;
-        for (index, bounds) in self.layout.variables.iter().enumerate() {
-            let mut value = read_array(&mut self.writer, "first", start, bounds);
-            start += limb_count(bounds);
-            if index + 1 == self.layout.variables.len() {
-                let offset = ShaderInteger::of_limb(self.writer.define("offset", u32::MAX));
-                let moved = self.writer.add(&value, &offset);
-                value = self.writer.assume(&moved, bounds);
+/// The parts of an [`Instruction::Loop`].
+struct LoopCode<'a> {
+    test: &'a [Instruction],
+    condition: Register,
+    body: &'a [Instruction],
+    units: u32,
+    depth: usize,
+}
+
+fn add_assigned(code: &[Instruction], assigned: &mut BTreeSet<Register>) {
+    for instruction in code {
+        match instruction {
+            Instruction::Assign { target, .. } => {
+                assigned.insert(*target);
             }
-            self.registers[index] = RegisterState::Value(value);
+            Instruction::If { then, otherwise, .. } => {
+                add_assigned(then, assigned);
+                add_assigned(otherwise, assigned);
+            }
+            _ => {}
+        }
+    }
+}
+
+impl RoutineTranslator<'_> {
+    /// Adds the offset to the last variable. Where a run wraps, each variable carries into the one before it.
+    fn read_point(&mut self) {
+        let writer = &mut self.writer;
+        let mut carry = ShaderInteger::of_limb(writer.define("offset", RUN_POINTS_MAX));
+        let mut end = self.layout.point_limbs();
+        let mut sides = self.layout.wrapped_sides().iter().rev();
+        for (index, bounds) in self.layout.variables.iter().enumerate().rev() {
+            end -= limb_count(bounds);
+            let value = read_array(writer, "first", end, bounds);
+            let moved = if let Some(side) = sides.next() {
+                let start = ShaderInteger::constant(*side.start());
+                let last_digit = side.end().abs_diff(*side.start());
+                let digit = writer.subtract(&value, &start);
+                let digit = writer.assume(&digit, &IntegerBounds::new(0, last_digit));
+                let sum = writer.add(&digit, &carry);
+                let parts =
+                    writer.floor_divide(&sum, &ShaderInteger::constant(Integer::from(last_digit) + 1));
+                carry = parts.quotient;
+                writer.add(&start, &parts.remainder)
+            } else {
+                writer.add(&value, &std::mem::replace(&mut carry, ShaderInteger::constant(0)))
+            };
+            self.registers[index] = RegisterState::Value(writer.assume(&moved, bounds));
         }
     }
 
@@ -124,7 +220,11 @@ impl RoutineTranslator<'_> {
             Instruction::Compute { target, operation, operands, may_overflow } => {
                 let operands: Vec<_> = operands.iter().map(|operand| self.operand(operand)).collect();
                 let bounds = &self.routine.registers[target.0 as usize];
-                let result = compute(&mut self.writer, *operation, &operands, bounds)?;
+                let site = self.sieve.sites.get(target).copied();
+                let result = match (operation, &operands[..]) {
+                    (Operation::IsPrime, [argument]) => self.primality(argument, site),
+                    _ => compute(&mut self.writer, *operation, &operands, bounds, site)?,
+                };
                 let result = if *may_overflow {
                     self.writer.require(&result, bounds)
                 } else {
@@ -138,21 +238,29 @@ impl RoutineTranslator<'_> {
                 self.writer.store(&variable, &source);
             }
             Instruction::If { condition, then, otherwise } => {
+                // The points that get here have passed the gate.
+                let is_gate = self.sieve.rejected.is_some()
+                    && self.routine.gate.is_some_and(|gate| gate.result == *condition);
                 let condition = self.register(*condition).limbs[0];
                 self.writer.begin_if(condition);
-                self.block(then, depth + 1)?;
+                self.branch(then, is_gate, depth + 1)?;
                 self.writer.begin_else();
-                self.block(otherwise, depth + 1)?;
+                self.branch(otherwise, false, depth + 1)?;
                 self.writer.end_block();
             }
             Instruction::Loop { test, condition, body, turn_units } => {
-                self.writer.begin_loop();
-                self.block(test, depth + 1)?;
-                let condition = self.register(*condition).limbs[0];
                 // A point has fewer units than the largest limb.
-                self.writer.continue_if(condition, u32::try_from(*turn_units).unwrap_or(u32::MAX));
-                self.block(body, depth + 1)?;
-                self.writer.end_block();
+                let units = u32::try_from(*turn_units).unwrap_or(u32::MAX);
+                let code = LoopCode { test, condition: *condition, body, units, depth: depth + 1 };
+                if self.function == PointFunction::Slice {
+                    self.slice(&code)?;
+                } else {
+                    // A screen postpones nothing within a loop, where most points would meet a costly turn.
+                    let function = std::mem::replace(&mut self.function, PointFunction::Whole);
+                    self.begin_turn(&code)?;
+                    self.writer.end_block();
+                    self.function = function;
+                }
             }
             Instruction::Observe(operand) => {
                 let value = self.operand(operand);
@@ -164,6 +272,107 @@ impl RoutineTranslator<'_> {
                 self.write_result(&value);
             }
         }
+        Some(())
+    }
+
+    fn branch(&mut self, code: &[Instruction], is_usual: bool, depth: usize) -> Option<()> {
+        if self.function == PointFunction::Screen
+            && !is_usual
+            && code.iter().any(|inner| self.is_costly(inner))
+        {
+            self.postpones = true;
+            self.postpone_if(Limb::ONE);
+            return Some(());
+        }
+        self.block(code, depth)
+    }
+
+    /// Returns whether an instruction is a loop, or a function that takes one.
+    fn is_costly(&self, instruction: &Instruction) -> bool {
+        use Function as F;
+        match instruction {
+            Instruction::Loop { .. } => true,
+            Instruction::Compute { target, operation: Operation::IsPrime, .. } => {
+                !self.sieve.sites.contains_key(target)
+            }
+            Instruction::Compute { operation, .. } => !matches!(
+                operation,
+                Operation::Narrow
+                    | Operation::Negate
+                    | Operation::Binary(_)
+                    | Operation::Compare(_)
+                    | Operation::Not
+                    | Operation::Call(
+                        F::Abs | F::Min | F::Max | F::BitAnd | F::BitOr | F::BitXor | F::DigitSum
+                    )
+            ),
+            _ => false,
+        }
+    }
+
+    /// The deferral ends the later loops of the point, whose values mean nothing.
+    fn postpone_if(&mut self, condition: Limb) {
+        self.writer.statement(format!("is_postponed |= {condition};"));
+        self.writer.defer_if(condition);
+    }
+
+    /// A screen takes a value for composite, and postpones its point unless the sieve or the base 2 shows what it is.
+    fn primality(&mut self, argument: &ShaderInteger, site: Option<SievedSite>) -> ShaderInteger {
+        let is_screen = self.function == PointFunction::Screen;
+        if let Some(site) = site {
+            let known = self.writer.sieved_primality(site);
+            if self.sieve.lines[site.line].kind == LineKind::Tested {
+                self.writer.defer_if(known.is_untested);
+            } else if is_screen {
+                self.postpones = true;
+                self.postpone_if(known.is_untested);
+            } else {
+                return self.writer.is_prime_unless_known(argument, &known);
+            }
+            return ShaderInteger::of_limb(known.is_prime);
+        }
+        // All three tests of a limb take less time than one of a word.
+        if !is_screen || argument.bounds.max <= u32::MAX {
+            return ShaderInteger::of_limb(self.writer.is_prime(argument));
+        }
+        let may_be_prime = self.writer.passes_base_two(argument);
+        self.postpones = true;
+        self.postpone_if(may_be_prime);
+        ShaderInteger::constant(0)
+    }
+
+    /// Writes a loop but for its closing brace.
+    fn begin_turn(&mut self, code: &LoopCode<'_>) -> Option<()> {
+        self.writer.begin_loop();
+        self.block(code.test, code.depth)?;
+        let condition = self.register(code.condition).limbs[0];
+        self.writer.continue_if(condition, code.units);
+        self.block(code.body, code.depth)
+    }
+
+    /// The test is repeated behind the loop, so a point whose last turn ends a slice needs no further slice.
+    fn slice(&mut self, code: &LoopCode<'_>) -> Option<()> {
+        let mut assigned = BTreeSet::new();
+        add_assigned(code.test, &mut assigned);
+        add_assigned(code.body, &mut assigned);
+        // The other registers are assigned in each turn before it reads them.
+        assigned.retain(|register| matches!(self.registers[register.0 as usize], RegisterState::Assigned(_)));
+        let names: Vec<String> =
+            assigned.into_iter().flat_map(|register| self.variable(register).into_names()).collect();
+        self.saved_limbs = names.len();
+        for (index, name) in names.iter().enumerate() {
+            self.writer.statement(format!("{name} = select({name}, saved[{index}], is_paused != 0u);"));
+        }
+        self.writer.statement("let slice_end = turns_taken + slice_turns;");
+        self.begin_turn(code)?;
+        self.writer.statement("if turns_taken >= slice_end { break; }");
+        self.writer.end_block();
+        for (index, name) in names.iter().enumerate() {
+            self.writer.statement(format!("saved[{index}] = {name};"));
+        }
+        self.block(code.test, code.depth)?;
+        let goes_on = self.register(code.condition).limbs[0];
+        self.writer.statement(format!("is_paused = {goes_on} & ~is_deferred;"));
         Some(())
     }
 
@@ -209,8 +418,7 @@ impl RoutineTranslator<'_> {
                 vec![writer.limb_xor(product, shifted)]
             }
             ChecksumKind::Mixed => {
-                let call =
-                    format!("mixed_absorb({}, Double({}, {}))", state.word(0), value.word(0), value.word(1));
+                let call = format!("mixed_absorb({}, {})", state.word(0), value.double());
                 let next = writer.name(&call);
                 writer.limbs_of_word(&next).into()
             }
@@ -253,6 +461,7 @@ fn compute(
     operation: Operation,
     operands: &[ShaderInteger],
     limits: &IntegerBounds,
+    site: Option<SievedSite>,
 ) -> Option<ShaderInteger> {
     Some(match (operation, operands) {
         (Operation::Narrow, [a]) => a.clone(),
@@ -260,9 +469,10 @@ fn compute(
         (Operation::Binary(operator), [a, b]) => binary(writer, operator, a, b, limits),
         (Operation::Compare(comparison), [a, b]) => ShaderInteger::of_limb(compare(writer, comparison, a, b)),
         (Operation::Not, [a]) => ShaderInteger::of_limb(writer.not(a.limbs[0])),
-        (Operation::IsPrime, [a]) => ShaderInteger::of_limb(writer.is_prime(a)),
         (Operation::IsSquare, [a]) => ShaderInteger::of_limb(writer.is_square(a)),
-        (Operation::Call(function), _) => writer.call(function, operands, limits)?,
+        (Operation::IsPower, [n, degree]) => ShaderInteger::of_limb(writer.is_power(n, degree)),
+        (Operation::FibonacciModulo, [n, modulus]) => writer.fibonacci_modulo(n, modulus),
+        (Operation::Call(function), _) => writer.call(function, operands, limits, site)?,
         _ => return None,
     })
 }

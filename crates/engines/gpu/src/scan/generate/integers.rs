@@ -26,6 +26,13 @@ pub(super) struct ShaderVariable {
     bounds: IntegerBounds,
 }
 
+impl ShaderVariable {
+    /// Returns the names of its limbs.
+    pub(super) fn into_names(self) -> Vec<String> {
+        self.names
+    }
+}
+
 impl ShaderInteger {
     /// `limbs` holds a value within `bounds`, modulo a power of 2^32 that tells all such values apart.
     pub(super) fn new(mut limbs: Vec<Limb>, bounds: IntegerBounds) -> Self {
@@ -62,6 +69,11 @@ impl ShaderInteger {
     pub(super) fn word(&self, index: usize) -> String {
         let limb = |index| self.limbs.get(index).copied().unwrap_or(Limb::ZERO);
         format!("word({}, {})", limb(2 * index), limb(2 * index + 1))
+    }
+
+    /// Returns an expression of the type `Double`, for an integer from 0 to 2^128 - 1.
+    pub(super) fn double(&self) -> String {
+        format!("Double({}, {})", self.word(0), self.word(1))
     }
 }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::words::{EVALUATE, LOOP_KEYWORDS, identifiers};
+use super::words::{EVALUATE, LOOP_KEYWORDS, SCREEN, identifiers};
 
 /// The steps of the kernel's own loop for each point.
 const POINT_OVERHEAD_STEPS: usize = 16;
@@ -16,14 +16,18 @@ const UNCOUNTED_RATIO_MAX: usize = 3;
 /// Cards have no instruction that divides integers.
 const DIVISION_STEPS: usize = 24;
 const CONSTANT_DIVISION_STEPS: usize = 4;
+/// The functions that a sieve calls for its primes and its survivors. Only their loops pay.
+const SIEVING: [&str; 3] = ["cross_out", "word_passes_base_two", "word_passes_bases"];
 const BUILT_INS: [&str; 5] = ["select", "min", "max", "countLeadingZeros", "countTrailingZeros"];
 
 #[derive(Debug, Default)]
 pub(super) struct CountingCode<'a> {
-    /// The new bodies of `evaluate` and of the functions that it calls.
+    /// The counting bodies of `evaluate`, of `screen`, of the sieve, and of the functions that they call.
     pub(super) bodies: BTreeMap<&'a str, String>,
     /// The steps that every point takes. Zero if the kernel counts nothing.
     pub(super) point_steps: usize,
+    /// The same for the screen.
+    pub(super) screen_steps: usize,
 }
 
 /// Lines of code, and the steps that the block around them pays.
@@ -48,8 +52,12 @@ pub(super) fn counting_code<'a>(functions: &BTreeMap<&'a str, Vec<&'a str>>) -> 
     if !counter.has_loop && point_steps + counter.branch_steps <= UNCOUNTED_RATIO_MAX * point_steps {
         return CountingCode::default();
     }
+    let screen_steps = POINT_OVERHEAD_STEPS + counter.call_steps(SCREEN);
+    for name in SIEVING {
+        counter.call_steps(name);
+    }
     let bodies = counter.counted.into_iter().map(|(name, body)| (name, body.text + "}\n")).collect();
-    CountingCode { bodies, point_steps }
+    CountingCode { bodies, point_steps, screen_steps }
 }
 
 impl<'a> StepCounter<'a, '_> {

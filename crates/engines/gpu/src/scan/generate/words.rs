@@ -2,6 +2,8 @@
 
 /// The function that evaluates one point.
 pub(super) const EVALUATE: &str = "evaluate";
+/// The function that evaluates one point unless it is costly.
+pub(super) const SCREEN: &str = "screen";
 pub(super) const LOOP_KEYWORDS: [&str; 3] = ["loop", "while", "for"];
 
 pub(super) fn identifiers(text: &str) -> impl Iterator<Item = &str> {

@@ -1,0 +1,271 @@
+// Sieves the values that an argument `a*v + b` takes in a piece, in workgroup memory. The module `scan::sieve` of
+// crates/engines/gpu describes them as a *line*: ascending values with a constant stride, each at an *index*.
+//
+// A line of `is_prime` has a bit for each value, which is cleared once the value is known to be composite. Unless its
+// values are small, it leaves out the even ones.
+// A line of a function that factors has a word for each value: the first node of the list of its odd prime factors up to
+// the square root. The nodes follow those words.
+
+// What a line knows about a value.
+const COMPOSITE: u32 = 0u;
+const PRIME: u32 = 1u;
+const UNTESTED: u32 = 2u;
+
+// A node holds half of its prime, and below that the number of the next node, or 0.
+const NODE_BITS: u32 = 11u;
+
+struct Line {
+    // Its first word in `memory`.
+    start: u32,
+    // The number of its values. If that is 0, the line knows nothing.
+    length: u32,
+    // The *place* of the point at an offset is `origin + direction * offset`, modulo 2^32. If `halving` is 1, a value at an
+    // odd place is even, and the index is half the place.
+    origin: u32,
+    direction: u32,
+    halving: u32,
+    // The number of primes to sieve with, their sum, and how many of the first ones all invocations take together.
+    primes: u32,
+    primes_sum: u32,
+    shared_primes: u32,
+    // What a set bit means once the line is ready: PRIME or UNTESTED.
+    survivor: u32,
+    // The number of values that are tested if they survive: all, or none.
+    tested: u32,
+    // The number of nodes that fit.
+    nodes: u32,
+    // Each value has at most 32 + 2 digit_bits bits, and each prime at most 32 - digit_bits.
+    digit_bits: u32,
+    first: Word,
+    stride: Word,
+}
+
+// A prime, with floor((2^32 - 1) / value).
+struct SievingPrime {
+    value: u32,
+    reciprocal: u32,
+}
+
+// The indices of the multiples of a prime.
+struct Multiples {
+    first: u32,
+    step: u32,
+}
+
+var<private> lines: array<Line, LINES>;
+var<private> factor_node: u32;
+// For each line, the sum of the primes that the workgroup has read, and the number of nodes that it has asked for.
+var<workgroup> primes_sums: array<atomic<u32>, LINES>;
+var<workgroup> node_counts: array<atomic<u32>, LINES>;
+
+fn piece_word(piece: Piece, line: u32, index: u32) -> u32 {
+    return work.words[piece.rest + line * LINE_WORDS + index];
+}
+
+fn read_line(piece: Piece, number: u32) -> Line {
+    var line: Line;
+    line.start = piece_word(piece, number, 0u);
+    line.length = piece_word(piece, number, 1u);
+    line.origin = piece_word(piece, number, 2u);
+    line.direction = piece_word(piece, number, 3u);
+    line.halving = piece_word(piece, number, 4u);
+    line.primes = piece_word(piece, number, 5u);
+    line.primes_sum = piece_word(piece, number, 6u);
+    line.shared_primes = piece_word(piece, number, 7u);
+    line.survivor = piece_word(piece, number, 8u);
+    line.tested = piece_word(piece, number, 9u);
+    line.nodes = piece_word(piece, number, 10u);
+    line.digit_bits = piece_word(piece, number, 11u);
+    line.first = word(piece_word(piece, number, 12u), piece_word(piece, number, 13u));
+    line.stride = word(piece_word(piece, number, 14u), piece_word(piece, number, 15u));
+    return line;
+}
+
+// The whole workgroup calls it, and then waits at a barrier.
+fn open_line(piece: Piece, number: u32, lists_factors: bool, local: u32) {
+    let line = read_line(piece, number);
+    lines[number] = line;
+    let words = select(bitmap_words(line.length), line.length, lists_factors);
+    fill_bitmap(line.start, words, select(line.length, 0u, lists_factors), local);
+    if local == 0u {
+        atomicStore(&primes_sums[number], 0u);
+        atomicStore(&node_counts[number], 0u);
+    }
+}
+
+// Barrett's estimate of the quotient is too small by at most 1.
+fn reduced(a: u32, prime: SievingPrime) -> u32 {
+    let rest = a - limb_multiply_high(a, prime.reciprocal) * prime.value;
+    return min(rest, rest - prime.value);
+}
+
+// Splits a value into its two lowest digits, and the rest.
+fn digits_of_value(a: Word, digit_bits: u32) -> vec3<u32> {
+    let mask = (1u << digit_bits) - 1u;
+    return vec3<u32>(word_low(a) & mask, (word_low(a) >> digit_bits) & mask, word_low(word_shift_right(a, 2u * digit_bits)));
+}
+
+fn residue(digits: vec3<u32>, digit_bits: u32, prime: SievingPrime) -> u32 {
+    let middle = reduced((reduced(digits.z, prime) << digit_bits) | digits.y, prime);
+    return reduced((middle << digit_bits) | digits.x, prime);
+}
+
+// Returns a / b modulo a prime below 2^22, by Euclid's algorithm. Both are reduced, and b is not 0.
+fn quotient_modulo(a: u32, b: u32, prime: SievingPrime) -> u32 {
+    var rests = vec2<u32>(prime.value, b);
+    // They are in two's complement.
+    var factors = vec2<u32>(0u, 1u);
+    while rests.y > 1u {
+        let quotient = rests.x / rests.y;
+        rests = vec2<u32>(rests.y, rests.x - quotient * rests.y);
+        factors = vec2<u32>(factors.y, factors.x - quotient * factors.y);
+    }
+    let inverse = min(factors.y, factors.y + prime.value);
+    let high = reduced(a * (inverse >> 16u), prime);
+    let middle = reduced((high << 8u) + a * ((inverse >> 8u) & 0xffu), prime);
+    return reduced((middle << 8u) + a * (inverse & 0xffu), prime);
+}
+
+// `first` and `stride` are those of a line, modulo the prime. A `first` of NO_STOP says that there is no multiple.
+fn multiples_of(prime: SievingPrime, first: u32, stride: u32, has_short_stride: bool) -> Multiples {
+    let missing = select(prime.value - first, 0u, first == 0u);
+    if has_short_stride {
+        let halved = (missing + (missing & 1u) * prime.value) >> 1u;
+        return Multiples(select(halved, missing, stride == 1u), prime.value);
+    }
+    let index = quotient_modulo(missing, stride, prime);
+    return Multiples(select(index, select(NO_STOP, 0u, first == 0u), stride == 0u), select(prime.value, 1u, stride == 0u));
+}
+
+fn list_factor(line: Line, number: u32, index: u32, prime: u32) {
+    let node = atomicAdd(&node_counts[number], 1u) + 1u;
+    if node <= line.nodes {
+        let next = atomicExchange(&memory[line.start + index], node);
+        atomicStore(&memory[line.start + line.length + node - 1u], ((prime >> 1u) << NODE_BITS) | next);
+    }
+}
+
+// A small prime has so many multiples that it takes a round of its own. In a later round each invocation has a prime.
+fn cross_out(number: u32, lists_factors: bool, has_short_stride: bool, local: u32) {
+    let line = lines[number];
+    let table = work.count * PIECE_WORDS;
+    let first = digits_of_value(line.first, line.digit_bits);
+    let stride = digits_of_value(line.stride, line.digit_bits);
+    let rounds = line.shared_primes + (line.primes - line.shared_primes + WORKGROUP - 1u) / WORKGROUP;
+    var sum = 0u;
+    for (var round = 0u; round < rounds; round += 1u) {
+        let is_shared = round < line.shared_primes;
+        let rank = select(line.shared_primes + (round - line.shared_primes) * WORKGROUP + local, round, is_shared);
+        let value = work.words[table + min(rank, line.primes - 1u)];
+        let prime = SievingPrime(value, 0xffffffffu / value);
+        let stride_residue = select(residue(stride, line.digit_bits, prime), word_low(line.stride), has_short_stride);
+        let multiples = multiples_of(prime, residue(first, line.digit_bits, prime), stride_residue, has_short_stride);
+        let has_multiples = rank < line.primes && multiples.first < line.length;
+        let step = multiples.step * select(1u, WORKGROUP, is_shared);
+        sum += select(0u, value, rank < line.primes && (!is_shared || local == 0u));
+        var index = select(line.length, multiples.first + select(0u, local * multiples.step, is_shared), has_multiples);
+        for (; index < line.length; index += step) {
+            if lists_factors {
+                list_factor(line, number, index, value);
+            } else {
+                clear_bit(line.start, index);
+            }
+        }
+    }
+    atomicAdd(&primes_sums[number], sum);
+}
+
+// `has_short_stride` promises a stride of 1 or 2. The whole workgroup calls it, and then waits at a barrier.
+fn sieve_line(number: u32, lists_factors: bool, has_short_stride: bool, local: u32) {
+    load_steps();
+    cross_out(number, lists_factors, has_short_stride, local);
+    store_steps();
+}
+
+// Returns whether the primes that the workgroup has read are those that the host has meant.
+fn close_line(number: u32) -> bool {
+    // A list may lack a factor.
+    if atomicLoad(&node_counts[number]) > lines[number].nodes {
+        lines[number].length = 0u;
+    }
+    return atomicLoad(&primes_sums[number]) == lines[number].primes_sum;
+}
+
+// Clears the bits of the values that fail the base 2, or else a further base. The whole workgroup calls it.
+fn test_survivors(number: u32, is_base_two: bool, local: u32) {
+    let line = lines[number];
+    open_queue(IndexSet(line.start, line.tested, false), local);
+    while queue.left > 0u && steps_taken <= steps_max {
+        let index = take_index();
+        let n = word_add(line.first, word_multiply_low(line.stride, word(index, 0u)));
+        var passes: bool;
+        load_steps();
+        if is_base_two {
+            passes = word_passes_base_two(n);
+        } else {
+            passes = word_passes_bases(n, 1u);
+        }
+        store_steps();
+        if !passes {
+            clear_bit(line.start, index);
+        }
+    }
+}
+
+// Returns COMPOSITE, PRIME or UNTESTED.
+fn sieved_primality(number: u32, offset: u32) -> u32 {
+    let line = lines[number];
+    let place = line.origin + line.direction * offset;
+    // The line leaves out negative values.
+    let has_bit = (place & line.halving) == 0u && (place >> line.halving) < line.length;
+    let index = select(0u, place >> line.halving, has_bit);
+    let survives = has_bit && ((bitmap_word(line.start, index >> 5u) >> (index & 31u)) & 1u) == 1u;
+    return select(select(COMPOSITE, line.survivor, survives), UNTESTED, line.length == 0u);
+}
+
+// Prepares `listed_factor` for the value at `offset`.
+fn open_factors(number: u32, offset: u32) {
+    let line = lines[number];
+    factor_node = bitmap_word(line.start, select(0u, line.origin + line.direction * offset, line.length > 0u));
+}
+
+// Like `smallest_factor`, for what is left of that value. The primes come in any order, but each as often as it divides.
+fn listed_factor(number: u32, n: Word, previous: u32) -> Factor {
+    let line = lines[number];
+    if line.length == 0u {
+        return smallest_factor(n, previous);
+    }
+    var is_open = (word_low(n) & 1u) == 1u;
+    var factor = Factor(select(word(2u, 0u), n, is_open), select(word_shift_right(n, 1u), word(1u, 0u), is_open));
+    while is_open && factor_node != 0u {
+        let node = bitmap_word(line.start + line.length, factor_node - 1u);
+        let prime = ((node >> NODE_BITS) << 1u) | 1u;
+        let parts = word_divide_odd(n, word(prime, 0u), inverse_of_odd(prime));
+        let divides = word_is_zero(parts.high);
+        factor = Factor(select(n, word(prime, 0u), divides), select(word(1u, 0u), parts.quotient, divides));
+        factor_node = select(node & ((1u << NODE_BITS) - 1u), factor_node, divides);
+        let has_turn = take_turn(0u);
+        is_open = has_turn && !divides;
+    }
+    return factor;
+}
+
+// Returns the distance from the value at `offset` to the next prime above or below it, or 0 if the line does not tell.
+// The line is a tested one, whose argument grows by 1 from point to point. It reaches beyond the piece on that side.
+fn sieved_gap(number: u32, offset: u32, is_upwards: bool) -> u32 {
+    let line = lines[number];
+    let is_known = line.halving == 1u;
+    let place = line.origin + offset;
+    let index = select(0u, select(place - 1u, place + 2u, is_upwards) >> 1u, is_known);
+    let last = select(0u, bitmap_words(line.length) - 1u, is_upwards);
+    var position = index >> 5u;
+    var bits = bitmap_word(line.start, position);
+    bits &= select(0xffffffffu >> (31u - (index & 31u)), 0xffffffffu << (index & 31u), is_upwards);
+    while is_known && bits == 0u && position != last {
+        turns_taken += 1u;
+        position = select(position - 1u, position + 1u, is_upwards);
+        bits = bitmap_word(line.start, position);
+    }
+    let found = 2u * (32u * position + select(31u - countLeadingZeros(bits), countTrailingZeros(bits), is_upwards));
+    return select(0u, select(place - found, found - place, is_upwards), is_known && bits != 0u);
+}
