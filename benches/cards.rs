@@ -12,15 +12,16 @@ use std::{
     error::Error,
     fs,
     path::{Path, PathBuf},
-    process::{Command, ExitCode},
+    process::ExitCode,
 };
 
 use quorate_benches::{
     arguments::measure_with,
-    executable::{build, command, command_at, run},
+    executable::{build, command, run},
+    meter::{install_meter, on_software_driver, reports},
     timing::Rounds,
 };
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// The fewest decimals that a card computes.
 const SHORT_DECIMALS: u32 = 1_000_000;
@@ -67,30 +68,6 @@ fn measure(rounds: usize, long: u32) -> Result<(), Box<dyn Error>> {
     let decimals = long.max(SHORT_DECIMALS);
     measure_row(&CardRow { constant: "pi", formula: "chudnovsky", decimals, rounds: 1 }, &workers, dir)?;
     measure_product(&workers, dir)
-}
-
-fn install_meter(dir: &Path) -> Result<(), Box<dyn Error>> {
-    fs::write(dir.join("meter.c"), include_str!("cards/meter.c"))?;
-    let flags =
-        ["-O2", "-shared", "-fPIC", "-pthread", "-o", "meter.so", "meter.c", "-ldl", "-Wl,-z,nodelete"];
-    run(Command::new("cc").args(flags).current_dir(dir))?;
-    let driver = json!({ "library_path": dir.join("meter.so"), "api_version": "1.3.0" });
-    Ok(fs::write(
-        dir.join("meter.json"),
-        json!({ "file_format_version": "1.0.0", "ICD": driver }).to_string(),
-    )?)
-}
-
-fn on_software_driver(worker: &Path, dir: &Path) -> Command {
-    let mut command = command_at(worker);
-    command.current_dir(dir).env("VK_DRIVER_FILES", dir.join("meter.json"));
-    command
-}
-
-/// Returns the command's report, and then the meter's if it has one.
-fn reports(command: &mut Command) -> ReportsResult {
-    let printed = run(command.arg("--json"))?;
-    Ok(serde_json::Deserializer::from_slice(&printed).into_iter::<Value>().collect::<Result<_, _>>()?)
 }
 
 fn measure_row(row: &CardRow, workers: &[PathBuf], dir: &Path) -> Result<(), Box<dyn Error>> {

@@ -1,10 +1,12 @@
-//! Measures how fast statements about ranges of integers are checked, against plain C loops, PARI/GP and an earlier
-//! release: `cargo bench -p quorate-benches --bench ranges`.
+//! Measures how fast statements about ranges of integers are checked, against plain C loops, PARI/GP, primesieve and an
+//! earlier release: `cargo bench -p quorate-benches --bench ranges`.
 //!
 //! Every time is the processor time of a whole process with one thread, and all contenders must give the same answer. On
 //! lavapipe it is the time that a worker of a small cluster spends on the job. `QUORATE_BASELINE` names the `coordinator`
-//! of `4d0b393`, beside which its `worker` must lie. Options: `--rounds N` (default 5), and `--items N`, the number of
-//! values of `n^5 % 30 == n % 30` (default 40 million), to which the other ranges are scaled.
+//! of `fec40a2`, beside which its `worker` must lie.
+//!
+//! Options: `--rounds N` (default 5); `--items N`, the number of values of `n^5 % 30 == n % 30` (default 40 million), to
+//! which the other ranges are scaled; and any number of `--only TEXT`, for just the rows whose titles contain such a text.
 
 #[path = "../crates/model/record/tests/certificate"]
 mod certificate {
@@ -22,9 +24,10 @@ use std::{
 };
 
 use quorate_benches::{
-    arguments::measure_with,
+    arguments::measure_rows_with,
     cluster::BenchCluster,
     executable::{build, cargo, command, command_at, cpu_s_of, run, run_timed},
+    meter::{install_meter, on_software_driver, reports},
     timing::Rounds,
 };
 use wire::domain::Engine;
@@ -39,7 +42,13 @@ const CPU_AND_GPU: &str = "[policy]\ntolerate = 0\nreplicas = 2\nquorum = 2\ndis
 const NO_BASELINE: &str = "not measured: QUORATE_BASELINE names no coordinator";
 /// The instructions of each variant of the interpreting kernel, `range_check` at 64 bits, by RADV 22.3.6 for `navi21`.
 const INTERPRETER_INSTRUCTIONS: [(&str, f64); 2] = [("32-bit", 1351.0), ("64-bit", 1190.0)];
+const NO_GP: &str = "not measured: install pari-gp";
+const NO_LAVAPIPE: &str = "not measured: install mesa-vulkan-drivers";
 const C_RATIO_MAX: f64 = 2.5;
+const BASELINE_RATIO_MAX: f64 = 1.05;
+const TWIN_PRIMES: &str = "count(n in 10^12..=10^12 + BOUND: is_prime(n) and is_prime(n + 2))";
+const DESCENT: &str =
+    "for n in 10^12..=10^12 + BOUND: iterate(x = n, x >= n, if(x % 2 == 0, x / 2, 3*x + 1)) < n";
 
 /// A statement that also exists as a loop in C and in GP.
 struct LoopedStatement {
@@ -105,6 +114,44 @@ const STATEMENTS: [LoopedStatement; 6] = [
     },
 ];
 
+/// A search that also exists in idiomatic GP.
+struct Search {
+    title: &'static str,
+    /// Its name in `ranges/loops.gp`.
+    function: &'static str,
+    /// `BOUND` stands for the end of its range.
+    text: &'static str,
+    /// The end of its range for [`VALUES`] values.
+    bound: f64,
+}
+
+const SEARCHES: [Search; 4] = [
+    Search {
+        title: "prime gaps",
+        function: "gaps",
+        text: "max(p in 2..=BOUND if is_prime(p): next_prime(p) - p)",
+        bound: 1e8,
+    },
+    Search {
+        title: "Mertens' function at every n",
+        function: "mertens",
+        text: "for n in 201..=BOUND: 4 * sum(k in 1..=n: moebius(k))^2 < n",
+        bound: 1e8,
+    },
+    Search {
+        title: "Brun's sum",
+        function: "brun",
+        text: "floor(10^12 * sum(p in 3..=BOUND if is_prime(p) and is_prime(p + 2): 1/p + 1/(p + 2)))",
+        bound: 1e8,
+    },
+    Search {
+        title: "Wall-Sun-Sun primes, and near ones",
+        function: "wallsunsun",
+        text: "find p in 7..=BOUND if is_prime(p): fib(p - kronecker(5, p)) % p^2 <= p",
+        bound: 1e7,
+    },
+];
+
 /// What a contender has answered, and its processor time.
 struct TimedAnswer {
     answer: String,
@@ -112,42 +159,89 @@ struct TimedAnswer {
 }
 
 fn main() -> ExitCode {
-    measure_with("ranges", VALUES, measure)
+    measure_rows_with("ranges", VALUES, measure)
 }
 
-fn measure(rounds: usize, values: u32) -> BenchResult<()> {
+fn measure(rounds: usize, values: u32, only: &[String]) -> BenchResult<()> {
     build()?;
     let dir = tempfile::tempdir()?;
     let ours = PathBuf::from(command("coordinator")?.get_program());
     let baseline = env::var_os("QUORATE_BASELINE").map(PathBuf::from);
-    let bench = RangeBench { dir: dir.path(), rounds, ours: &ours, baseline: baseline.as_deref() };
+    let native = dir.path().join("loops");
+    run(Command::new("gcc").args(["-O2", "-o"]).arg(&native).args([&format!("{LOOPS}.c"), "-lm"]))?;
+    let gpus = run(command("worker")?.arg("gpus")).unwrap_or_default();
+    let bench = RangeBench {
+        dir: dir.path(),
+        rounds,
+        scale: f64::from(values) / f64::from(VALUES),
+        only,
+        ours: &ours,
+        baseline: baseline.as_deref(),
+        native: &native,
+        has_gp: run(Command::new("gp").arg("--version-short")).is_ok(),
+        has_lavapipe: String::from_utf8_lossy(&gpus).contains("llvmpipe"),
+    };
     println!("processor time on one thread, medians of {rounds} rounds");
     println!("{:58}{:>10}{:>10}{:>9}{:>9}", "", "ours", "theirs", "ratio", "at most");
     bench.fifth_powers(values)?;
-    bench.loops(f64::from(values) / f64::from(VALUES))?;
-    print_instructions()?;
-    print_certificate();
+    bench.loops()?;
+    bench.twin_primes()?;
+    bench.searches()?;
+    bench.lander_and_parkin()?;
+    bench.searches_on_lavapipe()?;
+    bench.short_rows()?;
+    if bench.wants("instructions on navi21") {
+        print_instructions()?;
+    }
+    if bench.wants("certificate") {
+        print_certificate();
+    }
     Ok(())
 }
 
 struct RangeBench<'a> {
     dir: &'a Path,
     rounds: usize,
+    /// The factor by which the ranges are longer than by default.
+    scale: f64,
+    /// A row runs if its title contains one of these, or if there are none.
+    only: &'a [String],
     /// The path of our `coordinator`.
     ours: &'a Path,
     baseline: Option<&'a Path>,
+    /// The executable of `ranges/loops.c`.
+    native: &'a Path,
+    has_gp: bool,
+    has_lavapipe: bool,
 }
 
 impl RangeBench<'_> {
+    fn wants(&self, title: &str) -> bool {
+        self.only.is_empty() || self.only.iter().any(|text| title.contains(text))
+    }
+
+    /// Like [`RangeBench::wants`], and says so if the driver is missing.
+    fn wants_on_lavapipe(&self, title: &str) -> bool {
+        if self.wants(title) && !self.has_lavapipe {
+            println!("{title:58}{NO_LAVAPIPE}");
+        }
+        self.wants(title) && self.has_lavapipe
+    }
+
+    /// Scales the end that this many variables share.
+    fn scaled(&self, bound: f64, variables: i32) -> String {
+        format!("{:.0}", bound * self.scale.powf(f64::from(variables).recip()))
+    }
+
     fn fifth_powers(&self, values: u32) -> BenchResult<()> {
         let early = format!("for n in 1..={values}: {FIFTH_POWERS}");
         let late = format!("for n in 10^12 + 1..=10^12 + {values}: {FIFTH_POWERS}");
-        let gpus = run(command("worker")?.arg("gpus")).unwrap_or_default();
         for engine in [Engine::Cpu, Engine::Gpu] {
             let name = if engine == Engine::Cpu { "CPU" } else { "lavapipe" };
-            let title = format!("{FIFTH_POWERS}, {name}, against 4d0b393");
-            if engine == Engine::Gpu && !String::from_utf8_lossy(&gpus).contains("llvmpipe") {
-                println!("{title:58}not measured: install mesa-vulkan-drivers");
+            let title = format!("{FIFTH_POWERS}, {name}, against the baseline");
+            let is_wanted =
+                if engine == Engine::Cpu { self.wants(&title) } else { self.wants_on_lavapipe(&title) };
+            if !is_wanted {
                 continue;
             }
             let contender = if engine == Engine::Cpu { Self::on_cpu } else { Self::on_lavapipe };
@@ -158,36 +252,133 @@ impl RangeBench<'_> {
                     Some(contender(self, self.ours, &late)?),
                 ])
             })?;
-            print_times(&title, &times, [0, 1], 1.0 / 6.0, NO_BASELINE);
+            print_times(&title, &times, [0, 1], BASELINE_RATIO_MAX, NO_BASELINE);
             print_times("  from 10^12 on, against the start", &times, [2, 0], 2.0, "");
         }
         Ok(())
     }
 
-    fn loops(&self, scale: f64) -> BenchResult<()> {
-        let native = self.dir.join("loops");
-        run(Command::new("gcc").args(["-O2", "-o"]).arg(&native).args([&format!("{LOOPS}.c"), "-lm"]))?;
-        let has_gp = run(Command::new("gp").arg("--version-short")).is_ok();
+    fn loops(&self) -> BenchResult<()> {
         for statement in STATEMENTS {
-            let bound =
-                format!("{:.0}", statement.bound * scale.powf(f64::from(statement.variables).recip()));
+            let title = format!("{}, against C", statement.title);
+            if !self.wants(&title) {
+                continue;
+            }
+            let bound = self.scaled(statement.bound, statement.variables);
             let text = statement.text.replace("BOUND", &bound);
             let times = self.in_turns(|| {
                 Ok(vec![
                     Some(self.on_cpu(self.ours, &text)?),
-                    Some(printed(Command::new(&native).args([statement.function, &bound]))?),
-                    has_gp.then(|| self.in_gp(statement.function, &bound)).transpose()?,
+                    Some(printed(Command::new(self.native).args([statement.function, &bound]))?),
+                    self.has_gp.then(|| self.in_gp(statement.function, &bound)).transpose()?,
+                    self.baseline.map(|baseline| self.on_cpu(baseline, &text)).transpose()?,
                 ])
             })?;
-            print_times(&format!("{}, against C", statement.title), &times, [0, 1], C_RATIO_MAX, "");
-            print_times(
-                "  against PARI/GP",
-                &times,
-                [0, 2],
-                statement.gp_ratio_max,
-                "not measured: install pari-gp",
-            );
+            print_times(&title, &times, [0, 1], C_RATIO_MAX, "");
+            print_times("  against PARI/GP", &times, [0, 2], statement.gp_ratio_max, NO_GP);
+            print_times("  against the baseline", &times, [0, 3], BASELINE_RATIO_MAX, NO_BASELINE);
         }
+        Ok(())
+    }
+
+    fn twin_primes(&self) -> BenchResult<()> {
+        const TITLE: &str = "twin primes from 10^12 on, against primesieve";
+        if !self.wants(TITLE) {
+            return Ok(());
+        }
+        let bound = self.scaled(4e9, 1);
+        let has_primesieve = run(Command::new("primesieve").arg("--version")).is_ok();
+        // It counts the pairs that lie wholly within its range.
+        let end = format!("10^12+{bound}+2");
+        let theirs = || {
+            printed(Command::new("primesieve").args(["10^12", &end, "--count=2", "--threads=1", "--quiet"]))
+        };
+        let times = self.in_turns(|| {
+            Ok(vec![
+                Some(self.on_cpu(self.ours, &TWIN_PRIMES.replace("BOUND", &bound))?),
+                has_primesieve.then(theirs).transpose()?,
+            ])
+        })?;
+        print_times(TITLE, &times, [0, 1], 5.0, "not measured: install primesieve");
+        Ok(())
+    }
+
+    fn searches(&self) -> BenchResult<()> {
+        for search in SEARCHES {
+            let title = format!("{}, against PARI/GP", search.title);
+            if !self.wants(&title) {
+                continue;
+            }
+            let bound = self.scaled(search.bound, 1);
+            let times = self.in_turns(|| {
+                Ok(vec![
+                    Some(self.on_cpu(self.ours, &search.text.replace("BOUND", &bound))?),
+                    self.has_gp.then(|| self.in_gp(search.function, &bound)).transpose()?,
+                ])
+            })?;
+            print_times(&title, &times, [0, 1], 1.0 / 3.0, NO_GP);
+        }
+        Ok(())
+    }
+
+    fn lander_and_parkin(&self) -> BenchResult<()> {
+        const TITLE: &str = "Lander and Parkin's fifth powers, against C";
+        const TEXT: &str = "find a in 1..BOUND, b in a..BOUND, c in b..BOUND, d in c..BOUND: is_power(a^5 + b^5 + c^5 + d^5, 5)";
+        if !self.wants(TITLE) {
+            return Ok(());
+        }
+        // A shorter range has no hit.
+        let bound = if self.scale > 1.0 { self.scaled(140.0, 4) } else { "140".to_owned() };
+        let times = self.in_turns(|| {
+            Ok(vec![
+                Some(self.on_cpu(self.ours, &TEXT.replace("BOUND", &bound))?),
+                Some(printed(Command::new(self.native).args(["lander", &bound]))?),
+            ])
+        })?;
+        print_times(TITLE, &times, [0, 1], 2.0, "");
+        Ok(())
+    }
+
+    fn searches_on_lavapipe(&self) -> BenchResult<()> {
+        for (name, text, bound, ratio_max) in
+            [("twin primes", TWIN_PRIMES, 3e7, 0.05), ("Collatz", DESCENT, 1e8, 0.5)]
+        {
+            let title = format!("{name} from 10^12, lavapipe, against the baseline");
+            if !self.wants_on_lavapipe(&title) {
+                continue;
+            }
+            let text = text.replace("BOUND", &self.scaled(bound, 1));
+            let times = self.in_turns(|| {
+                Ok(vec![
+                    Some(self.on_lavapipe(self.ours, &text)?),
+                    self.baseline.map(|baseline| self.on_lavapipe(baseline, &text)).transpose()?,
+                ])
+            })?;
+            print_times(&title, &times, [0, 1], ratio_max, NO_BASELINE);
+        }
+        Ok(())
+    }
+
+    /// Meters the thread that feeds the card, as the benchmark `cards` does.
+    fn short_rows(&self) -> BenchResult<()> {
+        const TITLE: &str = "the host's time for rows of ten, against one core";
+        if !cfg!(target_os = "linux") || !self.wants_on_lavapipe(TITLE) {
+            return Ok(());
+        }
+        install_meter(self.dir)?;
+        let text = format!("count(a in 1..={}, b in 1..=10: (a*a + b) % 7 == 0)", self.scaled(1e7, 1));
+        let on_card = || -> BenchResult<TimedAnswer> {
+            let dir = tempfile::tempdir_in(self.dir)?;
+            let value = dir.path().join("value.txt");
+            let mut worker = on_software_driver(&self.ours.with_file_name("worker"), self.dir);
+            worker.env("LD_PRELOAD", self.dir.join("meter.so"));
+            worker.args(["compute", "--gpu", "--threads", "1", "--out"]).arg(&value);
+            let reports = reports(worker.arg(self.job_file_with(&text, "", "tasks = 1\n")?))?;
+            let seconds = reports[1]["host_s"].as_f64().ok_or("the card has got no work")?;
+            Ok(TimedAnswer { answer: first_answer(&value)?, seconds })
+        };
+        let times = self.in_turns(|| Ok(vec![Some(on_card()?), Some(self.on_cpu(self.ours, &text)?)]))?;
+        print_times(TITLE, &times, [0, 1], 0.02, "");
         Ok(())
     }
 
@@ -206,11 +397,16 @@ impl RangeBench<'_> {
     }
 
     fn job_file(&self, statement: &str, policy: &str) -> BenchResult<PathBuf> {
+        self.job_file_with(statement, policy, "")
+    }
+
+    /// `keys` are further lines of the table `expressions`.
+    fn job_file_with(&self, statement: &str, policy: &str, keys: &str) -> BenchResult<PathBuf> {
         let path = self.dir.join("job.toml");
         fs::write(
             &path,
             format!(
-                "name = \"range\"\nkind = \"expressions\"\n{policy}[expressions]\ncheck = [\"{statement}\"]\n"
+                "name = \"range\"\nkind = \"expressions\"\n{policy}[expressions]\n{keys}check = [\"{statement}\"]\n"
             ),
         )?;
         Ok(path)

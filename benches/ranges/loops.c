@@ -115,6 +115,23 @@ static void triples(u64 bound) {
     printf("%" PRIu64 "\n", count);
 }
 
+static u64 fifth(u64 n) { return n * n * n * n * n; }
+
+static void lander(u64 bound) {
+    const char *separator = "";
+    for (u64 a = 1; a < bound; a++)
+        for (u64 b = a; b < bound; b++)
+            for (u64 c = b; c < bound; c++)
+                for (u64 d = c; d < bound; d++) {
+                    u64 sum = fifth(a) + fifth(b) + fifth(c) + fifth(d);
+                    if (fifth(pow(sum, 0.2) + 0.5) == sum) {
+                        printf("%s(%" PRIu64 ", %" PRIu64 ", %" PRIu64 ", %" PRIu64 ")", separator, a, b, c, d);
+                        separator = ", ";
+                    }
+                }
+    puts("");
+}
+
 int main(int count, char **arguments) {
     static const struct {
         const char *name;
@@ -122,6 +139,7 @@ int main(int count, char **arguments) {
     } loops[] = {
         {"polynomial", polynomial}, {"coprime", coprime}, {"wieferich", wieferich},
         {"descent", descent},       {"longest", longest}, {"triples", triples},
+        {"lander", lander},
     };
     for (size_t i = 0; count == 3 && i < sizeof loops / sizeof *loops; i++)
         if (strcmp(arguments[1], loops[i].name) == 0) {

@@ -11,3 +11,11 @@ descent(bound) = for(n = 2, bound, my(x = n); while(x >= n, x = if(x % 2, 3*x + 
 longest(bound) = my(most = 0); for(n = 1, bound, my(x = n, steps = 0); while(x != 1, x = if(x % 2, 3*x + 1, x / 2); steps++); most = max(most, steps)); most;
 
 triples(bound) = sum(a = 1, bound, sum(b = a, bound, issquare(a^2 + b^2)));
+
+gaps(bound) = my(most = 0, last = 2); forprime(p = 3, nextprime(bound + 1), most = max(most, p - last); last = p); most;
+
+mertens(bound) = my(m = 0); forfactored(n = 1, bound, m += moebius(n); if(n[1] > 200 && 4 * m^2 >= n[1], return("false"))); "true";
+
+brun(bound) = my(s = 0., last = 2); forprime(p = 3, bound + 2, if(p - last == 2, s += 1. / last + 1. / p); last = p); floor(10^12 * s);
+
+wallsunsun(bound) = my(hits = List()); forprime(p = 7, bound, if(lift((Mod([1, 1; 1, 0], p^2)^(p - kronecker(5, p)))[1, 2]) <= p, listput(hits, p))); strjoin(Vec(hits), ", ");

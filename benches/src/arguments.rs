@@ -1,4 +1,4 @@
-//! Parses the arguments of benchmarks that take only `--rounds` and `--items`.
+//! Parses the arguments of benchmarks that take only `--rounds` and `--items`, and perhaps `--only`.
 
 use std::{env, error::Error, process::ExitCode};
 
@@ -10,7 +10,28 @@ pub fn measure_with(
     measure: impl FnOnce(usize, u32) -> Result<(), Box<dyn Error>>,
 ) -> ExitCode {
     let usage = format!("usage: {name} [--rounds N] [--items N]");
-    match parse(env::args().skip(1), items, &usage).and_then(|(rounds, items)| measure(rounds, items)) {
+    exit_code(parse(env::args().skip(1), items, &usage).and_then(|(rounds, items)| measure(rounds, items)))
+}
+
+/// Like [`measure_with`], and also gives `measure` the text of each `--only TEXT`.
+pub fn measure_rows_with(
+    name: &str,
+    items: u32,
+    measure: impl FnOnce(usize, u32, &[String]) -> Result<(), Box<dyn Error>>,
+) -> ExitCode {
+    let usage = format!("usage: {name} [--rounds N] [--items N] [--only TEXT]...");
+    let mut args: Vec<String> = env::args().skip(1).collect();
+    let mut only = Vec::new();
+    while let Some(flag) = args.windows(2).position(|pair| pair[0] == "--only") {
+        only.extend(args.drain(flag..flag + 2).skip(1));
+    }
+    exit_code(
+        parse(args.into_iter(), items, &usage).and_then(|(rounds, items)| measure(rounds, items, &only)),
+    )
+}
+
+fn exit_code(result: Result<(), Box<dyn Error>>) -> ExitCode {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error}");

@@ -8,4 +8,5 @@ pub mod arguments;
 pub mod cluster;
 pub mod contender;
 pub mod executable;
+pub mod meter;
 pub mod timing;
